@@ -659,3 +659,22 @@ fn a_swap_may_return_its_old_value_under_the_name_of_an_expected_one() {
         check(found, ignored).expect(0, &[]);
     }
 }
+
+#[test]
+fn an_empty_condition_may_require_an_empty_stream() {
+    let check = |rows, more: &str| {
+        check(
+            "value,if_version,status",
+            rows,
+            &format!("--model stream {more}"),
+        )
+    };
+    let right = "append,a,,200 append,b,,412 append,c,1,200";
+    let wrong = "append,a,,200 append,b,,412 append,d,,200 append,c,2,200";
+    let role = "--field if-absent=if_version=";
+    check(right, "").expect(0, &[]);
+    check(right, role).expect(0, &[]);
+    check(wrong, "").expect(3, &["if-absent", "force"]);
+    check(wrong, role).expect(1, &[]);
+    check(wrong, "--field force=if_version=").expect(0, &[]);
+}

@@ -9,6 +9,7 @@ mod multi_register;
 mod mutex;
 mod readings;
 mod schema;
+mod sentinels;
 mod set;
 mod set_responses;
 mod settled;

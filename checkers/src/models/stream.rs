@@ -15,6 +15,7 @@ use super::{
     conditions::{existence, is_declared_text, is_forced},
     event::{Event, REQUEST, RESPONSE, Value, integer, unknown, value},
     schema::Schema,
+    sentinels::Sentinels,
     written::Written,
 };
 use crate::{
@@ -50,6 +51,7 @@ pub(super) struct Stream {
     /// Whether the user has named a field for versions, and the number of appends that were not rejected.
     declares_versions: bool,
     appends: usize,
+    sentinels: Sentinels,
 }
 
 /// What a condition or a response says of a stream.
@@ -218,6 +220,15 @@ impl Stream {
         let (expected, if_present) = conditions(event)?;
         let given = event.value(REQUEST)?;
         event.reject_if(event.flag() == Some(false));
+        // The conventions say what -1 means.
+        if event
+            .peek(REQUEST, Role::Condition)
+            .is_none_or(|(_, own)| own.0 != "-1")
+            || expected.is_some()
+        {
+            let expects_empty = expected.map(|size| State::default().compare(size).is_eq());
+            self.sentinels.note(event, expects_empty, true);
+        }
         if event.is_rejected() {
             return Ok(match (expected, if_present) {
                 (None, true) => Some(Request::Length(0, 0)),
@@ -402,6 +413,18 @@ fn size_by_result(event: &Event<'_>, count: i128) -> Option<Size> {
     (!is_ignored).then_some(if is_before { size } else { size.before(count) })
 }
 
+/// The reading in which an expected offset is that of the last record, which is a version.
+fn offset_as_version(schema: &Schema<'_>) -> Option<OtherRoles> {
+    let mut paths = schema.paths.iter();
+    let path = paths.find(|path| path.name == "expectedoffset" && path.is_used())?;
+    let is_open = !schema.declares(Role::ExpectedLength) && !schema.declares(Role::Condition);
+    is_open.then(|| OtherRoles {
+        assumed: vec![FieldRole::new(Role::ExpectedLength, &path.text)],
+        other: vec![FieldRole::new(Role::Condition, &path.text)],
+        is_stricter: false,
+    })
+}
+
 impl Decode for Stream {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
         let request = match &*event.function() {
@@ -444,16 +467,9 @@ impl Decode for Stream {
         Ok(Some((request, event.response())))
     }
 
-    /// An expected offset may also be that of the last record, which is a version.
     fn other_roles(&self, schema: &Schema<'_>) -> impl IntoIterator<Item = OtherRoles> {
-        let mut paths = schema.paths.iter();
-        let path = paths.find(|path| path.name == "expectedoffset" && path.is_used())?;
-        let is_open = !schema.declares(Role::ExpectedLength) && !schema.declares(Role::Condition);
-        is_open.then(|| OtherRoles {
-            assumed: vec![FieldRole::new(Role::ExpectedLength, &path.text)],
-            other: vec![FieldRole::new(Role::Condition, &path.text)],
-            is_stricter: false,
-        })
+        let of_sentinel = self.sentinels.other_roles(schema, false);
+        offset_as_version(schema).into_iter().chain(of_sentinel)
     }
 
     fn allows(&self, convention: Convention) -> bool {

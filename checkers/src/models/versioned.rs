@@ -18,6 +18,7 @@ use std::collections::BTreeSet;
 use super::{
     Convention, Options,
     event::{NULL, Value, Version},
+    sentinels::Sentinels,
     shared_array::Array,
     written::Written,
 };
@@ -80,12 +81,7 @@ pub(super) struct Versioned {
     field_of_texts: Option<String>,
     /// Whether such a text ends with a returned version. Any other single one is rather meant not to match.
     has_numbered_text: bool,
-    /// The first condition of -1, null or nothing that may require an absent key, and the first that may also be filled in.
-    sentinel: Option<Value>,
-    filler: Option<Value>,
-    /// Whether a `cas` has the latter, and whether some write requires an absent key in another way.
-    has_filled_cas: bool,
-    expects_absence: bool,
+    sentinels: Sentinels,
     /// The name of a `cas` that has a pair as its value, whether any has a field for a condition, and whether there is any.
     cas_of_pair: Option<String>,
     has_conditional_cas: bool,

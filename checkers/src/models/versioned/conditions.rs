@@ -9,10 +9,7 @@ use crate::{
     import::{FieldRole, OtherRoles, absent::is_zeros, outcome::is_false, roles::Role},
     models::{
         Convention,
-        conditions::{
-            declared_texts, existence, is_declared_text, is_forced, is_if_absent,
-            number_after_word, number_within,
-        },
+        conditions::{declared_texts, is_forced, is_if_absent, number_after_word, number_within},
         event::{Event, NULL, REQUEST, Value, Version, value},
         schema::Schema,
     },
@@ -95,42 +92,6 @@ impl Versioned {
                 self.has_numbered_text |= number_after_word(version)
                     .is_some_and(|number| self.returned.contains(&Version::Number(number)));
             }
-        }
-    }
-
-    /// Notes a write whose condition is -1, null, empty or left out, if that may require an absent key.
-    pub(super) fn note_sentinel(
-        &mut self,
-        event: &Event<'_>,
-        expected: Option<&Version>,
-        is_put: bool,
-    ) {
-        if let Some(version) = expected {
-            self.expects_absence |= *version == ABSENT;
-            return;
-        }
-        let condition = event.peek(REQUEST, Role::Condition);
-        let (if_absent, if_present) = existence(event);
-        self.expects_absence |= if_absent;
-        let text = match condition.map(|(_, condition)| condition) {
-            Some(Raw(text @ ("-1" | "null"))) => text,
-            Some(Raw("\"\"")) | None if is_put && !is_forced(event) => "",
-            _ => return,
-        };
-        if is_declared_text(event, text) || text != "-1" && (if_absent || if_present) {
-            return;
-        }
-        let path = condition.map(|(path, _)| path);
-        // A put without a condition is not rejected.
-        let is_rejected = event.is_rejected() && !event.is_missing();
-        // A declared field has no usual meaning, but recorders fill one at the top for all functions.
-        let is_declared = event.schema.declares(Role::Condition);
-        let is_nested = !text.is_empty() && path.is_some_and(|path| path.text.contains('.'));
-        if is_rejected || is_declared && (text == "-1" || is_nested) {
-            self.sentinel.get_or_insert_with(|| text.into());
-        } else if is_declared && is_put && event.options.leaves_open(Convention::Usual) {
-            self.filler.get_or_insert_with(|| text.into());
-            self.has_filled_cas |= event.function() == "cas";
         }
     }
 
@@ -217,29 +178,6 @@ impl Versioned {
     pub(super) fn field_without_match(&self) -> Option<&str> {
         let path = self.field_of_texts.as_deref();
         path.filter(|_| self.never_matches() && !self.compares_values())
-    }
-
-    /// The reading in which a condition of -1, null or nothing requires an absent key.
-    pub(super) fn absent_by_sentinel(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
-        // Beside another way to require that, or a function for conditions, an empty one is only filled in.
-        let is_open = !self.expects_absence && (self.has_filled_cas || !self.has_conditional_cas);
-        let text = self
-            .sentinel
-            .as_ref()
-            .or(self.filler.as_ref().filter(|_| is_open))?;
-        let mut paths = schema.paths.iter();
-        let path =
-            paths.find(|path| path.has_role(Role::Condition) && path.is_read[REQUEST].get())?;
-        // That name may also be for a value.
-        if path.name == "expected" && !schema.declares(Role::Condition) {
-            return None;
-        }
-        let flag = |role| vec![FieldRole::of_text(role, &path.text, text)];
-        Some(OtherRoles {
-            assumed: flag(Role::Force),
-            other: flag(Role::IfAbsent),
-            is_stricter: true,
-        })
     }
 
     /// The other roles that the field of conditions may have.

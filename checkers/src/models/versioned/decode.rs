@@ -311,7 +311,8 @@ impl Versioned {
             self.demand_flag(event, &written);
         }
         self.note_condition(event, expected.as_ref());
-        self.note_sentinel(event, expected.as_ref(), written != NULL);
+        let expects_absent = expected.as_ref().map(|version| *version == ABSENT);
+        self.sentinels.note(event, expects_absent, written != NULL);
         let mut request = Request::default();
         let has_two_conditions = if_present && (if_absent || expected.is_some());
         if event.is_rejected() && !event.is_missing() && has_two_conditions {
@@ -485,7 +486,7 @@ impl Decode for Versioned {
             .or_else(|| self.results.other_outcomes());
         [
             first,
-            self.absent_by_sentinel(schema),
+            self.sentinels.other_roles(schema, self.has_conditional_cas),
             self.results.silent_creates(),
             self.filled_values(),
         ]
