@@ -5,6 +5,7 @@
 use std::{
     cmp::Ordering,
     collections::{BTreeMap, BTreeSet},
+    time::Duration,
 };
 
 use crdts::{CmRDT, CvRDT, Orswot, orswot};
@@ -19,7 +20,10 @@ use sibcheck::{
 };
 
 pub(crate) fn check() -> Check {
-    Check::new().results(concat!(env!("CARGO_TARGET_TMPDIR"), "/libraries"))
+    // The reports must not depend on how busy the machine is.
+    Check::new()
+        .results(concat!(env!("CARGO_TARGET_TMPDIR"), "/libraries"))
+        .shrink_for(Duration::from_hours(1))
 }
 
 #[track_caller]

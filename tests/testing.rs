@@ -47,6 +47,7 @@ fn a_correct_type_holds_and_one_for_other_uses_is_caught_with_a_proof() {
 fn a_shrunk_plan_fails_again_and_passes_on_a_correct_type() {
     let problem = Check::new()
         .seed(700)
+        .shrink_for(std::time::Duration::from_hours(1))
         .replicas::<RegisterMap>()
         .unwrap_err();
     assert!(problem.seed() >= Some(700));

@@ -49,7 +49,7 @@ impl Target for Scripts<'_> {
     fn follow_up(&mut self, finding: Finding, _: &mut Identity) -> Problem {
         let watch = Stopwatch::start();
         let finding = finding.shrunk(&mut self.library, &|| {
-            watch.elapsed() > Finding::SHRINK_TIME
+            watch.elapsed() > self.check.shrink_for.unwrap_or(Finding::SHRINK_TIME)
         });
         let problem = self.check.library_problem(Some(self.seed), &finding);
         if self.search.statistics.scripts == 0 {

@@ -57,6 +57,7 @@ use std::{
     fs,
     marker::PhantomData,
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 use sibcheck_base::{files, interrupt::Interrupt, random::stable_hash};
@@ -118,6 +119,7 @@ pub struct Check {
     results: Option<PathBuf>,
     kept: Option<PathBuf>,
     no_kept: bool,
+    shrink_for: Option<Duration>,
 }
 
 impl Check {
@@ -208,6 +210,13 @@ impl Check {
     #[must_use]
     pub fn no_kept(mut self) -> Self {
         self.no_kept = true;
+        self
+    }
+
+    /// The time limit for shrinking a failure and trying the options of a library: 10 s unless it is given.
+    #[must_use]
+    pub fn shrink_for(mut self, limit: Duration) -> Self {
+        self.shrink_for = Some(limit);
         self
     }
 

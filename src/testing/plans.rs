@@ -99,7 +99,7 @@ impl<S: Subject> Target for Plans<'_, '_, S> {
         let shrunk = reproduce_and_shrink(
             subject,
             &first,
-            Some(SHRINKING),
+            Some(self.check.shrink_for.unwrap_or(SHRINKING)),
             &Interrupt::default(),
             &mut |_, _| {},
         );
