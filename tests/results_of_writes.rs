@@ -641,22 +641,23 @@ fn a_swap_may_return_its_old_value_under_the_name_of_an_expected_one() {
     let history = edn(
         "1 put :value 1 > :ok; 1 cas :old 1 :new 2 > :ok; 1 swap :new 3 > :ok :old X; 1 get > :ok :value 3",
     );
-    let check = |found, more: &str| {
-        verify(
-            "old",
-            &history.replace('X', found),
-            &format!("--function put=swap {more}"),
-        )
-    };
-    let ignored = "--field put:ignore=old --field delete:ignore=old --field get:ignore=old";
-    for (found, advice, code) in [
-        ("2", ignored, 0),
-        ("1", "replaced-value=old", 1),
-        ("7", ignored, 1),
-    ] {
-        check(found, "").expect(3, &[advice]);
-        check(found, "--field replaced-value=old").expect(code, &[]);
-        check(found, ignored).expect(0, &[]);
+    for name in ["old", "from"] {
+        let check = |found, more: &str| {
+            verify(
+                "old",
+                &history.replace('X', found).replace("old", name),
+                &format!("--function put=swap {more}"),
+            )
+        };
+        let ignored = format!(
+            "--field put:ignore={name} --field delete:ignore={name} --field get:ignore={name}"
+        );
+        let role = format!("replaced-value={name}");
+        for (found, advice, code) in [("2", &ignored, 0), ("1", &role, 1), ("7", &ignored, 1)] {
+            check(found, "").expect(3, &[advice]);
+            check(found, &format!("--field {role}")).expect(code, &[]);
+            check(found, &ignored).expect(0, &[]);
+        }
     }
 }
 
@@ -677,4 +678,18 @@ fn an_empty_condition_may_require_an_empty_stream() {
     check(wrong, "").expect(3, &["if-absent", "force"]);
     check(wrong, role).expect(1, &[]);
     check(wrong, "--field force=if_version=").expect(0, &[]);
+}
+
+#[test]
+fn a_described_file_needs_a_role_for_a_field_that_other_objects_know() {
+    let check = |more: &str| {
+        check(
+            "value,amount",
+            "put,1, put,2,7 get,2,",
+            &format!("--function put=put {more}"),
+        )
+    };
+    check("").expect(3, &["--field ignore=amount"]);
+    check("--field ignore=amount").expect(0, &[]);
+    check("--field replaced-value=amount").expect(1, &[]);
 }

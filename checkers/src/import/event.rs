@@ -12,6 +12,7 @@ use super::{
     micro_ops::first_verb,
     moment::Moment,
     outcome::{self, Source},
+    roles::is_old_field,
     spelling::Key,
 };
 use crate::history::Name;
@@ -328,10 +329,9 @@ impl Event {
         let function = function.or_else(|| has_steps(fields).then_some(Function::Txn));
         let mut versions = fields.object_of(&Column::OF_VERSIONS);
         match (fields.spelling(Column::Expected), function) {
-            (
-                Some("expected" | "expect" | "compare"),
-                None | Some(Function::Write | Function::Delete),
-            ) if versions.is_none() => {
+            (Some(name), None | Some(Function::Write | Function::Delete))
+                if versions.is_none() && !is_old_field(name) =>
+            {
                 versions = fields
                     .get(Column::Expected)
                     .map(|Raw(expected)| format!("{{\"expected\":{expected}}}").into());

@@ -77,7 +77,7 @@ impl Remark {
             let column = Column::named(name);
             !["", Self::SUMS, Self::WRITE_VALUES, Self::EMPTY_RESULTS].contains(name)
                 && column.is_none_or(|(column, _)| {
-                    column == Column::Index
+                    matches!(column, Column::Index | Column::Amount)
                         || Column::OF_VERSIONS.contains(&column)
                         || is_old_field(name)
                 })

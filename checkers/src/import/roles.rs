@@ -368,9 +368,11 @@ pub struct OtherRoles {
     pub is_stricter: bool,
 }
 
-/// Whether a field with this name has what a compare-and-set expects, but may have what another write has replaced.
+/// Whether a field with this name has what a compare-and-set expects, but is no condition of another write. There it may
+/// have the replaced value.
 pub fn is_old_field(name: &str) -> bool {
-    Role::of_column(name) == Some(Role::Expected) && plain(name).starts_with("old")
+    Role::of_column(name) == Some(Role::Expected)
+        && !matches!(&*plain(name), "expected" | "expect" | "compare")
 }
 
 /// Whether the user's word is the name of a field. Reports name known fields in small letters, without separators.

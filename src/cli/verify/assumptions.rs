@@ -178,11 +178,14 @@ fn without_reading(
         let mut fields = arguments.fields.iter();
         !fields.any(|field| field.only_function().is_none() && field.covers(name))
     });
+    let is_register = reading
+        .judged()
+        .is_some_and(|judged| judged.object() == "register");
     let mut ignored = Vec::new();
     for name in &names {
         let field = FieldRole::new(Role::Ignore, name);
         // A register's compare-and-set needs that field.
-        if reading.model.is_none() && is_old_field(name) {
+        if is_register && is_old_field(name) {
             ignored.extend(
                 ["put", "delete", "get"].map(|only| Flag::Field(field.clone().only_for(only))),
             );
