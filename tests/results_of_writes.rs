@@ -693,3 +693,13 @@ fn a_described_file_needs_a_role_for_a_field_that_other_objects_know() {
     check("--field ignore=amount").expect(0, &[]);
     check("--field replaced-value=amount").expect(1, &[]);
 }
+
+#[test]
+fn appends_may_return_any_code_of_success() {
+    for code in [200, 202] {
+        for (length, exit) in [(2, 0), (1, 1)] {
+            let rows = format!("append,a,{code} append,b,{code} length,,{length}");
+            check("value,result", &rows, "--model stream --convention usual").expect(exit, &[]);
+        }
+    }
+}

@@ -143,6 +143,11 @@ pub(super) fn specific(said: Raw<'_>) -> Option<Ending> {
     })
 }
 
+/// Whether a status says that an operation has succeeded.
+pub(crate) fn is_success(said: Raw<'_>) -> bool {
+    Kind::of(said) == Some(Kind::Ok)
+}
+
 /// Whether a status or an error says that a key does not exist.
 pub(super) fn is_not_found(said: Raw<'_>) -> bool {
     specific(said) == Some(Ending::Rejected(Rejection::Missing))

@@ -20,15 +20,16 @@ use super::{
 };
 use crate::{
     history::TimeNs,
-    import::{FieldRole, OtherRoles, outcome::plain, roles::Role},
+    import::{
+        FieldRole, OtherRoles,
+        outcome::{is_success, plain},
+        roles::Role,
+    },
     sequential::{Call, Model, Step},
 };
 
 /// How the refusal of an append begins that a read contradicts.
 pub(super) const READ_LATER: &str = "a read shows";
-
-/// The codes with which HTTP acknowledges a write. If all appends return these, none has returned the first length.
-const SUCCESS_CODES: [i64; 3] = [200, 201, 204];
 
 /// The fewest appends that may show versions under the usual names to count otherwise.
 const MIN_FOR_OTHER_COUNT: usize = 10;
@@ -260,9 +261,10 @@ impl Stream {
             .is_none()
             .then(|| size_by_result(event, count))
             .flatten();
-        let code = by_result.and(event.result()).and_then(Raw::as_i64);
-        let may_be_code =
-            code.is_some_and(|code| SUCCESS_CODES.contains(&code) && count < code.into());
+        // If all appends return a code of success, none has returned the first length.
+        let may_be_code = by_result
+            .and(event.result())
+            .is_some_and(|code| is_success(code) && integer(code).is_ok_and(|code| count < code));
         self.has_lengths |= by_result.is_some() && !may_be_code;
         Ok(Some(Request::Append(Append {
             key: event.key,
