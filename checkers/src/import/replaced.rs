@@ -198,17 +198,16 @@ pub(super) struct Swaps<'a> {
 impl Swaps<'_> {
     /// What a rejected write may have found.
     fn result_of_rejection<'o>(&self, write: &'o Operation, are_pairs: bool) -> Option<Raw<'o>> {
-        let is_rejected =
-            matches!(write.marks.ending, Ending::Rejected(why) if why != Rejection::Missing);
+        if !matches!(write.marks.ending, Ending::Rejected(why) if why != Rejection::Missing) {
+            return None;
+        }
         let swap = expected_and_new(write, are_pairs);
         let expected = swap.filter(|_| write.function == Function::CompareAndSet);
         let request = expected
             .map(|[expected, _]| expected)
             .into_iter()
             .chain(written(write, are_pairs));
-        replaced(write).filter(|value| {
-            is_rejected && may_be_found(*value, request, self.outcomes.iter().copied())
-        })
+        replaced(write).filter(|value| may_be_found(*value, request, self.outcomes.iter().copied()))
     }
 
     /// A value as JSON, unless it stands for none.

@@ -34,20 +34,15 @@ fn is_set(event: &Event<'_>, role: Role) -> bool {
     fields.filter(|field| field.role == role).any(matches)
 }
 
-/// Whether a condition is one of the texts that the user has named, and so no version.
-pub(super) fn is_declared_text(event: &Event<'_>, condition: &str) -> bool {
-    let roles = [Role::IfAbsent, Role::IfPresent, Role::Force].into_iter();
-    let mut texts = roles.flat_map(|role| declared_texts(event, role));
-    texts.any(|text| text == condition)
-}
-
-/// Whether the user has given a role to the very text that a request has in its field for conditions.
+/// Whether the user has given a role to what a request has in its field for conditions, or to its lack. That is then no version.
 pub(super) fn has_declared_condition(event: &Event<'_>) -> bool {
     let mut fields = event.options.fields.iter();
-    let condition = event.peek(REQUEST, Role::Condition);
-    condition.is_some_and(|(path, own)| {
-        fields.any(|field| field.is_at(&path.text) && field.has_text(own) == Some(true))
-    })
+    match event.peek(REQUEST, Role::Condition) {
+        Some((path, own)) => {
+            fields.any(|field| field.is_at(&path.text) && field.has_text(own) == Some(true))
+        }
+        None => fields.any(FieldRole::names_empty_text),
+    }
 }
 
 /// Whether a write ignores its conditions.

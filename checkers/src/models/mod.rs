@@ -211,7 +211,7 @@ impl BuiltIn {
             }
             Self::Counter => self.run(counter::Counter::new(options), history, budget, options),
             Self::Set => self.run(set::Set::new(&history), history, budget, options),
-            Self::Stream => self.run(stream::Stream::default(), history, budget, options),
+            Self::Stream => self.run(stream::Stream::new(options), history, budget, options),
             Self::MultiRegister => self.run(
                 multi_register::MultiRegister::default(),
                 history,

@@ -4,7 +4,7 @@ use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
     Convention,
-    conditions::{existence, is_declared_text, is_forced},
+    conditions::{existence, has_declared_condition, is_forced},
     event::{Event, REQUEST, Value},
     schema::Schema,
 };
@@ -36,7 +36,7 @@ impl Sentinels {
             Some(Raw("\"\"")) | None if is_put && !is_forced(event) => "",
             _ => return,
         };
-        if is_declared_text(event, text) || text != "-1" && (if_absent || if_present) {
+        if has_declared_condition(event) || text != "-1" && (if_absent || if_present) {
             return;
         }
         // A write without a condition is not rejected.

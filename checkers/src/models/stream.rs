@@ -11,8 +11,8 @@ use std::{
 use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
-    Convention, Decode,
-    conditions::{existence, is_declared_text, is_forced},
+    Convention, Decode, Options,
+    conditions::{existence, has_declared_condition, is_forced},
     event::{Event, REQUEST, RESPONSE, Value, integer, unknown, value},
     schema::Schema,
     sentinels::Sentinels,
@@ -194,6 +194,17 @@ impl Model for Stream {
 }
 
 impl Stream {
+    pub(super) fn new(options: &Options) -> Self {
+        let mut roles = options.fields.iter().map(|field| field.role);
+        Self {
+            counts_appends: options
+                .conventions
+                .contains(&Convention::VersionsCountAppends),
+            declares_versions: roles.any(|role| matches!(role, Role::Version | Role::Condition)),
+            ..Self::default()
+        }
+    }
+
     fn append(&self, state: State, append: &Append) -> Step<State> {
         let State { length, appends } = state;
         let differs = |found: Option<Size>| found.is_some_and(|found| state.compare(found).is_ne());
@@ -246,13 +257,7 @@ impl Stream {
         }
         let count = records.len() as i128;
         self.has_batches |= count != 1;
-        self.declares_versions =
-            event.schema.declares(Role::Version) || event.schema.declares(Role::Condition);
         self.appends += 1;
-        self.counts_appends = event
-            .options
-            .conventions
-            .contains(&Convention::VersionsCountAppends);
         let before = new_size(event)?.map(|size| size.before(count));
         let returned = offset(event, RESPONSE, Role::Offset)?
             .map(Size::Records)
@@ -364,9 +369,9 @@ fn expected_size(event: &Event<'_>) -> Result<Option<Size>, String> {
         }
         Some(length) => Ok(Some(Size::Records(integer(length)?))),
         None => {
-            let version = event.given(REQUEST, Role::Condition).filter(|version| {
-                version.0 != "\"*\"" && !is_declared_text(event, &version.as_name())
-            });
+            let version = event
+                .given(REQUEST, Role::Condition)
+                .filter(|version| version.0 != "\"*\"" && !has_declared_condition(event));
             let Some(version) = version else {
                 return Ok(None);
             };

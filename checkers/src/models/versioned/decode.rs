@@ -18,9 +18,7 @@ use crate::{
     },
     models::{
         Convention, Decode, Untested,
-        conditions::{
-            existence, has_declared_condition, is_declared_text, is_forced, number_within,
-        },
+        conditions::{existence, has_declared_condition, is_forced, number_within},
         event::{Event, NULL, REQUEST, RESPONSE, Value, Version, unknown, value},
         schema::{Path, Schema},
     },
@@ -203,11 +201,9 @@ impl Versioned {
         };
         let returned =
             returned.filter(|_| place(RESPONSE, Role::Version) != place(REQUEST, Role::Condition));
-        let expected = named.or(bare).filter(|version| match version {
-            Version::Tag(tag) => !is_declared_text(event, tag),
-            Version::Number(_) => !has_declared_condition(event),
-        });
-        let expected = expected.filter(|_| !is_forced(event));
+        let expected = named
+            .or(bare)
+            .filter(|_| !has_declared_condition(event) && !is_forced(event));
         (expected, returned)
     }
 
