@@ -366,6 +366,17 @@ fn a_put_that_has_not_swapped_may_be_rejected() {
     }
     check("value,swapped", "put,2,false put,6,false get,6,false", "").expect(0, &[]);
     check("value,swapped", "put,2,false put,6,false get,2,false", "").expect(1, &[]);
+    for (rows, codes) in [
+        ("put,2,false get,,false", [1, 0]),
+        ("put,2,false get,,", [1, 0]),
+        ("put,2,false get,2,", [0, 1]),
+    ] {
+        for (name, code) in ["ok", "rejected"].into_iter().zip(codes) {
+            let outcome = format!("--outcome 'put:{name}=swapped=false'");
+            check("value,swapped", rows, "").expect(3, &[&outcome]);
+            check("value,swapped", rows, &format!("{outcome} --initial null")).expect(code, &[]);
+        }
+    }
 }
 
 #[test]
@@ -653,7 +664,9 @@ fn a_swap_may_return_its_old_value_under_the_name_of_an_expected_one() {
             "--field put:ignore={name} --field delete:ignore={name} --field get:ignore={name}"
         );
         let role = format!("replaced-value={name}");
-        for (found, advice, code) in [("2", &ignored, 0), ("1", &role, 1), ("7", &ignored, 1)] {
+        // One number that fits suggests the role only under the plainer name.
+        let fitting = if name == "old" { &role } else { &ignored };
+        for (found, advice, code) in [("2", &ignored, 0), ("1", fitting, 1), ("7", &ignored, 1)] {
             check(found, "").expect(3, &[advice]);
             check(found, &format!("--field {role}")).expect(code, &[]);
             check(found, &ignored).expect(0, &[]);

@@ -78,7 +78,8 @@ impl FalseFlags {
     }
 
     /// Lets puts and deletes succeed in spite of a false `swapped`, which typed languages fill in for all functions.
-    /// Unless all have it, returns the other reading for each such function. That is stricter if its own flags differ.
+    /// Returns the other reading for each such function, unless all have the flag and reads show that they have written.
+    /// That is stricter if its own flags differ, or if neither a read nor a compare-and-set shows that the flag is filled in.
     pub(super) fn accept_unswapped(
         &self,
         operations: &mut Operations,
@@ -92,6 +93,15 @@ impl FalseFlags {
             .filter(|field| field.meant_function().is_some());
         let names: Vec<_> = names.cloned().collect();
         let (mut unswapped, mut swapped) = (BTreeSet::new(), BTreeSet::new());
+        let not_swapped = Ending::Rejected(Rejection::NotSwapped);
+        let is_filled = operations.list.iter().any(|each| match each.function {
+            Function::Read => each.marks.ending == not_swapped,
+            function => function == Function::CompareAndSet,
+        });
+        let has_values = operations.list.iter().any(|each| {
+            let found = Access::of(operations, each).found;
+            each.function == Function::Read && found.is_some_and(|value| !value.is_null())
+        });
         for Operation {
             function, marks, ..
         } in &mut operations.list
@@ -102,14 +112,14 @@ impl FalseFlags {
                 _ => continue,
             };
             let name = FieldRole::name_with_alias(&names, marks.alias).unwrap_or(usual);
-            if marks.ending == Ending::Rejected(Rejection::NotSwapped) {
+            if marks.ending == not_swapped {
                 marks.ending = Ending::Succeeded;
                 unswapped.insert(name);
             } else if marks.ending == Ending::Succeeded {
                 swapped.insert(name);
             }
         }
-        if swapped.is_empty() {
+        if swapped.is_empty() && is_filled && has_values {
             return Vec::new();
         }
         let remark = |name: &str| {
@@ -118,7 +128,7 @@ impl FalseFlags {
             let roles = OtherRoles {
                 assumed: vec![rejection.as_success().into()],
                 other: vec![rejection.into()],
-                is_stricter: swapped.contains(name),
+                is_stricter: swapped.contains(name) || !is_filled,
             };
             Remark::assumption("filled_flag", text, roles)
         };
