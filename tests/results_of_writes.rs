@@ -716,3 +716,19 @@ fn appends_may_return_any_code_of_success() {
         }
     }
 }
+
+#[test]
+fn a_violation_says_how_rejections_and_versions_were_read() {
+    let full = |outcome: &str| {
+        let flags = format!("--model set --outcome {outcome}=error=Full");
+        check("value,error", "add,a, add,b,Full read,[\"a\"],", &flags)
+    };
+    full("rejected").expect(1, &["--outcome failed=PATH=TEXT"]);
+    full("failed").expect(0, &[]);
+    let stream = |more: &str| {
+        let flags = format!("--model stream {more}");
+        check("value,if_version", "append,a,1 append,b,2", &flags)
+    };
+    stream("").expect(1, &["versions-from-two"]);
+    stream("--convention versions-from-two").expect(0, &[]);
+}

@@ -200,7 +200,8 @@ impl Stream {
             counts_appends: options
                 .conventions
                 .contains(&Convention::VersionsCountAppends),
-            declares_versions: roles.any(|role| matches!(role, Role::Version | Role::Condition)),
+            declares_versions: roles
+                .any(|role| matches!(role, Role::Version | Role::Etag | Role::Condition)),
             ..Self::default()
         }
     }

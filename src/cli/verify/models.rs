@@ -7,7 +7,7 @@ use sibcheck_checkers::{
     format::{AnyHistory, read_recorded},
     history::Status,
     import::{
-        self, Format, OtherRoles, Remark, Role, Verbatim, import_verbatim,
+        self, Format, OtherRoles, OutcomeWord, Remark, Role, Verbatim, import_verbatim,
         import_verbatim_with_roles,
     },
     models::{BuiltIn, Checked, Convention, Options, Untested},
@@ -172,6 +172,24 @@ fn limits(model: BuiltIn, options: &Options, checked: &Checked) -> Vec<Remark> {
         assume(
             "starts_at_zero",
             "the counter starts at 0; if not, give --convention preloaded, or record an addition before all other operations",
+        );
+    }
+    if is_violated
+        && model == BuiltIn::Set
+        && options.outcomes.iter().any(OutcomeWord::is_rejection)
+    {
+        assume(
+            "rejections_show_elements",
+            "a change is rejected exactly if it would change nothing; declare other errors with --outcome failed=PATH=TEXT",
+        );
+    }
+    if is_violated
+        && model == BuiltIn::Stream
+        && checked.conventions.contains(&Convention::VersionsFromZero)
+    {
+        assume(
+            "versions_count_records",
+            "a version is the number of records; if not, give --convention versions-from-two or versions-count-appends",
         );
     }
     if !is_violated && model == BuiltIn::Mutex && !checked.has_owners {
