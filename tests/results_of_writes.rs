@@ -732,3 +732,15 @@ fn a_violation_says_how_rejections_and_versions_were_read() {
     stream("").expect(1, &["versions-from-two"]);
     stream("--convention versions-from-two").expect(0, &[]);
 }
+
+#[test]
+fn a_position_that_is_no_offset_is_refused() {
+    let check = |from: &str, more: &str| {
+        let rows = format!("append,a, read,[\"a\"],{from}");
+        check("value,from", &rows, &format!("--model stream {more}"))
+    };
+    for from in ["-1", "0001_0002"] {
+        check(from, "").expect(2, &["--field ignore=PATH"]);
+        check(from, "--field ignore=from").expect(0, &[]);
+    }
+}

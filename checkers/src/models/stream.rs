@@ -287,12 +287,11 @@ impl Stream {
     fn read(&mut self, from: i128, event: &Event<'_>) -> Result<Request, String> {
         let mut end = from;
         for record in event.list()?.map(value) {
-            if end < 0
-                || *self
-                    .records
-                    .entry((event.key, end))
-                    .or_insert_with(|| record.clone())
-                    != record
+            if *self
+                .records
+                .entry((event.key, end))
+                .or_insert_with(|| record.clone())
+                != record
             {
                 return Ok(Request::Differs(end));
             }
@@ -350,7 +349,9 @@ fn size_at(version: Raw<'_>, event: &Event<'_>) -> Result<Option<Size>, String> 
 
 /// The offset with a role, counted from 0.
 fn offset(event: &Event<'_>, side: usize, role: Role) -> Result<Option<i128>, String> {
-    let given = event.given(side, role).map(integer).transpose()?;
+    let given = event.given(side, role).map(integer).transpose().map_err(|problem| {
+        format!("{problem}; an offset counts records, and --field ignore=PATH leaves any other position unchecked")
+    })?;
     Ok(given.map(|number| number.saturating_sub(event.follows(Convention::OffsetsFromOne).into())))
 }
 
@@ -451,7 +452,11 @@ impl Decode for Stream {
                 let from = offset(event, REQUEST, Role::From)?;
                 // Where offsets begin at 1, 0 also means the beginning.
                 let is_start = event.given(REQUEST, Role::From) == Some(Raw("0"));
-                self.read(from.filter(|_| !is_start).unwrap_or(0), event)?
+                let from = from.filter(|_| !is_start).unwrap_or(0);
+                if from < 0 {
+                    return Err("a negative offset may count from the end, or mean the beginning; record the position, or give --field ignore=PATH if all reads start at the beginning".to_owned());
+                }
+                self.read(from, event)?
             }
             "length" | "tail" | "checktail" => {
                 let length = if event.is_missing() {
