@@ -977,3 +977,73 @@ fn a_rejected_read_may_have_found_no_value() {
         verify("read", &lost, &format!("{flags} {failed}")).expect(0, &[]);
     }
 }
+
+#[test]
+fn any_field_of_a_failure_may_say_that_a_key_is_missing() {
+    for (reason, word) in [
+        (r#""statusCode":404"#, "statusCode=404"),
+        (r#""code":"ResourceNotFound""#, "code=ResourceNotFound"),
+        (r#""status":"ResourceNotFound""#, "status=ResourceNotFound"),
+        (r#""error":{"code":404}"#, "error.code=404"),
+        (r#""exception":"KeyError""#, "exception=KeyError"),
+        (r#""result":"ENOENT""#, "result=ENOENT"),
+        (r#""http":{"status":404}"#, "http.status=404"),
+    ] {
+        let put = r#"{"type":"invoke","client":1,"f":"put","value":1}
+            {"type":"ok","client":1}
+            {"type":"invoke","client":1,"f":"get"}
+            {"type":"ok","client":1,"value":1}"#;
+        let get = format!(
+            r#"{{"type":"invoke","client":1,"f":"get"}}
+            {{"type":"fail","client":1,{reason}}}"#
+        );
+        for model in ["", "--model revisioned"] {
+            let (right, wrong) = (format!("{get}\n{put}"), format!("{put}\n{get}"));
+            let [missing, failed] =
+                ["missing", "failed"].map(|name| format!("{model} --outcome {name}={word}"));
+            verify("reason", &right, model).expect(0, &[]);
+            verify("reason", &right, &missing).expect(0, &[]);
+            verify("reason", &wrong, model).expect(3, &[&format!("missing={word}")]);
+            verify("reason", &wrong, &missing).expect(1, &[]);
+            verify("reason", &wrong, &failed).expect(0, &[]);
+        }
+    }
+}
+
+#[test]
+fn any_field_of_a_failure_may_say_that_a_condition_was_false() {
+    let history = "1 put :value 1 > :ok :version 1; 1 get > :ok :value 1 :version 1; \
+                   1 put :value 2 :if_version X > :fail :NAME 412";
+    let check = |version, name, more: &str| {
+        let history = edn(&history.replace('X', version).replace("NAME", name));
+        verify("reason", &history, &format!("--model revisioned {more}"))
+    };
+    let rejected = "--outcome 'rejected=code=412'";
+    check("7", "code", "").expect(0, &[]);
+    check("1", "code", "").expect(3, &[rejected]);
+    check("1", "code", rejected).expect(1, &[]);
+    check("1", "millis", "").expect(0, &[]);
+}
+
+#[test]
+fn a_declared_field_may_say_that_a_key_is_missing() {
+    let history = edn(
+        r#"1 put :value 1 > :ok; 1 get > :ok :value 1; 1 get > :fail :code "ResourceNotFound""#,
+    );
+    for role in ["status", "output"] {
+        let check = |more: &str| verify("reason", &history, &format!("--field {role}=code {more}"));
+        let missing = "--outcome 'missing=code=ResourceNotFound'";
+        check("").expect(3, &[missing]);
+        check(missing).expect(1, &[]);
+    }
+}
+
+#[test]
+fn an_earlier_word_for_absence_does_not_hide_a_later_one() {
+    let history = edn(
+        r#"1 get > :fail :why "leader not found"; 1 put :value 1 > :ok; 1 get > :ok :value 1; 1 get > :fail :code 404"#,
+    );
+    for more in ["", "--outcome failed=why=leader"] {
+        verify("reason", &history, more).expect(3, &["missing=code=404"]);
+    }
+}

@@ -184,17 +184,19 @@ impl Batch {
 
     /// Notes the error of the last event. Jepsen's clients decide themselves what one has shown.
     fn note_error(&mut self, fields: &Fields) {
-        if let Some(Ok(event)) = self.events.last() {
-            self.extras
-                .errors
-                .note_container(fields, event.marks.ending);
+        let Some(Ok(event)) = self.events.last() else {
+            return;
+        };
+        if event.kind == Kind::Invoke {
+            return;
         }
-        if (self.of_records || !self.is_edn())
-            && let Some(Ok(event)) = self.events.last()
-        {
-            let errors = &mut self.extras.errors;
-            errors.note(event.line, fields, event.marks.ending);
+        let is_jepsen = self.is_edn() && !self.of_records;
+        let (errors, ending) = (&mut self.extras.errors, event.marks.ending);
+        errors.note_container(fields, ending);
+        if !is_jepsen {
+            errors.note(event.line, fields, ending);
         }
+        errors.note_reasons(fields, ending, is_jepsen);
     }
 
     pub(super) fn fault(&mut self, fault: Fault) {

@@ -253,6 +253,8 @@ pub(super) struct Fields {
     values: [(usize, usize, usize); SPELLINGS.len()],
     /// The names of the fields that are not kept.
     unknown: Vec<Name>,
+    /// The fields without a column: the place of each among the unknown names, and that of its value in the text.
+    others: Vec<(usize, usize, usize)>,
     /// All fields as the members of a JSON object, each after a comma, if they are wanted.
     pub(super) verbatim: Option<String>,
     /// The columns that are among them under the names that models get.
@@ -272,6 +274,7 @@ impl Fields {
     pub(super) fn clear(&mut self) {
         self.text.clear();
         self.unknown.clear();
+        self.others.clear();
         self.verbatim.iter_mut().for_each(String::clear);
         self.columns = Columns::default();
         self.for_models = Columns::default();
@@ -383,6 +386,7 @@ impl Fields {
             _ => true,
         };
         let Some((column, place)) = spelled.filter(fits) else {
+            self.others.push((self.unknown.len(), start, end));
             self.unknown.push(name.trim_start_matches(':').into());
             return true;
         };
@@ -411,6 +415,12 @@ impl Fields {
 
     pub(super) fn unknown(&self) -> &[Name] {
         &self.unknown
+    }
+
+    /// The names and the values of the fields without a column.
+    pub(super) fn others(&self) -> impl Iterator<Item = (&str, Raw<'_>)> {
+        let places = self.others.iter();
+        places.map(|&(name, start, end)| (self.unknown[name].as_str(), Raw(&self.text[start..end])))
     }
 
     #[inline]

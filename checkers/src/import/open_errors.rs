@@ -1,7 +1,7 @@
 //! Finds errors that may be a store's way to say that a key does not exist, or that a condition was false. Such a response
 //! could show a violation, while an operation that has timed out shows nothing.
 
-use std::{collections::BTreeMap, slice};
+use std::collections::BTreeMap;
 
 use sibcheck_checkers_core::{
     ending::{Ending, Rejection},
@@ -9,12 +9,13 @@ use sibcheck_checkers_core::{
 };
 
 use super::{
-    OtherRoles, OutcomeWord, Remark,
+    FieldRole, OtherRoles, OutcomeWord, Remark, Role,
     access::suggested_absence,
     columns::{Column, Fields},
     containers::container_word,
     false_flags::FalseFlags,
-    outcome::{has_timed_out, is_error, is_of_transport, plain, said_within},
+    outcome::{has_timed_out, is_error, is_of_transport, plain, said_within, specific},
+    outcome_words::is_result_field,
     pairing::Operations,
     sign_words::stem,
 };
@@ -23,15 +24,17 @@ use crate::shown;
 /// The most errors that are kept. Keys are absent at the beginning of a history.
 const MAX_ERRORS: usize = 64;
 
-/// The most words for rejections that are kept, and parts of such words.
-const MAX_REJECTIONS: usize = 4;
+/// The most words for absence that are kept, and the most for rejections.
+const MAX_WORDS: usize = 4;
+
+/// Parts of the words for rejections.
 const REJECTIONS: &str = "already concurrency condition conflict duplicate mismatch wrongexpected";
 
 /// The errors of a file whose meaning is not known.
 #[derive(Debug, Default)]
 pub(super) struct OpenErrors {
-    /// The first that has words for absence. They may also be about a host or a table.
-    worded: Option<OutcomeWord>,
+    /// The first that have words for absence. They may also be about a host or a table.
+    absences: Vec<OutcomeWord>,
     /// The first that have words for a rejection, and have left the outcome open.
     rejections: Vec<OutcomeWord>,
     /// Whether one that was read as absence names a container.
@@ -66,7 +69,7 @@ fn words_of_absence(error: &str) -> Option<&str> {
     ];
     let is_name = |word: &&str| {
         let word = plain(word);
-        matches!(&*word, "miss" | "absent")
+        matches!(&*word, "miss" | "absent" | "enoent" | "keyerror")
             || ["notfound", "notexist", "nosuch", "cachemiss"]
                 .iter()
                 .any(|part| word.contains(part))
@@ -83,6 +86,42 @@ fn error_within(fields: &Fields) -> Option<(&'static str, String)> {
     })
 }
 
+/// The outcome that a field of a failure may give as its reason: 404 or 412 as a code, or such words.
+fn reason(path: &str, value: Raw<'_>) -> Option<OutcomeWord> {
+    let name = plain(path);
+    let is_of_codes = ["code", "err", "http", "status"]
+        .iter()
+        .any(|part| name.contains(part));
+    if !value.is_string() && !is_of_codes && !is_result_field(path) {
+        return None;
+    }
+    match specific(value) {
+        Some(Ending::Rejected(Rejection::Missing)) => {
+            Some(OutcomeWord::absence(path, &value.as_name()))
+        }
+        Some(Ending::Rejected(_)) => Some(OutcomeWord::rejection(path, &value.as_name())),
+        _ => Some(OutcomeWord::absence(
+            path,
+            words_of_absence(value.is_string().then_some(value.0)?)?,
+        )),
+    }
+}
+
+/// The same for a field and its members.
+fn reasons<'f>((name, value): (&'f str, Raw<'f>)) -> impl Iterator<Item = OutcomeWord> + 'f {
+    let members = value.fields().filter_map(move |(member, value)| {
+        reason(&format!("{name}.{}", member.trim_start_matches(':')), value)
+    });
+    reason(name, value).into_iter().chain(members)
+}
+
+/// Whether the user or the recorder has said that the outcome of a completion is unknown.
+fn is_declared_unknown(fields: &Fields) -> bool {
+    [Column::Type, Column::Status]
+        .iter()
+        .any(|column| matches!(fields.get(*column), Some(Raw("\"info\"" | "\":info\""))))
+}
+
 /// An error as a sign of an unknown outcome, if it has words.
 fn unexplained((name, error): (&str, Raw<'_>)) -> Option<OutcomeWord> {
     let word = OutcomeWord::rejection(name, &stem(error));
@@ -96,10 +135,7 @@ impl OpenErrors {
         if !matches!(ending, Ending::Unknown | Ending::Failed) {
             return;
         }
-        let is_declared = [Column::Type, Column::Status]
-            .iter()
-            .any(|column| matches!(fields.get(*column), Some(Raw("\"info\""))));
-        let error = error_within(fields).filter(|_| !is_declared);
+        let error = error_within(fields).filter(|_| !is_declared_unknown(fields));
         let error = error.as_ref().map(|(name, text)| (*name, Raw(text)));
         if ending == Ending::Unknown
             && self.unexplained.is_none()
@@ -115,14 +151,29 @@ impl OpenErrors {
         };
         let is_open = ending == Ending::Unknown && !is_of_transport(error.0);
         let rejection = word_of_rejection(error.0).filter(|_| is_open);
-        self.add_rejection(rejection.map(|word| OutcomeWord::rejection(name, word)));
+        self.add_words(rejection.map(|word| OutcomeWord::rejection(name, word)));
         if let Some(words) = words_of_absence(error.0) {
-            self.worded
-                .get_or_insert_with(|| OutcomeWord::absence(name, words));
+            self.add_words([OutcomeWord::absence(name, words)]);
         } else if self.others.len() < MAX_ERRORS && !is_of_transport(error.0) {
             let word = OutcomeWord::absence(name, &stem(error));
             self.others.insert(line, word);
         }
+    }
+
+    /// Notes what the other fields of a completion that has shown nothing say. Jepsen's clients decide themselves what an
+    /// error has shown.
+    pub(super) fn note_reasons(&mut self, fields: &Fields, ending: Ending, is_jepsen: bool) {
+        if !matches!(ending, Ending::Unknown | Ending::Failed) || is_declared_unknown(fields) {
+            return;
+        }
+        let named = |column| fields.spelling(column).zip(fields.get(column));
+        let errors = [Column::Error, Column::Exception, Column::Value]
+            .into_iter()
+            .filter(|_| !is_jepsen);
+        let known = errors
+            .chain([Column::Status, Column::Output])
+            .filter_map(named);
+        self.add_words(known.chain(fields.others()).flat_map(reasons).next());
     }
 
     /// Notes whether the error of a completion that has found nothing names a container.
@@ -134,23 +185,27 @@ impl OpenErrors {
                     .is_some_and(|error| container_word(error).is_some());
     }
 
-    fn add_rejection(&mut self, word: Option<OutcomeWord>) {
-        let has_room = self.rejections.len() < MAX_REJECTIONS;
-        let new = word.filter(|word| has_room && !self.rejections.contains(word));
-        self.rejections.extend(new);
+    fn add_words(&mut self, words: impl IntoIterator<Item = OutcomeWord>) {
+        for word in words {
+            let kept = if word.is_rejection() {
+                &mut self.rejections
+            } else {
+                &mut self.absences
+            };
+            if kept.len() < MAX_WORDS && !kept.contains(&word) {
+                kept.push(word);
+            }
+        }
     }
 
     /// Adds those of a later part of the file.
     pub(super) fn add(&mut self, later: &Self) {
-        self.worded = self.worded.take().or_else(|| later.worded.clone());
         self.unexplained = self
             .unexplained
             .take()
             .or_else(|| later.unexplained.clone());
         self.lacks_container |= later.lacks_container;
-        for word in &later.rejections {
-            self.add_rejection(Some(word.clone()));
-        }
+        self.add_words(later.rejections.iter().chain(&later.absences).cloned());
         self.flags.add(&later.flags);
         let room = MAX_ERRORS - self.others.len();
         let others = later.others.iter().take(room);
@@ -159,11 +214,25 @@ impl OpenErrors {
     }
 
     /// The remarks on errors that may say more than a timeout.
-    pub(super) fn remarks(&self, operations: &Operations) -> Vec<Remark> {
-        let absence = self.worded.as_ref();
-        let absence = absence.or_else(|| suggested_absence(&self.others, operations));
-        let rejections = remark("possible_refusal", &self.rejections);
-        let absence = remark("possible_absence", absence.map_or(&[], slice::from_ref));
+    pub(super) fn remarks(&self, operations: &Operations, declared: &[FieldRole]) -> Vec<Remark> {
+        // The import has renamed these fields, but options name those of the file.
+        let in_file = |word: &OutcomeWord| {
+            let moved = declared.iter().find_map(|field| {
+                let mut roles = [Role::Status, Role::Output, Role::Value].into_iter();
+                roles.find_map(|role| word.moved(role.into(), field.path_with(role)?))
+            });
+            moved.unwrap_or_else(|| word.clone())
+        };
+        let suggested = self
+            .absences
+            .is_empty()
+            .then(|| suggested_absence(&self.others, operations));
+        let absences = self.absences.iter().chain(suggested.flatten());
+        let absences = absences.filter_map(|word| remark("possible_absence", &[in_file(word)]));
+        let rejections = remark(
+            "possible_refusal",
+            &self.rejections.iter().map(in_file).collect::<Vec<_>>(),
+        );
         let container = self.lacks_container.then(|| {
             let text = "a 404 about a bucket or the like shows an absent key".to_owned();
             Remark::new(Remark::MISSING_CONTAINER, "assumed", text)
@@ -182,7 +251,7 @@ impl OpenErrors {
         });
         rejections
             .into_iter()
-            .chain(absence)
+            .chain(absences)
             .chain(remark(
                 "possible_answer",
                 &self.flags.other_outcomes(operations),

@@ -291,7 +291,7 @@ pub(super) fn read(
         .map_err(|error| paired.extras.in_own_words(error))?;
     let mut notes = order(operations, format)?;
     let mut remarks = Vec::from_iter(records::no_read_values(operations));
-    remarks.extend(paired.extras.errors.remarks(operations));
+    remarks.extend(paired.extras.errors.remarks(operations, declared));
     remarks.extend(layout.names.remarks(declared));
     let (history, is_empty) = match object {
         Object::Registers => {
@@ -366,7 +366,7 @@ pub(super) fn read_verbatim(
         ..
     } = paired;
     let mut notes = order(&mut operations, format)?;
-    let mut remarks = extras.errors.remarks(&operations);
+    let mut remarks = extras.errors.remarks(&operations, declared);
     remarks.extend(layout.names.remarks(declared));
     let are_pairs = known.options.keyed.unwrap_or(extras.tuples);
     let history = verbatim::interpret(&mut operations, are_pairs);
