@@ -744,3 +744,21 @@ fn a_position_that_is_no_offset_is_refused() {
         check(from, "--field ignore=from").expect(0, &[]);
     }
 }
+
+#[test]
+fn a_put_without_a_condition_may_succeed_with_false() {
+    for (name, role) in [("result", ""), ("added", "--field output=added")] {
+        let [ok, rejected] =
+            ["ok", "rejected"].map(|outcome| format!("--outcome 'set:{outcome}={name}=false'"));
+        let check = |read, more: &str| {
+            let rows = format!("set,x,true set,y,false get,,{read}");
+            let flags = format!("--model revisioned {role} {more}");
+            check(&format!("value,{name}"), &rows, &flags)
+        };
+        check("y", "").expect(3, &[&ok, &rejected]);
+        check("y", &ok).expect(0, &[]);
+        check("y", &rejected).expect(1, &[]);
+        check("x", &ok).expect(1, &[]);
+        check("x", &rejected).expect(0, &[]);
+    }
+}

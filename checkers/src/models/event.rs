@@ -1,6 +1,7 @@
 //! An operation as built-in models read it: its fields by their roles, and how it has ended.
 
 use std::{
+    borrow::Cow,
     cell::{Cell, RefCell},
     fmt,
 };
@@ -202,12 +203,17 @@ impl<'a> Event<'a> {
         self.peek(REQUEST, Role::Start).is_some()
     }
 
-    /// Whether an option for one function applies to it.
-    fn is_of(&self, function: &str) -> bool {
+    /// The name that its function has in the file.
+    pub(super) fn own_name(&self) -> Option<Cow<'a, str>> {
         let own = FieldRole::name_with_alias(&self.options.functions, self.alias);
         let name = || Some(self.peek(REQUEST, Role::Function)?.1.as_name());
-        let name = own.map(Into::into).or_else(name);
-        name.is_some_and(|name| self.schema.functions.includes(function, &name))
+        own.map(Into::into).or_else(name)
+    }
+
+    /// Whether an option for one function applies to it.
+    fn is_of(&self, function: &str) -> bool {
+        self.own_name()
+            .is_some_and(|name| self.schema.functions.includes(function, &name))
     }
 
     /// The declared outcomes that are for its function.
@@ -279,9 +285,27 @@ impl<'a> Event<'a> {
         matches!(self.ending.get(), Ending::Rejected(_))
     }
 
-    /// Takes a success for a rejection, by a result that only its model understands.
+    /// The path that its result has in the file. The import has renamed a declared one.
+    pub(super) fn path_of_result(&self) -> &'a str {
+        let fields = self.options.fields.iter();
+        let mut declared = fields
+            .filter(|field| field.only_function().is_none_or(|only| self.is_of(only)))
+            .filter_map(|field| field.path_with(Role::Output));
+        match self.peek(RESPONSE, Role::Output) {
+            Some((path, _)) => declared.next().unwrap_or(&path.text),
+            None => "value",
+        }
+    }
+
+    /// Takes a success for a rejection, by a result that only its model understands, unless the user has declared that result.
     pub(super) fn reject_if(&self, is_rejected: bool) {
-        if is_rejected && self.ending.get() == Ending::Succeeded {
+        let is_declared = || {
+            let mut words = self
+                .outcomes()
+                .filter(|word| word.is_at(self.path_of_result()));
+            words.any(|word| self.result().is_some_and(|result| word.matches(result)))
+        };
+        if is_rejected && self.ending.get() == Ending::Succeeded && !is_declared() {
             self.ending.set(Ending::Rejected(Rejection::Condition));
         }
     }

@@ -484,6 +484,7 @@ impl Decode for Versioned {
             first,
             self.sentinels.other_roles(schema, self.has_conditional_cas),
             self.results.silent_creates(),
+            self.results.false_successes(),
             self.filled_values(),
         ]
         .into_iter()

@@ -21,6 +21,8 @@ pub(super) struct Results {
     /// The path in which a `setnx` has returned null, and whether one has returned anything else.
     null_of_creates: Option<String>,
     has_other_creates: bool,
+    /// The false result of the first put without a condition that has one, as a sign of a rejection.
+    false_of_put: Option<OutcomeWord>,
 }
 
 /// Whether null at a path is a success: the status or the user says so, or the result is only a part of that field.
@@ -81,6 +83,16 @@ impl Results {
         })
     }
 
+    /// The reading in which a put without a condition says with false that it has replaced a value, or the like.
+    pub(super) fn false_successes(&self) -> Option<OtherRoles> {
+        let word = self.false_of_put.clone()?;
+        Some(OtherRoles {
+            other: vec![word.as_success().into()],
+            assumed: vec![word.into()],
+            is_stricter: false,
+        })
+    }
+
     /// Notes the result of a `setnx`, unless the user or a status says what null means.
     pub(super) fn note_create(&mut self, event: &Event<'_>) {
         let Some((path, result)) = event.peek(RESPONSE, Role::Output) else {
@@ -123,6 +135,10 @@ impl Results {
         if if_absent || needs_key {
             self.has_empty |= is_empty;
             self.has_other |= !is_empty;
+        } else if flag == Some(false) && found.is_none() && self.false_of_put.is_none() {
+            let word = OutcomeWord::rejection(event.path_of_result(), "false");
+            let name = event.own_name().filter(|_| !event.is_declared_success());
+            self.false_of_put = name.map(|name| word.only_for(&name));
         }
         let counts = || !is_empty || !event.follows(Convention::ReturnsNoValue);
         let Some(path) = found else {
