@@ -762,3 +762,18 @@ fn a_put_without_a_condition_may_succeed_with_false() {
         check("x", &rejected).expect(0, &[]);
     }
 }
+
+#[test]
+fn versions_may_restart_after_a_delete_that_returns_one() {
+    let check = |more: &str| {
+        let rows = "put,a,1 put,b,2 delete,,2 put,c,1 get,c,1";
+        check(
+            "value,revision",
+            rows,
+            &format!("--model revisioned {more}"),
+        )
+    };
+    check("").expect(3, &["versions-restart"]);
+    check("--convention versions-restart").expect(0, &[]);
+    check("--convention usual").expect(1, &[]);
+}

@@ -337,11 +337,10 @@ impl Versioned {
                 self.tags
                     .restarted
                     .extend(self.restarts.then_some(event.key));
-                event.follows(if returned.is_some() {
-                    Convention::DeletesHaveVersions
-                } else {
-                    Convention::VersionsRestart
-                });
+                if returned.is_some() {
+                    event.follows(Convention::DeletesHaveVersions);
+                }
+                event.follows(Convention::VersionsRestart);
             } else if returned == Some(ABSENT) {
                 event.follows(Convention::VersionsFromZero);
             }
