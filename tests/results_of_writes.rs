@@ -777,3 +777,19 @@ fn versions_may_restart_after_a_delete_that_returns_one() {
     check("--convention versions-restart").expect(0, &[]);
     check("--convention usual").expect(1, &[]);
 }
+
+#[test]
+fn a_key_may_start_with_a_tag_and_no_value() {
+    let check = |condition, more: &str| {
+        let rows = format!("get,k,,,a put,k,x,a,b get,k,x,,b get,l,,,c put,l,y,{condition},d");
+        check(
+            "key,value,if_match,etag",
+            &rows,
+            &format!("--model revisioned {more}"),
+        )
+    };
+    let both = "--convention preloaded,reads-omit-values";
+    check("c", "").expect(3, &["preloaded", "reads-omit-values"]);
+    check("c", both).expect(0, &[]);
+    check("a", both).expect(1, &[]);
+}

@@ -118,6 +118,8 @@ pub(super) struct Versioned {
     /// The aliases of the reads that have returned a value, and of those that have returned a version without one.
     reading_values: BTreeSet<u8>,
     reading_versions: BTreeSet<u8>,
+    /// Whether a key had a version without a value before its first put.
+    may_start_empty: bool,
     /// The keys that the operations so far have put.
     written_keys: BTreeSet<u32>,
     tags: tags::Tags,

@@ -121,6 +121,7 @@ impl Versioned {
             .extend((found != NULL).then_some(event.alias));
         self.reading_versions
             .extend(has_only_version.then_some(event.alias));
+        self.may_start_empty |= has_only_version && !self.written_keys.contains(&event.key);
         Ok((!(has_only_version && event.follows(Convention::ReadsOmitValues))).then_some(found))
     }
 
@@ -522,10 +523,12 @@ impl Decode for Versioned {
                     .iter()
                     .any(|each| each.may_show_existence() || may_miss(each))
             }
-            Convention::ReadsOmitValues => !self.reading_versions.is_subset(&self.reading_values),
+            Convention::ReadsOmitValues => {
+                self.may_start_empty || !self.reading_versions.is_subset(&self.reading_values)
+            }
             Convention::OmitsFalse => self.has_flags,
             Convention::ReturnsStoredValue => self.has_own_results && !self.has_null_results,
-            Convention::Preloaded => self.has_unwritten && !self.counts,
+            Convention::Preloaded => (self.has_unwritten || self.may_start_empty) && !self.counts,
             _ => true,
         }
     }
