@@ -942,3 +942,18 @@ fn fields_get_the_roles_that_the_user_gives() {
     verify("roles", &twice, "--field if-absent=condition").expect(1, &[]);
     verify("roles", json, "--field colour=n").expect(2, &["the roles are"]);
 }
+
+#[test]
+fn a_version_among_the_arguments_of_a_record_is_not_the_returned_one() {
+    let history = r#"{"op":"put","value":"x","start":1,"end":2,"request":{},"response":{"body":{"version":1}}}
+        {"op":"put","value":"y","start":3,"end":4,"request":{"version":X},"response":{"body":{"version":2}}}"#;
+    let check = |expected, more: &str| {
+        let flags = format!("--model revisioned {more}");
+        verify("arguments", &history.replace('X', expected), &flags)
+    };
+    let role = "--field condition=request.version";
+    check("1", "").expect(0, &[]);
+    check("1", role).expect(0, &[]);
+    check("7", "").expect(3, &[role]);
+    check("7", role).expect(1, &[]);
+}

@@ -135,8 +135,10 @@ impl<'a> Event<'a> {
         let is_alias = |path: &Path| {
             role == Role::Value && path.name != "value" || role == Role::Key && path.name != "key"
         };
+        let is_expected =
+            |path: &Path| side == RESPONSE && role == Role::Version && path.is_argument;
         self.fields(side)
-            .filter(|(path, _)| path.has_role(role) && !is_alias(path))
+            .filter(|(path, _)| path.has_role(role) && !is_alias(path) && !is_expected(path))
             .min_by_key(|(path, value)| {
                 (
                     value.is_null() || role == Role::Condition && value.0 == "\"\"",

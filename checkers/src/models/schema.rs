@@ -46,6 +46,9 @@ const NAMES: [(Role, &str); 15] = [
     (Role::Output, "deleted"),
 ];
 
+/// The names of the objects in which a record has its request.
+const REQUESTS: [&str; 6] = ["args", "arguments", "input", "params", "req", "request"];
+
 /// The depth up to which objects are searched for fields.
 const MAX_DEPTH: usize = 4;
 
@@ -70,6 +73,8 @@ pub(super) struct Path {
     is_declared: bool,
     /// Whether it is within a field that the import has copied to the place of a declared role.
     pub(super) is_copied: bool,
+    /// Whether it is within a request, which a record has on both sides, and the user has given it no role.
+    pub(super) is_argument: bool,
     /// Whether its values are tags, which have no order.
     pub(super) is_tag: bool,
     /// For requests and responses: whether a model has read it, and whether it once said something that was not read.
@@ -288,7 +293,10 @@ impl<'d> Schema<'d> {
         } else {
             depth + 1
         };
+        let is_argument =
+            outer.is_some_and(|outer| outer.is_argument || REQUESTS.contains(&&*outer.name));
         self.paths.push(Path {
+            is_argument: is_argument && !is_declared,
             parent,
             spelling: spelling.into(),
             is_declared,
