@@ -299,12 +299,12 @@ impl<'a> Event<'a> {
         }
     }
 
-    /// Takes a success for a rejection, by a result that only its model understands, unless the user has declared that result.
+    /// Takes a success for a rejection, by a result that only its model understands, unless the user has declared that a success.
     pub(super) fn reject_if(&self, is_rejected: bool) {
         let is_declared = || {
             let mut words = self
                 .outcomes()
-                .filter(|word| word.is_at(self.path_of_result()));
+                .filter(|word| word.is_at(self.path_of_result()) && **word == word.as_success());
             words.any(|word| self.result().is_some_and(|result| word.matches(result)))
         };
         if is_rejected && self.ending.get() == Ending::Succeeded && !is_declared() {
