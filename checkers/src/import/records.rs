@@ -163,8 +163,9 @@ pub(super) fn ending(fields: &Fields, end: Option<Moment>) -> Result<Ending, Str
                 && !is_flag(said) =>
         {
             Err(format!(
-                "expected a status of ok, fail or info, or one that --outcome declares, found {}",
-                Outside(said.to_json())
+                "expected a status of ok, fail or info, or one that --outcome declares, found {}; if the field {} is no status, give it another role with --field",
+                Outside(said.to_json()),
+                fields.spelling(Column::Status).unwrap_or_default()
             ))
         }
         _ => Ok(outcome::ending(Kind::Ok, fields, Source::Record)),
