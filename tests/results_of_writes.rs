@@ -793,3 +793,13 @@ fn a_key_may_start_with_a_tag_and_no_value() {
     check("c", both).expect(0, &[]);
     check("a", both).expect(1, &[]);
 }
+
+#[test]
+fn an_outcome_for_one_name_comes_before_that_for_its_synonyms() {
+    let rows = "change,w,false put,x,true put,y,false get,,y";
+    let roles = "--model revisioned --function put=change --field if-present=op=change";
+    let check = |more: &str| check("value,result", rows, &format!("{roles} {more}"));
+    let rejected = "--outcome change:rejected=result=false";
+    check(&format!("--outcome put:ok=result=false {rejected}")).expect(0, &[]);
+    check(&format!("{rejected} --outcome ok=op=put")).expect(3, &["put:ok=result=false"]);
+}

@@ -12,6 +12,7 @@ use super::{
     micro_ops::first_verb,
     moment::Moment,
     outcome::{self, Source},
+    outcome_words::has_synonyms,
     roles::is_old_field,
     spelling::Key,
 };
@@ -117,7 +118,7 @@ impl Function {
     pub(super) fn covers(only: &str, name: &str) -> bool {
         let function = |name| Self::named(name).map(|(function, _)| function);
         only.eq_ignore_ascii_case(name.trim_start_matches(':'))
-            || matches!(only, "get" | "put" | "delete" | "cas") && function(only) == function(name)
+            || has_synonyms(only) && function(only) == function(name)
     }
 
     /// Whether a name is that of a compare-and-set.

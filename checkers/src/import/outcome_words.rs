@@ -21,6 +21,11 @@ const OUTCOMES: [(&str, &str); 6] = [
     ("mismatch", "\"value-mismatch\""),
 ];
 
+/// Whether an option for a function with this name is for its synonyms too.
+pub(super) fn has_synonyms(function: &str) -> bool {
+    matches!(function, "get" | "put" | "delete" | "cas")
+}
+
 /// The outcome of the completions whose field at a path has some text, such as `rejected=reply=EXISTS`, or
 /// `setnx:rejected=loaded=true` for one function.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -109,11 +114,13 @@ impl OutcomeWord {
         self.path == path
     }
 
-    /// Whether it is for one function, and about the same text as another word for all.
+    /// Whether it is about the same text as another word, but for fewer functions.
     pub fn is_exception_to(&self, other: &Self) -> bool {
-        self.function.is_some()
-            && other.function.is_none()
-            && (&self.path, &self.text) == (&other.path, &other.text)
+        let breadth = |word: &Self| {
+            let function = word.only_function();
+            (function.is_none(), function.is_some_and(has_synonyms))
+        };
+        breadth(self) < breadth(other) && (&self.path, &self.text) == (&other.path, &other.text)
     }
 
     /// The same text within another field, if it is about `field` or a part of it.

@@ -299,13 +299,19 @@ impl<'a> Event<'a> {
         }
     }
 
+    /// The first declared outcome that its result has.
+    pub(super) fn outcome_of_result(&self) -> Option<&'a OutcomeWord> {
+        let mut words = self
+            .outcomes()
+            .filter(|word| word.is_at(self.path_of_result()));
+        words.find(|word| self.result().is_some_and(|result| word.matches(result)))
+    }
+
     /// Takes a success for a rejection, by a result that only its model understands, unless the user has declared that a success.
     pub(super) fn reject_if(&self, is_rejected: bool) {
         let is_declared = || {
-            let mut words = self
-                .outcomes()
-                .filter(|word| word.is_at(self.path_of_result()) && **word == word.as_success());
-            words.any(|word| self.result().is_some_and(|result| word.matches(result)))
+            self.outcome_of_result()
+                .is_some_and(|word| *word == word.as_success())
         };
         if is_rejected && self.ending.get() == Ending::Succeeded && !is_declared() {
             self.ending.set(Ending::Rejected(Rejection::Condition));

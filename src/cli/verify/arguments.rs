@@ -236,14 +236,20 @@ impl Arguments {
         .concat()
     }
 
-    /// The declared outcomes. Of two for one text, the later counts, or that for one function.
+    /// The declared outcomes. Of two for one text, the later counts, or that for fewer functions.
     pub(super) fn outcomes(&self) -> impl Iterator<Item = &OutcomeWord> {
         let is_exception = |word: &&OutcomeWord| {
             self.outcomes
                 .iter()
                 .any(|other| word.is_exception_to(other))
         };
-        let (exceptions, others): (Vec<_>, Vec<_>) = self.outcomes.iter().partition(is_exception);
+        let (mut exceptions, others): (Vec<_>, Vec<_>) =
+            self.outcomes.iter().partition(is_exception);
+        exceptions.sort_by_key(|word| {
+            self.outcomes
+                .iter()
+                .any(|other| other.is_exception_to(word))
+        });
         exceptions.into_iter().chain(others).map(|word| {
             let mut all = self.outcomes.iter();
             all.rfind(|other| other.as_success() == word.as_success())

@@ -137,7 +137,9 @@ impl Results {
             self.has_other |= !is_empty;
         } else if flag == Some(false) && found.is_none() && self.false_of_put.is_none() {
             let word = OutcomeWord::rejection(event.path_of_result(), "false");
-            let name = event.own_name().filter(|_| !event.is_declared_success());
+            let name = event
+                .own_name()
+                .filter(|_| event.outcome_of_result().is_none());
             self.false_of_put = name.map(|name| word.only_for(&name));
         }
         let counts = || !is_empty || !event.follows(Convention::ReturnsNoValue);
