@@ -803,3 +803,20 @@ fn an_outcome_for_one_name_comes_before_that_for_its_synonyms() {
     check(&format!("--outcome put:ok=result=false {rejected}")).expect(0, &[]);
     check(&format!("{rejected} --outcome ok=op=put")).expect(3, &["put:ok=result=false"]);
 }
+
+#[test]
+fn a_set_may_answer_in_the_value_of_a_completion() {
+    for (yes, no) in [("1", "0"), ("7", "nil")] {
+        let check = |last: &str, flags: &str| {
+            let history = format!(
+                "1 add :value 7 > :ok :value {yes}; 1 add :value 7 > :ok :value {no}; \
+                 1 add :value 7 > :ok :value {last}; 1 contains :value 7 > :ok :value 1"
+            );
+            verify("results", &edn(&history), flags)
+        };
+        check(no, "").expect(0, &[]);
+        check("2", "").expect(0, &[]);
+        check(yes, "").expect(3, &["returns-no-value"]);
+        check(yes, "--model set --convention usual").expect(1, &[]);
+    }
+}

@@ -2,9 +2,9 @@
 //!
 //! Java's says true or false, and Redis 1 or 0. Others return the element or null, or reject an operation that changes
 //! nothing. Some return a constant, so a function's results count only if it ever returns 1, or both a yes and a no.
-//! If it only returns 0, the user is asked.
+//! If it only returns 0, the user is asked. A function without a field for results may have them as the values of its completions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use compact_str::CompactString;
 use sibcheck_checkers_core::{
@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     import::{OutcomeWord, is_result_field, outcome::plain, roles::Role},
-    sequential::History,
+    sequential::{Exchange, History},
 };
 
 /// What the responses to one function have said.
@@ -37,6 +37,8 @@ struct Said {
     /// Whether a result is null or an element that is no count, and whether one is anything but null or its element.
     has_elements: bool,
     has_others: bool,
+    /// Whether the values of its completions are its results.
+    returns_as_value: bool,
 }
 
 /// The responses to each function of a file.
@@ -57,15 +59,53 @@ fn rejections<'a>(event: &Event<'a>) -> impl Iterator<Item = &'a OutcomeWord> {
         .filter(|word| word.is_rejection())
 }
 
+/// The plain name of a function.
+fn function(exchange: &Exchange) -> CompactString {
+    plain(Raw(&exchange.request).field("f").unwrap_or(Raw::NULL).0)
+}
+
+/// The field for the result in a response.
+fn result_field(response: Raw<'_>) -> Option<Raw<'_>> {
+    let (_, result) = response.fields().find(|(name, _)| is_result_field(name))?;
+    Some(result)
+}
+
+/// The functions whose completions have no field for a result, but sometimes 1, 0 or null in the place of their element, and
+/// never anything else.
+fn returning_as_value(history: &History) -> BTreeSet<CompactString> {
+    let (mut answering, mut others) = (BTreeSet::new(), BTreeSet::new());
+    for exchange in history.operations.iter().map(|operation| &operation.action) {
+        let has_succeeded = exchange.ending == Some(Ending::Succeeded);
+        let Some(response) = exchange
+            .response
+            .as_deref()
+            .filter(|_| has_succeeded)
+            .map(Raw)
+        else {
+            continue;
+        };
+        let [asked, returned] = [Raw(&exchange.request), response].map(|side| side.field("value"));
+        let has_field = result_field(response).is_some();
+        match returned.filter(|own| Some(*own) != asked) {
+            None if !has_field => {}
+            Some(Raw("1" | "0" | "null")) if !has_field => _ = answering.insert(function(exchange)),
+            _ => _ = others.insert(function(exchange)),
+        }
+    }
+    &answering - &others
+}
+
 impl Responses {
     pub(super) fn of(history: &History) -> Self {
         let mut all = BTreeMap::<_, Said>::new();
+        for name in returning_as_value(history) {
+            all.entry(name).or_default().returns_as_value = true;
+        }
         for exchange in history.operations.iter().map(|operation| &operation.action) {
-            let function = Raw(&exchange.request).field("f").unwrap_or(Raw::NULL);
-            let said = all.entry(plain(function.0)).or_default();
+            let said = all.entry(function(exchange)).or_default();
             let response = Raw(exchange.response.as_deref().unwrap_or("{}"));
             let returned = response.field("value").filter(|value| !value.is_null());
-            let result = response.fields().find(|(name, _)| is_result_field(name));
+            let result = result_field(response);
             said.is_ever_false |= response.fields().any(|(_, value)| value.0 == "false");
             if matches!(exchange.ending, Some(Ending::Rejected(_))) {
                 said.rejects = true;
@@ -74,7 +114,8 @@ impl Responses {
             }
             said.has_results |= result.is_some()
                 || returned.is_some() && returned != Raw(&exchange.request).field("value");
-            if let Some((_, result)) = result {
+            let as_value = || response.field("value").filter(|_| said.returns_as_value);
+            if let Some(result) = result.or_else(as_value) {
                 said.yes |= is_yes(result) == Some(true);
                 said.no |= is_yes(result) == Some(false) || result.0 == "1";
                 let is_own = Some(result) == Raw(&exchange.request).field("value");
@@ -114,6 +155,10 @@ impl Responses {
             return (!is_ignored).then_some(flag);
         }
         let said = event.response().and(self.0.get(&function))?;
+        let result = result.or_else(|| {
+            said.returns_as_value
+                .then(|| event.get(RESPONSE, Role::Value))?
+        });
         // Only a field that the user has named may hold exit codes.
         let is_inverted =
             || event.schema.declares(Role::Output) && event.follows(Convention::ZeroIsTrue);
