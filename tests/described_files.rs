@@ -930,7 +930,7 @@ fn the_records_of_a_stream_may_be_within_pairs() {
     let history = edn(
         "1 append :value 7 > :ok; 1 append :value 8 > :ok; 1 read > :ok :reply [[100 7] [101 X]]",
     );
-    let (model, option) = ("--model stream", "--field read:output=reply.*.1");
+    let (model, option) = ("--model stream", "--field get:output=reply.*.1");
     verify("pairs", &history.replace('X', "8"), model).expect(3, &[option]);
     for (read, code) in [("8", 0), ("7", 1)] {
         verify_confirmed(

@@ -40,7 +40,7 @@ fn wrapped_values(
     } else if has_one_value && has_old_values && results_wrap_values(history) {
         return Some("writes return old values within a list or an object; name their place for each such function, as in --field delete:output=result.1".to_owned());
     } else if reads_wrap_values(history, model.is_some()) {
-        return Some("reads return what was written within other fields; name it, as in --field value=records.*.body or --field read:output=reply.*.1".to_owned());
+        return Some("reads return what was written within other fields; name it, as in --field value=records.*.body or --field get:output=reply.*.1".to_owned());
     }
     let flag = Flag::field(Role::Status, &result_beside_values(history)?);
     Some(format!(
