@@ -820,3 +820,20 @@ fn a_set_may_answer_in_the_value_of_a_completion() {
         check(yes, "--model set --convention usual").expect(1, &[]);
     }
 }
+
+#[test]
+fn a_declared_text_leaves_the_other_versions_of_puts_checked() {
+    for roles in [
+        "--field version=version --field if-absent=version=none --field ignore=mode",
+        "--field force=version=none --field version=version --field if-absent=mode= --field ignore=mode",
+    ] {
+        for (version, code) in [(1, 0), (7, 1)] {
+            let history = edn(&format!(
+                r#"1 put :value "a" :version "none" :mode "" > :ok; 1 put :value "b" :version {version} :mode "x" > :ok; 1 get > :ok :value "b" :version 2"#
+            ));
+            let flags =
+                format!("--model versioned --convention usual --field ignore=version {roles}");
+            verify("results", &history, &flags).expect(code, &[]);
+        }
+    }
+}

@@ -34,15 +34,12 @@ fn is_set(event: &Event<'_>, role: Role) -> bool {
     fields.filter(|field| field.role == role).any(matches)
 }
 
-/// Whether the user has given a role to what a request has in its field for conditions, or to its lack. That is then no version.
-pub(super) fn has_declared_condition(event: &Event<'_>) -> bool {
+/// Whether the user has given a meaning to the very text that a request has in its field with a role. That is then no version.
+pub(super) fn has_declared_text(event: &Event<'_>, role: Role) -> bool {
     let mut fields = event.options.fields.iter();
-    match event.peek(REQUEST, Role::Condition) {
-        Some((path, own)) => {
-            fields.any(|field| field.is_at(&path.text) && field.has_text(own) == Some(true))
-        }
-        None => fields.any(FieldRole::names_empty_text),
-    }
+    event.peek(REQUEST, role).is_some_and(|(path, own)| {
+        fields.any(|field| field.is_at(&path.text) && field.has_text(own) == Some(true))
+    })
 }
 
 /// Whether a write ignores its conditions.

@@ -4,7 +4,7 @@ use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
     Convention,
-    conditions::{existence, has_declared_condition, is_forced},
+    conditions::{existence, has_declared_text, is_forced},
     event::{Event, REQUEST, Value},
     schema::Schema,
 };
@@ -36,7 +36,10 @@ impl Sentinels {
             Some(Raw("\"\"")) | None if is_put && !is_forced(event) => "",
             _ => return,
         };
-        if has_declared_condition(event) || text != "-1" && (if_absent || if_present) {
+        let names_empty_text = || event.options.fields.iter().any(FieldRole::names_empty_text);
+        let has_meaning =
+            has_declared_text(event, Role::Condition) || text.is_empty() && names_empty_text();
+        if has_meaning || text != "-1" && (if_absent || if_present) {
             return;
         }
         // A write without a condition is not rejected.

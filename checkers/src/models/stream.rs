@@ -12,7 +12,7 @@ use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
     Convention, Decode, Options,
-    conditions::{existence, has_declared_condition, is_forced},
+    conditions::{existence, has_declared_text, is_forced},
     event::{Event, REQUEST, RESPONSE, Value, integer, unknown, value},
     schema::Schema,
     sentinels::Sentinels,
@@ -371,9 +371,9 @@ fn expected_size(event: &Event<'_>) -> Result<Option<Size>, String> {
         }
         Some(length) => Ok(Some(Size::Records(integer(length)?))),
         None => {
-            let version = event
-                .given(REQUEST, Role::Condition)
-                .filter(|version| version.0 != "\"*\"" && !has_declared_condition(event));
+            let version = event.given(REQUEST, Role::Condition).filter(|version| {
+                version.0 != "\"*\"" && !has_declared_text(event, Role::Condition)
+            });
             let Some(version) = version else {
                 return Ok(None);
             };

@@ -18,7 +18,7 @@ use crate::{
     },
     models::{
         Convention, Decode, Untested,
-        conditions::{existence, has_declared_condition, is_forced, number_within},
+        conditions::{existence, has_declared_text, is_forced, number_within},
         event::{Event, NULL, REQUEST, RESPONSE, Value, Version, unknown, value},
         schema::{Path, Schema},
     },
@@ -202,9 +202,14 @@ impl Versioned {
         };
         let returned =
             returned.filter(|_| place(RESPONSE, Role::Version) != place(REQUEST, Role::Condition));
+        let role = if is_bare {
+            Role::Version
+        } else {
+            Role::Condition
+        };
         let expected = named
             .or(bare)
-            .filter(|_| !has_declared_condition(event) && !is_forced(event));
+            .filter(|_| !has_declared_text(event, role) && !is_forced(event));
         (expected, returned)
     }
 
