@@ -837,3 +837,18 @@ fn a_declared_text_leaves_the_other_versions_of_puts_checked() {
         }
     }
 }
+
+#[test]
+fn a_false_result_may_be_at_any_declared_path() {
+    let check = |more: &str| {
+        let flags = format!("--model revisioned --field output=got --field output=added {more}");
+        check(
+            "value,got,added",
+            "put,x,,true put,y,,false get,,y,",
+            &flags,
+        )
+    };
+    let ok = "--outcome 'put:ok=added=false'";
+    check("").expect(3, &[ok]);
+    check(ok).expect(0, &[]);
+}

@@ -287,23 +287,27 @@ impl<'a> Event<'a> {
         matches!(self.ending.get(), Ending::Rejected(_))
     }
 
-    /// The path that its result has in the file. The import has renamed a declared one.
-    pub(super) fn path_of_result(&self) -> &'a str {
+    /// The paths that its result may have in the file. The import has renamed a declared one.
+    pub(super) fn paths_of_result(&self) -> Vec<&'a str> {
+        let Some((path, _)) = self.peek(RESPONSE, Role::Output) else {
+            return vec!["value"];
+        };
         let fields = self.options.fields.iter();
-        let mut declared = fields
+        let mut paths: Vec<_> = fields
             .filter(|field| field.only_function().is_none_or(|only| self.is_of(only)))
-            .filter_map(|field| field.path_with(Role::Output));
-        match self.peek(RESPONSE, Role::Output) {
-            Some((path, _)) => declared.next().unwrap_or(&path.text),
-            None => "value",
+            .filter_map(|field| field.path_with(Role::Output))
+            .collect();
+        if paths.is_empty() || path.text != "output" {
+            paths = vec![&path.text];
         }
+        paths
     }
 
     /// The first declared outcome that its result has.
     pub(super) fn outcome_of_result(&self) -> Option<&'a OutcomeWord> {
         let mut words = self
             .outcomes()
-            .filter(|word| word.is_at(self.path_of_result()));
+            .filter(|word| self.paths_of_result().iter().any(|path| word.is_at(path)));
         words.find(|word| self.result().is_some_and(|result| word.matches(result)))
     }
 

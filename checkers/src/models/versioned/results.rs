@@ -21,8 +21,8 @@ pub(super) struct Results {
     /// The path in which a `setnx` has returned null, and whether one has returned anything else.
     null_of_creates: Option<String>,
     has_other_creates: bool,
-    /// The false result of the first put without a condition that has one, as a sign of a rejection.
-    false_of_put: Option<OutcomeWord>,
+    /// The false result of the first put without a condition that has one, as a sign of a rejection at each of its paths.
+    false_of_put: Vec<OutcomeWord>,
 }
 
 /// Whether null at a path is a success: the status or the user says so, or the result is only a part of that field.
@@ -85,10 +85,11 @@ impl Results {
 
     /// The reading in which a put without a condition says with false that it has replaced a value, or the like.
     pub(super) fn false_successes(&self) -> Option<OtherRoles> {
-        let word = self.false_of_put.clone()?;
+        let words = || self.false_of_put.iter();
+        words().next()?;
         Some(OtherRoles {
-            other: vec![word.as_success().into()],
-            assumed: vec![word.into()],
+            assumed: words().map(|word| word.clone().into()).collect(),
+            other: words().map(|word| word.as_success().into()).collect(),
             is_stricter: false,
         })
     }
@@ -135,12 +136,15 @@ impl Results {
         if if_absent || needs_key {
             self.has_empty |= is_empty;
             self.has_other |= !is_empty;
-        } else if flag == Some(false) && found.is_none() && self.false_of_put.is_none() {
-            let word = OutcomeWord::rejection(event.path_of_result(), "false");
-            let name = event
-                .own_name()
-                .filter(|_| event.outcome_of_result().is_none());
-            self.false_of_put = name.map(|name| word.only_for(&name));
+        } else if flag == Some(false)
+            && found.is_none()
+            && self.false_of_put.is_empty()
+            && event.outcome_of_result().is_none()
+            && let Some(name) = event.own_name()
+        {
+            let paths = event.paths_of_result().into_iter();
+            let words = paths.map(|path| OutcomeWord::rejection(path, "false").only_for(&name));
+            self.false_of_put = words.collect();
         }
         let counts = || !is_empty || !event.follows(Convention::ReturnsNoValue);
         let Some(path) = found else {
