@@ -56,6 +56,7 @@ const MAX_DEPTH: usize = 4;
 const MAX_NUMBERED: usize = 500;
 
 /// A place in events.
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Path {
     parent: Option<usize>,
     /// Its last part, as the file spells it and as a plain name.
