@@ -792,6 +792,7 @@ fn a_key_may_start_with_a_tag_and_no_value() {
     check("c", "").expect(3, &["preloaded", "reads-omit-values"]);
     check("c", both).expect(0, &[]);
     check("a", both).expect(1, &[]);
+    check("c,d get,l,,", "").expect(1, &[]);
 }
 
 #[test]

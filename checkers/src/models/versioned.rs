@@ -13,7 +13,7 @@ mod responses;
 mod results;
 mod tags;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     Convention, Options,
@@ -118,8 +118,9 @@ pub(super) struct Versioned {
     /// The aliases of the reads that have returned a value, and of those that have returned a version without one.
     reading_values: BTreeSet<u8>,
     reading_versions: BTreeSet<u8>,
-    /// Whether a key had a version without a value before its first put.
-    may_start_empty: bool,
+    /// The version that each key had without a value before its first put, and whether one ever had another without a value.
+    empty_starts: BTreeMap<u32, Version>,
+    is_emptied: bool,
     /// The keys that the operations so far have put.
     written_keys: BTreeSet<u32>,
     tags: tags::Tags,

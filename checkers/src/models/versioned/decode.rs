@@ -121,7 +121,14 @@ impl Versioned {
             .extend((found != NULL).then_some(event.alias));
         self.reading_versions
             .extend(has_only_version.then_some(event.alias));
-        self.may_start_empty |= has_only_version && !self.written_keys.contains(&event.key);
+        if let Some(version) = returned.filter(|_| has_only_version) {
+            if !self.written_keys.contains(&event.key) {
+                self.empty_starts
+                    .entry(event.key)
+                    .or_insert_with(|| version.clone());
+            }
+            self.is_emptied |= self.empty_starts.get(&event.key) != Some(version);
+        }
         Ok((!(has_only_version && event.follows(Convention::ReadsOmitValues))).then_some(found))
     }
 
@@ -509,6 +516,7 @@ impl Decode for Versioned {
     }
 
     fn allows(&self, convention: Convention) -> bool {
+        let may_start_empty = !self.empty_starts.is_empty() && !self.is_emptied;
         match convention {
             Convention::VersionsRestart => (self.has_first || self.has_tags) && !self.counts,
             Convention::StoreRevision => self.has_keys,
@@ -529,11 +537,11 @@ impl Decode for Versioned {
                     .any(|each| each.may_show_existence() || may_miss(each))
             }
             Convention::ReadsOmitValues => {
-                self.may_start_empty || !self.reading_versions.is_subset(&self.reading_values)
+                may_start_empty || !self.reading_versions.is_subset(&self.reading_values)
             }
             Convention::OmitsFalse => self.has_flags,
             Convention::ReturnsStoredValue => self.has_own_results && !self.has_null_results,
-            Convention::Preloaded => (self.has_unwritten || self.may_start_empty) && !self.counts,
+            Convention::Preloaded => (self.has_unwritten || may_start_empty) && !self.counts,
             _ => true,
         }
     }
