@@ -947,13 +947,25 @@ fn fields_get_the_roles_that_the_user_gives() {
 fn a_version_among_the_arguments_of_a_record_is_not_the_returned_one() {
     let history = r#"{"op":"put","value":"x","start":1,"end":2,"request":{},"response":{"body":{"version":1}}}
         {"op":"put","value":"y","start":3,"end":4,"request":{"version":X},"response":{"body":{"version":2}}}"#;
-    let check = |expected, more: &str| {
-        let flags = format!("--model revisioned {more}");
-        verify("arguments", &history.replace('X', expected), &flags)
-    };
-    let role = "--field condition=request.version";
-    check("1", "").expect(0, &[]);
-    check("1", role).expect(0, &[]);
-    check("7", "").expect(3, &[role]);
-    check("7", role).expect(1, &[]);
+    for name in ["request", "payload"] {
+        let check = |expected, more: &str| {
+            let history = history.replace('X', expected).replace("request", name);
+            verify("arguments", &history, &format!("--model revisioned {more}"))
+        };
+        let role = format!("--field condition={name}.version");
+        check("1", "").expect(0, &[]);
+        check("1", &role).expect(0, &[]);
+        check("7", "").expect(3, &[&role]);
+        check("7", &role).expect(1, &[]);
+    }
+}
+
+#[test]
+fn a_completion_may_have_a_version_among_its_own_parameters() {
+    for (version, code) in [(2, 0), (1, 1)] {
+        let history = edn(&format!(
+            "1 put :value 7 > :ok :params {{:version 2}}; 1 get > :ok :value 7 :params {{:version {version}}}"
+        ));
+        verify("arguments", &history, "--model revisioned").expect(code, &[]);
+    }
 }

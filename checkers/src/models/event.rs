@@ -135,10 +135,18 @@ impl<'a> Event<'a> {
         let is_alias = |path: &Path| {
             role == Role::Value && path.name != "value" || role == Role::Key && path.name != "key"
         };
-        let is_expected =
-            |path: &Path| side == RESPONSE && role == Role::Version && path.is_argument;
+        // A response may repeat the version of its request.
+        let is_echo = |path: &Path, value: Raw<'_>| {
+            let is_same = |(own, asked): (&Path, Raw<'_>)| own.text == path.text && asked == value;
+            side == RESPONSE
+                && role == Role::Version
+                && path.is_argument
+                && self.fields(REQUEST).any(is_same)
+        };
         self.fields(side)
-            .filter(|(path, _)| path.has_role(role) && !is_alias(path) && !is_expected(path))
+            .filter(|(path, value)| {
+                path.has_role(role) && !is_alias(path) && !is_echo(path, *value)
+            })
             .min_by_key(|(path, value)| {
                 (
                     value.is_null() || role == Role::Condition && value.0 == "\"\"",

@@ -47,7 +47,7 @@ const NAMES: [(Role, &str); 15] = [
 ];
 
 /// The names of the objects in which a record has its request.
-const REQUESTS: [&str; 6] = ["args", "arguments", "input", "params", "req", "request"];
+const REQUESTS: &str = "args arguments input options params query req request";
 
 /// The depth up to which objects are searched for fields.
 const MAX_DEPTH: usize = 4;
@@ -74,7 +74,7 @@ pub(super) struct Path {
     is_declared: bool,
     /// Whether it is within a field that the import has copied to the place of a declared role.
     pub(super) is_copied: bool,
-    /// Whether it is within a request, which a record has on both sides, and the user has given it no role.
+    /// Whether it is within an object that has the name of a request, and the user has given it no role.
     pub(super) is_argument: bool,
     /// Whether its values are tags, which have no order.
     pub(super) is_tag: bool,
@@ -287,15 +287,16 @@ impl<'d> Schema<'d> {
                 role(0),
                 Some(Role::Condition | Role::Version | Role::Accepted)
             );
-        // The version beside the result of a record may be the expected one.
+        // The version beside the result of a record may be the expected one, and even more so one in another object.
         let is_returned = outer.is_some_and(|outer| outer.role == Some(Role::Output));
-        let distance = if is_returned && role(0) == Some(Role::Version) {
-            0
-        } else {
-            depth + 1
+        let distance = match role(0) {
+            Some(Role::Version) if is_returned => 0,
+            Some(Role::Version) if depth > 0 && !is_in_result(&text) => MAX_DEPTH + 1 + depth,
+            _ => depth + 1,
         };
-        let is_argument =
-            outer.is_some_and(|outer| outer.is_argument || REQUESTS.contains(&&*outer.name));
+        let is_argument = outer.is_some_and(|outer| {
+            outer.is_argument || REQUESTS.split(' ').any(|name| name == outer.name)
+        });
         self.paths.push(Path {
             is_argument: is_argument && !is_declared,
             parent,
@@ -314,7 +315,7 @@ impl<'d> Schema<'d> {
                 .filter_map(role)
                 .filter(|_| may_have_several)
                 .collect(),
-            rank: roles.first().map_or(0, |(_, rank)| *rank) * (MAX_DEPTH + 2) + distance,
+            rank: roles.first().map_or(0, |(_, rank)| *rank) * (2 * MAX_DEPTH + 2) + distance,
             depth,
             is_read: Default::default(),
             is_skipped: Default::default(),
