@@ -816,7 +816,7 @@ fn a_set_may_answer_in_the_value_of_a_completion() {
             verify("results", &edn(&history), flags)
         };
         check(no, "").expect(0, &[]);
-        check("2", "").expect(0, &[]);
+        check("2", "").expect(3, &["returns-no-value"]);
         check(yes, "").expect(3, &["returns-no-value"]);
         check(yes, "--model set --convention usual").expect(1, &[]);
     }

@@ -70,29 +70,21 @@ fn result_field(response: Raw<'_>) -> Option<Raw<'_>> {
     Some(result)
 }
 
-/// The functions whose completions have no field for a result, but sometimes 1, 0 or null in the place of their element, and
-/// never anything else.
+/// The functions that never have a field for their result, but sometimes a number or null in the place of their element.
 fn returning_as_value(history: &History) -> BTreeSet<CompactString> {
-    let (mut answering, mut others) = (BTreeSet::new(), BTreeSet::new());
-    for exchange in history.operations.iter().map(|operation| &operation.action) {
-        let has_succeeded = exchange.ending == Some(Ending::Succeeded);
-        let Some(response) = exchange
-            .response
-            .as_deref()
-            .filter(|_| has_succeeded)
-            .map(Raw)
-        else {
-            continue;
-        };
+    let (mut answering, mut with_fields) = (BTreeSet::new(), BTreeSet::new());
+    let exchanges = history.operations.iter().map(|operation| &operation.action);
+    for exchange in exchanges.filter(|each| each.ending == Some(Ending::Succeeded)) {
+        let response = Raw(exchange.response.as_deref().unwrap_or("{}"));
         let [asked, returned] = [Raw(&exchange.request), response].map(|side| side.field("value"));
-        let has_field = result_field(response).is_some();
-        match returned.filter(|own| Some(*own) != asked) {
-            None if !has_field => {}
-            Some(Raw("1" | "0" | "null")) if !has_field => _ = answering.insert(function(exchange)),
-            _ => _ = others.insert(function(exchange)),
+        let is_answer = |own: Raw<'_>| own.is_null() || own.as_u64().is_some();
+        if result_field(response).is_some() {
+            with_fields.insert(function(exchange));
+        } else if returned != asked && returned.is_some_and(is_answer) {
+            answering.insert(function(exchange));
         }
     }
-    &answering - &others
+    &answering - &with_fields
 }
 
 impl Responses {
