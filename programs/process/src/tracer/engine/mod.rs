@@ -976,8 +976,24 @@ impl Tracer {
         self.clock.shows(kind, self.now)
     }
 
+    /// Handles the first stop of each new thread. On a busy machine, its parent may run for long before that arrives.
+    fn wait_for_new_threads(&mut self) {
+        let threads = self.threads.iter();
+        let new = threads.filter(|(_, thread)| {
+            matches!(thread.state, ThreadState::New) && !thread.group_stopped
+        });
+        for tid in new.map(|(tid, _)| *tid).collect::<Vec<_>>() {
+            let early = self.early_stops.remove(&tid);
+            // Errors only concern threads that are gone.
+            if let Some(stop) = early.or_else(|| wait_for_stop(Pid::from_raw(tid)).ok()) {
+                let _ = self.handle_stop(tid, stop);
+            }
+        }
+    }
+
     /// Advances the time for a thread that reads the clock in a loop.
     fn advance_for_busy_wait(&mut self) {
+        self.wait_for_new_threads();
         // The kernel decides at which of these steps any other thread runs, unless this one yields to a queued one.
         if self.threads.len() > 1 && self.run_queue.is_empty() {
             self.leaks
