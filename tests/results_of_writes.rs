@@ -853,3 +853,42 @@ fn a_false_result_may_be_at_any_declared_path() {
     check("").expect(3, &[ok]);
     check(ok).expect(0, &[]);
 }
+
+#[test]
+fn an_addition_to_a_grow_only_set_may_be_rejected_in_either_field() {
+    for field in ["value", "result"] {
+        for (yes, no) in [("1", "0"), ("true", "false")] {
+            let check = |second: &str, read: &str, flags: &str| {
+                let history = format!(
+                    "1 add :value 5 > :ok :{field} {yes}; 1 add :value 6 > :ok :{field} {second}; \
+                     1 read > :ok :value {read}"
+                );
+                verify("results", &edn(&history), flags)
+            };
+            let [ok, rejected] = ["ok", "rejected"].map(|word| format!("{word}={field}={no}"));
+            check(yes, "[5 6]", "").expect(0, &[]);
+            for (read, if_ok, if_rejected) in [("[5 6]", 0, 1), ("[5]", 1, 0)] {
+                check(no, read, "").expect(3, &[&ok, &rejected]);
+                check(no, read, &format!("--outcome {ok}")).expect(if_ok, &[]);
+                check(no, read, &format!("--outcome {rejected}")).expect(if_rejected, &[]);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_write_that_has_said_no_and_was_read_is_a_question_in_either_field() {
+    for field in ["value", "result"] {
+        for (yes, no) in [("1", "0"), ("true", "false")] {
+            let check = |second: &str| {
+                let history = format!(
+                    "1 write :value 5 > :ok :{field} {yes}; 1 write :value 6 > :ok :{field} {second}; \
+                     1 read > :ok :value 6"
+                );
+                verify("results", &edn(&history), "")
+            };
+            check(yes).expect(0, &[]);
+            check(no).expect(3, &[&format!("rejected={field}={no}")]);
+        }
+    }
+}

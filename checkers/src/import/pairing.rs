@@ -305,7 +305,7 @@ impl Operations {
                     .value
                     .as_deref()
                     .is_some_and(|sum| Raw(sum).as_i64().is_some());
-            self.has_other_values |= operation.function == Function::Write
+            self.has_other_values |= matches!(operation.function, Function::Write | Function::Add)
                 && event.value.as_deref().is_some_and(|value| value != "null")
                 && event.value != operation.asked
                 && event.marks.said.is_none();

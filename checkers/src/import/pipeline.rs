@@ -228,7 +228,7 @@ impl Paired {
             && matches!(object, Object::Calls(Model::GCounter | Model::PnCounter));
         names.extend(has_sums.then(|| Remark::SUMS.to_owned()));
         let has_other_values = self.operations.has_other_values
-            && object == Object::Registers
+            && matches!(object, Object::Registers | Object::Calls(Model::GSet))
             && !self.extras.columns.has(Column::Output);
         names.extend(has_other_values.then(|| Remark::WRITE_VALUES.to_owned()));
         let has_empty_results = records::has_empty_results(&self.operations);

@@ -120,7 +120,7 @@ pub(super) fn sign(path: &str, value: Raw<'_>, doubted: &Doubted<'_>) -> Option<
     match value.0 {
         // A model may have read this flag.
         "false" if is_result => doubted.unused.contains(&path).then_some(Sign::Weak),
-        "true" if is_result => None,
+        "true" if is_result || path == "value" => None,
         "true" if says_rejection(&name) && !name.starts_with("if") => Some(Sign::NoEffect),
         "false" if says_success(&name) => Some(Sign::NoEffect),
         "true" | "false" => Some(Sign::Weak),

@@ -273,9 +273,10 @@ impl<'h> Responses<'h> {
     ) -> Option<Sign> {
         let has_outcomes = self.has_outcomes(path, field);
         let is_result = is_result_field(path);
+        let is_own = is_result || path == "value";
         let sets_apart = self.has_others(&marked.responses);
         // A result that has two values, such as 1 and 0, says yes or no.
-        let is_answer = is_result
+        let is_answer = is_own
             && field.signs.len() + field.others.len() == 2
             && !field
                 .signs
@@ -291,7 +292,7 @@ impl<'h> Responses<'h> {
             Sign::Weak => sets_apart && is_answer,
             Sign::Empty => sets_apart && has_outcomes,
             Sign::NoEffect | Sign::Error => sets_apart,
-            Sign::Rejection => sets_apart || is_result || path == "value",
+            Sign::Rejection => sets_apart || is_own,
             // If the user has named the rejections, what all other writes say is the success.
             Sign::Word
                 if !sets_apart
@@ -308,11 +309,7 @@ impl<'h> Responses<'h> {
         };
         let is_weak = match marked.form {
             Sign::Weak | Sign::Empty => true,
-            _ if is_metadata(path)
-                || !is_result && path != "value" && !self.doubted.has_ignored(path) =>
-            {
-                false
-            }
+            _ if is_metadata(path) || !is_own && !self.doubted.has_ignored(path) => false,
             Sign::Word => true,
             _ => field.has_codes() || marked.form == Sign::Code && self.has_others(&field.worded),
         };
