@@ -8,7 +8,7 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 use super::{
     Remark,
     field_shapes::is_metadata,
-    outcome::{Kind, is_error, is_of_transport, is_unknown_word, of_result, plain},
+    outcome::{is_error, is_of_transport, is_success, is_unknown_word, of_result, plain},
     outcome_words::{OutcomeWord, is_in_result, is_result_field},
     roles::names_field,
 };
@@ -112,7 +112,7 @@ fn may_be_status(path: &str) -> bool {
 pub(super) fn sign(path: &str, value: Raw<'_>, doubted: &Doubted<'_>) -> Option<Sign> {
     let name = plain(path.rsplit('.').next()?);
     if name.starts_with("err") || name.ends_with("code") || name == "rc" || name == "exception" {
-        return (is_error(value) && Kind::of(value) != Some(Kind::Ok)).then_some(Sign::Error);
+        return (is_error(value) && !is_success(value)).then_some(Sign::Error);
     }
     let is_count =
         name == "n" || name.contains("rows") || name.contains("count") && !name.contains("account");
@@ -154,10 +154,10 @@ pub(super) fn sign(path: &str, value: Raw<'_>, doubted: &Doubted<'_>) -> Option<
 }
 
 /// Whether a value says that its write has succeeded.
-pub(super) fn is_success(path: &str, value: Raw<'_>) -> bool {
+pub(super) fn shows_success(path: &str, value: Raw<'_>) -> bool {
     value.is_string() && says_success(value.0)
         || of_result(value) == Some(Ending::Succeeded)
-        || may_be_status(path) && matches!(value.0, "200" | "201" | "202" | "204")
+        || may_be_status(path) && value.as_u64().is_some() && is_success(value)
 }
 
 /// Whether a word only acknowledges a function, as `locked` or `PUT_OK` do. Beside other words, `locked` may be a rejection.
@@ -168,7 +168,7 @@ pub(super) fn acknowledges(word: &str, function: &str) -> bool {
         rest,
         "" | "d" | "ed" | "ack" | "acked" | "acknowledged" | "complete" | "completed"
     ) || says_success(rest)
-        || Kind::of(Raw(&format!("\"{rest}\""))) == Some(Kind::Ok)
+        || is_success(Raw(&format!("\"{rest}\"")))
 }
 
 /// The text by which a sign is declared. Of a message, these are the words before its first number or quotation.

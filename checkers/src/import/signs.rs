@@ -21,7 +21,7 @@ use super::{
     outcome::plain,
     outcome_words::{OutcomeWord, is_result_field},
     roles::names_field,
-    sign_words::{Doubted, Sign, acknowledges, is_success, leaves_outcome_open, sign, stem},
+    sign_words::{Doubted, Sign, acknowledges, leaves_outcome_open, shows_success, sign, stem},
     verbatim::write_function,
 };
 use crate::sequential::History;
@@ -229,7 +229,7 @@ impl<'h> Responses<'h> {
         {
             return self.add_value(write, &format!("{path}.0"), first);
         }
-        let is_success = is_success(path, value);
+        let is_success = shows_success(path, value);
         let mut declared = self.doubted.declared.iter();
         let is_settled = is_success || declared.any(|word| word.explains(path, value));
         let is_own = is_result_field(path) || path == "value";
