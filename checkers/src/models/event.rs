@@ -2,7 +2,7 @@
 
 use std::{
     borrow::Cow,
-    cell::{Cell, RefCell},
+    cell::{Cell, LazyCell, RefCell},
     fmt,
 };
 
@@ -313,9 +313,10 @@ impl<'a> Event<'a> {
 
     /// The first declared outcome that its result has.
     pub(super) fn outcome_of_result(&self) -> Option<&'a OutcomeWord> {
+        let paths = LazyCell::new(|| self.paths_of_result());
         let mut words = self
             .outcomes()
-            .filter(|word| self.paths_of_result().iter().any(|path| word.is_at(path)));
+            .filter(|word| paths.iter().any(|path| word.is_at(path)));
         words.find(|word| self.result().is_some_and(|result| word.matches(result)))
     }
 
