@@ -42,7 +42,7 @@ fn input_of(given: &Fields) -> Option<Raw<'_>> {
 }
 
 /// Whether a field with this name has the arguments of its operation, and never its result.
-fn is_arguments(name: &str) -> bool {
+pub(crate) fn is_arguments(name: &str) -> bool {
     matches!(&*plain(name), "input" | "arg" | "args" | "argument")
 }
 

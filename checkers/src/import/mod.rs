@@ -48,7 +48,7 @@ pub mod initial;
 mod json;
 mod kafka;
 mod keys;
-mod layout;
+pub(crate) mod layout;
 mod log_lines;
 mod members;
 mod micro_ops;

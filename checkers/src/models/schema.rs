@@ -13,6 +13,7 @@ use crate::{
     import::{
         FieldRole,
         function_names::FunctionNames,
+        layout::is_arguments,
         numbering::{INDEX, Numbering},
         outcome::plain,
         outcome_words::is_in_result,
@@ -46,8 +47,8 @@ const NAMES: [(Role, &str); 15] = [
     (Role::Output, "deleted"),
 ];
 
-/// The names of the objects in which a record has its request.
-const REQUESTS: &str = "args arguments input options params query req request";
+/// The names of the objects in which a record has its request, besides those for its arguments.
+const REQUESTS: &str = "arguments options params query req request";
 
 /// The depth up to which objects are searched for fields.
 const MAX_DEPTH: usize = 4;
@@ -295,7 +296,9 @@ impl<'d> Schema<'d> {
             _ => depth + 1,
         };
         let is_argument = outer.is_some_and(|outer| {
-            outer.is_argument || REQUESTS.split(' ').any(|name| name == outer.name)
+            outer.is_argument
+                || is_arguments(&outer.name)
+                || REQUESTS.split(' ').any(|name| name == outer.name)
         });
         self.paths.push(Path {
             is_argument: is_argument && !is_declared,
