@@ -275,8 +275,10 @@ impl<'h> Responses<'h> {
         let is_result = is_result_field(path);
         let is_own = is_result || path == "value";
         let sets_apart = self.has_others(&marked.responses);
+        // The value of a delete says whether its key existed, which a model checks.
+        let is_delete = |function: &&str| Function::covers("delete", &Raw(function).as_name());
         // A result that has two values, such as 1 and 0, says yes or no.
-        let is_answer = is_own
+        let is_answer = (is_result || is_own && !marked.responses.keys().all(is_delete))
             && field.signs.len() + field.others.len() == 2
             && !field
                 .signs
