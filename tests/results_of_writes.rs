@@ -892,3 +892,35 @@ fn a_write_that_has_said_no_and_was_read_is_a_question_in_either_field() {
         }
     }
 }
+
+/// Checks records that follow each other, given their other fields.
+fn check_records(records: &[String], flags: &str) -> Said {
+    let lines = records
+        .iter()
+        .zip(0..)
+        .map(|(fields, at)| format!(r#"{{"start":{},"end":{},{fields}}}"#, 2 * at, 2 * at + 1));
+    verify("results", &lines.collect::<Vec<_>>().join("\n"), flags)
+}
+
+#[test]
+fn a_version_in_any_object_of_a_record_may_be_its_condition() {
+    for object in ["where", "filter", "guard"] {
+        let check = |last: u32, flags: &str| {
+            let put = |value, version| {
+                format!(r#""op":"put","value":{value},"{object}":{{"version":{version}}}"#)
+            };
+            let records = [
+                r#""op":"put","value":5"#.to_owned(),
+                r#""op":"get","value":5,"row":{"version":1}"#.to_owned(),
+                put(6, 1),
+                r#""op":"get","value":6,"row":{"version":2}"#.to_owned(),
+                put(7, last),
+            ];
+            check_records(&records, &format!("--model revisioned {flags}"))
+        };
+        let condition = format!("--field condition={object}.version");
+        check(2, "").expect(3, &[&format!("condition={object}.version")]);
+        check(2, &condition).expect(0, &[]);
+        check(1, &condition).expect(1, &[]);
+    }
+}

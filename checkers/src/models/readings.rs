@@ -13,6 +13,7 @@ use crate::import::{
     FieldRole, OtherRoles, OutcomeWord,
     event::Function,
     field_shapes::{may_be_version, may_require_absence},
+    outcome_words::is_in_result,
     roles::Role,
 };
 
@@ -142,6 +143,8 @@ struct Usage {
     requests: usize,
     /// Whether one of them is a read, which has no condition.
     is_of_reads: bool,
+    /// Whether a read has returned a value in it.
+    is_returned_by_reads: bool,
     /// For each field of responses, how many of these values it had just returned.
     repeats: BTreeMap<usize, usize>,
     /// The first texts of writes in it that may mean a put if absent.
@@ -273,9 +276,9 @@ impl Sample {
         for (path, version) in versions(RESPONSE)
             .filter(|field| is_record || versions(REQUEST).all(|asked| asked != *field))
         {
-            self.usage
-                .entry(path)
-                .or_default()
+            let usage = self.usage.entry(path).or_default();
+            usage.is_returned_by_reads |= is_read;
+            usage
                 .written
                 .extend((writes && event.key == 0).then(|| version.clone()));
             let recent = returned.entry(path).or_default();
@@ -329,6 +332,23 @@ impl Sample {
                 assumed: vec![FieldRole::new(Role::Ignore, &path.text)],
                 other: modes.collect(),
                 is_stricter: true,
+            })
+        })
+    }
+
+    /// The readings in which a version within an object of a write's record is its condition, and not what it has returned.
+    fn nested_conditions<'s>(&'s self, schema: &'s Schema<'_>) -> impl Iterator<Item = OtherRoles> {
+        let has_records = schema.has_records();
+        let is_declared = schema.declares(Role::Version) || schema.declares(Role::Condition);
+        self.usage.iter().filter_map(move |(at, usage)| {
+            let path = &schema.paths[*at];
+            let is_returned = path.role == Some(Role::Version) && path.is_read[RESPONSE].get();
+            let is_nested = path.text.contains('.') && !is_in_result(&path.text);
+            let is_open = has_records && !is_declared && !usage.is_returned_by_reads;
+            (is_returned && is_nested && is_open).then(|| OtherRoles {
+                assumed: vec![FieldRole::new(Role::Version, &path.text)],
+                other: vec![FieldRole::new(Role::Condition, &path.text)],
+                is_stricter: false,
             })
         })
     }
@@ -391,6 +411,7 @@ impl Sample {
         }
         if matches!(model, BuiltIn::Versioned | BuiltIn::Revisioned) {
             all.extend(expected_version(schema));
+            all.extend(self.nested_conditions(schema));
             all.extend(self.modes(schema));
         }
         all
