@@ -924,3 +924,15 @@ fn a_version_in_any_object_of_a_record_may_be_its_condition() {
         check(1, &condition).expect(1, &[]);
     }
 }
+
+#[test]
+fn a_guessed_role_does_not_stand_for_a_declared_one() {
+    let round = |at| format!("write,a{at},x write,b{at},y get,a{at},x get,b{at},y ");
+    let rows = (0..8).map(round).collect::<String>() + "get,a0,x";
+    let check = |flags: &str| {
+        let flags = format!("--model revisioned --function put=write {flags}");
+        check("value,shard", &rows, &flags)
+    };
+    check("").expect(3, &["without reading shard", "key=shard"]);
+    check("--field key=shard").expect(1, &[]);
+}

@@ -10,7 +10,7 @@ use sibcheck_checkers::{
 };
 
 use super::{
-    Arguments, Reading,
+    Arguments, ModelReading, Reading,
     alternatives::{Alternative, Flag, of_model, of_object, of_remarks, typed},
     input::Input,
     of_fields::{is_lock, of_containers, of_fields, of_rejected_reads},
@@ -152,7 +152,7 @@ fn round(
 }
 
 /// An alternative that reverses a verdict, and the violation under one of the two readings. If all are violated, the
-/// alternatives of that which explains the most operations are tried next. For a model, that one becomes the reading.
+/// alternatives of that which explains the most operations are tried next. For a model, that one may become the reading.
 pub(super) fn reversal(
     arguments: &Arguments,
     input: &Input,
@@ -176,7 +176,10 @@ pub(super) fn reversal(
         .rfind(|(taken, found)| found.is_plausible(taken));
     if let Some((alternative, changed)) = best {
         let flags = typed(&alternative.other);
-        let text = if reading.model.is_some() {
+        // In a file that the user describes, a guess must not hide that a field lacks a role.
+        let is_complete =
+            |model: &ModelReading| !arguments.describes_file() || model.unread.is_empty();
+        let text = if reading.model.as_ref().is_some_and(is_complete) {
             *reading = changed;
             if let Some(model) = &mut reading.model {
                 let named = [Flag::Model(model.model)]
