@@ -936,3 +936,15 @@ fn a_guessed_role_does_not_stand_for_a_declared_one() {
     check("").expect(3, &["without reading shard", "key=shard"]);
     check("--field key=shard").expect(1, &[]);
 }
+
+#[test]
+fn the_sizes_of_one_function_do_not_excuse_the_answers_of_another() {
+    let check = |removed: &str, flags: &str| {
+        let rows = format!("add,7,1 add,8,2 add,8,2 remove,6,false remove,{removed},true");
+        check("value,result", &rows, &format!("--model set {flags}"))
+    };
+    for (removed, code) in [("7", 0), ("9", 1)] {
+        check(removed, "").expect(3, &["add:ignore=result"]);
+        check(removed, "--field add:ignore=result").expect(code, &[]);
+    }
+}

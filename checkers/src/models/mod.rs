@@ -90,6 +90,11 @@ trait Decode: Model {
         None
     }
 
+    /// The role that ignores the results of a function which returns sizes.
+    fn ignored_sizes(&self) -> Option<FieldRole> {
+        None
+    }
+
     /// Whether the whole file allows a convention that one of its operations does.
     fn allows(&self, _convention: Convention) -> bool {
         true
@@ -136,6 +141,9 @@ pub struct Checked {
     /// The role that takes the order from an entity tag which was declared as the version.
     #[doc(hidden)]
     pub possible_hash: Option<FieldRole>,
+    /// The role that ignores the results of a function which returns sizes.
+    #[doc(hidden)]
+    pub ignored_sizes: Option<FieldRole>,
     /// Why conditions or owners were not really tested, if they were not.
     #[doc(hidden)]
     pub untested: Option<Untested>,
@@ -309,6 +317,7 @@ impl BuiltIn {
             other_roles,
             condition: readings::condition(&schema),
             possible_hash: readings::possible_hash(&schema),
+            ignored_sizes: model.ignored_sizes(),
             untested: model.untested(),
             has_pairs,
             has_owners: schema.paths.iter().any(|path| {

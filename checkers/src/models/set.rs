@@ -7,13 +7,14 @@ use sibcheck_checkers_core::{interned::NameTable, raw_json::Raw};
 use super::{
     Decode,
     event::{Event, REQUEST, unknown, value},
-    set_responses::Responses,
+    set_responses::{Responses, ignoring_size},
     settled::{Span, first_within, open_periods},
     shared_array::{Array, SharedArrays},
     written::Written,
 };
 use crate::{
     history::TimeNs,
+    import::FieldRole,
     sequential::{Call, History, Model, Step},
 };
 
@@ -42,6 +43,7 @@ pub(super) struct Set {
     refined: usize,
     has_keys: bool,
     responses: Responses,
+    ignored_sizes: Option<FieldRole>,
 }
 
 /// Elements, each with whether a later response shows that it is present by now.
@@ -212,6 +214,7 @@ impl Model for Set {
 impl Decode for Set {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
         let flag = self.responses.read(event);
+        self.ignored_sizes = self.ignored_sizes.take().or_else(|| ignoring_size(event));
         self.has_keys |= event.key > 0;
         let mut element = || event.value(REQUEST).map(|element| self.number(element));
         let (request, found) = match &*event.function() {
@@ -277,6 +280,10 @@ impl Decode for Set {
             request,
             event.response().map(|()| Response { found, settled }),
         )))
+    }
+
+    fn ignored_sizes(&self) -> Option<FieldRole> {
+        self.ignored_sizes.clone()
     }
 
     fn refine(&mut self, call: &mut Option<Call<Self>>) {

@@ -14,10 +14,10 @@ use sibcheck_checkers_core::{
 
 use super::{
     Convention,
-    event::{Event, RESPONSE},
+    event::{Event, REQUEST, RESPONSE},
 };
 use crate::{
-    import::{OutcomeWord, is_result_field, outcome::plain, roles::Role},
+    import::{FieldRole, OutcomeWord, is_result_field, outcome::plain, roles::Role},
     sequential::{Exchange, History},
 };
 
@@ -85,6 +85,17 @@ fn returning_as_value(history: &History) -> BTreeSet<CompactString> {
         }
     }
     &answering - &with_fields
+}
+
+/// The role that ignores the results of an operation's function, if its own may be the size of the set.
+pub(super) fn ignoring_size(event: &Event<'_>) -> Option<FieldRole> {
+    let (_, result) = event.peek(RESPONSE, Role::Output)?;
+    let (_, element) = event.peek(REQUEST, Role::Value)?;
+    if result.as_u64()? <= 1 || result == element {
+        return None;
+    }
+    let role = FieldRole::new(Role::Ignore, event.paths_of_result().first()?);
+    Some(role.only_for(&event.own_name()?))
 }
 
 impl Responses {

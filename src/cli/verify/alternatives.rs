@@ -243,6 +243,14 @@ pub(super) fn of_model(
             _ => is_violated && (may_reenter || !is_reentry(convention)),
         }
     });
+    // This comes before the convention that would ignore the results of the other function too.
+    if is_violated
+        && reading.conventions.contains(&Convention::ReturnsNoValue)
+        && let Some(sizes) = &reading.ignored_sizes
+    {
+        let usual = Flag::Convention(Convention::Usual);
+        all.push(Alternative::new(usual, Flag::Field(sizes.clone())));
+    }
     all.extend(conventions.map(|convention| {
         Alternative::new(
             Flag::Convention(Convention::Usual),

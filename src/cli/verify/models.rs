@@ -63,6 +63,8 @@ pub(super) struct ModelReading {
     pub(super) condition: Option<String>,
     /// See [`Checked::possible_hash`].
     pub(super) possible_hash: Option<import::FieldRole>,
+    /// See [`Checked::ignored_sizes`].
+    pub(super) ignored_sizes: Option<import::FieldRole>,
     /// Whether values may be pairs of a key and a value.
     pub(super) has_pairs: bool,
     /// Whether writes may have results.
@@ -255,6 +257,7 @@ fn judge(
                 has_results: checked.has_results,
                 bare_condition: checked.bare_condition,
                 possible_hash: checked.possible_hash,
+                ignored_sizes: checked.ignored_sizes,
                 condition: checked.condition.clone(),
             });
             remarks.extend(checked.explanation);
