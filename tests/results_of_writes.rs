@@ -948,3 +948,16 @@ fn the_sizes_of_one_function_do_not_excuse_the_answers_of_another() {
         check(removed, "--field add:ignore=result").expect(code, &[]);
     }
 }
+
+#[test]
+fn a_counter_whose_reads_lack_a_value_is_not_accused_of_returning_zero() {
+    let rows = "incr,a,1 incr,a,2 incr,a,3 incr,a,4 incr,a,5 decr,a, incr,a,5 get,a,5";
+    // A key without a final read makes the verdict unknown.
+    for (more, code) in [("", 0), (" incr,b,1", 3)] {
+        let check = |flags| check("key,hits", &format!("{rows}{more}"), flags);
+        check("").expect(3, &["no violation with --field output=hits"]);
+        check("--field output=hits").expect(code, &[]);
+    }
+    let lost = "incr,a,x incr,a,y get,a,x";
+    check("key,host", lost, "").expect(1, &[]);
+}

@@ -223,7 +223,7 @@ fn clients_share_keys<'j>(judged: &'j dyn AnyJudged) -> bool {
 
 impl Reading {
     /// The line up to which the file was read.
-    fn last_line(&self) -> u64 {
+    pub(super) fn last_line(&self) -> u64 {
         let source = self.judgement.source.as_ref();
         let fault = source.and_then(|source| source.fault.as_ref());
         fault.map_or(u64::MAX, |fault| fault.line)

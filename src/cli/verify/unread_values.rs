@@ -70,7 +70,8 @@ fn other_output(
         let changed = attempt(&arguments.with(std::slice::from_ref(&flag)), input)?;
         let is_beside_flag = beside_flag.as_deref() == Some(path);
         let is_better = |changed: Reading| {
-            changed.outcome() == Outcome::Valid || is_beside_flag && reading.is_refuted_by(&changed)
+            changed.outcome() != Outcome::Violated && changed.last_line() >= reading.last_line()
+                || is_beside_flag && reading.is_refuted_by(&changed)
         };
         if changed.is_some_and(is_better) {
             return Ok(Some(if is_beside_flag {
@@ -79,7 +80,7 @@ fn other_output(
                 )
             } else {
                 format!(
-                    "no read has a value, but the history is valid with {flag}; give that option, or the role ignore"
+                    "no read has a value, but there is no violation with {flag}; give that option, or the role ignore"
                 )
             }));
         }
