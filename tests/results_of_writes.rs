@@ -961,3 +961,16 @@ fn a_counter_whose_reads_lack_a_value_is_not_accused_of_returning_zero() {
     let lost = "incr,a,x incr,a,y get,a,x";
     check("key,host", lost, "").expect(1, &[]);
 }
+
+#[test]
+fn the_totals_of_a_counter_are_not_taken_for_keys() {
+    let round = |total| format!("incr,{total} ") + &format!("get,{total} ").repeat(12);
+    let rows: String = (1..4).map(round).collect();
+    let said = check("hits", rows.trim_end(), "--model counter");
+    said.expect(3, &["output=hits"]);
+
+    let round = |at| format!("incr,x,{} incr,y,{} ", 100 + at, 500 + at);
+    let rows: String = (0..12).map(round).collect();
+    let said = check("shard,result", rows.trim_end(), "--model counter");
+    said.expect(3, &["key=shard", "preloaded"]);
+}

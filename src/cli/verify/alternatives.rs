@@ -134,15 +134,16 @@ impl Alternative {
         self.other.iter().any(|flag| flag.key_path().is_some())
     }
 
-    /// Whether it takes an outcome from the field that another takes for the key.
+    /// Whether it gives a role or an outcome to the field that another takes for the key.
     pub(super) fn contradicts(&self, key: &Self) -> bool {
         let mut paths = key.other.iter().filter_map(Flag::key_path);
-        let is_outcome = |path| {
-            self.other
-                .iter()
-                .any(|flag| matches!(flag, Flag::Outcome(word) if word.is_at(path)))
-        };
-        paths.any(is_outcome)
+        paths.any(|path| {
+            self.other.iter().any(|flag| match flag {
+                Flag::Outcome(word) => word.is_at(path),
+                Flag::Field(field) => field.covers(path),
+                _ => false,
+            })
+        })
     }
 
     /// Whether it takes outcomes from a field, although nothing suggests that.
@@ -150,11 +151,15 @@ impl Alternative {
         self.needs_evidence && matches!(self.other.last(), Some(Flag::Outcome(_)))
     }
 
-    /// Whether it gives each key an initial value of its own.
-    pub(super) fn preloads(&self) -> bool {
-        self.other
-            .iter()
-            .any(|flag| matches!(flag, Flag::Preloaded))
+    /// Whether it names a key that nothing suggests, and gives each key an initial value of its own.
+    pub(super) fn guesses_preloaded_keys(&self) -> bool {
+        let preloads = |flag: &Flag| {
+            matches!(
+                flag,
+                Flag::Preloaded | Flag::Convention(Convention::Preloaded)
+            )
+        };
+        self.needs_evidence && self.names_key() && self.other.iter().any(preloads)
     }
 
     /// Whether it takes 0 for the absence of a value.

@@ -64,7 +64,7 @@ fn alternatives(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<
 }
 
 /// Adds the combinations of a key with another alternative: if keys are mixed up, no other helps by itself. Outcomes that
-/// nothing suggests come last, since the values of a key would do as such.
+/// nothing suggests come last, since the values of a key would do as such, and after them preloaded keys, which explain the most.
 fn with_keys(all: Vec<Alternative>) -> Vec<Alternative> {
     let is_guess = |each: &Alternative| each.needs_evidence && !each.names_key();
     let (guesses, mut all): (Vec<_>, Vec<_>) = all.into_iter().partition(is_guess);
@@ -75,13 +75,15 @@ fn with_keys(all: Vec<Alternative>) -> Vec<Alternative> {
     for (at, key) in keys.iter().enumerate() {
         let later = keys[at + 1..].iter();
         all.extend(later.map(|next| key.and(&next.as_key_part())));
-        all.extend(others.iter().map(|other| key.and(other)));
+        let others = others.iter().filter(|other| !other.contradicts(key));
+        all.extend(others.map(|other| key.and(other)));
     }
     all.extend_from_slice(&guesses);
     for key in &keys {
         let others = guesses.iter().filter(|guess| !guess.contradicts(key));
         all.extend(others.map(|guess| key.and(guess)));
     }
+    all.sort_by_key(Alternative::guesses_preloaded_keys);
     all
 }
 
@@ -109,7 +111,7 @@ fn round(
     for next in &alternatives(&of_base, input, base) {
         let mut alternative = taken.and(next);
         // Keys with values of their own and few operations each would explain any read.
-        if alternative.needs_evidence && alternative.names_key() && alternative.preloads() {
+        if base.model.is_none() && alternative.guesses_preloaded_keys() {
             continue;
         }
         let arguments = arguments.with(&alternative.other);
