@@ -974,3 +974,25 @@ fn the_totals_of_a_counter_are_not_taken_for_keys() {
     let said = check("shard,result", rows.trim_end(), "--model counter");
     said.expect(3, &["key=shard", "preloaded"]);
 }
+
+#[test]
+fn a_nested_version_that_repeats_a_read_one_may_show_a_wrong_rejection() {
+    let check = |put: &str, flags: &str| {
+        let records = [
+            r#""op":"put","value":5"#,
+            r#""op":"get","value":5,"row":{"version":1}"#,
+            &format!(r#""op":"put","value":6,{put}"#),
+        ];
+        check_records(&records.map(str::to_owned), flags)
+    };
+    let rejected = r#""guard":{"version":1},"status":412"#;
+    for flags in ["", "--model revisioned"] {
+        check(rejected, flags).expect(3, &["condition=guard.version"]);
+        check(r#""ack":{"version":2}"#, flags).expect(0, &[]);
+    }
+    check(
+        rejected,
+        "--field condition=guard.version --model revisioned --convention usual",
+    )
+    .expect(1, &[]);
+}

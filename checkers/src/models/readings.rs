@@ -154,6 +154,14 @@ struct Usage {
 }
 
 impl Usage {
+    /// The fields of responses that had just returned most of its values.
+    fn sources(&self) -> impl Iterator<Item = usize> {
+        let repeats = self.repeats.iter();
+        repeats
+            .filter(|(_, count)| 2 * **count > self.requests)
+            .map(|(source, _)| *source)
+    }
+
     /// Whether many of the numbers that writes return are less than those of much earlier ones, as hashes are.
     fn is_unordered(&self) -> bool {
         let (earlier, later) = self.written.split_at(self.written.len() / 2);
@@ -301,14 +309,7 @@ impl Sample {
         };
         let conditions = self.usage.iter().filter(|(_, usage)| !usage.is_of_reads);
         conditions.flat_map(move |(condition, usage)| {
-            let repeated = usage
-                .repeats
-                .iter()
-                .filter(|(_, count)| 2 * **count > usage.requests);
-            let mut sources: Vec<_> = repeated
-                .map(|(source, _)| *source)
-                .filter(changes)
-                .collect();
+            let mut sources: Vec<_> = usage.sources().filter(changes).collect();
             // A constant is a version only for lack of another, and not if it is an echo.
             let has_varying = sources.iter().any(varies);
             sources.retain(|source| varies(source) || !has_varying && source != condition);
@@ -348,7 +349,7 @@ impl Sample {
             (is_returned && is_nested && is_open).then(|| OtherRoles {
                 assumed: vec![FieldRole::new(Role::Version, &path.text)],
                 other: vec![FieldRole::new(Role::Condition, &path.text)],
-                is_stricter: false,
+                is_stricter: usage.sources().next().is_some(),
             })
         })
     }
