@@ -904,7 +904,7 @@ fn check_records(records: &[String], flags: &str) -> Said {
 
 #[test]
 fn a_version_in_any_object_of_a_record_may_be_its_condition() {
-    for object in ["where", "filter", "guard"] {
+    for object in ["filter", "guard"] {
         let check = |last: u32, flags: &str| {
             let put = |value, version| {
                 format!(r#""op":"put","value":{value},"{object}":{{"version":{version}}}"#)
@@ -995,4 +995,16 @@ fn a_nested_version_that_repeats_a_read_one_may_show_a_wrong_rejection() {
         "--field condition=guard.version --model revisioned --convention usual",
     )
     .expect(1, &[]);
+}
+
+#[test]
+fn a_version_in_a_where_clause_is_a_condition() {
+    for (version, code) in [(1, 0), (7, 1)] {
+        let records = [
+            r#""op":"put","value":5"#.to_owned(),
+            r#""op":"get","value":5,"row":{"version":1}"#.to_owned(),
+            format!(r#""op":"put","value":6,"where":{{"version":{version}}}"#),
+        ];
+        check_records(&records, "--model revisioned").expect(code, &[]);
+    }
 }

@@ -228,7 +228,9 @@ impl<'d> Schema<'d> {
         let role = match (role, parent.map(|parent| &*parent.name)) {
             (Role::Start, _) if self.start_is_data && name == "start" => return None,
             (Role::Start, _) if self.start_argument.as_deref() == Some(spelling) => return None,
-            (Role::Version, Some("compare" | "condition" | "precondition")) => Role::Condition,
+            (Role::Version, Some("compare" | "condition" | "precondition" | "where")) => {
+                Role::Condition
+            }
             (_, Some(parent))
                 if parent.starts_with("prev") || parent == "compare" && role != Role::Key =>
             {
