@@ -988,7 +988,6 @@ fn a_nested_version_that_repeats_a_read_one_may_show_a_wrong_rejection() {
     let rejected = r#""guard":{"version":1},"status":412"#;
     for flags in ["", "--model revisioned"] {
         check(rejected, flags).expect(3, &["condition=guard.version"]);
-        check(r#""ack":{"version":2}"#, flags).expect(0, &[]);
     }
     check(
         rejected,
@@ -1007,4 +1006,23 @@ fn a_version_in_a_where_clause_is_a_condition() {
         ];
         check_records(&records, "--model revisioned").expect(code, &[]);
     }
+}
+
+#[test]
+fn several_new_versions_show_that_a_nested_one_is_returned() {
+    let check = |versions: &[u32], flags: &str| {
+        let mut records = vec![
+            r#""op":"put","value":0"#.to_owned(),
+            r#""op":"get","value":0,"row":{"version":1}"#.to_owned(),
+        ];
+        let put = |new| format!(r#""op":"put","value":{new},"meta":{{"version":{new}}}"#);
+        records.extend(versions.iter().map(put));
+        check_records(&records, flags)
+    };
+    for flags in ["", "--model revisioned"] {
+        check(&[7], flags).expect(3, &["condition=meta.version"]);
+        check(&[7, 8, 9], flags).expect(0, &[]);
+    }
+    let named = "--model revisioned --field version=meta.version --field version=row.version";
+    check(&[7], named).expect(0, &[]);
 }

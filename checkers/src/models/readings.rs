@@ -136,6 +136,9 @@ const MAX_PATHS: usize = 100;
 /// The most texts of one field that are tried as modes.
 const MAX_MODES: usize = 4;
 
+/// The fewest writes whose versions, none of which was returned before, show that a field has their new ones.
+const MIN_NEW_VERSIONS: usize = 3;
+
 /// How a field was used.
 #[derive(Default)]
 struct Usage {
@@ -349,7 +352,7 @@ impl Sample {
             (is_returned && is_nested && is_open).then(|| OtherRoles {
                 assumed: vec![FieldRole::new(Role::Version, &path.text)],
                 other: vec![FieldRole::new(Role::Condition, &path.text)],
-                is_stricter: usage.sources().next().is_some(),
+                is_stricter: usage.requests < MIN_NEW_VERSIONS || usage.sources().next().is_some(),
             })
         })
     }
