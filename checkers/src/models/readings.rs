@@ -136,7 +136,7 @@ const MAX_PATHS: usize = 100;
 /// The most texts of one field that are tried as modes.
 const MAX_MODES: usize = 4;
 
-/// The fewest writes whose versions, none of which was returned before, show that a field has their new ones.
+/// The fewest writes that can show a field to hold their new versions, and not their conditions.
 const MIN_NEW_VERSIONS: usize = 3;
 
 /// How a field was used.
