@@ -1026,3 +1026,21 @@ fn several_new_versions_show_that_a_nested_one_is_returned() {
     let named = "--model revisioned --field version=meta.version --field version=row.version";
     check(&[7], named).expect(0, &[]);
 }
+
+#[test]
+fn a_count_of_zero_may_be_a_rejection_although_zero_is_an_element() {
+    let history = edn(
+        "1 add :value 0 > :ok :value 1; 1 add :value 6 > :ok :value 0; 1 read > :ok :value [0]",
+    );
+    verify("results", &history, "").expect(3, &["rejected=value=0"]);
+    verify("results", &history, "--outcome rejected=value=0").expect(0, &[]);
+    verify("results", &history, "--outcome ok=value=0").expect(1, &[]);
+}
+
+#[test]
+fn a_read_of_zero_is_no_rejection() {
+    let history = edn(
+        "1 write :value 0 > :ok :value 1; 1 write :value 6 > :ok :value 1; 1 read > :ok :value 0",
+    );
+    verify("results", &history, "--outcome rejected=value=0").expect(1, &[]);
+}

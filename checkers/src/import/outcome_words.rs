@@ -73,8 +73,9 @@ impl OutcomeWord {
             "nil" | "none" => "null".to_owned(),
             text => text.to_owned(),
         };
-        let is_data =
-            is_result_field(&self.path) && (text == "null" || text.parse::<i64>().is_ok());
+        let is_number = text.parse::<i64>().is_ok();
+        let is_data = is_result_field(&self.path) && (text == "null" || is_number)
+            || is_of_read && self.path == "value" && is_number;
         if text.is_empty() && !all.is_empty()
             || is_data && (all != text || is_of_read && self.outcome.0 != "missing")
         {

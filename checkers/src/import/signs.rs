@@ -195,10 +195,12 @@ impl<'h> Responses<'h> {
         }
         // An event may have its result in the place of its value. Models read flags and numbers there.
         let own = response.field("value").filter(|value| {
+            // Another request may have 0 or 1 as its value.
+            let is_count = matches!(value.0, "0" | "1") && request.field("value") != Some(*value);
             !self.are_records
                 && self.result.is_none()
                 && !value.is_null()
-                && !self.data.contains(value.0)
+                && (is_count || !self.data.contains(value.0))
         });
         if let Some(value) =
             own.filter(|value| value.is_string() || self.doubted.has_ignored("value"))
