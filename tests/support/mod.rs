@@ -221,6 +221,20 @@ pub(crate) fn check_test_node_from(seed: u64, folder: &Path, node: &str, options
     Said::by(&mut sibcheck(folder, &arguments))
 }
 
+/// Replays a plan of `tests/programs/plans/` on a program. Its command line starts at the root of the repository.
+pub(crate) fn replay_saved(plan: &str, bin: &str) -> Said {
+    let results = empty_folder(&format!("saved-{plan}"));
+    let plan = format!("tests/programs/plans/{plan}.json");
+    let replay = ["replay", &plan, "--bin", bin, "--results"];
+    Said::by(sibcheck(env!("CARGO_MANIFEST_DIR").as_ref(), &replay).arg(results))
+}
+
+/// A Python adapter that, in quick runs, gets no scripts with many replicas. Those take most of the time of a check.
+pub(crate) fn with_few_replicas(adapter: &str) -> String {
+    let limit = search::quick_or_full("max_replicas = 4\n", "");
+    format!("{adapter}{limit}")
+}
+
 /// A new folder with copies of `storage.py` and what it imports.
 pub(crate) fn storage_project(name: &str) -> PathBuf {
     let folder = empty_folder(name);

@@ -41,6 +41,21 @@ pub(crate) fn seeds(full: Range<u64>) -> Range<u64> {
     first..first + size(full.end - full.start)
 }
 
+/// Whether `SIBCHECK_FULL` is set, with which the ordinary tests make all their runs and try all their cases.
+pub(crate) fn is_full() -> bool {
+    number("SIBCHECK_FULL").is_some_and(|value| value > 0)
+}
+
+/// The effort of an ordinary test: `quick` on each change, and `full` in `.ci/long`.
+pub(crate) fn quick_or_full<T>(quick: T, full: T) -> T {
+    if is_full() { full } else { quick }
+}
+
+/// The first of every `step` cases on each change, and all cases in `.ci/long`.
+pub(crate) fn sample<T>(step: usize, cases: impl IntoIterator<Item = T>) -> Vec<T> {
+    cases.into_iter().step_by(quick_or_full(step, 1)).collect()
+}
+
 /// The cases of an enumeration that are tried.
 #[derive(Clone, Copy)]
 pub(crate) struct Sample {
