@@ -33,6 +33,7 @@ mod processes;
 mod profiles;
 mod real_time;
 mod registers;
+mod released;
 mod replicas;
 mod run_size;
 mod runtimes;

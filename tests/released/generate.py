@@ -24,7 +24,7 @@ CRATES = ["sibcheck", "sibcheck_checkers", "sibcheck_clocks"]
 USED = {f"sibcheck::{path}" for path in """campaign::Campaign campaign::Failure campaign::run_and_judge campaign::shrink_failure
     interrupt::Interrupt nodes::Serves plans::Shape stores::faulty::Flaw workloads::Registers workloads::Siblings""".split()}
 # Crates whose items count only where one of the above re-exports them.
-INTERNAL = [f"sibcheck_{name}" for name in "base built_in campaign checkers_core demo libraries oracles process programs ptrace reports server simulator stores".split()]
+INTERNAL = [f"sibcheck_{name}" for name in "base built_in campaign checkers_core demo libraries oracles process programs ptrace reports search server simulator stores".split()]
 PRELUDE = set(
     "AsRef Box Clone Copy Default DoubleEndedIterator Eq ExactSizeIterator Extend Fn FnMut FnOnce From FromIterator Into "
     "IntoIterator Iterator Option Ord PartialEq PartialOrd Send Sized String Sync TryFrom Vec".split()
