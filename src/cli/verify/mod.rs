@@ -11,6 +11,8 @@ mod of_results;
 mod prefix;
 mod reversal;
 mod stricter;
+#[cfg(test)]
+mod tests;
 mod unread_values;
 mod user_model;
 
@@ -57,25 +59,34 @@ pub(super) fn verify(arguments: &Arguments) -> Result<Exit, Failure> {
             judgement: verify_path(arguments, file, &mut remarks),
         };
         reporter.add(ReportContent::Verify(&verified, &remarks))?;
+        exit = exit.and(exit_for(&verified.judgement));
         match verified.judgement {
             Ok(judgement) => {
-                exit = exit.and(judgement.found.outcome().into());
                 if let Some(fault) = judgement.source.and_then(|source| source.fault) {
                     let name = outside::path(file);
                     output::complain(&format!("{name}: {fault}; what came before was checked"));
-                    exit = exit.and(Exit::Usage);
                 }
                 // Freeing millions of operations takes a tenth of the time, and nobody has to wait for it.
                 let _ = thread::Builder::new().spawn(move || drop(judgement.found));
             }
-            Err(failure) => {
-                output::complain(&failure.message);
-                exit = exit.and(failure.exit);
-            }
+            Err(failure) => output::complain(&failure.message),
         }
     }
     reporter.end()?;
     Ok(exit)
+}
+
+/// The exit code for one file.
+fn exit_for(result: &Result<Judgement, Failure>) -> Exit {
+    let judgement = match result {
+        Ok(judgement) => judgement,
+        Err(failure) => return failure.exit,
+    };
+    let exit = Exit::from(judgement.found.outcome());
+    match &judgement.source {
+        Some(source) if source.fault.is_some() => exit.and(Exit::Usage),
+        _ => exit,
+    }
 }
 
 /// Judges a file, or the history in a result folder by the workload and claim of its run.

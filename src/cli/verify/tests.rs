@@ -1,0 +1,110 @@
+//! The `verify` commands that the tests of efc78a7 ran still give their exit codes.
+//!
+//! `tests/released/as_of_efc78a7/verify/README.md` describes the records.
+
+use std::{collections::BTreeMap, fs, path::Path};
+
+use clap::{CommandFactory, FromArgMatches};
+use serde::Deserialize;
+use sibcheck_base::files::Temporary;
+
+use super::{Arguments, Exit, exit_for, verify_path};
+use crate::property_tests::search;
+
+const RECORDS: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/tests/released/as_of_efc78a7/verify"
+);
+
+#[derive(Deserialize)]
+struct Record {
+    test: String,
+    commands: Vec<Command>,
+    files: BTreeMap<String, Content>,
+}
+
+#[derive(Deserialize)]
+struct Command {
+    exit: u8,
+    arguments: Vec<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum Content {
+    Text(String),
+    Stored { copy: String },
+}
+
+fn write_files(files: &BTreeMap<String, Content>, folder: &Path) {
+    for (name, content) in files {
+        let path = folder.join(name);
+        if name.ends_with('/') {
+            fs::create_dir_all(path).unwrap();
+            continue;
+        }
+        let bytes = match content {
+            Content::Text(text) => text.clone().into_bytes(),
+            Content::Stored { copy } => fs::read(Path::new(RECORDS).join(copy)).unwrap(),
+        };
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, bytes).unwrap();
+    }
+}
+
+/// Runs a command on the files of a folder, without printing its report.
+fn run(parser: &mut clap::Command, words: &[String], folder: &Path) -> Exit {
+    let matches = match parser.try_get_matches_from_mut(words) {
+        Ok(matches) => matches,
+        Err(error) if error.use_stderr() => return Exit::Usage,
+        Err(_help) => return Exit::Holds,
+    };
+    let matches = matches.subcommand_matches("verify").unwrap();
+    let arguments = Arguments::from_arg_matches(matches).unwrap();
+    let verify = |file| {
+        exit_for(&verify_path(
+            &arguments,
+            &folder.join(file),
+            &mut Vec::new(),
+        ))
+    };
+    arguments
+        .files
+        .iter()
+        .map(verify)
+        .fold(Exit::Holds, Exit::and)
+}
+
+/// Replays a file of records. Quick runs take the first of every `step` records.
+fn assert_exit_codes(file: &str, step: usize) {
+    let mut parser = crate::cli::Arguments::command().no_binary_name(true);
+    let records = fs::read_to_string(Path::new(RECORDS).join(file)).unwrap();
+    assert!(!records.is_empty());
+    let mut changed = Vec::new();
+    for (number, line) in search::sample(step, (1..).zip(records.lines())) {
+        let record: Record = serde_json::from_str(line).unwrap();
+        let folder = Temporary::of_process(file);
+        fs::create_dir_all(folder.path()).unwrap();
+        write_files(&record.files, folder.path());
+        for Command { exit, arguments } in record.commands {
+            let actual = run(&mut parser, &arguments, folder.path()).code();
+            if actual != exit {
+                let test = &record.test;
+                changed.push(format!(
+                    "{file}:{number}: {arguments:?} of {test} exits with {actual}, not {exit}"
+                ));
+            }
+        }
+    }
+    assert!(changed.is_empty(), "{}", changed.join("\n"));
+}
+
+#[test]
+fn recorded_commands_keep_their_exit_codes() {
+    assert_exit_codes("small.jsonl", 1);
+}
+
+#[test]
+fn recorded_commands_on_large_inputs_keep_their_exit_codes() {
+    assert_exit_codes("large.jsonl", 11);
+}
