@@ -1,10 +1,10 @@
 //! Histories that others recorded and labelled get the verdicts of their labels.
 //!
-//! They lie beside the repository, in `../shared/histories`, and are not copied into it. Where the
-//! folder is absent the tests say so and pass.
+//! They come from Porcupine and Knossos, and are not part of this repository. `SIBCHECK_LABELLED` is the absolute path
+//! of their folder.
 
 use std::{
-    fs,
+    env, fs,
     path::{Path, PathBuf},
 };
 
@@ -15,16 +15,10 @@ use sibcheck_checkers::{
 };
 use sibcheck_oracles::registers::brute_force;
 
-/// The folder of the labelled histories, where it is there.
-fn folder() -> Option<PathBuf> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/histories");
-    if folder.is_dir() {
-        return Some(folder);
-    }
-    // The test harness would capture `eprintln!`.
-    let line = format!("SKIPPED: {} is missing\n", folder.display());
-    std::io::Write::write_all(&mut std::io::stderr(), line.as_bytes()).unwrap();
-    None
+/// The folder of the labelled histories.
+fn folder() -> PathBuf {
+    let folder = env::var_os("SIBCHECK_LABELLED");
+    PathBuf::from(folder.expect("set SIBCHECK_LABELLED to the folder of the labelled histories"))
 }
 
 /// The verdict on a file.
@@ -78,10 +72,9 @@ fn assert_label(path: &Path, linearizable: bool) {
 }
 
 #[test]
+#[ignore = "needs the folder in SIBCHECK_LABELLED"]
 fn logs_of_etcd() {
-    let Some(folder) = folder().map(|folder| folder.join("etcd")) else {
-        return;
-    };
+    let folder = folder().join("etcd");
     let labels = fs::read_to_string(folder.join("VERDICTS.txt")).unwrap();
     let mut judged = 0;
     for line in labels.lines() {
@@ -93,16 +86,18 @@ fn logs_of_etcd() {
 }
 
 #[test]
+#[ignore = "needs the folder in SIBCHECK_LABELLED"]
 fn maps_with_appends() {
-    let Some(folder) = folder() else { return };
+    let folder = folder();
     for (file, linearizable) in [("c01-ok", true), ("c10-ok", true), ("c10-bad", false)] {
         assert_label(&folder.join(format!("{file}.txt")), linearizable);
     }
 }
 
 #[test]
+#[ignore = "needs the folder in SIBCHECK_LABELLED"]
 fn registers_of_knossos() {
-    let Some(folder) = folder() else { return };
+    let folder = folder();
     let mut judged = 0;
     for (name, linearizable) in [("good", true), ("bad", false)] {
         let mut files: Vec<_> = fs::read_dir(folder.join("knossos").join(name))
