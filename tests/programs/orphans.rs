@@ -142,8 +142,10 @@ fn start(folder: &PathBuf, token: &str, end: End, time: &str, seed: u64) -> Chil
 
 /// Whether the harness has reached the point at which it is to be ended.
 fn is_there(folder: &Path, token: &str, end: End) -> bool {
+    // The token alone would also match the harness.
+    let sleepers = || alive(&format!("3600.{token}")).len();
     match end {
-        End::InterruptAtStart | End::KillAtStart => !alive(token).is_empty(),
+        End::InterruptAtStart | End::KillAtStart => sleepers() > 0,
         // This file is saved before shrinking begins.
         End::InterruptWhileShrinking => {
             fs::read_dir(folder.join("sibcheck-results")).is_ok_and(|mut found| {
@@ -152,7 +154,7 @@ fn is_there(folder: &Path, token: &str, end: End) -> bool {
         }
         // Two nodes with three or four sleepers each are running, so the harness is in the middle of its
         // work.
-        _ => alive(&format!("3600.{token}")).len() >= 8,
+        _ => sleepers() >= 8,
     }
 }
 
