@@ -18,7 +18,7 @@ use std::{
 use sibcheck::{fuzzing::TARGETS, stores::Store, workloads::glossary};
 use sibcheck_checkers::{Claim, Invariant, Object, registers};
 
-use crate::support::{self, Said, have, of_each, sibcheck};
+use crate::support::{self, Said, have, of_each, search, sibcheck};
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -64,7 +64,7 @@ fn folder(number: usize) -> PathBuf {
     folder
 }
 
-/// The output of the command in a mark, or `None` for other marks.
+/// The output of the command in a mark, or `None` for other marks. Quick runs leave out checks of several nodes.
 fn printed(mark: &str, number: usize) -> Option<String> {
     let (command, to_stderr) = match mark.split_once(": ")? {
         ("output", command) => (command, false),
@@ -72,6 +72,10 @@ fn printed(mark: &str, number: usize) -> Option<String> {
         _ => return None,
     };
     if command.contains("python3") && !have("python3") {
+        return None;
+    }
+    let checks_cluster = command.starts_with("check --bin") && command.contains("--nodes");
+    if checks_cluster && !search::is_full() && env::var_os("SIBCHECK_REGENERATE").is_none() {
         return None;
     }
     let mut words = shell_words::split(command).unwrap();
@@ -207,98 +211,4 @@ fn every_fuzz_target_is_described() {
     for (target, _) in TARGETS {
         assert!(text.contains(&format!("| `{target}` |")), "{target}");
     }
-}
-
-#[test]
-fn the_shim_finds_what_its_store_loses() {
-    if !have("python3") {
-        return;
-    }
-    let shim = "python3 examples/shims/http_shim.py examples/shims/http_store.py";
-    let dialect = "examples/dialects/shim.toml";
-    let brief =
-        "--seed 1 --runs 1 --leave-out all --shrink-for 1s --no-ladder --faults none --ops 40";
-    of_each(&[("", 0), (" --last-writer-wins", 1)], |(store, code)| {
-        let bin = format!("{shim}{store}");
-        let results = support::empty_folder(&format!("documents-shim-{code}"));
-        let results = results.to_str().unwrap();
-        let check = [
-            "check",
-            "--bin",
-            &bin,
-            "--dialect",
-            dialect,
-            "--results",
-            results,
-        ];
-        let arguments: Vec<&str> = check.into_iter().chain(brief.split(' ')).collect();
-        Said::by(&mut sibcheck(root(), &arguments)).expect(*code, &[]);
-    });
-}
-
-/// A store whose answers the shim can never parse.
-const NONSENSE: &str = r#"
-import http.server, os, sys
-class Handler(http.server.BaseHTTPRequestHandler):
-    def answer(self):
-        self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        self.send_response(200)
-        self.send_header("Content-Length", "8")
-        self.end_headers()
-        self.wfile.write(b"nonsense")
-    do_GET = do_PUT = answer
-    def log_message(self, *words): pass
-server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-with open(sys.argv[1] + ".new", "w") as file: file.write(str(server.server_port))
-os.rename(sys.argv[1] + ".new", sys.argv[1])
-server.serve_forever()
-"#;
-
-#[test]
-fn shims_conclude_nothing_from_a_body_that_is_not_json() {
-    if have("python3") {
-        let mut python = std::process::Command::new("python3");
-        python.arg("-B").arg(root().join("tests/shim_bodies.py"));
-        Said::by(python.env("PATH", support::path())).expect(0, &[]);
-    }
-}
-
-#[test]
-fn the_shim_answers_whatever_goes_wrong_in_it() {
-    if !have("python3") {
-        return;
-    }
-    let folder = support::empty_folder("documents-nonsense");
-    fs::write(folder.join("store.py"), NONSENSE).unwrap();
-    let shim = root().join("examples/shims/http_shim.py");
-    let bin = format!("python3 {} store.py", shim.display());
-    let dialect = root().join("examples/dialects/shim.toml");
-    let conform = ["conform", "--bin", &bin, "--dialect"];
-    let said = Said::by(sibcheck(&folder, &conform).arg(dialect));
-    let told = "got no definite response";
-    let said = said.expect(1, &[told, "JSONDecodeError"]);
-    assert!(!said.stdout.contains("node failed"), "{}", said.stdout);
-}
-
-#[test]
-fn the_shim_before_a_redis_shows_what_it_keeps() {
-    if !have("python3") || !have("redis-server") {
-        return;
-    }
-    let dialect = ["--dialect", "examples/dialects/register.toml"];
-    let shim = "python3 examples/shims/redis_shim.py";
-    let durable = format!("{shim} --appendonly yes --appendfsync always");
-    let conform = [&["conform", "--bin", shim], &dialect[..]].concat();
-    Said::by(&mut sibcheck(root(), &conform)).expect(0, &["5 cases run, 5 passed"]);
-    let brief =
-        "--seed 1 --runs 8 --ops 40 --leave-out all --shrink-for 1s --faults crash --results";
-    let brief: Vec<&str> = brief.split(' ').collect();
-    let told = ["ms n1 was ", "; it restarted at "];
-    of_each(&[(shim, 1), (&durable, 0)], |(bin, code)| {
-        let results = support::empty_folder(&format!("documents-redis-{code}"));
-        let check = [&["check", "--bin", bin], &dialect[..], &brief].concat();
-        let said = Said::by(sibcheck(root(), &check).arg(results));
-        let words = if *code == 1 { &told[..] } else { &[] };
-        said.expect(*code, words);
-    });
 }

@@ -10,7 +10,7 @@ use std::{
 
 use serde_json::Value as Json;
 
-use crate::support::{Said, compiled, empty_folder, have, path, run_line};
+use crate::support::{Said, compiled, empty_folder, have, path, run_line, search};
 
 const PYTHON: &str = r#"
 import os
@@ -60,40 +60,43 @@ pub(crate) fn follow(folder: &Path, said: &Said, label: &str) -> Said {
 
 #[test]
 fn the_printed_commands_fail_until_the_bug_is_fixed() {
-    for (interpreter, file, source, bug, code, words) in [
-        (
-            "python3",
-            "my set.py",
-            PYTHON,
-            "return",
-            1,
-            "AssertionError",
-        ),
-        (
-            "python3",
-            "set.py",
-            PYTHON,
-            "raise KeyError(7)",
-            4,
-            "KeyError: 7",
-        ),
-        (
-            "node",
-            "my set.mjs",
-            JAVASCRIPT,
-            "return",
-            1,
-            "ERR_ASSERTION",
-        ),
-        (
-            "node",
-            "set.mjs",
-            JAVASCRIPT,
-            "throw new RangeError('seven')",
-            4,
-            "seven",
-        ),
-    ] {
+    for (interpreter, file, source, bug, code, words) in search::sample(
+        3,
+        [
+            (
+                "python3",
+                "my set.py",
+                PYTHON,
+                "return",
+                1,
+                "AssertionError",
+            ),
+            (
+                "python3",
+                "set.py",
+                PYTHON,
+                "raise KeyError(7)",
+                4,
+                "KeyError: 7",
+            ),
+            (
+                "node",
+                "my set.mjs",
+                JAVASCRIPT,
+                "return",
+                1,
+                "ERR_ASSERTION",
+            ),
+            (
+                "node",
+                "set.mjs",
+                JAVASCRIPT,
+                "throw new RangeError('seven')",
+                4,
+                "seven",
+            ),
+        ],
+    ) {
         if !have(interpreter) {
             continue;
         }
@@ -203,6 +206,7 @@ fn mistakes_in_an_adapter_are_no_findings() {
 }
 
 #[test]
+#[ignore = "long; quick: search::jobs_and_shards_change_no_result"]
 fn shards_jobs_and_formats_agree() {
     if !have("python3") {
         return;
@@ -257,22 +261,23 @@ fn fuzz_keeps_a_second_bug_of_the_same_kind() {
 #[test]
 fn templates_load_and_are_not_overwritten() {
     let folder = empty_folder("adapters-init");
-    for (interpreter, extension) in [
-        ("python3", "py"),
-        ("node", "mjs"),
-        ("go", "go"),
-        ("javac", "java"),
+    for (interpreter, extension, step) in [
+        ("python3", "py", 1),
+        ("node", "mjs", 2),
+        ("go", "go", 6),
+        ("javac", "java", 6),
     ] {
-        for model in [
+        let models = [
             "clock",
             "process-clock",
             "siblings",
             "map",
             "text",
             "opaque",
-        ]
-        .into_iter()
-        .filter(|_| have(interpreter))
+        ];
+        for model in search::sample(step, models)
+            .into_iter()
+            .filter(|_| have(interpreter))
         {
             let file = format!("{}.{extension}", model.replace('-', "_"));
             let init = format!("init --library {file} --model {model}");

@@ -1,6 +1,13 @@
 //! Tests that bugs are found in programs of which sibcheck knows only the command line.
 
-use crate::support::{Said, empty_folder, have, of_each, sibcheck};
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::{
+    io::{BufRead, BufReader},
+    process::{Command, Stdio},
+};
+
+use crate::support::{Said, empty_folder, have, of_each, search, sibcheck};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
@@ -8,6 +15,10 @@ const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const RAFT: &str = "--leave-out all --time virtual --period 20ms --recovery 340ms";
 
 fn fuzz(name: &str, bin: &str, options: &str) -> Said {
+    Said::by(&mut fuzz_command(name, bin, options))
+}
+
+fn fuzz_command(name: &str, bin: &str, options: &str) -> Command {
     let words = [
         "fuzz",
         "--bin",
@@ -21,14 +32,51 @@ fn fuzz(name: &str, bin: &str, options: &str) -> Said {
         "0s",
     ];
     let words: Vec<&str> = words.into_iter().chain(options.split(' ')).collect();
-    Said::by(&mut sibcheck(
-        &empty_folder(&format!("blind-{name}")),
-        &words,
-    ))
+    sibcheck(&empty_folder(&format!("blind-{name}")), &words)
+}
+
+/// Asserts that a search announces all of these, and ends it as soon as it has.
+fn assert_announces(name: &str, bin: &str, options: &str, expected: &[&str]) {
+    let options = format!("--runs 1 --ops 10 {options}");
+    let mut search = fuzz_command(&format!("announces-{name}"), bin, &options)
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let is_complete = |text: &str| expected.iter().all(|words| text.contains(words));
+    let mut stderr = BufReader::new(search.stderr.take().unwrap());
+    let mut text = String::new();
+    while !is_complete(&text) && stderr.read_line(&mut text).unwrap() > 0 {}
+    search.kill().unwrap();
+    search.wait().unwrap();
+    assert!(is_complete(&text), "{expected:?} are not all in:\n{text}");
 }
 
 fn served(store: &str) -> String {
     format!("{} node --store {store}", env!("CARGO_BIN_EXE_sibcheck"))
+}
+
+#[test]
+fn what_dynamo_offers_is_announced() {
+    let expected = [
+        "dialect dvv-full",
+        "fault leave",
+        "fault disk-loss",
+        "claim quorum",
+    ];
+    assert_announces("dynamo", &served("dynamo"), "--leave-out all", &expected);
+}
+
+#[test]
+fn what_raft_offers_is_announced() {
+    let expected = [
+        "dialect store-retries+delete+join",
+        "fault power-loss",
+        "fault leave",
+        "fault disk-loss",
+        "dialect store-2pc-occ",
+    ];
+    assert_announces("raft", &served("raft"), RAFT, &expected);
 }
 
 #[test]
@@ -38,7 +86,7 @@ fn served_bugs_are_found_with_what_is_inferred() {
         ("reconcile-one-parent", "dominance"),
         ("wall-clock-dots", "inferred the fault clock"),
     ];
-    of_each(&cases, |(bug, words)| {
+    of_each(&search::sample(3, cases), |(bug, words)| {
         fuzz(
             bug,
             &served(&format!("faulty:{bug}")),
@@ -49,6 +97,7 @@ fn served_bugs_are_found_with_what_is_inferred() {
 }
 
 #[test]
+#[ignore = "long; quick: blind::what_dynamo_offers_is_announced"]
 fn membership_changes_and_quorums_are_inferred_where_nodes_accept_them() {
     of_each(
         &[("dotted", false), ("dynamo", true)],
@@ -69,6 +118,7 @@ fn membership_changes_and_quorums_are_inferred_where_nodes_accept_them() {
 }
 
 #[test]
+#[ignore = "long; quick: blind::what_dynamo_offers_is_announced"]
 fn check_infers_the_quorum_claim_only_of_strict_quorums() {
     let cases = [
         ("dynamo", "claim quorum"),
@@ -86,6 +136,7 @@ fn check_infers_the_quorum_claim_only_of_strict_quorums() {
 }
 
 #[test]
+#[ignore = "long; quick: blind::what_raft_offers_is_announced"]
 fn two_phase_commit_is_searched_where_nodes_offer_it() {
     let said = fuzz(
         "two-phase",
@@ -97,6 +148,7 @@ fn two_phase_commit_is_searched_where_nodes_offer_it() {
 }
 
 #[test]
+#[ignore = "long; quick: saved_plans::undeclared_promises"]
 fn a_replaced_disk_reveals_reused_dots() {
     let options = "--runs 6 --ops 100 --dialect dvv-full";
     fuzz("disk-forgotten", &served("faulty:disk-forgotten"), options)
@@ -104,6 +156,7 @@ fn a_replaced_disk_reveals_reused_dots() {
 }
 
 #[test]
+#[ignore = "long; quick: blind::what_raft_offers_is_announced"]
 fn retries_deletes_and_membership_changes_of_registers_are_inferred() {
     let options = "--runs 30 --ops 100";
     fuzz("retries", &served("faulty:retry-carried-out"), options).expect(
@@ -118,6 +171,7 @@ fn retries_deletes_and_membership_changes_of_registers_are_inferred() {
 }
 
 #[test]
+#[ignore = "long; quick: blind::what_raft_offers_is_announced"]
 fn a_plain_raft_gets_power_losses_but_keeps_its_disks_and_its_dialect() {
     if have("python3") {
         let node = format!("python3 {ROOT}/examples/nodes/python/raft_mistakes.py no-sync");
@@ -133,12 +187,14 @@ fn a_plain_raft_gets_power_losses_but_keeps_its_disks_and_its_dialect() {
 }
 
 #[test]
+#[ignore = "long; quick: saved_plans::served_stores"]
 fn a_lost_disk_reveals_a_second_vote() {
     let options = "--runs 200 --ops 100 --dialect lin-kv+join --replace-disks";
     fuzz("double-vote", &served("faulty:double-vote"), options).expect(1, &["VIOLATED"]);
 }
 
 #[test]
+#[ignore = "long; quick: saved_plans::rafts_in_python"]
 fn leader_schedules_reveal_a_forgotten_vote() {
     if have("python3") {
         let node = format!("python3 {ROOT}/examples/nodes/python/raft_mistakes.py two-votes");
@@ -148,6 +204,7 @@ fn leader_schedules_reveal_a_forgotten_vote() {
 }
 
 #[test]
+#[ignore = "long; quick: saved_plans::rafts_in_python"]
 fn leader_schedules_reveal_wrong_commits_of_a_raft_without_no_op_entries() {
     if have("python3") {
         let cases = [("none", 0), ("old-terms", 1), ("stale-acks", 1)];
@@ -170,10 +227,8 @@ fn leader_schedules_reveal_wrong_commits_of_a_raft_without_no_op_entries() {
 fn a_probe_that_times_out_is_reported() {
     if have("python3") {
         let node = format!("python3 {ROOT}/tests/nodes/slow_after_restart.py");
-        let options =
-            "--runs 1 --ops 10 --dialect lin-kv --time virtual --period 100ms --leave-out all";
-        let said = fuzz("slow-probe", &node, options);
-        assert!(said.stderr.contains("a probe timed out"), "{said:?}");
+        let options = "--dialect lin-kv --time virtual --period 100ms --leave-out all";
+        assert_announces("slow-probe", &node, options, &["a probe timed out"]);
     }
 }
 
@@ -181,14 +236,12 @@ fn a_probe_that_times_out_is_reported() {
 fn a_raft_that_syncs_its_votes_but_not_its_log_is_crashed() {
     if have("python3") {
         let node = format!("python3 {ROOT}/examples/nodes/python/raft_mistakes.py lost-log");
-        let said = fuzz(
+        let options = "--dialect lin-kv --leave-out all";
+        assert_announces(
             "lost-log",
             &node,
-            "--runs 1 --ops 10 --dialect lin-kv --leave-out all",
-        );
-        assert!(
-            said.stderr.contains("nodes with a leader sync files"),
-            "{said:?}"
+            options,
+            &["nodes with a leader sync files"],
         );
     }
 }
@@ -199,7 +252,10 @@ fn a_store_in_memory_is_not_accused_of_forgetting() {
         let said = fuzz(
             "memory",
             &format!("python3 {ROOT}/examples/nodes/python/lww_kv.py"),
-            "--runs 12 --ops 100 --claim eventual",
+            search::quick_or_full(
+                "--runs 4 --ops 100 --claim eventual --leave-out all",
+                "--runs 12 --ops 100 --claim eventual",
+            ),
         );
         assert!(!said.stderr.contains("fault crash"), "{said:?}");
         said.expect(0, &["VALID"]);

@@ -4,7 +4,7 @@
 
 use std::{fs, process::Command};
 
-use crate::support::{Said, empty_folder, have, path, run_line};
+use crate::support::{Said, empty_folder, have, path, run_line, search, with_few_replicas};
 
 const CLOCK: &str = r#"
 model, edition = "clock", 2
@@ -24,7 +24,16 @@ fn check_each(name: &str, adapter: &str, rows: &[(&str, i32, &str)]) {
     for (lines, code, words) in rows.iter().filter(|_| have("python3")) {
         let folder = empty_folder(&format!("clocks-{name}"));
         fs::write(folder.join("a.py"), format!("{adapter}{lines}\n")).unwrap();
-        run_line(&folder, "check --library a.py --seed 1 --runs 100").expect(*code, &[words]);
+        let runs = if *code == 0 {
+            search::quick_or_full(20, 100)
+        } else {
+            100
+        };
+        run_line(
+            &folder,
+            &format!("check --library a.py --seed 1 --runs {runs}"),
+        )
+        .expect(*code, &[words]);
         if *code == 1 {
             let mut test = Command::new("python3");
             test.arg("sibcheck-results/a-seed-1/repro.py")
@@ -37,11 +46,9 @@ fn check_each(name: &str, adapter: &str, rows: &[(&str, i32, &str)]) {
 #[test]
 fn clocks_keep_their_laws_and_their_objects() {
     let changes_second = "own = merge\ndef merge(a, b): own(a, b); own(b, a)";
-    let prunes = "own = merge\ndef merge(a, b): own(a, b); return dict(list(a.items())[:10])";
-    let splits = "own = increment\ndef increment(clock, actor): own(clock, actor.split(':')[0])";
     check_each(
         "clock",
-        CLOCK,
+        &with_few_replicas(CLOCK),
         &[
             ("", 0, "VALID"),
             ("names = 'any'", 0, "VALID"),
@@ -65,33 +72,9 @@ fn clocks_keep_their_laws_and_their_objects() {
             ),
             (changes_second, 1, "merge has changed the clock of step"),
             (
-                "own = merge\ndef merge(a, b): return own(a, b) if a else b",
-                1,
-                "aliasing = False",
-            ),
-            (prunes, 1, "Clock"),
-            (&format!("{prunes}\nmax_entries = 10"), 0, "VALID"),
-            ("max_entries = 10", 0, "beyond max_entries"),
-            (
-                "max_entries = 10\nown = merge\ndef merge(a, b): own(a, b); return a if len(a) <= 10 else {}",
-                1,
-                "Clock order",
-            ),
-            (splits, 0, "VALID"),
-            (
-                &format!("{splits}\nnames = 'any'"),
-                1,
-                "names = \"numbered\"",
-            ),
-            (
                 "own = merge\ndef merge(a, b): own(a, b); increment(a, 'n1')",
                 1,
                 "process-clock",
-            ),
-            (
-                "own = increment\ndef increment(c, actor): [0, 0, 0][int(actor[1:]) - 1]; own(c, actor)",
-                4,
-                "max_replicas = 3",
             ),
             (
                 "def fromCounters(counters): return counters",
@@ -118,6 +101,54 @@ fn clocks_keep_their_laws_and_their_objects() {
 }
 
 #[test]
+#[ignore = "long; quick: libraries::clocks_get_many_actors_and_long_runs"]
+fn limits_on_actors_are_found() {
+    let prunes = "own = merge\ndef merge(a, b): own(a, b); return dict(list(a.items())[:10])";
+    check_each(
+        "actors",
+        CLOCK,
+        &[
+            (prunes, 1, "Clock"),
+            (&format!("{prunes}\nmax_entries = 10"), 0, "VALID"),
+            ("max_entries = 10", 0, "beyond max_entries"),
+            (
+                "max_entries = 10\nown = merge\ndef merge(a, b): own(a, b); return a if len(a) <= 10 else {}",
+                1,
+                "Clock order",
+            ),
+            (
+                "own = increment\ndef increment(c, actor): [0, 0, 0][int(actor[1:]) - 1]; own(c, actor)",
+                4,
+                "max_replicas = 3",
+            ),
+        ],
+    );
+}
+
+#[test]
+#[ignore = "long; quick: clocks::a_hybrid_clock_follows_causes_and_wall_clocks"]
+fn options_that_permit_a_finding_are_named() {
+    let splits = "own = increment\ndef increment(clock, actor): own(clock, actor.split(':')[0])";
+    check_each(
+        "options",
+        CLOCK,
+        &[
+            (
+                "own = merge\ndef merge(a, b): return own(a, b) if a else b",
+                1,
+                "aliasing = False",
+            ),
+            (splits, 0, "VALID"),
+            (
+                &format!("{splits}\nnames = 'any'"),
+                1,
+                "names = \"numbered\"",
+            ),
+        ],
+    );
+}
+
+#[test]
 fn a_hybrid_clock_follows_causes_and_wall_clocks() {
     let wraps = "own = receive\ndef receive(clock, stamp):\n  time, counter = own(clock, stamp)\n  \
                  clock['stamp'] = (time, counter % 256)\n  return clock['stamp']";
@@ -127,7 +158,7 @@ fn a_hybrid_clock_follows_causes_and_wall_clocks() {
     let refuses = "own = receive\ndef receive(clock, stamp):\n  assert stamp[0] - clock['wall'] <= 500\n  return own(clock, stamp)";
     check_each(
         "hybrid",
-        HYBRID,
+        &with_few_replicas(HYBRID),
         &[
             ("", 0, "VALID"),
             ("def compare(a, b): return (a > b) - (a < b)", 0, "VALID"),

@@ -7,11 +7,16 @@ use std::fs;
 
 use serde_json::Value as Json;
 
-use crate::support::{empty_folder, have, run_line, storage_project};
+use crate::support::{empty_folder, have, run_line, search, storage_project};
 
 fn on_storage(command: &str, class: &str) -> String {
+    let runs = if command == "check" {
+        search::quick_or_full(8, 24)
+    } else {
+        24
+    };
     format!(
-        "{command} --bin 'python3 storage.py {class}' --dialect lin-kv --nodes 1 --leave-out all,cas --ops 40 --seed 1 --runs 24 --shrink-for 1s"
+        "{command} --bin 'python3 storage.py {class}' --dialect lin-kv --nodes 1 --leave-out all,cas --ops 40 --seed 1 --runs {runs} --shrink-for 1s"
     )
 }
 
@@ -27,7 +32,7 @@ fn the_printed_lines_declare_and_disclaim_a_kill() {
     if !have("python3") {
         return;
     }
-    for (class, declared) in [("SavesOnStop", 1), ("NeedsCleanStop", 4)] {
+    for (class, declared) in search::sample(2, [("SavesOnStop", 1), ("NeedsCleanStop", 4)]) {
         let folder = storage_project(&format!("conditional-{class}"));
         let check = on_storage("check", class);
         let said = run_line(&folder, &format!("{check} --format json"));
@@ -110,6 +115,7 @@ fn an_observed_promise_is_demanded_even_with_runs_and_a_failed_probe_is_unknown(
 }
 
 #[test]
+#[ignore = "long; quick: saved_plans::undeclared_promises"]
 fn sloppy_quorums_violate_only_a_declared_claim() {
     let folder = empty_folder("conditional-sloppy");
     let fuzz = on_served("dynamo:3-2-2-sloppy") + " --dialect dvv --faults partition --runs 8";
@@ -126,6 +132,7 @@ fn sloppy_quorums_violate_only_a_declared_claim() {
 }
 
 #[test]
+#[ignore = "long; quick: blind::served_bugs_are_found_with_what_is_inferred"]
 fn a_guess_does_not_hide_a_violation() {
     let fuzz = on_served("faulty:repair-overwrites") + " --dialect dvv --runs 16 --first";
     run_line(&empty_folder("conditional-hidden"), &fuzz).expect(1, &["VIOLATED (claim eventual"]);

@@ -8,7 +8,7 @@ use std::{fs, path::PathBuf};
 
 use serde_json::Value as Json;
 
-use crate::support::{have, of_each, sibcheck};
+use crate::support::{have, of_each, search, sibcheck};
 
 fn conform(node: &str, flags: &[&str]) -> (Option<i32>, String) {
     let root = env!("CARGO_MANIFEST_DIR");
@@ -62,7 +62,7 @@ fn correct_stores_conform_whatever_their_habits() {
             &["--dialect", "examples/dialects/basket.toml"],
         ),
     ];
-    of_each(&stores, |(name, flags)| {
+    of_each(&search::sample(2, stores), |(name, flags)| {
         let (code, report) = node(name, flags);
         assert_eq!(code, Some(0), "{name} {flags:?}: {report}");
         let all = last_line(&report);

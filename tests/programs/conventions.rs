@@ -114,10 +114,11 @@ fn a_refusal_of_every_unknown_request_is_no_further_dialect() {
 
 #[test]
 fn programs_that_poll_their_input_get_virtual_time() {
-    expect_all(&[
-        ("registers polls", "--runs 1", 0, &["time virtual"]),
-        ("registers naps", "--runs 1", 0, &["time virtual"]),
-    ]);
+    let cases = [
+        ("registers polls", "--runs 1", 0, &["time virtual"][..]),
+        ("registers naps", "--runs 1", 0, &["time virtual"][..]),
+    ];
+    expect_all(&search::sample(2, cases));
 }
 
 #[test]
@@ -134,7 +135,7 @@ fn steady_runs_get_virtual_time() {
 fn a_message_storm_ends_the_run() {
     let rare = "--dialect broadcast --faults none --ops 4 --period 5s";
     let storm: &[&str] = &["message storm", "type values"];
-    expect_all(&[
+    let cases = [
         ("broadcast forwards-again", rare, 4, storm),
         (
             "broadcast forwards-again from-timers",
@@ -148,7 +149,8 @@ fn a_message_storm_ends_the_run() {
             4,
             &["message storm", "type ping"],
         ),
-    ]);
+    ];
+    expect_all(&search::sample(3, cases));
 }
 
 #[test]
@@ -243,6 +245,7 @@ fn every_dialect_is_checked() {
 }
 
 #[test]
+#[ignore = "long; quick: saved_plans::rafts_in_python"]
 fn a_retry_that_is_recognized_by_its_message_id_alone_is_found() {
     if !have("python3") {
         return;
@@ -352,6 +355,7 @@ fn in_lockstep_a_response_from_a_timer_is_no_timeout() {
 }
 
 #[test]
+#[ignore = "long; quick: saved_plans::gossip"]
 fn a_batch_that_is_sent_once_is_lost_in_the_first_runs() {
     expect_all(&[
         (

@@ -6,7 +6,7 @@ use std::{fs, os::unix::fs::PermissionsExt, process::Command};
 
 use crate::{
     adapters::{follow, project},
-    support::{Said, have, run_line, sibcheck},
+    support::{Said, have, run_line, search, sibcheck, with_few_replicas},
 };
 
 const LIST: &str = r#"
@@ -43,9 +43,14 @@ const BAG: &str = r#"const bag = { model: "opaque", edition: 2, operations: ["ad
 fn check_each(file: &str, adapter: &str, rows: &[(&str, i32, &str)]) {
     for (lines, code, words) in rows.iter().filter(|_| have("python3") && have("node")) {
         let folder = project(file, file, &format!("{adapter}{lines}\n"));
+        let runs = if *code == 0 {
+            search::quick_or_full(20, 60)
+        } else {
+            60
+        };
         let said = run_line(
             &folder,
-            &format!("check --library {file} --seed 1 --runs 60 --jobs 1"),
+            &format!("check --library {file} --seed 1 --runs {runs} --jobs 1"),
         )
         .expect(*code, &[words]);
         if *code == 1 {
@@ -60,7 +65,7 @@ fn a_list_keeps_its_elements_and_their_order() {
     let prepends = "own = insert\ndef insert(r, n, value): own(r, 0, value)";
     check_each(
         "list.py",
-        LIST,
+        &with_few_replicas(LIST),
         &[
             ("edition = 2\ndef transaction(r, body): body()", 0, "VALID"),
             (
@@ -196,7 +201,7 @@ fn a_receiver_writes_only_if_that_is_declared() {
     );
     check_each(
         "repairs.py",
-        &repairs,
+        &with_few_replicas(&repairs),
         &[
             ("", 1, "writes_on_receive = True"),
             ("writes_on_receive = True", 0, "VALID"),
@@ -306,6 +311,7 @@ fn javascript_values_and_modules_keep_their_meaning() {
 }
 
 #[test]
+#[ignore = "long; quick: released::released_java_adapters_work"]
 fn go_and_java_make_transactions() {
     let go = r#"package main
 var Adapter = map[string]any{"model": "counter", "edition": 2, "duplicates": false,

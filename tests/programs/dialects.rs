@@ -10,7 +10,7 @@ use std::{fs, path::PathBuf};
 
 use serde_json::Value as Json;
 
-use crate::support::{self, SHRINK_FULLY, Said, of_each};
+use crate::support::{self, SHRINK_FULLY, Said, of_each, search};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
@@ -119,7 +119,7 @@ fn faulty_kv_stores_are_caught_by_default() {
         ("kv-alters", "--alter-clock", "clock identity (key "),
         ("kv-lies", "--refuse stale --lie", "no thin air (key "),
     ];
-    of_each(&stores, |&(name, fault, word)| {
+    of_each(&search::sample(3, stores), |&(name, fault, word)| {
         let Some(bin) = node(&format!("kv_store.py {fault}")) else {
             return;
         };
@@ -214,7 +214,7 @@ fn faulty_mv_stores_are_caught() {
             "no lost update (key ",
         ),
     ];
-    of_each(&stores, |&(name, fault, nodes, word)| {
+    of_each(&search::sample(2, stores), |&(name, fault, nodes, word)| {
         let Some(bin) = node(&format!("mv_store.py {fault}")) else {
             return;
         };

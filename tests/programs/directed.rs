@@ -8,7 +8,7 @@ use sibcheck_programs::{
     program_under_test::{Experiment, ProgramUnderTest},
 };
 
-use crate::support::{Said, empty_folder, have, python, run_line, storage_project};
+use crate::support::{Said, empty_folder, have, python, run_line, search, storage_project};
 
 const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes");
 
@@ -70,7 +70,7 @@ fn a_deposed_leader_gets_only_reads() {
     if !have("python3") {
         return;
     }
-    for (seed, nodes) in [(1, 3), (2, 3), (3, 3), (4, 5)] {
+    for (seed, nodes) in search::sample(4, [(1, 3), (2, 3), (3, 3), (4, 5)]) {
         let options = format!("{RAFT} --faults partition --ops 1 --seed {seed} --nodes {nodes}");
         run("check", "raft_variants.py ReadsLocallyWhenIdle", &options).expect(1, &["Stale read"]);
     }

@@ -12,7 +12,7 @@ use std::{
 
 use serde_json::Value as Json;
 
-use crate::support::{self, CHECK_NODE, Said, have, of_each};
+use crate::support::{self, CHECK_NODE, Said, have, of_each, search};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
@@ -47,7 +47,7 @@ fn maelstroms_workloads_are_found_out() {
         "txn-list-append",
         "txn-rw-register",
     ];
-    of_each(&judged, |workload| {
+    of_each(&search::sample(2, judged), |workload| {
         let bin = node(&format!("workloads.py {workload}"));
         let brief = ["--nodes", "1", "--runs", "1", "--leave-out", "all"];
         let check = [&["check", "--bin", &bin][..], &brief].concat();

@@ -5,7 +5,7 @@
 
 use std::{fs, path::Path};
 
-use crate::support::{Said, empty_folder, have, sibcheck};
+use crate::support::{Said, empty_folder, have, search, sibcheck};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus};
 use sibcheck::reports::FORMATS;
 
@@ -60,9 +60,11 @@ fn names(cases: &[TestCase], wanted: NonSuccessKind) -> Vec<&str> {
 fn a_junit_report_of_a_history_is_good_only_with_exit_code_0() {
     let folder = empty_folder("formats-histories");
     let (mut good, mut bad) = (0, 0);
-    for entry in fs::read_dir(root().join("corpora/histories")).unwrap() {
-        let path = entry.unwrap().path();
-        let file = path.to_str().unwrap();
+    for case in search::sample(
+        3,
+        sibcheck::corpus::find(&root().join("corpora/histories")).unwrap(),
+    ) {
+        let file = case.path.to_str().unwrap();
         for flags in [
             &[][..],
             &["--strongest"],

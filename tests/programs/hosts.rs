@@ -9,7 +9,7 @@ use std::{
 
 use serde_json::Value as Json;
 
-use crate::support::{empty_folder, have, run_line};
+use crate::support::{empty_folder, have, run_line, search};
 
 fn project(name: &str, files: &[(&str, &str)]) -> PathBuf {
     let folder = empty_folder(&format!("hosts-{name}"));
@@ -33,12 +33,15 @@ fn one_store_gets_the_same_results_on_every_host() {
         ("go", "store.go"),
         ("javac", "Store.java"),
     ];
-    for (bug, code, words) in [
-        ("none", 0, "\"scripts\""),
-        ("ascii", 1, "no lost update"),
-        ("shares", 1, "has changed the context of step"),
-        ("throws", 4, "planted"),
-    ] {
+    for (bug, code, words) in search::sample(
+        4,
+        [
+            ("none", 0, "\"scripts\""),
+            ("ascii", 1, "no lost update"),
+            ("shares", 1, "has changed the context of step"),
+            ("throws", 4, "planted"),
+        ],
+    ) {
         let mut results = Vec::new();
         for (_, file) in hosts.into_iter().filter(|(tool, _)| have(tool)) {
             let profile = format!("library = '{file}'\nenv.BUG = '{bug}'");
@@ -88,7 +91,7 @@ fn the_examples_are_valid_and_a_compiler_has_the_last_word() {
             (wrong, 1, vec![law]),
             ("missing(1", 2, vec![file, "failed:"]),
         ];
-        for (text, code, words) in cases.into_iter().filter(|_| have(tool)) {
+        for (text, code, words) in search::sample(2, cases).into_iter().filter(|_| have(tool)) {
             let folder = project("examples", &[(file, &example.replace(right, text))]);
             run_line(
                 &folder,
@@ -100,6 +103,7 @@ fn the_examples_are_valid_and_a_compiler_has_the_last_word() {
 }
 
 #[test]
+#[ignore = "long; quick: released::released_go_adapters_work"]
 fn go_finds_a_module_and_a_main_package() {
     if !have("go") {
         return;
@@ -136,6 +140,7 @@ fn go_finds_a_module_and_a_main_package() {
 }
 
 #[test]
+#[ignore = "long; quick: released::released_java_adapters_work"]
 fn java_finds_the_sources_of_a_package() {
     if !have("javac") {
         return;

@@ -9,7 +9,7 @@ use std::{
     process::Command,
 };
 
-use crate::support::{Said, empty_folder, have, path, run_line};
+use crate::support::{Said, empty_folder, have, path, run_line, search};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
@@ -45,7 +45,7 @@ fn neighbours_catch_what_escapes_a_narrow_plan() {
     }
     let folder = &project("narrow");
     run(folder, "keep narrow.json --name lost", "0").expect(0, &["fails in 3 of 3 replays"]);
-    for delay in ["1", "200", "4000"] {
+    for delay in search::sample(3, ["1", "200", "4000"]) {
         run(folder, "replay sibcheck-plans/lost.json", delay).expect(0, &[]);
         let said = run(folder, "replay", delay).expect(1, &["in neighbour", "ms longer"]);
         let saved = said

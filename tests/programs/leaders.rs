@@ -122,10 +122,13 @@ fn a_store_without_compare_and_set_is_checked_without_it() {
     }
     let folder = empty_folder("leaders-without-cas");
     let owner = std::fs::read_to_string(format!("{ROOT}/tests/nodes/owner.py")).unwrap();
-    for (name, refusal) in [
-        ("refuses", "r = {'type': 'error', 'code': 10}"),
-        ("dies", "sys.exit(1)"),
-    ] {
+    for (name, refusal) in search::sample(
+        2,
+        [
+            ("refuses", "r = {'type': 'error', 'code': 10}"),
+            ("dies", "sys.exit(1)"),
+        ],
+    ) {
         let with = "    elif t == \"answer\":";
         let refusal = format!(
             "    elif t == 'cas': {refusal}; send(m['src'], {{**r, 'in_reply_to': b['msg_id']}})\n"
@@ -151,6 +154,7 @@ fn a_store_without_compare_and_set_is_checked_without_it() {
 }
 
 #[test]
+#[ignore = "long; quick: blind::a_raft_that_syncs_its_votes_but_not_its_log_is_crashed"]
 fn nodes_that_keep_what_was_written_also_crash() {
     if !have("python3") {
         return;
@@ -221,7 +225,7 @@ fn nodes_are_asked_with_their_peers_and_told_what_is_wrong() {
         ("spin", "1", 0, "dialect g-set"),
         ("topology", "3", 0, "dialect broadcast"),
     ];
-    of_each(&nodes, |(node, many, code, told)| {
+    of_each(&search::sample(3, nodes), |(node, many, code, told)| {
         let said = check(
             node,
             &[&["--nodes", *many, "--shrink-for", "0s"], &brief[..]].concat(),

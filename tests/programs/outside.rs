@@ -27,7 +27,7 @@ use sibcheck_checkers::{
     strongest,
 };
 
-use crate::support::{self, of_each};
+use crate::support::{self, of_each, search};
 
 /// Text that clears the screen, is green, rings the bell, reverses the direction of text, hides
 /// characters, and begins a new line.
@@ -186,7 +186,7 @@ fn no_name_or_value_of_a_history_acts() {
         }
         judged += 1;
         // A truncated file is either an error or a shorter history.
-        for end in (0..text.len()).step_by(37) {
+        for end in (0..text.len()).step_by(search::quick_or_full(373, 37)) {
             if let Err(error) = read_recorded(&text.as_bytes()[..end]) {
                 assert_harmless(&error.to_string(), false, &whose);
             }

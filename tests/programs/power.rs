@@ -5,7 +5,7 @@
 
 use std::{fs, path::Path};
 
-use crate::support::{Said, compiled, empty_folder, have, of_each, sibcheck};
+use crate::support::{Said, compiled, empty_folder, have, of_each, search, sibcheck};
 
 const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes");
 
@@ -36,8 +36,13 @@ fn what_is_synced_before_it_is_acknowledged_is_not_lost() {
         "sqlite-extra",
         "sqlite-wal",
     ];
-    of_each(&ways, |way| {
-        let said = check(way, &python(way), "power-loss", &["--runs", "4"]);
+    of_each(&search::sample(2, ways), |way| {
+        let said = check(
+            way,
+            &python(way),
+            "power-loss",
+            &["--runs", search::quick_or_full("2", "4")],
+        );
         assert_eq!(said.code, Some(0), "{said:?}");
     });
 }
@@ -58,7 +63,7 @@ fn what_is_not_synced_before_it_is_acknowledged_is_lost() {
         "sqlite-normal",
         "sqlite-off",
     ];
-    of_each(&ways, |way| {
+    of_each(&search::sample(2, ways), |way| {
         let flags = ["--runs", "20", "--shrink-for", "0s"];
         let said = check(way, &python(way), "power-loss", &flags);
         assert_eq!(said.code, Some(1), "{said:?}");

@@ -11,7 +11,7 @@ use std::{fs, path::Path};
 
 use serde_json::Value as Json;
 
-use crate::support::{SHRINK_FULLY, empty_folder, have, of_each, sibcheck};
+use crate::support::{SHRINK_FULLY, empty_folder, have, of_each, search, sibcheck};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
@@ -43,6 +43,7 @@ fn json(folder: &Path, file: &str) -> Json {
 }
 
 #[test]
+#[ignore = "long; quick: saved_plans::registers_in_javascript"]
 fn correct_stores_are_linearizable_on_one_node_and_on_three() {
     of_each(
         &[(PYTHON, "python3"), (JAVASCRIPT, "node")],
@@ -74,7 +75,7 @@ fn faulty_stores_are_caught_shrunk_saved_and_replayed() {
         (format!("{PYTHON} --stale"), "python3", "3"),
         (format!("{JAVASCRIPT} --lost-cas"), "node", "2"),
     ];
-    of_each(&nodes, |(node, interpreter, many)| {
+    of_each(&search::sample(2, nodes), |(node, interpreter, many)| {
         if !have(interpreter) {
             return;
         }
@@ -138,47 +139,51 @@ fn stores_that_promise_less_are_judged_by_what_they_promise() {
             "satisfies a weaker claim: convergent",
         ),
     ];
-    of_each(&cases, |&(flag, claim, expected, also)| {
-        if !have("python3") {
-            return;
-        }
-        let folder = empty_folder(&format!(
-            "registers-weaker{}-{claim}",
-            flag.replace(' ', "")
-        ));
-        let node = format!("{}{flag}", bin(LAST_WRITER_WINS));
-        let check = [
-            "check", "--bin", &node, "--seed", "1", "--nodes", "3", "--claim", claim,
-        ];
-        let brief = [
-            "--runs",
-            "3",
-            "--ops",
-            "100",
-            "--verbose",
-            "--leave-out",
-            "all",
-            "--shrink-for",
-            "0s",
-        ];
-        let faults = ["--faults", "partition", "--no-ladder"];
-        let (code, told) = said(&folder, &[&check[..], &brief, &faults].concat());
-        let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(told.contains(expected) && told.contains(also), "{told}");
-        if code == Some(0) {
-            let checked = ["no thin air", "no lost update", "convergence"];
-            assert!(checked.iter().all(|name| told.contains(name)), "{told}");
-        }
-        assert_eq!(
-            code,
-            Some(i32::from(expected.starts_with("violations"))),
-            "{told}"
-        );
-    });
+    of_each(
+        &search::sample(3, cases),
+        |&(flag, claim, expected, also)| {
+            if !have("python3") {
+                return;
+            }
+            let folder = empty_folder(&format!(
+                "registers-weaker{}-{claim}",
+                flag.replace(' ', "")
+            ));
+            let node = format!("{}{flag}", bin(LAST_WRITER_WINS));
+            let check = [
+                "check", "--bin", &node, "--seed", "1", "--nodes", "3", "--claim", claim,
+            ];
+            let brief = [
+                "--runs",
+                "3",
+                "--ops",
+                "100",
+                "--verbose",
+                "--leave-out",
+                "all",
+                "--shrink-for",
+                "0s",
+            ];
+            let faults = ["--faults", "partition", "--no-ladder"];
+            let (code, told) = said(&folder, &[&check[..], &brief, &faults].concat());
+            let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
+            assert!(told.contains(expected) && told.contains(also), "{told}");
+            if code == Some(0) {
+                let checked = ["no thin air", "no lost update", "convergence"];
+                assert!(checked.iter().all(|name| told.contains(name)), "{told}");
+            }
+            assert_eq!(
+                code,
+                Some(i32::from(expected.starts_with("violations"))),
+                "{told}"
+            );
+        },
+    );
 }
 
 /// Clients follow nodes that name the leader, and send writes without an answer again.
 #[test]
+#[ignore = "long; quick: saved_plans::rafts_in_python"]
 fn writes_that_are_carried_out_twice_are_caught() {
     if !have("python3") || !cfg!(target_arch = "x86_64") {
         return;
@@ -254,6 +259,7 @@ request = { type = "write", key = "${key}", value = "${value}" }
 }
 
 #[test]
+#[ignore = "long; quick: registers::faulty_stores_are_caught_shrunk_saved_and_replayed"]
 fn nodes_that_do_not_talk_to_each_other_are_caught() {
     if !have("python3") {
         return;
@@ -335,6 +341,7 @@ fn a_described_dialect_of_registers_is_spoken() {
 /// The store holds elections by timers, in virtual time. Only the lowest rungs are run, since each run takes
 /// a while.
 #[test]
+#[ignore = "long; quick: saved_plans::rafts_in_python"]
 fn a_raft_store_is_linearizable_in_virtual_time() {
     if !have("python3") || !cfg!(target_arch = "x86_64") {
         return;

@@ -65,7 +65,7 @@ fn correct_stores_pass_and_say_what_was_not_checked() {
         ("Quorum", false),
         ("SharedFiles", false),
     ];
-    assert_correct(&stores, 1, 8);
+    assert_correct(&search::sample(3, stores), 1, search::quick_or_full(3, 8));
 }
 
 #[test]
@@ -81,12 +81,15 @@ fn broken_stores_fail_and_so_do_their_saved_histories() {
         return;
     }
     let undeclared = REPLICA.replace("siblings = true", "");
-    for (class, dialect, invariant) in [
-        ("KeepsPeerValues", &*undeclared, "dominance"),
-        ("IgnoresDeletes", &undeclared, "no lost update"),
-        ("OneClockForAllKeys", &undeclared, "no lost update"),
-        ("OneWinner", REPLICA, "sibling preservation"),
-    ] {
+    for (class, dialect, invariant) in search::sample(
+        4,
+        [
+            ("OneWinner", REPLICA, "sibling preservation"),
+            ("KeepsPeerValues", &undeclared, "dominance"),
+            ("IgnoresDeletes", &undeclared, "no lost update"),
+            ("OneClockForAllKeys", &undeclared, "no lost update"),
+        ],
+    ) {
         let (said, folder) = check(class, dialect, &format!("{CLUSTER} --runs 200"));
         said.expect(1, &[invariant]);
         let saved = crate::support::results_in(folder.join("sibcheck-results"))
@@ -106,7 +109,7 @@ fn a_store_without_siblings_passes_as_a_register() {
     if !have("python3") {
         return;
     }
-    let options = format!("{CLUSTER} --runs 8");
+    let options = format!("{CLUSTER} --runs {}", search::quick_or_full(3, 8));
     let detected = check_test_node(
         &empty_folder("replicas-mv"),
         "replicas.py OneWinner",
@@ -144,7 +147,10 @@ fn values_are_not_mistaken_for_the_protocol() {
     check(
         "Contexts",
         CONTEXTS,
-        "--runs 24 --ops 1000 --strict --time lockstep",
+        &format!(
+            "--runs {} --ops 1000 --strict --time lockstep",
+            search::quick_or_full(4, 24)
+        ),
     )
     .0
     .expect(0, &[]);

@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeSet, fs};
 
-use crate::support::{Said, check_test_node, compiled, empty_folder, have, run_line};
+use crate::support::{Said, check_test_node, compiled, empty_folder, have, run_line, search};
 
 fn check(node: &str, options: &str) -> Said {
     check_test_node(
@@ -20,7 +20,18 @@ fn check(node: &str, options: &str) -> Said {
 #[test]
 fn a_handler_may_yield_many_times() {
     if have("python3") {
-        check("yields 6000", "--runs 1 --ops 6").expect(0, &[]);
+        check(
+            "yields 6000",
+            search::quick_or_full("--runs 1 --ops 1", "--runs 1 --ops 6"),
+        )
+        .expect(0, &[]);
+    }
+}
+
+#[test]
+#[ignore = "long; quick: runtimes::a_handler_may_yield_many_times"]
+fn a_handler_may_yield_thirty_thousand_times() {
+    if have("python3") {
         check("yields 30000", "--runs 1 --ops 1").expect(0, &[]);
     }
 }
@@ -93,7 +104,7 @@ fn a_go_program_with_random_timers_repeats() {
         return;
     }
     let options = "--dialect vc --time virtual --nodes 3 --faults none --leave-out all --runs 1 --ops 40 --steady-for 2s";
-    let traces = (0..5).map(|run| {
+    let traces = (0..search::quick_or_full(2, 5)).map(|run| {
         run_line(
             &folder,
             &format!("check --bin ./node {options} --seed 1 --save-first --results {run}"),

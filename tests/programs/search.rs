@@ -16,7 +16,9 @@ use std::{
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value as Json;
 
-use crate::support::{Said, empty_folder, have, of_each, path, run_line, sibcheck_as_given};
+use crate::support::{
+    Said, empty_folder, have, of_each, path, run_line, search, sibcheck_as_given, with_few_replicas,
+};
 
 /// A clock that keeps ten entries, unless it is fixed.
 const CLOCK: &str = r#"
@@ -109,8 +111,11 @@ fn project(name: &str) -> PathBuf {
          exec '{}' node --store $store\n",
         env!("CARGO_BIN_EXE_sibcheck")
     );
+    // In quick runs the clock keeps two entries, so that small scripts show its bug.
+    let clock =
+        with_few_replicas(&CLOCK.replace("else 10", search::quick_or_full("else 2", "else 10")));
     for (file, text) in [
-        ("clock.py", CLOCK),
+        ("clock.py", clock.as_str()),
         ("throws.py", THROWS),
         ("throws.mjs", THROWS_IN_JAVASCRIPT),
         ("node.sh", &node),
@@ -194,12 +199,13 @@ fn jobs_and_shards_change_no_result() {
 
 #[test]
 fn shards_of_earlier_releases_merge() {
+    let runs = search::quick_or_full(9, 30);
     for_each_subject("old", |subject, folder| {
         for command in ["check", "fuzz"] {
             let mut expected = merged(
                 folder,
                 &format!(
-                    "{command} {} --seed 1 --runs 30 --shrink-for 0s",
+                    "{command} {} --seed 1 --runs {runs} --shrink-for 0s",
                     subject.buggy
                 ),
                 1,
@@ -363,7 +369,8 @@ fn twenty_scripts_reach_every_size_at_any_speed() {
         return;
     }
     let folder = &project("sizes");
-    for seed in 1..=8 {
+    fs::write(folder.join("clock.py"), CLOCK).unwrap();
+    for seed in 1..=search::quick_or_full(2, 8) {
         run_line(
             folder,
             &format!("check --library clock.py --seed {seed}000 --runs 20 --shrink-for 0s"),

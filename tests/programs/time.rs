@@ -74,6 +74,7 @@ fn timers_fire_on_time_while_messages_are_lost() {
 }
 
 #[test]
+#[ignore = "long; quick: durable::crashes_lose_nothing_in_virtual_time"]
 fn a_store_that_hears_from_others_before_it_answers_is_answered_in_every_run() {
     let folder = empty_folder("time-agrees-first");
     let bin = format!("{} node --store dynamo", env!("CARGO_BIN_EXE_sibcheck"));
@@ -101,6 +102,7 @@ fn a_store_that_hears_from_others_before_it_answers_is_answered_in_every_run() {
 }
 
 #[test]
+#[ignore = "long; quick: saved_plans::gossip"]
 fn gossip_is_tested_under_faults_and_what_is_sent_once_is_found_lost() {
     if !have("python3") {
         return;
@@ -146,11 +148,14 @@ fn the_same_seed_gives_the_same_run_with_timers_and_randomness() {
         "/../debug/examples/gossip_store"
     );
     let nodes = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/nodes");
-    for (interpreter, bin) in [
-        ("python3", format!("python3 {nodes}/python/gossip_store.py")),
-        ("node", format!("node {nodes}/javascript/gossip_store.js")),
-        ("cargo", rust.to_owned()),
-    ] {
+    for (interpreter, bin) in search::sample(
+        3,
+        [
+            ("cargo", rust.to_owned()),
+            ("python3", format!("python3 {nodes}/python/gossip_store.py")),
+            ("node", format!("node {nodes}/javascript/gossip_store.js")),
+        ],
+    ) {
         if !have(interpreter) {
             continue;
         }
@@ -237,7 +242,7 @@ fn a_program_that_goes_on_for_ever_ends_virtual_time_and_that_is_said() {
         return;
     }
     let folder = empty_folder("time-for-ever");
-    for what in ["pass", "os.urandom(1)"] {
+    for what in search::sample(2, ["pass", "os.urandom(1)"]) {
         let node = format!("{SPINNER}        while True: {what}\n{SPINNER_ANSWERS}");
         fs::write(folder.join("node.py"), node).unwrap();
         let brief = ["--runs", "1", "--ops", "9", "--faults", "none"];
@@ -295,6 +300,15 @@ fn runtimes(folder: &Path) -> Vec<String> {
 }
 
 #[test]
+fn every_kind_of_runtime_passes_a_plan_with_all_faults() {
+    for bin in runtimes(&empty_folder("time-runtimes-saved")) {
+        let said = support::replay_saved("four-faults", &bin).expect(0, &["valid"]);
+        assert!(!said.stdout.contains("real time"), "{bin}: {said:?}");
+    }
+}
+
+#[test]
+#[ignore = "long; quick: time::every_kind_of_runtime_passes_a_plan_with_all_faults"]
 fn every_kind_of_runtime_is_tested_in_virtual_time_under_all_faults() {
     let folder = empty_folder("time-runtimes");
     support::of_each(&runtimes(&folder), |bin| {
@@ -371,6 +385,7 @@ fn counters_from_the_time_of_day_are_found_out_by_a_clock_that_jumps_back() {
 
 /// Uses the dialect of the reference store, with deletes and with members that are told to leave and to join.
 #[test]
+#[ignore = "long; quick: saved_plans::served_stores"]
 fn members_of_a_program_leave_and_join_and_a_store_that_mistakes_them_is_found() {
     let folder = empty_folder("time-members");
     let dialect = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/dialects/dynamo.toml");

@@ -5,7 +5,7 @@
 
 use std::fs;
 
-use crate::support::{Said, empty_folder, have, of_each, sibcheck};
+use crate::support::{Said, empty_folder, have, of_each, search, sibcheck};
 
 const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/nodes/python");
 
@@ -64,7 +64,7 @@ fn levels_are_found_and_required() {
         ),
     ];
     let folder = empty_folder("transactions-levels");
-    of_each(&cases, |(node, line, code, words)| {
+    of_each(&search::sample(3, cases), |(node, line, code, words)| {
         let bin = format!("python3 {NODES}/{node}");
         let line: Vec<&str> = line.split(' ').chain(["--bin", &bin]).collect();
         Said::by(&mut sibcheck(&folder, &line)).expect(*code, words);
@@ -106,16 +106,20 @@ fn mistakes_in_a_correct_node_are_named() {
         ),
         ("retry", &retry, 4, "livelock"),
     ];
-    of_each(&cases, |(name, edits, code, words)| {
-        let folder = empty_folder(&format!("transactions-{name}"));
-        let mut text = fs::read_to_string(format!("{NODES}/txn_list_append.py")).unwrap();
-        for (right, wrong) in *edits {
-            assert!(text.contains(right), "{right}");
-            text = text.replace(right, wrong);
-        }
-        fs::write(folder.join("node.py"), text).unwrap();
-        let line = "check --dialect txn-list-append --seed 1 --ops 30 --runs 2 --faults none --shrink-for 0s --bin";
-        let line: Vec<&str> = line.split(' ').chain(["python3 node.py"]).collect();
-        Said::by(&mut sibcheck(&folder, &line)).expect(*code, &[words]);
-    });
+    // A livelock takes long to show.
+    of_each(
+        search::quick_or_full(&cases[..2], &cases),
+        |(name, edits, code, words)| {
+            let folder = empty_folder(&format!("transactions-{name}"));
+            let mut text = fs::read_to_string(format!("{NODES}/txn_list_append.py")).unwrap();
+            for (right, wrong) in *edits {
+                assert!(text.contains(right), "{right}");
+                text = text.replace(right, wrong);
+            }
+            fs::write(folder.join("node.py"), text).unwrap();
+            let line = "check --dialect txn-list-append --seed 1 --ops 30 --runs 2 --faults none --shrink-for 0s --bin";
+            let line: Vec<&str> = line.split(' ').chain(["python3 node.py"]).collect();
+            Said::by(&mut sibcheck(&folder, &line)).expect(*code, &[words]);
+        },
+    );
 }

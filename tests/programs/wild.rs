@@ -15,7 +15,7 @@ use std::{
 
 use sibcheck::nodes::external::Deviation;
 
-use crate::support::{self, have, of_each};
+use crate::support::{self, have, of_each, search};
 
 fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
@@ -103,7 +103,7 @@ fn what_the_protocol_allows_is_no_matter() {
         ("needs-pipe", &VC),
         ("children", &VC),
     ];
-    of_each(&habits, |(habit, flags)| {
+    of_each(&search::sample(2, habits), |(habit, flags)| {
         let report = holds(habit, &[flags, &["--strict"][..]].concat());
         assert!(!report.contains("tolerated"), "{habit}: {report}");
     });

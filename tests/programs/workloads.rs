@@ -8,7 +8,7 @@ use std::{fs, path::Path};
 
 use serde_json::Value as Json;
 
-use crate::support::{Said, compiled, empty_folder, have, of_each, sibcheck};
+use crate::support::{Said, compiled, empty_folder, have, of_each, search, sibcheck};
 
 const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/nodes");
 
@@ -63,42 +63,48 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
         let check = ["check", "--bin", bin, "--seed", "1", "--ops", "40"];
         Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()))
     };
-    of_each(&correct_examples(&folder), |(bin, dialect)| {
-        let right = check(
-            bin,
-            &["--runs", if *dialect == "transactions" { "6" } else { "2" }],
-        );
-        assert_eq!(right.code, Some(0), "{bin}: {right:?}");
-        assert!(
-            right.stdout.contains(&format!("dialect {dialect}")),
-            "{right:?}"
-        );
-    });
-    of_each(&examples(&folder), |(bin, dialect, mistake, invariant)| {
-        if mistake.is_empty() {
-            return;
-        }
-        let faults: &[&str] = if *mistake == "--time" {
-            &["--faults", "clock"]
-        } else {
-            &[]
-        };
-        // Only compiled programs start quickly enough to be shrunk in a moment.
-        let shrink = if Path::new(bin).is_file() { "1s" } else { "0s" };
-        let wrong = check(
-            &format!("{bin} {mistake}"),
-            &[
-                faults,
-                &["--dialect", dialect, "--runs", "20", "--shrink-for", shrink],
-            ]
-            .concat(),
-        );
-        assert_eq!(wrong.code, Some(1), "{bin} {mistake}: {wrong:?}");
-        assert!(
-            wrong.stdout.contains(&format!("violations  {invariant}")),
-            "{wrong:?}"
-        );
-    });
+    of_each(
+        &search::sample(4, correct_examples(&folder)),
+        |(bin, dialect)| {
+            let right = check(
+                bin,
+                &["--runs", if *dialect == "transactions" { "6" } else { "2" }],
+            );
+            assert_eq!(right.code, Some(0), "{bin}: {right:?}");
+            assert!(
+                right.stdout.contains(&format!("dialect {dialect}")),
+                "{right:?}"
+            );
+        },
+    );
+    of_each(
+        &search::sample(2, examples(&folder)),
+        |(bin, dialect, mistake, invariant)| {
+            if mistake.is_empty() {
+                return;
+            }
+            let faults: &[&str] = if *mistake == "--time" {
+                &["--faults", "clock"]
+            } else {
+                &[]
+            };
+            // Only compiled programs start quickly enough to be shrunk in a moment.
+            let shrink = if Path::new(bin).is_file() { "1s" } else { "0s" };
+            let wrong = check(
+                &format!("{bin} {mistake}"),
+                &[
+                    faults,
+                    &["--dialect", dialect, "--runs", "20", "--shrink-for", shrink],
+                ]
+                .concat(),
+            );
+            assert_eq!(wrong.code, Some(1), "{bin} {mistake}: {wrong:?}");
+            assert!(
+                wrong.stdout.contains(&format!("violations  {invariant}")),
+                "{wrong:?}"
+            );
+        },
+    );
 }
 
 #[test]
@@ -205,7 +211,7 @@ fn a_finding_is_saved_verified_and_replayed() {
 fn example_nodes_conform() {
     let folder = empty_folder("workloads-conform");
     of_each(&correct_examples(&folder), |(bin, dialect)| {
-        for nodes in ["1", "3"] {
+        for nodes in search::sample(2, ["1", "3"]) {
             let conform = [
                 "conform",
                 "--bin",
