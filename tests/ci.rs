@@ -7,7 +7,7 @@ use std::{fs, path::Path, process::Command};
 
 use serde_json::Value as Json;
 
-use crate::support::{self, Said, empty_folder, have, sibcheck};
+use crate::support::{self, Said, empty_folder, have, search, sibcheck};
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -33,6 +33,7 @@ fn shell(folder: &Path, steps: &str) -> Said {
     path.push(":");
     path.push(support::path());
     let steps = steps
+        .replace("--nodes 3", search::quick_or_full("--nodes 1", "--nodes 3"))
         .replace("--runs 20", "--runs 2")
         .replace("--for 30m", "--runs 4 --seed 1 --shrink-for 0s")
         .replace("/shards", "shards")
@@ -114,7 +115,8 @@ fn the_shell_steps_of_the_page_work_in_a_project_of_ones_own() {
     let [init, keep, on_change, merge, sharded_check] = recipes();
     install("vc_store.py", "vc_store.py");
     install("vc_store_lossy.py", "node.py");
-    shell(&folder, &format!("{} --ops 60 --faults none", init.trim())).expect(0, &[]);
+    let size = search::quick_or_full("--ops 30 --leave-out all", "--ops 60");
+    shell(&folder, &format!("{} {size} --faults none", init.trim())).expect(0, &[]);
     shell(&folder, "sibcheck check --seed 1 --shrink-for 0s").expect(1, &[]);
     shell(&folder, keep).expect(0, &[]);
     shell(&folder, on_change).expect(1, &[]);

@@ -59,10 +59,10 @@ fn assert_clean(nodes: u32, seed: u64, runs: u64) {
 
 #[test]
 fn correct_stores_are_clean_alone_and_in_clusters() {
-    assert_clean(1, 0, 300);
-    assert_clean(2, 0, 200);
-    assert_clean(3, 0, 500);
-    assert_clean(5, 0, 100);
+    assert_clean(1, 0, search::quick_or_full(50, 300));
+    assert_clean(2, 0, search::quick_or_full(30, 200));
+    assert_clean(3, 0, search::quick_or_full(80, 500));
+    assert_clean(5, 0, search::quick_or_full(20, 100));
 }
 
 #[test]
@@ -78,6 +78,7 @@ const STARTS: [u64; 2] = [0, 1_000];
 const RUNS_TO_CATCH: u64 = 1_000;
 
 #[test]
+#[ignore = "long; quick: corpora::plans_get_their_verdicts"]
 fn every_planted_bug_is_caught_and_its_invariant_named() {
     for flaw in Flaw::ALL {
         for start in STARTS {
@@ -189,14 +190,15 @@ fn a_bug_that_needs_a_crash_is_not_seen_without_one() {
 /// ahead and are correct again at the end of every run.
 #[test]
 fn a_bug_that_needs_a_wrong_clock_is_not_seen_without_one() {
-    let mut campaign = campaign(StoreName::Faulty(Flaw::WallClockDots), 3, 0, 500);
+    let runs = search::quick_or_full(80, 500);
+    let mut campaign = campaign(StoreName::Faulty(Flaw::WallClockDots), 3, 0, runs);
     campaign
         .shape
         .faults
         .retain(|fault| *fault != FaultName::Clock);
     assert_eq!(run(&campaign).outcome(), Outcome::Valid);
     campaign.shape.faults = vec![FaultName::Clock];
-    for seed in 0..500 {
+    for seed in 0..runs {
         let mut plan = campaign.plan(seed);
         for fault in &mut plan.faults {
             if let FaultKind::Clock { jump_ns, .. } = &mut fault.what {

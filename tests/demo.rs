@@ -12,7 +12,7 @@ use std::{
 use sibcheck::demo::raft;
 use sibcheck_checkers::outside;
 
-use crate::support::{code, empty_folder, stderr, stdout};
+use crate::support::{code, empty_folder, search, stderr, stdout};
 
 /// The stores that have a demo.
 const STORES: [&str; 2] = ["dynamo", "raft"];
@@ -63,9 +63,9 @@ fn the_script_is_the_same_each_time_and_ends_with_a_verdict() {
 
 #[test]
 fn the_script_fits_narrow_terminals() {
-    for (columns, store) in [40, 60, 80]
-        .map(|columns| STORES.map(|store| (columns, store)))
-        .concat()
+    for (columns, store) in search::sample(3, [40, 60, 80])
+        .into_iter()
+        .flat_map(|columns| STORES.map(|store| (columns, store)))
     {
         let output = Command::new(env!("CARGO_BIN_EXE_sibcheck"))
             .args(["demo", "--store", store])

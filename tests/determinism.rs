@@ -17,6 +17,8 @@ use sibcheck::{
 };
 use sibcheck_checkers::format::write_history;
 
+use crate::support::search;
+
 fn plan(store: StoreName, seed: u64) -> Plan {
     generate(
         &Shape::new(store),
@@ -34,7 +36,7 @@ fn history(plan: &Plan) -> Vec<u8> {
 #[test]
 fn the_same_seed_gives_the_same_bytes_and_another_one_others() {
     for store in StoreName::CORRECT {
-        for seed in 0..50 {
+        for seed in 0..search::quick_or_full(10, 50) {
             let bytes = history(&plan(store, seed));
             assert_eq!(bytes, history(&plan(store, seed)));
             assert_ne!(bytes, history(&plan(store, seed + 1)));

@@ -33,7 +33,7 @@ const CONFIGURATIONS: [(&str, u32, Claim); 14] = [
 ];
 
 fn keeps_its_claims(seed: u64, runs: u64) {
-    for (number, (name, nodes, claim)) in (0u64..).zip(CONFIGURATIONS) {
+    for (number, (name, nodes, claim)) in search::sample(3, (0u64..).zip(CONFIGURATIONS)) {
         let store: StoreName = name.parse().unwrap();
         let shape = Shape::with_nodes(store, nodes);
         assert_eq!(shape.claim, claim, "{name} on {nodes} nodes");
@@ -98,8 +98,8 @@ fn keeps_what_lost_disks_leave(fault: FaultName, seed: u64, runs: u64) {
 
 #[test]
 fn what_was_answered_outlives_the_disks_that_can_be_spared() {
-    keeps_what_lost_disks_leave(FaultName::DiskLoss, 0, 24);
-    keeps_what_lost_disks_leave(FaultName::OldDisk, 0, 24);
+    keeps_what_lost_disks_leave(FaultName::DiskLoss, 0, search::quick_or_full(8, 24));
+    keeps_what_lost_disks_leave(FaultName::OldDisk, 0, search::quick_or_full(8, 24));
 }
 
 #[test]
@@ -143,11 +143,20 @@ fn blocking_reads_keep_causality_and_others_do_not() {
         failure.is_none()
     };
     for claim in [Claim::ReadYourWrites, Claim::MonotonicWrites] {
-        assert!(held("dynamo", claim, 60_000, 60), "{claim}");
+        assert!(
+            held("dynamo", claim, 60_000, search::quick_or_full(10, 60)),
+            "{claim}"
+        );
     }
     // Such reads are rare, so the runs begin shortly before one.
-    assert!(!held("dynamo", Claim::MonotonicReads, 60_900, 2_000));
-    assert!(held("dynamo:3-2-2-blocking", Claim::Causal, 60_000, 60));
+    let first = search::quick_or_full(61_230, 60_900);
+    assert!(!held("dynamo", Claim::MonotonicReads, first, 2_000));
+    assert!(held(
+        "dynamo:3-2-2-blocking",
+        Claim::Causal,
+        60_000,
+        search::quick_or_full(10, 60)
+    ));
 }
 
 #[test]

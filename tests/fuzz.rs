@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, fs, path::Path, process::Stdio, thread, time::D
 
 use serde_json::Value as Json;
 
-use crate::support::{Said, empty_folder, sibcheck};
+use crate::support::{Said, empty_folder, search, sibcheck};
 
 fn run(folder: &Path, line: &str) -> Said {
     Said::by(&mut sibcheck(folder, &line.split(' ').collect::<Vec<_>>()))
@@ -45,6 +45,7 @@ fn findings_are_grouped_shrunk_and_saved_for_replay() {
 }
 
 #[test]
+#[ignore = "long; quick: fuzz::kept_plans_are_mutated_only_on_request"]
 fn correct_stores_pass_changed_plans() {
     let folder = empty_folder("fuzz-correct");
     let stores = "--store dotted --store dynamo:3-2-2-blocking --store raft --store raft:lease";
@@ -117,7 +118,12 @@ fn a_corpus_survives_a_kill_and_a_damaged_plan() {
     assert!(plans(&corpus).is_superset(&saved));
 
     fs::write(corpus.join(saved.first().unwrap()), "{").unwrap();
-    run(&folder, "fuzz --store dotted --seed 2 --runs 1000").expect(0, &["skipping", "line 1"]);
+    let runs = search::quick_or_full(300, 1000);
+    run(
+        &folder,
+        &format!("fuzz --store dotted --seed 2 --runs {runs}"),
+    )
+    .expect(0, &["skipping", "line 1"]);
     let other_bounds = run(&folder, "fuzz --store dotted --nodes 2 --runs 8");
     assert!(
         !other_bounds.stderr.contains("resuming"),
@@ -133,7 +139,7 @@ fn scenarios_reveal_deep_bugs_in_few_runs() {
         ("snapshot-without-answers", 100, "linearizability"),
         ("rollback-after-commit", 50, "VIOLATED"),
     ] {
-        for seed in [1, 1001, 2001] {
+        for seed in search::sample(3, [1, 1001, 2001]) {
             let search = format!(
                 "fuzz --store faulty:{bug} --seed {seed} --runs {runs} --first --no-feedback --shrink-for 0s"
             );
@@ -144,11 +150,12 @@ fn scenarios_reveal_deep_bugs_in_few_runs() {
 
 #[test]
 fn kept_plans_are_mutated_only_on_request() {
+    let runs = search::quick_or_full(300, 600);
     let operations = |option: &str| {
-        let search = format!("fuzz --store dotted --seed 1 --runs 600 --format json {option}");
+        let line = format!("fuzz --store dotted --seed 1 --runs {runs} --format json {option}");
         let said = run(
             &empty_folder(&format!("fuzz-mutation{option}")),
-            search.trim(),
+            line.trim(),
         )
         .expect(0, &[]);
         let report: Json = serde_json::from_str(&said.stdout).unwrap();
@@ -172,7 +179,13 @@ fn a_full_disk_neither_hides_a_violation_nor_accuses_a_node() {
     if !on_small_disk("true").is_ok_and(|said| said.code == Some(0)) {
         return crate::support::skip("user namespaces");
     }
-    on_small_disk(r#""$0" fuzz --store faulty:follower-reads --seed 1 --runs 200 --shrink-for 0s --corpus small --format junit"#).unwrap().expect(1, &["<failure", "No space left"]);
+    let runs = search::quick_or_full(40, 200);
+    let fuzz = format!(
+        r#""$0" fuzz --store faulty:follower-reads --seed 1 --runs {runs} --shrink-for 0s --corpus small --format junit"#
+    );
+    on_small_disk(&fuzz)
+        .unwrap()
+        .expect(1, &["<failure", "No space left"]);
     for dialect in ["", "--dialect lin-kv"] {
         let line = format!(
             r#""$0" check --bin "'$0' node --store raft" {dialect} --nodes 5 --runs 1 --faults none --results small"#

@@ -71,7 +71,7 @@ fn those_of_drawn_plans(seeds: Range<u64>) {
 
 #[test]
 fn those_of_a_few_drawn_plans() {
-    those_of_drawn_plans(0..2);
+    those_of_drawn_plans(0..search::quick_or_full(1, 2));
 }
 
 #[test]

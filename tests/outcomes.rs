@@ -4,7 +4,10 @@
 
 use std::fmt::Write;
 
-use crate::readings::{edn, verify};
+use crate::{
+    readings::{edn, verify},
+    support::search,
+};
 
 #[test]
 fn an_outcome_means_the_same_for_a_register_and_a_model() {
@@ -114,51 +117,54 @@ fn three_writes(function: &str, [success, refusal]: [&str; 2], read: &str) -> [S
 #[test]
 fn a_sign_of_a_refusal_is_tried_for_every_object_and_format() {
     // Successes often have the weak signs too, so these are tried only for a violation.
-    for (signs, word, is_strong) in [
-        (
-            [r#""reply":"OK""#, r#""reply":"E11000""#],
-            "reply=E11000",
-            true,
-        ),
-        (["", r#""reply":"E11000""#], "reply=E11000", true),
-        ([r#""reply":"OK""#, r#""reply":null"#], "reply=null", true),
-        ([r#""result":200"#, r#""result":409"#], "result=409", true),
-        (
-            [r#""state":"applied""#, r#""state":"skipped""#],
-            "state=skipped",
-            true,
-        ),
-        (
-            [r#""result":{"n":1}"#, r#""result":{"n":0}"#],
-            "result.n=0",
-            true,
-        ),
-        (
-            [r#""resp_status":200"#, r#""resp_status":423"#],
-            "resp_status=423",
-            true,
-        ),
-        ([r#""rc":0"#, r#""rc":-103"#], "rc=-103", true),
-        (["", r#""exception":"Late""#], "exception=Late", true),
-        (["", r#""Exception":"Late""#], "Exception=Late", true),
-        (["", r#""conflict":true"#], "conflict=true", true),
-        ([r#""result":1"#, r#""result":0"#], "result=0", true),
-        ([r#""busy":false"#, r#""busy":true"#], "busy=true", false),
-        (
-            [r#""phase":"kept""#, r#""phase":"dropped""#],
-            "phase=dropped",
-            false,
-        ),
-        ([r#""affected":1"#, r#""affected":0"#], "affected=0", false),
-        ([r#""ret":0"#, r#""ret":7"#], "ret=7", false),
-        ([r#""lease":81"#, r#""lease":null"#], "lease=null", false),
-        (
-            [r#""generation":"01""#, r#""generation":"""#],
-            "generation=",
-            false,
-        ),
-        (["", r#""why":"slot 17 is in use""#], "why=slot", false),
-    ] {
+    for (signs, word, is_strong) in search::sample(
+        6,
+        [
+            (
+                [r#""reply":"OK""#, r#""reply":"E11000""#],
+                "reply=E11000",
+                true,
+            ),
+            (["", r#""reply":"E11000""#], "reply=E11000", true),
+            ([r#""reply":"OK""#, r#""reply":null"#], "reply=null", true),
+            ([r#""result":200"#, r#""result":409"#], "result=409", true),
+            (
+                [r#""state":"applied""#, r#""state":"skipped""#],
+                "state=skipped",
+                true,
+            ),
+            (
+                [r#""result":{"n":1}"#, r#""result":{"n":0}"#],
+                "result.n=0",
+                true,
+            ),
+            (
+                [r#""resp_status":200"#, r#""resp_status":423"#],
+                "resp_status=423",
+                true,
+            ),
+            ([r#""rc":0"#, r#""rc":-103"#], "rc=-103", true),
+            (["", r#""exception":"Late""#], "exception=Late", true),
+            (["", r#""Exception":"Late""#], "Exception=Late", true),
+            (["", r#""conflict":true"#], "conflict=true", true),
+            ([r#""result":1"#, r#""result":0"#], "result=0", true),
+            ([r#""busy":false"#, r#""busy":true"#], "busy=true", false),
+            (
+                [r#""phase":"kept""#, r#""phase":"dropped""#],
+                "phase=dropped",
+                false,
+            ),
+            ([r#""affected":1"#, r#""affected":0"#], "affected=0", false),
+            ([r#""ret":0"#, r#""ret":7"#], "ret=7", false),
+            ([r#""lease":81"#, r#""lease":null"#], "lease=null", false),
+            (
+                [r#""generation":"01""#, r#""generation":"""#],
+                "generation=",
+                false,
+            ),
+            (["", r#""why":"slot 17 is in use""#], "why=slot", false),
+        ],
+    ) {
         for (function, flags, [unseen, seen]) in [
             ("put", "", ["2", "3"]),
             ("put", "--model revisioned", ["2", "3"]),
@@ -445,7 +451,7 @@ fn a_guess_is_found_in_a_long_file_in_any_order() {
         rows.push(format!("get,{last},,20000,20001\n"));
         rows
     };
-    for (late, last, code) in [(0, "5998", 3), (2_990, "5998", 3), (0, "2", 1)] {
+    for (late, last, code) in search::sample(3, [(2_990, "5998", 3), (0, "5998", 3), (0, "2", 1)]) {
         let mut rows = rows(late, last);
         for _ in 0..2 {
             let table = format!("op,value,phase,start,end\n{}", rows.concat());

@@ -22,6 +22,8 @@ use sibcheck_checkers::{
     registers::{self, Budget},
 };
 
+use crate::support::search;
+
 /// The most bytes of a page with a shrunk proof.
 const MOST_BYTES: usize = 500_000;
 
@@ -250,7 +252,8 @@ fn no_label_covers_another_for_any_planted_bug() {
     let mut plans: Vec<PathBuf> = corpus.map(|entry| entry.unwrap().path()).collect();
     plans.sort();
     let bugs = Store::all().filter(|store| store.bug().is_some());
-    let mut commands: Vec<String> = bugs
+    let mut commands: Vec<String> = search::sample(12, bugs)
+        .into_iter()
         .map(|store| {
             let shows_it = |plan: &&PathBuf| {
                 let plan: serde_json::Value =

@@ -10,7 +10,7 @@ use std::{fs, path::Path};
 
 use serde_json::Value as Json;
 
-use crate::support::{Said, empty_folder, of_each, python, sibcheck};
+use crate::support::{Said, empty_folder, of_each, python, search, sibcheck};
 
 /// The report without what depends on the speed of the machine.
 fn timeless(report: &str) -> Json {
@@ -68,7 +68,7 @@ fn parts_of_a_check_make_up_the_whole() {
         ),
         ("raft", &["--store", "raft", "--runs", "7"], 0),
     ];
-    of_each(&cases, |(name, flags, code)| {
+    of_each(&search::sample(2, cases), |(name, flags, code)| {
         let folder = empty_folder(&format!("parts-{name}"));
         let command = [&["check", "--seed", "3", "--shrink-for", "0s"], *flags].concat();
         is_the_same_in_parts(&folder, &command, *code);
@@ -87,7 +87,7 @@ fn parts_of_a_check_of_a_program_make_up_the_whole() {
         "--dialect",
         "vc",
         "--nodes",
-        "2",
+        search::quick_or_full("1", "2"),
         "--seed",
         "1",
         "--runs",
@@ -97,7 +97,8 @@ fn parts_of_a_check_of_a_program_make_up_the_whole() {
         "--time",
         "lockstep",
     ];
-    is_the_same_in_parts(&folder, &command, 0);
+    let values = search::quick_or_full(&["--leave-out", "all"][..], &[]);
+    is_the_same_in_parts(&folder, &[&command, values].concat(), 0);
 }
 
 #[test]

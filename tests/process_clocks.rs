@@ -12,7 +12,10 @@ use sibcheck::{
     testing::{Contract, Library, Model, ProcessClock, SiblingStore},
 };
 
-use crate::libraries::{assert_found, check};
+use crate::{
+    libraries::{assert_found, check},
+    support::search,
+};
 
 /// The events of a causal history.
 type History = BTreeSet<(String, usize)>;
@@ -156,8 +159,9 @@ impl<const ZEROS: bool> Clock for Vector<ZEROS> {
 #[test]
 fn equality_agrees_with_the_order() {
     let correct = Library::hashed_clock::<Vector<false>>;
-    check().library(correct(64)).unwrap();
-    check().library(Library::clock::<Vector<true>>(64)).unwrap();
+    let check = search::quick_or_full(check().runs(100), check());
+    check.library(correct(64)).unwrap();
+    check.library(Library::clock::<Vector<true>>(64)).unwrap();
     assert_found(
         Library::hashed_clock::<Vector<true>>(64),
         correct(64),

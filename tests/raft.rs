@@ -39,7 +39,8 @@ fn tally(store: &str, nodes: u32, faults: &[FaultName], seed: u64, runs: u64) ->
 
 #[test]
 fn every_way_to_read_is_linearizable_under_all_faults() {
-    assert_linearizable(0, &[(1, 50), (2, 50), (3, 150), (5, 50)]);
+    let runs = search::quick_or_full(15, 50);
+    assert_linearizable(0, &[(1, runs), (2, runs), (3, 3 * runs), (5, runs)]);
 }
 
 /// Tests each way to read on clusters, which are given as numbers of nodes and of runs.

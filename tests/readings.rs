@@ -7,7 +7,7 @@ use std::{fmt::Write, fs};
 use serde_json::{Value as Json, json};
 use sibcheck_base::random::{Purpose, Random};
 
-use crate::support::{Said, empty_folder, have, run_line};
+use crate::support::{Said, empty_folder, have, run_line, search};
 
 #[derive(Clone, Copy)]
 struct Operation {
@@ -187,8 +187,8 @@ fn a_planted_violation_is_never_valid_and_its_original_always() {
         "verify --format json".to_owned(),
         Vec::new(),
     );
-    for (seed, spelling) in
-        (0..120).flat_map(|seed| (0..SPELLINGS).map(move |spelling| (seed, spelling)))
+    for (seed, spelling) in (0..search::quick_or_full(24, 120))
+        .flat_map(|seed| (0..SPELLINGS).map(move |spelling| (seed, spelling)))
     {
         let text = spelt(&history(seed / 6, seed % 6), spelling);
         fs::write(folder.join(cases.len().to_string()), &text).unwrap();

@@ -40,15 +40,18 @@ fn correct_stores_keep_their_levels_and_use_every_mechanism() {
         .chain([("raft:occ", 1)])
     {
         let faults = if nodes > 1 { ALL_FAULTS } else { "crash" };
+        let uses_all = (store, nodes) == ("raft:occ", 3);
+        let runs = if uses_all {
+            60
+        } else {
+            search::quick_or_full(8, 60)
+        };
         let said = run(
             &folder,
-            &format!("check --store {store} --seed 1 --runs 60 --nodes {nodes} --faults {faults} --verbose"),
+            &format!("check --store {store} --seed 1 --runs {runs} --nodes {nodes} --faults {faults} --verbose"),
         )
-        .expect(0, &["60 valid"]);
-        assert!(
-            (store, nodes) != ("raft:occ", 3) || !said.stdout.contains("warning"),
-            "{said:?}"
-        );
+        .expect(0, &[&format!("{runs} valid")]);
+        assert!(!uses_all || !said.stdout.contains("warning"), "{said:?}");
     }
     run(
         &folder,
@@ -70,7 +73,7 @@ fn a_planted_bug_gets_the_plans_of_its_correct_store() {
         let plan: Json = fs::read_to_string(saved).unwrap().parse().unwrap();
         ["program", "clients", "faults", "network"].map(|field| plan[field].clone())
     };
-    for bug in bugs() {
+    for bug in search::sample(5, bugs()) {
         let correct = Store::all()
             .find(|store| store.dialect() == bug.dialect())
             .unwrap();

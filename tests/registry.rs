@@ -15,7 +15,7 @@ use sibcheck_checkers::{
     verdict::{Exercised, Judgeable},
 };
 
-use crate::support::{Said, empty_folder, of_each, sibcheck};
+use crate::support::{Said, empty_folder, of_each, search, sibcheck};
 
 #[test]
 fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
@@ -25,7 +25,8 @@ fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
         .filter(|store| store.to_string() != "faulty:late-heartbeat")
         .collect();
     assert!(!later.is_empty());
-    of_each(&later, |store| {
+    // Quick runs take the first and the last. The corpus has a plan for each, which `neighbours.rs` also runs on the correct store.
+    of_each(&search::sample(later.len() - 1, later), |store| {
         let (name, breaks) = (store.to_string(), store.bug().unwrap().breaks.name());
         let folder = empty_folder(&format!("registry-{}", name.replace(':', "-")));
         let run = |words: &[&str]| Said::by(&mut sibcheck(&folder, words));

@@ -15,6 +15,8 @@ use std::{
 
 use sibcheck::stores::faulty::Flaw;
 
+use crate::support::search;
+
 const COLUMNS: usize = 80;
 
 /// The output of a command on a terminal of 80 columns, and its exit code.
@@ -92,7 +94,11 @@ fn height(text: &str) -> usize {
 
 #[test]
 fn a_proof_of_few_operations_fits_the_screen_with_its_outcome_and_its_place() {
-    for flaw in Flaw::ALL.into_iter().step_by(3) {
+    for flaw in Flaw::ALL
+        .into_iter()
+        .step_by(3)
+        .take(search::quick_or_full(4, usize::MAX))
+    {
         let store = format!("faulty:{}", flaw.name());
         // Shrinking ends by itself, so the proof does not depend on the machine's speed.
         let command = format!("sibcheck check --store {store} --seed 4 --shrink-for 1h");

@@ -50,7 +50,7 @@ fn shape_of(plan: &Plan) -> (usize, usize) {
 fn every_planted_bug_ends_in_a_few_operations() {
     let flaws = Flaw::ALL.into_iter();
     let flaws: Vec<_> = flaws.filter(|flaw| flaw.basis() != Basis::Raft).collect();
-    of_each(&flaws, |&flaw| {
+    of_each(&search::sample(5, flaws), |&flaw| {
         let (shrunk, invariant) = shrunk(flaw, StoreName::Faulty(flaw).nodes(), 0, u64::MAX);
         let judged = run_and_judge(StoreName::Faulty(flaw), &shrunk.plan).unwrap();
         let violates = judged.violates(Some(invariant));

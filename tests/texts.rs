@@ -7,7 +7,10 @@ use std::{cmp::Reverse, collections::BTreeSet};
 use serde::Serialize;
 use sibcheck::testing::{Contract, Crdt, Library, Model, Operation, Unit};
 
-use crate::libraries::{assert_found, check};
+use crate::{
+    libraries::{assert_found, check},
+    support::search,
+};
 
 /// The ids of a character's ancestors in the tree of an RGA, and its own.
 type Place = Vec<Reverse<(usize, u8)>>;
@@ -153,7 +156,7 @@ fn a_correct_text_is_valid_in_every_unit() {
     ] {
         assert_eq!(
             check()
-                .runs(200)
+                .runs(search::quick_or_full(40, 200))
                 .library(library.clone())
                 .unwrap()
                 .complete_scope(),

@@ -15,6 +15,9 @@ mod line;
 mod narrator;
 pub mod raft;
 mod refusal;
+#[cfg(test)]
+#[path = "../../tests/support/search.rs"]
+mod search;
 mod session;
 pub mod transactions;
 mod words;

@@ -334,7 +334,7 @@ mod tests {
     use proptest::prelude::*;
 
     proptest! {
-        #![proptest_config(crate::property_tests::drawing(100))]
+        #![proptest_config(crate::property_tests::drawing(crate::property_tests::search::quick_or_full(25, 100)))]
 
         #[test]
         fn no_report_acts(data in proptest::collection::vec(any::<u8>(), 0..300)) {

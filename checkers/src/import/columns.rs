@@ -555,7 +555,7 @@ mod tests {
     }
 
     proptest::proptest! {
-        #![proptest_config(crate::property_tests::drawing(20_000))]
+        #![proptest_config(crate::property_tests::drawing(crate::property_tests::search::quick_or_full(2_000, 20_000)))]
 
         #[test]
         fn the_fast_path_reads_what_serde_reads(

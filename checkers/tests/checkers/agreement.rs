@@ -17,6 +17,7 @@ use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
 use crate::{
     evidence::{proves, superfluous, tellable},
+    search,
     support::{
         corruption::Corruption,
         coverage::Coverage,
@@ -54,10 +55,11 @@ pub(crate) fn number(variable: &str) -> Option<u64> {
 
 #[test]
 fn correct_histories_are_never_violated() {
+    let histories = search::quick_or_full(1_000, 4_000);
     for promise in promises() {
         let claim = promise.claim;
         let mut valid = 0;
-        for seed in 0..4_000 {
+        for seed in 0..histories {
             let mut dice = Dice::new(seed);
             let shape = shape(&mut dice, claim);
             let history = correct(&mut dice, shape);
@@ -65,7 +67,10 @@ fn correct_histories_are_never_violated() {
             assert_eq!(unviolated(&history, &verdict), Ok(()), "seed {seed}");
             valid += u64::from(verdict.outcome == Outcome::Valid);
         }
-        assert!(valid > 400, "{claim}: only {valid} histories told anything");
+        assert!(
+            valid > histories / 10,
+            "{claim}: only {valid} histories told anything"
+        );
     }
 }
 
@@ -185,6 +190,7 @@ fn fingerprint(history: &History) -> u64 {
 }
 
 #[test]
+#[ignore = "long; quick: agreement::checkers_agree_with_the_definitions"]
 fn everything_is_drawn() {
     let add = |mut coverage: Coverage, seed| {
         coverage.add(&drawn(seed).history);

@@ -7,6 +7,8 @@ use sibcheck_checkers::{
     registers::{self, Budget},
 };
 
+use crate::search;
+
 /// The verdict on a register, or why there is none.
 fn judged(text: &str) -> Result<Outcome, String> {
     let imported = import_any(text.as_bytes(), "given", &Known::default());
@@ -223,7 +225,7 @@ fn many_lost_writes_are_counted_at_once() {
             op + 1
         )
     };
-    let many = 30_000;
+    let many = search::quick_or_full(5_000, 30_000);
     let text = format!(
         "{{\"sibcheck_history\":1,\"origin\":\"o\",\"tombstones\":\"shown\",\"operations\":{many}}}\n{}",
         (0..many).map(write).collect::<String>()

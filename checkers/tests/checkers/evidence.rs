@@ -2,13 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use crate::support::{
-    corruption::corrupt,
-    definitions::lines,
-    drawing::{promises, shape},
-    history,
-    model::{Dice, correct},
-    verdict,
+use crate::{
+    search,
+    support::{
+        corruption::corrupt,
+        definitions::lines,
+        drawing::{promises, shape},
+        history,
+        model::{Dice, correct},
+        verdict,
+    },
 };
 use sibcheck_checkers::{
     Claim, History, Invariant, Promise, Violation,
@@ -89,9 +92,10 @@ fn the_read_that_tells_the_past_of_a_dot_is_evidence() {
 
 #[test]
 fn the_evidence_of_small_histories_is_minimal() {
+    let histories = search::quick_or_full(500, 2_000);
     for promise in promises() {
         let mut violations = 0;
-        for seed in 0..2_000 {
+        for seed in 0..histories {
             let mut dice = Dice::new(seed ^ 0x5eed_0000_0000);
             let shape = shape(&mut dice, promise.claim);
             let mut history = correct(&mut dice, shape);
@@ -108,7 +112,7 @@ fn the_evidence_of_small_histories_is_minimal() {
                 violations += 1;
             }
         }
-        assert!(violations > 1_000, "only {violations}");
+        assert!(violations > histories / 2, "only {violations}");
     }
 }
 

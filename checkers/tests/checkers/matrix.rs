@@ -8,7 +8,10 @@ use sibcheck_checkers::{
     judge,
 };
 
-use crate::support::model::{Dice, Shape, correct};
+use crate::{
+    search,
+    support::model::{Dice, Shape, correct},
+};
 
 /// What a store does wrong with a key. All its nodes do the same, so that they agree in the end.
 #[derive(Clone, Copy, Debug)]
@@ -114,7 +117,7 @@ fn every_mistake_is_found_in_every_model_and_however_tombstones_are_shown() {
                 Mistake::Invents,
             ] {
                 let (mut made, mut found) = (0, 0);
-                for seed in 0..500 {
+                for seed in 0..search::quick_or_full(300, 500) {
                     let mut dice = Dice::new(seed);
                     let shape = Shape {
                         clients: 2,

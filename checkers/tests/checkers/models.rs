@@ -60,7 +60,7 @@ fn agree(seed: u64, histories: u64) {
 
 #[test]
 fn built_in_models_agree_with_brute_force() {
-    agree(1, 1_000);
+    agree(1, search::quick_or_full(200, 1_000));
 }
 
 #[test]

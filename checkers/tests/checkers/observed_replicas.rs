@@ -11,6 +11,7 @@ use sibcheck_checkers::{
 
 use crate::{
     agreement::seeds,
+    search,
     support::{
         definitions::{agree, lines},
         drawing::drawn,
@@ -101,7 +102,7 @@ fn a_register_may_prefer_an_older_write_only_if_it_can_be_concurrent() {
 #[test]
 fn checkers_and_definitions_agree_on_random_observations() {
     let mut fired = BTreeSet::new();
-    for seed in seeds(10_000) {
+    for seed in seeds(search::quick_or_full(2_500, 10_000)) {
         let (mut history, mut dice) = (drawn(seed).history, Dice::new(seed));
         let nodes = history.nodes.clone();
         let declared = [None, None, Some(true), Some(false)][dice.roll(4)];

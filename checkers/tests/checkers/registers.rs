@@ -28,7 +28,7 @@ use sibcheck_oracles::registers::{
     generate::{self, generate},
 };
 
-use crate::support::model::Dice;
+use crate::{search, support::model::Dice};
 
 #[test]
 fn generated_histories_have_their_verdicts() {
@@ -197,7 +197,7 @@ fn histories_that_contradict_themselves_are_refused() {
 #[test]
 fn unknown_outcomes_do_not_make_a_search_wide() {
     let (mut violated, mut most) = (0, 0);
-    for seed in 0..6 {
+    for seed in 0..search::quick_or_full(2, 6) {
         let mut dice = Dice::new(seed);
         let shape = generate::Shape {
             operations: 1_000,

@@ -374,7 +374,7 @@ mod tests {
                 "dynamo:3-2-2-background",
             ] {
                 scope.spawn(|| {
-                    for nodes in [2, 3, 5, 8] {
+                    for nodes in crate::search::sample(2, [2, 3, 5, 8]) {
                         assert_true(store, nodes, u64::from(nodes));
                     }
                 });

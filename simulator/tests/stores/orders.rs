@@ -573,6 +573,7 @@ fn a_node_is_heard_although_its_disk_seems_older_than_the_one_before() {
 }
 
 #[test]
+#[ignore = "long; quick: corpora::plans_get_their_verdicts"]
 fn the_same_orders_find_planted_bugs() {
     let flaws = Flaw::ALL.into_iter();
     for flaw in flaws.filter(|flaw| flaw.basis() == Basis::Dynamo && flaw.needs().is_none()) {
@@ -587,7 +588,7 @@ fn the_same_orders_find_planted_bugs() {
 fn no_order_of_events_breaks_a_promise() {
     cov_mark::check!(others_know_dots_that_a_node_forgot);
     cov_mark::check!(a_written_key_was_handed_off);
-    keeps_promises(0, 60);
+    keeps_promises(0, search::quick_or_full(30, 60));
 }
 
 fn keeps_promises(seed: u64, runs: u64) {

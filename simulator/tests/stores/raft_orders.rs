@@ -338,7 +338,7 @@ fn play(store: &str, nodes: usize, first_disk: u64, seed: u64) -> (Outcome, bool
 
 #[test]
 fn no_order_of_events_makes_the_store_forget() {
-    orders(0..60);
+    orders(0..search::quick_or_full(20, 60));
 }
 
 #[test]

@@ -129,6 +129,7 @@ fn checkers_agree_with_the_definition() {
 }
 
 #[test]
+#[ignore = "long; quick: registers::agreement::checkers_agree_with_the_definition"]
 fn everything_is_drawn() {
     let drawn = (0..ALL)
         .into_par_iter()

@@ -18,7 +18,7 @@ use sibcheck_checkers::{
 use sibcheck_oracles::registers::weaker::violates;
 
 use super::{drawing::draw, notation::register};
-use crate::{agreement::seeds, support::model::Dice};
+use crate::{agreement::seeds, search, support::model::Dice};
 
 /// The invariants that claims below linearizability promise.
 const WEAKER: [Invariant; 6] = [
@@ -128,35 +128,37 @@ fn again(history: &History) -> History {
 
 #[test]
 fn the_checker_agrees_with_the_definitions() {
-    let drawn = seeds(ENOUGH).into_par_iter().filter_map(|seed| {
-        let history = drawn(seed)?;
-        let found = found(&history);
-        for (&invariant, &is_violated) in &found {
-            let by_definition = violates(&history, invariant);
-            assert_eq!(
-                is_violated, by_definition,
-                "seed {seed}: {invariant}\n{history:#?}"
+    let drawn = seeds(search::quick_or_full(ENOUGH / 5, ENOUGH))
+        .into_par_iter()
+        .filter_map(|seed| {
+            let history = drawn(seed)?;
+            let found = found(&history);
+            for (&invariant, &is_violated) in &found {
+                let by_definition = violates(&history, invariant);
+                assert_eq!(
+                    is_violated, by_definition,
+                    "seed {seed}: {invariant}\n{history:#?}"
+                );
+            }
+            let linearizable = judge(&history, Budget::default()).unwrap();
+            let none = found.values().all(|violated| !violated);
+            assert!(
+                linearizable.outcome != Outcome::Valid || none,
+                "seed {seed}: linearizable, and yet {found:?}\n{history:#?}"
             );
-        }
-        let linearizable = judge(&history, Budget::default()).unwrap();
-        let none = found.values().all(|violated| !violated);
-        assert!(
-            linearizable.outcome != Outcome::Valid || none,
-            "seed {seed}: linearizable, and yet {found:?}\n{history:#?}"
-        );
-        if history
-            .operations
-            .iter()
-            .all(|op| op.status != Status::Ok || op.completed.is_some())
-        {
-            assert_eq!(
-                self::found(&again(&history)),
-                found,
-                "seed {seed}: written and read"
-            );
-        }
-        Some(found)
-    });
+            if history
+                .operations
+                .iter()
+                .all(|op| op.status != Status::Ok || op.completed.is_some())
+            {
+                assert_eq!(
+                    self::found(&again(&history)),
+                    found,
+                    "seed {seed}: written and read"
+                );
+            }
+            Some(found)
+        });
     let all: Vec<_> = drawn.collect();
     for invariant in WEAKER {
         let violated = all.iter().filter(|found| found[&invariant]).count();

@@ -11,7 +11,7 @@ use sibcheck_checkers::registers::{
 };
 
 use super::{asking::written_and_read, notation::text};
-use crate::support::model::Dice;
+use crate::{search, support::model::Dice};
 
 fn values() -> Vec<Json> {
     vec![
@@ -74,7 +74,7 @@ fn random(dice: &mut Dice) -> History {
 
 #[test]
 fn what_is_written_reads_back_as_it_was() {
-    for seed in 0..20_000 {
+    for seed in 0..search::quick_or_full(3_000, 20_000) {
         let history = random(&mut Dice::new(seed));
         let again = written_and_read(&history);
         let again = again.unwrap_or_else(|what| panic!("seed {seed}: {what}\n{}", text(&history)));

@@ -51,7 +51,10 @@ fn step(play: &mut Play, choices: &mut SeededChoices) {
 
 #[test]
 fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
-    for (seed, store) in (0..).zip(["dynamo", "dynamo:3-1-1-sloppy", "dynamo:2-2-1"].repeat(4)) {
+    for (seed, store) in (0..).zip(
+        ["dynamo", "dynamo:3-1-1-sloppy", "dynamo:2-2-1"]
+            .repeat(crate::search::quick_or_full(1, 4)),
+    ) {
         let mut play = begun(store, 4);
         let mut choices = SeededChoices::new(seed);
         for _ in 0..40 {

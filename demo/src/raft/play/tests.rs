@@ -50,7 +50,9 @@ fn step(play: &mut Play, choices: &mut SeededChoices) {
 
 #[test]
 fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
-    for (seed, store) in (0..).zip(["raft", "raft:log", "raft:lease"].repeat(3)) {
+    for (seed, store) in
+        (0..).zip(["raft", "raft:log", "raft:lease"].repeat(crate::search::quick_or_full(1, 3)))
+    {
         let mut play = begun(store, 3 + seed % 3);
         let mut choices = SeededChoices::new(seed.into());
         for _ in 0..40 {

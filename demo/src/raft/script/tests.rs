@@ -13,7 +13,7 @@ fn the_script_is_true_for_clusters_of_every_size() {
     std::thread::scope(|scope| {
         for store in ["raft", "raft:log", "raft:lease"] {
             scope.spawn(move || {
-                for nodes in 3..=7 {
+                for nodes in 3..=crate::search::quick_or_full(4, 7) {
                     assert_true(store, nodes, nodes.into());
                 }
             });

@@ -97,7 +97,7 @@ proptest! {
 }
 
 proptest! {
-    #![proptest_config(crate::property_tests::drawing(24))]
+    #![proptest_config(crate::property_tests::drawing(crate::property_tests::search::quick_or_full(6, 24)))]
 
     /// Related sets, as histories produce them: each is another one with a few more writes.
     #[test]

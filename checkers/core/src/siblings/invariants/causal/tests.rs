@@ -322,7 +322,9 @@ fn expected(past: &BTreeSet<usize>, read: &ReadView<'_>) -> Answer {
 fn pasts_are_what_rows_tell() {
     let mut runner = proptest::test_runner::TestRunner::deterministic();
     let cases = std::env::var("SIBCHECK_PASTS").ok();
-    let cases = cases.and_then(|cases| cases.parse().ok()).unwrap_or(60);
+    let cases = cases
+        .and_then(|cases| cases.parse().ok())
+        .unwrap_or(crate::property_tests::search::quick_or_full(15, 60));
     let mut seen = Seen::default();
     for _ in 0..cases {
         let worse = worse().new_tree(&mut runner).unwrap().current();
