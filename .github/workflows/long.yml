@@ -42,7 +42,7 @@ jobs:
       - run: .ci/long --build "$SLICE"
         timeout-minutes: 30
       - run: .ci/long "$SLICE"
-        timeout-minutes: ${{ inputs.size && 300 || matrix.slice == 'pip-source' && 20 || 10 }}
+        timeout-minutes: ${{ inputs.size && 300 || 30 }}
       - if: always()
         uses: actions/upload-artifact@v4
         with:
