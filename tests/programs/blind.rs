@@ -80,6 +80,13 @@ fn what_raft_offers_is_announced() {
 }
 
 #[test]
+fn a_store_that_reads_its_clock_gets_clock_faults() {
+    let bin = served("faulty:wall-clock-dots");
+    let expected = ["inferred the fault clock"];
+    assert_announces("clock", &bin, "--leave-out all", &expected);
+}
+
+#[test]
 fn served_bugs_are_found_with_what_is_inferred() {
     let cases = [
         ("merge-equal-values", "VIOLATED"),
