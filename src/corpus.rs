@@ -21,12 +21,8 @@ use serde_json::Value as Json;
 use sibcheck_base::files;
 use sibcheck_campaign::{Assumptions, Observed, RunError, Subject};
 use sibcheck_checkers::{
-    Anomaly, AnyJudged, Claim, History, Invariant, Object, Outcome,
-    format::{AnyHistory, FormatError, read_recorded},
-    history::Header,
-    import::{self, ImportError, Remark, initial::withhold},
-    outside,
-    sorting::Order,
+    Anomaly, AnyJudged, Claim, Invariant, Outcome, history::Header, import, outside,
+    sorting::Order, verify,
 };
 use sibcheck_libraries::Script;
 use sibcheck_programs::{
@@ -349,58 +345,22 @@ impl Saved {
     }
 
     fn judge_history(&self) -> Result<Judged, CorpusError> {
-        let file = File::open(&self.path).map_err(|error| self.unreadable(error))?;
-        let unreadable = |error| match error {
-            ImportError::Io { source, .. } => self.unreadable(source),
-            other => self.malformed(&other),
-        };
-        let mut text = import::open(BufReader::new(file)).map_err(unreadable)?;
-        let beginning = text.fill_buf().map_err(|error| self.unreadable(error))?;
-        let format = import::Format::detect(beginning);
-        if format.is_some_and(|format| format != import::Format::Sibcheck) {
-            let name = outside::path(&self.path).to_string();
-            let (import, remarks) =
-                import::import_with_remarks(text, &name, &import::Known::default())
-                    .map_err(unreadable)?;
-            return match import.fault {
-                Some(fault) => Err(self.malformed(&fault)),
-                None => self.judge_any(import.history, &remarks),
-            };
-        }
-        let recorded = read_recorded(text).map_err(|error| match error {
-            FormatError::Io { source, .. } => self.unreadable(source),
+        let mut options = verify::Options::default();
+        options.allows_any_claim = true;
+        let (judgement, _) = verify::verify(self, &options).map_err(|error| match error {
+            verify::Error::Io(error) => self.unreadable(error),
             other => self.malformed(&other),
         })?;
-        self.judge_any(recorded, &[])
-    }
-
-    fn judge_any(&self, recorded: AnyHistory, remarks: &[Remark]) -> Result<Judged, CorpusError> {
-        match recorded {
-            AnyHistory::Siblings(history) => self.judge_recorded(history, remarks),
-            AnyHistory::Registers(history) => self.judge_recorded(history, remarks),
-            AnyHistory::Calls(history) => self.judge_recorded(history, remarks),
-            AnyHistory::Transactions(history) => self.judge_recorded(history, remarks),
-            _ => Err(self.malformed(&"no checker supports its data type")),
+        if let Some(fault) = judgement.source.and_then(|source| source.fault) {
+            return Err(self.malformed(&fault));
         }
-    }
-
-    fn judge_recorded<A: Object>(
-        &self,
-        history: History<A>,
-        remarks: &[Remark],
-    ) -> Result<Judged, CorpusError> {
-        let claim = history.header.claim.unwrap_or(A::USUAL_CLAIM);
-        let verdict = A::judge(&history, claim.into()).map_err(|error| self.malformed(&error))?;
-        let expect = history.header.expect.clone();
-        let expected = expect
-            .as_ref()
-            .map(|expect| (expect.outcome, expect.invariants.as_slice()));
-        let history = Arc::new(history);
-        let told = withhold(
-            Box::new(sibcheck_checkers::Judged { history, verdict }),
-            remarks,
-        );
-        Ok(compare(expected, &told.into()))
+        let verify::Found::Judged(judged) = judgement.found else {
+            unreachable!("one claim was checked");
+        };
+        let judged: Arc<dyn AnyJudged> = judged.into();
+        let expect = judged.header().expect.as_ref();
+        let expected = expect.map(|expect| (expect.outcome, expect.invariants.as_slice()));
+        Ok(compare(expected, &judged))
     }
 
     /// Runs a conformance case against the store that it names, through the text protocol of a served node.
@@ -440,6 +400,16 @@ impl Saved {
             evidence: None,
             trace: String::new(),
         })
+    }
+}
+
+impl verify::Input for Saved {
+    fn name(&self) -> String {
+        outside::path(&self.path).to_string()
+    }
+
+    fn open(&self) -> io::Result<Box<dyn io::Read + '_>> {
+        Ok(Box::new(File::open(&self.path)?))
     }
 }
 

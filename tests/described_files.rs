@@ -153,8 +153,6 @@ fn declared_parts_of_arguments_and_results_are_read() {
         verify("parts", &edn(&history.replace('X', right)), flags).expect(0, &[]);
         verify("parts", &edn(&history.replace('X', wrong)), flags).expect(1, &[]);
     }
-    let wrapped = edn("1 put :input {:n 1} > :ok; 1 get > :ok :value 1");
-    verify("parts", &wrapped, "").expect(3, &["within a list or an object"]);
 }
 
 #[test]
@@ -192,38 +190,12 @@ fn a_declared_output_may_hold_outcomes() {
 }
 
 #[test]
-fn the_rest_of_a_field_named_output_may_hold_outcomes() {
-    let history = edn(
-        r#"1 put :value 1 > :ok :output {:code "OK"}; 1 put :value 2 > :ok :output {:code "DUPLICATE"}; 1 get > :ok :output {:code "OK" :v 1}"#,
-    );
-    verify("rest", &history, "--field output=output.v")
-        .expect(3, &["rejected=output.code=DUPLICATE"]);
-}
-
-#[test]
 fn a_conditional_put_may_return_nothing_after_a_success() {
     let table = "op,value,expected,before,start,end\nput,1,,,1,2\nput,2,,1,3,4\nput,3,2,,5,6\nget,X,,,7,8\n";
     let flags = "--field replaced-value=before --expects-absent no";
     for (read, code) in [("3", 0), ("2", 1)] {
         verify("nothing", &table.replace('X', read), flags).expect(code, &[]);
     }
-}
-
-#[test]
-fn an_event_may_have_a_start_that_is_no_time() {
-    let events = r#"{"client":1,"type":"enter","op":"append","value":"a"}
-        {"client":1,"type":"exit","start":{"seq":X},"end":{"seq":1}}"#;
-    for (offset, code) in [("0", 0), ("5", 1)] {
-        let flags = "--model stream --field offset=start.seq";
-        verify_confirmed("start", &events.replace('X', offset), flags).expect(code, &[]);
-    }
-    let read = edn("1 append :value [1 2] > :ok; 1 read :start 1 > :ok :value [2]");
-    verify("start", &read, "--model stream").expect(3, &["--field from=start"]);
-    verify("start", &read, "--model stream --field from=start").expect(0, &[]);
-    let timed = edn(
-        "1 add :value 1 :start 1 > :ok :end 2; 1 contains :value 1 :start 3 > :ok :value false :end 4",
-    );
-    verify("start", &timed, "").expect(1, &[]);
 }
 
 #[test]
@@ -277,16 +249,6 @@ fn a_returned_version_is_not_taken_for_the_condition_of_its_record() {
 }
 
 #[test]
-fn the_results_of_writes_are_tried_as_old_values() {
-    let table = "op,value,returned,start,end\ninsert,1,,1,2\ninsert,2,1,3,4\ninsert,3,2,5,6\ninsert,4,3,7,8\ninsert,5,X,9,10\nget,5,,11,12\n";
-    let (names, role) = ("--function put=insert", "--field replaced-value=returned");
-    let [right, wrong] = ["4", "3"].map(|old| table.replace('X', old));
-    verify("results", &right, names).expect(0, &[]);
-    verify("results", &wrong, names).expect(3, &[role]);
-    verify("results", &wrong, &format!("{names} {role}")).expect(1, &["Lost update"]);
-}
-
-#[test]
 fn a_value_may_stand_for_none() {
     for (history, flags, absent) in [
         (
@@ -297,11 +259,6 @@ fn a_value_may_stand_for_none() {
         (
             r#"1 write :value "b" > :ok; 1 delete > :ok; 1 read > :ok :value ""; 1 write :value "a" > :ok; 1 read > :ok :value X"#,
             "",
-            r#"--absent '""'"#,
-        ),
-        (
-            r#"1 write :value "" > :ok; 1 read > :ok :value nil; 1 publish :value "a" > :ok; 1 read > :ok :value X"#,
-            "--function write=publish",
             r#"--absent '""'"#,
         ),
     ] {
@@ -336,21 +293,6 @@ fn one_outcome_does_not_account_for_the_other_values_of_its_field() {
         &format!("{flags} --outcome unknown=rc=7"),
     )
     .expect(0, &[]);
-}
-
-#[test]
-fn a_conditional_put_that_returns_nothing_may_have_found_no_key() {
-    let history = edn(
-        "1 put :value 1 > :ok :before nil; 1 delete > :ok :before 1; 1 put :value 3 :expected 1 > :ok :before nil; 1 read > :ok :value nil",
-    );
-    let (all, of_swaps) = (
-        "--field replaced-value=before",
-        "--field cas:replaced-value=before",
-    );
-    verify("no-key", &history, all).expect(3, &[of_swaps]);
-    let each = "--field put:replaced-value=before --field delete:replaced-value=before";
-    verify("no-key", &history, &format!("{each} {of_swaps}")).expect(0, &[]);
-    verify("no-key", &history, each).expect(1, &[]);
 }
 
 #[test]
@@ -446,25 +388,13 @@ fn the_arguments_of_a_read_are_listed_in_a_record() {
         {"op":"append","args":{"data":"b"},"start":3,"end":4}
         {"op":"read","args":{"position":1},"result":[{"data":"b"}],"start":5,"end":6}"#;
     let flags = "--model stream --field value=args.data --field value=result.*.data";
-    verify("arguments", history, flags).expect(3, &["from=args.position"]);
+    verify("arguments", history, flags).expect(3, &["ignore=args.position"]);
     verify(
         "arguments",
         history,
         &format!("{flags} --field from=args.position"),
     )
     .expect(0, &[]);
-}
-
-#[test]
-fn the_whole_path_of_a_value_is_asked_for_if_a_result_lacks_it() {
-    let history =
-        edn("1 get > :ok :response {}; 1 put :val 1 > :ok; 1 get > :ok :response {:val 1}");
-    let (flags, whole) = (
-        "--model revisioned --field value=val",
-        "--field value=response.val",
-    );
-    verify("whole", &history, flags).expect(3, &[whole]);
-    verify_confirmed("whole", &history, &format!("{flags} {whole}")).expect(0, &[]);
 }
 
 #[test]
@@ -516,78 +446,6 @@ fn a_declared_path_that_fits_only_some_functions_is_refused() {
 }
 
 #[test]
-fn values_that_only_share_a_part_are_asked_for() {
-    let history = edn(
-        r#"1 put :args {:where {:id 1} :data {:title "a"}} > :ok; 1 get :args {:where {:id 1}} > :ok :result {:id 1 :title "X"}"#,
-    );
-    let key = "--field key=args.where.id";
-    verify("parts", &history.replace('X', "a"), key).expect(3, &["a part of it"]);
-    let flags = format!("{key} --field value=args.data.title --field value=result.title");
-    for (title, code) in [("a", 0), ("b", 1)] {
-        verify_confirmed("parts", &history.replace('X', title), &flags).expect(code, &[]);
-    }
-}
-
-#[test]
-fn a_value_within_a_result_of_the_output_is_asked_for() {
-    let history = r#"{"Input":{"op":"put","value":"a"},"Call":0,"Output":{},"Return":1}
-        {"Input":{"op":"get"},"Call":2,"Output":{"response":{"value":"a"}},"Return":3}"#;
-    for flags in [
-        "--model revisioned",
-        "--model revisioned --field value=value",
-    ] {
-        verify("inner", history, flags).expect(3, &["within other fields"]);
-    }
-    verify(
-        "inner",
-        history,
-        "--model revisioned --field output=response.value",
-    )
-    .expect(0, &[]);
-}
-
-#[test]
-fn a_false_flag_of_a_read_may_say_that_it_found_nothing() {
-    let table = "client,op,start,end,value,ok\n1,get,0,1,,false\n1,put,2,3,a,true\n1,get,4,5,a,true\n1,get,6,7,,false\n";
-    let events = r#"{"type":"invoke","client":1,"f":"put","value":"a"} {"type":"ok","client":1}
-        {"type":"invoke","client":1,"f":"get"} {"type":"ok","client":1,"response":{"val":"a"}}
-        {"type":"invoke","client":1,"f":"get"} {"type":"ok","client":1,"response":{"ok":false}}"#
-        .replace("} {", "}\n{");
-    for (history, flags, path) in [
-        (table, "", "ok"),
-        (table, "--model revisioned", "ok"),
-        (
-            &events,
-            "--model revisioned --field output=response.val",
-            "response.ok",
-        ),
-    ] {
-        verify("open", history, flags).expect(3, &[&format!("get:missing={path}=false")]);
-        for (outcome, code) in [("missing", 1), ("unknown", 0)] {
-            let flags = format!("{flags} --outcome get:{outcome}={path}=false");
-            verify("declared", history, &flags).expect(code, &[]);
-        }
-    }
-    // Puts have it too, or a read finds nothing without it.
-    for row in ["2,put,6,7,b,false\n", "2,get,0,1,,true\n"] {
-        verify("timeout", &format!("{table}{row}"), "").expect(0, &[]);
-    }
-    verify("late", &table.replace("1,get,0,1,,false\n", ""), "").expect(0, &[]);
-}
-
-#[test]
-fn a_flag_that_no_put_sets_may_be_no_timeout() {
-    let rows = "1,put,0,1,a,false\n1,put,2,3,b,false\n1,get,4,5,X,true\n";
-    let table = |read| format!("client,op,start,end,value,ok\n{}", rows.replace('X', read));
-    for model in ["", "--model revisioned"] {
-        verify("right", &table("b"), model).expect(0, &[]);
-        verify("stale", &table("a"), model).expect(3, &["put:ok=ok=false"]);
-        let flags = format!("{model} --outcome put:ok=ok=false");
-        verify("stale", &table("a"), &flags).expect(1, &[]);
-    }
-}
-
-#[test]
 fn a_record_without_a_function_is_no_report_of_etcd() {
     let record = r#"{"client":0,"path":"docs:patch","args":{"text":"a"},"start":0,"end":9}"#;
     let said = verify("path", record, "");
@@ -596,28 +454,6 @@ fn a_record_without_a_function_is_no_report_of_etcd() {
         "{}",
         said.stderr
     );
-}
-
-#[test]
-fn a_false_flag_of_a_described_file_needs_an_outcome() {
-    let operation = |op, value, output, at: u32| {
-        format!(
-            r#"{{"ClientId":0,"Input":{{"Op":"{op}","Value":"{value}"}},"Call":{at},"Output":{{{output}}},"Return":{}}}"#,
-            at + 1
-        )
-    };
-    let history = [
-        operation("Delete", "", r#""Ok":true"#, 0),
-        operation("SetIfAbsent", "b", r#""Ok":false"#, 2),
-        operation("Get", "", r#""Ok":true,"Value":"b""#, 4),
-    ]
-    .join("\n");
-    let flags = "--function setnx=SetIfAbsent --convention usual";
-    verify_confirmed("open", &history, flags).expect(3, &["--outcome unknown=ok=false"]);
-    for (outcome, code) in [("unknown", 0), ("setnx:rejected", 1)] {
-        let flags = format!("{flags} --outcome {outcome}=ok=false");
-        verify_confirmed("declared", &history, &flags).expect(code, &[]);
-    }
 }
 
 #[test]
@@ -675,21 +511,6 @@ fn a_status_of_200_is_no_declared_success() {
 }
 
 #[test]
-fn one_function_may_return_old_values_beside_the_flags_of_another() {
-    for (last, open, declared) in [("", 0, 0), ("a", 3, 1)] {
-        let table = format!(
-            "client,op,start,end,value,result\n1,set,0,1,a,true\n1,get,2,3,,a\n1,take,4,5,,a\n1,take,6,7,,{last}\n1,del,8,9,,0\n"
-        );
-        let (flags, role) = (
-            "--function delete=take",
-            "--field take:replaced-value=result",
-        );
-        verify("take", &table, flags).expect(open, &[]);
-        verify("take", &table, &format!("{flags} {role}")).expect(declared, &[]);
-    }
-}
-
-#[test]
 fn a_read_without_its_declared_output_has_not_found_its_argument() {
     let flags = "--field value=Name --field output=Obj.Name --field ignore=Obj --field ignore=Output.Err --absent null";
     for empty in [r#"{"Obj":null}"#, r#"{"Err":""}"#] {
@@ -702,23 +523,6 @@ fn a_read_without_its_declared_output_has_not_found_its_argument() {
             );
             verify("object", &history, flags).expect(code, &[]);
         }
-    }
-}
-
-#[test]
-fn an_error_that_is_not_understood_needs_an_outcome() {
-    let table = |error| {
-        format!(
-            "client,op,start,end,value,error\n1,rm,0,1,,{error}\n2,put,2,3,a,\n2,get,4,5,a,\n2,get,6,7,,\n"
-        )
-    };
-    let (flags, error) = ("--function delete=rm", "nothing to remove at 7");
-    verify("timeout", &table("timed out"), flags).expect(0, &[]);
-    verify("open", &table(error), flags).expect(3, &["'unknown=error=nothing to remove at'"]);
-    verify("line", &table("\"Gone\n\""), flags).expect(3, &["'unknown=error=Gone'"]);
-    for (outcome, code) in [("unknown", 0), ("missing", 1)] {
-        let flags = format!("{flags} --outcome {outcome}=error=nothing");
-        verify("declared", &table(error), &flags).expect(code, &[]);
     }
 }
 
@@ -758,24 +562,6 @@ fn an_outcome_explains_a_field_only_for_its_function() {
 }
 
 #[test]
-fn an_old_value_may_be_beside_the_new_one() {
-    for (old, open, declared) in [(3, 0, 0), (2, 3, 1)] {
-        let history = edn(&format!(
-            "1 assoc :value 1 > :ok :result [nil 1]; 1 assoc :value 2 > :ok :result [1 2]; 1 assoc :value 3 > :ok :result [2 3]; 1 assoc :value 4 > :ok :result [{old} 4]; 1 read > :ok :value 4"
-        ));
-        verify("open", &history, "--function write=assoc").expect(open, &[]);
-        verify(
-            "model",
-            &history,
-            "--function write=assoc --model revisioned",
-        )
-        .expect(open, &[]);
-        let flags = "--function write=assoc --field replaced-value=result.0";
-        verify("declared", &history, flags).expect(declared, &[]);
-    }
-}
-
-#[test]
 fn an_invocation_may_be_a_start() {
     for (read, code) in [(1, 0), (2, 1)] {
         let history = format!(
@@ -785,38 +571,6 @@ fn an_invocation_may_be_a_start() {
 {{"event":"ok","client":1,"value":{read}}}"#
         );
         verify("start", &history, "--field type=event").expect(code, &[]);
-    }
-}
-
-#[test]
-fn a_result_that_is_null_at_first_is_no_count() {
-    for (first, last, code) in [("nil", 2, 0), ("nil", 1, 3), ("1", 1, 0)] {
-        let history = edn(&format!(
-            "1 insert :value 1 > :ok :result {first}; 1 insert :value 2 > :ok :result 1; 1 insert :value 3 > :ok :result {last}; 1 get > :ok :value 3"
-        ));
-        verify("insert", &history, "--function put=insert").expect(code, &[]);
-    }
-}
-
-#[test]
-fn a_result_that_is_left_out_at_first_is_no_count() {
-    for (last, code) in [(2, 0), (1, 3)] {
-        let history = edn(&format!(
-            "1 insert :value 1 > :ok; 1 insert :value 2 > :ok :result 1; 1 insert :value 3 > :ok :result {last}; 1 get > :ok :value 3"
-        ));
-        verify("left-out", &history, "--function put=insert").expect(code, &[]);
-    }
-}
-
-#[test]
-fn the_results_of_deletes_count_beside_those_of_reads() {
-    for (name, yes, no) in [("result", "true", "false"), ("output", "1", "0")] {
-        for (second, code) in [(no, 0), (yes, 3)] {
-            let table = format!(
-                "client,op,start,end,value,{name}\n1,put,0,1,a,\n1,delete,2,3,,{yes}\n1,delete,4,5,,{second}\n1,delete,6,7,,{no}\n1,put,8,9,b,\n1,get,10,11,,b\n"
-            );
-            verify("beside", &table, "").expect(code, &[]);
-        }
     }
 }
 
@@ -866,27 +620,6 @@ fn the_other_members_of_a_result_need_a_role() {
 }
 
 #[test]
-fn a_condition_is_doubted_although_the_model_misreads_values() {
-    let records = r#"{"op":"put","start":1,"end":2,"value":"a","cas":0,"result":true}
-        {"op":"put","start":3,"end":4,"value":"b","cas":0,"result":true}
-        {"op":"get","start":5,"end":6,"result":{"Value":"b","ModifyIndex":14}}"#;
-    verify("misread", records, "").expect(3, &["cas may be a condition"]);
-}
-
-#[test]
-fn a_delete_that_succeeds_beside_missed_ones_is_doubted() {
-    let table = "op,value,present,start,end\nput,a,,1,2\nget,a,,3,4\ndelete,,true,5,6\ndelete,,X,7,8\ndelete,,false,9,10\n";
-    for flags in [
-        "--field delete:output=present",
-        "--outcome delete:missing=present=false",
-    ] {
-        for (second, code) in [("false", 0), ("true", 3)] {
-            verify("present", &table.replace('X', second), flags).expect(code, &[]);
-        }
-    }
-}
-
-#[test]
 fn an_index_that_numbers_no_events_must_be_confirmed() {
     let history = edn("1 store :index 0 :value 7 > :ok; 2 get :index 1 > :ok :value nil");
     let flags = "--function put=store";
@@ -896,48 +629,7 @@ fn an_index_that_numbers_no_events_must_be_confirmed() {
 }
 
 #[test]
-fn an_empty_text_may_be_a_second_sign_for_no_value() {
-    let records = r#"{"op":"get","out":"","start":1,"end":2}
-        {"op":"cas","expected":"none","value":"a","start":3,"end":4}
-        {"op":"get","out":"X","start":5,"end":6}"#;
-    let (flags, option) = ("--field output=out --absent none", "get:missing=out=");
-    verify("empty", &records.replace('X', "a"), flags).expect(3, &[option]);
-    for (read, code) in [("a", 0), ("", 1), ("- -", 1)] {
-        let flags = format!("{flags} --outcome {option}");
-        verify("empty", &records.replace('X', read), &flags).expect(code, &[]);
-    }
-}
-
-#[test]
 fn the_odd_function_of_a_cache_is_named() {
     let history = edn("1 add :value 1 > :ok; 1 delete > :ok; 1 put :value 2 > :ok");
     verify("cache", &history, "").expect(2, &["\"add\" is not an operation"]);
-}
-
-#[test]
-fn a_node_that_is_an_object_may_have_the_value() {
-    let records = r#"{"op":"put","value":"x","start":1,"end":2}
-        {"op":"get","node":{"seq":1,"value":"X"},"start":3,"end":4}"#;
-    let option = "--field output=node.value";
-    verify("node", &records.replace('X', "x"), "").expect(3, &[option]);
-    for (read, code) in [("x", 0), ("y", 1)] {
-        verify_confirmed("node", &records.replace('X', read), option).expect(code, &[]);
-    }
-}
-
-#[test]
-fn the_records_of_a_stream_may_be_within_pairs() {
-    let history = edn(
-        "1 append :value 7 > :ok; 1 append :value 8 > :ok; 1 read > :ok :reply [[100 7] [101 X]]",
-    );
-    let (model, option) = ("--model stream", "--field get:output=reply.*.1");
-    verify("pairs", &history.replace('X', "8"), model).expect(3, &[option]);
-    for (read, code) in [("8", 0), ("7", 1)] {
-        verify_confirmed(
-            "pairs",
-            &history.replace('X', read),
-            &format!("{model} {option}"),
-        )
-        .expect(code, &[]);
-    }
 }

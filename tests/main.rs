@@ -30,6 +30,7 @@ mod page;
 mod parts;
 mod plans;
 mod process_clocks;
+mod questions;
 mod raft;
 mod readings;
 mod readme;

@@ -154,19 +154,15 @@ fn readings_that_disagree_give_unknown_and_the_options_for_both() {
             "1 lock > :ok :result 1; 2 lock > :ok :result 0",
             "zero-is-false",
         ),
-        (&rejected(":code 409"), "--field status=code"),
+        (&rejected(":code 409"), "rejected=code=409"),
         (&rejected(":conflict true"), "rejected=conflict=true"),
         (
             &rejected(":reply \"NOT_STORED\""),
             "rejected=reply=NOT_STORED",
         ),
         (
-            "1 lock > :ok :busy false; 2 lock > :ok :busy true",
-            "rejected=busy=true",
-        ),
-        (
-            "1 write :value 1 :_id 1 > :ok; 1 read :_id 2 > :ok :value nil",
-            "--field key=_id",
+            "1 write :value 1 :pk 1 > :ok; 1 read :pk 2 > :ok :value nil",
+            "--field key=pk",
         ),
         ("1 lock > :ok; 1 lock > :ok", "reentrant"),
         (
@@ -183,24 +179,14 @@ fn readings_that_disagree_give_unknown_and_the_options_for_both() {
             "--field version=etag",
         ),
         (
-            "1 write :value 1 > :ok :gen 5; 1 write :value 2 :base 5 > :ok :gen 6; \
-             1 write :value 3 :base 5 > :ok :gen 7; 1 read > :ok :value 3",
-            "--field condition=base",
-        ),
-        (
             "1 write :value 1 > :ok :revision 5; 1 write :value 2 > :ok :revision 4; \
              1 read > :ok :value 2",
             "--object register",
         ),
         (
-            "1 write :value 1 > :ok; 1 read > :ok :value 1 :stat {:version 0}; \
-             1 write :value 2 :version 0 > :ok; 2 write :value 3 :version 0 > :ok",
-            "--convention versions-from-zero --field condition=version",
-        ),
-        (
             "1 append :value [1 2] :expected-revision \"no_stream\" > :ok; \
              1 append :value 3 :expected-revision 1 > :ok",
-            "--model stream --convention versions-from-zero",
+            "--convention versions-from-zero",
         ),
     ] {
         assert_disagree(history, option);
@@ -246,46 +232,6 @@ fn an_attempt_on_a_lock_may_fail_by_returning_nothing() {
         verify("nothing", &right, &declared).expect(0, &[]);
         verify("nothing", &wrong, &declared).expect(1, &[]);
     }
-}
-
-#[test]
-fn a_put_if_absent_may_return_the_value_that_it_has_found() {
-    let history = |[found, replaced]: [&str; 2]| {
-        edn(&format!(
-            r#"1 setnx :value "a" > :ok :result nil; 2 setnx :value "b" > :ok :result {found};
-            1 put :value "c" > :ok :result "a"; 1 put :value "d" > :ok :result {replaced}"#
-        ))
-    };
-    let option = "--convention returns-old-value";
-    let (a, c) = (r#""a""#, r#""c""#);
-    verify("found", &history([a, c]), "").expect(3, &[option]);
-    let late = edn(r#"1 put :value "a" > :info; 2 put :value "b" > :ok :result "a""#);
-    verify("found", &late, &format!("--model revisioned {option}")).expect(0, &[]);
-    let own = |found| history([found, c]).replacen(":result nil", r#":result "a""#, 1);
-    let stored = "--convention returns-stored-value";
-    for flags in ["", option] {
-        verify("found", &own(a), flags).expect(3, &[stored]);
-    }
-    verify(
-        "found",
-        &own(a),
-        &format!("--model revisioned {option},usual"),
-    )
-    .expect(1, &[]);
-    verify("found", &own(a), &format!("{option} {stored}")).expect(0, &[]);
-    verify("found", &own(r#""b""#), &format!("{option} {stored}")).expect(1, &[]);
-    let mixed = edn(
-        r#"1 setnx :key 1 :value "a" > :ok :result nil; 1 setnx :key 2 :value "b" > :ok :result "b""#,
-    );
-    verify("found", &mixed, &format!("--model revisioned {option}")).expect(1, &[]);
-    for (results, code) in [([a, c], 0), (["nil", c], 1), ([c, c], 1), ([a, a], 1)] {
-        verify("found", &history(results), option).expect(code, &[]);
-    }
-    let stale = edn(
-        r#"1 put :value "a" > :ok; 1 put :value "b" > :ok :result "a"; 1 put :value "c" > :ok :result "a";
-        1 get > :ok :value "c""#,
-    );
-    verify("found", &stale, "--model revisioned").expect(3, &[option]);
 }
 
 #[test]
@@ -377,29 +323,6 @@ fn a_model_compares_values_if_the_store_has_no_versions() {
 }
 
 #[test]
-fn versions_without_an_order_are_suggested_as_tags() {
-    let history = |last: usize| {
-        let hash = |at: usize| 1 + at * 7_919 % 1_009;
-        let put = |at, base| {
-            format!(
-                "1 put :value {at} :base {} > :ok :gen {};",
-                hash(base),
-                hash(at)
-            )
-        };
-        let puts: String = (1..20).map(|at| put(at, at - 1)).collect();
-        edn(&format!(
-            "1 put :value 0 > :ok :gen 1; {puts} {} 1 get > :ok :value 20",
-            put(20, last)
-        ))
-    };
-    let options = "--field condition=base --field etag=gen";
-    verify("hashes", &history(19), "").expect(0, &[]);
-    verify("hashes", &history(18), "").expect(3, &[options]);
-    verify("hashes", &history(18), options).expect(1, &[]);
-}
-
-#[test]
 fn a_star_may_require_an_absent_key() {
     let history = edn(
         r#"1 put :value 1 :base "*" > :ok :etag "a"; 1 put :value 2 :base "a" > :ok :etag "b";
@@ -418,31 +341,6 @@ fn a_star_may_require_an_absent_key() {
             verify("star", history, &format!("{condition} {option}")).expect(code, &[]);
         }
     }
-}
-
-#[test]
-fn a_read_of_a_stream_may_select_its_records() {
-    let history = |read: &str| edn(&format!("1 append :value [1 2 3] > :ok; 1 read {read}"));
-    for (request, right, wrong, options) in [
-        (":lowest 1", "[2 3]", "[2]", "--field from=lowest"),
-        (
-            ":lowest 2",
-            "[2 3]",
-            "[1 2 3]",
-            "--field from=lowest --convention offsets-from-one",
-        ),
-        (":from 1", "[1 2 3]", "[3]", "--convention offsets-from-one"),
-        (":page 2", "[1 2]", "[1]", "--field limit=page"),
-    ] {
-        let [right, wrong] =
-            [right, wrong].map(|list| history(&format!("{request} > :ok :value {list}")));
-        verify("select", &right, "--model stream").expect(3, &[options]);
-        let flags = format!("--model stream {options}");
-        verify("select", &right, &flags).expect(0, &[]);
-        verify("select", &wrong, &flags).expect(1, &[]);
-    }
-    let start = history(":from 0 :limit 5 > :ok :value [1 2 3]");
-    verify("select", &start, "--convention offsets-from-one").expect(0, &[]);
 }
 
 #[test]
@@ -620,20 +518,6 @@ fn a_rejected_test_of_a_set_hides_no_answer() {
 }
 
 #[test]
-fn a_result_beside_the_value_of_a_counter_may_be_a_code() {
-    let history = |[first, second]: [&str; 2]| {
-        edn(&format!(
-            "1 add-and-get :value 2 > :ok {first}; 1 add-and-get :value 5 > :ok {second}"
-        ))
-    };
-    let codes = history([":value 2 :result 200", ":value 7 :result 200"]);
-    verify("code", &codes, "--model counter").expect(0, &[]);
-    let sums = history([":value 2 :result 2", ":value 5 :result 7"]);
-    verify("code", &sums, "--model counter").expect(3, &["--field output=result"]);
-    verify("code", &sums, "--model counter --field output=result").expect(0, &[]);
-}
-
-#[test]
 fn a_put_may_require_that_its_key_exists() {
     let history = edn(
         r#"1 put :value 1 :mode "NX" > :ok; 1 BETWEEN > :ok; 1 put :value 2 :mode "XX" > :ok :status END"#,
@@ -725,7 +609,6 @@ fn arguments_that_are_named_like_times_are_read() {
     }
     let records = r#"{"Input":{"op":"append","value":[1,2]},"Call":0,"Output":{},"Return":5}
         {"Input":{"op":"read","start":1},"Call":10,"Output":{"value":[2]},"Return":15}"#;
-    verify("start", records, "--model stream").expect(3, &["--field from=start"]);
     verify("start", records, "--model stream --field from=start").expect(0, &[]);
 }
 

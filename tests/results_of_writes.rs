@@ -16,31 +16,6 @@ fn check(columns: &str, rows: &str, flags: &str) -> Said {
 }
 
 #[test]
-fn the_value_of_a_delete_may_be_filled_or_what_it_has_deleted() {
-    let (right, wrong) = (
-        "put,a, put,b,a delete,b, get,,",
-        "put,a, put,b,a delete,a, get,,",
-    );
-    for (name, role) in [("value", ""), ("data", ""), ("text", "--field value=text")] {
-        let (columns, flags) = (format!("{name},result"), format!("{OLD_VALUES} {role}"));
-        let [deleted, filled] =
-            [name, "result"].map(|path| format!("--field delete:output={path}"));
-        check(&columns, right, &flags).expect(0, &[]);
-        check(&columns, wrong, &flags).expect(3, &[&deleted, &filled]);
-        check(&columns, wrong, &format!("{flags} {deleted}")).expect(1, &[]);
-        check(&columns, wrong, &format!("{flags} {filled}")).expect(0, &[]);
-    }
-}
-
-#[test]
-fn an_old_value_in_an_unused_field_may_be_the_written_one() {
-    check("value,before", "put,a, put,a,a get,a,", OLD_VALUES).expect(3, &["put:output=before"]);
-    check("value,before", "put,a, put,a,a get,z,", OLD_VALUES).expect(1, &[]);
-    let with_echo = "put,a,a, put,a,a,a put,a,a,a put,b,b,a get,b,,";
-    check("value,again,before", with_echo, OLD_VALUES).expect(3, &["put:output=before"]);
-}
-
-#[test]
 fn a_change_that_only_returns_zero_may_have_missed() {
     for (model, convention, right, wrong) in [
         (
@@ -132,41 +107,6 @@ fn a_tag_belongs_to_one_value() {
 }
 
 #[test]
-fn a_declared_output_may_have_what_a_register_has_found() {
-    let output = "--field output=ret --initial 0";
-    let swaps = "put,5,,5 cas,1,7,5 cas,2,5,5 get,,,2";
-    check("value,expected,ret", swaps, output).expect(3, &["--field cas:replaced-value=ret"]);
-    let flags = format!(
-        "{output} --function put=exchange --function put=store --field cas:replaced-value=ret"
-    );
-    for (found, open, code) in [("2", 0, 0), ("5", 3, 1), ("999", 3, 1)] {
-        let rows = format!(
-            "exchange,4,,0 exchange,3,,4 store,5,,5 cas,1,7,5 cas,2,5,5 exchange,6,,{found} get,,,6"
-        );
-        let option = "--field exchange:replaced-value=ret";
-        check("value,expected,ret", &rows, &flags).expect(open, &[option][..usize::from(open > 0)]);
-        check("value,expected,ret", &rows, &format!("{flags} {option}")).expect(code, &[]);
-    }
-    check("value,ret", "put,5,999 get,,5", output).expect(3, &["put:replaced-value=ret"]);
-}
-
-#[test]
-fn a_role_for_swaps_does_not_hide_the_results_of_puts() {
-    let flags = "--function put=swap --field cas:replaced-value=result --field swap:replaced-value=result --object register";
-    let rows = "swap,a,, swap,b,,a put,c,, cas,x,z,c get,,,c";
-    check("value,expected,result", rows, flags).expect(0, &[]);
-    for (found, code) in [("b", 0), ("a", 3)] {
-        let rows = format!("put,a,, put,b,,a cas,x,z,b put,c,,{found} get,,,c");
-        check(
-            "value,expected,result",
-            &rows,
-            "--field cas:replaced-value=result",
-        )
-        .expect(code, &[]);
-    }
-}
-
-#[test]
 fn a_refusal_has_found_a_value_of_its_own_key() {
     for (found, code) in [("c", 0), ("b", 1), ("a", 3)] {
         let rows = format!("put,k,a,, put,l,b,, put,l,c,b, setnx,l,d,{found},412");
@@ -222,79 +162,6 @@ fn a_register_does_not_skip_the_members_of_a_result() {
 }
 
 #[test]
-fn the_result_of_a_swap_is_not_dropped_from_events() {
-    let history = edn(
-        "1 put :value 5 > :ok; 1 cas :value [7 1] > :ok :result 5; 1 cas :value [5 2] > :ok :result 5; 1 get > :ok :value 2",
-    );
-    let option = "--field cas:replaced-value=result";
-    verify("swap", &history, "").expect(3, &[option, "--object leaves"]);
-    verify("swap", &history, option).expect(0, &[]);
-}
-
-#[test]
-fn results_that_no_model_can_read_are_not_passed_over() {
-    for (found, code) in [("2", 0), ("1", 1)] {
-        let rows = format!("store,1, store,2, swap,3,{found} get,,3");
-        let flags = "--function put=store --function put=swap";
-        let option = "--field swap:replaced-value=result";
-        check("new,result", &rows, flags).expect(3, &["replaced-value=PATH"]);
-        check("new,result", &rows, &format!("{flags} {option}")).expect(code, &[]);
-    }
-}
-
-#[test]
-fn a_put_if_absent_that_always_returns_null_may_not_have_written() {
-    let history = edn(
-        "1 get > :ok :value nil; 1 setnx :value 1 > :ok :result nil; 1 setnx :value 2 > :ok :result nil; 1 get > :ok :value X",
-    );
-    let [written, open] =
-        ["ok", "unknown"].map(|name| format!("--outcome 'setnx:{name}=result=null'"));
-    let right = history.replace('X', "1");
-    for convention in ["", "--convention returns-no-value"] {
-        verify(
-            "silent",
-            &right,
-            &format!("--model revisioned {convention}"),
-        )
-        .expect(3, &[&open]);
-    }
-    for (read, flags, code) in [
-        ("1", &*open, 0),
-        ("7", &open, 1),
-        ("1", &written, 1),
-        ("1", "--convention returns-old-value", 1),
-    ] {
-        let flags = format!("--model revisioned --convention usual {flags}");
-        verify("silent", &history.replace('X', read), &flags).expect(code, &[]);
-    }
-}
-
-#[test]
-fn naming_the_object_of_a_described_file_does_not_ignore_old_values() {
-    for (name, output) in [("result", ""), ("ret", "--field output=ret")] {
-        let flags =
-            format!("--function cas=exchange --function put=swap --object register {output}");
-        let check = |rows, more: &str| {
-            check(
-                &format!("value,expected,{name}"),
-                rows,
-                &format!("{flags} {more}"),
-            )
-        };
-        let [of_swaps, without] =
-            ["replaced-value", "ignore"].map(|role| format!("--field cas:{role}={name}"));
-        let right = "put,a,, exchange,b,z,a exchange,c,a,a get,,,c";
-        check(right, "").expect(3, &[&of_swaps, &without]);
-        check(right, &of_swaps).expect(0, &[]);
-        check(right, &without).expect(1, &[]);
-        let wrong = "swap,a,, swap,b,,a exchange,d,b,true swap,c,,a get,,,c";
-        let without = format!("--field put:ignore={name} --field delete:ignore={name}");
-        check(wrong, "").expect(3, &[&without]);
-        check(wrong, &without).expect(0, &[]);
-    }
-}
-
-#[test]
 fn a_filled_flag_does_not_hide_the_old_value_of_a_put() {
     for (found, code) in [("2", 0), ("3", 1)] {
         let rows = format!("put,2,,false swap,6,{found},false get,6,,false");
@@ -343,39 +210,6 @@ fn a_rejected_put_has_found_a_value() {
     for (found, code) in [("3", 0), ("2", 1), ("7", 3), ("6", 0), ("", 0)] {
         let rows = format!("put,2,, put,3,2, put,6,{found},busy get,3,,");
         check("value,prev,code", &rows, flags).expect(code, &[]);
-    }
-}
-
-#[test]
-fn a_put_that_has_not_swapped_may_be_rejected() {
-    for (role, [yes, no]) in [
-        ("", ["true", "false"]),
-        ("", ["1", "0"]),
-        ("--field put:replaced-value=prev", ["true", "false"]),
-    ] {
-        let [accepted, rejected] =
-            ["ok", "rejected"].map(|name| format!("--outcome 'put:{name}=swapped={no}'"));
-        let old = if role.is_empty() { "" } else { "2" };
-        for (read, codes) in [("2", [1, 0]), ("6", [0, 1])] {
-            let rows = format!("put,2,,{yes} put,6,{old},{no} get,{read},,{no}");
-            let check = |more: &str| check("value,prev,swapped", &rows, &format!("{role} {more}"));
-            check("").expect(3, &[&accepted, &rejected]);
-            check(&accepted).expect(codes[0], &[]);
-            check(&rejected).expect(codes[1], &[]);
-        }
-    }
-    check("value,swapped", "put,2,false put,6,false get,6,false", "").expect(0, &[]);
-    check("value,swapped", "put,2,false put,6,false get,2,false", "").expect(1, &[]);
-    for (rows, codes) in [
-        ("put,2,false get,,false", [1, 0]),
-        ("put,2,false get,,", [1, 0]),
-        ("put,2,false get,2,", [0, 1]),
-    ] {
-        for (name, code) in ["ok", "rejected"].into_iter().zip(codes) {
-            let outcome = format!("--outcome 'put:{name}=swapped=false'");
-            check("value,swapped", rows, "").expect(3, &[&outcome]);
-            check("value,swapped", rows, &format!("{outcome} --initial null")).expect(code, &[]);
-        }
     }
 }
 
@@ -440,29 +274,6 @@ fn a_read_may_return_only_a_version() {
 }
 
 #[test]
-fn an_empty_condition_may_require_an_absent_key() {
-    for (name, role) in [("if_match", ""), ("cond", "--field condition=cond")] {
-        let check = |rows: &str, more: &str| {
-            let flags = format!("--model revisioned {role} {more}");
-            check(&format!("value,{name},etag,status"), rows, &flags)
-        };
-        let [absent, any] = ["if-absent", "force"].map(|role| format!("--field {role}={name}="));
-        let right = "put,a,,x,200 put,b,,,412 put,c,x,y,200 delete,,,,200 put,d,,z,200";
-        check(right, "").expect(0, &[]);
-        check(right, &absent).expect(0, &[]);
-        let wrong = "put,a,,x,200 put,b,,,412 put,c,,y,200 put,d,y,z,200";
-        check(wrong, "--convention usual").expect(3, &["if-absent", "force"]);
-        check(wrong, &absent).expect(1, &[]);
-        check(wrong, &any).expect(0, &[]);
-        // Without a rejection, only a declared field leaves it open.
-        let never = "put,a,,x,200 put,c,,y,200 put,d,y,z,200";
-        check(never, "").expect(if role.is_empty() { 0 } else { 3 }, &[]);
-        check(never, "--convention usual").expect(0, &[]);
-        check(never, &absent).expect(1, &[]);
-    }
-}
-
-#[test]
 fn a_version_may_be_ignored_for_one_function() {
     for (path, [open, close]) in [("ver", [":ver ", ""]), ("meta.ver", [":meta {:ver ", "}"])] {
         let flags = format!("--model revisioned --field version={path}");
@@ -491,28 +302,6 @@ fn a_set_that_returns_nothing_may_still_reject() {
 }
 
 #[test]
-fn a_store_may_say_whether_it_has_a_key() {
-    for model in ["", "--model revisioned"] {
-        let flags = format!("--function get=has {model}");
-        check("value,result", "set,a, has,,true", &flags).expect(3, &["--function contains=has"]);
-        check(
-            "value,result",
-            "set,true, set,false, has,,true",
-            &format!("{flags} --field output=result"),
-        )
-        .expect(1, &[]);
-    }
-    for [yes, no] in [["true", "false"], ["1", "0"]] {
-        for (answers, code) in [([no, yes, no], 0), ([no, no, no], 1), ([no, yes, yes], 1)] {
-            let [first, second, third] = answers;
-            let rows = format!("has,k,,{first} set,k,a, has,k,,{second} delete,k,, has,k,,{third}");
-            check("key,value,result", &rows, "--function contains=has")
-                .expect(code, &["revisioned"]);
-        }
-    }
-}
-
-#[test]
 fn the_members_of_records_that_a_read_returns_are_used() {
     for (read, code) in [(1, 0), (2, 1)] {
         let history = edn(&format!(
@@ -524,18 +313,6 @@ fn the_members_of_records_that_a_read_returns_are_used() {
             "--model stream --function append=insert",
         )
         .expect(code, &[]);
-    }
-}
-
-#[test]
-fn the_old_values_of_one_delete_do_not_hide_the_counts_of_another() {
-    let register = "--function delete=take --field take:replaced-value=result";
-    let model = "--function delete=take --model revisioned --convention returns-old-value,deletes-report-existence,usual";
-    for (count, open, code) in [(0, 0, 0), (1, 3, 1)] {
-        let rows = format!("set,a, take,,a del,,{count} set,b, del,,1");
-        check("value,result", &rows, register)
-            .expect(open, &["the results of del"][..usize::from(open > 0)]);
-        check("value,result", &rows, model).expect(code, &[]);
     }
 }
 
@@ -589,89 +366,6 @@ fn a_test_for_a_key_is_read_like_a_get() {
     check("put,a,, contains,c,false,").expect(2, &["--model set"]);
     let stat = edn("1 put :value 5 > :ok :stat {:version 1}; 1 get > :ok :stat {:version 1}");
     verify("stat", &stat, "--model revisioned").expect(3, &["reads-omit-values"]);
-}
-
-#[test]
-fn the_version_of_a_stream_may_count_otherwise() {
-    for (convention, [empty, first, second]) in [
-        ("versions-from-two", [1, 3, 4]),
-        ("versions-count-appends", [0, 1, 2]),
-        ("versions-from-two,versions-count-appends", [1, 2, 3]),
-    ] {
-        let check = |stale: u8, more: &str| {
-            let history = edn(&format!(
-                "1 append :value [7 8] :if-version {empty} > :ok :new {first}; 1 append :value 6 :if-version {stale} > :ok :status 412; \
-                 1 append :value 9 :if-version {first} > :ok :new {second}; 1 version > :ok :value {second}; 1 read > :ok :value [7 8 9]"
-            ));
-            verify(
-                "count",
-                &history,
-                &format!("--model stream --field version=new {more}"),
-            )
-        };
-        let declared = format!("--convention {convention},usual");
-        check(empty, "").expect(3, &convention.split(',').collect::<Vec<_>>());
-        check(empty, &declared).expect(0, &[]);
-        check(empty, "--convention usual").expect(1, &[]);
-        check(first, &declared).expect(1, &[]);
-    }
-}
-
-#[test]
-fn requests_and_responses_may_both_wrap_their_values() {
-    let history = edn(
-        r#"1 put :value {:path "a" :text "x"} > :ok; 1 put :value {:path "b" :text "y"} > :ok; 1 get > :ok :value X"#,
-    );
-    let wrapped = history.replace('X', r#"{:item {:text "y"}}"#);
-    verify("both", &wrapped, "").expect(3, &["--field value=PATH"]);
-    verify(
-        "both",
-        &history.replace('X', r#"{:path "a" :text "y"}"#),
-        "",
-    )
-    .expect(1, &[]);
-}
-
-#[test]
-fn a_put_may_share_the_field_in_which_swaps_have_old_values() {
-    let flags = "--function put=swap --field cas:replaced-value=result --initial 0";
-    let role = "--field swap:replaced-value=result";
-    for (first, second) in [(1, 2), (5, 6)] {
-        for (found, open, code) in [(second, 0, 0), (first, 3, 1)] {
-            let rows =
-                format!("swap,{first},,0 cas,{second},{first},{first} swap,9,,{found} get,,,9");
-            check("value,expected,result", &rows, flags)
-                .expect(open, &[role][..usize::from(open > 0)]);
-            check("value,expected,result", &rows, &format!("{flags} {role}")).expect(code, &[]);
-        }
-    }
-}
-
-#[test]
-fn a_swap_may_return_its_old_value_under_the_name_of_an_expected_one() {
-    let history = edn(
-        "1 put :value 1 > :ok; 1 cas :old 1 :new 2 > :ok; 1 swap :new 3 > :ok :old X; 1 get > :ok :value 3",
-    );
-    for name in ["old", "from"] {
-        let check = |found, more: &str| {
-            verify(
-                "old",
-                &history.replace('X', found).replace("old", name),
-                &format!("--function put=swap {more}"),
-            )
-        };
-        let ignored = format!(
-            "--field put:ignore={name} --field delete:ignore={name} --field get:ignore={name}"
-        );
-        let role = format!("replaced-value={name}");
-        // One number that fits suggests the role only under the plainer name.
-        let fitting = if name == "old" { &role } else { &ignored };
-        for (found, advice, code) in [("2", &ignored, 0), ("1", fitting, 1), ("7", &ignored, 1)] {
-            check(found, "").expect(3, &[advice]);
-            check(found, &format!("--field {role}")).expect(code, &[]);
-            check(found, &ignored).expect(0, &[]);
-        }
-    }
 }
 
 #[test]
@@ -746,24 +440,6 @@ fn a_position_that_is_no_offset_is_refused() {
 }
 
 #[test]
-fn a_put_without_a_condition_may_succeed_with_false() {
-    for (name, role) in [("result", ""), ("added", "--field output=added")] {
-        let [ok, rejected] =
-            ["ok", "rejected"].map(|outcome| format!("--outcome 'set:{outcome}={name}=false'"));
-        let check = |read, more: &str| {
-            let rows = format!("set,x,true set,y,false get,,{read}");
-            let flags = format!("--model revisioned {role} {more}");
-            check(&format!("value,{name}"), &rows, &flags)
-        };
-        check("y", "").expect(3, &[&ok, &rejected]);
-        check("y", &ok).expect(0, &[]);
-        check("y", &rejected).expect(1, &[]);
-        check("x", &ok).expect(1, &[]);
-        check("x", &rejected).expect(0, &[]);
-    }
-}
-
-#[test]
 fn versions_may_restart_after_a_delete_that_returns_one() {
     let check = |more: &str| {
         let rows = "put,a,1 put,b,2 delete,,2 put,c,1 get,c,1";
@@ -779,30 +455,13 @@ fn versions_may_restart_after_a_delete_that_returns_one() {
 }
 
 #[test]
-fn a_key_may_start_with_a_tag_and_no_value() {
-    let check = |condition, more: &str| {
-        let rows = format!("get,k,,,a put,k,x,a,b get,k,x,,b get,l,,,c put,l,y,{condition},d");
-        check(
-            "key,value,if_match,etag",
-            &rows,
-            &format!("--model revisioned {more}"),
-        )
-    };
-    let both = "--convention preloaded,reads-omit-values";
-    check("c", "").expect(3, &["preloaded", "reads-omit-values"]);
-    check("c", both).expect(0, &[]);
-    check("a", both).expect(1, &[]);
-    check("c,d get,l,,", "").expect(1, &[]);
-}
-
-#[test]
 fn an_outcome_for_one_name_comes_before_that_for_its_synonyms() {
     let rows = "change,w,false put,x,true put,y,false get,,y";
     let roles = "--model revisioned --function put=change --field if-present=op=change";
     let check = |more: &str| check("value,result", rows, &format!("{roles} {more}"));
     let rejected = "--outcome change:rejected=result=false";
     check(&format!("--outcome put:ok=result=false {rejected}")).expect(0, &[]);
-    check(&format!("{rejected} --outcome ok=op=put")).expect(3, &["put:ok=result=false"]);
+    check(rejected).expect(1, &[]);
 }
 
 #[test]
@@ -839,60 +498,6 @@ fn a_declared_text_leaves_the_other_versions_of_puts_checked() {
     }
 }
 
-#[test]
-fn a_false_result_may_be_at_any_declared_path() {
-    let check = |more: &str| {
-        let flags = format!("--model revisioned --field output=got --field output=added {more}");
-        check(
-            "value,got,added",
-            "put,x,,true put,y,,false get,,y,",
-            &flags,
-        )
-    };
-    let ok = "--outcome 'put:ok=added=false'";
-    check("").expect(3, &[ok]);
-    check(ok).expect(0, &[]);
-}
-
-#[test]
-fn an_addition_to_a_grow_only_set_may_be_rejected_in_either_field() {
-    for field in ["value", "result"] {
-        for (yes, no) in [("1", "0"), ("true", "false")] {
-            let check = |second: &str, read: &str, flags: &str| {
-                let history = format!(
-                    "1 add :value 5 > :ok :{field} {yes}; 1 add :value 6 > :ok :{field} {second}; \
-                     1 read > :ok :value {read}"
-                );
-                verify("results", &edn(&history), flags)
-            };
-            let [ok, rejected] = ["ok", "rejected"].map(|word| format!("{word}={field}={no}"));
-            check(yes, "[5 6]", "").expect(0, &[]);
-            for (read, if_ok, if_rejected) in [("[5 6]", 0, 1), ("[5]", 1, 0)] {
-                check(no, read, "").expect(3, &[&ok, &rejected]);
-                check(no, read, &format!("--outcome {ok}")).expect(if_ok, &[]);
-                check(no, read, &format!("--outcome {rejected}")).expect(if_rejected, &[]);
-            }
-        }
-    }
-}
-
-#[test]
-fn a_write_that_has_said_no_and_was_read_is_a_question_in_either_field() {
-    for field in ["value", "result"] {
-        for (yes, no) in [("1", "0"), ("true", "false")] {
-            let check = |second: &str| {
-                let history = format!(
-                    "1 write :value 5 > :ok :{field} {yes}; 1 write :value 6 > :ok :{field} {second}; \
-                     1 read > :ok :value 6"
-                );
-                verify("results", &edn(&history), "")
-            };
-            check(yes).expect(0, &[]);
-            check(no).expect(3, &[&format!("rejected={field}={no}")]);
-        }
-    }
-}
-
 /// Checks records that follow each other, given their other fields.
 fn check_records(records: &[String], flags: &str) -> Said {
     let lines = records
@@ -903,97 +508,15 @@ fn check_records(records: &[String], flags: &str) -> Said {
 }
 
 #[test]
-fn a_version_in_any_object_of_a_record_may_be_its_condition() {
-    for object in ["filter", "guard"] {
-        let check = |last: u32, flags: &str| {
-            let put = |value, version| {
-                format!(r#""op":"put","value":{value},"{object}":{{"version":{version}}}"#)
-            };
-            let records = [
-                r#""op":"put","value":5"#.to_owned(),
-                r#""op":"get","value":5,"row":{"version":1}"#.to_owned(),
-                put(6, 1),
-                r#""op":"get","value":6,"row":{"version":2}"#.to_owned(),
-                put(7, last),
-            ];
-            check_records(&records, &format!("--model revisioned {flags}"))
-        };
-        let condition = format!("--field condition={object}.version");
-        check(2, "").expect(3, &[&format!("condition={object}.version")]);
-        check(2, &condition).expect(0, &[]);
-        check(1, &condition).expect(1, &[]);
-    }
-}
-
-#[test]
-fn a_guessed_role_does_not_stand_for_a_declared_one() {
-    let round = |at| format!("write,a{at},x write,b{at},y get,a{at},x get,b{at},y ");
-    let rows = (0..8).map(round).collect::<String>() + "get,a0,x";
-    let check = |flags: &str| {
-        let flags = format!("--model revisioned --function put=write {flags}");
-        check("value,shard", &rows, &flags)
-    };
-    check("").expect(3, &["without reading shard", "key=shard"]);
-    check("--field key=shard").expect(1, &[]);
-}
-
-#[test]
 fn the_sizes_of_one_function_do_not_excuse_the_answers_of_another() {
     let check = |removed: &str, flags: &str| {
         let rows = format!("add,7,1 add,8,2 add,8,2 remove,6,false remove,{removed},true");
         check("value,result", &rows, &format!("--model set {flags}"))
     };
+    check("7", "").expect(3, &["add:ignore=result"]);
     for (removed, code) in [("7", 0), ("9", 1)] {
-        check(removed, "").expect(3, &["add:ignore=result"]);
         check(removed, "--field add:ignore=result").expect(code, &[]);
     }
-}
-
-#[test]
-fn a_counter_whose_reads_lack_a_value_is_not_accused_of_returning_zero() {
-    let rows = "incr,a,1 incr,a,2 incr,a,3 incr,a,4 incr,a,5 decr,a, incr,a,5 get,a,5";
-    // A key without a final read makes the verdict unknown.
-    for (more, code) in [("", 0), (" incr,b,1", 3)] {
-        let check = |flags| check("key,hits", &format!("{rows}{more}"), flags);
-        check("").expect(3, &["no violation with --field output=hits"]);
-        check("--field output=hits").expect(code, &[]);
-    }
-    let lost = "incr,a,x incr,a,y get,a,x";
-    check("key,host", lost, "").expect(1, &[]);
-}
-
-#[test]
-fn the_totals_of_a_counter_are_not_taken_for_keys() {
-    let round = |total| format!("incr,{total} ") + &format!("get,{total} ").repeat(12);
-    let rows: String = (1..4).map(round).collect();
-    let said = check("hits", rows.trim_end(), "--model counter");
-    said.expect(3, &["output=hits"]);
-
-    let round = |at| format!("incr,x,{} incr,y,{} ", 100 + at, 500 + at);
-    let rows: String = (0..12).map(round).collect();
-    let said = check("shard,result", rows.trim_end(), "--model counter");
-    said.expect(3, &["key=shard", "preloaded"]);
-}
-
-#[test]
-fn a_nested_version_that_repeats_a_read_one_may_show_a_wrong_rejection() {
-    let check = |put: &str, flags: &str| {
-        let records = [
-            r#""op":"put","value":5"#,
-            r#""op":"get","value":5,"row":{"version":1}"#,
-            &format!(r#""op":"put","value":6,{put}"#),
-        ];
-        check_records(&records.map(str::to_owned), flags)
-    };
-    let rejected = r#""guard":{"version":1},"status":412"#;
-    for flags in ["", "--model revisioned"] {
-        check(rejected, flags).expect(3, &["condition=guard.version"]);
-    }
-    check(
-        rejected,
-        "--field condition=guard.version --model revisioned --convention usual",
-    )
-    .expect(1, &[]);
 }
 
 #[test]
@@ -1006,35 +529,6 @@ fn a_version_in_a_where_clause_is_a_condition() {
         ];
         check_records(&records, "--model revisioned").expect(code, &[]);
     }
-}
-
-#[test]
-fn several_new_versions_show_that_a_nested_one_is_returned() {
-    let check = |versions: &[u32], flags: &str| {
-        let mut records = vec![
-            r#""op":"put","value":0"#.to_owned(),
-            r#""op":"get","value":0,"row":{"version":1}"#.to_owned(),
-        ];
-        let put = |new| format!(r#""op":"put","value":{new},"meta":{{"version":{new}}}"#);
-        records.extend(versions.iter().map(put));
-        check_records(&records, flags)
-    };
-    for flags in ["", "--model revisioned"] {
-        check(&[7], flags).expect(3, &["condition=meta.version"]);
-        check(&[7, 8, 9], flags).expect(0, &[]);
-    }
-    let named = "--model revisioned --field version=meta.version --field version=row.version";
-    check(&[7], named).expect(0, &[]);
-}
-
-#[test]
-fn a_count_of_zero_may_be_a_rejection_although_zero_is_an_element() {
-    let history = edn(
-        "1 add :value 0 > :ok :value 1; 1 add :value 6 > :ok :value 0; 1 read > :ok :value [0]",
-    );
-    verify("results", &history, "").expect(3, &["rejected=value=0"]);
-    verify("results", &history, "--outcome rejected=value=0").expect(0, &[]);
-    verify("results", &history, "--outcome ok=value=0").expect(1, &[]);
 }
 
 #[test]

@@ -171,15 +171,6 @@ fn an_owner_within_an_object_of_a_record_may_be_that_of_its_response() {
 }
 
 #[test]
-fn a_detected_model_is_confirmed_with_the_convention_of_its_proof() {
-    let history = edn(
-        "1 lock :ttl 9 > :ok; 1 lock > :ok; 1 unlock > :ok; 1 unlock > :ok; 2 lock > :ok; 3 lock > :ok",
-    );
-    verify("confirm", &history, "")
-        .expect(3, &["violated with --model mutex --convention reentrant"]);
-}
-
-#[test]
 fn versions_beside_the_value_in_an_output_are_tried() {
     let operations = r#"{"Input":{"op":"put","value":"a"},"Output":{"version":2},"Call":1,"Return":2}
         {"Input":{"op":"put","value":"b"},"Output":{"version":X},"Call":3,"Return":4}
@@ -190,37 +181,6 @@ fn versions_beside_the_value_in_an_output_are_tried() {
     verify("output", &results, "").expect(3, &["--model revisioned"]);
     verify("output", &operations.replace('X', "3"), "").expect(0, &[]);
     verify("output", &operations.replace('X', "1"), "").expect(3, &["--model revisioned"]);
-}
-
-#[test]
-fn a_delete_may_say_whether_its_key_existed() {
-    let missing =
-        "op,key,value,status,start,end\nput,1,a,200,1,2\ndelete,X,,404,3,4\nget,1,a,200,5,6\n";
-    for (key, code) in [("2", 0), ("1", 1)] {
-        verify("delete", &missing.replace('X', key), "").expect(code, &[]);
-    }
-    let empty = edn(
-        r#"1 read > :ok :value ""; 1 delete > :ok :status 404; 1 write :value "a" > :ok; 1 read > :ok :value "a""#,
-    );
-    verify("delete", &empty, "").expect(0, &[]);
-    let stale = edn(
-        "1 put :value 1 :version 0 > :ok; 1 delete :version 7 > :ok :result false; 1 get > :ok :value 1",
-    );
-    verify("delete", &stale, "--model versioned").expect(0, &[]);
-    let flags = edn(
-        "1 put :value 1 > :ok; 1 delete > :ok :result true; 1 delete > :ok :result X; 1 delete > :ok :result Y; 1 get > :ok :value nil",
-    );
-    let history = |second, third| flags.replace('X', second).replace('Y', third);
-    verify("delete", &history("false", "false"), "--model revisioned").expect(0, &[]);
-    verify("delete", &history("true", "true"), "--model revisioned").expect(3, &[]);
-    let names = "--model revisioned --function del=delete --convention usual";
-    verify("delete", &history("true", "true"), names).expect(1, &[]);
-    let twice = history("true", "false");
-    verify("delete", &twice, "--model revisioned").expect(3, &["--convention returns-no-value"]);
-    verify("delete", &twice, "--model revisioned --convention usual").expect(1, &[]);
-    verify("delete", &twice, "").expect(3, &["--model revisioned --convention usual"]);
-    verify("delete", &twice, "--object register").expect(0, &[]);
-    verify("delete", &history("false", "false"), "").expect(0, &[]);
 }
 
 #[test]
@@ -268,8 +228,6 @@ fn an_expected_value_is_checked_beside_versions() {
     let right = history("70", ":version 2");
     verify("values", &right, "--model revisioned").expect(3, &["--field expected=expected"]);
     verify("values", &right, "").expect(0, &[]);
-    let refused = "client,op,start,end,value,expected,version,applied\n1,put,0,1,10,,1,\n1,cas,2,3,20,10,2,\n1,cas,4,5,30,20,,false\n";
-    verify("refused", refused, "").expect(3, &["applied=false"]);
     verify(
         "values",
         &right,
@@ -344,18 +302,6 @@ fn a_cas_may_expect_the_version_that_a_register_ignores() {
 }
 
 #[test]
-fn a_delete_may_count_what_it_has_found() {
-    let history = edn(
-        "1 put :value 1 > :ok; 1 delete > :ok :result X; 1 put :value 2 > :ok; 1 delete > :ok :result Y; 1 delete > :ok :result 0; 1 get > :ok :value nil",
-    );
-    for (first, second, code, open) in [("1", "1", 0, 0), ("0", "0", 0, 3), ("1", "0", 1, 3)] {
-        let history = history.replace('X', first).replace('Y', second);
-        verify("count", &history, "--model revisioned --convention usual").expect(code, &[]);
-        verify("count", &history, "").expect(open, &[]);
-    }
-}
-
-#[test]
 fn old_values_and_exit_codes_of_deletes_are_no_counts() {
     for history in [
         "1 put :value 0 > :ok; 1 delete > :ok :result 0; 1 put :value 1 > :ok; 1 delete > :ok :result 1; 1 put :value 2 > :ok; 1 delete > :ok :result 2",
@@ -393,34 +339,6 @@ fn a_cas_without_a_condition_gives_no_pass() {
 }
 
 #[test]
-fn an_expected_number_may_be_a_value_or_a_version() {
-    let stale = edn(
-        "1 put :value 1 > :ok :version 1; 1 put :value 1 > :ok :version 2; 1 cas :expected 1 :value 2 > :ok :version 3",
-    );
-    verify("stale", &stale, "").expect(3, &["--field condition=expected"]);
-    verify(
-        "stale",
-        &stale,
-        "--model revisioned --field condition=expected",
-    )
-    .expect(1, &[]);
-    for history in [
-        "1 put :value 70 > :ok :version 1; 1 cas :expected 70 :value 71 > :ok :swapped false",
-        "1 put :value 5 > :ok :version 1; 1 put :value 1 > :ok :version 2; 1 cas :expected 1 :value 3 > :ok :swapped false",
-    ] {
-        let history = edn(history);
-        verify("rejected", &history, "--model revisioned")
-            .expect(3, &["--field expected=expected"]);
-        verify(
-            "rejected",
-            &history,
-            "--model revisioned --field expected=expected",
-        )
-        .expect(1, &[]);
-    }
-}
-
-#[test]
 fn many_swaps_show_that_they_expect_values() {
     let swaps = (1..20).map(|at| {
         let (old, new) = ((at - 1) % 3 + 1, at % 3 + 1);
@@ -434,20 +352,6 @@ fn many_swaps_show_that_they_expect_values() {
         swaps.collect::<String>()
     );
     verify("values", &edn(&history), "").expect(0, &[]);
-}
-
-#[test]
-fn a_delete_may_answer_in_the_place_of_a_value() {
-    let table = "client,op,start,end,value\n1,put,0,1,7\n1,delete,2,3,true\n1,delete,4,5,false\n1,put,6,7,8\n1,delete,8,9,X\n1,get,10,11,\n";
-    let events = edn(
-        "1 put :value 7 > :ok; 1 delete > :ok :value true; 1 delete > :ok :value false; 1 put :value 8 > :ok; 1 delete > :ok :value X; 1 get > :ok :value nil",
-    );
-    for history in [table, &events] {
-        let [right, wrong] = ["true", "false"].map(|answer| history.replace('X', answer));
-        verify("right", &right, "").expect(0, &[]);
-        verify("wrong", &wrong, "").expect(3, &["--model revisioned"]);
-        verify("wrong", &wrong, "--model revisioned --convention usual").expect(1, &[]);
-    }
 }
 
 #[test]
@@ -493,58 +397,6 @@ fn texts_stay_values_beside_many_versions() {
         swaps.collect::<String>()
     );
     verify("long", &edn(&history), "--model revisioned").expect(0, &[]);
-}
-
-#[test]
-fn an_empty_result_may_be_no_refusal() {
-    let history = |first: &str, second: &str| {
-        edn(&format!(
-            "1 setnx :value 1 > :ok {first}; 1 put :value 2 > :ok :result nil; 1 setnx :value 3 > :ok {second}; 1 get > :ok :value 2"
-        ))
-    };
-    let empty = history(":result nil", ":status 412");
-    verify(
-        "empty",
-        &empty,
-        "--model revisioned --convention returns-no-value",
-    )
-    .expect(0, &[]);
-    verify("empty", &empty, "--model revisioned").expect(3, &["returns-no-value"]);
-    let usual = "--model revisioned --convention usual";
-    verify("empty", &empty, usual).expect(1, &[]);
-    verify(
-        "empty",
-        &empty,
-        &format!("{usual} --outcome ok=result=null"),
-    )
-    .expect(0, &[]);
-    let within = empty.replace(":ok :value 2", ":ok :result {:text 2}");
-    verify(
-        "empty",
-        &within,
-        &format!("{usual} --field output=result.text"),
-    )
-    .expect(0, &[]);
-    let flags = history(":found true", ":found false");
-    verify("flags", &flags, "--model revisioned --convention usual")
-        .expect(3, &["setnx:rejected=found=false"]);
-    verify(
-        "flags",
-        &flags,
-        &format!("{usual} --outcome setnx:ok=found=true --outcome setnx:failed=found=false"),
-    )
-    .expect(0, &[]);
-    verify(
-        "flags",
-        &flags.replace(":f :setnx", ":f :put :nx true"),
-        usual,
-    )
-    .expect(3, &["put:unknown=found=false"]);
-    for (text, code) in [(false, 0), (true, 1)] {
-        let options =
-            format!("--model revisioned --convention usual --outcome setnx:rejected=found={text}");
-        verify("flags", &flags, &options).expect(code, &[]);
-    }
 }
 
 #[test]
@@ -660,40 +512,6 @@ fn null_may_be_the_text_of_a_condition() {
 }
 
 #[test]
-fn an_etag_that_is_declared_as_the_version_may_be_a_hash() {
-    let history = |tags: &[u32]| {
-        let puts = tags
-            .iter()
-            .zip(0..)
-            .map(|(tag, value)| format!("1 put :value {value} > :ok :etag {tag}"));
-        edn(&puts.collect::<Vec<_>>().join("; "))
-    };
-    for (tags, open, ordered) in [
-        (&[1, 2, 3][..], 0, 0),
-        (&[1, 2, 1], 3, 1),
-        (&[4, 5, 6, 1, 2, 3], 3, 1),
-        (&[9012, 7145], 3, 1),
-        (&[7, 7], 1, 1),
-    ] {
-        let declared = "--model revisioned --field version=etag";
-        verify("version", &history(tags), declared).expect(open, &[]);
-        for flags in [declared, "--model revisioned"] {
-            let flags = format!("{flags} --convention etags-increase");
-            verify("ordered", &history(tags), &flags).expect(ordered, &[]);
-        }
-        verify(
-            "tag",
-            &history(tags),
-            "--model revisioned --field etag=etag --convention reuses-tags",
-        )
-        .expect(i32::from(open == 1), &[]);
-    }
-    let same = edn("1 put :value 1 > :ok :etag 1; 1 put :value 1 > :ok :etag 1");
-    let flags = "--model revisioned --field version=etag --convention usual";
-    verify("same", &same, flags).expect(3, &["--convention etags-increase", "--field etag=etag"]);
-}
-
-#[test]
 fn each_function_shows_by_itself_whether_it_returns_old_values() {
     let flags = "--model revisioned --function put=Swap --function put=Store --convention returns-old-value";
     for (last, code) in [(2, 0), (0, 1)] {
@@ -768,19 +586,6 @@ fn a_stored_value_may_be_within_ok() {
 }
 
 #[test]
-fn an_old_value_within_a_pair_needs_its_path() {
-    let flags = "--model revisioned --convention returns-old-value";
-    for (old, code) in [(8, 0), (7, 1)] {
-        let history = edn(&format!(
-            "1 put :value 7 > :ok; 1 put :value 8 > :ok; 1 delete > :ok :result [:k {old}]"
-        ));
-        verify("pair", &history, flags).expect(3, &["delete:output=result.1"]);
-        let flags = format!("{flags} --field delete:output=result.1 --field ignore=result.0");
-        verify("path", &history, &flags).expect(code, &[]);
-    }
-}
-
-#[test]
 fn a_zero_that_nobody_wrote_may_stand_for_no_value() {
     for (second, open, declared) in [("delete", 3, 0), ("put :value 6", 1, 1)] {
         let history = edn(&format!(
@@ -789,14 +594,6 @@ fn a_zero_that_nobody_wrote_may_stand_for_no_value() {
         verify("zero", &history, "--model revisioned").expect(open, &[]);
         verify("zero", &history, "--model revisioned --absent 0").expect(declared, &[]);
     }
-}
-
-#[test]
-fn a_preloaded_zero_does_not_hide_a_word_for_none() {
-    let history = edn(
-        r#"1 get :key 1 > :ok :value 0; 1 put :key 2 :value 5 > :ok; 1 delete :key 2 > :ok; 1 get :key 2 > :ok :value "nil""#,
-    );
-    verify("both", &history, "--model revisioned").expect(3, &["--convention preloaded", "nil"]);
 }
 
 #[test]
@@ -824,29 +621,6 @@ fn an_old_value_that_is_left_out_may_be_null() {
     }
     let beside = "client,op,start,end,value,result\n1,put,0,1,a,\n1,put,2,3,b,\n1,setnx,4,5,c,b\n1,get,6,7,,b\n";
     verify("beside", beside, flags).expect(0, &[]);
-}
-
-#[test]
-fn deletes_that_all_return_true_may_have_found_their_keys() {
-    for result in ["true", "1"] {
-        let delete = format!("1 delete > :ok :result {result}; ");
-        let history = |deletes| {
-            let deletes = delete.repeat(deletes);
-            edn(&format!(
-                "1 put :value 5 > :ok; {deletes}1 put :value 6 > :ok; 1 get > :ok :value 6"
-            ))
-        };
-        for flags in ["", "--model revisioned"] {
-            verify("once", &history(1), flags).expect(0, &[]);
-            verify("twice", &history(2), flags).expect(3, &["deletes-report-existence"]);
-            verify("constant", &history(12), flags).expect(3, &["deletes-report-existence"]);
-        }
-        for (convention, code) in [("usual", 0), ("deletes-report-existence", 1)] {
-            let flags = format!("--model revisioned --convention {convention}");
-            verify("twice", &history(2), &flags).expect(code, &[]);
-            verify("constant", &history(12), &flags).expect(code, &[]);
-        }
-    }
 }
 
 #[test]
@@ -896,27 +670,6 @@ fn a_set_may_return_the_element_zero() {
 }
 
 #[test]
-fn a_completion_may_have_the_old_value_as_its_value() {
-    let flags = "--model revisioned --function put=swap";
-    let history = |[second, third, last]: [&str; 3]| {
-        edn(&format!(
-            "1 setnx :value 4 > :ok :value true; 1 swap :value 5 > :ok :value {second}; 1 swap :value 6 > :ok :value {third}; 1 swap :value 7 > :ok :value {last}; 1 get > :ok :value 7"
-        ))
-    };
-    verify("own", &history(["4", "5", "6"]), flags).expect(0, &[]);
-    verify("own", &history(["4", "5", "5"]), flags).expect(3, &["returns-old-value"]);
-    verify("own", &history(["4", "5", "77"]), flags).expect(3, &["returns-old-value"]);
-    verify("own", &history(["77", "6", "7"]), flags).expect(3, &["returns-old-value"]);
-    verify("own", &history(["1", "1", "1"]), flags).expect(0, &[]);
-    let words = "op,value,result,start,end\nswap,a,STORED,1,2\nget,,a,3,4\n";
-    verify("own", words, flags).expect(3, &["returns-old-value"]);
-    verify("own", words, &format!("{flags} --outcome ok=result=STORED")).expect(0, &[]);
-    let declared = format!("{flags} --convention returns-old-value,usual");
-    verify("own", &history(["4", "5", "6"]), &declared).expect(0, &[]);
-    verify("own", &history(["nil", "nil", "nil"]), &declared).expect(1, &[]);
-}
-
-#[test]
 fn a_write_without_a_result_has_found_its_own_value_or_none() {
     let table = |rows: &str| {
         let mut lines = vec!["start,end,op,value,result".to_owned()];
@@ -949,39 +702,6 @@ fn a_write_without_a_result_has_found_its_own_value_or_none() {
     let after_timeout =
         edn("1 put :value 5 > :info; 2 delete :value 5 > :ok :value 5; 2 get > :ok :value nil");
     verify("found", &after_timeout, &format!("{flags},usual")).expect(0, &[]);
-}
-
-#[test]
-fn declared_old_values_may_be_in_an_unused_field() {
-    let flags = "--model revisioned --convention returns-old-value,usual";
-    for (old, open, named) in [("1", 3, 0), ("2", 1, 1)] {
-        let table = format!("op,value,before,start,end\nput,1,,1,2\nput,2,{old},3,4\nget,2,,5,6\n");
-        verify("before", &table, flags).expect(open, &[]);
-        verify(
-            "before",
-            &table,
-            &format!("{flags} --field put:output=before"),
-        )
-        .expect(named, &[]);
-    }
-}
-
-#[test]
-fn the_results_of_deletes_are_checked_under_every_name_of_a_register() {
-    for [swap, delete, read] in [
-        ["cas", "remove", "get"],
-        ["compare-and-set", "delete", "get"],
-        ["compare_and_swap", "delete", "final-read"],
-        ["cas", "delete", "strong_read"],
-    ] {
-        for (second, open, declared) in [(false, 0, 0), (true, 3, 1)] {
-            let table = format!(
-                "op,start,end,value,expected,result\nput,0,1,a,,\n{swap},2,3,b,a,true\n{delete},4,5,,,true\n{delete},6,7,,,{second}\n{delete},8,9,,,false\n{read},10,11,,,\n"
-            );
-            verify("names", &table, "").expect(open, &[]);
-            verify("names", &table, "--model revisioned --convention usual").expect(declared, &[]);
-        }
-    }
 }
 
 #[test]
@@ -1061,27 +781,4 @@ fn tags_may_start_again_after_a_delete() {
     verify("restart", table, "").expect(3, &["versions-restart"]);
     verify("restart", table, "--convention versions-restart").expect(0, &[]);
     verify("restart", table, "--convention usual").expect(1, &[]);
-}
-
-#[test]
-fn a_condition_of_null_may_require_an_absent_key() {
-    let nested = edn(
-        "1 put :value 1 :check {:stamp nil} > :ok :etag \"a\"; 1 put :value 2 :check {:stamp nil} > :ok :status X",
-    );
-    let plain = edn(
-        "1 put :value 1 :if-match nil > :ok :etag \"a\"; 1 put :value 2 :if-match nil > :ok :status 412; 1 put :value 3 :if-match nil > :ok :status X",
-    );
-    for (history, path, role) in [
-        (nested, "check.stamp", "--field condition=check.stamp"),
-        (plain, "if-match", ""),
-    ] {
-        let flags = format!("--model revisioned {role}");
-        let [absent, any] =
-            ["if-absent", "force"].map(|role| format!("--field {role}='{path}=null'"));
-        let (right, wrong) = (history.replace('X', "412"), history.replace('X', "200"));
-        verify("null", &right, &flags).expect(0, &[]);
-        verify("null", &wrong, &flags).expect(3, &[&absent, &any]);
-        verify("null", &wrong, &format!("{flags} {absent}")).expect(1, &[]);
-        verify("null", &wrong, &format!("{flags} {any}")).expect(0, &[]);
-    }
 }

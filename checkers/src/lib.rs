@@ -30,6 +30,8 @@ pub mod models;
 #[cfg(test)]
 #[path = "../../tests/support/property_tests.rs"]
 mod property_tests;
+#[doc(hidden)]
+pub mod verify;
 
 pub use sibcheck_checkers_core::{
     Anomaly, AnyJudged, Claim, History, HistoryFault, Invariant, Judged, Outcome, Promise, Verdict,

@@ -10,8 +10,7 @@ use sibcheck_simulator::{
 use sibcheck_stores::{Store, StoreName};
 
 use super::{
-    SettingsError,
-    claimed::Claimed,
+    Claimed, SettingsError,
     options::Options,
     refuse,
     validation::{has_membership, validate},

@@ -7,7 +7,6 @@
 //! Only [`Probes`] starts a program. Every other step is a pure function of the one before.
 
 mod bounds;
-mod claimed;
 mod facts;
 mod options;
 mod probes;
@@ -21,12 +20,12 @@ mod validation;
 )]
 pub(crate) use {
     bounds::store_bounds,
-    claimed::Claimed,
     facts::{Fact, Topic},
     options::{NamedDialect, Options, Period, Profile, TimeMode, promise_alike},
     probes::{Prepared, Probes},
     resolved::Settings,
     rules::{Depth, Rule},
+    sibcheck_checkers::verify::Claimed,
 };
 
 use sibcheck_campaign::NodeFailure;

@@ -10,7 +10,7 @@ use sibcheck_simulator::{
     workloads::{Dialect, calls::TransactionOptions},
 };
 
-use super::claimed::Claimed;
+use super::Claimed;
 
 /// The value of `time`; `None` for `auto`.
 #[derive(Clone, Copy, Debug)]

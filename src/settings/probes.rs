@@ -15,9 +15,8 @@ use sibcheck_simulator::{
 };
 
 use super::{
-    SettingsError,
+    Claimed, SettingsError,
     bounds::program_bounds,
-    claimed::Claimed,
     facts::{Fact, Facts, Topic},
     options::{NamedDialect, Options, Period, Profile, TimeMode},
     resolved::Settings,

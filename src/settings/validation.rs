@@ -11,7 +11,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::StoreName;
 
-use super::{SettingsError, claimed::Claimed, options::Options, refuse};
+use super::{Claimed, SettingsError, options::Options, refuse};
 
 /// Whether a dialect can tell a node to leave its cluster.
 pub(super) fn has_membership(dialect: &Dialect) -> bool {

@@ -63,13 +63,9 @@ use std::{
 use sibcheck_base::{files, interrupt::Interrupt, random::stable_hash};
 use sibcheck_campaign::{Assumptions, CampaignOn, Observed, Purpose, Subject, single_level};
 use sibcheck_checkers::{
-    AnyJudged, Judged, Object, Promise,
-    format::{AnyHistory, read_recorded},
-    history,
-    import::{Format, Known, import_with_remarks, initial::withhold},
+    AnyJudged,
     outside::{self, Outside},
-    registers::Budget,
-    transactions::{self, Transaction},
+    verify::{self, Claimed},
 };
 use sibcheck_reports::{self as reports, page, words::uncoloured};
 use sibcheck_search::{Engine, KeptCase, KeptResult, KeptState, StopRule, Target};
@@ -287,59 +283,22 @@ impl Check {
     ///
     /// When the claim is violated, or the history cannot be read or decided.
     pub fn history(&self, text: &[u8]) -> Result<(), Problem> {
-        let (history, fault, remarks) = match Format::detect(text) {
-            None | Some(Format::Sibcheck) => (
-                read_recorded(text).map_err(Problem::unknown)?,
-                None,
-                Vec::new(),
-            ),
-            Some(_) => {
-                let import = import_with_remarks(text, "history", &Known::default());
-                let (import, remarks) = import.map_err(Problem::unknown)?;
-                (import.history, import.fault, remarks)
-            }
+        let mut options = verify::Options::default();
+        options.claim = self
+            .isolation
+            .map(Claimed::Level)
+            .or(self.claim.map(Claimed::Claim));
+        options.allows_any_claim = true;
+        let (judgement, _) = verify::verify(&text, &options).map_err(Problem::unknown)?;
+        let verify::Found::Judged(judged) = judgement.found else {
+            unreachable!("one claim was checked");
         };
-        let judged = match history {
-            AnyHistory::Transactions(history) if let Some(level) = self.isolation => {
-                let judged =
-                    transactions::check_with_repeats(history, Some(level), Budget::default().steps);
-                Ok(Box::new(judged.map_err(Problem::unknown)?) as Box<dyn AnyJudged>)
-            }
-            _ if self.isolation.is_some() => Err(Problem::unknown(NO_TRANSACTIONS)),
-            AnyHistory::Siblings(history) => self.judge(history),
-            AnyHistory::Registers(history) => self.judge(history),
-            AnyHistory::Calls(history) => self.judge(history),
-            AnyHistory::Transactions(history)
-                if self
-                    .claim
-                    .is_none_or(|claim| Transaction::CLAIMS.contains(&claim)) =>
-            {
-                self.judge(history)
-            }
-            _ => Err(Problem::unknown(
-                "no checker tests its object for this claim",
-            )),
-        }?;
-        let judged = withhold(judged, &remarks);
+        let fault = judgement.source.and_then(|source| source.fault);
         match (judged.outcome(), fault) {
             (Outcome::Valid, None) => Ok(()),
             (Outcome::Valid, Some(fault)) => Err(Problem::unknown(fault)),
             (outcome, _) => Err(Problem::new(outcome, verdict(&*judged))),
         }
-    }
-
-    fn judge<A: Object>(
-        &self,
-        history: history::History<A>,
-    ) -> Result<Box<dyn AnyJudged>, Problem> {
-        let promise = Promise::from(
-            self.claim
-                .or(history.header.claim)
-                .unwrap_or(A::USUAL_CLAIM),
-        );
-        let verdict = A::judge(&history, promise).map_err(Problem::unknown)?;
-        let history = history.into();
-        Ok(Box::new(Judged { history, verdict }))
     }
 
     fn within(&self, mut shape: Shape) -> Shape {

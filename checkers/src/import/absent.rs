@@ -37,20 +37,11 @@ impl OtherRoles {
     }
 }
 
-/// A text that may stand for no value. One that is written or expected must be a hash of zeros, unless `may_be_empty`.
-pub fn possible_absent(history: &History, may_be_empty: bool) -> Option<&Json> {
-    let given = history
-        .operations
-        .iter()
-        .flat_map(|operation| match operation.action {
-            Action::Write(value) => [Some(value), None],
-            Action::CompareAndSet { expected, new, .. } => [Some(expected), Some(new)],
-            _ => [None, None],
-        });
-    let mut given = given.flatten().map(|id| history.value(id));
-    let may_be_absent = |text: &str| is_zeros(text) || may_be_empty && text.is_empty();
-    let written = given.find(|value| value.as_str().is_some_and(may_be_absent));
-    written.or_else(|| empty_beside_deletes(history))
+/// A text that may stand for no value.
+pub(crate) fn possible_absent(history: &History) -> Option<&Json> {
+    let mut values = history.tables.values.iter();
+    let zeros = values.find(|value| value.as_str().is_some_and(is_zeros));
+    zeros.or_else(|| empty_beside_deletes(history))
 }
 
 /// An empty text that is read in a history with deletes.

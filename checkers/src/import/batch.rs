@@ -2,17 +2,19 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use sibcheck_checkers_core::raw_json::Raw;
+use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
     Fault, ImportError,
     columns::{Column, Columns, Fields},
-    event::{Event, Function, Kind, has_amount, is_nemesis},
+    event::{Event, Function, Kind, is_nemesis},
+    hints::{Hints, visit_named},
     layout::Layout,
     numbering::Numbering,
-    open_errors::OpenErrors,
     outcome::Source,
+    outcome_words::{DECLARED_SUCCESS, is_result_field},
     records, verbatim,
+    words::Word,
 };
 use crate::history::Name;
 
@@ -42,9 +44,7 @@ pub(super) struct Extras {
     pub(super) columns: Columns,
     /// The names of their other fields.
     pub(super) unknown: BTreeSet<Name>,
-    pub(super) errors: OpenErrors,
-    /// The field for new values, if an addition has no other amount.
-    pub(super) new_as_amount: Option<&'static str>,
+    pub(super) hints: Hints,
     /// How each function is first spelt.
     words: Vec<(Function, Name)>,
 }
@@ -53,8 +53,7 @@ impl Extras {
     pub(super) fn add(&mut self, other: &Self) {
         self.skipped += other.skipped;
         self.tuples |= other.tuples;
-        self.errors.add(&other.errors);
-        self.new_as_amount = self.new_as_amount.or(other.new_as_amount);
+        self.hints.add(&other.hints);
         for (function, word) in &other.words {
             self.add_word(*function, || word.clone());
         }
@@ -137,7 +136,7 @@ impl Batch {
             {
                 self.fault(fault);
             }
-            return self.note_error(fields);
+            return self.note_questions(fields);
         } else if self.of_records {
             match records::events(line, fields) {
                 Ok(events) => self.events.extend(events.map(Ok)),
@@ -154,7 +153,6 @@ impl Batch {
         if let (
             Some(Ok(Event {
                 function: Some(function),
-                kind,
                 ..
             })),
             Some(word),
@@ -162,11 +160,6 @@ impl Batch {
         {
             self.extras
                 .add_word(*function, || Name::from(&*word.as_name()));
-            if function.adds() && !has_amount(fields) && (self.of_records || *kind == Kind::Invoke)
-            {
-                self.extras.new_as_amount =
-                    self.extras.new_as_amount.or(fields.spelling(Column::New));
-            }
         }
         if self.numbering.is_broken_by(fields.get(Column::Index)) {
             fields.ignore(Column::Index);
@@ -175,28 +168,68 @@ impl Batch {
         if fields.get(Column::Node).is_some_and(Raw::is_object) {
             fields.ignore(Column::Node);
         }
-        self.note_error(fields);
+        self.note_questions(fields);
         self.extras.columns |= fields.columns();
         for name in fields.unknown() {
             self.extras.add_unknown(name);
         }
     }
 
-    /// Notes the error of the last event. Jepsen's clients decide themselves what one has shown.
-    fn note_error(&mut self, fields: &Fields) {
-        let Some(Ok(event)) = self.events.last() else {
+    /// Notes what the fields of the last event leave open.
+    fn note_questions(&mut self, fields: &Fields) {
+        let is_jepsen = self.is_edn() && !self.of_records;
+        let is_verbatim = self.layout.is_verbatim;
+        let Some(Ok(event)) = self.events.last_mut() else {
             return;
         };
-        if event.kind == Kind::Invoke {
-            return;
+        let ending = event.marks.ending;
+        let mut word = match ending {
+            _ if event.kind == Kind::Invoke => None,
+            Ending::Succeeded if event.function == Some(Function::Read) => None,
+            Ending::Succeeded => Word::of_success(fields, is_verbatim),
+            // Jepsen's clients decide themselves what an error has shown.
+            Ending::Unknown | Ending::Failed if !is_jepsen => Word::of_failure(fields),
+            _ => None,
+        };
+        let mut visit = |path: &str, hint, value: Raw<'_>| {
+            self.extras.hints.note(path, hint, value);
+            word = word
+                .take()
+                .or_else(|| Word::of_hint(path, hint, value, ending));
+        };
+        let exception = fields
+            .given(Column::Exception)
+            .filter(|_| !is_jepsen || ending == Ending::Succeeded);
+        for (name, value) in fields
+            .others()
+            .chain(exception.map(|value| ("exception", value)))
+        {
+            visit_named(name, value, &mut visit);
         }
-        let is_jepsen = self.is_edn() && !self.of_records;
-        let (errors, ending) = (&mut self.extras.errors, event.marks.ending);
-        errors.note_container(fields, ending);
-        if !is_jepsen {
-            errors.note(event.line, fields, ending);
+        // A model has not opened the arguments and the result yet, and an object may have left the result unused.
+        let has_unused_result = || {
+            fields
+                .unknown()
+                .iter()
+                .any(|name| is_result_field(name.as_str()))
+        };
+        for column in [Column::Value, Column::Output] {
+            let object = fields.get(column).filter(|value| value.is_object());
+            let object =
+                object.filter(|_| is_verbatim || column == Column::Output && has_unused_result());
+            for (name, value) in object.into_iter().flat_map(Raw::fields) {
+                visit_named(name.trim_start_matches(':'), value, &mut visit);
+            }
         }
-        errors.note_reasons(fields, ending, is_jepsen);
+        let is_settled = |column| {
+            matches!(
+                fields.get(column),
+                Some(DECLARED_SUCCESS | Raw("\"info\"" | "\":info\""))
+            )
+        };
+        event.word = word
+            .filter(|_| !is_settled(Column::Type) && !is_settled(Column::Status))
+            .map(Box::new);
     }
 
     pub(super) fn fault(&mut self, fault: Fault) {

@@ -19,7 +19,7 @@ use sibcheck_checkers_core::{
 };
 
 use super::{
-    Fault, FieldRole, Note, OtherRoles, Remark, Role, Settings,
+    Fault, Note, Remark, Settings,
     call_list::{Calls, whole},
     event::Function,
     finals, kafka,
@@ -390,15 +390,4 @@ fn echoed(answered: Raw<'_>, asked: &Data) -> Data {
     } else {
         first
     }
-}
-
-/// The remark that the amounts of additions were taken from a field for new values.
-pub(super) fn amount_remark(name: &str) -> Remark {
-    let roles = OtherRoles {
-        assumed: vec![FieldRole::new(Role::Value, name)],
-        other: vec![FieldRole::new(Role::Output, name)],
-        is_stricter: false,
-    };
-    let text = format!("the field {name} holds what is added");
-    Remark::assumption("new_as_amount", text, roles)
 }

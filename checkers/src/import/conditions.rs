@@ -2,10 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use sibcheck_checkers_core::raw_json::Raw;
+use sibcheck_checkers_core::{
+    ending::{Ending, Rejection},
+    raw_json::Raw,
+};
 
 use super::{
-    FieldRole, OtherRoles, Remark, Role,
+    Remark,
     event::Function,
     keys,
     pairing::{Operation, Operations},
@@ -14,28 +17,6 @@ use super::{
 /// The value that an operation has expected.
 fn condition(operation: &Operation) -> Option<Raw<'_>> {
     operation.request_field("expected")
-}
-
-/// A remark if the response to a write has an expected value that its request has not.
-pub(super) fn late_conditions(operations: &Operations, declared: &[FieldRole]) -> Option<Remark> {
-    let mut late = operations.list.iter().filter(|each| {
-        matches!(each.function, Function::Write | Function::Delete) && condition(each).is_none()
-    });
-    late.find_map(|each| {
-        each.response_field("expected")
-            .filter(|value| !value.is_null())
-    })?;
-    let text = "an expected value that only a completion has is no condition".to_owned();
-    let path = declared
-        .iter()
-        .find_map(|field| field.path_with(Role::Expected));
-    let path = path.unwrap_or("expected");
-    let roles = OtherRoles {
-        assumed: vec![FieldRole::new(Role::Ignore, path)],
-        other: vec![FieldRole::new(Role::ReplacedValue, path)],
-        is_stricter: true,
-    };
-    Some(Remark::assumption("late_conditions", text, roles))
 }
 
 /// Applies the conditions, and returns a remark on what was assumed or ignored.
@@ -90,4 +71,15 @@ pub(super) fn apply(
     }
     let text = "a put with an empty expected value requires that its key is absent";
     is_assumed.then(|| Remark::new(Remark::EXPECTS_ABSENT, "assumed", text.to_owned()))
+}
+
+/// Lets puts and deletes without a condition succeed in spite of a false `swapped`. Typed languages fill that in for all functions.
+pub(super) fn accept_unswapped(operations: &mut Operations) {
+    for operation in &mut operations.list {
+        if matches!(operation.function, Function::Write | Function::Delete)
+            && operation.marks.ending == Ending::Rejected(Rejection::NotSwapped)
+        {
+            operation.marks.ending = Ending::Succeeded;
+        }
+    }
 }

@@ -15,6 +15,7 @@ use super::{
     outcome_words::has_synonyms,
     roles::is_old_field,
     spelling::Key,
+    words::Word,
 };
 use crate::history::Name;
 
@@ -200,6 +201,8 @@ pub(super) struct Event {
     pub(super) marks: Marks,
     /// An object with the fields that only siblings have, or with what a put expects or has replaced, if there are any.
     pub(super) versions: Option<Box<str>>,
+    /// A word of a completion that may report another outcome.
+    pub(super) word: Option<Box<Word>>,
 }
 
 const NO_TYPE: &str = "expected a \"type\" of invoke, ok, fail or info (--outcome declares another; for whole operations, --field start=NAME and --field end=NAME name their times)";
@@ -360,12 +363,13 @@ impl Event {
             value: None,
             marks,
             versions,
+            word: None,
         })
     }
 }
 
 /// Whether an addition has its amount in a field for that, and not only a new value.
-pub(super) const fn has_amount(fields: &Fields) -> bool {
+const fn has_amount(fields: &Fields) -> bool {
     fields.columns().has(Column::Value) || fields.columns().has(Column::Amount)
 }
 

@@ -1,35 +1,24 @@
 //! The names that functions have in a file, and the options that are for only one of them.
 
-use std::{collections::BTreeSet, sync::Mutex};
-
 use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
-    Remark,
     event::Function,
-    roles::{FieldRole, OtherRoles, Role, is_old_field},
+    roles::{FieldRole, Role, is_old_field},
 };
-use crate::outside::Outside;
 
-/// The names that the user has declared, and those that events have.
+/// The names that the user has declared.
 #[derive(Debug, Default)]
 pub(crate) struct FunctionNames {
     /// Each declared name, with the function that it stands for.
     declared: Vec<(String, String)>,
-    /// The functions that have options of their own.
-    with_options: BTreeSet<String>,
-    /// The names to which these options have applied.
-    seen: Mutex<BTreeSet<String>>,
 }
 
 impl FunctionNames {
     pub(crate) fn new(declared: &[FieldRole]) -> Self {
         let pair = |field: &FieldRole| Some((field.path.clone(), field.meant_function()?.into()));
-        let with_options = declared.iter().filter_map(FieldRole::only_function);
         Self {
             declared: declared.iter().filter_map(pair).collect(),
-            with_options: with_options.map(str::to_owned).collect(),
-            seen: Mutex::default(),
         }
     }
 
@@ -81,48 +70,5 @@ impl FunctionNames {
         name == only
             || meaning.eq_ignore_ascii_case(only)
             || Function::covers(only, meaning) && self.meaning(only) != Some(only)
-    }
-
-    /// Notes the function of an event.
-    pub(super) fn note(&self, name: Raw<'_>) {
-        let name = name.as_name();
-        let name = name.trim_start_matches(':');
-        let mut functions = self.with_options.iter();
-        if functions.any(|only| self.includes(only, name))
-            && let Ok(mut seen) = self.seen.lock()
-            && !seen.contains(name)
-        {
-            seen.insert(name.to_owned());
-        }
-    }
-
-    /// The remarks on `options` that have applied to synonyms of their function, although the file has that one too.
-    pub(super) fn remarks(&self, options: &[FieldRole]) -> Vec<Remark> {
-        let Ok(seen) = self.seen.lock() else {
-            return Vec::new();
-        };
-        let remark = |only: &String| {
-            let included = seen.iter().filter(|name| self.includes(only, name));
-            let (own, synonyms): (Vec<_>, Vec<_>) = included
-                .map(String::as_str)
-                .partition(|name| self.meaning(name).is_some() || name.eq_ignore_ascii_case(only));
-            let of_function = options
-                .iter()
-                .filter(|field| field.only_function() == Some(only));
-            let repeated = of_function
-                .flat_map(|field| synonyms.iter().map(|name| field.clone().only_for(name)));
-            let assumed: Vec<_> = repeated.filter(|field| !options.contains(field)).collect();
-            (!own.is_empty() && !assumed.is_empty()).then(|| {
-                let names = Outside(synonyms.join(" and "));
-                let roles = OtherRoles {
-                    assumed,
-                    other: vec![FieldRole::of_name(only, only)],
-                    is_stricter: true,
-                };
-                let text = format!("the options for {only} apply to {names} too");
-                Remark::assumption("synonyms", text, roles)
-            })
-        };
-        self.with_options.iter().filter_map(remark).collect()
     }
 }

@@ -3,15 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Remark;
-use crate::{
-    AnyJudged, Outcome,
-    judged::Conditional,
-    registers::{
-        Budget,
-        history::{Action, History, Interner, Operation, Status, Time, ValueId},
-        judge_claim,
-    },
-};
+use crate::registers::history::{Action, History, Interner, Operation, Status, Time, ValueId};
 
 /// The most initial values that are tried by judging the history with each.
 const MAX_CANDIDATES: usize = 8;
@@ -91,7 +83,7 @@ pub(super) fn infer(operations: &[Operation], names: &Interner) -> Option<ValueI
 }
 
 /// Other values that the registers may have held at first. There are none if one was found empty.
-pub fn candidates(history: &History) -> Vec<ValueId> {
+fn candidates(history: &History) -> Vec<ValueId> {
     let found: BTreeSet<ValueId> = early_observations(&history.operations)
         .iter()
         .map(|(_, value)| *value)
@@ -108,8 +100,19 @@ pub fn candidates(history: &History) -> Vec<ValueId> {
         .collect()
 }
 
+/// The remark with the assumed initial value and the other possible ones, if there are any.
+pub(super) fn remark(history: &History) -> Option<Remark> {
+    let values = [history.tables.initial]
+        .into_iter()
+        .chain(candidates(history));
+    let text = "the file does not show the initial value".to_owned();
+    let mut remark = Remark::new(Remark::ASSUMED_INITIAL, "assumed", text);
+    remark.values = values.map(|id| history.value(id).clone()).collect();
+    (remark.values.len() > 1).then_some(remark)
+}
+
 /// Gives each register of an imported history the first value that was found in it before any write of that value.
-pub fn preload(history: &mut History) {
+pub(crate) fn preload(history: &mut History) {
     let found = unwritten(&history.operations).into_iter().rev();
     let found: BTreeMap<_, _> = found
         .map(|(operation, value)| (operation.key, value))
@@ -128,35 +131,4 @@ pub fn preload(history: &mut History) {
     history
         .operations
         .splice(0..0, found.into_iter().map(write));
-}
-
-/// For callers that have no options: withholds a violation that an assumption of the import may have caused.
-pub fn withhold(judged: Box<dyn AnyJudged>, remarks: &[Remark]) -> Box<dyn AnyJudged> {
-    let is_explained = |history: &History| {
-        let (mut other, values) = (history.clone(), candidates(history));
-        values.into_iter().map(Some).chain([None]).any(|value| {
-            other.tables.initial = value.unwrap_or(history.tables.initial);
-            if value.is_none() {
-                preload(&mut other);
-            }
-            judge_claim(&other, judged.promise().claim, Budget::default())
-                .is_ok_and(|verdict| verdict.outcome != Outcome::Violated)
-        })
-    };
-    let cause = remarks
-        .iter()
-        .filter(|_| judged.outcome() == Outcome::Violated)
-        .find(|remark| match remark.kind {
-            Remark::ASSUMED_INITIAL => judged
-                .of()
-                .is_some_and(|registers| is_explained(&registers.history)),
-            kind => kind == Remark::EXPECTS_ABSENT,
-        });
-    match cause {
-        Some(cause) => Box::new(Conditional::new(
-            judged,
-            format!("{}; `sibcheck verify` has options for that", cause.text),
-        )),
-        None => judged,
-    }
 }

@@ -60,7 +60,7 @@ pub(super) struct Layout {
     declared: Vec<(FieldRole, AtomicBool)>,
     /// The function that each client has last invoked, as JSON, if [`Self::needs_order`].
     invoked: Mutex<BTreeMap<String, String>>,
-    pub(super) names: FunctionNames,
+    names: FunctionNames,
     misfits: Misfits,
     pub(super) replacing: Replacing,
 }
@@ -122,7 +122,6 @@ impl Layout {
         let (mut fields, mut request) = (Fields::new(true), input.map(|_| Fields::new(true)));
         if let Some(name) = function {
             fields.alias = self.names.alias(name);
-            self.names.note(name);
         }
         event.add_outcome(&mut fields);
         self.add_rest_of_result(&mut fields, &event);
@@ -365,8 +364,7 @@ impl Layout {
             return;
         }
         if let (Role::ReplacedValue, Some(name)) = (field.role, event.function) {
-            self.replacing
-                .note(name, self.names.meaning(&name.as_name()), value);
+            self.replacing.note(name, value);
         }
         // The result of a record comes before its value, so a part of the result has to replace that.
         let is_output = event.is_record() && field.role == Role::Value && event.is_of_result(field);

@@ -26,25 +26,20 @@
 )]
 
 pub(crate) mod absent;
-mod access;
 mod batch;
 mod call_list;
 mod calls;
 mod columns;
 mod conditions;
-mod containers;
 mod declared_event;
 mod described;
 mod edn;
 mod encoding;
 pub(crate) mod event;
-mod false_flags;
-pub(crate) mod field_shapes;
 mod finals;
-mod flag_results;
 pub(crate) mod function_names;
-#[doc(hidden)]
-pub mod initial;
+pub(crate) mod hints;
+pub(crate) mod initial;
 mod json;
 mod kafka;
 mod keys;
@@ -54,19 +49,15 @@ mod members;
 mod micro_ops;
 mod misfits;
 mod moment;
-mod nested_values;
 mod notes;
 pub(crate) mod numbering;
 mod object;
-mod open_errors;
 pub(crate) mod outcome;
 pub(crate) mod outcome_words;
 mod pairing;
-mod pipeline;
+pub(crate) mod pipeline;
 mod plain;
-mod previous_values;
 mod provenance;
-mod read_signs;
 mod records;
 mod registers;
 pub(crate) mod rejections;
@@ -75,13 +66,13 @@ pub(crate) mod roles;
 mod scan;
 mod sessions;
 mod siblings;
-mod sign_words;
-mod signs;
 mod spelling;
 mod table;
 mod time_cells;
 mod transactions;
 mod verbatim;
+mod word_remarks;
+mod words;
 mod wrapped;
 
 use std::{
@@ -92,46 +83,20 @@ use std::{
 use serde_json::Value as Json;
 use sibcheck_checkers_core::raw_json::Raw;
 
-#[doc(hidden)]
-pub use absent::possible_absent;
-#[doc(hidden)]
-pub use containers::missing_containers;
 pub use described::Described;
 pub use encoding::open;
-#[doc(hidden)]
-pub use field_shapes::{FieldShape, unused_paths};
-#[doc(hidden)]
-pub use flag_results::{delete_with_flags, read_with_flags};
-#[doc(hidden)]
-pub use nested_values::{
-    expects_no_value, field_with_written_value, reads_add_members, reads_list_values,
-    reads_share_parts, reads_wrap_values, result_beside_values, results_wrap_values,
-    values_elsewhere, writes_wrap_values,
-};
 pub use notes::{Note, Remark};
 #[doc(hidden)]
-pub use outcome_words::{OutcomeWord, is_result_field};
+pub use outcome_words::OutcomeWord;
+pub(crate) use outcome_words::is_result_field;
 pub use plain::write_registers;
 #[doc(hidden)]
-pub use previous_values::{
-    Declared, found_values, previous_values, put_with_one, swaps_return_versions,
-    writes_with_values,
-};
-#[doc(hidden)]
-pub use read_signs::{
-    absence_by_value, doubtful_rejections, other_read_outcomes, rejections_of_reads,
-};
-#[doc(hidden)]
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;
-#[doc(hidden)]
-pub use sign_words::{Doubted, Numbers};
-#[doc(hidden)]
-pub use signs::{OtherOutcomes, other_outcomes};
 
 use columns::{Column, Fields};
 use pipeline::Settings;
 #[doc(hidden)]
-pub use roles::{FieldRole, OtherRoles, Role, is_old_field, names_field};
+pub use roles::{FieldRole, OtherRoles, Role};
 
 use crate::{
     format::AnyHistory,
@@ -331,17 +296,14 @@ pub struct Verbatim {
 ///
 /// When reading fails, the format is unknown, or not even the first operation can be read.
 pub fn import_verbatim(reader: impl BufRead, known: &Known) -> Result<Verbatim, ImportError> {
-    pipeline::read_verbatim(open(reader)?, known, &[])
-}
-
-/// Does the same for fields with roles of the user's.
-#[doc(hidden)]
-pub fn import_verbatim_with_roles(
-    reader: impl BufRead,
-    known: &Known,
-    roles: &[FieldRole],
-) -> Result<Verbatim, ImportError> {
-    pipeline::read_verbatim(open(reader)?, known, roles)
+    let file = pipeline::read_verbatim(open(reader)?, known, &[])?;
+    Ok(Verbatim {
+        format: file.source.format,
+        history: file.history,
+        fault: file.source.fault,
+        notes: file.source.notes,
+        remarks: file.remarks,
+    })
 }
 
 /// A line that does not have the form required by its format.
@@ -481,19 +443,14 @@ pub fn import_with_choices(
     known: &Known,
     choices: Choices,
 ) -> Result<(Imported, Vec<Remark>), ImportError> {
-    pipeline::read(open(reader)?, origin, (known, choices), &[], true)
-}
-
-/// Does the same for fields with roles of the user's.
-#[doc(hidden)]
-pub fn import_with_roles(
-    reader: impl BufRead,
-    origin: &str,
-    known: &Known,
-    choices: Choices,
-    roles: &[FieldRole],
-) -> Result<(Imported, Vec<Remark>), ImportError> {
-    pipeline::read(open(reader)?, origin, (known, choices), roles, true)
+    let file = pipeline::read(open(reader)?, origin, (known, choices), &[], true)?;
+    let imported = Imported {
+        format: file.source.format,
+        history: file.history,
+        fault: file.source.fault,
+        notes: file.source.notes,
+    };
+    Ok((imported, file.remarks))
 }
 
 /// The first form of an EDN text, such as Jepsen's `results.edn`, as JSON; `None` if there is none. Keywords become
@@ -514,7 +471,7 @@ pub fn import_knowing(
     origin: &str,
     known: &Known,
 ) -> Result<Import, ImportError> {
-    let (imported, _) = pipeline::read(
+    let imported = pipeline::read(
         open(reader)?,
         origin,
         (known, Choices::default()),
@@ -534,9 +491,9 @@ pub fn import_knowing(
         }
     };
     Ok(Import {
-        format: imported.format,
+        format: imported.source.format,
         content,
-        fault: imported.fault,
-        notes: imported.notes,
+        fault: imported.source.fault,
+        notes: imported.source.notes,
     })
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::{OtherRoles, columns::Column, is_old_field};
+use super::{OtherRoles, columns::Column, roles::is_old_field};
 use crate::{history::Name, shown};
 
 /// Something that a report says about a file besides its verdict. It succeeds [`Note`], which cannot grow.
@@ -21,6 +21,8 @@ pub struct Remark {
     /// The other reading, if it is about an assumption that roles can replace.
     #[doc(hidden)]
     pub other_roles: Option<OtherRoles>,
+    /// The assumed value and the other possible ones, if it is about the initial value.
+    pub(crate) values: Vec<serde_json::Value>,
 }
 
 impl Remark {
@@ -37,45 +39,26 @@ impl Remark {
     /// The kind of the remark that the conditions of puts were not checked.
     pub const IGNORED_CONDITIONS: &str = "ignored_conditions";
 
-    /// The kind of the remark that no record of a read has a value.
-    #[doc(hidden)]
-    pub const NO_READ_VALUES: &str = "no_read_values";
-
     /// The kind of the remark that a write was accepted although it has replaced another value than it expected.
-    #[doc(hidden)]
-    pub const IGNORED_MISMATCH: &str = "ignored_mismatch";
+    pub(crate) const IGNORED_MISMATCH: &str = "ignored_mismatch";
     /// The kind of the remark that a rejected write has found a value which no operation writes.
-    #[doc(hidden)]
-    pub const UNWRITTEN_REJECTION: &str = "unwritten_refusal";
+    pub(crate) const UNWRITTEN_REJECTION: &str = "unwritten_refusal";
 
-    /// The kind of the remark that an error about a bucket or the like counts as an absent key.
-    #[doc(hidden)]
-    pub const MISSING_CONTAINER: &str = "missing_container";
-    /// The kind of the remark on a flag of success that is false without an error.
-    #[doc(hidden)]
-    pub const FALSE_FLAG: &str = "false_flag";
-    /// The kind of the remark that some deletes have found no key.
-    #[doc(hidden)]
-    pub const MISSED_DELETES: &str = "missed_deletes";
-    /// The kind of the remark on an error whose meaning is not known.
-    #[doc(hidden)]
-    pub const UNEXPLAINED_ERROR: &str = "unexplained_error";
-
+    /// The kind of the remark that an unknown word was taken for a success.
+    pub(crate) const UNKNOWN_RESULT: &str = "unknown_result";
+    /// The kind of the remark that no value was written or read.
+    pub(crate) const NO_VALUES: &str = "no_values";
     /// How the list of ignored fields names the numbers that the additions of a counter return.
-    #[doc(hidden)]
-    pub const SUMS: &str = "the results of additions";
+    pub(crate) const SUMS: &str = "the results of additions";
     /// How it names other values than their own in the completions of writes.
     pub(super) const WRITE_VALUES: &str = "the values that writes return";
-    /// How it names the results that some records of writes lack.
-    pub(super) const EMPTY_RESULTS: &str = "the empty results of writes";
 
     /// Those of its unused fields that no function uses, and that an option can name.
-    #[doc(hidden)]
-    pub fn unknown_fields(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn unknown_fields(&self) -> impl Iterator<Item = &str> {
         let names = self.unused.iter().map(String::as_str);
         names.filter(|name| {
             let column = Column::named(name);
-            !["", Self::SUMS, Self::WRITE_VALUES, Self::EMPTY_RESULTS].contains(name)
+            !["", Self::SUMS, Self::WRITE_VALUES].contains(name)
                 && column.is_none_or(|(column, _)| {
                     matches!(column, Column::Index | Column::Amount)
                         || Column::OF_VERSIONS.contains(&column)
@@ -92,6 +75,11 @@ impl Remark {
             unused: names,
             ..Self::new(Self::UNUSED_FIELDS, "ignored", text)
         })
+    }
+
+    pub(crate) fn no_values() -> Self {
+        let text = "all values are null".to_owned();
+        Self::new(Self::NO_VALUES, Self::NOT_CHECKED, text)
     }
 
     /// The remark on an assumption, with the reading that could replace it.
@@ -116,6 +104,7 @@ impl Remark {
             text,
             unused: Vec::new(),
             other_roles: None,
+            values: Vec::new(),
         }
     }
 

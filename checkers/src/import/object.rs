@@ -6,12 +6,14 @@ use super::{
     Described, ImportError, Settings, calls,
     columns::{Column, Columns},
     event::{Event, Function},
-    micro_ops::first_verb,
+    micro_ops::{Step, first_verb},
     pairing::{Operation, Operations},
     plain,
     transactions::has_balances,
 };
-use crate::calls::Model;
+use crate::{
+    calls::Model, format::AnyHistory, history::Action, registers::history::Action as Register,
+};
 
 /// What a history is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -212,5 +214,35 @@ impl Functions {
             line: *line,
             function: name.to_owned(),
         })
+    }
+}
+
+/// Whether nothing but null was written or read, as after a mistake in the path of the values.
+pub(super) fn lacks_values(history: &AnyHistory, recorded: &Operations) -> bool {
+    match history {
+        AnyHistory::Registers(history) => history.operations.iter().all(|each| match each.action {
+            Register::Read(None) => true,
+            Register::Read(Some(id))
+            | Register::Write(id)
+            | Register::Append(id)
+            | Register::CompareAndSet { new: id, .. } => history.value(id).is_null(),
+        }),
+        AnyHistory::Siblings(history) => history.operations.iter().all(|each| match &each.action {
+            Action::Write(write) => write.value.data.is_null() && write.value.tag.is_none(),
+            Action::Read(read) => read.siblings.iter().all(|each| each.value.data.is_null()),
+        }),
+        _ => {
+            let values = recorded
+                .list
+                .iter()
+                .flat_map(|each| [each.asked(), each.answered()]);
+            let is_empty = |value: Raw<'_>| {
+                value.is_null() || value.is_array() && value.items().all(Raw::is_null)
+            };
+            let is_empty_step = |item| Step::of(item).is_some_and(|step| is_empty(step.value));
+            values.flatten().all(|value| {
+                is_empty(value) || value.is_array() && value.items().all(is_empty_step)
+            })
+        }
     }
 }

@@ -1,6 +1,6 @@
 //! The words and flags with which a store says how an operation has ended, if [`super::outcome`] does not know them.
 //!
-//! The user declares them. Where that has not happened, `verify` tries those that [`super::signs`] finds.
+//! The user declares them. Where that has not happened, `verify` tries those that [`super::words`] finds.
 
 use std::{fmt, str::FromStr};
 
@@ -106,17 +106,17 @@ impl OutcomeWord {
     }
 
     /// Whether it is a sign of a false condition.
-    pub fn is_rejection(&self) -> bool {
+    pub(crate) fn is_rejection(&self) -> bool {
         self.outcome == OUTCOMES[1]
     }
 
     /// Whether it is about the field at a path.
-    pub fn is_at(&self, path: &str) -> bool {
+    pub(crate) fn is_at(&self, path: &str) -> bool {
         self.path == path
     }
 
     /// Whether it is about the same text as another word, but for fewer functions.
-    pub fn is_exception_to(&self, other: &Self) -> bool {
+    pub(crate) fn is_exception_to(&self, other: &Self) -> bool {
         let breadth = |word: &Self| {
             let function = word.only_function();
             (function.is_none(), function.is_some_and(has_synonyms))
@@ -124,23 +124,13 @@ impl OutcomeWord {
         breadth(self) < breadth(other) && (&self.path, &self.text) == (&other.path, &other.text)
     }
 
-    /// The same text within another field, if it is about `field` or a part of it.
-    pub fn moved(&self, field: &str, other: &str) -> Option<Self> {
-        let rest = self.path.strip_prefix(field)?;
-        (rest.is_empty() || rest.starts_with('.')).then(|| Self {
-            path: format!("{other}{rest}"),
-            ..self.clone()
-        })
-    }
-
     /// Whether it is about a result that is null, which a table leaves out.
-    pub fn is_empty_result(&self) -> bool {
+    pub(crate) fn is_empty_result(&self) -> bool {
         self.text == "null" && is_result_field(&self.path)
     }
 
     /// The same text as a sign of an unknown outcome.
-    #[must_use]
-    pub fn as_unknown(&self) -> Self {
+    pub(crate) fn as_unknown(&self) -> Self {
         Self {
             outcome: OUTCOMES[4],
             ..self.clone()
@@ -148,25 +138,23 @@ impl OutcomeWord {
     }
 
     /// The same text as a sign of a failure without effect.
-    #[must_use]
-    pub fn as_failure(&self) -> Self {
+    pub(crate) fn as_failure(&self) -> Self {
         Self {
             outcome: OUTCOMES[3],
             ..self.clone()
         }
     }
 
-    /// The same text as a sign that a compare-and-set has found another value, if it is declared as a rejection.
-    pub fn as_mismatch(&self) -> Option<Self> {
-        self.is_rejection().then(|| Self {
+    /// The same text as a sign that a compare-and-set has found another value.
+    pub(crate) fn as_mismatch(&self) -> Self {
+        Self {
             outcome: OUTCOMES[5],
             ..self.clone()
-        })
+        }
     }
 
     /// The same text as a sign of success.
-    #[must_use]
-    pub fn as_success(&self) -> Self {
+    pub(crate) fn as_success(&self) -> Self {
         Self {
             outcome: OUTCOMES[0],
             ..self.clone()
@@ -210,7 +198,7 @@ impl fmt::Display for OutcomeWord {
 }
 
 /// Whether a field with this name holds the result of an operation.
-pub fn is_result_field(name: &str) -> bool {
+pub(crate) fn is_result_field(name: &str) -> bool {
     matches!(Column::named(name), Some((Column::Output, _)))
 }
 

@@ -20,7 +20,9 @@ use super::{
     event::{Event, Function, Kind, Marks, Text, malformed},
     micro_ops::first_verb,
     moment::Moment,
+    outcome::plain,
     spelling::Key,
+    words::Words,
 };
 use crate::{
     history::{self, Status, TimeNs},
@@ -58,6 +60,16 @@ impl Operation {
     /// The value of the completion, if that is `ok` and the function returns something, or if a model may read it.
     pub(super) fn answered(&self) -> Option<Raw<'_>> {
         self.answered.as_deref().map(Raw)
+    }
+
+    /// The name of its function, also if only a model interprets that.
+    pub(super) fn function_name(&self) -> Text {
+        match self.asked() {
+            Some(request) if self.function == Function::Operation => {
+                plain(request.field("f").map_or("", |name| name.0))
+            }
+            _ => self.function.name().into(),
+        }
     }
 
     /// A field among the [versions](Self::versions) of the invocation.
@@ -144,6 +156,7 @@ pub(super) struct Operations {
     pub(super) has_sums: bool,
     /// Whether the completion of a write has a value other than its own.
     pub(super) has_other_values: bool,
+    pub(super) words: Words,
     states: Vec<Client>,
     /// The line of each event.
     lines: Vec<u64>,
@@ -269,6 +282,13 @@ impl Operations {
             return self.stop(bad_event, client);
         }
         let operation = &mut self.list[index];
+        if let Some(word) = event.word {
+            let function = operation.function_name();
+            // The result of a read is data.
+            if !(word.meaning.is_of_success() && Function::observes(&function)) {
+                self.words.note(*word, function);
+            }
+        }
         operation.key = operation.key.or(key);
         let node = || event.node.map(|node| self.labels.number(&node));
         operation.node = operation.node.or_else(node);

@@ -6,16 +6,17 @@ use serde_json::Value as Json;
 use sibcheck_checkers_core::{bounded, numbers::make_numbers_exact};
 
 use super::{
-    Choices, Fault, Format, ImportError, Imported, Known, Note, Remark, Verbatim,
+    Choices, Fault, Format, ImportError, Known, Note, Remark,
     absent::make_absent,
     batch::{Batch, Extras, Syntax},
     calls,
     columns::Column,
     conditions,
     event::malformed,
+    hints::Hints,
     json, keys,
     layout::Layout,
-    object::{Functions, Object},
+    object::{Functions, Object, lacks_values},
     outcome_words::is_result_field,
     pairing::Operations,
     plain::{self, HeaderLine, Numbers},
@@ -25,9 +26,50 @@ use super::{
     scan::scan,
     sessions, siblings,
     table::Table,
-    transactions, verbatim,
+    transactions, verbatim, word_remarks,
 };
-use crate::{calls::Model, format::AnyHistory, history::Tombstones, registers::history::History};
+use crate::{
+    calls::Model, format::AnyHistory, history::Tombstones, registers::history::History, sequential,
+};
+
+/// How a file in another tool's format was read.
+#[derive(Clone, Debug)]
+pub struct Source {
+    /// The format.
+    pub format: Format,
+    /// What was assumed, and what could therefore not be checked.
+    pub notes: Vec<Note>,
+    /// Where reading stopped before the end, and why.
+    pub fault: Option<Fault>,
+}
+
+impl Source {
+    /// The notes, and then further remarks.
+    #[doc(hidden)]
+    pub fn remarks(&self, further: &[Remark]) -> Vec<Remark> {
+        let notes = self.notes.iter().map(Remark::from);
+        notes.chain(further.iter().cloned()).collect()
+    }
+}
+
+/// A history, and all that its import has noticed.
+pub(crate) struct Read<H> {
+    pub(crate) history: H,
+    pub(crate) source: Source,
+    pub(crate) remarks: Vec<Remark>,
+    pub(crate) hints: Hints,
+}
+
+impl<H> Read<H> {
+    pub(crate) fn new(history: H, source: Source) -> Self {
+        Self {
+            history,
+            source,
+            remarks: Vec::new(),
+            hints: Hints::default(),
+        }
+    }
+}
 
 /// What the user, the header and the format say about how values are to be read.
 pub(super) struct Settings<'s> {
@@ -184,16 +226,12 @@ impl Paired {
             .are_pairs
             .map_or_else(|| keys::are_pairs(operations), Ok)?;
         let declared: Vec<_> = layout.declared().cloned().collect();
-        remarks.extend(conditions::late_conditions(operations, &declared));
         remarks.extend(conditions::apply(operations, expects_absent, are_pairs));
-        let flags = &extras.errors.flags;
-        remarks.extend(flags.accept_unswapped(operations, &declared));
+        conditions::accept_unswapped(operations);
         if declared
             .iter()
             .any(|field| field.role == Role::ReplacedValue)
         {
-            let has_conditions = extras.columns.has(Column::Expected);
-            remarks.extend(layout.replacing.remarks(&declared, has_conditions));
             let swaps = Swaps {
                 return_values: layout.swaps_return_values(),
                 absent: layout.absent(),
@@ -231,20 +269,18 @@ impl Paired {
             && matches!(object, Object::Registers | Object::Calls(Model::GSet))
             && !self.extras.columns.has(Column::Output);
         names.extend(has_other_values.then(|| Remark::WRITE_VALUES.to_owned()));
-        let has_empty_results = records::has_empty_results(&self.operations);
-        names.extend(has_empty_results.then(|| Remark::EMPTY_RESULTS.to_owned()));
         Remark::unused_fields(names)
     }
 }
 
 /// Imports a text that [`super::open`] has decoded. Without `any_object` it has to be about registers or siblings.
-pub(super) fn read(
+pub(crate) fn read(
     mut reader: impl BufRead,
     origin: &str,
     (known, choices): (&Known, Choices),
     declared: &[FieldRole],
     any_object: bool,
-) -> Result<(Imported, Vec<Remark>), ImportError> {
+) -> Result<Read<AnyHistory>, ImportError> {
     let beginning = reader
         .fill_buf()
         .map_err(|source| ImportError::Io { line: 1, source })?;
@@ -291,8 +327,7 @@ pub(super) fn read(
         .map_err(|error| paired.extras.in_own_words(error))?;
     let mut notes = order(operations, format)?;
     let mut remarks = Vec::from_iter(records::no_read_values(operations));
-    remarks.extend(paired.extras.errors.remarks(operations, declared));
-    remarks.extend(layout.names.remarks(declared));
+    remarks.extend(word_remarks::remarks(operations, declared));
     let (history, is_empty) = match object {
         Object::Registers => {
             let expects_absent = choices.expects_absent;
@@ -310,7 +345,6 @@ pub(super) fn read(
             (AnyHistory::Siblings(history), is_empty)
         }
         Object::Calls(model) => {
-            remarks.extend(paired.extras.new_as_amount.map(calls::amount_remark));
             let (history, more) = calls::interpret(operations, model, &settings, &mut remarks)?;
             notes.extend(more);
             (AnyHistory::Calls(history), operations.list.is_empty())
@@ -333,21 +367,26 @@ pub(super) fn read(
     let events = paired.extras.skipped;
     notes.extend((events > 0).then_some(Note::Skipped { events }));
     remarks.extend(paired.unused_fields(object));
-    let imported = Imported {
+    remarks.extend(lacks_values(&history, &paired.operations).then(Remark::no_values));
+    let source = Source {
         format: paired.format(format),
-        history,
-        fault: paired.operations.fault,
         notes,
+        fault: paired.operations.fault,
     };
-    Ok((imported, remarks))
+    Ok(Read {
+        history,
+        source,
+        remarks,
+        hints: paired.extras.hints,
+    })
 }
 
 /// Imports a decoded text without interpreting its operations.
-pub(super) fn read_verbatim(
+pub(crate) fn read_verbatim(
     mut reader: impl BufRead,
     known: &Known,
     declared: &[FieldRole],
-) -> Result<Verbatim, ImportError> {
+) -> Result<Read<sequential::History>, ImportError> {
     let beginning = reader
         .fill_buf()
         .map_err(|source| ImportError::Io { line: 1, source })?;
@@ -366,8 +405,7 @@ pub(super) fn read_verbatim(
         ..
     } = paired;
     let mut notes = order(&mut operations, format)?;
-    let mut remarks = extras.errors.remarks(&operations, declared);
-    remarks.extend(layout.names.remarks(declared));
+    let remarks = word_remarks::remarks(&operations, declared);
     let are_pairs = known.options.keyed.unwrap_or(extras.tuples);
     let history = verbatim::interpret(&mut operations, are_pairs);
     notes.extend(are_pairs.then_some(Note::Keyed));
@@ -375,12 +413,16 @@ pub(super) fn read_verbatim(
     notes.extend((extras.skipped > 0).then_some(Note::Skipped {
         events: extras.skipped,
     }));
-    Ok(Verbatim {
+    let source = Source {
         format,
-        history,
-        fault: operations.fault,
         notes,
+        fault: operations.fault,
+    };
+    Ok(Read {
+        history,
+        source,
         remarks,
+        hints: extras.hints,
     })
 }
 
@@ -390,7 +432,7 @@ fn read_sessions(
     syntax: sessions::Syntax,
     origin: &str,
     known: &Known,
-) -> Result<(Imported, Vec<Remark>), ImportError> {
+) -> Result<Read<AnyHistory>, ImportError> {
     if known.initial.is_some() || known.null_is_unknown {
         return Err(ImportError::Fault(Fault {
             line: 1,
@@ -404,15 +446,15 @@ fn read_sessions(
         "format",
         format!("{}, which has sessions and no times", syntax.name()),
     );
-    Ok((
-        Imported {
-            format: Format::Records,
-            history,
-            fault: None,
-            notes: Vec::new(),
-        },
-        vec![remark],
-    ))
+    let source = Source {
+        format: Format::Records,
+        notes: Vec::new(),
+        fault: None,
+    };
+    Ok(Read {
+        remarks: vec![remark],
+        ..Read::new(history, source)
+    })
 }
 
 /// Sorts the operations, and returns the notes on their order and pairing.

@@ -182,24 +182,8 @@ pub(super) fn no_read_values(operations: &Operations) -> Option<Remark> {
     (operations.are_records && values.peek().is_some() && values.all(Raw::is_null)).then(|| {
         let text =
             "no read has found a value; if one is in another field, give --field output=PATH";
-        Remark::new(Remark::NO_READ_VALUES, "assumed", text.to_owned())
+        Remark::new("no_read_values", "assumed", text.to_owned())
     })
-}
-
-/// Whether some records of a write have a result that says it has succeeded, and others of that function have none.
-pub(super) fn has_empty_results(operations: &Operations) -> bool {
-    let writes = operations.list.iter().filter(|each| {
-        operations.are_records && each.status == Status::Ok && each.function.returns_nothing()
-    });
-    let (mut with, mut without) = (BTreeSet::new(), BTreeSet::new());
-    for write in writes {
-        if write.marks.result == Some(Kind::Ok) {
-            with.insert(write.function as u8);
-        } else if write.answered().is_none_or(Raw::is_null) {
-            without.insert(write.function as u8);
-        }
-    }
-    !with.is_disjoint(&without)
 }
 
 /// Decides whether the results of a register's records are values or say how operations ended. They are the latter if each
@@ -320,7 +304,7 @@ fn unpack_output(fields: &mut Fields) {
                         Column::named(&name),
                         Some((Column::Value | Column::Output, _))
                     ))
-                    .then_some(name),
+                    .then_some((name, value)),
                 );
                 continue;
             }
@@ -328,8 +312,8 @@ fn unpack_output(fields: &mut Fields) {
         is_wrapper = true;
     }
     if answer.is_some() || is_wrapper {
-        for name in others {
-            fields.add_as(&name, None, Raw::NULL);
+        for (name, value) in others {
+            fields.add_as(&name, None, value);
         }
     }
     answer

@@ -112,7 +112,7 @@ pub(super) fn interpret(
     if initial == null && !built.missed_deletes.is_empty() {
         let count = built.missed_deletes.len();
         let text = format!("deletes that have found no key count as reads of no value: {count}");
-        remarks.push(Remark::new(Remark::MISSED_DELETES, "assumed", text));
+        remarks.push(Remark::new("missed_deletes", "assumed", text));
     }
     let value = shown::value(built.names.named(initial));
     let counted = |count: u64, note: Note| (count > 0).then_some(note);
@@ -129,9 +129,8 @@ pub(super) fn interpret(
         initial,
         built.operations,
     );
-    if settings.initial.is_none() && !initial::candidates(&history).is_empty() {
-        let text = "the file does not show the initial value".to_owned();
-        remarks.push(Remark::new(Remark::ASSUMED_INITIAL, "assumed", text));
+    if settings.initial.is_none() {
+        remarks.extend(initial::remark(&history));
     }
     let notes = [
         counted(nulls, Note::Nulls { reads: nulls }),

@@ -12,14 +12,14 @@ use sibcheck_checkers_core::{
 };
 
 use super::{
-    FieldRole, OtherRoles, OutcomeWord, Remark, Role,
+    OutcomeWord, Remark,
     event::Function,
     keys,
     outcome::of_result,
     pairing::{Operation, Operations},
     rejections::{may_be_found, remark_on_unwritten},
 };
-use crate::{history::Status, outside::Outside, shown};
+use crate::{history::Status, shown};
 
 const EMPTY: Raw<'_> = Raw("\"\"");
 
@@ -34,7 +34,6 @@ pub(super) fn omission(function: Raw<'_>) -> String {
 /// How a function uses the field for replaced values.
 #[derive(Clone, Copy, Debug)]
 struct Usage {
-    is_swap: bool,
     /// Whether it ever has a value there.
     has_values: bool,
     /// Whether it ever has null there.
@@ -46,11 +45,10 @@ struct Usage {
 pub(super) struct Replacing(Mutex<BTreeMap<String, Usage>>);
 
 impl Replacing {
-    /// Notes the field of one event. `meaning` is the function that the user has declared its name to stand for.
-    pub(super) fn note(&self, function: Raw<'_>, meaning: Option<&str>, field: Raw<'_>) {
+    /// Notes the field of one event.
+    pub(super) fn note(&self, function: Raw<'_>, field: Raw<'_>) {
         let name = function.as_name();
         let usage = Usage {
-            is_swap: Function::is_swap(meaning.unwrap_or(&name)),
             has_values: !matches!(field.0, "null" | "\"\"" | "true" | "false")
                 && of_result(field).is_none(),
             has_null: field.is_null(),
@@ -68,54 +66,6 @@ impl Replacing {
         let name = write.response_field("replaced")?.field(OMITTED_BY)?;
         let usage = *self.0.lock().ok()?.get(&*name.as_name())?;
         Some(usage.has_values && !usage.has_null && write.marks.ending == Ending::Succeeded)
-    }
-
-    /// If the role is declared for no particular function, puts and deletes have it. These are the other choices.
-    /// With the role for `cas`, a conditional put that returns nothing has found an absent key.
-    pub(super) fn remarks(&self, declared: &[FieldRole], has_conditions: bool) -> Vec<Remark> {
-        let fields = declared.iter();
-        let fields = fields.filter(|field| field.role == Role::ReplacedValue);
-        let is_open = fields.clone().all(|field| field.function.is_none());
-        let Some(functions) = self.0.lock().ok().filter(|_| is_open) else {
-            return Vec::new();
-        };
-        let names = |keep: fn(&Usage) -> bool| -> Vec<_> {
-            let kept = functions.iter().filter(|(_, usage)| keep(usage));
-            kept.map(|(name, _)| name.as_str()).collect()
-        };
-        let mut assumed = names(|usage| !usage.is_swap);
-        let mut others = vec![names(|usage| usage.has_values), names(|_| true)];
-        if has_conditions && !functions.values().any(|usage| usage.is_swap) {
-            others.push([names(|_| true), vec!["cas"]].concat());
-        }
-        others.retain(|other| !other.is_empty() && *other != assumed);
-        others.dedup();
-        assumed.extend(assumed.is_empty().then_some("put"));
-        let only_for = |names: &[&str]| {
-            let of_one = |name: &&str| {
-                let name = (*name).to_owned();
-                fields
-                    .clone()
-                    .map(move |field| field.clone().only_for(&name))
-            };
-            names.iter().flat_map(of_one).collect()
-        };
-        let remark = |other: &Vec<&str>| {
-            let text = format!(
-                "the replaced value is that of {}; it may be that of {}",
-                Outside(assumed.join(" and ")),
-                Outside(other.join(" and "))
-            );
-            let roles = OtherRoles {
-                assumed: only_for(&assumed),
-                other: only_for(other),
-                is_stricter: other
-                    .iter()
-                    .all(|name| functions.get(*name).is_some_and(|usage| usage.has_values)),
-            };
-            Remark::assumption("replacing_functions", text, roles)
-        };
-        others.iter().map(remark).collect()
     }
 }
 

@@ -46,6 +46,7 @@ pub enum Role {
     Accepted,
     Error,
     Node,
+    Context,
     Version,
     Etag,
     Condition,
@@ -147,9 +148,7 @@ impl FieldRole {
     }
 
     /// The same for one function.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn only_for(self, function: &str) -> Self {
+    pub(crate) fn only_for(self, function: &str) -> Self {
         if let Some(word) = self.outcome() {
             return word.clone().only_for(function).into();
         }
@@ -159,19 +158,8 @@ impl FieldRole {
         }
     }
 
-    /// The same at another path.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn at(self, path: &str) -> Self {
-        Self {
-            path: path.to_owned(),
-            ..self
-        }
-    }
-
     /// The role that its field keeps, if it makes the name of a function a condition, as in `if-present=op=replace`.
-    #[doc(hidden)]
-    pub fn kept_function(&self) -> Option<Self> {
+    pub(crate) fn kept_function(&self) -> Option<Self> {
         (self.when.is_some() && Role::of_column(&self.path) == Some(Role::Function))
             .then(|| Self::new(Role::Function, &self.path))
     }
@@ -197,8 +185,7 @@ impl FieldRole {
     }
 
     /// The function that its name stands for, if it declares one.
-    #[doc(hidden)]
-    pub fn meant_function(&self) -> Option<&str> {
+    pub(crate) fn meant_function(&self) -> Option<&str> {
         match &self.meaning {
             Some(Meaning::Function(meant)) => Some(meant),
             _ => None,
@@ -220,7 +207,7 @@ impl FieldRole {
     }
 
     /// Declares a value that stands for none.
-    pub fn of_absent(value: Json) -> Self {
+    pub(crate) fn of_absent(value: Json) -> Self {
         Self {
             meaning: Some(Meaning::Absent(value)),
             ..Self::new(Role::Value, "")
@@ -228,8 +215,7 @@ impl FieldRole {
     }
 
     /// The value that it declares to stand for none.
-    #[doc(hidden)]
-    pub const fn absent(&self) -> Option<&Json> {
+    pub(crate) const fn absent(&self) -> Option<&Json> {
         match &self.meaning {
             Some(Meaning::Absent(value)) => Some(value),
             _ => None,
@@ -257,12 +243,12 @@ impl FieldRole {
     }
 
     /// The path of the field, if that is given this role.
-    pub fn path_with(&self, role: Role) -> Option<&str> {
+    pub(crate) fn path_with(&self, role: Role) -> Option<&str> {
         (self.meaning.is_none() && self.role == role).then_some(&self.path)
     }
 
     /// The outcome, if it declares one.
-    pub const fn outcome(&self) -> Option<&OutcomeWord> {
+    pub(crate) const fn outcome(&self) -> Option<&OutcomeWord> {
         match &self.meaning {
             Some(Meaning::Outcome(word)) => Some(word),
             _ => None,
@@ -270,7 +256,7 @@ impl FieldRole {
     }
 
     /// The only function to which it applies, if it has one.
-    pub fn only_function(&self) -> Option<&str> {
+    pub(crate) fn only_function(&self) -> Option<&str> {
         let of_outcome = self.outcome().and_then(|word| word.function.as_deref());
         self.function.as_deref().or(of_outcome)
     }
@@ -281,7 +267,7 @@ impl FieldRole {
     }
 
     /// Whether the import has read or ignored the field at a path, or the one that contains it.
-    pub fn covers(&self, path: &str) -> bool {
+    pub(crate) fn covers(&self, path: &str) -> bool {
         let begins = |own: &str| {
             let mut names = path.split('.');
             own.split('.').all(|own| {
@@ -307,7 +293,7 @@ impl FieldRole {
     }
 
     /// Whether only a built-in model reads it.
-    pub fn needs_model(&self) -> bool {
+    pub(crate) fn needs_model(&self) -> bool {
         !matches!(self.role, Role::Ignore | Role::KeyPart) && self.role.column().is_none()
     }
 }
@@ -370,13 +356,13 @@ pub struct OtherRoles {
 
 /// Whether a field with this name has what a compare-and-set expects, but is no condition of another write. There it may
 /// have the replaced value.
-pub fn is_old_field(name: &str) -> bool {
+pub(crate) fn is_old_field(name: &str) -> bool {
     Role::of_column(name) == Some(Role::Expected)
         && !matches!(&*plain(name), "expected" | "expect" | "compare")
 }
 
 /// Whether the user's word is the name of a field. Reports name known fields in small letters, without separators.
-pub fn names_field(word: &str, field: &str) -> bool {
+pub(crate) fn names_field(word: &str, field: &str) -> bool {
     word == field || plain(field) == word && Column::named(field).is_some()
 }
 

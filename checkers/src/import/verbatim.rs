@@ -25,26 +25,9 @@ use crate::{
 };
 
 /// Whether an imported operation is a read.
-pub(super) fn is_read(exchange: &Exchange) -> bool {
+fn is_read(exchange: &Exchange) -> bool {
     let function = Raw(&exchange.request).field("f");
     function.is_some_and(|name| Function::is_read(&name.as_name()))
-}
-
-/// The function of an imported operation as JSON, if it is one that changes something.
-pub(super) fn write_function(exchange: &Exchange) -> Option<&str> {
-    let function = Raw(&exchange.request).field("f")?;
-    (!Function::observes(&function.as_name())).then_some(function.0)
-}
-
-/// Whether an operation is a compare-and-set.
-pub(super) fn is_swap(write: &Exchange) -> bool {
-    write_function(write).is_some_and(|name| Function::is_swap(&Raw(name).as_name()))
-}
-
-/// The response to an imported operation, also if it was a rejection.
-pub(super) fn response_or_rejection(exchange: &Exchange) -> Option<&str> {
-    let rejection = exchange.rejection.as_ref().map(|rejection| &*rejection.1);
-    exchange.response.as_deref().or(rejection)
 }
 
 /// A JSON object with the given fields, and then the other ones of two objects.
@@ -147,6 +130,7 @@ impl Parts<'_> {
                 ..Marks::default()
             },
             versions: None,
+            word: None,
         }
     }
 }

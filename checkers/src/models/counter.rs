@@ -7,10 +7,9 @@ use std::collections::BTreeSet;
 use super::{
     Convention, Decode, Options,
     event::{Event, REQUEST, RESPONSE, integer, unknown},
-    schema::Schema,
 };
 use crate::{
-    import::{FieldRole, OtherRoles, roles::Role},
+    import::roles::Role,
     sequential::{Call, Model, Step},
 };
 
@@ -23,8 +22,6 @@ pub(super) struct Counter {
     /// The number of responses that show a value, and the keys that have one.
     observations: usize,
     observed_keys: BTreeSet<u32>,
-    /// The first field for results that had another number than the value of its response.
-    other_result: Option<String>,
     has_decrements: bool,
     /// The least and the greatest result of the additions that do not repeat their amounts.
     results: Option<(i128, i128)>,
@@ -92,17 +89,12 @@ impl Counter {
     }
 
     /// The number that an addition has returned. A result beside its value may be a code, unless the user has named it.
-    fn returned(&mut self, event: &Event<'_>) -> Result<i128, String> {
+    fn returned(event: &Event<'_>) -> Result<i128, String> {
         let value = event.value(RESPONSE).and_then(integer);
-        let result = event.peek(RESPONSE, Role::Output);
-        match result.and_then(|(path, result)| Some((path, integer(result).ok()?))) {
-            Some((_, result)) if event.schema.declares(Role::Output) => return Ok(result),
-            Some((path, result)) if value != Ok(result) => {
-                self.other_result.get_or_insert_with(|| path.text.clone());
-            }
-            _ => {}
+        match event.peek(RESPONSE, Role::Output) {
+            Some((_, result)) if event.schema.declares(Role::Output) => integer(result).or(value),
+            _ => value,
         }
-        value
     }
 
     /// What an addition has found, by its result.
@@ -169,10 +161,10 @@ impl Decode for Counter {
             _ if event.is_rejected() => return Ok(None),
             _ if event.response().is_none() => return Ok(Some((amount, None))),
             "addandget" | "incrementandget" | "decrementandget" => {
-                Found::Value(self.returned(event)?.saturating_sub(amount))
+                Found::Value(Self::returned(event)?.saturating_sub(amount))
             }
             "getandadd" | "fetchadd" | "getandincrement" | "getanddecrement" => {
-                Found::Value(self.returned(event)?)
+                Found::Value(Self::returned(event)?)
             }
             _ => self.found_by(amount, event),
         };
@@ -190,15 +182,6 @@ impl Decode for Counter {
         {
             *found = self.results.map_or(Found::Nothing, |_| Found::Value(value));
         }
-    }
-
-    fn other_roles(&self, _: &Schema<'_>) -> impl IntoIterator<Item = OtherRoles> {
-        let path = self.other_result.as_ref()?;
-        Some(OtherRoles {
-            assumed: vec![FieldRole::new(Role::Ignore, path)],
-            other: vec![FieldRole::new(Role::Output, path)],
-            is_stricter: false,
-        })
     }
 
     fn allows(&self, convention: Convention) -> bool {

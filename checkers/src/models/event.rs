@@ -169,6 +169,13 @@ impl<'a> Event<'a> {
         self.get(side, role).filter(|value| !value.is_null())
     }
 
+    /// Whether either side has a value other than null; `None` if neither has a field for one.
+    pub(super) fn has_value(&self) -> Option<bool> {
+        let fields = self.fields(REQUEST).chain(self.fields(RESPONSE));
+        let values = fields.filter(|(path, _)| path.has_role(Role::Value));
+        values.map(|(_, value)| !value.is_null()).max()
+    }
+
     /// The value, which must be there.
     pub(super) fn value(&self, side: usize) -> Result<Raw<'a>, String> {
         self.get(side, Role::Value)

@@ -37,7 +37,11 @@ fn is_added<'a>(name: &str, mut all: impl Iterator<Item = &'a str>) -> bool {
 }
 
 /// The roles of the fields of a file that no built-in model has read, given the list of those that were not used.
-pub fn explain_fields(history: &History, fields: &[FieldRole], unused: &[&str]) -> Vec<Remark> {
+pub(crate) fn explain_fields(
+    history: &History,
+    fields: &[FieldRole],
+    unused: &[&str],
+) -> Vec<Remark> {
     let events = history.operations.iter().flat_map(|operation| {
         operation
             .action

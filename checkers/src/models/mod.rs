@@ -29,14 +29,14 @@ use sibcheck_checkers_core::{ending::Ending, interned::NameTable, raw_json::Raw}
 use crate::{
     Judged,
     history::{Operation, Status},
-    import::{FieldRole, OtherRoles, OutcomeWord, Remark, event::Function, outcome, roles::Role},
+    import::{FieldRole, OtherRoles, Remark, outcome, roles::Role},
     sequential::{Budget, Call, Exchange, History, Model, ModelError, check_calls},
 };
 use event::{Event, REQUEST, RESPONSE};
-#[doc(hidden)]
-pub use explain::explain_fields;
+pub(crate) use explain::explain_fields;
 #[doc(hidden)]
 pub use readings::{Convention, Options};
+pub(crate) use schema::role_of_name;
 use schema::{Path, Schema};
 
 /// The most names of unused fields.
@@ -118,6 +118,7 @@ pub enum Untested {
 /// A verdict, and the fields that it does not depend on.
 #[derive(Debug)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Checked {
     /// The history with its verdict.
     pub judged: Judged<Exchange>,
@@ -159,6 +160,8 @@ pub struct Checked {
     /// The description of the reading, if one was asked for.
     #[doc(hidden)]
     pub explanation: Vec<Remark>,
+    /// Whether the model stores values, but all are null.
+    pub(crate) lacks_values: bool,
 }
 
 impl Checked {
@@ -229,6 +232,10 @@ impl BuiltIn {
         }
     }
 
+    pub(crate) const fn is_lock(self) -> bool {
+        matches!(self, Self::Mutex | Self::OwnedMutex | Self::FencedMutex)
+    }
+
     fn run(
         self,
         mut model: impl Decode,
@@ -237,14 +244,10 @@ impl BuiltIn {
         options: &Options,
     ) -> Result<Checked, ModelError> {
         history.operations.iter_mut().for_each(apply_ending);
-        let mut reader = Reader::new(
-            options,
-            matches!(self, Self::Mutex | Self::OwnedMutex | Self::FencedMutex),
-            &history,
-        );
+        let mut reader = Reader::new(options, self.is_lock(), &history);
         let mut calls = Vec::with_capacity(history.operations.len());
         let mut keys = Vec::with_capacity(calls.capacity());
-        let mut sample = readings::Sample::default();
+        let mut has_value = None;
         let mut examples = explain::Examples::default();
         let (mut has_pairs, mut has_other_values) = (true, false);
         let error = reader.each(&history, |operation, event| {
@@ -259,7 +262,7 @@ impl BuiltIn {
                 if event.response().is_some() {
                     event.note_skipped();
                 }
-                sample.add(event);
+                has_value = has_value.max(event.has_value());
                 has_other_values = has_other_values || event.is_write_with_result();
                 has_pairs = has_pairs
                     && event
@@ -287,14 +290,7 @@ impl BuiltIn {
             .take(MAX_UNUSED);
         let unread = unused.clone().filter(|path| path.is_unread());
         let unread = unread.chain(schema.paths.iter().filter(|path| path.has_open_texts.get()));
-        let mut other_roles = sample.other_roles(self, &schema);
-        other_roles.extend(model.other_roles(&schema));
-        other_roles.extend(reader.record_flag.as_deref().map(readings::open_outcome));
-        other_roles.extend(
-            reader
-                .read_flag
-                .map(|word| OtherRoles::of_open_errors(&[word])),
-        );
+        let other_roles = model.other_roles(&schema).into_iter().collect();
         let has_errors = schema.paths.iter().any(|path| path.name == "err");
         let mut conventions = reader.possible.into_inner();
         conventions
@@ -319,6 +315,7 @@ impl BuiltIn {
             possible_hash: readings::possible_hash(&schema),
             ignored_sizes: model.ignored_sizes(),
             untested: model.untested(),
+            lacks_values: has_value == Some(false) && !self.is_lock() && self != Self::Counter,
             has_pairs,
             has_owners: schema.paths.iter().any(|path| {
                 matches!(path.role, Some(Role::Owner | Role::Client)) && path.is_used()
@@ -381,10 +378,6 @@ struct Reader<'o> {
     keys: NameTable,
     is_lock: bool,
     possible: RefCell<Vec<Convention>>,
-    /// The first flag of success that was false beside the status of a record.
-    record_flag: Option<String>,
-    /// The first such flag within the result of a read, as a sign that it has found nothing.
-    read_flag: Option<OutcomeWord>,
 }
 
 impl<'o> Reader<'o> {
@@ -395,8 +388,6 @@ impl<'o> Reader<'o> {
             is_lock,
             keys: NameTable::default(),
             possible: RefCell::default(),
-            record_flag: None,
-            read_flag: None,
         }
     }
 
@@ -451,24 +442,13 @@ impl<'o> Reader<'o> {
                 }
             }
             // The import has seen neither a nested flag, nor one beside a status.
-            let declined = event.fields(RESPONSE).find(|(path, flag)| {
+            let is_declined = event.fields(RESPONSE).any(|(path, flag)| {
                 matches!(path.role, Some(Role::Status | Role::Accepted))
                     && flag.0 == "false"
                     && !outcome::names_timeout(&path.name)
                     && !event.is_declared_success()
             });
-            if let Some((path, _)) = declined.filter(|_| ending == Ending::Succeeded) {
-                event.reject_if(true);
-                if event.is_record() && path.depth == 0 && path.role == Some(Role::Status) {
-                    self.record_flag.get_or_insert_with(|| path.text.clone());
-                } else if self.read_flag.is_none()
-                    && let Some((_, name)) = event.peek(REQUEST, Role::Function)
-                    && Function::is_read(&name.as_name())
-                {
-                    let absence = OutcomeWord::absence(&path.text, "false");
-                    self.read_flag = Some(absence.only_for(&name.as_name()));
-                }
-            }
+            event.reject_if(is_declined);
             visit(operation, &event).break_value()
         })
     }

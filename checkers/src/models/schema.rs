@@ -56,6 +56,13 @@ const MAX_DEPTH: usize = 4;
 /// The number of operations that show whether `index` numbers them.
 const MAX_NUMBERED: usize = 500;
 
+/// The role that models give to a plain name, and the rank of that name.
+pub(crate) fn role_of_name(name: &str) -> Option<(Role, usize)> {
+    NAMES
+        .iter()
+        .find_map(|(role, names)| Some((*role, names.split(' ').position(|own| own == name)?)))
+}
+
 /// A place in events.
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Path {
@@ -221,11 +228,10 @@ impl<'d> Schema<'d> {
         {
             return None;
         }
-        let named = NAMES
-            .iter()
-            .find_map(|(role, names)| Some((*role, names.split(' ').position(|own| own == name)?)));
+        let named = role_of_name(name);
         let (role, rank) = named.or_else(|| Some((Role::of_column(spelling)?, NAMES.len())))?;
         let role = match (role, parent.map(|parent| &*parent.name)) {
+            (Role::Context, _) => return None,
             (Role::Start, _) if self.start_is_data && name == "start" => return None,
             (Role::Start, _) if self.start_argument.as_deref() == Some(spelling) => return None,
             (Role::Version, Some("compare" | "condition" | "precondition" | "where")) => {

@@ -237,10 +237,9 @@ impl Stream {
         if event
             .peek(REQUEST, Role::Condition)
             .is_none_or(|(_, own)| own.0 != "-1")
-            || expected.is_some()
+            && expected.is_none()
         {
-            let expects_empty = expected.map(|size| State::default().compare(size).is_eq());
-            self.sentinels.note(event, expects_empty, true);
+            self.sentinels.note(event, true);
         }
         if event.is_rejected() {
             return Ok(match (expected, if_present) {
@@ -481,7 +480,7 @@ impl Decode for Stream {
     }
 
     fn other_roles(&self, schema: &Schema<'_>) -> impl IntoIterator<Item = OtherRoles> {
-        let of_sentinel = self.sentinels.other_roles(schema, false);
+        let of_sentinel = self.sentinels.other_roles(schema);
         offset_as_version(schema).into_iter().chain(of_sentinel)
     }
 

@@ -108,9 +108,8 @@ pub(super) struct Versioned {
     has_outputs: bool,
     /// Whether a put if absent has returned something other than a flag.
     creates_may_return_values: bool,
-    /// The undeclared field with the old values of writes, and that in which a delete without a result has a value.
-    field_of_results: Option<String>,
-    field_of_deleted: Option<String>,
+    /// Whether an undeclared field has the old values of writes.
+    has_undeclared_results: bool,
     /// The remark on the first rejected write that has found a value which no operation writes.
     unwritten_rejection: Option<String>,
     reuses_tags: bool,

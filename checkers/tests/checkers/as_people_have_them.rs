@@ -65,18 +65,13 @@ fn each_preloaded_register_may_begin_with_a_value_of_its_own() {
     let table = "client,op,key,value,start,end\na,get,x,10,1,2\na,get,y,20,3,4\na,put,x,11,5,6\n";
     assert_eq!(judged(table), Ok(Outcome::Violated));
     let then = |row: &str| {
-        use sibcheck_checkers::{
-            import::{Content, import, initial::preload},
-            registers::{Budget, judge},
-        };
-        let Content::Registers(mut history) = import(format!("{table}{row}\n").as_bytes(), "")
-            .unwrap()
-            .content
-        else {
-            unreachable!()
-        };
-        preload(&mut history);
-        judge(&history, Budget::default()).map(|verdict| verdict.outcome)
+        use sibcheck_checkers::verify::{Options, verify};
+        let mut options = Options::default();
+        options.preloaded = true;
+        let verified = verify(&format!("{table}{row}\n").as_bytes(), &options);
+        verified
+            .map(|(judgement, _)| judgement.found.outcome())
+            .map_err(|error| error.to_string())
     };
     assert_eq!(then("a,get,x,11,7,8"), Ok(Outcome::Valid));
     assert_eq!(then("a,get,y,20,7,8"), Ok(Outcome::Valid));

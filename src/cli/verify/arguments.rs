@@ -1,6 +1,6 @@
 //! The flags of `verify`.
 
-use std::{path::PathBuf, time::Duration};
+use std::{path::PathBuf, str::FromStr, time::Duration};
 
 use clap::{
     Args, ValueEnum,
@@ -8,22 +8,17 @@ use clap::{
 };
 use serde_json::Value as Json;
 use sibcheck_checkers::{
-    Claim,
     history::Tombstones,
-    import::{self, FieldRole, OutcomeWord, Role},
-    models::{self, BuiltIn, Convention},
+    import::{self, FieldRole, OutcomeWord},
+    models::{BuiltIn, Convention},
     registers::Budget,
-    transactions,
+    verify::Options,
 };
 
-use super::Choice;
 use crate::{
     cli::{format::GivenFormat, lists},
     settings::Claimed,
 };
-
-/// The name that the import gives a declared output.
-pub(super) const OUTPUT: &str = "output";
 
 /// Check recorded histories
 #[derive(Clone, Debug, Args)]
@@ -138,10 +133,6 @@ pub(in crate::cli) struct Arguments {
     #[expect(clippy::doc_markdown, reason = "it is a help text")]
     pub(super) revisions: Option<YesOrNo>,
 
-    /// The isolation level that failed according to a result folder.
-    #[arg(skip)]
-    pub(super) failed_level: Option<transactions::Level>,
-
     /// The step limit of a search on one register or over transactions; a step takes a few nanoseconds
     #[arg(long, value_name = "STEPS", default_value_t = Budget::default().steps)]
     pub(super) budget_steps: u64,
@@ -152,6 +143,35 @@ pub(in crate::cli) struct Arguments {
 
     #[command(flatten)]
     pub(in crate::cli) format: GivenFormat,
+}
+
+/// A sequential model.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Choice {
+    BuiltIn(BuiltIn),
+    File(PathBuf),
+}
+
+impl FromStr for Choice {
+    type Err = String;
+
+    fn from_str(name: &str) -> Result<Self, String> {
+        let file = || {
+            Some(PathBuf::from(name))
+                .filter(|path| path.is_file())
+                .map(Self::File)
+        };
+        name.parse()
+            .ok()
+            .map(Self::BuiltIn)
+            .or_else(file)
+            .ok_or_else(|| {
+                format!(
+                    "there is no such file, and the built-in models are {}",
+                    BuiltIn::NAMES.join(", ")
+                )
+            })
+    }
 }
 
 /// What null stands for as the answer to a read.
@@ -189,136 +209,36 @@ fn value(text: &str) -> Json {
 }
 
 impl Arguments {
-    /// The claim for a history that is not of transactions.
-    pub(super) fn claim(&self) -> Result<Option<Claim>, String> {
-        self.claim.map(Claimed::claim).transpose()
-    }
-
-    /// The import options from the command line.
-    pub(super) fn options(&self) -> import::Options {
-        import::Options {
-            keyed: self.keyed.map(|keyed| matches!(keyed, YesOrNo::Yes)),
-            tombstones: self.tombstones.map(|tombstones| match tombstones {
-                Deleted::Shown => Tombstones::Shown,
-                Deleted::Hidden => Tombstones::Hidden,
-                Deleted::Reaped => Tombstones::Reaped,
-            }),
+    /// The options that the flags stand for, apart from the user's own model.
+    pub(super) fn options<'a>(&self) -> Options<'a> {
+        let is_yes = |given: Option<YesOrNo>| given.map(|given| matches!(given, YesOrNo::Yes));
+        let mut options = Options::default();
+        options.claim = self.claim;
+        options.strongest = self.strongest;
+        options.replica_monotonic = self.replica_monotonic;
+        if let Some(Choice::BuiltIn(model)) = self.model {
+            options.model = Some(model);
         }
-    }
-
-    /// Everything that the command line says about a file of another tool.
-    pub(super) fn known(&self) -> import::Known {
-        import::Known {
-            options: self.options(),
-            initial: self.initial.as_deref().map(value),
-            null_is_unknown: matches!(self.null, Null::Unknown),
-            object: self.object,
-        }
-    }
-
-    /// The roles of fields, with those that they keep.
-    fn field_roles(&self) -> Vec<FieldRole> {
-        let kept = self.fields.iter().find_map(FieldRole::kept_function);
-        let kept = kept.filter(|_| !self.declares(Role::Function));
-        kept.into_iter().chain(self.fields.clone()).collect()
-    }
-
-    /// The roles of fields, the names of functions, the words for outcomes, and the value that stands for none.
-    pub(super) fn roles(&self) -> Vec<FieldRole> {
-        let outcomes: Vec<_> = self.outcomes().cloned().map(FieldRole::from).collect();
-        let absent = self.absent.as_deref().map(value).map(FieldRole::of_absent);
-        [
-            &self.field_roles()[..],
-            &self.functions,
-            &outcomes,
-            absent.as_slice(),
-        ]
-        .concat()
-    }
-
-    /// The declared outcomes. Of two for one text, the later counts, or that for fewer functions.
-    pub(super) fn outcomes(&self) -> impl Iterator<Item = &OutcomeWord> {
-        let is_exception = |word: &&OutcomeWord| {
-            self.outcomes
-                .iter()
-                .any(|other| word.is_exception_to(other))
-        };
-        let (mut exceptions, others): (Vec<_>, Vec<_>) =
-            self.outcomes.iter().partition(is_exception);
-        exceptions.sort_by_key(|word| {
-            self.outcomes
-                .iter()
-                .any(|other| other.is_exception_to(word))
-        });
-        exceptions.into_iter().chain(others).map(|word| {
-            let mut all = self.outcomes.iter();
-            all.rfind(|other| other.as_success() == word.as_success())
-                .unwrap_or(word)
-        })
-    }
-
-    /// The paths that the user has named for results.
-    pub(super) fn output_paths(&self) -> impl Iterator<Item = &str> {
-        let fields = self.fields.iter();
-        fields.filter_map(|field| field.path_with(Role::Output))
-    }
-
-    /// Those for values and results.
-    pub(super) fn value_paths(&self) -> Vec<&str> {
-        let fields = self.fields.iter();
-        fields
-            .filter_map(|field| {
-                field
-                    .path_with(Role::Output)
-                    .or(field.path_with(Role::Value))
-            })
-            .collect()
-    }
-
-    /// Whether the user has said what registers hold at first.
-    pub(super) const fn declares_initial(&self) -> bool {
-        self.initial.is_some() || self.preloaded
-    }
-
-    /// What the command line says to a built-in model.
-    pub(super) fn model_options(&self) -> models::Options {
-        let mut options = models::Options::default();
-        options.fields = self.field_roles();
-        options.outcomes = self.outcomes().cloned().collect();
-        options.functions.clone_from(&self.functions);
-        options.absent = self.absent.as_deref().map(|text| value(text).to_string());
         options.conventions.clone_from(&self.conventions);
+        options.fields.clone_from(&self.fields);
+        options.functions.clone_from(&self.functions);
+        options.outcomes.clone_from(&self.outcomes);
+        options.known.options.keyed = is_yes(self.keyed);
+        options.known.options.tombstones = self.tombstones.map(|tombstones| match tombstones {
+            Deleted::Shown => Tombstones::Shown,
+            Deleted::Hidden => Tombstones::Hidden,
+            Deleted::Reaped => Tombstones::Reaped,
+        });
+        options.known.initial = self.initial.as_deref().map(value);
+        options.known.null_is_unknown = matches!(self.null, Null::Unknown);
+        options.known.object = self.object;
+        options.choices.expects_absent = is_yes(self.expects_absent);
+        options.choices.revisions = is_yes(self.revisions);
+        options.preloaded = self.preloaded;
+        options.absent = self.absent.as_deref().map(value);
         options.explains = self.explain;
+        options.budget.steps = self.budget_steps;
+        options.budget.bytes = self.budget_bytes;
         options
-    }
-
-    pub(super) fn declares(&self, role: Role) -> bool {
-        self.fields
-            .iter()
-            .any(|field| field.path_with(role).is_some())
-    }
-
-    /// Whether the user describes a file that `verify` cannot read by its names.
-    pub(super) fn describes_file(&self) -> bool {
-        let mut fields = self.fields.iter();
-        !self.functions.is_empty() || fields.any(|field| field.path_with(Role::Ignore).is_none())
-    }
-
-    /// Whether only a built-in model can do what the flags ask.
-    pub(super) fn needs_model(&self) -> bool {
-        !self.conventions.is_empty() || self.fields.iter().any(FieldRole::needs_model)
-    }
-
-    /// Whether the flags leave it open that a model fits the file.
-    pub(super) const fn allows_detection(&self) -> bool {
-        self.object.is_none() && !self.strongest && !self.declares_initial()
-    }
-
-    /// The limits of a search.
-    pub(super) const fn budget(&self) -> Budget {
-        Budget {
-            steps: self.budget_steps,
-            bytes: self.budget_bytes,
-        }
     }
 }

@@ -2,18 +2,14 @@
 
 use std::{
     cell::RefCell,
-    fmt::Display,
     fs::File,
-    io::{self, BufRead, BufReader, Read},
+    io::{self, Read},
     path::{Path, PathBuf},
 };
 
-use sibcheck_checkers::{
-    import::{self, ImportError},
-    outside,
-};
+use sibcheck_checkers::{outside, verify};
 
-use crate::cli::{Exit, Failure};
+use crate::cli::Failure;
 
 /// The most bytes of a pipe that are kept for a second reading.
 const MAX_KEPT: usize = 1 << 30;
@@ -71,78 +67,29 @@ impl Read for Replay<'_> {
 impl Input {
     /// A file, or standard input for `-`.
     pub(super) fn new(path: &Path) -> Result<Self, Failure> {
-        let mut input = Self {
-            name: outside::path(path).to_string(),
-            path: path.to_owned(),
-            pipe: None,
+        let name = outside::path(path).to_string();
+        let pipe = if path.as_os_str() == "-" {
+            Some(Pipe::of(Box::new(io::stdin())))
+        } else {
+            let file = File::open(path).map_err(|error| {
+                Failure::reading(&error, format!("failed to open {name}: {error}"))
+            })?;
+            (!path.is_file()).then(|| Pipe::of(Box::new(file)))
         };
-        let source = match path.as_os_str() == "-" {
-            true => Box::new(io::stdin()),
-            false if path.is_file() => return Ok(input),
-            false => input.file()?,
-        };
-        input.pipe = Some(Pipe::of(source));
-        Ok(input)
+        let path = path.to_owned();
+        Ok(Self { name, path, pipe })
+    }
+}
+
+impl verify::Input for Input {
+    fn name(&self) -> String {
+        self.name.clone()
     }
 
-    /// The whole lines in the first bytes of the decoded text, and their number. `None` if there is no more.
-    pub(super) fn beginning(&self, bytes: u64) -> Option<(Self, u64)> {
-        let (mut text, _) = self.open().ok()?;
-        let mut first = Vec::new();
-        text.by_ref().take(bytes).read_to_end(&mut first).ok()?;
-        text.fill_buf().ok()?.first()?;
-        first.truncate(first.iter().rposition(|byte| *byte == b'\n')? + 1);
-        let lines = first.split_inclusive(|byte| *byte == b'\n').count() as u64;
-        let input = Self {
-            name: self.name.clone(),
-            path: self.path.clone(),
-            pipe: Some(Pipe::of(Box::new(io::Cursor::new(first)))),
-        };
-        Some((input, lines))
-    }
-
-    fn file(&self) -> Result<Box<dyn Read>, Failure> {
-        let file = File::open(&self.path).map_err(|error| {
-            Failure::reading(&error, format!("failed to open {}: {error}", self.name))
-        })?;
-        Ok(Box::new(file))
-    }
-
-    /// The decoded text, and whether it is in another tool's format.
-    pub(super) fn open(&self) -> Result<(impl BufRead, bool), Failure> {
-        let bytes: Box<dyn Read> = match &self.pipe {
+    fn open(&self) -> io::Result<Box<dyn Read + '_>> {
+        Ok(match &self.pipe {
             Some(pipe) => Box::new(Replay(pipe, 0)),
-            None => self.file()?,
-        };
-        let mut text =
-            import::open(BufReader::new(bytes)).map_err(|error| self.not_imported(&error))?;
-        let beginning = text.fill_buf().map_err(|error| {
-            Failure::reading(&error, format!("failed to read {}: {error}", self.name))
-        })?;
-        let is_foreign = !beginning.is_empty()
-            && import::Format::detect(beginning) != Some(import::Format::Sibcheck);
-        Ok((text, is_foreign))
-    }
-
-    /// The failure for a problem of the file.
-    pub(super) fn refuse(&self, problem: impl Display) -> Failure {
-        Failure::usage(format!("{}: {problem}", self.name))
-    }
-
-    /// The failure for a file that could not be imported.
-    pub(super) fn not_imported(&self, error: &ImportError) -> Failure {
-        let message = format!("{}: {error}", self.name);
-        match error {
-            ImportError::Io { source, .. } => Failure::reading(source, message),
-            // The file is valid but ambiguous.
-            ImportError::Unclear { .. } => Failure {
-                exit: Exit::Inconclusive,
-                message,
-            },
-            ImportError::Fault(_)
-            | ImportError::Unrecognised { .. }
-            | ImportError::OtherObject { .. }
-            | ImportError::NoHistory { .. } => Failure::usage(message),
-        }
+            None => Box::new(File::open(&self.path)?),
+        })
     }
 }

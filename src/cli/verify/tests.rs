@@ -1,6 +1,7 @@
 //! The `verify` commands that the tests of efc78a7 ran still give their exit codes.
 //!
-//! `tests/released/as_of_efc78a7/verify/README.md` describes the records.
+//! `tests/released/as_of_efc78a7/verify/README.md` describes the records. `tests/decided-commands.txt` lists those
+//! that were unknown because of a guess, and now have a verdict.
 
 use std::{collections::BTreeMap, fs, path::Path};
 
@@ -15,6 +16,15 @@ const RECORDS: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
     "/tests/released/as_of_efc78a7/verify"
 );
+
+/// The present exit code of each such command, by its place.
+fn decided() -> BTreeMap<&'static str, u8> {
+    let lines = include_str!("../../../tests/decided-commands.txt").lines();
+    let rows = lines.filter(|line| !line.starts_with('#'));
+    rows.map(|row| row.split_once(' ').unwrap())
+        .map(|(place, exit)| (place, exit.parse().unwrap()))
+        .collect()
+}
 
 #[derive(Deserialize)]
 struct Record {
@@ -80,18 +90,31 @@ fn assert_exit_codes(file: &str, step: usize) {
     let mut parser = crate::cli::Arguments::command().no_binary_name(true);
     let records = fs::read_to_string(Path::new(RECORDS).join(file)).unwrap();
     assert!(!records.is_empty());
+    let decided = decided();
     let mut changed = Vec::new();
     for (number, line) in search::sample(step, (1..).zip(records.lines())) {
         let record: Record = serde_json::from_str(line).unwrap();
         let folder = Temporary::of_process(file);
         fs::create_dir_all(folder.path()).unwrap();
         write_files(&record.files, folder.path());
-        for Command { exit, arguments } in record.commands {
+        for (
+            position,
+            Command {
+                mut exit,
+                arguments,
+            },
+        ) in (1..).zip(record.commands)
+        {
+            let place = format!("{file}:{number}:{position}");
+            if let Some(verdict) = decided.get(&*place) {
+                assert_eq!(exit, 3, "{place} had a verdict");
+                exit = *verdict;
+            }
             let actual = run(&mut parser, &arguments, folder.path()).code();
             if actual != exit {
                 let test = &record.test;
                 changed.push(format!(
-                    "{file}:{number}: {arguments:?} of {test} exits with {actual}, not {exit}"
+                    "{place}: {arguments:?} of {test} exits with {actual}, not {exit}"
                 ));
             }
         }

@@ -7,6 +7,7 @@ use sibcheck_checkers::{
     history::{Operation, Status},
     outside::{self, OutsideLines},
     sequential::{Budget, Call, Exchange, History, Model, ModelError, Step, check_calls},
+    verify::{Error, OwnModel},
 };
 use sibcheck_libraries::{Adapter, Host, LibraryError};
 
@@ -106,8 +107,26 @@ impl UserModel {
     }
 }
 
+/// The file of a user's model.
+pub(super) struct ModelFile(pub(super) Adapter);
+
+impl OwnModel for ModelFile {
+    fn name(&self) -> String {
+        outside::path(&self.0.path).to_string()
+    }
+
+    fn check(
+        &self,
+        file: &str,
+        history: History,
+        budget: Budget,
+    ) -> Result<Judged<Exchange>, Error> {
+        check(&self.0, file, history, budget).map_err(|failure| Error::OwnModel(Box::new(failure)))
+    }
+}
+
 /// Checks the history of a file against a user's model.
-pub(super) fn check(
+fn check(
     adapter: &Adapter,
     file: &str,
     history: History,

@@ -5,7 +5,7 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 use super::{
     ABSENT, Request, UNREAD, Versioned,
     conditions::{MAX_RETURNED, demand_one_condition},
-    old_values::{field_of_value, is_zero, unwrapped},
+    old_values::{is_zero, unwrapped},
     responses::Responses,
 };
 use crate::{
@@ -20,6 +20,7 @@ use crate::{
         Convention, Decode, Untested,
         conditions::{existence, has_declared_text, is_forced, number_within},
         event::{Event, NULL, REQUEST, RESPONSE, Value, Version, unknown, value},
+        readings::other_versions,
         schema::{Path, Schema},
     },
     sequential::Call,
@@ -273,7 +274,6 @@ impl Versioned {
         let is_data = |own: &Value| !is_yes_or_no && of_result(Raw(own)).is_none();
         if open_result.own.as_ref().is_some_and(is_data) {
             responses.has_own_values = true;
-            self.field_of_deleted = field_of_value(event).map(str::to_owned);
         }
         match result.filter(|_| is_yes_or_no && !event.follows(Convention::ReturnsNoValue)) {
             Some(Raw("true")) => open_result.is_true = true,
@@ -320,8 +320,9 @@ impl Versioned {
             self.demand_flag(event, &written);
         }
         self.note_condition(event, expected.as_ref());
-        let expects_absent = expected.as_ref().map(|version| *version == ABSENT);
-        self.sentinels.note(event, expects_absent, written != NULL);
+        if expected.is_none() {
+            self.sentinels.note(event, written != NULL);
+        }
         let mut request = Request::default();
         let has_two_conditions = if_present && (if_absent || expected.is_some());
         if event.is_rejected() && !event.is_missing() && has_two_conditions {
@@ -410,9 +411,6 @@ impl Decode for Versioned {
             }
             "put" | "write" | "set" | "setnx" | "cas" | "txn" | "1" => {
                 self.note_pair(event);
-                if event.function() == "setnx" {
-                    self.results.note_create(event);
-                }
                 let written = self.unless_zeros(event, event.value(REQUEST)?);
                 self.put(event, written, returned)
             }
@@ -488,19 +486,13 @@ impl Decode for Versioned {
 
     fn other_roles(&self, schema: &Schema<'_>) -> impl IntoIterator<Item = OtherRoles> {
         let word = self.word_for_none.as_ref().filter(|_| !self.has_read_null);
-        let first = word
-            .map(|word| OtherRoles::of_absent(Raw(word)))
-            .or_else(|| self.other_conditions(schema))
-            .or_else(|| self.results.other_outcomes());
-        [
-            first,
-            self.sentinels.other_roles(schema, self.has_conditional_cas),
-            self.results.silent_creates(),
-            self.results.false_successes(),
-            self.filled_values(),
-        ]
-        .into_iter()
-        .flatten()
+        let absent = word.map(|word| OtherRoles::of_absent(Raw(word)));
+        let others = [
+            absent,
+            self.other_conditions(schema),
+            self.sentinels.other_roles(schema),
+        ];
+        other_versions(schema).chain(others.into_iter().flatten())
     }
 
     fn untested(&self) -> Option<Untested> {

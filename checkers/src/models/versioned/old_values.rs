@@ -8,7 +8,6 @@ use super::{
 };
 use crate::{
     import::{
-        FieldRole, OtherRoles,
         outcome::of_result,
         rejections::{may_be_found, remark_on_unwritten},
         roles::Role,
@@ -30,17 +29,6 @@ pub(super) fn unwrapped<'r>(result: Raw<'r>, event: &Event<'_>) -> Raw<'r> {
     let own = event.peek(REQUEST, Role::Value);
     let is_value = || own.is_some_and(|(_, own)| own.field("Ok").is_some());
     within(result).filter(|_| !is_value()).unwrap_or(result)
-}
-
-/// The path of a request's value in its file. The import has copied one with another name to `value`.
-pub(super) fn field_of_value<'e>(event: &Event<'e>) -> Option<&'e str> {
-    let mut fields = event.options.fields.iter();
-    let declared = fields.find_map(|field| field.path_with(Role::Value));
-    let paths = event.fields(REQUEST).map(|(path, _)| path);
-    let usual = paths
-        .filter(|path| path.has_role(Role::Value))
-        .min_by_key(|path| path.name == "value");
-    declared.or(usual.map(|path| &*path.text))
 }
 
 /// The result of a write, unless that is only an object around the place of one: Porcupine's output, or a response that
@@ -142,10 +130,8 @@ impl Versioned {
         if if_absent {
             return (Some(old).filter(|_| !is_zero), None);
         }
-        if self.field_of_results.is_none() && !event.schema.declares(Role::Output) {
-            let output = event.peek(RESPONSE, Role::Output);
-            self.field_of_results = output.map(|(path, _)| path.text.clone());
-        }
+        self.has_undeclared_results |=
+            !event.schema.declares(Role::Output) && event.peek(RESPONSE, Role::Output).is_some();
         let function = Responses::position(&mut self.responses, event);
         if !is_zero && old != NULL {
             self.responses[function].returns_old_values = true;
@@ -181,19 +167,7 @@ impl Versioned {
     /// Whether a function has old values as its own values, unless those of others are in a place that is known to be for it too.
     fn has_old_as_own(&self, responses: &Responses) -> bool {
         responses.has_own_values
-            && (self.field_of_results.is_some()
-                || !self.responses.iter().any(Responses::has_results))
-    }
-
-    /// The reading in which the value of a delete says nothing, since a recorder may fill that field.
-    pub(super) fn filled_values(&self) -> Option<OtherRoles> {
-        let of_deletes =
-            |path: &String| vec![FieldRole::new(Role::Output, path).only_for("delete")];
-        Some(OtherRoles {
-            assumed: of_deletes(self.field_of_deleted.as_ref()?),
-            other: of_deletes(self.field_of_results.as_ref()?),
-            is_stricter: false,
-        })
+            && (self.has_undeclared_results || !self.responses.iter().any(Responses::has_results))
     }
 
     /// Whether a function leaves out the results that are null. Beside others that may return old values, it may have none.

@@ -2,33 +2,26 @@
 
 use std::collections::BTreeSet;
 
-use sibcheck_checkers::{
+use super::reading::{Reading, open};
+use crate::{
     history::{OpId, Status},
-    import::{Remark, import_verbatim_with_roles},
+    import::{Remark, pipeline::read_verbatim},
     models::explain_fields,
 };
-use sibcheck_reports::Found;
-
-use super::{Arguments, Reading, input::Input, unused_fields};
 
 /// The most operations that are shown.
 const MAX_SHOWN: usize = 30;
 
 /// The role of each field, and the first operation with each function and status.
-pub(super) fn explain(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<Remark> {
-    let file = input.open().ok().and_then(|(text, _)| {
-        import_verbatim_with_roles(text, &arguments.known(), &arguments.fields).ok()
-    });
-    let mut remarks = file
-        .map(|file| {
-            explain_fields(
-                &file.history,
-                &arguments.fields,
-                &unused_fields(&reading.remarks),
-            )
-        })
-        .unwrap_or_default();
-    let Found::Judged(judged) = &reading.judgement.found else {
+pub(super) fn explain(reading: &Reading<'_>) -> Vec<Remark> {
+    let options = &reading.options;
+    let mut remarks = Vec::new();
+    if let Ok((text, _)) = open(reading.input, options)
+        && let Ok(file) = read_verbatim(text, &options.known, &options.fields)
+    {
+        remarks = explain_fields(&file.history, &options.fields, &reading.unused());
+    }
+    let Some(judged) = reading.judged() else {
         return remarks;
     };
     let mut kinds = BTreeSet::new();

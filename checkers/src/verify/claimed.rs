@@ -2,24 +2,24 @@
 
 use std::{fmt, str::FromStr};
 
-use sibcheck_checkers::{Claim, transactions::Level};
+use crate::{Claim, transactions::Level};
 
 /// A claim, or an isolation level. `causal` and `linearizable` are both, and count as claims here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Claimed {
+pub enum Claimed {
     Claim(Claim),
     Level(Level),
 }
 
 impl Claimed {
     /// The names of the isolation levels, for messages.
-    pub(crate) fn levels() -> String {
+    pub fn levels() -> String {
         let names: Vec<_> = Level::ALL.iter().map(|level| level.name()).collect();
         names.join(", ")
     }
 
     /// The claim for an object that has no isolation levels.
-    pub(crate) fn claim(self) -> Result<Claim, String> {
+    pub fn claim(self) -> Result<Claim, String> {
         match self {
             Self::Claim(claim) => Ok(claim),
             Self::Level(level) => Err(format!(
@@ -29,7 +29,7 @@ impl Claimed {
     }
 
     /// The level for transactions.
-    pub(crate) fn level(self) -> Result<Level, String> {
+    pub fn level(self) -> Result<Level, String> {
         match self {
             Self::Level(level) => Ok(level),
             Self::Claim(claim) => Level::of_claim(claim).ok_or_else(|| {

@@ -1,0 +1,74 @@
+//! Gives a recorded history its verdict. `sibcheck verify`, `sibcheck replay` and `Check::history` all call [`verify`].
+//!
+//! [`crate::import`] reads the file, `objects` or `models` checks it, and `questions` withholds a verdict that rests on
+//! something which the file leaves open.
+
+mod answers;
+mod claimed;
+mod explain;
+mod models;
+mod objects;
+mod options;
+mod questions;
+mod read;
+mod reading;
+mod results;
+mod trial;
+
+use std::io::{self, Read};
+
+pub use claimed::Claimed;
+pub use options::{Options, OwnModel};
+pub use questions::reference;
+pub use results::{Error, Found, Judgement};
+
+pub use crate::import::pipeline::Source;
+
+use crate::{import::Remark, judged::Conditional};
+use reading::Reading;
+
+/// A history file, which can be read more than once.
+pub trait Input {
+    /// Its name in messages.
+    fn name(&self) -> String;
+
+    /// Its bytes, from the start.
+    fn open(&self) -> io::Result<Box<dyn Read + '_>>;
+}
+
+impl Input for &[u8] {
+    fn name(&self) -> String {
+        "history".to_owned()
+    }
+
+    fn open(&self) -> io::Result<Box<dyn Read + '_>> {
+        Ok(Box::new(*self))
+    }
+}
+
+/// Checks a history, and returns its verdict with the remarks on how it was read.
+pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<(Judgement, Vec<Remark>), Error> {
+    let mut reading = Reading::of(input, options.clone())?;
+    let mut doubt = questions::first_doubt(&reading)?;
+    if reading.judged().is_none() && reading.may_raise_questions() {
+        // A question is about one claim, so the usual claim stands for all.
+        let mut options = options.clone();
+        options.strongest = false;
+        let usual = Reading::of(input, options)?;
+        doubt = questions::first_doubt(&usual)?;
+        if doubt.is_some() {
+            reading = usual;
+        }
+    }
+    let mut remarks = reading.remarks.clone();
+    if options.explains && reading.model.is_none() {
+        remarks.extend(explain::explain(&reading));
+    }
+    let mut judgement = reading.judgement;
+    if let Some(why) = doubt
+        && let Found::Judged(judged) = judgement.found
+    {
+        judgement.found = Found::Judged(Box::new(Conditional::new(judged, why)));
+    }
+    Ok((judgement, remarks))
+}

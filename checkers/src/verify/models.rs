@@ -1,0 +1,194 @@
+//! Checks a history against a sequential model: a built-in one, or the user's own.
+
+use super::{
+    Error, Found, Input, Options, OwnModel,
+    reading::{Reading, open},
+};
+use crate::{
+    Claim,
+    format::{AnyHistory, read_recorded},
+    history::Status,
+    import::{
+        Format, OutcomeWord, Remark, Role,
+        pipeline::{Read, read_verbatim},
+        write_registers,
+    },
+    models::{self, BuiltIn, Checked, Convention},
+    outside::Outside,
+    sequential::History,
+};
+
+/// Reads a file without interpreting its operations.
+pub(super) fn import(input: &dyn Input, options: &Options<'_>) -> Result<Read<History>, Error> {
+    let claim = options.claim().map_err(Error::Invalid)?;
+    if claim.is_some_and(|claim| claim != Claim::Linearizable) {
+        return Err(Error::invalid(
+            "a model is checked for linearizability; leave --claim out",
+        ));
+    }
+    let (text, is_own) = open(input, options)?;
+    if !is_own {
+        return Ok(read_verbatim(text, &options.known, &options.roles())?);
+    }
+    let AnyHistory::Registers(history) = read_recorded(text)? else {
+        return Err(Error::invalid(
+            "of sibcheck's own histories, only those of registers take a model; leave --model out",
+        ));
+    };
+    let mut events = Vec::new();
+    write_registers(&history, &mut events)?;
+    Ok(read_verbatim(&events[..], &options.known, &[])?)
+}
+
+/// Checks a file against the built-in model that it shows, if there is one.
+pub(super) fn check_detected<'a>(
+    input: &'a dyn Input,
+    options: &Options<'a>,
+) -> Option<Result<Reading<'a>, Error>> {
+    let file = match import(input, options) {
+        Ok(file) => file,
+        // The other import would stop at a function that the user has already explained.
+        Err(error) => return (!options.functions.is_empty()).then_some(Err(error)),
+    };
+    let model = BuiltIn::detect_with(&file.history, &options.model_options())?;
+    Some(check(input, model, options.clone(), file))
+}
+
+/// Checks a file against a built-in model.
+pub(super) fn check<'a>(
+    input: &'a dyn Input,
+    model: BuiltIn,
+    options: Options<'a>,
+    file: Read<History>,
+) -> Result<Reading<'a>, Error> {
+    refuse_options_of_objects(&options, Some(model))?;
+    let mut of_model = options.model_options();
+    of_model.start_is_data = model == BuiltIn::Stream && file.source.format != Format::Records;
+    let mut checked = model
+        .check_with(file.history, options.budget, &of_model)
+        .map_err(|error| Error::invalid(format!("model {model}: {error}")))?;
+    let mut remarks = file.remarks;
+    remarks.extend(checked.lacks_values.then(Remark::no_values));
+    remarks.extend(Remark::unused_fields(checked.unused.iter().map(Outside)));
+    remarks.extend(limits(model, &of_model, &checked));
+    remarks.append(&mut checked.explanation);
+    remarks.push(Remark::new("model", "model", model.to_string()));
+    let found = Found::Judged(Box::new(checked.judged.clone()));
+    Ok(Reading {
+        remarks,
+        hints: file.hints,
+        model: Some((model, checked)),
+        ..Reading::new(input, options, found, Some(file.source))
+    })
+}
+
+/// Checks a file against the user's model. That reads all fields and errors itself, so they raise no questions.
+pub(super) fn check_own<'a>(
+    input: &'a dyn Input,
+    model: &dyn OwnModel,
+    options: Options<'a>,
+) -> Result<Reading<'a>, Error> {
+    let file = import(input, &options)?;
+    refuse_options_of_objects(&options, None)?;
+    let judged = model.check(&input.name(), file.history, options.budget)?;
+    Ok(Reading {
+        remarks: vec![Remark::new("model", "model", model.name())],
+        ..Reading::new(
+            input,
+            options,
+            Found::Judged(Box::new(judged)),
+            Some(file.source),
+        )
+    })
+}
+
+/// Refuses the options that a built-in model, or else the user's, would not follow.
+fn refuse_options_of_objects(options: &Options<'_>, model: Option<BuiltIn>) -> Result<(), Error> {
+    let has_registers = matches!(model, Some(BuiltIn::Versioned | BuiltIn::Revisioned));
+    let problem = if options.known.null_is_unknown {
+        "a model takes null as it is; leave --null out, and record such reads as info"
+    } else if options.declares(Role::ReplacedValue) {
+        "the role replaced-value is only for registers; for a model, name it as the output, with --convention returns-old-value"
+    } else if options.absent.is_some() && !has_registers {
+        "of the models, only versioned and revisioned take --absent; give --outcome missing=FIELD=TEXT instead"
+    } else if model.is_none() && options.needs_model() {
+        "your own model reads its fields itself; leave out --convention and the roles of built-in models"
+    } else {
+        return Ok(());
+    };
+    Err(Error::invalid(problem))
+}
+
+/// The remarks on what a built-in model allows or demands by its definition, where that bears on a file.
+fn limits(model: BuiltIn, options: &models::Options, checked: &Checked) -> Vec<Remark> {
+    let mut remarks = Vec::new();
+    let mut assume = |kind, text: &str| remarks.push(Remark::new(kind, "assumed", text.to_owned()));
+    let operations = checked.judged.history.operations.iter();
+    let count = |status| {
+        operations
+            .clone()
+            .filter(|each| each.status == status)
+            .count()
+    };
+    let is_violated = !checked.judged.verdict.violations.is_empty();
+    let failed = count(Status::Fail);
+    if failed > 0
+        && matches!(
+            model,
+            BuiltIn::Versioned | BuiltIn::Revisioned | BuiltIn::Stream
+        )
+    {
+        let text = format!(
+            "failed operations had no effect, and observed nothing: {failed}; if an error means that a condition was false, give --outcome rejected=FIELD=TEXT"
+        );
+        assume("failures_say_nothing", &text);
+    }
+    if checked.conventions.contains(&Convention::FailsOnlyIfHeld) {
+        assume(
+            "spurious_failures",
+            "an attempt may fail although the lock is free; if not, give --convention fails-only-if-held",
+        );
+    }
+    let reentries = [Convention::Reentrant, Convention::Renewable];
+    if is_violated
+        && reentries
+            .iter()
+            .all(|each| checked.conventions.contains(each))
+    {
+        assume(
+            "not_reentrant",
+            "the holder may not acquire again; if it may, give --convention reentrant or renewable",
+        );
+    }
+    if is_violated && model == BuiltIn::Counter && options.leaves_open(Convention::Preloaded) {
+        assume(
+            "starts_at_zero",
+            "the counter starts at 0; if not, give --convention preloaded, or record an addition before all other operations",
+        );
+    }
+    if is_violated
+        && model == BuiltIn::Set
+        && options.outcomes.iter().any(OutcomeWord::is_rejection)
+    {
+        assume(
+            "rejections_show_elements",
+            "a change is rejected exactly if it would change nothing; declare other errors with --outcome failed=PATH=TEXT",
+        );
+    }
+    if is_violated
+        && model == BuiltIn::Stream
+        && checked.conventions.contains(&Convention::VersionsFromZero)
+    {
+        assume(
+            "versions_count_records",
+            "a version is the number of records; if not, give --convention versions-from-two or versions-count-appends",
+        );
+    }
+    if !is_violated && model == BuiltIn::Mutex && !checked.has_owners {
+        assume(
+            "any_release",
+            "any client may release the lock; if not, give --model owned-mutex or --field owner=PATH",
+        );
+    }
+    remarks
+}

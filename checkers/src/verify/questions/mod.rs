@@ -1,0 +1,236 @@
+//! The table of all that a file can leave open. `docs/reference/questions.md` is generated from it.
+//!
+//! A question makes a verdict unknown if another answer would reverse it. Each answer is tried by itself.
+
+mod gaps;
+mod triggers;
+
+use std::fmt::Write;
+
+use super::{
+    Error,
+    answers::{Answers, Flag, typed},
+    reading::Reading,
+};
+use crate::{
+    import::{FieldRole, Role, hints, is_result_field},
+    models::BuiltIn,
+};
+
+/// A row of the table.
+struct Question {
+    name: &'static str,
+    trigger: &'static str,
+    options: &'static str,
+    test: Test,
+}
+
+/// How a question is decided.
+enum Test {
+    /// The file is checked under these other answers.
+    Try(fn(&Reading<'_>) -> Vec<Answers>),
+    /// There is nothing to try. This gives the reason to withhold the verdict.
+    Withhold(fn(&Reading<'_>) -> Option<String>),
+}
+
+const QUESTIONS: [Question; 16] = [
+    Question {
+        name: "Is the file complete?",
+        trigger: "A file that is not in the order of time has an error, and the part before it is violated.",
+        options: "Correct the file.",
+        test: Test::Withhold(gaps::incomplete_file),
+    },
+    Question {
+        name: "What is the initial value?",
+        trigger: "A key is read with a value before any write of that key has completed.",
+        options: "`--initial`, `--preloaded`",
+        test: Test::Try(triggers::initial_value),
+    },
+    Question {
+        name: "Does a value stand for none?",
+        trigger: "A register holds a hash of zeros, or is read as an empty string in a history with deletes.",
+        options: "`--absent`",
+        test: Test::Try(triggers::absent_value),
+    },
+    Question {
+        name: "Are values pairs of a key and a value?",
+        trigger: "Every request to a built-in model has a pair as its value.",
+        options: "`--keyed`",
+        test: Test::Try(triggers::pairs),
+    },
+    Question {
+        name: "Do reads always show tombstones?",
+        trigger: "A read of siblings returns a tombstone.",
+        options: "`--tombstones`",
+        test: Test::Try(triggers::tombstones),
+    },
+    Question {
+        name: "Are contexts revisions, as in CouchDB?",
+        trigger: "A read of several siblings returns the context that a write has returned.",
+        options: "`--revisions`",
+        test: Test::Try(triggers::revisions),
+    },
+    Question {
+        name: "Does an empty `expected` require an absent key?",
+        trigger: "A put has an empty `expected`, and the file has no `cas`.",
+        options: "`--expects-absent`",
+        test: Test::Try(triggers::empty_expected),
+    },
+    Question {
+        name: "Is a word an outcome?",
+        trigger: "A write has an unknown status or result, or an error has words such as `not found` or `conflict`.",
+        options: "`--outcome`",
+        test: Test::Try(triggers::unknown_words),
+    },
+    Question {
+        name: "Has a rejected `cas` compared the value?",
+        trigger: "You declare an outcome as `rejected`, and a register's `cas` has failed.",
+        options: "`--outcome mismatch=…`, `--outcome failed=…`",
+        test: Test::Try(triggers::rejected_swaps),
+    },
+    Question {
+        name: "Which conventions does the store follow?",
+        trigger: "A built-in model reads an operation to which a [convention](../models/sequential.md#conventions) applies.",
+        options: "`--convention`",
+        test: Test::Try(triggers::conventions),
+    },
+    Question {
+        name: "Which of two meanings does a field have?",
+        trigger: "A built-in model reads a field such as `expected`, which may hold a value or a version.",
+        options: "`--field`, `--absent`",
+        test: Test::Try(triggers::two_meanings),
+    },
+    Question {
+        name: "Does another model apply?",
+        trigger: "The model was detected, or a register's operations have versions, or a counter's additions return numbers.",
+        options: "`--model`, `--object`",
+        test: Test::Try(triggers::other_model),
+    },
+    Question {
+        name: "Does an unused field have a role?",
+        trigger: "The name of the field is in the table below, and the object or model has that role.",
+        options: "`--field`",
+        test: Test::Try(triggers::named_fields),
+    },
+    Question {
+        name: "Does the detected model fit?",
+        trigger: "The model refuses the first operation of a key, or a violated lock has a lease.",
+        options: "`--model`",
+        test: Test::Withhold(gaps::unfit_model),
+    },
+    Question {
+        name: "Was anything left unchecked?",
+        trigger: "No value is ever written or read, or conditions, owners or replaced values could not be compared.",
+        options: "The report names them.",
+        test: Test::Withhold(gaps::unchecked),
+    },
+    Question {
+        name: "Does every field have a role?",
+        trigger: "You pass `--field` or `--function`, and another field has no role.",
+        options: "`--field ignore=PATH`",
+        test: Test::Withhold(gaps::fields_without_role),
+    },
+];
+
+/// Why the verdict on a foreign file cannot stand, by the first question that decides it.
+pub(super) fn first_doubt(reading: &Reading<'_>) -> Result<Option<String>, Error> {
+    if reading.judgement.source.is_none() || reading.judged().is_none() {
+        return Ok(None);
+    }
+    for question in &QUESTIONS {
+        let doubt = match question.test {
+            Test::Try(trigger) => try_answers(reading, trigger(reading))?,
+            Test::Withhold(reason) => reason(reading),
+        };
+        if doubt.is_some() {
+            return Ok(doubt);
+        }
+    }
+    Ok(None)
+}
+
+/// The choice between the first two answers that give different verdicts.
+fn try_answers(reading: &Reading<'_>, all: Vec<Answers>) -> Result<Option<String>, Error> {
+    for Answers { assumed, other } in all {
+        let Some(reversed) = reading.reversed_by(&other)? else {
+            continue;
+        };
+        if reading.is_violated() {
+            return Ok(Some(choice(reading, &assumed, &other)));
+        } else if reading.model.is_some() || is_understood(reading, &reversed)? {
+            return Ok(Some(choice(&reversed, &other, &assumed)));
+        }
+    }
+    Ok(None)
+}
+
+/// Whether a violation is due to fields that an object has left unused, and not to what a model assumes about the rest.
+fn is_understood(object: &Reading<'_>, violated: &Reading<'_>) -> Result<bool, Error> {
+    let mut answers = triggers::conventions(violated);
+    answers.extend(triggers::two_meanings(violated));
+    // Nobody has asked for this model, so the store may differ from it in two ways.
+    for (at, first) in answers.iter().enumerate() {
+        for second in &answers[at..] {
+            let flags = [&first.other[..], &second.other].concat();
+            if violated.reversed_by(&flags)?.is_some() {
+                return Ok(false);
+            }
+        }
+    }
+    if violated.options.model != Some(BuiltIn::Revisioned) {
+        return Ok(true);
+    }
+    let mut without = violated.options.clone();
+    without.fields.clone_from(&object.options.fields);
+    for name in object.unused() {
+        let ignored = FieldRole::new(Role::Ignore, name);
+        // Reads need their results.
+        without.fields.push(if is_result_field(name) {
+            ignored.only_for("put")
+        } else {
+            ignored
+        });
+    }
+    Ok(Reading::of(object.input, without).is_ok_and(|control| !control.is_violated()))
+}
+
+fn choice(violated: &Reading<'_>, its_flags: &[Flag], other_flags: &[Flag]) -> String {
+    // A violation under a detected model would raise a further question.
+    let mut its_flags = its_flags.to_vec();
+    if let Some((model, _)) = violated.model
+        && violated.options.model.is_none()
+        && !matches!(its_flags[..], [Flag::Model(_), ..])
+    {
+        its_flags.insert(0, Flag::Model(model));
+    }
+    let has_conflict = violated.model.is_some() && violated.options.declares_initial();
+    format!(
+        "violated with {} ({}), but not with {}; give one of the two{}",
+        typed(&its_flags),
+        violated.headline().unwrap_or_default(),
+        typed(other_flags),
+        if has_conflict {
+            "; a model takes no --initial or --preloaded"
+        } else {
+            ""
+        }
+    )
+}
+
+/// The questions and the names that raise them, as two Markdown tables.
+pub fn reference() -> [String; 2] {
+    let mut questions =
+        "| question | it arises if | settled by |\n| --- | --- | --- |\n".to_owned();
+    for row in &QUESTIONS {
+        let _ = writeln!(
+            questions,
+            "| {} | {} | {} |",
+            row.name, row.trigger, row.options
+        );
+    }
+    let mut names = "| names | they suggest |\n| --- | --- |\n".to_owned();
+    for (hint, list) in hints::NAMES {
+        let _ = writeln!(names, "| `{}` | {hint} |", list.replace(' ', "`, `"));
+    }
+    [questions, names]
+}

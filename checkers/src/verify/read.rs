@@ -1,0 +1,108 @@
+//! Decides who checks a file: an object, a built-in model, or the user's model.
+
+use super::{
+    Error, Input, Options, models, objects,
+    reading::{Reading, open},
+};
+use crate::{
+    format::{AnyHistory, read_recorded},
+    import::{
+        Remark, Role,
+        hints::Hint,
+        pipeline::{self, Read},
+    },
+};
+
+impl<'a> Reading<'a> {
+    /// Reads a file as the object that its functions show. A built-in model takes a file that no object understands.
+    pub(super) fn of(input: &'a dyn Input, options: Options<'a>) -> Result<Self, Error> {
+        if let Some(model) = options.own_model {
+            return models::check_own(input, model, options);
+        } else if let Some(model) = options.model {
+            let file = models::import(input, &options)?;
+            return models::check(input, model, options, file);
+        }
+        let (text, is_own) = open(input, &options)?;
+        if is_own {
+            refuse_options_of_foreign_files(&options)?;
+            let found = objects::check(&options, read_recorded(text)?)?;
+            return Ok(Self::new(input, options, found, None));
+        }
+        let known = (&options.known, options.choices);
+        let file = pipeline::read(text, &input.name(), known, &options.roles(), true);
+        let needs_model = file.is_err() || options.needs_model();
+        if options.allows_detection() && (needs_model || file.as_ref().is_ok_and(may_have_model)) {
+            match models::check_detected(input, &options) {
+                Some(result) if result.is_ok() || needs_model => return result,
+                _ => {}
+            }
+        }
+        let mut file = file?;
+        if needs_model {
+            return Err(Error::invalid(
+                "these fields and conventions are for a built-in model; add --model (there, --convention preloaded replaces --initial)",
+            ));
+        }
+        file.remarks.extend(unused_options(&options, &file.history));
+        let found = objects::check(&options, file.history)?;
+        Ok(Self {
+            remarks: file.remarks,
+            hints: file.hints,
+            ..Self::new(input, options, found, Some(file.source))
+        })
+    }
+}
+
+/// Whether an object could not read all of a file, or has left a condition or a version unused.
+fn may_have_model(file: &Read<AnyHistory>) -> bool {
+    use Role::{Condition, ExpectedLength, IfAbsent, Version};
+    let mut hints = file.hints.iter();
+    file.source.fault.is_some()
+        || hints.any(|(_, hint)| {
+            matches!(
+                hint,
+                Hint::Role(Condition | ExpectedLength | IfAbsent | Version)
+            )
+        })
+}
+
+/// Refuses the options for what a file in sibcheck's own format declares itself.
+fn refuse_options_of_foreign_files(options: &Options<'_>) -> Result<(), Error> {
+    let initial = "the initial value of its registers";
+    let flags = [
+        (options.preloaded, initial, "--preloaded"),
+        (options.known.initial.is_some(), initial, "--initial"),
+        (
+            options.absent.is_some(),
+            "which value is absent",
+            "--absent",
+        ),
+        (options.known.object.is_some(), "its data type", "--object"),
+    ];
+    match flags.iter().find(|(is_given, ..)| *is_given) {
+        Some((_, what, flag)) => Err(Error::invalid(format!(
+            "the file already declares {what}; leave {flag} out"
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// The remarks on flags that need registers.
+fn unused_options(options: &Options<'_>, history: &AnyHistory) -> Vec<Remark> {
+    if matches!(history, AnyHistory::Registers(_)) {
+        return Vec::new();
+    }
+    let flags = [
+        ("--preloaded", options.preloaded),
+        ("--absent", options.absent.is_some()),
+    ];
+    let given = flags.into_iter().filter(|(_, is_given)| *is_given);
+    let remark = |(flag, _)| {
+        Remark::new(
+            "unused_option",
+            "ignored",
+            format!("{flag} applies only to registers"),
+        )
+    };
+    given.map(remark).collect()
+}

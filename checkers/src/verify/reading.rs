@@ -1,0 +1,133 @@
+//! A file that was read and checked under one set of options.
+
+use std::io::{BufRead, BufReader};
+
+use super::{Error, Found, Input, Judgement, Options, Source};
+use crate::{
+    AnyJudged, Outcome,
+    import::{
+        self, Format, Remark,
+        hints::{Hint, Hints},
+    },
+    models::{BuiltIn, Checked},
+};
+
+/// The verdict on a file, and all that questions need to know about it.
+pub(super) struct Reading<'a> {
+    pub(super) input: &'a dyn Input,
+    pub(super) options: Options<'a>,
+    pub(super) judgement: Judgement,
+    pub(super) remarks: Vec<Remark>,
+    pub(super) hints: Hints,
+    /// The built-in model, if one has checked the file.
+    pub(super) model: Option<(BuiltIn, Checked)>,
+}
+
+/// The decoded text of a file, and whether it is in sibcheck's own format.
+pub(super) fn open<'a>(
+    input: &'a dyn Input,
+    options: &Options<'_>,
+) -> Result<(Box<dyn BufRead + 'a>, bool), Error> {
+    let mut text = import::open(BufReader::new(input.open()?))?;
+    let beginning = text.fill_buf()?;
+    let is_own = beginning.is_empty() || Format::detect(beginning) == Some(Format::Sibcheck);
+    Ok((text, is_own && options.fields.is_empty()))
+}
+
+impl<'a> Reading<'a> {
+    pub(super) fn new(
+        input: &'a dyn Input,
+        options: Options<'a>,
+        found: Found,
+        source: Option<Source>,
+    ) -> Self {
+        Self {
+            input,
+            options,
+            judgement: Judgement { found, source },
+            remarks: Vec::new(),
+            hints: Hints::default(),
+            model: None,
+        }
+    }
+
+    /// The history with its verdict, unless all claims were checked.
+    pub(super) fn judged(&self) -> Option<&dyn AnyJudged> {
+        match &self.judgement.found {
+            Found::Judged(judged) => Some(&**judged),
+            _ => None,
+        }
+    }
+
+    /// The name of the object, such as `register`.
+    pub(super) fn object(&self) -> &'static str {
+        self.judged().map_or("", AnyJudged::object)
+    }
+
+    pub(super) fn is_valid(&self) -> bool {
+        self.judgement.found.outcome() == Outcome::Valid
+    }
+
+    pub(super) fn is_violated(&self) -> bool {
+        self.judgement.found.outcome() == Outcome::Violated
+    }
+
+    /// The sentence of its main violation.
+    pub(super) fn headline(&self) -> Option<String> {
+        let judged = self.judged()?;
+        let sentence = judged
+            .violations()
+            .get(judged.lead())?
+            .explanation()
+            .to_string();
+        Some(sentence.trim_end_matches('.').to_owned())
+    }
+
+    /// The line up to which the file was read.
+    pub(super) fn last_line(&self) -> u64 {
+        let source = self.judgement.source.as_ref();
+        let fault = source.and_then(|source| source.fault.as_ref());
+        fault.map_or(u64::MAX, |fault| fault.line)
+    }
+
+    /// The first remark of a kind.
+    pub(super) fn remark(&self, kind: &str) -> Option<&Remark> {
+        self.remarks.iter().find(|remark| remark.kind == kind)
+    }
+
+    /// The names of the fields that it has not used.
+    pub(super) fn unused(&self) -> Vec<&str> {
+        let names = self.remarks.iter().flat_map(|remark| &remark.unused);
+        names.map(String::as_str).collect()
+    }
+
+    /// The paths of the unused fields whose names suggest a role, unless the user has given them one.
+    pub(super) fn named(&self, wanted: Hint) -> Vec<&str> {
+        let hinted = self.hints.iter().filter(|(_, hint)| *hint == wanted);
+        let mut paths: Vec<_> = hinted.map(|(path, _)| path).collect();
+        if self.model.is_some() {
+            // A model has the name of the result before those of its members.
+            let is_hinted = |path: &&str| {
+                paths.contains(path)
+                    || path
+                        .split_once('.')
+                        .is_some_and(|(_, rest)| paths.contains(&rest))
+            };
+            paths = self.unused().into_iter().filter(is_hinted).collect();
+        }
+        let fields = &self.options.fields;
+        paths.retain(|path| !fields.iter().any(|field| field.covers(path)));
+        paths
+    }
+
+    /// Whether the file has more to remark on than fields that are simply ignored.
+    pub(super) fn may_raise_questions(&self) -> bool {
+        self.options.describes_file()
+            || self.hints.iter().next().is_some()
+            || self.unused().contains(&Remark::SUMS)
+            || self
+                .remarks
+                .iter()
+                .any(|remark| remark.kind != Remark::UNUSED_FIELDS)
+    }
+}
