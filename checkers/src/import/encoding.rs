@@ -11,7 +11,7 @@ use sibcheck_checkers_core::bounded;
 
 use super::{
     ImportError,
-    wrapped::{self, OWN},
+    wrapped::{self, IsOperation, OWN},
 };
 
 /// How much of a file is examined to detect its encoding and format.
@@ -37,7 +37,37 @@ const PACKED: [(&[u8], &str, &str); 5] = [
 /// # Errors
 ///
 /// When reading fails, or the file has another compression.
-pub fn open<'r>(mut reader: impl BufRead + 'r) -> Result<Box<dyn BufRead + 'r>, ImportError> {
+pub fn open<'r>(reader: impl BufRead + 'r) -> Result<Box<dyn BufRead + 'r>, ImportError> {
+    open_with(reader, &|_| false)
+}
+
+/// The same as [`open`], which also finds a list of the operations that the user has described within an object.
+pub(super) fn open_with<'r>(
+    reader: impl BufRead + 'r,
+    is_described: IsOperation<'_>,
+) -> Result<Box<dyn BufRead + 'r>, ImportError> {
+    let io = |source| ImportError::Io { line: 1, source };
+    let mut reader = decode(reader)?;
+    let mut head = head(&mut reader)?;
+    let tests: [IsOperation<'_>; 2] = [is_described, &wrapped::has_usual_names];
+    if let Some(test) = tests
+        .into_iter()
+        .find(|test| wrapped::is_wrapped(&head, test))
+    {
+        bounded::read_whole(&mut reader, &mut head).map_err(io)?;
+        head = wrapped::unwrap(&head, test)?;
+    }
+    if spans_lines(&head) {
+        bounded::read_whole(&mut reader, &mut head).map_err(io)?;
+        head = on_lines(&head);
+    }
+    Ok(Box::new(Cursor::new(head).chain(reader)))
+}
+
+/// The text of a file as UTF-8, with its values as they stand.
+pub(crate) fn decode<'r>(
+    mut reader: impl BufRead + 'r,
+) -> Result<Box<dyn BufRead + 'r>, ImportError> {
     let head = head(&mut reader)?;
     #[cfg(feature = "foreign-formats")]
     if head.starts_with(GZIP) {
@@ -74,14 +104,6 @@ fn text<'r>(mut reader: impl BufRead + 'r) -> Result<Box<dyn BufRead + 'r>, Impo
         head = from_utf16(&head[2..], unit).map_err(io)?;
     } else if head.starts_with(b"\xef\xbb\xbf") {
         head.drain(..3);
-    }
-    if wrapped::is_wrapped(&head) {
-        bounded::read_whole(&mut reader, &mut head).map_err(io)?;
-        head = wrapped::unwrap(&head)?;
-    }
-    if spans_lines(&head) {
-        bounded::read_whole(&mut reader, &mut head).map_err(io)?;
-        head = on_lines(&head);
     }
     Ok(Box::new(Cursor::new(head).chain(reader)))
 }

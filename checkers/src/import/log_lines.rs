@@ -67,10 +67,27 @@ fn is_process(word: &[u8]) -> bool {
     word.starts_with(b":") || digits()
 }
 
+/// The last word of a line that ends in the number of a client and a keyword, as one does that was cut before its function.
+fn beginning_of_event(line: &[u8]) -> Option<&str> {
+    let mut words = str::from_utf8(line).ok()?.split_ascii_whitespace().rev();
+    let kind = words.next().filter(|kind| {
+        [":invoke", ":ok", ":fail", ":info"]
+            .iter()
+            .any(|whole| whole.starts_with(kind))
+    })?;
+    words.next()?.parse::<u64>().ok().map(|_| kind)
+}
+
 /// Scans a line. Those without an event are counted.
 pub(super) fn scan(batch: &mut Batch, text: &[u8], fields: &mut Fields) {
     let line = batch.line;
     let Some(words) = words(text).filter(|[process, ..]| !process.starts_with(b":")) else {
+        if !text.ends_with(b"\n")
+            && let Some(fault) =
+                beginning_of_event(text).and_then(|kind| cut_off(line, "", kind, None))
+        {
+            return batch.fault(fault);
+        }
         batch.extras.skipped += u64::from(!text.trim_ascii().is_empty());
         return;
     };

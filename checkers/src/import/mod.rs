@@ -34,7 +34,7 @@ mod conditions;
 mod declared_event;
 mod described;
 mod edn;
-mod encoding;
+pub(crate) mod encoding;
 pub(crate) mod event;
 mod finals;
 pub(crate) mod function_names;
@@ -54,6 +54,7 @@ pub(crate) mod numbering;
 mod object;
 pub(crate) mod outcome;
 pub(crate) mod outcome_words;
+pub(crate) mod paired;
 mod pairing;
 pub(crate) mod pipeline;
 mod plain;
@@ -64,7 +65,7 @@ pub(crate) mod rejections;
 mod replaced;
 pub(crate) mod roles;
 mod scan;
-mod sessions;
+pub(crate) mod sessions;
 mod siblings;
 mod spelling;
 mod table;
@@ -296,7 +297,9 @@ pub struct Verbatim {
 ///
 /// When reading fails, the format is unknown, or not even the first operation can be read.
 pub fn import_verbatim(reader: impl BufRead, known: &Known) -> Result<Verbatim, ImportError> {
-    let file = pipeline::read_verbatim(open(reader)?, known, &[])?;
+    let mut paired = paired::Paired::new(true, &[]);
+    paired.add_text(open(reader)?)?;
+    let file = pipeline::keep_verbatim(paired, known)?;
     Ok(Verbatim {
         format: file.source.format,
         history: file.history,
@@ -443,7 +446,7 @@ pub fn import_with_choices(
     known: &Known,
     choices: Choices,
 ) -> Result<(Imported, Vec<Remark>), ImportError> {
-    let file = pipeline::read(open(reader)?, origin, (known, choices), &[], true)?;
+    let file = pipeline::read(open(reader)?, origin, (known, choices), true)?;
     let imported = Imported {
         format: file.source.format,
         history: file.history,
@@ -471,13 +474,7 @@ pub fn import_knowing(
     origin: &str,
     known: &Known,
 ) -> Result<Import, ImportError> {
-    let imported = pipeline::read(
-        open(reader)?,
-        origin,
-        (known, Choices::default()),
-        &[],
-        false,
-    )?;
+    let imported = pipeline::read(open(reader)?, origin, (known, Choices::default()), false)?;
     let content = match imported.history {
         AnyHistory::Registers(history) => Content::Registers(history),
         AnyHistory::Siblings(history) => Content::Siblings(history),

@@ -32,8 +32,8 @@ impl Kind {
     /// The type of an event, given its field for that.
     pub(super) fn of_event(said: Raw<'_>) -> Option<Self> {
         Self::of(said).or_else(|| match &*plain(said.0) {
-            "request" | "call" | "enter" | "start" | "begin" => Some(Self::Invoke),
-            "response" | "return" | "exit" => Some(Self::Ok),
+            "invocation" | "request" | "call" | "enter" | "start" | "begin" => Some(Self::Invoke),
+            "completion" | "response" | "return" | "exit" => Some(Self::Ok),
             _ => None,
         })
     }

@@ -1,32 +1,28 @@
-//! Takes a file through the steps of an import.
+//! Takes paired operations through the last steps of an import, up to their history.
 
-use std::{io::BufRead, sync::Arc};
+use std::io::BufRead;
 
 use serde_json::Value as Json;
-use sibcheck_checkers_core::{bounded, numbers::make_numbers_exact};
+use sibcheck_checkers_core::numbers::make_numbers_exact;
 
 use super::{
     Choices, Fault, Format, ImportError, Known, Note, Remark,
     absent::make_absent,
-    batch::{Batch, Extras, Syntax},
     calls,
     columns::Column,
     conditions,
     event::malformed,
     hints::Hints,
-    json, keys,
-    layout::Layout,
-    object::{Functions, Object, lacks_values},
+    keys,
+    object::{Object, lacks_values},
     outcome_words::is_result_field,
+    paired::Paired,
     pairing::Operations,
-    plain::{self, HeaderLine, Numbers},
+    plain::{HeaderLine, Numbers},
     records, registers,
     replaced::{self, Swaps},
     roles::{FieldRole, Role},
-    scan::scan,
-    sessions, siblings,
-    table::Table,
-    transactions, verbatim, word_remarks,
+    sessions, siblings, transactions, verbatim, word_remarks,
 };
 use crate::{
     calls::Model, format::AnyHistory, history::Tombstones, registers::history::History, sequential,
@@ -124,79 +120,7 @@ impl<'s> Settings<'s> {
     }
 }
 
-/// A file after the first two steps.
-#[derive(Default)]
-struct Paired {
-    header: Option<HeaderLine>,
-    operations: Operations,
-    functions: Functions,
-    extras: Extras,
-}
-
 impl Paired {
-    fn read(
-        mut reader: impl BufRead,
-        format: Format,
-        layout: &Arc<Layout>,
-    ) -> Result<Self, ImportError> {
-        let io = |source| ImportError::Io { line: 1, source };
-        let (mut paired, mut lines) = (Self::default(), 0);
-        let beginning = reader.fill_buf().map_err(io)?;
-        let is_json = matches!(beginning.trim_ascii_start().first(), Some(b'{' | b'['));
-        let syntax = match format {
-            Format::JepsenEdn => Syntax::Edn,
-            Format::JepsenLog => Syntax::Log,
-            _ => json::syntax(beginning),
-        };
-        if format == Format::Records
-            && !is_json
-            && let Some(table) = Table::find(beginning, layout)
-        {
-            let mut text = Vec::new();
-            bounded::read_whole(&mut reader, &mut text).map_err(io)?;
-            table.scan(&text, layout, |batch| paired.take(batch))?;
-            layout.check_declared()?;
-            return Ok(paired);
-        }
-        let start = json::between(beginning);
-        if let Some(object) =
-            json::first_object(&beginning[start..]).filter(|_| format == Format::Plain)
-            && let Some(header) = plain::header(object)
-        {
-            let end = start + object.len();
-            lines = memchr::memchr_iter(b'\n', &beginning[..end]).count() as u64;
-            paired.header = Some(header.map_err(|problem| malformed(lines + 1, problem))?);
-            reader.consume(end);
-        }
-        scan(
-            (reader, lines),
-            (syntax, format == Format::Records, layout),
-            |batch| paired.take(batch),
-        )?;
-        layout.check_declared()?;
-        Ok(paired)
-    }
-
-    fn take(&mut self, batch: Batch) -> Result<(), ImportError> {
-        self.operations.are_records |= batch.of_records;
-        self.operations.has_keywords |= batch.of_records || batch.is_edn();
-        self.extras.add(&batch.extras);
-        for event in batch.events {
-            match event {
-                // A single operation of another object makes every verdict wrong, also after a fault.
-                Ok(event) => {
-                    self.functions.add(&event);
-                    self.operations.push(event);
-                }
-                Err(ImportError::Fault(fault)) => {
-                    self.operations.fault.get_or_insert(fault);
-                }
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(())
-    }
-
     /// The format that reports name. Records may also be EDN.
     const fn format(&self, detected: Format) -> Format {
         if self.operations.are_records {
@@ -209,13 +133,15 @@ impl Paired {
     /// Applies results, conditions and replaced values, and interprets the operations as those of registers.
     fn registers(
         &mut self,
-        layout: &Layout,
         settings: &Settings<'_>,
         expects_absent: Option<bool>,
         remarks: &mut Vec<Remark>,
     ) -> Result<(History, Vec<Note>), ImportError> {
         let Self {
-            operations, extras, ..
+            operations,
+            extras,
+            layout,
+            ..
         } = self;
         if records::settle_results(operations) {
             extras
@@ -273,12 +199,11 @@ impl Paired {
     }
 }
 
-/// Imports a text that [`super::open`] has decoded. Without `any_object` it has to be about registers or siblings.
-pub(crate) fn read(
+/// Imports a text by the documented names. Without `any_object` it has to be about registers or siblings.
+pub(super) fn read(
     mut reader: impl BufRead,
     origin: &str,
     (known, choices): (&Known, Choices),
-    declared: &[FieldRole],
     any_object: bool,
 ) -> Result<Read<AnyHistory>, ImportError> {
     let beginning = reader
@@ -287,9 +212,20 @@ pub(crate) fn read(
     if let Some(syntax) = sessions::Syntax::detect(beginning).filter(|_| any_object) {
         return read_sessions(reader, syntax, origin, known);
     }
-    let layout = Arc::new(Layout::new(false, declared));
-    let mut format = detect(beginning, &layout)?;
-    let mut paired = Paired::read(reader, format, &layout)?;
+    let mut paired = Paired::new(false, &[]);
+    paired.add_text(reader)?;
+    interpret(paired, origin, (known, choices), any_object)
+}
+
+/// Decides the object of some operations, and interprets their values.
+pub(crate) fn interpret(
+    mut paired: Paired,
+    origin: &str,
+    (known, choices): (&Known, Choices),
+    any_object: bool,
+) -> Result<Read<AnyHistory>, ImportError> {
+    paired.layout.check_declared()?;
+    let mut format = paired.detected;
     let header = paired.header.take();
     let named = Object::named(
         known.object.filter(|_| any_object),
@@ -327,12 +263,11 @@ pub(crate) fn read(
         .map_err(|error| paired.extras.in_own_words(error))?;
     let mut notes = order(operations, format)?;
     let mut remarks = Vec::from_iter(records::no_read_values(operations));
-    remarks.extend(word_remarks::remarks(operations, declared));
+    remarks.extend(word_remarks::remarks(operations, &paired.layout));
     let (history, is_empty) = match object {
         Object::Registers => {
             let expects_absent = choices.expects_absent;
-            let (history, more) =
-                paired.registers(&layout, &settings, expects_absent, &mut remarks)?;
+            let (history, more) = paired.registers(&settings, expects_absent, &mut remarks)?;
             notes.extend(more);
             let is_empty = history.operations.is_empty();
             (AnyHistory::Registers(history), is_empty)
@@ -381,31 +316,26 @@ pub(crate) fn read(
     })
 }
 
-/// Imports a decoded text without interpreting its operations.
-pub(crate) fn read_verbatim(
-    mut reader: impl BufRead,
+/// The history of some operations that only a model interprets.
+pub(crate) fn keep_verbatim(
+    mut paired: Paired,
     known: &Known,
-    declared: &[FieldRole],
 ) -> Result<Read<sequential::History>, ImportError> {
-    let beginning = reader
-        .fill_buf()
-        .map_err(|source| ImportError::Io { line: 1, source })?;
-    let layout = Arc::new(Layout::new(true, declared));
-    let format = detect(beginning, &layout)?;
-    let mut paired = Paired::read(reader, format, &layout)?;
+    paired.layout.check_declared()?;
     if paired.operations.list.is_empty() {
         return Err(nothing(&mut paired.operations).into());
     } else if paired.operations.are_records {
         demand_ends(&paired)?;
     }
-    let format = paired.format(format);
+    let format = paired.format(paired.detected);
     let Paired {
         mut operations,
         extras,
+        layout,
         ..
     } = paired;
     let mut notes = order(&mut operations, format)?;
-    let remarks = word_remarks::remarks(&operations, declared);
+    let remarks = word_remarks::remarks(&operations, &layout);
     let are_pairs = known.options.keyed.unwrap_or(extras.tuples);
     let history = verbatim::interpret(&mut operations, are_pairs);
     notes.extend(are_pairs.then_some(Note::Keyed));
@@ -427,7 +357,7 @@ pub(crate) fn read_verbatim(
 }
 
 /// Imports transactions that are listed by session.
-fn read_sessions(
+pub(crate) fn read_sessions(
     reader: impl BufRead,
     syntax: sessions::Syntax,
     origin: &str,
@@ -487,46 +417,4 @@ fn demand_ends(paired: &Paired) -> Result<(), Fault> {
             .to_owned(),
         remedy: records::REMEDY,
     })
-}
-
-/// The format of a file, whose fields may show it only in the roles that the user gives them.
-fn detect(beginning: &[u8], layout: &Layout) -> Result<Format, ImportError> {
-    let of_json = || {
-        let mut first = layout.fields();
-        first
-            .read_json(json::first_object(&beginning[json::between(beginning)..])?)
-            .ok()?;
-        let first = layout.rewritten(&first)?;
-        records::is_record(&first)
-            .then_some(Format::Records)
-            .or(records::is_event(&first).then_some(Format::Plain))
-    };
-    of_json()
-        .or(Format::detect(beginning).filter(|format| *format != Format::Sibcheck))
-        .or_else(|| {
-            Table::find(beginning, layout)
-                .filter(|_| !beginning.starts_with(b"{"))
-                .map(|_| Format::Records)
-        })
-        .ok_or_else(|| unrecognised(beginning))
-}
-
-fn unrecognised(beginning: &[u8]) -> ImportError {
-    if memchr::memmem::find(beginning, b"] jepsen.").is_some() {
-        return ImportError::NoHistory {
-            found: "a log of Jepsen without an operation in its first megabyte".to_owned(),
-            remedy: "give the history.edn beside it, if the test made any operations".to_owned(),
-        };
-    }
-    let line = beginning.split(|byte| *byte == b'\n').next();
-    let text: String = String::from_utf8_lossy(line.unwrap_or_default())
-        .chars()
-        .take(60)
-        .collect();
-    let found = if text.is_empty() {
-        "an empty line".to_owned()
-    } else {
-        format!("{text:?}")
-    };
-    ImportError::Unrecognised { found }
 }

@@ -26,14 +26,17 @@ use super::{
 };
 use crate::{history::Status, outside::Outside};
 
-pub(super) const REMEDY: &str = "record for each operation its client, what it did, its key and value, and the times of its start and its end; --field start=NAME and the like name other fields, and separate events have a type such as invoke or ok";
+pub(super) const REMEDY: &str = "record for each operation its client, what it did, its key and value, and the times of its start and its end; separate events have a type such as invoke or ok";
 
 /// True for the fields of an object that records a whole operation.
 pub(super) fn is_record(fields: &Fields) -> bool {
     let has = |column| fields.columns().has(column);
     // The input of Porcupine's operations names the function.
     let input = fields.get(Column::Value).is_some_and(Raw::is_object);
-    (has(Column::Function) || input || has_steps(fields))
+    // A number names a function once the user says which.
+    let is_function = |name| matches!(Column::named(name), Some((Column::Function, _)));
+    let is_numbered = || !has(Column::Type) && fields.others().any(|(name, _)| is_function(name));
+    (has(Column::Function) || is_numbered() || input || has_steps(fields))
         && (has(Column::Start) || has(Column::End))
         && !is_event(fields)
 }
@@ -56,6 +59,14 @@ pub(super) fn settle_function(fields: &mut Fields) {
     }
 }
 
+/// Whether the input of one of Porcupine's operations has the members of etcd's requests.
+pub(super) fn is_request_of_etcd(input: Raw<'_>) -> bool {
+    input.field("Type").is_some()
+        && ["Range", "Txn", "LeaseGrant"]
+            .iter()
+            .any(|name| input.field(name).is_some())
+}
+
 /// The invocation of a record, and its completion unless it has no end.
 pub(super) fn events(
     line: u64,
@@ -67,26 +78,20 @@ pub(super) fn events(
         remedy: REMEDY,
     };
     settle_function(fields);
-    let has_input = fields.spelling(Column::Value) == Some("input");
-    let is_nested = unpack(fields) && has_input;
+    if fields.get(Column::Value).is_some_and(is_request_of_etcd)
+        && !fields.columns().has(Column::Function)
+    {
+        return Err(ImportError::NoHistory { found: "a list of operations as etcd's robustness tests report them".to_owned(),
+ remedy: "turn each into an invocation and a completion with --map; docs/guide/histories.md has examples".to_owned() });
+    }
+    unpack(fields);
+    settle_function(fields);
     let client = fields
         .given(Column::Client)
         .map(|client| Key::of(client, true).name);
-    let invocation = Event::common(line, Kind::Invoke, client.unwrap_or_default(), fields);
-    if is_nested
-        && !matches!(invocation, Err(ImportError::OtherObject { .. }))
-        && !invocation
-            .as_ref()
-            .is_ok_and(|event| event.function.is_some())
-    {
-        return Err(ImportError::NoHistory {
-            found: "a list of operations as etcd's robustness tests report them".to_owned(),
-            remedy: "write each as an invocation and a completion, in the order of Call and Return; docs/reference/foreign-formats.md has the fields".to_owned(),
-        });
-    }
-    let mut invocation = invocation?;
+    let mut invocation = Event::common(line, Kind::Invoke, client.unwrap_or_default(), fields)?;
     let missing = || {
-        fault("expected what the operation did, such as read or write (--field function=PATH names it)".to_owned())
+        fault("expected what the operation did, such as read or write (--field function=PATH names its field, and --function get=0 a number)".to_owned())
     };
     let function = invocation.function.ok_or_else(missing)?;
     let (start, end) = span(fields).map_err(fault)?;
@@ -254,8 +259,8 @@ pub(super) fn settle_results(operations: &mut Operations) -> bool {
 }
 
 /// Takes the fields of an operation out of an object for its input, and the value out of one for its output, as Porcupine
-/// has them. Returns whether the input was one.
-fn unpack(fields: &mut Fields) -> bool {
+/// has them.
+fn unpack(fields: &mut Fields) {
     if fields.get(Column::Output).is_some_and(Raw::is_object) {
         unpack_output(fields);
     }
@@ -267,7 +272,6 @@ fn unpack(fields: &mut Fields) -> bool {
             fields.add(&name, value);
         }
     }
-    is_nested
 }
 
 /// Replaces an output by the value, the status and the error in it, unless it is a value itself.

@@ -17,7 +17,7 @@ use crate::{
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Syntax {
+pub(crate) enum Syntax {
     Plume,
     Awdit,
     Dbcop,
@@ -77,7 +77,7 @@ fn dbcop_step(word: &str) -> Option<Step<'_>> {
 
 impl Syntax {
     /// The syntax of a file, from its first line.
-    pub(super) fn detect(beginning: &[u8]) -> Option<Self> {
+    pub(crate) fn detect(beginning: &[u8]) -> Option<Self> {
         let text: Cow<'_, str> =
             String::from_utf8_lossy(&beginning[..beginning.len().min(1 << 12)]);
         let (_, line) = lines(&text).next()?;

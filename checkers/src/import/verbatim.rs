@@ -152,7 +152,10 @@ pub(super) fn events(
         input.map(|input| Box::new([input, nested_output.unwrap_or(Raw::NULL)].map(Fields::of)));
     let mut response = fields;
     if let Some([request, inner]) = nested.as_deref() {
-        function = request.get(Column::Function);
+        let of_type = request
+            .get(Column::Type)
+            .filter(|_| !input.is_some_and(records::is_request_of_etcd));
+        function = request.get(Column::Function).or(of_type);
         key = key.or(request.get(Column::Key));
         value = request.get(Column::Value);
         output = inner

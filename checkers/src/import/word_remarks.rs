@@ -3,7 +3,9 @@
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
-    FieldRole, OtherRoles, OutcomeWord, Remark, Role, outcome,
+    FieldRole, OtherRoles, OutcomeWord, Remark, Role,
+    layout::Layout,
+    outcome,
     outcome_words::is_result_field,
     pairing::{Operation, Operations},
     words::{Counts, MAX_WORDS, Meaning},
@@ -11,7 +13,7 @@ use super::{
 use crate::{outside::Outside, shown};
 
 /// A remark for each word that the user has not declared.
-pub(super) fn remarks(all: &Operations, declared: &[FieldRole]) -> Vec<Remark> {
+pub(super) fn remarks(all: &Operations, layout: &Layout) -> Vec<Remark> {
     let mut remarks = Vec::new();
     for ((path, meaning), texts) in &all.words.0 {
         let is_of_success = meaning.is_of_success();
@@ -24,12 +26,12 @@ pub(super) fn remarks(all: &Operations, declared: &[FieldRole]) -> Vec<Remark> {
         } else {
             MAX_WORDS
         };
-        if is_of_success && texts.len() > max_words || declared.iter().any(has_role) {
+        if is_of_success && texts.len() > max_words || layout.declared().any(has_role) {
             continue;
         }
         let is_result = is_result_field(path) || path == "value";
-        let path = path_in_file(path, declared);
-        let outcomes = declared.iter().filter_map(FieldRole::outcome);
+        let path = path_in_file(path, layout);
+        let outcomes = layout.declared().filter_map(FieldRole::outcome);
         let outcomes: Vec<_> = outcomes.filter(|word| word.is_at(path)).collect();
         for (text, counts) in texts {
             let json = serde_json::json!(text).to_string();
@@ -46,9 +48,9 @@ pub(super) fn remarks(all: &Operations, declared: &[FieldRole]) -> Vec<Remark> {
 }
 
 /// The path of a field in its file. The import has renamed a declared status or output.
-fn path_in_file<'p>(name: &'p str, declared: &'p [FieldRole]) -> &'p str {
+fn path_in_file<'p>(name: &'p str, layout: &'p Layout) -> &'p str {
     let role = name.parse().ok();
-    let path = declared.iter().find_map(|field| field.path_with(role?));
+    let path = layout.declared().find_map(|field| field.path_with(role?));
     path.unwrap_or(name)
 }
 

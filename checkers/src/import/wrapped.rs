@@ -11,6 +11,9 @@ use crate::outside::Outside;
 /// The first field of this project's own histories.
 pub(super) const OWN: &[u8] = b"\"sibcheck_history\"";
 
+/// Tells whether a JSON object is an operation or an event.
+pub(super) type IsOperation<'f> = &'f dyn Fn(&str) -> bool;
+
 /// A member of the object that a text begins with.
 struct Member {
     name: String,
@@ -42,32 +45,37 @@ fn members(text: &[u8]) -> impl Iterator<Item = Member> + '_ {
 }
 
 /// Whether a text begins with an object that holds a list of operations, and is no file of this project.
-pub(super) fn is_wrapped(text: &[u8]) -> bool {
+pub(super) fn is_wrapped(text: &[u8], is_operation: IsOperation<'_>) -> bool {
     let text = text.trim_ascii_start();
     let mut members = members(text).take_while(|member| !member.name.starts_with("sibcheck_"));
     // The first of several objects is an operation, which may have a list as its value.
     let has_next = || end(text).is_some_and(|end| text[end..].trim_ascii_start().starts_with(b"{"));
-    text.starts_with(b"{") && members.any(|member| is_list(&text[member.value])) && !has_next()
+    text.starts_with(b"{")
+        && members.any(|member| is_list(&text[member.value], is_operation))
+        && !has_next()
 }
 
 /// Whether a value is a list of operations or events.
-fn is_list(value: &[u8]) -> bool {
+fn is_list(value: &[u8], is_operation: IsOperation<'_>) -> bool {
     let Some(list) = value.strip_prefix(b"[") else {
         return false;
     };
     let first = list.trim_ascii_start();
-    let is_object = first.starts_with(b"{") && first_object(first).is_some();
-    is_object
-        && (Format::of_object(first) != Format::Sibcheck
-            || first[1..].trim_ascii_start().starts_with(OWN))
+    first_object(first).is_some_and(is_operation)
+}
+
+/// Whether an object is an operation or an event by the documented names.
+pub(super) fn has_usual_names(object: &str) -> bool {
+    let object = object.as_bytes();
+    Format::of_object(object) != Format::Sibcheck || object[1..].trim_ascii_start().starts_with(OWN)
 }
 
 /// The list alone, on the lines where it stands.
-pub(super) fn unwrap(text: &[u8]) -> Result<Vec<u8>, ImportError> {
+pub(super) fn unwrap(text: &[u8], is_operation: IsOperation<'_>) -> Result<Vec<u8>, ImportError> {
     let start = text.len() - text.trim_ascii_start().len();
     let object = &text[start..];
     let lists: Vec<_> = members(object)
-        .filter(|member| is_list(&object[member.value.clone()]))
+        .filter(|member| is_list(&object[member.value.clone()], is_operation))
         .collect();
     let [list] = &lists[..] else {
         let names = lists

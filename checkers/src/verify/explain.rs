@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::reading::{Reading, open};
+use super::{files::read_verbatim, reading::Reading};
 use crate::{
     history::{OpId, Status},
-    import::{Remark, pipeline::read_verbatim},
+    import::Remark,
     models::explain_fields,
 };
 
@@ -14,10 +14,12 @@ const MAX_SHOWN: usize = 30;
 
 /// The role of each field, and the first operation with each function and status.
 pub(super) fn explain(reading: &Reading<'_>) -> Vec<Remark> {
-    let options = &reading.options;
+    let mut options = reading.options.clone();
+    // A declared outcome would show as a field of its own.
+    options.outcomes.clear();
     let mut remarks = Vec::new();
-    if let Ok((text, _)) = open(reading.input, options)
-        && let Ok(file) = read_verbatim(text, &options.known, &options.fields)
+    if reading.judgement.source.is_some()
+        && let Ok(file) = read_verbatim(reading.input, &options)
     {
         remarks = explain_fields(&file.history, &options.fields, &reading.unused());
     }

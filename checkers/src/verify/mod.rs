@@ -6,6 +6,7 @@
 mod answers;
 mod claimed;
 mod explain;
+mod files;
 mod models;
 mod objects;
 mod options;

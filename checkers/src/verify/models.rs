@@ -1,18 +1,10 @@
 //! Checks a history against a sequential model: a built-in one, or the user's own.
 
-use super::{
-    Error, Found, Input, Options, OwnModel,
-    reading::{Reading, open},
-};
+use super::{Error, Found, Input, Options, OwnModel, files, reading::Reading};
 use crate::{
     Claim,
-    format::{AnyHistory, read_recorded},
     history::Status,
-    import::{
-        Format, OutcomeWord, Remark, Role,
-        pipeline::{Read, read_verbatim},
-        write_registers,
-    },
+    import::{Format, OutcomeWord, Remark, Role, pipeline::Read},
     models::{self, BuiltIn, Checked, Convention},
     outside::Outside,
     sequential::History,
@@ -26,18 +18,7 @@ pub(super) fn import(input: &dyn Input, options: &Options<'_>) -> Result<Read<Hi
             "a model is checked for linearizability; leave --claim out",
         ));
     }
-    let (text, is_own) = open(input, options)?;
-    if !is_own {
-        return Ok(read_verbatim(text, &options.known, &options.roles())?);
-    }
-    let AnyHistory::Registers(history) = read_recorded(text)? else {
-        return Err(Error::invalid(
-            "of sibcheck's own histories, only those of registers take a model; leave --model out",
-        ));
-    };
-    let mut events = Vec::new();
-    write_registers(&history, &mut events)?;
-    Ok(read_verbatim(&events[..], &options.known, &[])?)
+    files::read_verbatim(input, options)
 }
 
 /// Checks a file against the built-in model that it shows, if there is one.

@@ -1,16 +1,14 @@
 //! Decides who checks a file: an object, a built-in model, or the user's model.
 
 use super::{
-    Error, Input, Options, models, objects,
-    reading::{Reading, open},
+    Error, Input, Options,
+    files::{self, Content},
+    models, objects,
+    reading::Reading,
 };
 use crate::{
-    format::{AnyHistory, read_recorded},
-    import::{
-        Remark, Role,
-        hints::Hint,
-        pipeline::{self, Read},
-    },
+    format::AnyHistory,
+    import::{Remark, Role, hints::Hint, pipeline::Read},
 };
 
 impl<'a> Reading<'a> {
@@ -22,14 +20,16 @@ impl<'a> Reading<'a> {
             let file = models::import(input, &options)?;
             return models::check(input, model, options, file);
         }
-        let (text, is_own) = open(input, &options)?;
-        if is_own {
-            refuse_options_of_foreign_files(&options)?;
-            let found = objects::check(&options, read_recorded(text)?)?;
-            return Ok(Self::new(input, options, found, None));
-        }
-        let known = (&options.known, options.choices);
-        let file = pipeline::read(text, &input.name(), known, &options.roles(), true);
+        let file = match files::read_object(input, &options) {
+            Ok(Content::Own(history)) => {
+                refuse_options_of_foreign_files(&options)?;
+                let found = objects::check(&options, history)?;
+                return Ok(Self::new(input, options, found, None));
+            }
+            Ok(Content::Foreign(file)) => Ok(file),
+            Err(error @ (Error::Layout(_) | Error::Unclear(_))) => Err(error),
+            Err(error) => return Err(error),
+        };
         let needs_model = file.is_err() || options.needs_model();
         if options.allows_detection() && (needs_model || file.as_ref().is_ok_and(may_have_model)) {
             match models::check_detected(input, &options) {

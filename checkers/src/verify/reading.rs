@@ -1,12 +1,10 @@
 //! A file that was read and checked under one set of options.
 
-use std::io::{BufRead, BufReader};
-
-use super::{Error, Found, Input, Judgement, Options, Source};
+use super::{Found, Input, Judgement, Options, Source};
 use crate::{
     AnyJudged, Outcome,
     import::{
-        self, Format, Remark,
+        Remark,
         hints::{Hint, Hints},
     },
     models::{BuiltIn, Checked},
@@ -21,17 +19,6 @@ pub(super) struct Reading<'a> {
     pub(super) hints: Hints,
     /// The built-in model, if one has checked the file.
     pub(super) model: Option<(BuiltIn, Checked)>,
-}
-
-/// The decoded text of a file, and whether it is in sibcheck's own format.
-pub(super) fn open<'a>(
-    input: &'a dyn Input,
-    options: &Options<'_>,
-) -> Result<(Box<dyn BufRead + 'a>, bool), Error> {
-    let mut text = import::open(BufReader::new(input.open()?))?;
-    let beginning = text.fill_buf()?;
-    let is_own = beginning.is_empty() || Format::detect(beginning) == Some(Format::Sibcheck);
-    Ok((text, is_own && options.fields.is_empty()))
 }
 
 impl<'a> Reading<'a> {

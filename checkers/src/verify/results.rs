@@ -67,6 +67,9 @@ pub enum Error {
     /// It is no history, or the options do not fit it.
     #[error("{0}")]
     Invalid(String),
+    /// Its fields or functions are not understood.
+    #[error("{0}")]
+    Layout(String),
     /// It is a history, but the user has to say of what.
     #[error("{0}")]
     Unclear(String),
@@ -86,7 +89,8 @@ impl From<ImportError> for Error {
         match &error {
             ImportError::Io { source, .. } => io::Error::new(source.kind(), error).into(),
             ImportError::Unclear { .. } => Self::Unclear(error.to_string()),
-            _ => Self::Invalid(error.to_string()),
+            ImportError::NoHistory { .. } => Self::Invalid(error.to_string()),
+            _ => Self::Layout(error.to_string()),
         }
     }
 }
