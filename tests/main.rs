@@ -20,6 +20,7 @@ mod fuzz;
 mod guide;
 mod layouts;
 mod libraries;
+mod map;
 mod mixed;
 mod model_conventions;
 mod namespaces;

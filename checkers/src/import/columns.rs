@@ -205,6 +205,10 @@ impl Column {
         })
     }
 
+    pub(super) fn all() -> impl Iterator<Item = Self> {
+        SPELLINGS.iter().map(|(column, _)| *column)
+    }
+
     /// The first of its names.
     pub(super) fn name(self) -> &'static str {
         let of_column = SPELLINGS.iter().find(|(column, _)| *column == self);
@@ -233,8 +237,7 @@ impl Columns {
     }
 
     pub(super) fn iter(self) -> impl Iterator<Item = Column> {
-        let all = SPELLINGS.iter().map(|(column, _)| *column);
-        all.filter(move |column| self.has(*column))
+        Column::all().filter(move |column| self.has(*column))
     }
 }
 

@@ -109,6 +109,33 @@ pub(super) fn scan(batch: &mut Batch, bytes: &[u8], is_last: bool) {
     batch.is_broken = true;
 }
 
+/// The first form of a text as JSON, without the colons of keywords, and the bytes that it spans. `None` if it is not complete.
+pub(super) fn split(
+    bytes: &[u8],
+    line: u64,
+    is_last: bool,
+) -> Result<Option<(String, std::ops::Range<usize>)>, Fault> {
+    let text = bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid());
+    // The last character may be cut off.
+    let is_foreign = bytes.len() - text.len() > if is_last { 0 } else { 3 };
+    let is_last = is_last && !is_foreign;
+    let mut reader = Reader {
+        strips_colons: true,
+        ..Reader::new(text)
+    };
+    let mut json = String::new();
+    let start = reader.peek(0).map(|_| reader.at);
+    match start.and_then(|start| Ok(reader.next_form(&mut json)?.then_some(start))) {
+        Ok(Some(start)) if is_last || reader.at < text.len() => match reader.flaw {
+            Some(flaw) if !json.contains("\"nemesis\"") => Err(flaw.fault(line, bytes)),
+            _ => Ok(Some((json, start..reader.at))),
+        },
+        Err(error) if is_last || error.problem != CUT_OFF => Err(error.fault(line, bytes)),
+        _ if is_foreign => Err(not_utf8(line + text.matches('\n').count() as u64)),
+        _ => Ok(None),
+    }
+}
+
 /// Reads one form after another.
 pub(super) struct Reader<'t> {
     text: &'t str,
@@ -119,6 +146,8 @@ pub(super) struct Reader<'t> {
     pub(super) flaw: Option<Error>,
     /// Where the items of the sets and maps that are open begin in the output.
     starts: Vec<usize>,
+    /// Whether keywords lose their colon.
+    strips_colons: bool,
 }
 
 /// Whether a byte ends a token.
@@ -145,6 +174,7 @@ impl<'t> Reader<'t> {
             tuples: false,
             flaw: None,
             starts: Vec::new(),
+            strips_colons: false,
         }
     }
 
@@ -312,6 +342,7 @@ impl<'t> Reader<'t> {
                 match word.as_bytes() {
                     b"nil" => out.push_str("null"),
                     b"true" | b"false" => out.push_str(word),
+                    [b':', ..] if self.strips_colons => push_string(out, &word[1..]),
                     _ => push_string(out, word),
                 }
             }

@@ -45,6 +45,8 @@ mod kafka;
 mod keys;
 pub(crate) mod layout;
 mod log_lines;
+#[cfg(feature = "foreign-formats")]
+pub(crate) mod mapped;
 mod members;
 mod micro_ops;
 mod misfits;
@@ -68,9 +70,13 @@ mod scan;
 pub(crate) mod sessions;
 mod siblings;
 mod spelling;
+#[cfg(feature = "foreign-formats")]
+mod strict;
 mod table;
 mod time_cells;
 mod transactions;
+#[cfg(feature = "foreign-formats")]
+pub(crate) mod values;
 mod verbatim;
 mod word_remarks;
 mod words;
@@ -79,6 +85,7 @@ mod wrapped;
 use std::{
     fmt,
     io::{self, BufRead},
+    ops::ControlFlow,
 };
 
 use serde_json::Value as Json;
@@ -213,6 +220,17 @@ impl fmt::Display for Format {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.name())
     }
+}
+
+/// Turns the values of a file into events or records, as a jq filter does.
+#[doc(hidden)]
+pub trait Filter {
+    /// Gives each output to `take`, until that breaks. Inputs and outputs are JSON texts.
+    fn run(
+        &self,
+        inputs: &mut dyn Iterator<Item = String>,
+        take: &mut dyn FnMut(&str) -> ControlFlow<()>,
+    ) -> Result<(), String>;
 }
 
 /// The content of an imported file.

@@ -12,7 +12,7 @@ use super::columns::{Column, without_colons};
 pub(crate) const DECLARED_SUCCESS: Raw<'static> = Raw("299");
 
 /// The outcomes that can be declared, each with a status that means it.
-const OUTCOMES: [(&str, &str); 6] = [
+pub(super) const OUTCOMES: [(&str, &str); 6] = [
     ("ok", DECLARED_SUCCESS.0),
     ("rejected", "412"),
     ("missing", "404"),

@@ -1,6 +1,6 @@
 //! Takes a file through the first steps of an import, up to its paired operations.
 
-use std::{io::BufRead, sync::Arc};
+use std::{collections::BTreeMap, io::BufRead, sync::Arc};
 
 use sibcheck_checkers_core::bounded;
 
@@ -8,7 +8,7 @@ use super::{
     FieldRole, Format, ImportError,
     batch::{Batch, Extras, Syntax},
     encoding,
-    event::malformed,
+    event::{Text, malformed},
     json,
     layout::Layout,
     object::Functions,
@@ -28,6 +28,8 @@ pub(crate) struct Paired {
     pub(super) operations: Operations,
     pub(super) functions: Functions,
     pub(super) extras: Extras,
+    /// The fields that a filter has returned, each with whether it ever had a value.
+    pub(super) mapped_fields: BTreeMap<Text, bool>,
 }
 
 impl Paired {
@@ -40,6 +42,7 @@ impl Paired {
             operations: Operations::default(),
             functions: Functions::default(),
             extras: Extras::default(),
+            mapped_fields: BTreeMap::new(),
         }
     }
 

@@ -25,7 +25,8 @@ use super::{
     sessions, siblings, transactions, verbatim, word_remarks,
 };
 use crate::{
-    calls::Model, format::AnyHistory, history::Tombstones, registers::history::History, sequential,
+    calls::Model, format::AnyHistory, history::Tombstones, outside::Outside,
+    registers::history::History, sequential,
 };
 
 /// How a file in another tool's format was read.
@@ -137,6 +138,8 @@ impl Paired {
         expects_absent: Option<bool>,
         remarks: &mut Vec<Remark>,
     ) -> Result<(History, Vec<Note>), ImportError> {
+        let maps_replaced =
+            !self.mapped_fields.is_empty() && self.extras.columns.has(Column::Replaced);
         let Self {
             operations,
             extras,
@@ -154,12 +157,13 @@ impl Paired {
         let declared: Vec<_> = layout.declared().cloned().collect();
         remarks.extend(conditions::apply(operations, expects_absent, are_pairs));
         conditions::accept_unswapped(operations);
-        if declared
-            .iter()
-            .any(|field| field.role == Role::ReplacedValue)
+        if maps_replaced
+            || declared
+                .iter()
+                .any(|field| field.role == Role::ReplacedValue)
         {
             let swaps = Swaps {
-                return_values: layout.swaps_return_values(),
+                return_values: maps_replaced || layout.swaps_return_values(),
                 absent: layout.absent(),
                 initial: settings.initial.as_ref(),
                 outcomes: declared.iter().filter_map(FieldRole::outcome).collect(),
@@ -176,6 +180,20 @@ impl Paired {
             make_absent(&mut history, absent);
         }
         Ok((history, notes))
+    }
+
+    /// A remark on the fields that a filter has always left null, as a mistake in a path does.
+    fn null_fields(&self) -> Option<Remark> {
+        let null = self
+            .mapped_fields
+            .iter()
+            .filter(|(_, has_value)| !**has_value);
+        let names: Vec<_> = null.map(|(name, _)| name.as_str()).collect();
+        let text = format!(
+            "the filter has returned only null for: {}",
+            Outside(names.join(", "))
+        );
+        (!names.is_empty()).then(|| Remark::new("null_fields", "note", text))
     }
 
     /// A remark on the fields of events that an object does not use.
@@ -302,6 +320,7 @@ pub(crate) fn interpret(
     let events = paired.extras.skipped;
     notes.extend((events > 0).then_some(Note::Skipped { events }));
     remarks.extend(paired.unused_fields(object));
+    remarks.extend(paired.null_fields());
     remarks.extend(lacks_values(&history, &paired.operations).then(Remark::no_values));
     let source = Source {
         format: paired.format(format),
@@ -328,6 +347,7 @@ pub(crate) fn keep_verbatim(
         demand_ends(&paired)?;
     }
     let format = paired.format(paired.detected);
+    let mut remarks = Vec::from_iter(paired.null_fields());
     let Paired {
         mut operations,
         extras,
@@ -335,7 +355,7 @@ pub(crate) fn keep_verbatim(
         ..
     } = paired;
     let mut notes = order(&mut operations, format)?;
-    let remarks = word_remarks::remarks(&operations, &layout);
+    remarks.extend(word_remarks::remarks(&operations, &layout));
     let are_pairs = known.options.keyed.unwrap_or(extras.tuples);
     let history = verbatim::interpret(&mut operations, are_pairs);
     notes.extend(are_pairs.then_some(Note::Keyed));

@@ -34,10 +34,10 @@ const FEWEST: usize = 3;
 /// Where a table begins, and how it is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Table {
-    separator: u8,
+    pub(super) separator: u8,
     /// The byte at which the row with the names of the columns begins, and its line, from 1.
-    start: usize,
-    line: u64,
+    pub(super) start: usize,
+    pub(super) line: u64,
 }
 
 impl Table {
@@ -70,6 +70,44 @@ impl Table {
             start += row.len() + 1;
         }
         None
+    }
+
+    /// The same for columns with any names. These begin with a letter, and no cell in the next rows repeats its column's.
+    pub(super) fn find_any(beginning: &[u8]) -> Option<Self> {
+        const ROWS: usize = 100;
+        let rows: Vec<_> = beginning
+            .split_inclusive(|byte| *byte == b'\n')
+            .take(ROWS)
+            .collect();
+        let with = |separator| {
+            let all: Vec<_> = rows
+                .iter()
+                .map(|row| cells(row.trim_ascii_end(), separator))
+                .collect();
+            let is_full =
+                |row: &Vec<String>| row.iter().filter(|cell| !cell.is_empty()).count() >= FEWEST;
+            let at = all.iter().take(MOST_BEFORE).position(is_full)?;
+            let is_name = |(column, name): (usize, &String)| {
+                let is_repeated = all[at + 1..]
+                    .iter()
+                    .any(|row| row.get(column) == Some(name));
+                name.is_empty()
+                    || name.starts_with(|c: char| c.is_alphabetic() || c == '_')
+                        && !name.contains(['=', ':'])
+                        && !is_repeated
+            };
+            all[at].iter().enumerate().all(is_name).then(|| Self {
+                separator,
+                start: rows[..at].concat().len(),
+                line: at as u64 + 1,
+            })
+        };
+        Self::find(beginning, &Layout::default()).or_else(|| {
+            SEPARATORS
+                .into_iter()
+                .filter_map(with)
+                .min_by_key(|table| table.line)
+        })
     }
 
     /// Gives the events of all rows to `take`, batch by batch. A cell that looks like a number, a truth value or a list
@@ -208,7 +246,7 @@ impl Table {
     }
 
     #[cfg(feature = "foreign-formats")]
-    fn value(self, cell: &str) -> Json {
+    pub(super) fn value(self, cell: &str) -> Json {
         let plain = |text: &str| {
             let number: Number = text.parse().ok()?;
             // A longer integer would be rounded, and equal to others.

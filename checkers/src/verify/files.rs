@@ -27,22 +27,44 @@ fn is_own(beginning: &[u8], options: &Options<'_>) -> bool {
         && (beginning.is_empty() || Format::detect(beginning) == Some(Format::Sibcheck))
 }
 
+/// Adds the events of a file. Returns the whole history instead if its format has no events.
+fn add(
+    paired: &mut Paired,
+    input: &dyn Input,
+    options: &Options<'_>,
+) -> Result<Option<Content>, Error> {
+    let bytes = BufReader::new(input.open()?);
+    #[cfg(feature = "foreign-formats")]
+    if let Some(filter) = options.filter {
+        use crate::import::{encoding::decode, mapped::MapError, values::Values};
+        return match paired.add_mapped(
+            Values::new(decode(bytes)?)?,
+            filter,
+            options.own_model.is_some(),
+        ) {
+            Ok(()) => Ok(None),
+            Err(MapError::Filter(problem)) => Err(Error::Invalid(problem)),
+            Err(MapError::Import(error)) => Err(error.into()),
+        };
+    }
+    let mut text = paired.open(bytes)?;
+    let beginning = text.fill_buf()?;
+    if is_own(beginning, options) {
+        return Ok(Some(Content::Own(read_recorded(text)?)));
+    } else if let Some(syntax) = sessions::Syntax::detect(beginning) {
+        let file = pipeline::read_sessions(text, syntax, &input.name(), &options.known)?;
+        return Ok(Some(Content::Foreign(file)));
+    }
+    paired.add_text(text)?;
+    Ok(None)
+}
+
 /// Reads a history as that of the object which its functions show.
 pub(super) fn read_object(input: &dyn Input, options: &Options<'_>) -> Result<Content, Error> {
     let mut paired = Paired::new(false, &options.roles());
-    let mut text = paired.open(BufReader::new(input.open()?))?;
-    let beginning = text.fill_buf()?;
-    if is_own(beginning, options) {
-        return Ok(Content::Own(read_recorded(text)?));
-    } else if let Some(syntax) = sessions::Syntax::detect(beginning) {
-        return Ok(Content::Foreign(pipeline::read_sessions(
-            text,
-            syntax,
-            &input.name(),
-            &options.known,
-        )?));
+    if let Some(content) = add(&mut paired, input, options)? {
+        return Ok(content);
     }
-    paired.add_text(text)?;
     let known = (&options.known, options.choices);
     Ok(Content::Foreign(pipeline::interpret(
         paired,
@@ -58,11 +80,14 @@ pub(super) fn read_verbatim(
     options: &Options<'_>,
 ) -> Result<Read<History>, Error> {
     let mut paired = Paired::new(true, &options.roles());
-    let mut text = paired.open(BufReader::new(input.open()?))?;
-    if is_own(text.fill_buf()?, options) {
-        paired.add_text(&events_of(read_recorded(text)?)?[..])?;
-    } else {
-        paired.add_text(text)?;
+    match add(&mut paired, input, options)? {
+        Some(Content::Own(history)) => paired.add_text(&events_of(history)?[..])?,
+        Some(Content::Foreign(_)) => {
+            return Err(Error::invalid(
+                "transactions without times take no model; leave --model out",
+            ));
+        }
+        None => {}
     }
     Ok(pipeline::keep_verbatim(paired, &options.known)?)
 }

@@ -31,7 +31,7 @@ pub(super) fn check_detected<'a>(
         // The other import would stop at a function that the user has already explained.
         Err(error) => return (!options.functions.is_empty()).then_some(Err(error)),
     };
-    let model = BuiltIn::detect_with(&file.history, &options.model_options())?;
+    let model = BuiltIn::detect_with(&file.history, &options.model_options(&file.hints))?;
     Some(check(input, model, options.clone(), file))
 }
 
@@ -43,7 +43,7 @@ pub(super) fn check<'a>(
     file: Read<History>,
 ) -> Result<Reading<'a>, Error> {
     refuse_options_of_objects(&options, Some(model))?;
-    let mut of_model = options.model_options();
+    let mut of_model = options.model_options(&file.hints);
     of_model.start_is_data = model == BuiltIn::Stream && file.source.format != Format::Records;
     let mut checked = model
         .check_with(file.history, options.budget, &of_model)

@@ -5,7 +5,11 @@ use serde_json::Value as Json;
 use super::{Claimed, Error};
 use crate::{
     Claim, Judged,
-    import::{Choices, FieldRole, Known, OutcomeWord, Role},
+    import::{
+        Choices, FieldRole, Filter, Known, OutcomeWord, Role,
+        hints::{Hint, Hints},
+        outcome::plain,
+    },
     models::{self, BuiltIn, Convention},
     registers::Budget,
     sequential::{Exchange, History},
@@ -40,6 +44,7 @@ pub struct Options<'a> {
     pub replica_monotonic: bool,
     pub model: Option<BuiltIn>,
     pub own_model: Option<&'a dyn OwnModel>,
+    pub filter: Option<&'a dyn Filter>,
     pub conventions: Vec<Convention>,
     pub fields: Vec<FieldRole>,
     pub functions: Vec<FieldRole>,
@@ -105,9 +110,20 @@ impl Options<'_> {
     }
 
     /// The options of a built-in model.
-    pub(super) fn model_options(&self) -> models::Options {
+    pub(super) fn model_options(&self, hints: &Hints) -> models::Options {
+        let mut fields = self.field_roles();
+        // A filter declares a condition by giving it the name of its role.
+        for (path, hint) in hints.iter().filter(|_| self.filter.is_some()) {
+            if let Hint::Role(
+                role @ (Role::Condition | Role::IfAbsent | Role::IfPresent | Role::Force),
+            ) = hint
+                && plain(path) == plain(role.into())
+            {
+                fields.push(FieldRole::new(role, path));
+            }
+        }
         models::Options {
-            fields: self.field_roles(),
+            fields,
             outcomes: self.outcomes().cloned().collect(),
             functions: self.functions.clone(),
             absent: self.absent.as_ref().map(Json::to_string),

@@ -55,13 +55,13 @@ impl<'a> Reading<'a> {
 
 /// Whether an object could not read all of a file, or has left a condition or a version unused.
 fn may_have_model(file: &Read<AnyHistory>) -> bool {
-    use Role::{Condition, ExpectedLength, IfAbsent, Version};
+    use Role::{Condition, ExpectedLength, IfAbsent, IfPresent, Version};
     let mut hints = file.hints.iter();
     file.source.fault.is_some()
         || hints.any(|(_, hint)| {
             matches!(
                 hint,
-                Hint::Role(Condition | ExpectedLength | IfAbsent | Version)
+                Hint::Role(Condition | ExpectedLength | IfAbsent | IfPresent | Version)
             )
         })
 }

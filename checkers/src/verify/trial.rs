@@ -50,7 +50,8 @@ impl Reading<'_> {
                 .iter()
                 .all(|flag| matches!(flag, Flag::Model(_) | Flag::Convention(_)))
         {
-            let file = Read::new(copy(&checked.judged.history, key), source);
+            let mut file = Read::new(copy(&checked.judged.history, key), source);
+            file.hints.clone_from(&self.hints);
             return Some(models::check(
                 self.input,
                 options.model.unwrap_or(*model),

@@ -30,6 +30,7 @@ Examples:
   sibcheck verify --strongest history.jsonl               which claims hold, and which fail
   sibcheck verify --claim snapshot-isolation history.edn  transactions, as Elle checks them
   sibcheck verify --model queue.py history.edn            linearizability for your own model
+  sibcheck verify run.json --map '.ops[] | {client, f: .kind, key, value, start: .t0, end: .t1}'
   sibcheck verify - < history.jsonl
   sibcheck verify store/latest/                           a result folder of Jepsen or Maelstrom
   sibcheck verify jepsen/store/*/history.edn
@@ -50,6 +51,10 @@ pub(in crate::cli) struct Arguments {
         "The sequential model for linearizability: your own in a .py or .mjs file, or {} [default: detected]", BuiltIn::NAMES.join(", ")
     ))]
     pub(super) model: Option<Choice>,
+
+    /// A jq filter that turns each value, row or line of the file into events or records: see docs/guide/histories.md
+    #[arg(long, value_name = "FILTER|@FILE")]
+    pub(super) map: Option<String>,
 
     #[arg(long = "field", value_name = "ROLE=PATH", help = format!("The field that has a role, as in version=header.revision; may be repeated. The roles: {}", FieldRole::ROLES.join(", ")))]
     pub(super) fields: Vec<FieldRole>,
@@ -209,7 +214,7 @@ fn value(text: &str) -> Json {
 }
 
 impl Arguments {
-    /// The options that the flags stand for, apart from the user's own model.
+    /// The options that the flags stand for, apart from the user's own model and filter.
     pub(super) fn options<'a>(&self) -> Options<'a> {
         let is_yes = |given: Option<YesOrNo>| given.map(|given| matches!(given, YesOrNo::Yes));
         let mut options = Options::default();

@@ -1,6 +1,7 @@
 //! `sibcheck verify`: judges recorded histories.
 
 mod arguments;
+mod filter;
 mod input;
 #[cfg(test)]
 mod tests;
@@ -21,6 +22,7 @@ use sibcheck_reports::{Judgement, ReportContent, Verified};
 
 pub(super) use arguments::Arguments;
 use arguments::Choice;
+use filter::Filter;
 use input::Input;
 use user_model::ModelFile;
 
@@ -31,8 +33,32 @@ use super::{
     run_folder::{RunFolder, text_beside},
 };
 
-/// Judges one file after another. If one cannot be read, the others are still judged.
+/// Runs the command, on a thread with the stack for a filter if there is one.
 pub(super) fn verify(arguments: &Arguments) -> Result<Exit, Failure> {
+    let Some(map) = &arguments.map else {
+        return verify_all(arguments, None);
+    };
+    thread::scope(|scope| {
+        let builder = thread::Builder::new().stack_size(filter::STACK_BYTES);
+        let running =
+            builder.spawn_scoped(scope, || verify_all(arguments, Some(&Filter::new(map)?)));
+        let running = running
+            .map_err(|error| Failure::machine(format!("failed to start a thread: {error}")))?;
+        running
+            .join()
+            .unwrap_or_else(|cause| std::panic::resume_unwind(cause))
+    })
+}
+
+/// Judges one file after another. If one cannot be read, the others are still judged.
+fn verify_all(arguments: &Arguments, filter: Option<&dyn import::Filter>) -> Result<Exit, Failure> {
+    let mut options = arguments.options();
+    options.filter = filter;
+    let own_model;
+    if let Some(Choice::File(path)) = &arguments.model {
+        own_model = ModelFile(adapter(path.clone(), arguments.call_timeout));
+        options.own_model = Some(&own_model);
+    }
     let mut exit = Exit::Holds;
     let mut reporter = arguments.format.begin(false);
     for file in &arguments.files {
@@ -40,7 +66,7 @@ pub(super) fn verify(arguments: &Arguments) -> Result<Exit, Failure> {
         let verified = Verified {
             file: file.clone(),
             alone: arguments.files.len() == 1,
-            judgement: verify_path(arguments, file, &mut remarks),
+            judgement: verify_path(options.clone(), file, &mut remarks),
         };
         reporter.add(ReportContent::Verify(&verified, &remarks))?;
         exit = exit.and(exit_for(&verified.judgement));
@@ -75,16 +101,10 @@ fn exit_for(result: &Result<Judgement, Failure>) -> Exit {
 
 /// Judges a file, or the history in a result folder by the workload and claim of its run.
 fn verify_path(
-    arguments: &Arguments,
+    mut options: Options<'_>,
     path: &Path,
     remarks: &mut Vec<Remark>,
 ) -> Result<Judgement, Failure> {
-    let mut options = arguments.options();
-    let own_model;
-    if let Some(Choice::File(path)) = &arguments.model {
-        own_model = ModelFile(adapter(path.clone(), arguments.call_timeout));
-        options.own_model = Some(&own_model);
-    }
     if !path.is_dir() {
         return Ok(verify_complete(&options, path, remarks)?.1);
     }

@@ -73,7 +73,7 @@ fn run(parser: &mut clap::Command, words: &[String], folder: &Path) -> Exit {
     let arguments = Arguments::from_arg_matches(matches).unwrap();
     let verify = |file| {
         exit_for(&verify_path(
-            &arguments,
+            arguments.options(),
             &folder.join(file),
             &mut Vec::new(),
         ))

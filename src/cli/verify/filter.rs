@@ -1,0 +1,183 @@
+//! The jq filter of `--map`, which the `jaq` crates run.
+
+use std::{
+    ops::ControlFlow,
+    panic::{self, AssertUnwindSafe},
+    path::Path,
+};
+
+use jaq_core::{
+    Compiler, Ctx, DataT, Lut, Vars,
+    data::HasLut,
+    load::{self, Arena, File, Loader},
+};
+use jaq_json::{Val, read::parse_single, write::Pp};
+use jaq_std::input::{HasInputs, Inputs, RcIter};
+use sibcheck_base::files;
+use sibcheck_checkers::{import, outside::Outside, shown};
+
+use crate::{cli::Failure, text_file::read_text};
+
+/// The stack that a thread needs to compile and run a filter. Both are recursive.
+pub(super) const STACK_BYTES: usize = 256 << 20;
+/// The longest filter. Its length limits its nesting.
+const MAX_BYTES: usize = 16 << 10;
+
+/// A compiled filter.
+pub(super) struct Filter(jaq_core::Filter<Types>);
+
+struct Types;
+
+impl DataT for Types {
+    type V<'a> = Val;
+    type Data<'a> = &'a Run<'a>;
+}
+
+/// What a running filter can reach.
+struct Run<'a> {
+    terms: &'a Lut<Types>,
+    inputs: Inputs<'a, Val>,
+    stack_start: usize,
+}
+
+/// Ends a filter before it overflows the stack, which would abort the process.
+struct TooDeep;
+
+fn stack_position() -> usize {
+    let local = 0_u8;
+    (&raw const local).addr()
+}
+
+impl<'a> HasLut<'a, Types> for &'a Run<'a> {
+    /// The interpreter calls this for each term that it evaluates.
+    fn lut(&self) -> &'a Lut<Types> {
+        if stack_position().abs_diff(self.stack_start) > STACK_BYTES / 4 {
+            panic::resume_unwind(Box::new(TooDeep));
+        }
+        self.terms
+    }
+}
+
+impl<'a> HasInputs<'a, Val> for &'a Run<'a> {
+    fn inputs(&self) -> Inputs<'a, Val> {
+        self.inputs
+    }
+}
+
+impl Filter {
+    /// Compiles the value of `--map`: a filter, or `@` and the path of a file with one.
+    pub(super) fn new(given: &str) -> Result<Self, Failure> {
+        let code = match given.strip_prefix('@') {
+            Some(path) => read_text(Path::new(path), files::Kind::Case).map_err(|error| {
+                Failure::reading(
+                    &error,
+                    format!("--map: failed to read {}: {error}", Outside(path)),
+                )
+            })?,
+            None => given.to_owned(),
+        };
+        if code.len() > MAX_BYTES {
+            return Err(Failure::usage(format!(
+                "--map: a filter is limited to {MAX_BYTES} bytes; run jq, and pipe its output into `sibcheck verify -`"
+            )));
+        }
+        Self::compile(&code)
+            .map_err(|problem| Failure::usage(format!("--map: {problem}; correct the filter")))
+    }
+
+    fn compile(code: &str) -> Result<Self, String> {
+        let definitions = jaq_core::defs()
+            .chain(jaq_std::defs())
+            .chain(jaq_json::defs());
+        let inputs = jaq_std::input::funs::<Types>()
+            .into_iter()
+            .map(jaq_core::native::run::<Types>);
+        let functions = jaq_core::funs()
+            .chain(jaq_std::funs())
+            .chain(jaq_json::funs())
+            .chain(inputs);
+        let arena = Arena::default();
+        let modules = Loader::new(definitions).load(&arena, File { code, path: () });
+        let modules = modules.map_err(|errors| match &errors[0].1 {
+            load::Error::Lex(all) => {
+                located(code, all[0].1, &format!("expected {}", all[0].0.as_str()))
+            }
+            load::Error::Parse(all) => {
+                located(code, all[0].1, &format!("expected {}", all[0].0.as_str()))
+            }
+            load::Error::Io(_) => "modules are not supported".to_owned(),
+        })?;
+        if load::import(&modules, |_| Err(String::new())).is_err() {
+            return Err("imports are not supported".to_owned());
+        }
+        let filter = Compiler::default().with_funs(functions).compile(modules);
+        filter.map(Self).map_err(|errors| {
+            let (name, kind) = &errors[0].1[0];
+            located(
+                code,
+                name,
+                &format!("undefined {} {}", kind.as_str(), shown::value(name)),
+            )
+        })
+    }
+
+    fn run_on<'a>(
+        &self,
+        run: &'a Run<'a>,
+        take: &mut dyn FnMut(&str) -> ControlFlow<()>,
+    ) -> Result<(), String> {
+        let mut text = Vec::new();
+        let compact = Pp::default();
+        for input in run.inputs {
+            for output in self
+                .0
+                .id
+                .run((Ctx::<Types>::new(run, Vars::new([])), input?))
+            {
+                let output = output.map_err(|exception| {
+                    exception
+                        .get_err()
+                        .map_or("it has halted".to_owned(), |error| error.to_string())
+                })?;
+                text.clear();
+                jaq_json::write::write(&mut text, &compact, 0, &output)
+                    .map_err(|error| error.to_string())?;
+                let text = str::from_utf8(&text).map_err(|_| "its output is not UTF-8")?;
+                if take(text).is_break() {
+                    return Ok(());
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// A problem with the line and the column at which a part of the code begins.
+fn located(code: &str, part: &str, problem: &str) -> String {
+    let offset = part.as_ptr().addr().wrapping_sub(code.as_ptr().addr());
+    let before = code.get(..offset).unwrap_or(code);
+    let line = before.split('\n').count();
+    let column = before.chars().rev().take_while(|c| *c != '\n').count() + 1;
+    format!("line {line}, column {column}: {problem}")
+}
+
+impl import::Filter for Filter {
+    fn run(
+        &self,
+        inputs: &mut dyn Iterator<Item = String>,
+        take: &mut dyn FnMut(&str) -> ControlFlow<()>,
+    ) -> Result<(), String> {
+        let parse = |json: String| parse_single(json.as_bytes()).map_err(|error| error.to_string());
+        let inputs = RcIter::new(inputs.map(parse));
+        let run = Run {
+            terms: &self.0.lut,
+            inputs: &inputs,
+            stack_start: stack_position(),
+        };
+        match panic::catch_unwind(AssertUnwindSafe(|| self.run_on(&run, take))) {
+            Ok(result) => result,
+            Err(cause) if cause.is::<TooDeep>() => Err("its recursion is too deep".to_owned()),
+            Err(cause) => panic::resume_unwind(cause),
+        }
+    }
+}
