@@ -18,6 +18,7 @@ mod field_roles;
 mod findings;
 mod fuzz;
 mod guide;
+mod join;
 mod layouts;
 mod libraries;
 mod map;

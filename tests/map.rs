@@ -155,7 +155,7 @@ fn the_output_can_say_each_outcome_and_condition() {
         (r#"f: "put", condition: 3, version: 6"#, 2, 1),
         (r#"f: "put", condition: 3, force: true"#, 2, 0),
         (r#"f: "put", condition: 3, status: "rejected""#, 1, 0),
-        (r#"f: "put", condition: 5, status: "rejected""#, 1, 1),
+        (r#"f: "put", expected_version: 5, status: "rejected""#, 1, 1),
         (r#"f: "put", if_absent: true"#, 2, 1),
         (r#"f: "put", if_absent: false"#, 2, 0),
         (r#"f: "put", if_present: true"#, 2, 0),

@@ -110,6 +110,11 @@ impl Batch {
 
     /// Adds the event or the record with these fields, unless it is none of a client.
     pub(super) fn push(&mut self, line: u64, fields: &mut Fields) {
+        if let Some(client) = &self.layout.client
+            && !fields.columns().has(Column::Client)
+        {
+            fields.add("client", Raw(client));
+        }
         match self.layout.rewritten(fields) {
             Some(mut own) => self.push_as_named(line, &mut own),
             None => self.push_as_named(line, fields),

@@ -61,6 +61,8 @@ pub(super) struct Layout {
     /// The function that each client has last invoked, as JSON, if [`Self::needs_order`].
     invoked: Mutex<BTreeMap<String, String>>,
     names: FunctionNames,
+    /// The client of events that name none, as JSON: the file that is being joined.
+    pub(super) client: Option<String>,
     misfits: Misfits,
     pub(super) replacing: Replacing,
 }

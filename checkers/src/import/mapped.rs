@@ -206,10 +206,8 @@ impl Paired {
             MapError::Filter(failure(&problem, &latest.borrow()))
         })?;
         sink.flush()?;
-        let Sink {
-            has_value, batch, ..
-        } = sink;
-        self.detected = if batch.of_records {
+        let has_value = sink.has_value;
+        self.detected = if self.operations.are_records {
             Format::Records
         } else {
             Format::Plain

@@ -46,6 +46,25 @@ impl Paired {
         }
     }
 
+    /// Starts the next of several files that are one history.
+    pub(crate) fn start_file(&mut self, name: String) {
+        // No batch holds the layout between files.
+        if let Some(layout) = Arc::get_mut(&mut self.layout) {
+            layout.client = Some(serde_json::json!(name).to_string());
+        }
+        self.operations.start_file(name);
+    }
+
+    /// Ends such a file, and returns its format. A part of a file cannot be joined, since the others go on.
+    pub(crate) fn end_file(&mut self) -> Result<Format, ImportError> {
+        let fault = self
+            .operations
+            .fault
+            .take()
+            .or(self.operations.backwards.take());
+        fault.map_or(Ok(self.detected), |fault| Err(fault.into()))
+    }
+
     /// Decodes a file, and finds its list of operations by the names that the user has declared.
     pub(crate) fn open<'r>(
         &self,

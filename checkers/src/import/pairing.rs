@@ -158,17 +158,27 @@ pub(super) struct Operations {
     pub(super) has_other_values: bool,
     pub(super) words: Words,
     states: Vec<Client>,
+    /// The files that are joined, each with the position of its first event.
+    pub(super) files: Vec<(Position, String)>,
     /// The line of each event.
     lines: Vec<u64>,
     /// The time of each event, as long as all have one.
     times: Vec<Moment>,
     /// The first event that is earlier than the previous one of its client.
-    backwards: Option<Fault>,
+    pub(super) backwards: Option<Fault>,
     /// The rank of each event's time, from 1; empty if the order of the file counts.
     ranks: Vec<u32>,
 }
 
 impl Operations {
+    /// Lets the next events be those of a further file.
+    pub(super) fn start_file(&mut self, name: String) {
+        self.files.push((number(self.lines.len()), name));
+        for client in &mut self.states {
+            client.last_event = None;
+        }
+    }
+
     /// Adds the next event, unless there was a fault.
     pub(super) fn push(&mut self, event: Event) {
         if self.fault.is_some() {
@@ -209,6 +219,9 @@ impl Operations {
         let last = self.states[client as usize].last_event.replace(position);
         let Some(time) = event.time.filter(|_| self.times.len() == position as usize) else {
             (self.times, self.backwards) = (Vec::new(), None);
+            if self.are_records || !self.files.is_empty() {
+                self.fault = Some(Fault { line: event.line, problem: "expected a time in every event, since the order of the lines does not count".to_owned(), remedy: "record one, or name its field with --map" });
+            }
             return;
         };
         self.times.push(time);
@@ -398,6 +411,9 @@ impl Operations {
             }
         }
         let mut problem = bad_event.problem;
+        if let Some((_, file)) = self.files.iter().rfind(|(first, _)| *first <= end) {
+            problem = format!("in {file}: {problem}");
+        }
         if bad_event.is_mismatched {
             let name = self.clients.name(client);
             problem = format!(
@@ -420,10 +436,13 @@ impl Operations {
     /// When the times of a client run backwards.
     pub(super) fn sort(&mut self, is_live: bool) -> Result<Note, Fault> {
         let times = std::mem::take(&mut self.times);
+        let is_in_order = !self.are_records && self.files.is_empty();
         match self.backwards.take() {
             Some(_) if is_live => return Ok(Note::OrderOnly),
             Some(fault) => return Err(fault),
-            None if times.is_sorted() && !self.are_records => return Ok(Note::OrderOnly),
+            None if times.len() < self.lines.len() || times.is_sorted() && is_in_order => {
+                return Ok(Note::OrderOnly);
+            }
             None => {}
         }
         let mut by_time: Vec<usize> = (0..times.len()).collect();
@@ -439,11 +458,14 @@ impl Operations {
         let ranks = &self.ranks;
         self.list
             .order_by_key(|operation| (ranks[operation.invoked as usize], operation.invoked));
-        if !self.are_records {
-            return Ok(Note::Sorted);
+        if !is_in_order {
+            self.separate_overlapping();
         }
-        self.separate_overlapping();
-        Ok(Note::OrderOnly)
+        Ok(if self.are_records {
+            Note::OrderOnly
+        } else {
+            Note::Sorted
+        })
     }
 
     /// Gives records that overlap different clients: a client that is named twice at one time is several.

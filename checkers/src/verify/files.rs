@@ -7,6 +7,7 @@ use crate::{
     format::{AnyHistory, read_recorded},
     import::{
         Format,
+        encoding::decode,
         paired::Paired,
         pipeline::{self, Read},
         sessions, write_registers,
@@ -36,7 +37,7 @@ fn add(
     let bytes = BufReader::new(input.open()?);
     #[cfg(feature = "foreign-formats")]
     if let Some(filter) = options.filter {
-        use crate::import::{encoding::decode, mapped::MapError, values::Values};
+        use crate::import::{mapped::MapError, values::Values};
         return match paired.add_mapped(
             Values::new(decode(bytes)?)?,
             filter,
@@ -59,10 +60,67 @@ fn add(
     Ok(None)
 }
 
+/// The same for all files of a history.
+fn add_all(
+    paired: &mut Paired,
+    first: &dyn Input,
+    options: &Options<'_>,
+) -> Result<Option<Content>, Error> {
+    if options.joined.is_none() {
+        return add(paired, first, options);
+    }
+    let mut format = None;
+    for input in all(first, options) {
+        join(paired, input, options, &mut format).map_err(|error| error.within(&input.name()))?;
+    }
+    Ok(None)
+}
+
+/// The files of a history.
+pub(super) fn all<'a>(
+    first: &'a dyn Input,
+    options: &Options<'a>,
+) -> impl Iterator<Item = &'a dyn Input> {
+    [first]
+        .into_iter()
+        .chain(options.joined.unwrap_or_default().iter().copied())
+}
+
+/// Adds one of several files, which must have the `format` of the earlier ones.
+fn join(
+    paired: &mut Paired,
+    input: &dyn Input,
+    options: &Options<'_>,
+    format: &mut Option<Format>,
+) -> Result<(), Error> {
+    paired.start_file(input.name());
+    // A client may have made no request.
+    if matches!(
+        decode(BufReader::new(input.open()?))?
+            .fill_buf()?
+            .trim_ascii(),
+        b"" | b"[]"
+    ) {
+        return Ok(());
+    }
+    if add(paired, input, options)?.is_some() {
+        return Err(Error::invalid(
+            "this format holds a whole history; leave --join out",
+        ));
+    }
+    let own = paired.end_file()?;
+    match *format.get_or_insert(own) {
+        other if other == own => Ok(()),
+        other => Err(Error::invalid(format!(
+            "this file has {own}, but the earlier ones have {other}; give them one format, perhaps with --map"
+        ))),
+    }
+}
+
 /// Reads a history as that of the object which its functions show.
 pub(super) fn read_object(input: &dyn Input, options: &Options<'_>) -> Result<Content, Error> {
     let mut paired = Paired::new(false, &options.roles());
-    if let Some(content) = add(&mut paired, input, options)? {
+    if let Some(content) = add_all(&mut paired, input, options)? {
         return Ok(content);
     }
     let known = (&options.known, options.choices);
@@ -80,7 +138,7 @@ pub(super) fn read_verbatim(
     options: &Options<'_>,
 ) -> Result<Read<History>, Error> {
     let mut paired = Paired::new(true, &options.roles());
-    match add(&mut paired, input, options)? {
+    match add_all(&mut paired, input, options)? {
         Some(Content::Own(history)) => paired.add_text(&events_of(history)?[..])?,
         Some(Content::Foreign(_)) => {
             return Err(Error::invalid(

@@ -62,6 +62,10 @@ pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<(Judgement, Ve
         }
     }
     let mut remarks = reading.remarks.clone();
+    if options.is_one_of_several && reading.has_garbage_read() {
+        let text = "a value was read that this file does not write; if the files are parts of one history, give --join";
+        remarks.push(Remark::new("join", "hint", text.to_owned()));
+    }
     if options.explains && reading.model.is_none() {
         remarks.extend(explain::explain(&reading));
     }

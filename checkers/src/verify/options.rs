@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 
-use super::{Claimed, Error};
+use super::{Claimed, Error, Input};
 use crate::{
     Claim, Judged,
     import::{
@@ -44,6 +44,10 @@ pub struct Options<'a> {
     pub replica_monotonic: bool,
     pub model: Option<BuiltIn>,
     pub own_model: Option<&'a dyn OwnModel>,
+    /// The other files of the history, if several are joined.
+    pub joined: Option<&'a [&'a dyn Input]>,
+    /// Whether other files are checked too, each by itself.
+    pub is_one_of_several: bool,
     pub filter: Option<&'a dyn Filter>,
     pub conventions: Vec<Convention>,
     pub fields: Vec<FieldRole>,

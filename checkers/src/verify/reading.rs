@@ -2,7 +2,7 @@
 
 use super::{Found, Input, Judgement, Options, Source};
 use crate::{
-    AnyJudged, Outcome,
+    AnyJudged, Invariant, Outcome,
     import::{
         Remark,
         hints::{Hint, Hints},
@@ -68,6 +68,14 @@ impl<'a> Reading<'a> {
             .explanation()
             .to_string();
         Some(sentence.trim_end_matches('.').to_owned())
+    }
+
+    /// Whether a value was read that nobody wrote.
+    pub(super) fn has_garbage_read(&self) -> bool {
+        let mut violations = self.judged().into_iter().flat_map(AnyJudged::violations);
+        violations.any(|each| {
+            each.invariant == Invariant::NoThinAir || each.explanation().kind.is_garbage_read()
+        })
     }
 
     /// The line up to which the file was read.

@@ -79,6 +79,16 @@ pub enum Error {
 }
 
 impl Error {
+    /// The same error with the name of one of several files.
+    pub(super) fn within(self, file: &str) -> Self {
+        let message = format!("{file}: {self}");
+        match self {
+            Self::Io(error) => io::Error::new(error.kind(), message).into(),
+            Self::Layout(_) => Self::Layout(message),
+            _ => Self::Invalid(message),
+        }
+    }
+
     pub(super) fn invalid(problem: impl Into<String>) -> Self {
         Self::Invalid(problem.into())
     }

@@ -31,6 +31,7 @@ Examples:
   sibcheck verify --claim snapshot-isolation history.edn  transactions, as Elle checks them
   sibcheck verify --model queue.py history.edn            linearizability for your own model
   sibcheck verify run.json --map '.ops[] | {client, f: .kind, key, value, start: .t0, end: .t1}'
+  sibcheck verify --join client-*.jsonl                   one history in several files
   sibcheck verify - < history.jsonl
   sibcheck verify store/latest/                           a result folder of Jepsen or Maelstrom
   sibcheck verify jepsen/store/*/history.edn
@@ -55,6 +56,10 @@ pub(in crate::cli) struct Arguments {
     /// A jq filter that turns each value, row or line of the file into events or records: see docs/guide/histories.md
     #[arg(long, value_name = "FILTER|@FILE")]
     pub(super) map: Option<String>,
+
+    /// Read all files as one history, ordered by their times, as for the logs of single clients
+    #[arg(long)]
+    pub(super) join: bool,
 
     #[arg(long = "field", value_name = "ROLE=PATH", help = format!("The field that has a role, as in version=header.revision; may be repeated. The roles: {}", FieldRole::ROLES.join(", ")))]
     pub(super) fields: Vec<FieldRole>,
@@ -241,6 +246,7 @@ impl Arguments {
         options.choices.revisions = is_yes(self.revisions);
         options.preloaded = self.preloaded;
         options.absent = self.absent.as_deref().map(value);
+        options.is_one_of_several = self.files.len() > 1 && !self.join;
         options.explains = self.explain;
         options.budget.steps = self.budget_steps;
         options.budget.bytes = self.budget_bytes;

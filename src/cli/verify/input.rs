@@ -16,7 +16,7 @@ const MAX_KEPT: usize = 1 << 30;
 
 pub(super) struct Input {
     /// Its name in messages.
-    pub(super) name: String,
+    name: String,
     path: PathBuf,
     /// Unless it is a regular file.
     pipe: Option<RefCell<Pipe>>,

@@ -59,13 +59,27 @@ fn verify_all(arguments: &Arguments, filter: Option<&dyn import::Filter>) -> Res
         own_model = ModelFile(adapter(path.clone(), arguments.call_timeout));
         options.own_model = Some(&own_model);
     }
+    // Joined files are reported under the name of the first.
+    let count = if arguments.join {
+        1
+    } else {
+        arguments.files.len()
+    };
+    let (files, joined) = arguments.files.split_at(count);
+    let joined = joined
+        .iter()
+        .map(|path| Input::new(path))
+        .collect::<Result<Vec<_>, _>>()?;
+    let joined: Vec<&dyn verify::Input> = joined.iter().map(|input| input as _).collect();
+    options.joined = arguments.join.then_some(&joined);
+
     let mut exit = Exit::Holds;
     let mut reporter = arguments.format.begin(false);
-    for file in &arguments.files {
+    for file in files {
         let mut remarks = Vec::new();
         let verified = Verified {
             file: file.clone(),
-            alone: arguments.files.len() == 1,
+            alone: count == 1,
             judgement: verify_path(options.clone(), file, &mut remarks),
         };
         reporter.add(ReportContent::Verify(&verified, &remarks))?;
@@ -73,7 +87,7 @@ fn verify_all(arguments: &Arguments, filter: Option<&dyn import::Filter>) -> Res
         match verified.judgement {
             Ok(judgement) => {
                 if let Some(fault) = judgement.source.and_then(|source| source.fault) {
-                    let name = outside::path(file);
+                    let name = name_of(file, &options);
                     output::complain(&format!("{name}: {fault}; what came before was checked"));
                 }
                 // Freeing millions of operations takes a tenth of the time, and nobody has to wait for it.
@@ -151,9 +165,18 @@ fn verify_file(
 ) -> Result<Judgement, Failure> {
     let input = Input::new(file)?;
     let (judgement, own) =
-        verify::verify(&input, options).map_err(|error| failure(error, &input.name))?;
+        verify::verify(&input, options).map_err(|error| failure(error, &name_of(file, options)))?;
     remarks.extend(own);
     Ok(judgement)
+}
+
+/// The name of a history in messages.
+fn name_of(file: &Path, options: &Options<'_>) -> String {
+    if options.joined.is_some() {
+        "the joined files".to_owned()
+    } else {
+        outside::path(file).to_string()
+    }
 }
 
 fn failure(error: Error, file: &str) -> Failure {
