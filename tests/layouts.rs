@@ -1,6 +1,6 @@
 //! `verify` reads the layouts that recorders commonly have.
 
-use crate::readings::verify;
+use crate::readings::{edn, verify};
 
 #[test]
 fn ordinary_layouts_get_their_verdict() {
@@ -45,5 +45,59 @@ fn a_log_that_is_cut_within_its_last_event_is_not_valid() {
         ("Analysis complete", 0),
     ] {
         verify("cut", &format!("{log}{rest}"), "").expect(code, &[]);
+    }
+}
+
+#[test]
+fn a_refusal_suggests_a_filter_that_reads_the_file() {
+    for (text, missing) in [
+        (
+            r#"{"run 1":[{"client":1,"it's":"put","key":1,"value":7,"start":1,"end":2},{"client":1,"it's":"get","key":1,"value":8,"start":3,"end":4}]}"#,
+            "not found in it: f\n",
+        ),
+        (
+            r#"[{"client":1,"op":1,"key":1,"value":7,"start":1,"end":2},{"client":1,"op":0,"key":1,"value":8,"start":3,"end":4}]"#,
+            "--function get=0",
+        ),
+        (
+            "step,client,what,key,value\ncall,1,put,x,7\nreturn,1,put,x,7\ncall,1,get,x,\nreturn,1,get,x,8\n",
+            "not found in it: f, type\n",
+        ),
+        (
+            "c invoke put x 7\nc ok put x 7\nc invoke get x\nc ok get x 8\n",
+            "c invoke put x 7",
+        ),
+    ] {
+        let said = verify("advice", text, "").expect(2, &["first record: ", missing]);
+        let flags = said
+            .stderr
+            .rsplit("to start from: ")
+            .next()
+            .unwrap_or_default();
+        verify("advice", text, flags.trim()).expect(1, &["Garbage read"]);
+    }
+}
+
+#[test]
+fn a_proof_names_the_line_and_the_ignored_fields_of_each_step() {
+    for (text, steps) in [
+        (
+            "A run\nop,value,start,end,phase\nget,,3,4,late\n\nput,7,1,2,dropped\n",
+            ["line 5", "line 3"],
+        ),
+        (
+            "{\"ops\": [\n{\"op\":\"put\",\"value\":7,\n\"start\":1,\"end\":2,\"phase\":\"dropped\"\n}, {\"op\":\"get\",\"start\":3,\"end\":4,\"phase\":\"late\"}]}",
+            ["line 2", "line 4"],
+        ),
+        (
+            &edn("1 write :value 7 > :ok :phase :dropped; 2 read :phase :late > :ok :value nil"),
+            ["lines 1 and 2", "lines 3 and 4"],
+        ),
+    ] {
+        let first = format!("step 1 is {}; ignored: phase \"dropped\"", steps[0]);
+        let second = format!("step 2 is {}; ignored: phase \"late\"", steps[1]);
+        for model in ["", "--model revisioned"] {
+            verify("proof", text, model).expect(1, &[&first, &second]);
+        }
     }
 }

@@ -205,7 +205,7 @@ pub(super) struct Event {
     pub(super) word: Option<Box<Word>>,
 }
 
-const NO_TYPE: &str = "expected a \"type\" of invoke, ok, fail or info (--outcome declares another; for whole operations, --field start=NAME and --field end=NAME name their times)";
+const NO_TYPE: &str = "expected a \"type\" of invoke, ok, fail or info (--outcome declares another), or the function, the start and the end of a whole operation";
 
 /// The fault of an event that does not have the form of one.
 pub(super) fn malformed(line: u64, problem: impl Into<String>) -> Fault {

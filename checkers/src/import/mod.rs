@@ -26,6 +26,8 @@
 )]
 
 pub(crate) mod absent;
+#[cfg(feature = "foreign-formats")]
+pub(crate) mod advice;
 mod batch;
 mod call_list;
 mod calls;
@@ -59,6 +61,7 @@ pub(crate) mod outcome_words;
 pub(crate) mod paired;
 mod pairing;
 pub(crate) mod pipeline;
+pub(crate) mod places;
 mod plain;
 mod provenance;
 mod records;
@@ -381,7 +384,7 @@ pub enum ImportError {
     },
     /// The format is unknown.
     #[error(
-        "line 1: no known format begins like this: {found}; expected a sibcheck history, Jepsen's EDN, log or history.txt, JSON with \"type\":\"invoke\", a table or JSON with the start and the end of each operation, or the text of Plume, AWDIT or dbcop; --field names fields that are called otherwise"
+        "line 1: no known format begins like this: {found}; expected a sibcheck history, Jepsen's EDN, log or history.txt, JSON with \"type\":\"invoke\", a table or JSON with the start and the end of each operation, or the text of Plume, AWDIT or dbcop"
     )]
     Unrecognised {
         /// The beginning of the file.

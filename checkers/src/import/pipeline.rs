@@ -18,6 +18,7 @@ use super::{
     outcome_words::is_result_field,
     paired::Paired,
     pairing::Operations,
+    places::{Place, Places},
     plain::{HeaderLine, Numbers},
     records, registers,
     replaced::{self, Swaps},
@@ -55,6 +56,7 @@ pub(crate) struct Read<H> {
     pub(crate) source: Source,
     pub(crate) remarks: Vec<Remark>,
     pub(crate) hints: Hints,
+    pub(crate) places: Places,
 }
 
 impl<H> Read<H> {
@@ -64,6 +66,7 @@ impl<H> Read<H> {
             source,
             remarks: Vec::new(),
             hints: Hints::default(),
+            places: Places::default(),
         }
     }
 }
@@ -280,6 +283,7 @@ pub(crate) fn interpret(
         .demand(object)
         .map_err(|error| paired.extras.in_own_words(error))?;
     let mut notes = order(operations, format)?;
+    let places = Place::of_all(operations);
     let mut remarks = Vec::from_iter(records::no_read_values(operations));
     remarks.extend(word_remarks::remarks(operations, &paired.layout));
     let (history, is_empty) = match object {
@@ -325,13 +329,14 @@ pub(crate) fn interpret(
     let source = Source {
         format: paired.format(format),
         notes,
-        fault: paired.operations.fault,
+        fault: paired.operations.fault.take(),
     };
     Ok(Read {
         history,
         source,
         remarks,
         hints: paired.extras.hints,
+        places: Places::new(places, paired.operations),
     })
 }
 
@@ -355,6 +360,7 @@ pub(crate) fn keep_verbatim(
         ..
     } = paired;
     let mut notes = order(&mut operations, format)?;
+    let places = Place::of_all(&operations);
     remarks.extend(word_remarks::remarks(&operations, &layout));
     let are_pairs = known.options.keyed.unwrap_or(extras.tuples);
     let history = verbatim::interpret(&mut operations, are_pairs);
@@ -366,13 +372,14 @@ pub(crate) fn keep_verbatim(
     let source = Source {
         format,
         notes,
-        fault: operations.fault,
+        fault: operations.fault.take(),
     };
     Ok(Read {
         history,
         source,
         remarks,
         hints: extras.hints,
+        places: Places::new(places, operations),
     })
 }
 

@@ -76,6 +76,15 @@ impl<'r> Values<'r> {
             Self::Rows(rows) => rows.next_from(0),
         }
     }
+
+    /// The row or the object that begins in a later line, even within a list. The text before it is not parsed.
+    pub(crate) fn object_in(&mut self, line: u64) -> Option<Value> {
+        let value = match self {
+            Self::Text(text) => text.skip_to_object(line).and_then(|()| text.next()),
+            Self::Rows(rows) => rows.next_from(line),
+        };
+        value.ok()?
+    }
 }
 
 /// Gives the first value of a text that begins at a line, and the bytes that it spans. `None` if it is not complete. The
@@ -112,6 +121,22 @@ impl Text<'_> {
             }
             window *= 4;
             self.fill(window)?;
+        }
+    }
+
+    fn skip_to_object(&mut self, line: u64) -> Result<(), ImportError> {
+        loop {
+            self.fill(1)?;
+            let rest = &self.buffer[self.at..];
+            let length = if self.line < line {
+                memchr::memchr(b'\n', rest).map(|end| end + 1)
+            } else {
+                memchr::memchr(b'{', rest)
+            };
+            match length.unwrap_or(rest.len()) {
+                0 => return Ok(()),
+                length => self.advance(length),
+            }
         }
     }
 

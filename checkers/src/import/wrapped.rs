@@ -70,6 +70,15 @@ pub(super) fn has_usual_names(object: &str) -> bool {
     Format::of_object(object) != Format::Sibcheck || object[1..].trim_ascii_start().starts_with(OWN)
 }
 
+/// The name and the text of the longest list of objects within the object that a text begins with, if no other follows.
+pub(super) fn longest_list(text: &[u8]) -> Option<(String, &[u8])> {
+    let lists = members(text).filter(|member| is_list(&text[member.value.clone()], &|_| true));
+    let list = lists
+        .max_by_key(|list| list.value.len())
+        .filter(|_| is_wrapped(text, &|_| true))?;
+    Some((list.name, &text[list.value]))
+}
+
 /// The list alone, on the lines where it stands.
 pub(super) fn unwrap(text: &[u8], is_operation: IsOperation<'_>) -> Result<Vec<u8>, ImportError> {
     let start = text.len() - text.trim_ascii_start().len();

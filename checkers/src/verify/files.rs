@@ -22,10 +22,13 @@ pub(super) enum Content {
     Foreign(Read<AnyHistory>),
 }
 
-/// Whether a text is left to the reader of sibcheck's own format.
+/// Whether a text is left to the reader of sibcheck's own format, which also recognises plans and a missing header.
 fn is_own(beginning: &[u8], options: &Options<'_>) -> bool {
+    let has = |word: &str| memchr::memmem::find(beginning, word.as_bytes()).is_some();
+    let has_own_names = || has("\"sibcheck_") || has("\"invoked_ns\"");
     options.fields.is_empty()
-        && (beginning.is_empty() || Format::detect(beginning) == Some(Format::Sibcheck))
+        && (beginning.is_empty()
+            || Format::detect(beginning) == Some(Format::Sibcheck) && has_own_names())
 }
 
 /// Adds the events of a file. Returns the whole history instead if its format has no events.
@@ -160,4 +163,31 @@ fn events_of(history: AnyHistory) -> Result<Vec<u8>, Error> {
     let mut events = Vec::new();
     write_registers(&history, &mut events)?;
     Ok(events)
+}
+
+/// Adds the first record of a file and a filter to start from, if its layout was not understood.
+#[cfg(feature = "foreign-formats")]
+pub(super) fn with_advice(error: Error, input: &dyn Input, options: &Options<'_>) -> Error {
+    let advice = || {
+        let mut text = decode(BufReader::new(input.open().ok()?)).ok()?;
+        crate::import::advice::Advice::of(text.fill_buf().ok()?, &options.fields)
+    };
+    match error {
+        Error::Layout(problem)
+            if options.filter.is_none()
+                && let Some(advice) = advice() =>
+        {
+            let mut lines = vec![problem, format!("first record: {}", advice.record)];
+            lines.extend(
+                (!advice.missing.is_empty())
+                    .then(|| format!("not found in it: {}", advice.missing.join(", "))),
+            );
+            lines.push(format!(
+                "a filter to start from: --map {}",
+                super::answers::quoted(&advice.filter)
+            ));
+            Error::Layout(lines.join("\n  "))
+        }
+        other => other,
+    }
 }

@@ -10,6 +10,8 @@ mod files;
 mod models;
 mod objects;
 mod options;
+#[cfg(feature = "foreign-formats")]
+mod proof;
 mod questions;
 mod read;
 mod reading;
@@ -49,7 +51,10 @@ impl Input for &[u8] {
 
 /// Checks a history, and returns its verdict with the remarks on how it was read.
 pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<(Judgement, Vec<Remark>), Error> {
-    let mut reading = Reading::of(input, options.clone())?;
+    let reading = Reading::of(input, options.clone());
+    #[cfg(feature = "foreign-formats")]
+    let reading = reading.map_err(|error| files::with_advice(error, input, options));
+    let mut reading = reading?;
     let mut doubt = questions::first_doubt(&reading)?;
     if reading.judged().is_none() && reading.may_raise_questions() {
         // A question is about one claim, so the usual claim stands for all.
@@ -62,6 +67,10 @@ pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<(Judgement, Ve
         }
     }
     let mut remarks = reading.remarks.clone();
+    #[cfg(feature = "foreign-formats")]
+    if doubt.is_none() {
+        remarks.extend(proof::sources(&reading));
+    }
     if options.is_one_of_several && reading.has_garbage_read() {
         let text = "a value was read that this file does not write; if the files are parts of one history, give --join";
         remarks.push(Remark::new("join", "hint", text.to_owned()));

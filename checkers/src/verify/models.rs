@@ -58,6 +58,7 @@ pub(super) fn check<'a>(
     Ok(Reading {
         remarks,
         hints: file.hints,
+        places: file.places,
         model: Some((model, checked)),
         ..Reading::new(input, options, found, Some(file.source))
     })
@@ -74,6 +75,7 @@ pub(super) fn check_own<'a>(
     let judged = model.check(&input.name(), file.history, options.budget)?;
     Ok(Reading {
         remarks: vec![Remark::new("model", "model", model.name())],
+        places: file.places,
         ..Reading::new(
             input,
             options,

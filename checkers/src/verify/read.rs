@@ -48,6 +48,7 @@ impl<'a> Reading<'a> {
         Ok(Self {
             remarks: file.remarks,
             hints: file.hints,
+            places: file.places,
             ..Self::new(input, options, found, Some(file.source))
         })
     }

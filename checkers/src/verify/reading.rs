@@ -6,6 +6,7 @@ use crate::{
     import::{
         Remark,
         hints::{Hint, Hints},
+        places::Places,
     },
     models::{BuiltIn, Checked},
 };
@@ -17,6 +18,7 @@ pub(super) struct Reading<'a> {
     pub(super) judgement: Judgement,
     pub(super) remarks: Vec<Remark>,
     pub(super) hints: Hints,
+    pub(super) places: Places,
     /// The built-in model, if one has checked the file.
     pub(super) model: Option<(BuiltIn, Checked)>,
 }
@@ -34,6 +36,7 @@ impl<'a> Reading<'a> {
             judgement: Judgement { found, source },
             remarks: Vec::new(),
             hints: Hints::default(),
+            places: Places::default(),
             model: None,
         }
     }
