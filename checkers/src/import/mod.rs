@@ -3,10 +3,10 @@
 //!
 //! Every format and object takes the same four steps:
 //!
-//! 1. `scan` turns EDN, JSON, log lines or the rows of a table into events, whose values stay JSON text.
-//! 2. `pairing` pairs invocations with completions, and orders them by time.
-//! 3. `object` decides from all operations what the history is about.
-//! 4. `registers`, `siblings`, `calls` or `transactions` interprets the values.
+//! 1. `syntax` turns EDN, JSON, log lines or the rows of a table into records, whose values stay JSON text.
+//! 2. `mapping` gives their fields a meaning, which makes them events.
+//! 3. `pairing` pairs invocations with completions, and orders them by time.
+//! 4. `objects` decides from all operations what the history is about, and interprets the values.
 //!
 //! Only the text formats of `sessions` have no events, and are read by themselves.
 //!
@@ -25,65 +25,12 @@
     )
 )]
 
-pub(crate) mod absent;
-#[cfg(feature = "foreign-formats")]
-pub(crate) mod advice;
-mod batch;
-mod call_list;
-mod calls;
-mod columns;
-mod conditions;
-mod declared_event;
-mod described;
-mod edn;
-pub(crate) mod encoding;
-pub(crate) mod event;
-mod finals;
-pub(crate) mod function_names;
-pub(crate) mod hints;
-pub(crate) mod initial;
-mod json;
-mod kafka;
-mod keys;
-pub(crate) mod layout;
-mod log_lines;
-#[cfg(feature = "foreign-formats")]
-pub(crate) mod mapped;
-mod members;
-mod micro_ops;
-mod misfits;
-mod moment;
+pub(crate) mod mapping;
 mod notes;
-pub(crate) mod numbering;
-mod object;
-pub(crate) mod outcome;
-pub(crate) mod outcome_words;
-pub(crate) mod paired;
-mod pairing;
+pub(crate) mod objects;
+pub(crate) mod pairing;
 pub(crate) mod pipeline;
-pub(crate) mod places;
-mod plain;
-mod provenance;
-mod records;
-mod registers;
-pub(crate) mod rejections;
-mod replaced;
-pub(crate) mod roles;
-mod scan;
-pub(crate) mod sessions;
-mod siblings;
-mod spelling;
-#[cfg(feature = "foreign-formats")]
-mod strict;
-mod table;
-mod time_cells;
-mod transactions;
-#[cfg(feature = "foreign-formats")]
-pub(crate) mod values;
-mod verbatim;
-mod word_remarks;
-mod words;
-mod wrapped;
+pub(crate) mod syntax;
 
 use std::{
     fmt,
@@ -94,20 +41,23 @@ use std::{
 use serde_json::Value as Json;
 use sibcheck_checkers_core::raw_json::Raw;
 
-pub use described::Described;
-pub use encoding::open;
-pub use notes::{Note, Remark};
 #[doc(hidden)]
-pub use outcome_words::OutcomeWord;
-pub(crate) use outcome_words::is_result_field;
-pub use plain::write_registers;
+pub use mapping::outcome_words::OutcomeWord;
+pub(crate) use mapping::outcome_words::is_result_field;
+pub use notes::{Note, Remark};
+pub use objects::described::Described;
 #[doc(hidden)]
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;
+pub use syntax::encoding::open;
+pub use syntax::plain::write_registers;
 
-use columns::{Column, Fields};
-use pipeline::Settings;
+use mapping::columns::{Column, Fields};
 #[doc(hidden)]
-pub use roles::{FieldRole, OtherRoles, Role};
+pub use mapping::roles::{FieldRole, OtherRoles, Role};
+use mapping::{layout, records};
+use pairing::paired;
+use pipeline::Settings;
+use syntax::{edn, json, log_lines, table};
 
 use crate::{
     format::AnyHistory,

@@ -2,7 +2,10 @@
 
 use std::fmt;
 
-use super::{OtherRoles, columns::Column, roles::is_old_field};
+use super::{
+    OtherRoles,
+    mapping::{columns::Column, roles::is_old_field},
+};
 use crate::{history::Name, shown};
 
 /// Something that a report says about a file besides its verdict. It succeeds [`Note`], which cannot grow.

@@ -7,23 +7,32 @@ use sibcheck_checkers_core::numbers::make_numbers_exact;
 
 use super::{
     Choices, Fault, Format, ImportError, Known, Note, Remark,
-    absent::make_absent,
-    calls,
-    columns::Column,
-    conditions,
-    event::malformed,
-    hints::Hints,
-    keys,
-    object::{Object, lacks_values},
-    outcome_words::is_result_field,
-    paired::Paired,
-    pairing::Operations,
-    places::{Place, Places},
-    plain::{HeaderLine, Numbers},
-    records, registers,
-    replaced::{self, Swaps},
-    roles::{FieldRole, Role},
-    sessions, siblings, transactions, verbatim, word_remarks,
+    mapping::{
+        columns::Column,
+        event::malformed,
+        hints::Hints,
+        outcome_words::is_result_field,
+        records,
+        roles::{FieldRole, Role},
+        verbatim, word_remarks,
+    },
+    objects::{
+        absent::make_absent,
+        calls, conditions, keys,
+        object::{Object, lacks_values},
+        registers,
+        replaced::{self, Swaps},
+        siblings, transactions,
+    },
+    pairing::{
+        Operations,
+        paired::Paired,
+        places::{Place, Places},
+    },
+    syntax::{
+        plain::{HeaderLine, Numbers},
+        sessions,
+    },
 };
 use crate::{
     calls::Model, format::AnyHistory, history::Tombstones, outside::Outside,
@@ -72,7 +81,7 @@ impl<H> Read<H> {
 }
 
 /// What the user, the header and the format say about how values are to be read.
-pub(super) struct Settings<'s> {
+pub(crate) struct Settings<'s> {
     pub(super) origin: &'s str,
     pub(super) known: &'s Known,
     pub(super) is_edn: bool,

@@ -6,7 +6,10 @@ use super::{
     Convention,
     event::{Event, REQUEST, Version},
 };
-use crate::import::{FieldRole, event::Function, outcome::is_false, roles::Role};
+use crate::import::{
+    FieldRole,
+    mapping::{event::Function, outcome::is_false, roles::Role},
+};
 
 /// The texts that the user has named as signs of a role.
 pub(super) fn declared_texts<'a>(event: &Event<'a>, role: Role) -> impl Iterator<Item = &'a str> {

@@ -9,7 +9,7 @@ use super::{
     event::{Event, REQUEST, RESPONSE, integer, unknown},
 };
 use crate::{
-    import::roles::Role,
+    import::mapping::roles::Role,
     sequential::{Call, Model, Step},
 };
 

@@ -9,7 +9,7 @@ use super::{
     event::{Event, REQUEST, RESPONSE},
 };
 use crate::{
-    import::{event::Function, outcome::plain, roles::Role},
+    import::mapping::{event::Function, outcome::plain, roles::Role},
     sequential::History,
 };
 

@@ -19,12 +19,13 @@ use super::{
 use crate::{
     history::TimeNs,
     import::{
-        FieldRole, OutcomeWord,
-        event::Function,
-        is_result_field,
-        outcome::plain,
-        outcome_words::DECLARED_SUCCESS,
-        roles::{Role, find},
+        FieldRole, OutcomeWord, is_result_field,
+        mapping::{
+            event::Function,
+            outcome::plain,
+            outcome_words::DECLARED_SUCCESS,
+            roles::{Role, find},
+        },
     },
     shown,
 };

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     history::Operation,
-    import::{FieldRole, Remark, roles::Role},
+    import::{FieldRole, Remark, mapping::roles::Role},
     outside::Outside,
     sequential::{Exchange, History},
     shown,

@@ -29,7 +29,10 @@ use sibcheck_checkers_core::{ending::Ending, interned::NameTable, raw_json::Raw}
 use crate::{
     Judged,
     history::{Operation, Status},
-    import::{FieldRole, OtherRoles, Remark, outcome, roles::Role},
+    import::{
+        FieldRole, OtherRoles, Remark,
+        mapping::{outcome, roles::Role},
+    },
     sequential::{Budget, Call, Exchange, History, Model, ModelError, check_calls},
 };
 use event::{Event, REQUEST, RESPONSE};

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     history::TimeNs,
-    import::{outcome::plain, roles::Role},
+    import::mapping::{outcome::plain, roles::Role},
     sequential::{Call, Model, Step},
 };
 

@@ -14,7 +14,10 @@ use super::{
     schema::Schema,
 };
 use crate::{
-    import::{FieldRole, OtherRoles, is_result_field, outcome::is_false, roles::Role},
+    import::{
+        FieldRole, OtherRoles, is_result_field,
+        mapping::{outcome::is_false, roles::Role},
+    },
     sequential::{Call, Model, Step},
 };
 

@@ -4,7 +4,7 @@ use super::{
     event::{REQUEST, RESPONSE},
     schema::{Path, Schema},
 };
-use crate::import::{FieldRole, OtherRoles, OutcomeWord, roles::Role};
+use crate::import::{FieldRole, OtherRoles, OutcomeWord, mapping::roles::Role};
 
 /// A way in which correct stores differ.
 #[derive(

@@ -12,12 +12,14 @@ use crate::{
     history::Operation,
     import::{
         FieldRole,
-        function_names::FunctionNames,
-        layout::is_arguments,
-        numbering::{INDEX, Numbering},
-        outcome::plain,
-        outcome_words::is_in_result,
-        roles::Role,
+        mapping::{
+            function_names::FunctionNames,
+            layout::is_arguments,
+            numbering::{INDEX, Numbering},
+            outcome::plain,
+            outcome_words::is_in_result,
+            roles::Role,
+        },
     },
     sequential::{Exchange, History},
 };

@@ -7,7 +7,7 @@ use super::{
     event::{Event, REQUEST, Value},
     schema::Schema,
 };
-use crate::import::{FieldRole, OtherRoles, roles::Role};
+use crate::import::{FieldRole, OtherRoles, mapping::roles::Role};
 
 /// What the writes without a version as their condition have had in its place.
 #[derive(Default)]

@@ -17,7 +17,10 @@ use super::{
     event::{Event, REQUEST, RESPONSE},
 };
 use crate::{
-    import::{FieldRole, OutcomeWord, is_result_field, outcome::plain, roles::Role},
+    import::{
+        FieldRole, OutcomeWord, is_result_field,
+        mapping::{outcome::plain, roles::Role},
+    },
     sequential::{Exchange, History},
 };
 

@@ -22,8 +22,10 @@ use crate::{
     history::TimeNs,
     import::{
         FieldRole, OtherRoles,
-        outcome::{is_success, plain},
-        roles::Role,
+        mapping::{
+            outcome::{is_success, plain},
+            roles::Role,
+        },
     },
     sequential::{Call, Model, Step},
 };

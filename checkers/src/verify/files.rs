@@ -7,10 +7,10 @@ use crate::{
     format::{AnyHistory, read_recorded},
     import::{
         Format,
-        encoding::decode,
-        paired::Paired,
+        pairing::paired::Paired,
         pipeline::{self, Read},
-        sessions, write_registers,
+        syntax::{encoding::decode, sessions},
+        write_registers,
     },
     sequential::History,
 };
@@ -40,7 +40,7 @@ fn add(
     let bytes = BufReader::new(input.open()?);
     #[cfg(feature = "foreign-formats")]
     if let Some(filter) = options.filter {
-        use crate::import::{mapped::MapError, values::Values};
+        use crate::import::{mapping::mapped::MapError, syntax::values::Values};
         return match paired.add_mapped(
             Values::new(decode(bytes)?)?,
             filter,
@@ -170,7 +170,7 @@ fn events_of(history: AnyHistory) -> Result<Vec<u8>, Error> {
 pub(super) fn with_advice(error: Error, input: &dyn Input, options: &Options<'_>) -> Error {
     let advice = || {
         let mut text = decode(BufReader::new(input.open().ok()?)).ok()?;
-        crate::import::advice::Advice::of(text.fill_buf().ok()?, &options.fields)
+        crate::import::mapping::advice::Advice::of(text.fill_buf().ok()?, &options.fields)
     };
     match error {
         Error::Layout(problem)

@@ -70,7 +70,7 @@ fn siblings(options: &Options<'_>, history: History) -> Result<Found, String> {
 /// Judges a history of registers.
 fn registers(options: &Options<'_>, mut history: registers::History) -> Result<Found, String> {
     if options.preloaded {
-        import::initial::preload(&mut history);
+        import::objects::initial::preload(&mut history);
     }
     if options.replica_monotonic {
         return Err(

@@ -7,8 +7,10 @@ use crate::{
     Claim, Judged,
     import::{
         Choices, FieldRole, Filter, Known, OutcomeWord, Role,
-        hints::{Hint, Hints},
-        outcome::plain,
+        mapping::{
+            hints::{Hint, Hints},
+            outcome::plain,
+        },
     },
     models::{self, BuiltIn, Convention},
     registers::Budget,

@@ -7,7 +7,12 @@ use sibcheck_checkers_core::raw_json::Raw;
 use super::{Input, files, reading::Reading};
 use crate::{
     explanation::What,
-    import::{Remark, encoding::decode, places::Line, roles::find, values::Values},
+    import::{
+        Remark,
+        mapping::roles::find,
+        pairing::places::Line,
+        syntax::{encoding::decode, values::Values},
+    },
     outside::Outside,
     shown,
 };

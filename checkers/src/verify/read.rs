@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     format::AnyHistory,
-    import::{Remark, Role, hints::Hint, pipeline::Read},
+    import::{Remark, Role, mapping::hints::Hint, pipeline::Read},
 };
 
 impl<'a> Reading<'a> {

@@ -5,8 +5,8 @@ use crate::{
     AnyJudged, Invariant, Outcome,
     import::{
         Remark,
-        hints::{Hint, Hints},
-        places::Places,
+        mapping::hints::{Hint, Hints},
+        pairing::places::Places,
     },
     models::{BuiltIn, Checked},
 };

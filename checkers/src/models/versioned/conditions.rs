@@ -6,7 +6,11 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{ABSENT, Versioned};
 use crate::{
-    import::{FieldRole, OtherRoles, absent::is_zeros, outcome::is_false, roles::Role},
+    import::{
+        FieldRole, OtherRoles,
+        mapping::{outcome::is_false, roles::Role},
+        objects::absent::is_zeros,
+    },
     models::{
         Convention,
         conditions::{declared_texts, is_forced, is_if_absent, number_after_word, number_within},

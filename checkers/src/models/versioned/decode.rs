@@ -11,10 +11,12 @@ use super::{
 use crate::{
     import::{
         OtherRoles,
-        absent::is_word_for_none,
-        outcome::{is_false, of_result},
-        outcome_words::is_in_result,
-        roles::Role,
+        mapping::{
+            outcome::{is_false, of_result},
+            outcome_words::is_in_result,
+            roles::Role,
+        },
+        objects::absent::is_word_for_none,
     },
     models::{
         Convention, Decode, Untested,

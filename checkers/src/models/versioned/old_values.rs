@@ -8,9 +8,8 @@ use super::{
 };
 use crate::{
     import::{
-        outcome::of_result,
-        rejections::{may_be_found, remark_on_unwritten},
-        roles::Role,
+        mapping::{outcome::of_result, roles::Role},
+        objects::rejections::{may_be_found, remark_on_unwritten},
     },
     models::{
         Convention,

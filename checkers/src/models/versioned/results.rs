@@ -3,7 +3,7 @@
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use crate::{
-    import::{outcome::is_false, roles::Role},
+    import::mapping::{outcome::is_false, roles::Role},
     models::{
         Convention,
         event::{Event, NULL, RESPONSE, Value},

@@ -3,9 +3,11 @@
 use crate::{
     import::{
         FieldRole, Format, Note, Remark, Role,
-        hints::Hint,
-        outcome_words::{is_in_result, is_result_field},
-        roles::is_old_field,
+        mapping::{
+            hints::Hint,
+            outcome_words::{is_in_result, is_result_field},
+            roles::is_old_field,
+        },
     },
     models::{BuiltIn, Untested},
     outside::Outside,

@@ -13,7 +13,7 @@ use super::{
     reading::Reading,
 };
 use crate::{
-    import::{FieldRole, Role, hints, is_result_field},
+    import::{FieldRole, Role, is_result_field, mapping::hints},
     models::BuiltIn,
 };
 

@@ -5,8 +5,8 @@ use serde_json::Value as Json;
 use crate::{
     import::{
         Note, OtherRoles, Remark, Role,
-        absent::possible_absent,
-        hints::{Hint, last_name},
+        mapping::hints::{Hint, last_name},
+        objects::absent::possible_absent,
     },
     models::{BuiltIn, Convention, role_of_name},
     registers::history::Action,

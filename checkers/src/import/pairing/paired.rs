@@ -1,0 +1,182 @@
+//! Takes a file through the first steps of an import, up to its paired operations.
+
+use std::{collections::BTreeMap, io::BufRead, sync::Arc};
+
+use sibcheck_checkers_core::bounded;
+
+use super::Operations;
+use crate::import::{
+    FieldRole, Format, ImportError,
+    mapping::{
+        batch::{Batch, Extras, Syntax},
+        event::{Text, malformed},
+        layout::Layout,
+        records,
+    },
+    objects::object::Functions,
+    syntax::{
+        encoding, json,
+        plain::{self, HeaderLine},
+        scan::scan,
+        table::Table,
+    },
+};
+
+/// The operations of a file, whose values are still as they were recorded.
+pub(crate) struct Paired {
+    pub(crate) layout: Arc<Layout>,
+    /// The format that the beginning of the file has.
+    pub(crate) detected: Format,
+    pub(crate) header: Option<HeaderLine>,
+    pub(crate) operations: Operations,
+    pub(crate) functions: Functions,
+    pub(crate) extras: Extras,
+    /// The fields that a filter has returned, each with whether it ever had a value.
+    pub(crate) mapped_fields: BTreeMap<Text, bool>,
+}
+
+impl Paired {
+    /// No operations yet. If `is_verbatim`, they keep all their fields, for a model.
+    pub(crate) fn new(is_verbatim: bool, declared: &[FieldRole]) -> Self {
+        Self {
+            layout: Arc::new(Layout::new(is_verbatim, declared)),
+            detected: Format::Plain,
+            header: None,
+            operations: Operations::default(),
+            functions: Functions::default(),
+            extras: Extras::default(),
+            mapped_fields: BTreeMap::new(),
+        }
+    }
+
+    /// Starts the next of several files that are one history.
+    pub(crate) fn start_file(&mut self, name: String) {
+        // No batch holds the layout between files.
+        if let Some(layout) = Arc::get_mut(&mut self.layout) {
+            layout.client = Some(serde_json::json!(name).to_string());
+        }
+        self.operations.start_file(name);
+    }
+
+    /// Ends such a file, and returns its format. A part of a file cannot be joined, since the others go on.
+    pub(crate) fn end_file(&mut self) -> Result<Format, ImportError> {
+        let fault = self
+            .operations
+            .fault
+            .take()
+            .or(self.operations.backwards.take());
+        fault.map_or(Ok(self.detected), |fault| Err(fault.into()))
+    }
+
+    /// Decodes a file, and finds its list of operations by the names that the user has declared.
+    pub(crate) fn open<'r>(
+        &self,
+        bytes: impl BufRead + 'r,
+    ) -> Result<Box<dyn BufRead + 'r>, ImportError> {
+        encoding::open_with(bytes, &|object| {
+            described_format(object, &self.layout).is_some()
+        })
+    }
+
+    /// Adds the events of a text that [`Self::open`] has decoded.
+    pub(crate) fn add_text(&mut self, mut reader: impl BufRead) -> Result<(), ImportError> {
+        let io = |source| ImportError::Io { line: 1, source };
+        let layout = Arc::clone(&self.layout);
+        let mut lines = 0;
+        let beginning = reader.fill_buf().map_err(io)?;
+        let format = detect(beginning, &layout)?;
+        self.detected = format;
+        let is_json = matches!(beginning.trim_ascii_start().first(), Some(b'{' | b'['));
+        let syntax = match format {
+            Format::JepsenEdn => Syntax::Edn,
+            Format::JepsenLog => Syntax::Log,
+            _ => json::syntax(beginning),
+        };
+        if format == Format::Records
+            && !is_json
+            && let Some(table) = Table::find(beginning, &layout)
+        {
+            let mut text = Vec::new();
+            bounded::read_whole(&mut reader, &mut text).map_err(io)?;
+            return table.scan(&text, &layout, |batch| self.take(batch));
+        }
+        let start = json::between(beginning);
+        if let Some(object) =
+            json::first_object(&beginning[start..]).filter(|_| format == Format::Plain)
+            && let Some(header) = plain::header(object)
+        {
+            let end = start + object.len();
+            lines = memchr::memchr_iter(b'\n', &beginning[..end]).count() as u64;
+            self.header = Some(header.map_err(|problem| malformed(lines + 1, problem))?);
+            reader.consume(end);
+        }
+        scan(
+            (reader, lines),
+            (syntax, format == Format::Records, &layout),
+            |batch| self.take(batch),
+        )
+    }
+
+    pub(crate) fn take(&mut self, batch: Batch) -> Result<(), ImportError> {
+        self.operations.are_records |= batch.of_records;
+        self.operations.has_keywords |= batch.of_records || batch.is_edn();
+        self.extras.add(&batch.extras);
+        for event in batch.events {
+            match event {
+                // A single operation of another object makes every verdict wrong, also after a fault.
+                Ok(event) => {
+                    self.functions.add(&event);
+                    self.operations.push(event);
+                }
+                Err(ImportError::Fault(fault)) => {
+                    self.operations.fault.get_or_insert(fault);
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The format that a JSON object shows in the roles that the user gives to its fields.
+fn described_format(object: &str, layout: &Layout) -> Option<Format> {
+    let mut fields = layout.fields();
+    fields.read_json(object).ok()?;
+    let fields = layout.rewritten(&fields)?;
+    records::is_record(&fields)
+        .then_some(Format::Records)
+        .or(records::is_event(&fields).then_some(Format::Plain))
+}
+
+/// The format of a file, whose fields may show it only in the roles that the user gives them.
+fn detect(beginning: &[u8], layout: &Layout) -> Result<Format, ImportError> {
+    json::first_object(&beginning[json::between(beginning)..])
+        .and_then(|first| described_format(first, layout))
+        .or(Format::detect(beginning).filter(|format| *format != Format::Sibcheck))
+        .or_else(|| {
+            Table::find(beginning, layout)
+                .filter(|_| !beginning.starts_with(b"{"))
+                .map(|_| Format::Records)
+        })
+        .ok_or_else(|| unrecognised(beginning))
+}
+
+fn unrecognised(beginning: &[u8]) -> ImportError {
+    if memchr::memmem::find(beginning, b"] jepsen.").is_some() {
+        return ImportError::NoHistory {
+            found: "a log of Jepsen without an operation in its first megabyte".to_owned(),
+            remedy: "give the history.edn beside it, if the test made any operations".to_owned(),
+        };
+    }
+    let line = beginning.split(|byte| *byte == b'\n').next();
+    let text: String = String::from_utf8_lossy(line.unwrap_or_default())
+        .chars()
+        .take(60)
+        .collect();
+    let found = if text.is_empty() {
+        "an empty line".to_owned()
+    } else {
+        format!("{text:?}")
+    };
+    ImportError::Unrecognised { found }
+}
