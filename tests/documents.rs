@@ -212,3 +212,14 @@ fn every_fuzz_target_is_described() {
         assert!(text.contains(&format!("| `{target}` |")), "{target}");
     }
 }
+
+#[test]
+fn the_tables_of_questions_are_the_codes() {
+    let path = root().join("docs/reference/questions.md");
+    for (mark, table) in ["questions", "names"]
+        .iter()
+        .zip(sibcheck_checkers::verify::reference())
+    {
+        compare(&path, mark, &table, |is, should| is == should);
+    }
+}

@@ -120,3 +120,26 @@ fn the_commands_in_the_guide_are_understood() {
         assert!(sibcheck(&folder, &words).status.success(), "{command}");
     }
 }
+
+#[test]
+fn the_examples_of_histories_are_shown_whole_and_get_their_verdicts() {
+    let text = fs::read_to_string(guide("histories")).unwrap();
+    let blocks = text
+        .split("```sh\n")
+        .filter_map(|rest| rest.split("```").next());
+    let commands: Vec<_> = blocks
+        .filter(|block| block.starts_with("sibcheck verify examples/"))
+        .collect();
+    let codes = [1, 0, 0, 0, 1, 1];
+    assert_eq!(commands.len(), codes.len());
+    for (command, code) in commands.into_iter().zip(codes) {
+        let words = shell_words::split(command).unwrap();
+        for file in words.iter().filter(|word| word.contains("examples/")) {
+            let content = fs::read_to_string(root().join(file.trim_start_matches('@'))).unwrap();
+            assert!(text.contains(&content), "{file}");
+        }
+        if !command.contains(".py") || crate::support::have("python3") {
+            crate::support::Said::of(sibcheck(root(), &words[1..])).expect(code, &[]);
+        }
+    }
+}
