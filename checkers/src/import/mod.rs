@@ -51,9 +51,9 @@ pub use sibcheck_checkers_core::numbers::make_numbers_exact;
 pub use syntax::encoding::open;
 pub use syntax::plain::write_registers;
 
-use mapping::columns::{Column, Fields};
 #[doc(hidden)]
 pub use mapping::roles::{FieldRole, OtherRoles, Role};
+use mapping::{columns::Column, fields::Fields};
 use mapping::{layout, records};
 use pairing::paired;
 use pipeline::Settings;

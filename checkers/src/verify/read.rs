@@ -54,16 +54,18 @@ impl<'a> Reading<'a> {
     }
 }
 
-/// Whether an object could not read all of a file, or has left a condition or a version unused.
+/// Whether an object could not read all of a file, or has left a condition unused.
 fn may_have_model(file: &Read<AnyHistory>) -> bool {
     use Role::{Condition, ExpectedLength, IfAbsent, IfPresent, Version};
     let mut hints = file.hints.iter();
     file.source.fault.is_some()
-        || hints.any(|(_, hint)| {
-            matches!(
+        || hints.any(|(path, hint)| match hint {
+            // Only these versions may be conditions, as `where.revision` is.
+            Hint::Role(Version) => path.contains('.') || path.eq_ignore_ascii_case("version"),
+            hint => matches!(
                 hint,
-                Hint::Role(Condition | ExpectedLength | IfAbsent | IfPresent | Version)
-            )
+                Hint::Role(Condition | ExpectedLength | IfAbsent | IfPresent)
+            ),
         })
 }
 

@@ -5,9 +5,10 @@ use std::{collections::BTreeSet, sync::Arc};
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
-    columns::{Column, Columns, Fields},
+    columns::{Column, Columns},
     event::{Event, Function, Kind, is_nemesis},
-    hints::{Hints, visit_named},
+    fields::Fields,
+    hints::{Hints, Names},
     layout::Layout,
     numbering::Numbering,
     outcome::Source,
@@ -103,6 +104,7 @@ pub(crate) struct Batch {
     /// Whether an error of syntax makes the rest of the file unreadable.
     pub(crate) is_broken: bool,
     pub(crate) numbering: Numbering,
+    pub(crate) names: Names,
 }
 
 impl Batch {
@@ -211,7 +213,7 @@ impl Batch {
             .others()
             .chain(exception.map(|value| ("exception", value)))
         {
-            visit_named(name, value, &mut visit);
+            self.names.visit(&[], name, value, &mut visit);
         }
         // A model has not opened the arguments and the result yet, and an object may have left the result unused.
         let has_unused_result = || {
@@ -225,7 +227,8 @@ impl Batch {
             let object =
                 object.filter(|_| is_verbatim || column == Column::Output && has_unused_result());
             for (name, value) in object.into_iter().flat_map(Raw::fields) {
-                visit_named(name.trim_start_matches(':'), value, &mut visit);
+                self.names
+                    .visit(&[], name.trim_start_matches(':'), value, &mut visit);
             }
         }
         let is_settled = |column| {

@@ -5,7 +5,8 @@ use std::borrow::Cow;
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
-    columns::{Column, Fields},
+    columns::Column,
+    fields::Fields,
     outcome::{self, Kind, Source},
     outcome_words::{OutcomeWord, is_in_result},
     roles::{FieldRole, Role, find},

@@ -7,7 +7,8 @@ use sibcheck_checkers_core::{
 };
 
 use super::{
-    columns::{Column, Fields},
+    columns::Column,
+    fields::Fields,
     micro_ops::first_verb,
     moment::Moment,
     outcome::{self, Source},

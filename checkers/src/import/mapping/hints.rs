@@ -2,10 +2,11 @@
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
-use compact_str::CompactString as Text;
+use compact_str::{CompactString as Text, CompactStringExt};
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 use sibcheck_checkers_core::raw_json::Raw;
+use smallvec::SmallVec;
 
 use super::outcome::plain;
 use crate::import::Role;
@@ -84,15 +85,37 @@ pub(crate) fn last_name(path: &str) -> Text {
     plain(path.rsplit('.').next().unwrap_or(path))
 }
 
-/// Calls `visit` for a field and for its members, if their names are in the table.
-pub(crate) fn visit_named(path: &str, value: Raw<'_>, visit: &mut dyn FnMut(&str, Hint, Raw<'_>)) {
-    if let Some(hint) = BY_NAME.get(&last_name(path)) {
-        visit(path, *hint, value);
-    }
-    if value.is_object() && path.split('.').count() < MAX_DEPTH {
-        for (name, member) in value.fields() {
-            let path = Text::from_iter([path, ".", name.trim_start_matches(':')]);
-            visit_named(&path, member, visit);
+/// The hints of the names that a part of a file has had. Each name is looked up once.
+#[derive(Debug, Default)]
+pub(crate) struct Names(HashMap<String, Option<Hint>, FxBuildHasher>);
+
+impl Names {
+    /// Calls `visit` for a field and for its members, if their names are in the table. `outer` has the names around it.
+    pub(crate) fn visit(
+        &mut self,
+        outer: &[&str],
+        name: &str,
+        value: Raw<'_>,
+        visit: &mut dyn FnMut(&str, Hint, Raw<'_>),
+    ) {
+        let path = || {
+            outer
+                .iter()
+                .copied()
+                .chain([name])
+                .collect::<SmallVec<[_; MAX_DEPTH]>>()
+        };
+        let hint = self
+            .0
+            .entry_ref(name)
+            .or_insert_with(|| BY_NAME.get(&last_name(name)).copied());
+        if let Some(hint) = *hint {
+            visit(&path().join_compact("."), hint, value);
+        }
+        if value.is_object() && outer.len() + 1 < MAX_DEPTH {
+            for (inner, member) in value.fields() {
+                self.visit(&path(), inner.trim_start_matches(':'), member, visit);
+            }
         }
     }
 }

@@ -13,9 +13,10 @@ use serde_json::Value as Json;
 use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
-    columns::{Column, Fields},
+    columns::Column,
     declared_event::Event,
     event::Function,
+    fields::Fields,
     function_names::FunctionNames,
     members::{DeclaredPaths, is_data},
     micro_ops::first_verb,

@@ -7,8 +7,9 @@ use sibcheck_checkers_core::raw_json::{Raw, push_string};
 
 use super::{
     batch::Batch,
-    columns::{Column, Fields},
+    columns::Column,
     event::{Kind, Text, is_nemesis},
+    fields::Fields,
     strict,
 };
 use crate::{

@@ -4,11 +4,7 @@ use std::borrow::Cow;
 
 use sibcheck_checkers_core::raw_json::Raw;
 
-use super::{
-    columns::{Column, Fields},
-    outcome_words::OutcomeWord,
-    roles::FieldRole,
-};
+use super::{columns::Column, fields::Fields, outcome_words::OutcomeWord, roles::FieldRole};
 
 /// The most items of a list that are examined. A list of arguments is short, and records are alike.
 const MAX_ITEMS: usize = 8;

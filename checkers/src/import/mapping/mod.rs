@@ -6,6 +6,7 @@ pub(crate) mod batch;
 pub(crate) mod columns;
 pub(crate) mod declared_event;
 pub(crate) mod event;
+pub(crate) mod fields;
 pub(crate) mod function_names;
 pub(crate) mod hints;
 pub(crate) mod layout;

@@ -17,7 +17,7 @@ use sibcheck_checkers_core::{
     raw_json::Raw,
 };
 
-use super::columns::{Column, Fields};
+use super::{columns::Column, fields::Fields};
 
 /// The type of an event: an invocation, or how the operation completed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -16,8 +16,9 @@ use sibcheck_checkers_core::{
 };
 
 use super::{
-    columns::{Column, Fields},
+    columns::Column,
     event::{Event, Function, Kind, Text, asked, has_steps},
+    fields::Fields,
     moment::Moment,
     outcome::{self, Source, is_false, is_not_found},
     spelling::Key,

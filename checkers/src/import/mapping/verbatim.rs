@@ -9,8 +9,9 @@ use sibcheck_checkers_core::{
 };
 
 use super::{
-    columns::{Column, Fields},
+    columns::Column,
     event::{Event, Function, Kind, Marks, Text, malformed},
+    fields::Fields,
     moment::Moment,
     outcome::{self, Source, is_error},
     outcome_words::DECLARED_SUCCESS,

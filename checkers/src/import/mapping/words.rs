@@ -8,7 +8,8 @@ use compact_str::CompactString as Text;
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
-    columns::{Column, Fields},
+    columns::Column,
+    fields::Fields,
     hints::Hint,
     outcome::{self, plain},
 };

@@ -14,8 +14,9 @@ use crate::{
         Note, Remark, Settings,
         mapping::{
             batch::MOST_UNKNOWN,
-            columns::{Column, Fields},
+            columns::Column,
             event::Function,
+            fields::Fields,
             spelling::{Key, Spellings},
         },
         pairing::{self, BadEvent, Operations},

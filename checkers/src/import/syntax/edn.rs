@@ -19,8 +19,9 @@ use crate::import::{
     Fault, ImportError,
     mapping::{
         batch::Batch,
-        columns::{Column, Columns, Fields},
+        columns::{Column, Columns},
         event::{is_nemesis, malformed, not_utf8},
+        fields::Fields,
     },
 };
 
@@ -223,7 +224,7 @@ impl<'t> Reader<'t> {
             if self.peek(1)? == Some(b'}') {
                 return Err(self.error("expected a value for every key of a map"));
             }
-            let column = Column::named(name);
+            let column = fields.column_of(name);
             self.flaw = None;
             if !fields.add_with(name, column, |out| self.form(out, 1))? {
                 self.flaw = Some(self.error("expected each key of a map once"));

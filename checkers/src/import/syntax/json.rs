@@ -9,8 +9,8 @@ use crate::{
         Fault,
         mapping::{
             batch::{Batch, Syntax},
-            columns::Fields,
             event::{malformed, not_utf8},
+            fields::Fields,
         },
     },
     outside,

@@ -16,8 +16,8 @@ use crate::{
         Fault,
         mapping::{
             batch::Batch,
-            columns::Fields,
             event::{Function, not_utf8},
+            fields::Fields,
             moment::Moment,
         },
     },

@@ -188,7 +188,11 @@ fn split_json(
     let span = text.len() - text.trim_ascii_start().len()..values.byte_offset();
     let line = line + memchr::memchr_iter(b'\n', &text[..span.start]).count() as u64;
     let json = str::from_utf8(&text[span.clone()]).map_err(|_| not_utf8(line))?;
-    if is_too_deep(json) {
+    if memchr::memchr2_iter(b'[', b'{', json.as_bytes())
+        .nth(MAX_DEPTH)
+        .is_some()
+        && is_too_deep(json)
+    {
         return Err(fault(
             line,
             format!("expected values nested at most {MAX_DEPTH} deep"),
