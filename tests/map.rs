@@ -193,3 +193,22 @@ fn an_own_model_gets_every_field_of_a_filter_in_a_file() {
     fs::write(folder.join("history"), LINES).unwrap();
     run_line(&folder, "verify history --map @map.jq --model model.py").expect(1, &["not a put"]);
 }
+
+#[test]
+fn an_object_is_the_same_with_and_without_shortcuts() {
+    let inputs = r#"{"a":"b","b":{"c":[1,2]},"n":false} {"a":null,"n":0} {"b":7} [3] "text""#;
+    for object in [
+        r#"{a, "b", x: .b.c[1], y: (.n // .z // "none"), z: {b: 1}[.a], w: .[.a]}"#,
+        r#"{a: 1, x: (1, 2), b, y: ("\(.a)", "\n"), a: 2}"#,
+        r#"{x: .b.c?, (.a // "k"): ., y: .[0]?}"#,
+        "{x: (.b.c // 1)}",
+        "{}",
+    ] {
+        // Nothing within `try` is rewritten, but the argument of a function is.
+        let filter = format!(
+            r#"def caught(f): [try f catch "failed"] | tojson;
+            if caught({object}) != caught(try {object} catch error) then error else {{f: ("put", "get"), value: 1, start: 1, end: 2}} end"#
+        );
+        mapped(inputs, &filter).expect(0, &["10 operations"]);
+    }
+}

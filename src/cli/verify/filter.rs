@@ -1,21 +1,27 @@
 //! The jq filter of `--map`, which the `jaq` crates run.
 
 use std::{
+    io::{self, Write},
     ops::ControlFlow,
     panic::{self, AssertUnwindSafe},
     path::Path,
 };
 
 use jaq_core::{
-    Compiler, Ctx, DataT, Lut, Vars,
+    Compiler, Ctx, Cv, DataT, Lut, ValXs, Vars,
     data::HasLut,
-    load::{self, Arena, File, Loader},
+    load::{self, Arena, File, Loader, parse::Def},
+    native,
 };
-use jaq_json::{Val, read::parse_single, write::Pp};
-use jaq_std::input::{HasInputs, Inputs, RcIter};
+use jaq_json::{Val, read::parse_single};
+use jaq_std::{
+    ValT,
+    input::{HasInputs, Inputs, RcIter},
+};
 use sibcheck_base::files;
 use sibcheck_checkers::{import, outside::Outside, shown};
 
+use super::shortcuts::{self, Shortcut};
 use crate::{cli::Failure, text_file::read_text};
 
 /// The stack that a thread needs to compile and run a filter. Both are recursive.
@@ -24,7 +30,10 @@ pub(super) const STACK_BYTES: usize = 256 << 20;
 const MAX_BYTES: usize = 16 << 10;
 
 /// A compiled filter.
-pub(super) struct Filter(jaq_core::Filter<Types>);
+pub(super) struct Filter {
+    compiled: jaq_core::Filter<Types>,
+    shortcuts: Vec<Shortcut>,
+}
 
 struct Types;
 
@@ -35,7 +44,7 @@ impl DataT for Types {
 
 /// What a running filter can reach.
 struct Run<'a> {
-    terms: &'a Lut<Types>,
+    filter: &'a Filter,
     inputs: Inputs<'a, Val>,
     stack_start: usize,
 }
@@ -54,7 +63,7 @@ impl<'a> HasLut<'a, Types> for &'a Run<'a> {
         if stack_position().abs_diff(self.stack_start) > STACK_BYTES / 4 {
             panic::resume_unwind(Box::new(TooDeep));
         }
-        self.terms
+        &self.filter.compiled.lut
     }
 }
 
@@ -86,38 +95,51 @@ impl Filter {
     }
 
     fn compile(code: &str) -> Result<Self, String> {
-        let definitions = jaq_core::defs()
+        let arena = Arena::default();
+        let mut body =
+            load::parse(code, |parser| parser.term()).ok_or_else(|| syntax_error(code))?;
+        let mut shortcuts = Vec::new();
+        shortcuts::rewrite(&mut body, &mut shortcuts, &arena);
+
+        // The loader takes a parsed term only as a definition.
+        let main = Def {
+            name: "main_filter",
+            args: Vec::new(),
+            body,
+        };
+        let file = File {
+            code: main.name,
+            path: (),
+        };
+        let mut definitions: Vec<Def<&str>> = jaq_core::defs()
             .chain(jaq_std::defs())
-            .chain(jaq_json::defs());
-        let inputs = jaq_std::input::funs::<Types>()
-            .into_iter()
-            .map(jaq_core::native::run::<Types>);
+            .chain(jaq_json::defs())
+            .collect::<Vec<_>>();
+        definitions.push(main);
+        let modules = Loader::new(definitions)
+            .load(&arena, file)
+            .map_err(|_| syntax_error(code))?;
+
+        let mut own = jaq_std::input::funs::<Types>().into_vec();
+        own.push((shortcuts::CALL, native::v(1), run_shortcut));
         let functions = jaq_core::funs()
             .chain(jaq_std::funs())
-            .chain(jaq_json::funs())
-            .chain(inputs);
-        let arena = Arena::default();
-        let modules = Loader::new(definitions).load(&arena, File { code, path: () });
-        let modules = modules.map_err(|errors| match &errors[0].1 {
-            load::Error::Lex(all) => {
-                located(code, all[0].1, &format!("expected {}", all[0].0.as_str()))
-            }
-            load::Error::Parse(all) => {
-                located(code, all[0].1, &format!("expected {}", all[0].0.as_str()))
-            }
-            load::Error::Io(_) => "modules are not supported".to_owned(),
-        })?;
-        if load::import(&modules, |_| Err(String::new())).is_err() {
-            return Err("imports are not supported".to_owned());
-        }
-        let filter = Compiler::default().with_funs(functions).compile(modules);
-        filter.map(Self).map_err(|errors| {
-            let (name, kind) = &errors[0].1[0];
-            located(
-                code,
-                name,
-                &format!("undefined {} {}", kind.as_str(), shown::value(name)),
-            )
+            .chain(jaq_json::funs());
+        let functions = functions.chain(own.into_iter().map(native::run::<Types>));
+        let compiled = Compiler::default()
+            .with_funs(functions)
+            .compile(modules)
+            .map_err(|errors| {
+                let (name, kind) = &errors[0].1[0];
+                located(
+                    code,
+                    name,
+                    &format!("undefined {} {}", kind.as_str(), shown::value(name)),
+                )
+            })?;
+        Ok(Self {
+            compiled,
+            shortcuts,
         })
     }
 
@@ -127,10 +149,9 @@ impl Filter {
         take: &mut dyn FnMut(&str) -> ControlFlow<()>,
     ) -> Result<(), String> {
         let mut text = Vec::new();
-        let compact = Pp::default();
         for input in run.inputs {
             for output in self
-                .0
+                .compiled
                 .id
                 .run((Ctx::<Types>::new(run, Vars::new([])), input?))
             {
@@ -140,8 +161,7 @@ impl Filter {
                         .map_or("it has halted".to_owned(), |error| error.to_string())
                 })?;
                 text.clear();
-                jaq_json::write::write(&mut text, &compact, 0, &output)
-                    .map_err(|error| error.to_string())?;
+                write_json(&mut text, &output).map_err(|error| error.to_string())?;
                 let text = str::from_utf8(&text).map_err(|_| "its output is not UTF-8")?;
                 if take(text).is_break() {
                     return Ok(());
@@ -150,6 +170,44 @@ impl Filter {
         }
         Ok(())
     }
+}
+
+/// Appends a value. Objects and strings bypass the formatter, which would take a sixth of all time.
+fn write_json(text: &mut Vec<u8>, value: &Val) -> io::Result<()> {
+    match value {
+        Val::TStr(bytes) => {
+            serde_json::to_writer(text, str::from_utf8(bytes).map_err(io::Error::other)?)?
+        }
+        Val::Obj(members) => {
+            text.push(b'{');
+            for (at, (name, member)) in members.iter().enumerate() {
+                text.extend((at > 0).then_some(b','));
+                write_json(text, name)?;
+                text.push(b':');
+                write_json(text, member)?;
+            }
+            text.push(b'}');
+        }
+        other => write!(text, "{other}")?,
+    }
+    Ok(())
+}
+
+fn run_shortcut((mut context, input): Cv<'_, Types>) -> ValXs<'_, Val> {
+    let number = context.pop_var().as_isize().unwrap_or_default();
+    native::bome(context.data().filter.shortcuts[number.unsigned_abs()].evaluate(&input))
+}
+
+/// Why some code is not a filter.
+fn syntax_error(code: &str) -> String {
+    let arena = Arena::default();
+    let errors = Loader::new([]).load(&arena, File { code, path: () }).err();
+    let (expected, rest) = match errors.as_deref() {
+        Some([(_, load::Error::Lex(all))]) => (all[0].0.as_str(), all[0].1),
+        Some([(_, load::Error::Parse(all))]) => (all[0].0.as_str(), all[0].1),
+        _ => return "modules and imports are not supported".to_owned(),
+    };
+    located(code, rest, &format!("expected {expected}"))
 }
 
 /// A problem with the line and the column at which a part of the code begins.
@@ -170,7 +228,7 @@ impl import::Filter for Filter {
         let parse = |json: String| parse_single(json.as_bytes()).map_err(|error| error.to_string());
         let inputs = RcIter::new(inputs.map(parse));
         let run = Run {
-            terms: &self.0.lut,
+            filter: self,
             inputs: &inputs,
             stack_start: stack_position(),
         };

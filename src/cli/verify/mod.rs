@@ -3,6 +3,7 @@
 mod arguments;
 mod filter;
 mod input;
+mod shortcuts;
 #[cfg(test)]
 mod tests;
 mod user_model;
