@@ -3,13 +3,14 @@
 //! The first byte chooses the parser, and the second its options. Saved inputs depend on these numbers, so a new parser takes
 //! a free one.
 
-use std::{fmt::Display, path::Path};
+use std::{fmt::Display, ops::ControlFlow, path::Path};
 
 use sibcheck_checkers::{
     history::Tombstones,
+    import::Filter,
     models::BuiltIn,
     sequential::Budget,
-    verify::{Options, verify},
+    verify::{Input, Options, verify},
 };
 use sibcheck_libraries::Script;
 use sibcheck_simulator::plans::PlanFile;
@@ -21,6 +22,28 @@ const BUDGET: Budget = Budget {
     steps: 10_000,
     bytes: 1 << 20,
 };
+
+/// The filter `.`, which checks that its inputs are JSON.
+struct Identity;
+
+impl Filter for Identity {
+    fn run(
+        &self,
+        inputs: &mut dyn Iterator<Item = String>,
+        take: &mut dyn FnMut(&str) -> ControlFlow<()>,
+    ) -> Result<(), String> {
+        for json in inputs {
+            assert!(
+                serde_json::from_str::<serde::de::IgnoredAny>(&json).is_ok(),
+                "{json}"
+            );
+            if take(&json).is_break() {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
 
 /// Parses a text.
 ///
@@ -45,7 +68,11 @@ pub fn run(data: &[u8]) {
             |_, _| Err("no files".to_owned()),
         ))),
         other => {
-            let verified = harmless(verify(&bytes, &options(other, *flags)));
+            let mut options = options(other, *flags);
+            let copy: [&dyn Input; 1] = [&bytes];
+            options.filter = (other == 4).then_some(&Identity);
+            options.joined = (other == 5).then_some(&copy);
+            let verified = harmless(verify(&bytes, &options));
             for remark in verified.iter().flat_map(|(_, remarks)| remarks) {
                 assert_harmless_line(&remark.text);
             }
