@@ -19,6 +19,8 @@ fn everyday_fields_change_no_verdict() {
         ("phase", ["\"kept\"", "\"dropped\""]),
         ("redirected", ["false", "true"]),
         ("epoch", ["2", "3"]),
+        ("applied", ["0", "1"]),
+        ("cas", ["false", "false"]),
         ("version", ["\"2.3.0\"", "\"2.4.0\""]),
         ("version", ["2", "2"]),
         ("revision", ["4", "7"]),

@@ -18,6 +18,10 @@ pub(super) struct Reading<'a> {
     pub(super) judgement: Judgement,
     pub(super) remarks: Vec<Remark>,
     pub(super) hints: Hints,
+    #[cfg_attr(
+        not(feature = "foreign-formats"),
+        expect(dead_code, reason = "only `proof` reads it")
+    )]
     pub(super) places: Places,
     /// The built-in model, if one has checked the file.
     pub(super) model: Option<(BuiltIn, Checked)>,

@@ -176,7 +176,7 @@ impl Filter {
 fn write_json(text: &mut Vec<u8>, value: &Val) -> io::Result<()> {
     match value {
         Val::TStr(bytes) => {
-            serde_json::to_writer(text, str::from_utf8(bytes).map_err(io::Error::other)?)?
+            serde_json::to_writer(text, str::from_utf8(bytes).map_err(io::Error::other)?)?;
         }
         Val::Obj(members) => {
             text.push(b'{');

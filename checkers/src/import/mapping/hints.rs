@@ -23,8 +23,10 @@ pub(crate) enum Hint {
     Role(Role),
     #[strum(to_string = "a lock that expires")]
     Lease,
-    #[strum(to_string = "a rejection, if it is false or 0")]
+    #[strum(to_string = "a rejection, if it is false")]
     Applied,
+    #[strum(to_string = "a rejection, if it is 0")]
+    Count,
     #[strum(to_string = "a rejection, if it is true")]
     Refused,
     #[strum(to_string = "a status or an error")]
@@ -32,12 +34,12 @@ pub(crate) enum Hint {
 }
 
 /// The names for each hint. Letter case and separators do not matter.
-pub(crate) const NAMES: [(Hint, &str); 13] = [
+pub(crate) const NAMES: [(Hint, &str); 14] = [
     (
         Hint::Role(Role::Condition),
         "condition precondition cas base_version expected_etag expected_generation expected_rev expected_revision \
          expected_version if_generation_match if_match if_rev if_revision if_seq_no if_version match_version \
-         original_version prev_index prev_revision",
+         original_version prev_revision",
     ),
     (
         Hint::Role(Role::ExpectedLength),
@@ -63,9 +65,10 @@ pub(crate) const NAMES: [(Hint, &str); 13] = [
         "doc_id key_name lock lock_key lock_name name object_key path pk resource row stream stream_id",
     ),
     (Hint::Lease, "expires expires_at lease lease_ms ttl ttl_ms"),
+    (Hint::Applied, "applied granted stored was_applied"),
     (
-        Hint::Applied,
-        "affected_rows applied granted matched_count row_count rows rows_affected stored was_applied",
+        Hint::Count,
+        "affected_rows matched_count row_count rows rows_affected",
     ),
     (Hint::Refused, "aborted conflict failed refused rejected"),
     (
@@ -124,14 +127,15 @@ impl Hint {
     /// Whether a value has the right type. Outcomes are left to [`super::words`].
     fn fits(self, value: Raw<'_>) -> bool {
         match self {
-            Self::Role(Role::Condition | Role::IfAbsent) => true,
+            Self::Role(Role::Condition) => !matches!(value.0, "true" | "false"),
+            Self::Role(Role::IfAbsent) => true,
             _ if value.is_null() => false,
             Self::Role(Role::Context) => true,
             // The version of a program, such as "1.4.2", is none of a key.
             Self::Role(Role::Version) if value.is_string() => !value.0.contains('.'),
             Self::Role(_) => !value.is_object() && !value.is_array(),
             Self::Lease => value.0 != "0",
-            Self::Applied | Self::Refused | Self::Code => false,
+            Self::Applied | Self::Count | Self::Refused | Self::Code => false,
         }
     }
 }

@@ -105,7 +105,8 @@ impl Word {
             (Hint::Code, Ending::Succeeded) => {
                 outcome::is_error(value) && !outcome::is_success(value)
             }
-            (Hint::Applied, Ending::Succeeded) => outcome::is_false(value),
+            (Hint::Applied, Ending::Succeeded) => value.0 == "false",
+            (Hint::Count, Ending::Succeeded) => value.0 == "0",
             (Hint::Refused, Ending::Succeeded) => value.0 == "true",
             _ => false,
         };
