@@ -53,7 +53,7 @@ fn a_refusal_suggests_a_filter_that_reads_the_file() {
     for (text, missing) in [
         (
             r#"{"run 1":[{"client":1,"it's":"put","key":1,"value":7,"start":1,"end":2},{"client":1,"it's":"get","key":1,"value":8,"start":3,"end":4}]}"#,
-            "not found in it: f\n",
+            "not under a known name: f\n",
         ),
         (
             r#"[{"client":1,"op":1,"key":1,"value":7,"start":1,"end":2},{"client":1,"op":0,"key":1,"value":8,"start":3,"end":4}]"#,
@@ -61,7 +61,7 @@ fn a_refusal_suggests_a_filter_that_reads_the_file() {
         ),
         (
             "step,client,what,key,value\ncall,1,put,x,7\nreturn,1,put,x,7\ncall,1,get,x,\nreturn,1,get,x,8\n",
-            "not found in it: f, type\n",
+            "not under a known name: f, type\n",
         ),
         (
             "c invoke put x 7\nc ok put x 7\nc invoke get x\nc ok get x 8\n",

@@ -48,6 +48,14 @@ fn a_filter_gets_the_values_of_any_syntax() {
             ".",
         ),
         ("put 7 1\r\n\r\nget X 3", words),
+        (
+            "connected to n1, n2, n3\nput 7 1\nget X 3",
+            &format!("select(.[:3] | IN(\"put\", \"get\")) | {words}"),
+        ),
+        (
+            "(main) put 7 1\n(main) get X 3",
+            &format!(".[7:] | {words}"),
+        ),
         ("put|7|1\nget|X|3\n", words),
     ] {
         for (value, code) in [("7", 0), ("8", 1)] {
@@ -110,6 +118,11 @@ fn a_wrong_output_is_shown_with_its_input_and_line() {
         );
     }
     mapped(LINES, "{type: \"invok\", client: 1, f: .did}").expect(2, &["`invoke`"]);
+    mapped(
+        LINES,
+        r#"{type: ("invoke", "ok"), client: 1, f: .did, value: .n, status}"#,
+    )
+    .expect(2, &["`status` is null", r#"{"type":"ok""#]);
 }
 
 #[test]
@@ -118,7 +131,8 @@ fn a_filter_that_fails_is_a_usage_error() {
         (".did + 1", "line 1: the filter failed"),
         ("halt", "it has halted"),
         ("def deeper: 1 + deeper; deeper", "too deep"),
-        ("empty", "found none"),
+        ("empty", "has returned nothing"),
+        ("history", "write @ before"),
         (".a |\n {f: }", "line 2, column 6: expected"),
         ("tonumbr", "undefined filter tonumbr"),
         ("import \"a\" as $a; $a", "not supported"),
@@ -135,7 +149,8 @@ fn a_filter_that_fails_is_a_usage_error() {
 #[test]
 fn a_mistake_in_a_path_is_pointed_out() {
     mapped(LINES, &RECORD.replace(".n", ".m")).expect(3, &["no value was ever written or read"]);
-    mapped(LINES, &format!("{RECORD} + {{key: .kye}}")).expect(0, &["only null for: key"]);
+    mapped(LINES, &format!("{RECORD} + {{key: .kye}}"))
+        .expect(0, &["inputs 2, outputs 2; only null for: key"]);
 }
 
 #[test]

@@ -35,8 +35,7 @@ use super::{
     },
 };
 use crate::{
-    calls::Model, format::AnyHistory, history::Tombstones, outside::Outside,
-    registers::history::History, sequential,
+    calls::Model, format::AnyHistory, history::Tombstones, registers::history::History, sequential,
 };
 
 /// How a file in another tool's format was read.
@@ -150,8 +149,7 @@ impl Paired {
         expects_absent: Option<bool>,
         remarks: &mut Vec<Remark>,
     ) -> Result<(History, Vec<Note>), ImportError> {
-        let maps_replaced =
-            !self.mapped_fields.is_empty() && self.extras.columns.has(Column::Replaced);
+        let maps_replaced = self.mapped.outputs > 0 && self.extras.columns.has(Column::Replaced);
         let Self {
             operations,
             extras,
@@ -192,20 +190,6 @@ impl Paired {
             make_absent(&mut history, absent);
         }
         Ok((history, notes))
-    }
-
-    /// A remark on the fields that a filter has always left null, as a mistake in a path does.
-    fn null_fields(&self) -> Option<Remark> {
-        let null = self
-            .mapped_fields
-            .iter()
-            .filter(|(_, has_value)| !**has_value);
-        let names: Vec<_> = null.map(|(name, _)| name.as_str()).collect();
-        let text = format!(
-            "the filter has returned only null for: {}",
-            Outside(names.join(", "))
-        );
-        (!names.is_empty()).then(|| Remark::new("null_fields", "note", text))
     }
 
     /// A remark on the fields of events that an object does not use.
@@ -333,7 +317,7 @@ pub(crate) fn interpret(
     let events = paired.extras.skipped;
     notes.extend((events > 0).then_some(Note::Skipped { events }));
     remarks.extend(paired.unused_fields(object));
-    remarks.extend(paired.null_fields());
+    remarks.extend(paired.mapped.remark());
     remarks.extend(lacks_values(&history, &paired.operations).then(Remark::no_values));
     let source = Source {
         format: paired.format(format),
@@ -361,7 +345,7 @@ pub(crate) fn keep_verbatim(
         demand_ends(&paired)?;
     }
     let format = paired.format(paired.detected);
-    let mut remarks = Vec::from_iter(paired.null_fields());
+    let mut remarks = Vec::from_iter(paired.mapped.remark());
     let Paired {
         mut operations,
         extras,

@@ -46,6 +46,11 @@ fn add(
             filter,
             options.own_model.is_some(),
         ) {
+            Ok(()) if paired.mapped.outputs == 0 && options.joined.is_none() => {
+                Err(Error::invalid(
+                    "the filter has returned nothing; `--map error` shows its first input",
+                ))
+            }
             Ok(()) => Ok(None),
             Err(MapError::Filter(problem)) => Err(Error::Invalid(problem)),
             Err(MapError::Import(error)) => Err(error.into()),
@@ -175,13 +180,19 @@ pub(super) fn with_advice(error: Error, input: &dyn Input, options: &Options<'_>
     match error {
         Error::Layout(problem)
             if options.filter.is_none()
+                && (options.joined.is_none() || problem.starts_with(&input.name()))
                 && let Some(advice) = advice() =>
         {
             let mut lines = vec![problem, format!("first record: {}", advice.record)];
-            lines.extend(
-                (!advice.missing.is_empty())
-                    .then(|| format!("not found in it: {}", advice.missing.join(", "))),
-            );
+            for (label, names) in [
+                ("not under a known name", advice.missing),
+                ("not in this filter", advice.left_out),
+            ] {
+                lines
+                    .extend((!names.is_empty()).then(|| {
+                        format!("{label}: {}", crate::outside::Outside(names.join(", ")))
+                    }));
+            }
             lines.push(format!(
                 "a filter to start from: --map {}",
                 super::answers::quoted(&advice.filter)

@@ -29,6 +29,9 @@ pub(super) const STACK_BYTES: usize = 256 << 20;
 /// The longest filter. Its length limits its nesting.
 const MAX_BYTES: usize = 16 << 10;
 
+/// A function of jq that filters often use, and that jaq lacks.
+const MEMBERSHIP: &str = "def IN(items): . as $own | [items] | any(. == $own);";
+
 /// A compiled filter.
 pub(super) struct Filter {
     compiled: jaq_core::Filter<Types>,
@@ -90,8 +93,13 @@ impl Filter {
                 "--map: a filter is limited to {MAX_BYTES} bytes; run jq, and pipe its output into `sibcheck verify -`"
             )));
         }
+        let remedy = if Path::new(given).is_file() {
+            "write @ before the name of a file"
+        } else {
+            "correct the filter"
+        };
         Self::compile(&code)
-            .map_err(|problem| Failure::usage(format!("--map: {problem}; correct the filter")))
+            .map_err(|problem| Failure::usage(format!("--map: {problem}; {remedy}")))
     }
 
     fn compile(code: &str) -> Result<Self, String> {
@@ -115,6 +123,7 @@ impl Filter {
             .chain(jaq_std::defs())
             .chain(jaq_json::defs())
             .collect::<Vec<_>>();
+        definitions.extend(load::parse(MEMBERSHIP, |parser| parser.defs()).unwrap_or_default());
         definitions.push(main);
         let modules = Loader::new(definitions)
             .load(&arena, file)

@@ -6,6 +6,7 @@ use super::{
     columns::Column,
     event::{Function, Kind},
     mapped::excerpt,
+    moment::Moment,
 };
 use crate::{
     import::{
@@ -15,15 +16,19 @@ use crate::{
     outside::Outside,
 };
 
+/// The most fields that are named as left out.
+const MAX_LEFT_OUT: usize = 30;
 /// The filter for lines of words.
 const OF_WORDS: &str =
-    r#"[splits(" +")] | {client: .[0], type: .[1], f: .[2], key: .[3], value: .[4]}"#;
+    r#"[splits("[ \t]+")] | {client: .[0], type: .[1], f: .[2], key: .[3], value: .[4]}"#;
 
 /// What the first record of a file has and lacks.
 pub(crate) struct Advice {
     pub(crate) record: Outside<String>,
     /// The parts of an operation that it does not have under a known name.
-    pub(crate) missing: Vec<&'static str>,
+    pub(crate) missing: Vec<String>,
+    /// The paths of its fields that the filter does not use.
+    pub(crate) left_out: Vec<String>,
     pub(crate) filter: String,
 }
 
@@ -57,7 +62,9 @@ fn fields_of<'t>(object: Raw<'t>, outer: &str, declared: &[FieldRole]) -> Vec<Fi
         let column = role.map_or_else(|| Column::named(&name), |field| field.role.column());
         all.push(Field {
             path,
-            column: column.map(|(column, _)| column),
+            column: column
+                .map(|(column, _)| column)
+                .filter(|column| *column != Column::Start || Moment::of(value).is_some()),
             value,
         });
     }
@@ -79,6 +86,7 @@ impl Advice {
         let mut advice = Self {
             record: excerpt(&first),
             missing: Vec::new(),
+            left_out: Vec::new(),
             filter: OF_WORDS.to_owned(),
         };
         if !Raw(&first).is_string() {
@@ -121,6 +129,11 @@ impl Advice {
             Error,
         ];
 
+        self.left_out = fields
+            .iter()
+            .take(MAX_LEFT_OUT)
+            .map(|field| field.path.clone())
+            .collect();
         let mut members = Vec::new();
         for &column in columns.iter().chain(times) {
             let mut paths: Vec<_> = named(column).map(|field| field.path.as_str()).collect();
@@ -131,9 +144,10 @@ impl Advice {
                     Client | Key | Value | Start | End => None,
                     _ => continue,
                 };
-                self.missing.push(column.name());
+                self.missing.push(column.name().to_owned());
                 paths.push(by_value.map_or(".FIELD", |field| &field.path));
             }
+            self.left_out.retain(|path| !paths.contains(&path.as_str()));
             let is_numbered = column == Column::Function
                 && named(column).any(|field| field.value.as_u64().is_some());
             let source = match paths[..] {

@@ -26,8 +26,9 @@ use crate::{
 
 /// The number of events that are paired at once.
 const BATCH: usize = 1_000;
-/// The most characters of an input or an output in a message.
-const MAX_SHOWN: usize = 300;
+/// The most bytes of an input or an output in a message, and how many of them are from its end.
+const MAX_SHOWN: usize = 360;
+const SHOWN_END: usize = 60;
 
 /// Why a file could not be mapped.
 pub(crate) enum MapError {
@@ -36,11 +37,14 @@ pub(crate) enum MapError {
     Import(ImportError),
 }
 
-/// The beginning of a JSON text, on one line.
-pub(crate) fn excerpt(json: &str) -> Outside<String> {
-    let mut characters = json.lines().flat_map(|line| line.trim().chars());
-    let mut text: String = characters.by_ref().take(MAX_SHOWN).collect();
-    text.extend(characters.next().map(|_| '…'));
+/// A text on one line, without the middle of a long one.
+pub(crate) fn excerpt(text: &str) -> Outside<String> {
+    let mut text: String = text.lines().map(str::trim).collect();
+    if text.len() > MAX_SHOWN {
+        let [start, end] =
+            [MAX_SHOWN - SHOWN_END, text.len() - SHOWN_END].map(|at| text.floor_char_boundary(at));
+        text.replace_range(start..end, "…");
+    }
     Outside(text)
 }
 
@@ -79,6 +83,13 @@ impl Sink<'_> {
             self.batch.of_records =
                 field(Type).is_none_or(|kind| field(Start).is_some() && Kind::of(kind).is_none());
         }
+        let has_responded = || {
+            if self.batch.of_records {
+                field(End).is_some_and(|end| !end.is_null())
+            } else {
+                field(Type).and_then(Kind::of_event) == Some(Kind::Ok)
+            }
+        };
         let mut text = String::with_capacity(output.0.len());
         text.push('{');
         for (name, mut value) in output.fields() {
@@ -87,13 +98,9 @@ impl Sink<'_> {
                 strict::check_names(&name, value, layout)?;
             }
             match column(&name) {
-                Some(Status)
-                    if value.is_null()
-                        && self.batch.of_records
-                        && field(End).is_some_and(|end| !end.is_null()) =>
-                {
+                Some(Status) if value.is_null() && has_responded() => {
                     return Err(format!(
-                        "`{}` is null; give each record that has an end an outcome, such as \"ok\" or \"unknown\"",
+                        "`{}` is null; give each response an outcome, such as \"ok\" or \"unknown\"",
                         Outside(&name)
                     ));
                 }
@@ -141,6 +148,7 @@ impl Sink<'_> {
 
     fn take(&mut self, input: &Value, output: &str) -> Result<(), MapError> {
         self.batch.line = input.line;
+        self.paired.mapped.outputs += 1;
         self.add(Raw(output)).map_err(|problem| {
             MapError::Filter(format!(
                 "{}\n  output: {}",
@@ -190,12 +198,14 @@ impl Paired {
         };
         let latest = RefCell::new(Value::default());
         let mut read_error = None;
+        let mut count = 0;
         let inputs = iter::from_fn(|| {
             let value = values
                 .next()
                 .map_err(|error| read_error = Some(error))
                 .ok()??;
             latest.replace(value.clone());
+            count += 1;
             Some(value.json)
         });
         let mut taken = Ok(());
@@ -214,13 +224,14 @@ impl Paired {
         })?;
         sink.flush()?;
         let has_value = sink.has_value;
+        self.mapped.inputs += count;
         self.detected = if self.operations.are_records {
             Format::Records
         } else {
             Format::Plain
         };
         for (name, has_value) in has_value {
-            *self.mapped_fields.entry(name).or_default() |= has_value;
+            *self.mapped.fields.entry(name).or_default() |= has_value;
         }
         Ok(())
     }

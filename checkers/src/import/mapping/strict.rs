@@ -33,7 +33,7 @@ fn is_among(name: &str, names: &str) -> bool {
     names.split(' ').any(is_same)
 }
 
-/// The error for an unknown name, with the nearest known one.
+/// The error for an unknown name, with the nearest known one if they are alike.
 fn unknown<'k>(what: &str, name: &str, known: impl IntoIterator<Item = &'k str>) -> String {
     let name = shown::value(&name);
     let similarity =
@@ -41,10 +41,12 @@ fn unknown<'k>(what: &str, name: &str, known: impl IntoIterator<Item = &'k str>)
     let nearest = known
         .into_iter()
         .min_by(|one, other| similarity(other).total_cmp(&similarity(one)));
-    format!(
-        "the {what} `{name}` is not known; the nearest known name is `{}`",
-        nearest.unwrap_or_default()
-    )
+    match nearest.filter(|nearest| similarity(nearest) >= 0.5) {
+        Some(nearest) => {
+            format!("the {what} `{name}` is not known; the nearest known name is `{nearest}`")
+        }
+        None => format!("the {what} `{name}` is not known; docs/reference/map.md says which are"),
+    }
 }
 
 /// Checks the name of a field, and that of a function. A user's own model may have any.

@@ -6,7 +6,7 @@ use sibcheck_checkers_core::bounded;
 
 use super::Operations;
 use crate::import::{
-    FieldRole, Format, ImportError,
+    FieldRole, Format, ImportError, Remark,
     mapping::{
         batch::{Batch, Extras, Syntax},
         event::{Text, malformed},
@@ -21,6 +21,36 @@ use crate::import::{
         table::Table,
     },
 };
+use crate::outside::Outside;
+
+/// What a filter has done with a file, if there is one.
+#[derive(Default)]
+pub(crate) struct Mapped {
+    pub(crate) inputs: u64,
+    pub(crate) outputs: u64,
+    /// The fields that it has returned, each with whether it ever had a value.
+    pub(crate) fields: BTreeMap<Text, bool>,
+}
+
+impl Mapped {
+    /// The remark from which a user can tell that inputs were skipped, or that a path has a mistake.
+    pub(crate) fn remark(&self) -> Option<Remark> {
+        let null = self.fields.iter().filter(|(_, has_value)| !**has_value);
+        let names: Vec<_> = null.map(|(name, _)| name.as_str()).collect();
+        let separator = if names.is_empty() {
+            ""
+        } else {
+            "; only null for: "
+        };
+        let text = format!(
+            "inputs {}, outputs {}{separator}{}",
+            self.inputs,
+            self.outputs,
+            Outside(names.join(", "))
+        );
+        (self.inputs > 0).then(|| Remark::new("filter", "filter", text))
+    }
+}
 
 /// The operations of a file, whose values are still as they were recorded.
 pub(crate) struct Paired {
@@ -31,8 +61,7 @@ pub(crate) struct Paired {
     pub(crate) operations: Operations,
     pub(crate) functions: Functions,
     pub(crate) extras: Extras,
-    /// The fields that a filter has returned, each with whether it ever had a value.
-    pub(crate) mapped_fields: BTreeMap<Text, bool>,
+    pub(crate) mapped: Mapped,
 }
 
 impl Paired {
@@ -45,7 +74,7 @@ impl Paired {
             operations: Operations::default(),
             functions: Functions::default(),
             extras: Extras::default(),
-            mapped_fields: BTreeMap::new(),
+            mapped: Mapped::default(),
         }
     }
 

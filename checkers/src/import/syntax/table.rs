@@ -90,6 +90,10 @@ impl Table {
             let is_full =
                 |row: &Vec<String>| row.iter().filter(|cell| !cell.is_empty()).count() >= FEWEST;
             let at = all.iter().take(MOST_BEFORE).position(is_full)?;
+            let next = all[at + 1..]
+                .iter()
+                .find(|row| row.iter().any(|cell| !cell.is_empty()));
+            next.filter(|row| row.len() >= FEWEST)?;
             let is_name = |(column, name): (usize, &String)| {
                 let is_repeated = all[at + 1..]
                     .iter()

@@ -54,7 +54,7 @@ impl<'r> Values<'r> {
                 .all(|error| error.is_eof());
         let split = match Format::detect(beginning) {
             _ if is_json => split_json,
-            Some(Format::JepsenEdn) => edn::split,
+            Some(Format::JepsenEdn) if has_bracket || beginning.contains(&b'{') => edn::split,
             Some(Format::JepsenLog) => split_line,
             Some(_) if has_bracket => split_json,
             _ => match Table::find_any(beginning) {
