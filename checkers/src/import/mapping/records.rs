@@ -65,12 +65,23 @@ pub(crate) fn settle_function(fields: &mut Fields) {
     }
 }
 
-/// Whether the input of one of Porcupine's operations has the members of etcd's requests.
+/// Whether the input of one of Porcupine's operations has a type of etcd's requests, and neither a function nor a value.
 pub(crate) fn is_request_of_etcd(input: Raw<'_>) -> bool {
-    input.field("Type").is_some()
-        && ["Range", "Txn", "LeaseGrant"]
+    let types = [
+        "range",
+        "txn",
+        "leaseGrant",
+        "leaseRevoke",
+        "defragment",
+        "compact",
+    ];
+    input
+        .field("Type")
+        .is_some_and(|own| types.contains(&&*own.as_name()))
+        && !Fields::of(input)
+            .columns()
             .iter()
-            .any(|name| input.field(name).is_some())
+            .any(|column| matches!(column, Column::Function | Column::Value))
 }
 
 /// The invocation of a record, and its completion unless it has no end.

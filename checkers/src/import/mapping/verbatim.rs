@@ -157,7 +157,7 @@ pub(crate) fn events(
     if let Some([request, inner]) = nested.as_deref() {
         let of_type = request
             .get(Column::Type)
-            .filter(|_| !input.is_some_and(records::is_request_of_etcd));
+            .filter(|name| name.is_string() && !input.is_some_and(records::is_request_of_etcd));
         function = request.get(Column::Function).or(of_type);
         key = key.or(request.get(Column::Key));
         value = request.get(Column::Value);
