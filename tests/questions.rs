@@ -147,3 +147,18 @@ fn replay_and_rust_tests_agree_with_verify() {
         );
     }
 }
+
+#[test]
+fn conditions_that_no_model_can_read_leave_the_verdict_open() {
+    let history = edn(
+        r#"1 put :value "a" :expected-version 0 > :ok; 1 append :value "b" > :ok; 1 get > :ok :value "ab""#,
+    );
+    verify("unread", &history, "").expect(
+        3,
+        &[
+            "conditions of puts were not checked",
+            "this model has the functions",
+        ],
+    );
+    verify("unread", &history, "--object register").expect(0, &[]);
+}

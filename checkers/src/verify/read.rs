@@ -31,10 +31,11 @@ impl<'a> Reading<'a> {
             Err(error) => return Err(error),
         };
         let needs_model = file.is_err() || options.needs_model();
+        let mut refusal = None;
         if options.allows_detection() && (needs_model || file.as_ref().is_ok_and(may_have_model)) {
             match models::check_detected(input, &options) {
                 Some(result) if result.is_ok() || needs_model => return result,
-                _ => {}
+                other => refusal = other.and_then(Result::err),
             }
         }
         let mut file = file?;
@@ -42,6 +43,16 @@ impl<'a> Reading<'a> {
             return Err(Error::invalid(
                 "these fields and conventions are for a built-in model; add --model (there, --convention preloaded replaces --initial)",
             ));
+        }
+        if let Some(error) = refusal
+            && file
+                .hints
+                .iter()
+                .any(|(_, hint)| matches!(hint, Hint::Role(role) if role.is_condition()))
+        {
+            let text = format!("the conditions of writes: {error}");
+            file.remarks
+                .push(Remark::new(Remark::IGNORED_CONDITIONS, "ignored", text));
         }
         file.remarks.extend(unused_options(&options, &file.history));
         let found = objects::check(&options, file.history)?;
