@@ -183,21 +183,10 @@ pub(super) fn with_advice(error: Error, input: &dyn Input, options: &Options<'_>
                 && (options.joined.is_none() || problem.starts_with(&input.name()))
                 && let Some(advice) = advice() =>
         {
-            let mut lines = vec![problem, format!("first record: {}", advice.record)];
-            for (label, names) in [
-                ("not under a known name", advice.missing),
-                ("not in this filter", advice.left_out),
-            ] {
-                lines
-                    .extend((!names.is_empty()).then(|| {
-                        format!("{label}: {}", crate::outside::Outside(names.join(", ")))
-                    }));
-            }
-            lines.push(format!(
-                "a filter to start from: --map {}",
-                super::answers::quoted(&advice.filter)
-            ));
-            Error::Layout(lines.join("\n  "))
+            let filter = super::answers::quoted(&advice.filter);
+            Error::Layout(format!(
+                "{problem}\n{advice}  a filter to start from: --map {filter}"
+            ))
         }
         other => other,
     }

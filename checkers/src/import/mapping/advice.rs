@@ -1,5 +1,7 @@
 //! Suggests a filter for a file whose layout was not understood. No verdict depends on it: the user sees and corrects it.
 
+use std::fmt;
+
 use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
@@ -24,12 +26,28 @@ const OF_WORDS: &str =
 
 /// What the first record of a file has and lacks.
 pub(crate) struct Advice {
-    pub(crate) record: Outside<String>,
+    record: Outside<String>,
     /// The parts of an operation that it does not have under a known name.
-    pub(crate) missing: Vec<String>,
+    missing: Vec<String>,
     /// The paths of its fields that the filter does not use.
-    pub(crate) left_out: Vec<String>,
+    left_out: Vec<String>,
     pub(crate) filter: String,
+}
+
+/// The indented lines about the record.
+impl fmt::Display for Advice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "  first record: {}", self.record)?;
+        for (label, names) in [
+            ("not under a known name", &self.missing),
+            ("not in the filter below", &self.left_out),
+        ] {
+            if !names.is_empty() {
+                writeln!(f, "  {label}: {}", Outside(names.join(", ")))?;
+            }
+        }
+        Ok(())
+    }
 }
 
 /// A field of the record, or of an object in it.
