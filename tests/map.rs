@@ -43,6 +43,7 @@ fn a_filter_gets_the_values_of_any_syntax() {
         ("; a run\n{:did :put :n 7 :t 1}\n{:did :get :n X :t 3}", "."),
         ("[{:did :put :n 7 :t 1}\n {:did :get :n X :t 3}]", ".[]"),
         ("did,n,t\nput,7,1\nget,X,3", "."),
+        ("did,n,t\n1.0,7,1\n0.0,X,3", r#".did |= ["get", "put"][.]"#),
         (
             "\u{feff}A run;;\r\ndid;n;\"t\"\r\nput;7;\"1\"\r\n;;\r\nget;X;3,5\r\n",
             ".",
@@ -143,6 +144,7 @@ fn a_filter_that_fails_is_a_usage_error() {
         mapped(LINES, filter).expect(2, &[problem]);
     }
     mapped(&format!("{LINES}{{\"did\":"), RECORD).expect(2, &["line 4"]);
+    mapped("did,n,t\rput,7,1\r", RECORD).expect(2, &["carriage returns"]);
     mapped(&("[".repeat(100_000) + &"]".repeat(100_000)), ".").expect(2, &["at most 128 deep"]);
 }
 

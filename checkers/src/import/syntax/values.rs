@@ -15,7 +15,7 @@ use std::{
 use csv::{ByteRecord, ReaderBuilder, Terminator, Trim};
 use serde::de::IgnoredAny;
 use serde_json::Deserializer;
-use sibcheck_checkers_core::{bounded, raw_json::push_string};
+use sibcheck_checkers_core::{bounded, numbers::make_numbers_exact, raw_json::push_string};
 
 use super::{edn, table::Table};
 use crate::{
@@ -57,6 +57,11 @@ impl<'r> Values<'r> {
             Some(Format::JepsenEdn) if has_bracket || beginning.contains(&b'{') => edn::split,
             Some(Format::JepsenLog) => split_line,
             Some(_) if has_bracket => split_json,
+            _ if beginning.contains(&b'\r') && !beginning.contains(&b'\n') => {
+                let problem =
+                    r"the lines end in carriage returns only; convert them with tr '\r' '\n'";
+                return Err(io::Error::new(io::ErrorKind::InvalidData, problem));
+            }
             _ => match Table::find_any(beginning) {
                 Some(table) => return Ok(Self::Rows(Box::new(Rows::new(reader, table)?))),
                 None => split_line,
@@ -286,7 +291,10 @@ impl<'r> Rows<'r> {
             json.extend((json.len() > 1).then_some(','));
             push_string(&mut json, text(name)?);
             let cell = if cell.is_empty() { "null" } else { text(cell)? };
-            json.extend([":", &self.table.value(cell).to_string()]);
+            // Tools save a column of integers as fractions if it has an empty cell.
+            let mut value = self.table.value(cell);
+            make_numbers_exact(&mut value);
+            json.extend([":", &value.to_string()]);
         }
         json.push('}');
         Ok(Some(Value { line, json }))
