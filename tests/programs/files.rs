@@ -45,10 +45,10 @@ fn what_has_no_end_is_refused_with_its_bound() {
         (&["replay", "plan.json"], "268435456 bytes"),
         (&["replay", "case.txt"], "16777216 bytes"),
         (&["replay", "fuzz/histories/input"], "16777216 bytes"),
-        (&["replay", "history.jsonl"], "268435456 bytes"),
         (&["conform", "--bin", "true", "case.txt"], "16777216 bytes"),
         // The beginning of the file matches no format.
         (&["verify", "history.jsonl"], "no known format"),
+        (&["replay", "history.jsonl"], "no known format"),
     ] {
         let output = sibcheck(&folder).args(arguments).output().unwrap();
         let said = support::stderr(&output);
