@@ -37,7 +37,7 @@ use sibcheck_simulator::{
     protocol::Case,
 };
 
-use crate::fuzzing::TARGETS;
+use crate::{fuzzing::TARGETS, history_file::HistoryFile};
 
 /// The file in which `check` saves the verdict, beside a plan and its history.
 pub const VERDICT_FILE: &str = "verdict.json";
@@ -345,9 +345,10 @@ impl Saved {
     }
 
     fn judge_history(&self) -> Result<Judged, CorpusError> {
+        let file = HistoryFile::new(&self.path).map_err(|error| self.unreadable(error))?;
         let mut options = verify::Options::default();
         options.allows_any_claim = true;
-        let (judgement, _) = verify::verify(self, &options).map_err(|error| match error {
+        let (judgement, _) = verify::verify(&file, &options).map_err(|error| match error {
             verify::Error::Io(error) => self.unreadable(error),
             other => self.malformed(&other),
         })?;
@@ -400,16 +401,6 @@ impl Saved {
             evidence: None,
             trace: String::new(),
         })
-    }
-}
-
-impl verify::Input for Saved {
-    fn name(&self) -> String {
-        outside::path(&self.path).to_string()
-    }
-
-    fn open(&self) -> io::Result<Box<dyn io::Read + '_>> {
-        Ok(Box::new(File::open(&self.path)?))
     }
 }
 

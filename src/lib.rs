@@ -31,6 +31,8 @@ pub mod corpus;
 #[doc(hidden)]
 pub mod fuzzing;
 #[cfg(feature = "command-line")]
+mod history_file;
+#[cfg(feature = "command-line")]
 mod profile;
 #[cfg(test)]
 #[path = "../tests/support/property_tests.rs"]

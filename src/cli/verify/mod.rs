@@ -2,7 +2,6 @@
 
 mod arguments;
 mod filter;
-mod input;
 mod shortcuts;
 #[cfg(test)]
 mod tests;
@@ -24,7 +23,6 @@ use sibcheck_reports::{Judgement, ReportContent, Verified};
 pub(super) use arguments::Arguments;
 use arguments::Choice;
 use filter::Filter;
-use input::Input;
 use user_model::ModelFile;
 
 use super::{
@@ -33,6 +31,7 @@ use super::{
     output,
     run_folder::{RunFolder, text_beside},
 };
+use crate::history_file::HistoryFile;
 
 /// Runs the command, on a thread with the stack for a filter if there is one.
 pub(super) fn verify(arguments: &Arguments) -> Result<Exit, Failure> {
@@ -69,7 +68,7 @@ fn verify_all(arguments: &Arguments, filter: Option<&dyn import::Filter>) -> Res
     let (files, joined) = arguments.files.split_at(count);
     let joined = joined
         .iter()
-        .map(|path| Input::new(path))
+        .map(|path| open(path))
         .collect::<Result<Vec<_>, _>>()?;
     let joined: Vec<&dyn verify::Input> = joined.iter().map(|input| input as _).collect();
     options.joined = arguments.join.then_some(&joined);
@@ -164,11 +163,20 @@ fn verify_file(
     file: &Path,
     remarks: &mut Vec<Remark>,
 ) -> Result<Judgement, Failure> {
-    let input = Input::new(file)?;
+    let input = open(file)?;
     let (judgement, own) =
         verify::verify(&input, options).map_err(|error| failure(error, &name_of(file, options)))?;
     remarks.extend(own);
     Ok(judgement)
+}
+
+fn open(path: &Path) -> Result<HistoryFile, Failure> {
+    HistoryFile::new(path).map_err(|error| {
+        Failure::reading(
+            &error,
+            format!("failed to open {}: {error}", outside::path(path)),
+        )
+    })
 }
 
 /// The name of a history in messages.

@@ -9,14 +9,10 @@ use std::{
 
 use sibcheck_checkers::{outside, verify};
 
-use crate::cli::Failure;
-
 /// The most bytes of a pipe that are kept for a second reading.
 const MAX_KEPT: usize = 1 << 30;
 
-pub(super) struct Input {
-    /// Its name in messages.
-    name: String,
+pub(crate) struct HistoryFile {
     path: PathBuf,
     /// Unless it is a regular file.
     pipe: Option<RefCell<Pipe>>,
@@ -64,26 +60,23 @@ impl Read for Replay<'_> {
     }
 }
 
-impl Input {
+impl HistoryFile {
     /// A file, or standard input for `-`.
-    pub(super) fn new(path: &Path) -> Result<Self, Failure> {
-        let name = outside::path(path).to_string();
+    pub(crate) fn new(path: &Path) -> io::Result<Self> {
         let pipe = if path.as_os_str() == "-" {
             Some(Pipe::of(Box::new(io::stdin())))
         } else {
-            let file = File::open(path).map_err(|error| {
-                Failure::reading(&error, format!("failed to open {name}: {error}"))
-            })?;
+            let file = File::open(path)?;
             (!path.is_file()).then(|| Pipe::of(Box::new(file)))
         };
         let path = path.to_owned();
-        Ok(Self { name, path, pipe })
+        Ok(Self { path, pipe })
     }
 }
 
-impl verify::Input for Input {
+impl verify::Input for HistoryFile {
     fn name(&self) -> String {
-        self.name.clone()
+        outside::path(&self.path).to_string()
     }
 
     fn open(&self) -> io::Result<Box<dyn Read + '_>> {
