@@ -9,7 +9,7 @@ use super::{
     outcome::{self, Kind, plain},
     outcome_words::OUTCOMES,
 };
-use crate::shown;
+use crate::{outside::Outside, shown};
 
 /// The fields that only built-in models read.
 const FIELDS_OF_MODELS: &str = "version revision mod_revision etag condition expected_version expected_revision \
@@ -35,7 +35,7 @@ fn is_among(name: &str, names: &str) -> bool {
 
 /// The error for an unknown name, with the nearest known one if they are alike.
 fn unknown<'k>(what: &str, name: &str, known: impl IntoIterator<Item = &'k str>) -> String {
-    let name = shown::value(&name);
+    let name = shown::value(&Outside(name));
     let similarity =
         |known: &&str| strsim::normalized_damerau_levenshtein(&plain(&name), &plain(known));
     let nearest = known

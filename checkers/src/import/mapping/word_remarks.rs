@@ -104,7 +104,7 @@ fn remark(path: &str, text: &str, meaning: Meaning) -> Remark {
     };
     let text = format!(
         "a completion with {} in {} {effect}",
-        shown::value(&text),
+        shown::value(&Outside(text)),
         Outside(path)
     );
     let roles = OtherRoles {
