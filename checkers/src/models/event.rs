@@ -47,10 +47,12 @@ pub(super) fn value(raw: Raw<'_>) -> Value {
 }
 
 pub(super) fn integer(raw: Raw<'_>) -> Result<i128, String> {
-    value(raw)
-        .trim_matches('"')
-        .parse()
-        .map_err(|_| format!("expected an integer, found {}", shown::value(&raw.0)))
+    value(raw).trim_matches('"').parse().map_err(|_| {
+        format!(
+            "expected an integer, found {}",
+            shown::value(&raw.to_json())
+        )
+    })
 }
 
 /// A version or a token.

@@ -84,7 +84,7 @@ impl Examples {
                     .role
                     .filter(|role| *role != Role::Function && path.is_read[side].get())?;
                 (event.peek(side, role)?.0.text == path.text)
-                    .then(|| format!(", {role} {}", shown::value(&value.0)))
+                    .then(|| format!(", {role} {}", shown::value(&value.to_json())))
             });
             parts.collect::<String>()
         });

@@ -276,7 +276,7 @@ pub(crate) fn interpret(operations: &mut Operations, are_pairs: bool) -> History
             return Err(all.mismatched(
                 recorded,
                 recorded.completed,
-                &format!("to a {}", crate::shown::value(&other.0)),
+                &format!("to a {}", crate::shown::value(&other.to_json())),
             ));
         }
         let mut operation = all.timed(recorded, recorded.client, Exchange::default());

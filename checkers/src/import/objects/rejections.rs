@@ -30,7 +30,7 @@ pub(crate) fn remark_on_unwritten(result: Raw<'_>) -> Option<String> {
     is_open.then(|| {
         format!(
             "a rejected write has found {}, which no operation writes",
-            shown::value(&result.0)
+            shown::value(&result.to_json())
         )
     })
 }

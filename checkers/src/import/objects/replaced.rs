@@ -243,7 +243,7 @@ impl Swaps<'_> {
                 continue;
             }
             if reports_rejections {
-                let [old, expected] = [old, expected].map(|value| shown::value(&value.0));
+                let [old, expected] = [old, expected].map(|value| shown::value(&value.to_json()));
                 let position = swap.completed;
                 let text = format!(
                     "the write in line {} expected {expected}, but replaced {old}",
