@@ -19,6 +19,7 @@ fn everyday_fields_change_no_verdict() {
         ("phase", ["\"kept\"", "\"dropped\""]),
         ("redirected", ["false", "true"]),
         ("epoch", ["2", "3"]),
+        ("base_version", ["\"1.2.0\"", "\"1.2.0\""]),
         ("applied", ["0", "1"]),
         ("cas", ["false", "false"]),
         ("version", ["\"2.3.0\"", "\"2.4.0\""]),

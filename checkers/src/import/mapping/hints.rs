@@ -37,7 +37,7 @@ pub(crate) enum Hint {
 pub(crate) const NAMES: [(Hint, &str); 14] = [
     (
         Hint::Role(Role::Condition),
-        "condition precondition cas base_version expected_etag expected_generation expected_rev expected_revision \
+        "condition precondition cas expected_etag expected_generation expected_rev expected_revision \
          expected_version if_generation_match if_match if_rev if_revision if_seq_no if_version match_version \
          original_version prev_revision",
     ),
