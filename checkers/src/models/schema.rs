@@ -14,6 +14,7 @@ use crate::{
         FieldRole,
         mapping::{
             function_names::FunctionNames,
+            hints::last_name,
             layout::is_arguments,
             numbering::{INDEX, Numbering},
             outcome::plain,
@@ -266,7 +267,7 @@ impl<'d> Schema<'d> {
             .map(|outer| outer.text.clone() + separator)
             .unwrap_or_default()
             + spelling.trim_start_matches(':');
-        let name = plain(spelling.rsplit('.').next().unwrap_or_default());
+        let name = last_name(spelling);
         let depth = outer.map_or(0, |outer| outer.depth + 1);
         let declared = self
             .declared

@@ -55,20 +55,20 @@ pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<(Judgement, Ve
     #[cfg(feature = "foreign-formats")]
     let reading = reading.map_err(|error| files::with_advice(error, input, options));
     let mut reading = reading?;
-    let mut doubt = questions::first_doubt(&reading)?;
+    let mut withheld = questions::reason_to_withhold(&reading)?;
     if reading.judged().is_none() && reading.may_raise_questions() {
         // A question is about one claim, so the usual claim stands for all.
         let mut options = options.clone();
         options.strongest = false;
         let usual = Reading::of(input, options)?;
-        doubt = questions::first_doubt(&usual)?;
-        if doubt.is_some() {
+        withheld = questions::reason_to_withhold(&usual)?;
+        if withheld.is_some() {
             reading = usual;
         }
     }
     let mut remarks = reading.remarks.clone();
     #[cfg(feature = "foreign-formats")]
-    if doubt.is_none() {
+    if withheld.is_none() {
         remarks.extend(proof::sources(&reading));
     }
     if options.is_one_of_several && reading.has_garbage_read() {
@@ -79,7 +79,7 @@ pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<(Judgement, Ve
         remarks.extend(explain::explain(&reading));
     }
     let mut judgement = reading.judgement;
-    if let Some(why) = doubt
+    if let Some(why) = withheld
         && let Found::Judged(judged) = judgement.found
     {
         judgement.found = Found::Judged(Box::new(Conditional::new(judged, why)));

@@ -58,6 +58,11 @@ impl<'a> Reading<'a> {
         self.judged().map_or("", AnyJudged::object)
     }
 
+    /// Whether the file was checked as a register, although the user has not said that it is one.
+    pub(super) fn is_detected_register(&self) -> bool {
+        self.object() == "register" && self.options.known.object.is_none()
+    }
+
     pub(super) fn is_valid(&self) -> bool {
         self.judgement.found.outcome() == Outcome::Valid
     }

@@ -147,8 +147,7 @@ fn unread_members(reading: &Reading<'_>) -> Option<Vec<String>> {
         .map(|path| path.split_once('.').map_or("output", |(outer, _)| outer))
         .collect();
     let has_members = reading.is_valid()
-        && reading.object() == "register"
-        && options.known.object.is_none()
+        && reading.is_detected_register()
         && reading.unused().into_iter().any(is_result_field)
         && !results.is_empty();
     let options = has_members.then(|| options.with(&[Flag::Model(BuiltIn::Revisioned)]))?;

@@ -133,17 +133,17 @@ const QUESTIONS: [Question; 16] = [
 ];
 
 /// Why the verdict on a foreign file cannot stand, by the first question that decides it.
-pub(super) fn first_doubt(reading: &Reading<'_>) -> Result<Option<String>, Error> {
+pub(super) fn reason_to_withhold(reading: &Reading<'_>) -> Result<Option<String>, Error> {
     if reading.judgement.source.is_none() || reading.judged().is_none() {
         return Ok(None);
     }
     for question in &QUESTIONS {
-        let doubt = match question.test {
+        let withheld = match question.test {
             Test::Try(trigger) => try_answers(reading, trigger(reading))?,
             Test::Withhold(reason) => reason(reading),
         };
-        if doubt.is_some() {
-            return Ok(doubt);
+        if withheld.is_some() {
+            return Ok(withheld);
         }
     }
     Ok(None)
@@ -157,7 +157,7 @@ fn try_answers(reading: &Reading<'_>, all: Vec<Answers>) -> Result<Option<String
         };
         if reading.is_violated() {
             return Ok(Some(choice(reading, &assumed, &other)));
-        } else if reading.model.is_some() || is_understood(reading, &reversed)? {
+        } else if reading.model.is_some() || is_due_to_unused_fields(reading, &reversed)? {
             return Ok(Some(choice(&reversed, &other, &assumed)));
         }
     }
@@ -165,7 +165,7 @@ fn try_answers(reading: &Reading<'_>, all: Vec<Answers>) -> Result<Option<String
 }
 
 /// Whether a violation is due to fields that an object has left unused, and not to what a model assumes about the rest.
-fn is_understood(object: &Reading<'_>, violated: &Reading<'_>) -> Result<bool, Error> {
+fn is_due_to_unused_fields(object: &Reading<'_>, violated: &Reading<'_>) -> Result<bool, Error> {
     let mut answers = triggers::conventions(violated);
     answers.extend(triggers::two_meanings(violated));
     // Nobody has asked for this model, so the store may differ from it in two ways.

@@ -199,11 +199,6 @@ fn object_or_model(reading: &Reading<'_>, model: BuiltIn) -> Answers {
     answers
 }
 
-/// Whether a file was checked as a register, although the user has not said that it is one.
-fn is_detected_register(reading: &Reading<'_>) -> bool {
-    reading.object() == "register" && reading.options.known.object.is_none()
-}
-
 pub(super) fn other_model(reading: &Reading<'_>) -> Vec<Answers> {
     use BuiltIn::{Counter, FencedMutex, Mutex, OwnedMutex, Revisioned, Versioned};
     if reading.options.model.is_some() || reading.options.known.object.is_some() {
@@ -236,7 +231,7 @@ pub(super) fn other_model(reading: &Reading<'_>) -> Vec<Answers> {
         None if !reading.is_violated() && reading.unused().contains(&Remark::SUMS) => {
             vec![object_or_model(reading, Counter)]
         }
-        None if is_detected_register(reading)
+        None if reading.is_detected_register()
             && has_versions
             && (!reading.is_violated() || has_swaps()) =>
         {
@@ -278,7 +273,7 @@ pub(super) fn named_fields(reading: &Reading<'_>) -> Vec<Answers> {
     if has_versions && reading.is_violated() {
         all.extend([Version, Force].into_iter().flat_map(answers));
     }
-    if has_versions || is_detected_register(reading) && reading.is_valid() {
+    if has_versions || reading.is_detected_register() && reading.is_valid() {
         let mut conditions: Vec<_> = answers(Condition).collect();
         for condition in &mut conditions {
             // A condition names a version, so the two are one answer.
