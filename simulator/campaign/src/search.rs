@@ -41,6 +41,8 @@ pub struct Search<'a, S: Subject> {
     /// Whether some plans replace a disk, at a time when the other nodes have its acknowledged writes.
     pub replaces_disks: bool,
     runs: u64,
+    /// How many of the finished and started runs have saved plans.
+    saved_runs: u64,
     /// The number of runs that showed each behaviour.
     counts: Vec<u32>,
     pool: Vec<Kept>,
@@ -58,6 +60,7 @@ struct Kept {
 /// A plan that is about to run.
 struct Candidate<S: Subject> {
     plan: Plan,
+    is_saved: bool,
     seed: u64,
     number: u64,
     /// What was known of the subject when the plan was drawn.
@@ -82,6 +85,7 @@ impl<'a, S: Subject> Search<'a, S> {
             has_feedback: true,
             replaces_disks: false,
             runs: 0,
+            saved_runs: 0,
             counts: vec![0; Behaviours::RANGE],
             pool: Vec::new(),
             queued: VecDeque::new(),
@@ -99,13 +103,19 @@ impl<'a, S: Subject> Search<'a, S> {
         self.runs
     }
 
+    /// The number of finished runs whose plans were not saved ones.
+    #[doc(hidden)]
+    pub const fn new_runs(&self) -> u64 {
+        self.runs.saturating_sub(self.saved_runs)
+    }
+
     /// The number of distinct behaviours so far.
     pub fn behaviours(&self) -> usize {
         self.counts.iter().filter(|count| **count > 0).count()
     }
 
     /// Executes runs in parallel: first those of `saved` plans, then new and changed ones. The batch ends at a failure,
-    /// when the search has `limit` runs, when `should_stop` is true, or when a thread has no plan to run.
+    /// when the search has `limit` runs besides the saved ones, when `should_stop` is true, or when a thread has no plan to run.
     ///
     /// # Errors
     ///
@@ -165,13 +175,19 @@ impl<'a, S: Subject> Search<'a, S> {
 
     /// Draws the plan of a run, unless a saved one is given.
     fn candidate(&self, run: u64, saved: Option<Plan>) -> Candidate<S> {
-        let seed = self.campaign.seed.wrapping_add(run);
+        let seed = saved
+            .as_ref()
+            .map_or(self.campaign.seed.wrapping_add(run), |plan| {
+                plan.network.seed
+            });
         let random = &mut Random::new(mixed(seed, 0), Purpose::Faults);
         let number = self.campaign.subject.next_run();
+        let is_saved = saved.is_some();
         let plan = saved.unwrap_or_else(|| self.draw(run, seed, random));
         let known = self.campaign.subject.known();
         Candidate {
             plan,
+            is_saved,
             seed,
             number,
             known,
@@ -278,10 +294,19 @@ impl<S: Subject> OpenBatch<'_, '_, S> {
     fn refill(&mut self) {
         let search = &mut *self.search;
         let drawn = search.runs + self.started + search.queued.len() as u64;
-        for run in drawn..self.limit.min(search.runs + search.window() as u64) {
-            search
-                .queued
-                .push_back(search.candidate(run, self.saved.next()));
+        let queued_saved = search
+            .queued
+            .iter()
+            .take_while(|next| next.is_saved)
+            .count();
+        let mut run = drawn.saturating_sub(search.saved_runs + queued_saved as u64);
+        for _ in drawn..search.runs + search.window() as u64 {
+            if run >= self.limit {
+                break;
+            }
+            let candidate = search.candidate(run, self.saved.next());
+            run += u64::from(!candidate.is_saved);
+            search.queued.push_back(candidate);
         }
     }
 }
@@ -304,7 +329,9 @@ impl<S: Subject> Schedule for OpenBatch<'_, '_, S> {
             return None;
         }
         self.started += 1;
-        search.queued.pop_front()
+        let next = search.queued.pop_front()?;
+        search.saved_runs += u64::from(next.is_saved);
+        Some(next)
     }
 
     fn observe(&mut self, (candidate, result): Self::Trial) {

@@ -153,7 +153,7 @@ impl<'s, S: Subject> PlanSchedule<'s> for OpenSearch<'s, S> {
             behaviours: self.search.behaviours(),
             is_covered: runs >= 4 * fewest
                 || runs >= fewest && campaign.coverage().gaps().is_empty(),
-            is_finished: runs >= self.max_runs(),
+            is_finished: self.search.new_runs() >= self.max_runs(),
             ..Progress::default()
         }
     }
