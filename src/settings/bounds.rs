@@ -9,6 +9,8 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::{Store, StoreName};
 
+use sibcheck_programs::driver::NodeNames;
+
 use super::{
     Claimed, SettingsError,
     options::Options,
@@ -56,16 +58,17 @@ pub(super) fn program_bounds(
         options.faults.as_ref().or(options.survives.as_ref()),
         Some(WantedFaults::Named(faults)) if faults.iter().any(|fault| fault.needs_peers())
     );
-    // A profile's faults must not be dropped for a default.
     let is_cluster = options.has_namespaces()
         || !matches!(dialect.and_then(Dialect::model), None | Some(Model::Echo))
-        || needs_peers && (options.claim.is_none() || options.faults.is_none())
+        || needs_peers
         || options
             .claim
             .is_some_and(|claim| claim != Claimed::Claim(Claim::Linearizable));
-    let nodes = options
-        .nodes
-        .unwrap_or(if is_cluster { Shape::NODES } else { 1 });
+    let nodes = options.nodes.unwrap_or(if is_cluster {
+        cluster_size(options, dialect)
+    } else {
+        1
+    });
     let mut shape = bounds(options, None, dialect.cloned(), nodes)?;
     // Real servers get defaults instead of probes, each of which would start a cluster.
     if options.has_namespaces() {
@@ -82,6 +85,20 @@ pub(super) fn program_bounds(
         }
     }
     Ok(shape)
+}
+
+/// The default number of nodes in a program's cluster. Broadcasts and ids get Maelstrom's five: a grid of three nodes has no
+/// cycle, and two bits of an id can tell them apart.
+fn cluster_size(options: &Options, dialect: Option<&Dialect>) -> u32 {
+    let listed = options.node_names.as_ref().and_then(NodeNames::count);
+    match dialect.and_then(Dialect::model) {
+        Some(Model::Broadcast | Model::UniqueIds)
+            if listed != Some(Shape::NODES as usize) && !options.has_namespaces() =>
+        {
+            5
+        }
+        _ => Shape::NODES,
+    }
 }
 
 fn bounds(

@@ -244,7 +244,6 @@ impl Probes {
         }
         draft.replicates = matches!(self.depth, Depth::Check | Depth::Measure)
             && draft.declared.nodes.is_none()
-            && draft.declared.claim.is_none()
             && draft.shape.nodes == 1
             && dialect.has_shared_state()
             && Prober::new(&draft.program, Shape::NODES).talk_to_each_other();
@@ -297,11 +296,10 @@ impl Probes {
         let has_registers = matches!(dialect.base(), Dialect::LinKv | Dialect::Store(_));
         let may_grow = shape.nodes == 1
             && declared.nodes.is_none()
-            && (has_registers && self.profile.overrides.claim.is_none()
+            && (has_registers
                 || self.depth == Depth::Init
                     && dialect.has_shared_state()
-                    && (has_registers
-                        || declared.claim != Some(Claimed::Claim(Claim::Linearizable))));
+                    && declared.claim != Some(Claimed::Claim(Claim::Linearizable)));
         let may_rename = declared.node_names.is_none()
             && self.depth > Depth::Declared
             && (dialect.is_maelstrom_workload() || *dialect.base() == Dialect::LinKv);

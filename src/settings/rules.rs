@@ -182,7 +182,7 @@ impl Case<'_> {
                     && is_virtual
                     && can_occur(Leave, options, shape)
                     && options.replace_disks.is_none()
-                    && options.claim.is_none()
+                    && shape.claim == shape.usual_claim()
                     && !shape.replica_monotonic
             }
             Quorum => {
