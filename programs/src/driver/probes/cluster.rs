@@ -6,7 +6,9 @@
 mod init;
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
+    fs::File,
+    io::{Read, Seek, SeekFrom},
     path::Path,
     time::{Duration, Instant},
 };
@@ -46,6 +48,9 @@ const MIN_TIMER_BUDGET: Duration = Duration::from_secs(4);
 /// The real-time limit of one probe, and the maximum number of messages that a cluster may send.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_MESSAGES: u64 = 200_000;
+
+/// How much of a node's log is read at once.
+const MAX_LOG_BYTES: u64 = 64 << 10;
 
 /// The polling interval in real time.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
@@ -93,6 +98,12 @@ pub(in crate::driver) struct Cluster {
     pending_acks: usize,
     /// Whether a node wrote to a name such as `n0` that no node has.
     misaddressed: bool,
+    /// The types of the messages that nodes have sent to each other.
+    pub(super) peer_types: BTreeSet<String>,
+    /// Whether a node has responded to the last greeting, and not with an error.
+    pub(super) has_accepted_greeting: bool,
+    /// The stderr of the first node, at the position of the last [`Cluster::take_log`].
+    log: Option<File>,
 }
 
 impl Cluster {
@@ -105,9 +116,9 @@ impl Cluster {
         ids: MessageIds,
     ) -> Result<Self, ProbeError> {
         let names: Vec<Actor> = (0..nodes).map(|node| program.names.of(node)).collect();
+        let stderr_file = |name: &Actor| folder.join(format!("{name}.stderr"));
         let mut members = Vec::new();
         for (node, name) in (0_u32..).zip(&names) {
-            let stderr = folder.join(format!("{name}.stderr"));
             let mut launch = Launch {
                 tracing: simulated.then(|| Tracing {
                     seed: 0,
@@ -116,7 +127,7 @@ impl Cluster {
                     file_operations: false,
                     storage: false,
                 }),
-                ..program.launch(name.as_str(), folder.join(name.as_str()), stderr)
+                ..program.launch(name.as_str(), folder.join(name.as_str()), stderr_file(name))
             };
             if let Some(namespaces) = &namespaces {
                 launch = namespaces
@@ -138,6 +149,9 @@ impl Cluster {
             await_startup(processes, program.start_patience).map_err(not_started)?;
         }
         let mut cluster = Self {
+            log: names
+                .first()
+                .and_then(|name| File::open(stderr_file(name)).ok()),
             namespaces,
             leadership: Leadership::new(nodes),
             names,
@@ -160,6 +174,8 @@ impl Cluster {
             },
             pending_acks: 0,
             misaddressed: false,
+            peer_types: BTreeSet::new(),
+            has_accepted_greeting: false,
         };
         match cluster.initialise(program) {
             Err(ProbeError::Failed(failure)) => Err(ProbeError::NotStarted(failure)),
@@ -173,6 +189,7 @@ impl Cluster {
         &mut self,
         greeting: Option<Map<String, Json>>,
     ) -> Result<(), ProbeError> {
+        self.has_accepted_greeting = false;
         let Some(mut body) = greeting else {
             return Ok(());
         };
@@ -190,6 +207,17 @@ impl Cluster {
     /// Whether a node wrote to a name such as `n0` that no node has.
     pub(super) const fn misaddressed(&self) -> bool {
         self.misaddressed
+    }
+
+    /// What the first node has logged since the last call. Nothing in real time, where that differs from run to run.
+    pub(super) fn take_log(&mut self) -> String {
+        let mut text = Vec::new();
+        if let Some(mut file) = self.log.as_ref().filter(|_| self.simulated) {
+            // A log that cannot be read is no evidence.
+            let _ = file.take(MAX_LOG_BYTES).read_to_end(&mut text);
+            let _ = file.seek(SeekFrom::End(0));
+        }
+        String::from_utf8_lossy(&text).into_owned()
     }
 
     /// Whether a node busy-polls for input.
@@ -484,6 +512,8 @@ impl Cluster {
             .and_then(Json::as_str)
             .unwrap_or_default();
         if let Some(peer) = self.names.iter().position(|name| name.as_str() == to) {
+            let kind = message.get("body").and_then(|body| body["type"].as_str());
+            self.peer_types.extend(kind.map(str::to_owned));
             self.send_json(Some(node), peer, &Json::Object(message));
             return Ok(());
         }
@@ -520,6 +550,8 @@ impl Cluster {
                 initiator || body.get("type").is_some_and(|kind| kind == "init_ok");
             return Ok(());
         }
+        self.has_accepted_greeting |=
+            initiator && body.get("type").is_some_and(|kind| kind != "error");
         self.pending_acks = self.pending_acks.saturating_sub(initiator.into());
         if client {
             body.values_mut().for_each(big_integers::restore_floats);

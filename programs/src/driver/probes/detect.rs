@@ -1,10 +1,10 @@
 //! Detects which dialects a program speaks.
 //!
 //! A probe of one or two requests rules most dialects out. The others are *confirmed* by a write and a read whose
-//! responses have the right fields. A dialect that is not confirmed counts only if no other one explains the program:
-//! then the runs show what is wrong with its responses.
+//! responses have the right fields. A dialect that is not confirmed counts if no other one explains the program, or if
+//! the program has a handler for it (`broken.rs`). Then the runs show what is wrong.
 
-use std::fmt;
+use std::{fmt, time::Duration};
 
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers_core::calls::Model;
@@ -17,7 +17,10 @@ use sibcheck_simulator::{
 
 use crate::driver::{FailureKind, NodeFailure, NodeNames, deviations};
 
-use super::{Prober, error::ProbeError, guess, refusals::Refusals, vocabulary::ProbeClient};
+use super::{
+    Prober, broken::Unconfirmed, cluster::Cluster, error::ProbeError, guess, reaction::Reaction,
+    refusals::Refusals, vocabulary::ProbeClient,
+};
 
 /// Why no dialect was detected.
 #[derive(Debug)]
@@ -68,6 +71,7 @@ struct ProbeResults {
     answered: Vec<(String, Option<Dialect>)>,
     /// The reactions to the probes of other dialects.
     refused: Refusals,
+    unconfirmed: Vec<Unconfirmed>,
 }
 
 /// The description of requests without a response.
@@ -77,9 +81,85 @@ const NO_RESPONSE: &str = "no response arrived";
 /// leader.
 const ROUNDS: usize = 3;
 
+/// The age of a cluster by which its nodes have elected a leader, on a simulated clock.
+const ELECTION_TIME: Duration = Duration::from_secs(10);
+
+/// Whether an error may only mean that the node knows no leader, although its code does not say so.
+fn may_lack_leader(code: ErrorCode) -> bool {
+    !matches!(
+        code,
+        ErrorCode::NotSupported
+            | ErrorCode::MalformedRequest
+            | ErrorCode::TemporarilyUnavailable
+            | ErrorCode::KeyDoesNotExist
+            | ErrorCode::PreconditionFailed
+    )
+}
+
 /// Whether a response has the form of a committed transaction of Maelstrom.
 fn is_transaction(response: &Json) -> bool {
     response["type"] == "txn_ok" && response["txn"][0].is_array()
+}
+
+/// Whether a response is an error with a code.
+fn is_refusal(response: &Json) -> bool {
+    response.as_object().and_then(ErrorCode::of).is_some()
+}
+
+impl ProbeResults {
+    /// Adds the outcome of a probe that has not confirmed its dialect, and describes it.
+    ///
+    /// # Errors
+    ///
+    /// When a failure was not caused by a request.
+    fn add(
+        &mut self,
+        dialect: Dialect,
+        kind: &str,
+        outcome: Result<Outcome, ProbeError>,
+    ) -> Result<String, NodeFailure> {
+        Ok(match outcome {
+            Ok(Outcome::Supported) => {
+                self.plausible.push(dialect);
+                "a response without the required fields".to_owned()
+            }
+            Ok(Outcome::Unavailable) => {
+                self.unavailable.get_or_insert(dialect);
+                "error 11 (temporarily unavailable)".to_owned()
+            }
+            Ok(Outcome::OtherResponse(response)) => {
+                // Either dialect reads null for a lost write, but only lists can be empty.
+                let has_lists = dialect
+                    .transactions()
+                    .is_some_and(TransactionOptions::appends_to_lists);
+                let fits = response["txn"][0][2].is_array() == has_lists;
+                if kind == "txn"
+                    && is_transaction(&response)
+                    && (fits || self.well_formed.is_none())
+                {
+                    self.well_formed = Some(dialect);
+                }
+                if !is_refusal(&response) {
+                    self.answered.push((kind.to_owned(), None));
+                }
+                deviations::excerpt(&response.to_string())
+            }
+            Ok(Outcome::UncodedError(response)) => {
+                self.answered.push((kind.to_owned(), Some(dialect)));
+                deviations::excerpt(&response.to_string())
+            }
+            Ok(Outcome::NoResponse) => NO_RESPONSE.to_owned(),
+            Err(ProbeError::NotStarted(failure)) => return Err(failure),
+            Err(ProbeError::Failed(failure))
+                if failure.kind() == FailureKind::Interrupted || failure.is_of_machine() =>
+            {
+                return Err(failure);
+            }
+            Err(ProbeError::Failed(failure)) => failure.to_string(),
+            Err(ProbeError::Untraceable(why)) => why,
+            Err(ProbeError::NeverIdle) => "it never becomes idle".to_owned(),
+        })
+    }
 }
 
 impl Prober {
@@ -178,6 +258,16 @@ impl Prober {
                 .map_err(Undetected::Failed)?;
             remaining.extend(extension.take_if(|_| results.confirmed.contains(&Dialect::Dvv)));
         }
+        let unconfirmed = std::mem::take(&mut results.unconfirmed);
+        let mut found = self.choose_dialects(results)?;
+        if all {
+            self.add_broken(&mut found, &unconfirmed);
+        }
+        Ok(found)
+    }
+
+    /// The confirmed dialects. If none of them has shared state, the likeliest other one is added.
+    fn choose_dialects(&mut self, results: ProbeResults) -> Result<Vec<Dialect>, Undetected> {
         let ProbeResults {
             mut confirmed,
             plausible,
@@ -185,6 +275,7 @@ impl Prober {
             unavailable,
             answered,
             refused,
+            ..
         } = results;
         // A program that responds to only one request type is taken to support it.
         let only_answered = answered
@@ -225,68 +316,56 @@ impl Prober {
         dialect: Dialect,
         results: &mut ProbeResults,
     ) -> Result<(), NodeFailure> {
-        let kind = with_words!(dialect.words(), W, schema => {
-            let probe = schema.probe();
-            let kind = probe.first().and_then(|body| body.get("type")?.as_str());
-            kind.unwrap_or_default().to_owned()
+        let (greeting, probe) = with_words!(dialect.words(), W, schema => {
+            (schema.greeting(&[], Topology::default()), schema.probe())
         });
-        let outcome = self.try_dialect(&dialect);
-        let is_refusal = |response: &Json| response.as_object().and_then(ErrorCode::of).is_some();
+        let kind = probe.first().and_then(|body| body.get("type")?.as_str());
+        let kind = kind.unwrap_or_default().to_owned();
+        let mut was_greeted = false;
+        let outcome = self.try_dialect(&dialect, &mut was_greeted);
+        let is_silent = matches!(outcome, Ok(Outcome::NoResponse));
+        let log = self
+            .cluster
+            .as_mut()
+            .filter(|_| is_silent)
+            .map(Cluster::take_log);
         let is_confirmed = matches!(outcome, Ok(Outcome::Supported | Outcome::Unavailable))
             && self.confirms(&dialect);
-        // Unless the program refused the request, that may have changed its state or killed a thread. In real time a
-        // restart for each unanswered request costs too much.
-        match &outcome {
-            Ok(Outcome::OtherResponse(response)) if is_refusal(response) => {}
-            Ok(Outcome::NoResponse) if !self.simulated => {}
-            _ => self.end(),
+        if is_confirmed {
+            self.end();
+            results.confirmed.push(dialect);
+            return Ok(());
         }
-        let outcome = match outcome {
-            _ if is_confirmed => {
-                results.confirmed.push(dialect);
-                return Ok(());
-            }
-            Ok(Outcome::Supported) => {
-                results.plausible.push(dialect);
-                "a response without the required fields".to_owned()
-            }
-            Ok(Outcome::Unavailable) => {
-                results.unavailable.get_or_insert(dialect);
-                "error 11 (temporarily unavailable)".to_owned()
-            }
-            Ok(Outcome::OtherResponse(response)) => {
-                // Either dialect reads null for a lost write, but only lists can be empty.
-                let has_lists = dialect
-                    .transactions()
-                    .is_some_and(TransactionOptions::appends_to_lists);
-                let fits = response["txn"][0][2].is_array() == has_lists;
-                if kind == "txn"
-                    && is_transaction(&response)
-                    && (fits || results.well_formed.is_none())
-                {
-                    results.well_formed = Some(dialect);
-                }
-                if !is_refusal(&response) {
-                    results.answered.push((kind.clone(), None));
-                }
-                deviations::excerpt(&response.to_string())
-            }
-            Ok(Outcome::UncodedError(response)) => {
-                results.answered.push((kind.clone(), Some(dialect)));
-                deviations::excerpt(&response.to_string())
-            }
-            Ok(Outcome::NoResponse) => NO_RESPONSE.to_owned(),
-            Err(ProbeError::NotStarted(failure)) => return Err(failure),
-            Err(ProbeError::Failed(failure))
-                if failure.kind() == FailureKind::Interrupted || failure.is_of_machine() =>
-            {
-                return Err(failure);
-            }
-            Err(ProbeError::Failed(failure)) => failure.to_string(),
-            Err(ProbeError::Untraceable(why)) => why,
-            Err(ProbeError::NeverIdle) => "it never becomes idle".to_owned(),
+        let is_refused =
+            matches!(&outcome, Ok(Outcome::OtherResponse(response)) if is_refusal(response));
+        let is_unsupported = matches!(&outcome, Ok(Outcome::OtherResponse(Json::Object(body))) if ErrorCode::of(body) == Some(ErrorCode::NotSupported));
+        let is_plausible = matches!(outcome, Ok(Outcome::Supported));
+        let failed_after_greeting = was_greeted && (is_silent || outcome.is_err());
+        let description = results.add(dialect.clone(), &kind, outcome)?;
+        results.refused.add(kind.clone(), &description);
+        let requests = serde_json::json!([greeting, probe]).to_string();
+        let reaction = Reaction::new(&requests, &log.unwrap_or(description));
+        let one = Unconfirmed {
+            dialect,
+            kind,
+            reaction,
+            is_plausible,
+            failed_after_greeting,
         };
-        results.refused.add(kind, &outcome);
+        // Unless the program refused or ignored the request, that may have changed its state or killed a thread. In real time a
+        // restart for each unanswered request costs too much.
+        let is_ignored = is_silent
+            && (!self.simulated
+                || !was_greeted
+                    && one.has_common_reaction(&results.unconfirmed)
+                    && results
+                        .confirmed
+                        .last()
+                        .is_some_and(|known| self.confirms(known)));
+        if !is_refused && !is_ignored {
+            self.end();
+        }
+        results.unconfirmed.extend((!is_unsupported).then_some(one));
         Ok(())
     }
 
@@ -319,13 +398,20 @@ impl Prober {
     }
 
     /// Sends a dialect's probe to one node after the other, until a response is conclusive.
-    fn try_dialect(&mut self, dialect: &Dialect) -> Result<Outcome, ProbeError> {
+    /// Sets `was_greeted` if the nodes accept its greeting.
+    fn try_dialect(
+        &mut self,
+        dialect: &Dialect,
+        was_greeted: &mut bool,
+    ) -> Result<Outcome, ProbeError> {
         let (timeout, interval) = (self.response_timeout(), self.retry_interval());
         with_words!(dialect.words(), W, schema => {
             let probe = schema.probe();
             self.with_cluster(|cluster| {
                 let nodes = cluster.names().len();
+                cluster.take_log();
                 cluster.send_greeting(schema.greeting(cluster.names(), Topology::default()))?;
+                *was_greeted = cluster.has_accepted_greeting;
                 // Nodes that need consensus may still have to elect a leader, or block each other.
                 let attempts = if W::AGREES_FIRST { ROUNDS * nodes } else { 1 };
                 let mut outcome = Outcome::NoResponse;
@@ -364,6 +450,11 @@ impl Prober {
                         // A node that is not the leader may send this error for any request.
                         if code == Some(ErrorCode::TemporarilyUnavailable) {
                             outcome = Outcome::OtherResponse(response);
+                        } else if W::AGREES_FIRST && code.is_some_and(may_lack_leader) {
+                            outcome = Outcome::OtherResponse(response);
+                            if cluster.is_simulated() {
+                                cluster.run_for(ELECTION_TIME.saturating_sub(cluster.time()))?;
+                            }
                         } else if code.is_none() && response["type"] == "error" {
                             outcome = Outcome::UncodedError(response);
                         } else if schema.is_spoken(&response) {

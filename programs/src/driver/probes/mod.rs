@@ -4,6 +4,7 @@
 //! Probes run on temporary clusters like the one that will be checked ([`cluster`]). A probe cluster is reused as long
 //! as it works. If a request has killed or silenced a node, the next probe gets a new one.
 
+mod broken;
 mod cluster;
 mod detect;
 mod durability;
@@ -14,6 +15,7 @@ mod guess;
 mod membership;
 mod network;
 mod quorums;
+mod reaction;
 mod refusals;
 mod survey;
 mod tasks;
@@ -25,7 +27,7 @@ pub use followers::Followers;
 pub use survey::Survey;
 pub use vocabulary::{UnknownRequest, UnsupportedKind, Vocabulary};
 
-use std::{fs, time::Duration};
+use std::{collections::BTreeSet, fs, time::Duration};
 
 use sibcheck_process::CpuPin;
 use sibcheck_simulator::{plans::NetworkKind, workloads::Dialect};
@@ -57,6 +59,8 @@ pub struct Prober {
     pub is_busy_polling: bool,
     /// Whether a node wrote to a name such as `n0` that no node has.
     misaddressed: bool,
+    /// The types of the messages that nodes have sent to each other.
+    peer_types: BTreeSet<String>,
     /// Whether the program crashes on a message without an `id`, while its dialect is not known yet.
     needs_ids: bool,
     cluster: Option<Cluster>,
@@ -82,6 +86,7 @@ impl Prober {
             never_idle: false,
             is_busy_polling: false,
             misaddressed: false,
+            peer_types: BTreeSet::new(),
             needs_ids: false,
             cluster: None,
             cpu: None,
@@ -153,6 +158,7 @@ impl Prober {
                 cluster.begin_probe();
                 let result = probe(&mut cluster);
                 self.misaddressed |= cluster.misaddressed();
+                self.peer_types.append(&mut cluster.peer_types);
                 self.is_busy_polling |= cluster.is_busy_polling();
                 if !cluster.has_budget() {
                     self.inconclusive = Some(Inconclusive::Timeout);
