@@ -11,10 +11,12 @@ use sibcheck_checkers::outside;
 use sibcheck_programs::driver::{FailureKind, Program, why_no_virtual_time};
 use sibcheck_simulator::{plans::Time, simulation::FaultName, workloads::Dialect};
 
+use sibcheck_programs::program_under_test::Logging;
+
 use super::{Exit, Failure, output};
 use crate::{
     profile::in_own_words,
-    settings::{Depth, Options, Probes, Profile, SettingsError},
+    settings::{Depth, NamedDialect, Options, Prepared, Probes, Profile, SettingsError},
 };
 
 /// Whether anything has had to do without virtual time.
@@ -175,13 +177,26 @@ pub(super) fn probe(
     } else {
         profile.clone()
     };
-    Probes::new(&own, program, depth).map_err(|error| match interrupt.signal() {
+    output::during("detecting the dialects", || {
+        Probes::new(&own, program, depth)
+    })
+    .map_err(|error| match interrupt.signal() {
         Some(signal) => Failure {
             exit: Exit::Interrupted(signal),
             message: "interrupted before the first run".to_owned(),
         },
         None => refusal(profile)(error),
     })
+}
+
+/// Probes a program in one dialect, and shows progress.
+pub(super) fn prepare(
+    probes: &mut Probes,
+    dialect: &NamedDialect,
+    logging: Option<Logging>,
+) -> Result<Prepared, SettingsError> {
+    let what = format!("probing the dialect {}", outside::Outside(&dialect.name));
+    output::during(&what, || probes.prepare(dialect, logging))
 }
 
 impl From<SettingsError> for Failure {

@@ -75,7 +75,7 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
     let (mut names, mut prepared) = (Vec::new(), Vec::new());
     for dialect in probes.dialects()? {
         output::tell(&format!("probing the dialect {}", Outside(&dialect.name)));
-        prepared.push(probes.prepare(&dialect, None)?);
+        prepared.push(bin::prepare(&mut probes, &dialect, None)?);
         if let [first] = &prepared[..]
             && profile.only_dialect.is_some()
         {

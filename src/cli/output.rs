@@ -4,6 +4,7 @@ use std::{
     fmt::{Display, Write as _},
     io::{self, IsTerminal, Write as _},
     path::Path,
+    sync::mpsc::{self, RecvTimeoutError},
     time::Duration,
 };
 
@@ -155,6 +156,23 @@ pub(super) struct Progress {
 }
 
 const BETWEEN_LINES: Duration = Duration::from_secs(5);
+
+/// Does some work of unknown length, and says every few seconds what it is.
+pub(super) fn during<T>(what: &str, work: impl FnOnce() -> T) -> T {
+    const FIRST_LINE: Duration = Duration::from_secs(2);
+    std::thread::scope(|scope| {
+        let (_working, end) = mpsc::channel::<()>();
+        // If no thread can be started, the work is done in silence.
+        let _ = std::thread::Builder::new().spawn_scoped(scope, move || {
+            let (watch, mut pause) = (Stopwatch::start(), FIRST_LINE);
+            while end.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
+                tell(&format!("{what}: {}s", watch.elapsed().as_secs()));
+                pause = BETWEEN_LINES;
+            }
+        });
+        work()
+    })
+}
 
 impl Progress {
     pub(super) fn new(what: &str, total: u64) -> Self {

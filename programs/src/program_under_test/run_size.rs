@@ -26,9 +26,6 @@ use super::{ProgramUnderTest, Purpose, may_follow_leader};
 /// The possible numbers of groups in a run, each with the usual number of operations, clients and keys.
 const GROUPS: [u32; 4] = [1, 3, 10, 30];
 
-/// How often a nearly empty run is timed. The first one must load the program from disk.
-const START_SAMPLES: usize = 2;
-
 /// If a nearly empty run takes longer than this, larger ones are not tried.
 const MAX_START_TIME: Duration = Duration::from_secs(3);
 
@@ -58,17 +55,15 @@ fn groups(start: Duration, group: Duration) -> u32 {
 /// Sets the size of runs according to the program's start time. If the program cannot be started, the size
 /// stays the usual one, and the first run will report why.
 pub fn size_runs(subject: &ProgramUnderTest, shape: &mut Shape) {
-    let mut start: Option<Duration> = None;
-    for _ in 0..START_SAMPLES {
-        let Some((took, ..)) = measure_run(subject, shape, 1) else {
-            return;
-        };
-        if took > MAX_START_TIME {
-            return;
-        }
-        start = Some(start.map_or(took, |start| start.min(took)));
+    if !subject.dialect().has_shared_state() {
+        // Such a request costs next to nothing beside a start.
+        return scale_ungrouped(shape, MAX_UNGROUPED_SCALE);
     }
-    let start = start.unwrap_or_default();
+    let Some((start, ..)) =
+        measure_run(subject, shape, 1).filter(|(took, ..)| *took <= MAX_START_TIME)
+    else {
+        return;
+    };
     let usual_run = || measure_run(subject, shape, Shape::OPERATIONS);
     let measured = if shape.time == Time::Lockstep {
         usual_run()
@@ -107,10 +102,7 @@ pub fn size_runs(subject: &ProgramUnderTest, shape: &mut Shape) {
     });
     if !has_keys {
         // All clients use one object, and each response may hold all that was sent.
-        let scale = groups.min(MAX_UNGROUPED_SCALE);
-        shape.operations = scale * Shape::OPERATIONS;
-        shape.clients = scale * Shape::CLIENTS;
-        return;
+        return scale_ungrouped(shape, groups.min(MAX_UNGROUPED_SCALE));
     }
     let larger = Shape {
         groups,
@@ -129,6 +121,12 @@ pub fn size_runs(subject: &ProgramUnderTest, shape: &mut Shape) {
     } else {
         *shape = larger;
     }
+}
+
+/// Gives runs a multiple of the usual operations and clients.
+const fn scale_ungrouped(shape: &mut Shape, scale: u32) {
+    shape.operations = scale * Shape::OPERATIONS;
+    shape.clients = scale * Shape::CLIENTS;
 }
 
 /// Whether most requests fail without any fault if there are this many clients.

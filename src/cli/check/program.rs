@@ -45,8 +45,7 @@ pub(super) fn check_programs(
         )?;
         let dialects = probes.dialects().map_err(bin::refusal(&program.profile))?;
         for (at, dialect) in dialects.iter().enumerate() {
-            let prepared = probes
-                .prepare(dialect, logging)
+            let prepared = bin::prepare(&mut probes, dialect, logging)
                 .map_err(bin::refusal(&program.profile))?;
             is_sized &= prepared.facts.topics[&Topic::Size] == Fact::Declared;
             let remaining = dialects[at..]

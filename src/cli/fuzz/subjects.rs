@@ -120,8 +120,7 @@ pub(super) fn fuzz(
         let (dialect, position) = targets[at];
         let ((probes, dialects, announced), program) =
             (&mut detected[position], &programs[position]);
-        let prepared = probes
-            .prepare(&dialects[dialect], None)
+        let prepared = bin::prepare(probes, &dialects[dialect], None)
             .map_err(bin::refusal(&program.profile))?;
         let prepared = cells[at].get_or_init(|| prepared);
         announce(program, prepared, announced);
