@@ -1,6 +1,7 @@
 //! Names likely causes of a violation that the run shows and its history does not.
 
 use crate::words::count;
+use sibcheck_campaign::PREEMPTED_RUNS;
 use sibcheck_programs::services::{STALE_LWW_KV, STALE_SEQ_KV};
 use sibcheck_simulator::runner::{RETRIED_WRITES, Run};
 
@@ -19,6 +20,9 @@ pub fn causes(run: &Run) -> impl Iterator<Item = String> {
             "clients sent {} twice in this run, after a timeout. A store has to apply each only once.",
             count(times, "write")
         )),
+        PREEMPTED_RUNS => Some(
+            "requests came in bursts in this run, and threads were preempted at their writes. Look for a missing lock.".to_owned(),
+        ),
         _ => None,
     })
 }

@@ -211,6 +211,12 @@ impl IdleDetector {
         schedstat.map(|schedstat| schedstat.cpu_time()).sum()
     }
 
+    /// Whether the program has several threads, or has used CPU time in one that was gone before it was seen.
+    pub(super) fn has_had_threads(&self) -> bool {
+        self.tracked.len() > 1
+            || tracer::cpu_time(self.root).is_some_and(|all| all > self.cpu_time())
+    }
+
     /// Invalidates earlier checks, because something was done to the program.
     pub(super) fn invalidate(&mut self) {
         self.clock += 1;
@@ -272,10 +278,11 @@ impl IdleDetector {
     /// blocked and the CPU time of all is the same before and after, none has run to wake another.
     ///
     /// A thread that was woken from another CPU still shows its syscall until its own CPU has queued it. So unless the
-    /// caller `shares_cpu` with the program, the state of each thread is read too.
+    /// caller shares its CPU with the program, the state of each thread is read too.
     ///
     /// Returns `None` if it takes [`IdleDetector::check`] to tell.
-    pub(super) fn check_traced(&mut self, shares_cpu: bool) -> Option<Activity> {
+    pub(super) fn check_traced(&mut self, tracer: &tracer::Tracer) -> Option<Activity> {
+        let shares_cpu = tracer.shares_cpu();
         let (root, has_one_thread) = (self.root, self.tracked.len() == 1);
         let processes = self.tracked.iter().map(|tracked| tracked.thread.process);
         let children: BTreeSet<u32> = processes.filter(|process| *process != root).collect();
@@ -290,6 +297,9 @@ impl IdleDetector {
         let before = cpu_time()?;
         for index in 0..self.tracked.len() {
             let thread = &self.tracked[index].thread;
+            if tracer.holds(thread.tid) {
+                continue;
+            }
             // The standard input of a child may be a file.
             let awaits_event = |syscall, arguments| {
                 shares_cpu && thread.process == root && tracer::awaits_event(syscall, arguments)

@@ -116,11 +116,7 @@ impl<W: Workload> External<'_, W> {
         let mut lines = Vec::new();
         if self.batched {
             member.needs_settling = true;
-            let sent = process.send(line, &mut lines);
-            self.route_output(node, &lines, sent.is_err(), out);
-            if let Err(error) = sent {
-                self.fail_process(&error);
-            }
+            member.burst.push(line.to_owned());
             return;
         }
         let result = if self.time.is_real() {
@@ -200,7 +196,8 @@ impl<W: Workload> External<'_, W> {
         if let Some(namespaces) = self.namespaces() {
             launch = namespaces.wrap(node as usize, launch)?;
         }
-        self.members[node as usize].process = Some(Process::spawn(&launch)?);
+        self.members[node as usize].process =
+            Some(Process::spawn_with(&launch, self.preempts_threads)?);
         self.push_time(node);
         Ok(())
     }
@@ -361,6 +358,7 @@ impl<W: Workload> External<'_, W> {
     /// Abandons the in-flight requests of a node that has ended, since they will get no response.
     pub(super) fn abandon_requests(&mut self, node: u32) {
         self.members[node as usize].starting = None;
+        self.members[node as usize].burst.clear();
         for (request, sent) in &mut self.requests {
             if sent.node == Some(node) {
                 sent.abandoned = true;

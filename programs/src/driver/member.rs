@@ -35,6 +35,8 @@ pub(super) struct Member {
     pub(super) paused: bool,
     /// Whether it has received messages and was not yet allowed to become idle.
     pub(super) needs_settling: bool,
+    /// The lines that it gets before that. They are written at once, or the kernel would decide how many it reads together.
+    pub(super) burst: Vec<String>,
 }
 
 impl Default for Member {
@@ -53,6 +55,7 @@ impl Default for Member {
             death: Death::Kill,
             paused: false,
             needs_settling: false,
+            burst: Vec::new(),
         }
     }
 }

@@ -60,7 +60,7 @@ use std::{
 use compact_str::CompactString;
 use serde_json::json;
 use sibcheck_base::time::nanos;
-use sibcheck_campaign::{SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS};
+use sibcheck_campaign::{PREEMPTED_RUNS, SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS};
 use sibcheck_clocks::Actor;
 use sibcheck_process::{ExternalError, Leaks, Process, await_any, now};
 use sibcheck_simulator::{
@@ -98,6 +98,7 @@ struct SentRequest<Q> {
 }
 
 /// The nodes of one run.
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct External<'p, W: Workload> {
     program: &'p Program,
     tolerated: &'p Tolerated,
@@ -143,6 +144,8 @@ pub struct External<'p, W: Workload> {
     crashed: Vec<(u32, Option<u64>)>,
     /// Whether nodes receive all messages of one time before they are allowed to become idle.
     batched: bool,
+    /// Whether threads are preempted, in virtual time.
+    pub(crate) preempts_threads: bool,
     /// Which nodes are neighbours.
     topology: Topology,
     /// The services that nodes may call.
@@ -214,6 +217,7 @@ impl<'p, W: Workload> External<'p, W> {
             time: TimeMode::of(plan),
             crashed: Vec::new(),
             batched: plan.network.together_ns > Nanos::ZERO && plan.time != Time::Real,
+            preempts_threads: false,
             topology: plan.topology,
             services: Services::new(plan.network.seed),
             membership_requests: 0,
@@ -237,6 +241,11 @@ impl<'p, W: Workload> External<'p, W> {
     /// The parts of the nodes' behaviour that could not be bound to virtual time.
     pub fn leaks(&self) -> Option<&Leaks> {
         self.time.simulated().map(VirtualTime::leaks)
+    }
+
+    /// Whether a running node has had more than one thread.
+    pub(crate) fn have_threads(&self) -> bool {
+        member::processes(&self.members).any(Process::has_had_threads)
     }
 
     /// Grants fewer gossip rounds to nodes that do not converge, and no time to exit, for callers that try many plans.
@@ -369,6 +378,14 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
             }
             Wire::Request { request, line } => {
                 self.storm.on_request(node);
+                if self.preempts_threads {
+                    // A request makes work for the other nodes, too.
+                    let processes = self
+                        .members
+                        .iter_mut()
+                        .flat_map(|member| &mut member.process);
+                    processes.for_each(Process::schedule_preemption);
+                }
                 if let Some(sent) = self.requests.get_mut(&request) {
                     sent.node = Some(node);
                     self.in_flight.entry(sent.client).or_default().push(request);
@@ -390,6 +407,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn rest(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
+        let burst = std::mem::take(&mut self.members[node as usize].burst);
         if std::mem::take(&mut self.members[node as usize].needs_settling)
             && self.members[node as usize].process.is_some()
         {
@@ -398,7 +416,11 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
                 return;
             };
             let mut lines = Vec::new();
-            let settled = process.settle(&mut lines);
+            let settled = if burst.is_empty() {
+                process.settle(&mut lines)
+            } else {
+                process.deliver(&burst.join("\n"), &mut lines)
+            };
             self.handle_output(node, &lines, settled, out);
         }
     }
@@ -564,6 +586,10 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
             self.storm.clients_stopped().is_some().into(),
         ));
         situations.push((SLOW_RUNS, self.timed_out.into()));
+        situations.push((
+            PREEMPTED_RUNS,
+            (self.preempts_threads && self.have_threads()).into(),
+        ));
         situations.retain(|(_, count)| *count > 0);
         situations
     }

@@ -2,12 +2,12 @@
 
 use sibcheck_campaign::{FirstFailure, Purpose, RunError, Subject as _};
 use sibcheck_simulator::{
-    plans::{Plan, Shape, directed},
+    plans::{Plan, Shape, Time, directed},
     simulation::Nanos,
 };
 
 use super::ProgramUnderTest;
-use crate::driver::MAX_IDLE_PERIOD;
+use crate::driver::{MAX_IDLE_PERIOD, why_no_virtual_time};
 
 /// The length of the first idle period, which also shows what a longer one costs.
 const MIN_IDLE_PERIOD: Nanos = Nanos::from_millis(10_000);
@@ -38,6 +38,7 @@ impl<'a> DirectedRuns<'a> {
         let Self { seed, shape, .. } = self;
         self.run(directed::unusual_values(shape, seed))?;
         self.run(directed::isolated_reads(shape, seed))?;
+        self.run_bursts()?;
         if !self.subject.has_idle_periods {
             return Ok(self.failure);
         }
@@ -47,6 +48,27 @@ impl<'a> DirectedRuns<'a> {
             self.run(directed::idle_period(shape, seed, length))?;
         }
         Ok(self.failure)
+    }
+
+    /// Lets the handlers of a program with several threads overlap.
+    fn run_bursts(&mut self) -> Result<(), RunError> {
+        let has_threads = self.subject.with_stats(|stats| stats.has_threads);
+        if self.failure.is_some() || !has_threads || why_no_virtual_time().is_some() {
+            return Ok(());
+        }
+        self.run(directed::bursts(self.shape, self.seed))?;
+        // A program in lockstep may not work in virtual time at all. Then the plan fails without bursts, too.
+        if self.shape.time == Time::Lockstep
+            && let Some(failure) = self.failure.take()
+        {
+            let mut control = failure.plan.clone();
+            control.network.together_ns = Nanos::ZERO;
+            let (subject, stats) = (self.subject, &mut self.subject.known());
+            let observed =
+                subject.run_once(&control, Purpose::Repeat, subject.next_run(), stats)?;
+            self.failure = (!observed.is_finding()).then_some(failure);
+        }
+        Ok(())
     }
 
     /// Runs a plan unless an earlier one has failed. Returns the number of timers and messages that the nodes handled.

@@ -63,6 +63,8 @@ pub struct ProgramUnderTest {
     is_replay: bool,
     /// Whether its directed runs include idle periods.
     has_idle_periods: bool,
+    /// Whether its threads are preempted in the plans that allow it. Saved plans say so themselves.
+    preempts_threads: bool,
     stats: Mutex<Shown>,
     schedule: Schedule,
     logging: Option<Logging>,
@@ -79,6 +81,8 @@ pub struct Shown {
     /// How many messages of each type nodes have sent to each other.
     sent: BTreeMap<String, u64>,
     saw_opaque_clock: bool,
+    /// Whether a node has had more than one thread.
+    has_threads: bool,
     /// The first error that a client got.
     first_error: Option<String>,
     /// The behaviour that could not be bound to virtual time.
@@ -106,6 +110,7 @@ impl Shown {
         self.timers_fired += run.timers_fired;
         add_counts(&mut self.sent, &run.sent);
         self.saw_opaque_clock |= run.saw_opaque_clock;
+        self.has_threads |= run.has_threads;
         self.first_error = self.first_error.take().or(run.first_error);
         self.leaks.add(&run.leaks);
         self.real_time_because = self.real_time_because.take().or(run.real_time_because);
@@ -135,6 +140,7 @@ impl ProgramUnderTest {
             next_run: AtomicU64::new(1),
             is_replay: false,
             has_idle_periods: true,
+            preempts_threads: true,
             stats: Mutex::new(Shown {
                 real_time_because,
                 ..Shown::default()
@@ -158,6 +164,7 @@ impl ProgramUnderTest {
         program.dialect = file.plan.program.clone().unwrap_or(program.dialect);
         let mut subject = Self::new(program);
         (subject.schedule.network, subject.is_replay) = (file.setup.network, true);
+        subject.preempts_threads = file.setup.preempts_threads;
         Ok(subject)
     }
 
@@ -326,6 +333,16 @@ impl ProgramUnderTest {
         })
     }
 
+    /// Sets how the nodes of a run are scheduled, and for how long.
+    fn set_up<W: Workload>(&self, nodes: &mut External<'_, W>, plan: &Plan, purpose: Purpose) {
+        nodes.preempts_threads = self.preempts_threads && plan.allows_preemption();
+        match purpose {
+            Purpose::Search if !self.is_replay => nodes.time_limit = self.schedule.time_limit(plan),
+            Purpose::Shrink => nodes.hurry(),
+            Purpose::Search | Purpose::Repeat => {}
+        }
+    }
+
     fn run_as<W: Workload>(
         &self,
         schema: &W::Words,
@@ -350,11 +367,7 @@ impl ProgramUnderTest {
             nodes.use_namespaces(namespaces, plan);
         }
         nodes.quiet_period = quiet_period;
-        match purpose {
-            Purpose::Search if !self.is_replay => nodes.time_limit = self.schedule.time_limit(plan),
-            Purpose::Shrink => nodes.hurry(),
-            Purpose::Search | Purpose::Repeat => {}
-        }
+        self.set_up(&mut nodes, plan, purpose);
         let pin = (plan.time == Time::Virtual).then(|| CpuPin::new(None));
         let (mut recorded, trace) = runner::drive_recorded(plan, &mut nodes);
         let history = &recorded.history;
@@ -370,6 +383,7 @@ impl ProgramUnderTest {
         {
             recorded.run.situations.push((LOST_COMMITS, 1));
         }
+        stats.has_threads |= nodes.have_threads();
         nodes.finish();
         drop(pin);
         if let Some(behaviours) = &mut stats.behaviours {
@@ -464,6 +478,7 @@ impl Subject for ProgramUnderTest {
     fn plan_file(&self, plan: Plan) -> PlanFile {
         let mut file = PlanFile::new(plan, None);
         file.setup.network = self.schedule.network;
+        file.setup.preempts_threads = self.preempts_threads && file.plan.allows_preemption();
         file.setup.node_names = Some(self.program.names.to_string());
         file
     }

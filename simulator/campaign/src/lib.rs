@@ -47,4 +47,4 @@ pub use shrink_limit::{MAX_SHRINK_TIME, ShrinkLimit};
 pub use sibcheck_search::{NoShard, Shard};
 pub use subject::{FirstFailure, Observed, Purpose, Subject};
 pub use tally::{Answers, Counts, FaultCount, SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS, Tally};
-pub use tally::{LOST_COMMITS, UNSEEN_TIMERS, add_counts};
+pub use tally::{LOST_COMMITS, PREEMPTED_RUNS, UNSEEN_TIMERS, add_counts};

@@ -60,6 +60,10 @@ pub struct Tally {
     pub latencies: BTreeMap<u32, u64>,
 }
 
+/// The situation of a run in which the threads of a program were preempted.
+#[doc(hidden)]
+pub const PREEMPTED_RUNS: &str = "runs with preempted threads";
+
 /// Counts by name, in the order in which the names first appeared.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Vec<(String, u64)>")]

@@ -25,7 +25,11 @@ const MAX_NODES_PER_ROUND: u32 = 7;
 
 /// A plan on one key, with plain values, a fast network and no faults.
 fn plain_plan(shape: &Shape, seed: u64, operations: u32) -> Plan {
-    let shape = Shape {
+    on_fast_network(&plain_bounds(shape, operations), seed)
+}
+
+fn plain_bounds(shape: &Shape, operations: u32) -> Shape {
+    Shape {
         faults: Vec::new(),
         bursts: false,
         left_out: Kinds::ALL.and_cas(),
@@ -38,8 +42,11 @@ fn plain_plan(shape: &Shape, seed: u64, operations: u32) -> Plan {
         keys: 1,
         groups: 1,
         ..shape.clone()
-    };
-    let mut plan = generate_mix(&shape, true, &mut SeededChoices::new(seed), String::new());
+    }
+}
+
+fn on_fast_network(shape: &Shape, seed: u64) -> Plan {
+    let mut plan = generate_mix(shape, true, &mut SeededChoices::new(seed), String::new());
     plan.network.node_latency = LOCAL;
     plan.network.links.clear();
     plan
@@ -70,6 +77,45 @@ pub fn idle_period(shape: &Shape, seed: u64, length: Nanos) -> Option<Plan> {
     // A read comes first afterwards, since a write would hide a loss.
     steps.splice(middle..middle, read);
     steps.get_mut(middle)?.think_ns = length;
+    Some(plan)
+}
+
+/// A plan in virtual time whose clients all use one key at one node without a pause, in bursts. `None` if the bounds
+/// allow no such load.
+pub fn bursts(shape: &Shape, seed: u64) -> Option<Plan> {
+    if shape.time == Time::Real || shape.clients < 2 || shape.conditions.rate.is_some() {
+        return None;
+    }
+    let bounds = Shape {
+        time: Time::Virtual,
+        bursts: true,
+        left_out: if shape.left_out.has_cas() {
+            Kinds::ALL.and_cas()
+        } else {
+            Kinds::ALL
+        },
+        clients: shape.clients.min(Shape::CLIENTS),
+        ..plain_bounds(shape, 2 * shape.operations.min(Shape::OPERATIONS))
+    };
+    let mut plan = on_fast_network(&bounds, seed);
+    // Clients move on together, so that they meet any leader. Those of Maelstrom's workloads stay at their node.
+    let stays = shape.program.as_ref()?.is_maelstrom_workload();
+    let nodes = u64::from(plan.nodes);
+    for steps in &mut plan.clients {
+        let length = steps.len() as u64;
+        for (at, step) in (0..).zip(steps) {
+            step.node = narrow(if stays {
+                seed % nodes
+            } else {
+                at * nodes / length
+            });
+            step.think_ns = if at == 0 {
+                start_time(shape)
+            } else {
+                Nanos::ZERO
+            };
+        }
+    }
     Some(plan)
 }
 

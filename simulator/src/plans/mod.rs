@@ -218,6 +218,12 @@ impl Plan {
         plan
     }
 
+    /// Whether it has bursts in virtual time, during which the threads of a program can be preempted.
+    #[doc(hidden)]
+    pub fn allows_preemption(&self) -> bool {
+        self.time == Time::Virtual && self.network.together_ns > Nanos::ZERO
+    }
+
     /// The size that shrinking reduces: operations first, then faults.
     pub fn size(&self) -> (usize, usize) {
         (self.operations(), self.faults.len())

@@ -29,6 +29,9 @@ pub struct Setup {
     /// Whether the store `raft` orders its writes as it did for plans up to version 4.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub legacy_timestamps: bool,
+    /// Whether the seed preempts the threads of a program.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub preempts_threads: bool,
     /// The Rust test whose nodes the plan is for. The plan's store then only selects the workload.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub test: Option<String>,

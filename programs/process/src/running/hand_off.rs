@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use super::{Activity, ExternalError, Line, Process, SPIN_DURATION, Tracer, backoff, now};
+use super::{Activity, ExternalError, Line, Process, SPIN_DURATION, backoff, now};
 
 /// After this long, the general wait with its timeouts takes over.
 const MAX_DURATION: Duration = Duration::from_millis(20);
@@ -26,9 +26,8 @@ impl Process {
             if self.handle_stops()? {
                 last_stop = now();
             }
-            let shares_cpu = self.tracer.as_ref().is_some_and(Tracer::shares_cpu);
-            let detector = self.detector.as_mut();
-            match detector.and_then(|detector| detector.check_traced(shares_cpu)) {
+            let both = self.detector.as_mut().zip(self.tracer.as_ref());
+            match both.and_then(|(detector, tracer)| detector.check_traced(tracer)) {
                 Some(Activity::Busy) => give_way(now() - last_stop),
                 _ if self.handle_stops()? => last_stop = now(),
                 Some(Activity::Idle) if self.run_next_thread()? => last_stop = now(),

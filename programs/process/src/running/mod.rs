@@ -173,6 +173,13 @@ impl Process {
     /// When the program does not exist or cannot be executed, or a file cannot be created. With a guard,
     /// errors that only `exec` detects (such as a script without `#!`) appear as the program's death instead.
     pub fn spawn(launch: &Launch) -> Result<Self, ExternalError> {
+        Self::spawn_with(launch, false)
+    }
+
+    /// Like [`Process::spawn`]. A traced program that `is_preemptible` is stopped at each write, for
+    /// [`Process::schedule_preemption`].
+    #[doc(hidden)]
+    pub fn spawn_with(launch: &Launch, is_preemptible: bool) -> Result<Self, ExternalError> {
         let name = &launch.name;
         let (program, arguments) = launch
             .argv
@@ -231,10 +238,11 @@ impl Process {
         // From here on an error drops the process, which kills it.
         if let Some(tracing) = launch.tracing {
             let path_prefix = launch.stderr_file.as_path();
-            process.tracer = match Tracer::seize(process.id(), tracing, path_prefix, &folder) {
-                Ok(tracer) => Some(tracer),
-                Err(source) => return Err(process.system_error(Self::TRACE, source)),
-            };
+            process.tracer =
+                match Tracer::seize(process.id(), tracing, is_preemptible, path_prefix, &folder) {
+                    Ok(tracer) => Some(tracer),
+                    Err(source) => return Err(process.system_error(Self::TRACE, source)),
+                };
         }
         process
             .prepare(&folder, baseline)
@@ -324,6 +332,22 @@ impl Process {
             }
             None => false,
         }
+    }
+
+    /// Lets one of the next few writes of a preemptible program stop its thread for some virtual time.
+    #[doc(hidden)]
+    pub fn schedule_preemption(&mut self) {
+        if let Some(tracer) = &mut self.tracer {
+            tracer.schedule_preemption();
+        }
+    }
+
+    /// Whether the program has had more than one thread. False if unknown.
+    #[doc(hidden)]
+    pub fn has_had_threads(&self) -> bool {
+        self.detector
+            .as_ref()
+            .is_some_and(IdleDetector::has_had_threads)
     }
 
     /// Whether the program busy-polls for input, so that only a simulated clock lets it become idle.
@@ -477,7 +501,7 @@ impl Process {
     pub fn send(&mut self, line: &str, out: &mut Vec<Line>) -> Result<(), ExternalError> {
         self.check_alive()?;
         self.lines.begin_burst();
-        self.new_inputs += 1;
+        self.new_inputs += line.lines().count().max(1);
         let mut bytes = std::mem::take(&mut self.line);
         bytes.clear();
         bytes.extend_from_slice(line.as_bytes());

@@ -33,7 +33,7 @@ pub(crate) const fn cpu_time(_: u32) -> Option<std::time::Duration> {
 }
 
 impl Tracer {
-    pub(crate) fn seize(_: u32, _: Tracing, _: &Path, _: &Path) -> io::Result<Self> {
+    pub(crate) fn seize(_: u32, _: Tracing, _: bool, _: &Path, _: &Path) -> io::Result<Self> {
         Err(io::Error::new(
             io::ErrorKind::Unsupported,
             "virtual time needs Linux on x86-64 and the feature virtual-time",
@@ -64,6 +64,10 @@ impl Tracer {
         match *self {}
     }
 
+    pub(crate) fn schedule_preemption(&mut self) {
+        match *self {}
+    }
+
     pub(crate) fn is_busy_polling(&self) -> bool {
         match *self {}
     }
@@ -81,6 +85,10 @@ impl Tracer {
     }
 
     pub(crate) fn take_spawned_threads(&mut self) -> Vec<(u32, u32)> {
+        match *self {}
+    }
+
+    pub(crate) fn holds(&self, _: u32) -> bool {
         match *self {}
     }
 

@@ -13,7 +13,7 @@ use super::{
     syncs::SYNCS,
     x86_64::{
         ARCHITECTURE, Condition, DUPS, FILE_OPERATIONS, FUTEX, FUTEX_WAITS, FUTEX_WAKES, READS,
-        SCHED_YIELD, SENDTO, SYNC_ONLY, TRACED, VECTOR_READS, WRITE,
+        SCHED_YIELD, SENDTO, SYNC_ONLY, TRACED, VECTOR_READS, WRITE, WRITES,
     },
 };
 
@@ -170,9 +170,17 @@ pub(super) fn for_descriptor(descriptor: u32) -> Filter {
 
 /// A further filter, which stops a thread when it yields, and when it may wake another if the node `is_preemptive`, or else
 /// when it waits for another.
-pub(super) fn for_scheduling(is_preemptive: bool) -> Filter {
+/// With `all_writes` it also stops a thread at each write.
+pub(super) fn for_scheduling(is_preemptive: bool, all_writes: bool) -> Filter {
     let mut program = prologue();
     program.extend(rule((SCHED_YIELD, Condition::Always)));
+    if all_writes {
+        program.extend(
+            WRITES
+                .into_iter()
+                .flat_map(|write| rule((write, Condition::Always))),
+        );
+    }
     if is_preemptive {
         program.extend(rule((WRITE, Condition::NonStdioFd(0))));
         program.extend(rule((SENDTO, Condition::Always)));

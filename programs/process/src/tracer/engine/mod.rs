@@ -7,6 +7,7 @@ mod filter;
 mod launch;
 mod memory;
 mod polling;
+mod preemption;
 mod random_device;
 mod randomness;
 mod scheduling;
@@ -155,6 +156,8 @@ enum ThreadState {
     TimedOut(Wait),
     /// It is in a syscall that needs a fixup at its exit.
     InSyscall(ExitFixup),
+    /// It is kept at the entry of a syscall until this time.
+    Preempted(Run),
 }
 
 /// The fixup to apply at syscall exit.
@@ -200,6 +203,12 @@ struct Thread {
     affinity: u64,
 }
 
+impl Thread {
+    const fn is_preempted(&self) -> bool {
+        matches!(self.state, ThreadState::Preempted(_))
+    }
+}
+
 /// Where a program is to crash.
 #[derive(Clone, Copy, Debug)]
 enum CrashPoint {
@@ -221,6 +230,7 @@ pub(crate) struct Tracer {
     storage: Option<Storage>,
     threads: BTreeMap<i32, Thread>,
     run_queue: RunQueue,
+    preemptions: preemption::Preemptions,
     /// The last position assigned in the creation order.
     order: u64,
     timers: Timers,
@@ -252,6 +262,7 @@ impl Tracer {
     pub(crate) fn seize(
         root: u32,
         tracing: Tracing,
+        is_preemptible: bool,
         path_prefix: &Path,
         folder: &Path,
     ) -> io::Result<Self> {
@@ -265,7 +276,7 @@ impl Tracer {
         let run_queue = RunQueue::new(tracing);
         let filters = [
             filter::for_program(tracing.file_operations, tracing.storage),
-            filter::for_scheduling(run_queue.is_preemptive),
+            filter::for_scheduling(run_queue.is_preemptive, is_preemptible),
         ];
         let cpu = launch::seize(Pid::from_raw(root), &filters)?;
         let mut tracer = Self {
@@ -275,6 +286,7 @@ impl Tracer {
             storage,
             threads: BTreeMap::new(),
             run_queue,
+            preemptions: preemption::Preemptions::new(tracing),
             order: 0,
             timers: Timers::default(),
             backlog: Backlog::default(),
@@ -311,6 +323,12 @@ impl Tracer {
 
     /// Writes the current time and this budget of reads to all clock pages.
     fn update_pages(&self, read_budget: u32) {
+        // Only a read that stops the thread can advance the time.
+        let read_budget = if self.preemptions.has_begun() {
+            0
+        } else {
+            read_budget
+        };
         for page in self.pages.values() {
             page.update(&self.clock, self.now, read_budget);
         }
@@ -346,6 +364,12 @@ impl Tracer {
         self.crash_point = nth.map_or(CrashPoint::None, CrashPoint::AtFileOperation);
     }
 
+    /// Lets one of the next few writes preempt its thread.
+    pub(crate) fn schedule_preemption(&mut self) {
+        self.preemptions.schedule();
+        self.update_pages(0);
+    }
+
     /// Whether one of the program's threads is busy-polling.
     pub(crate) fn is_busy_polling(&self) -> bool {
         self.threads
@@ -376,13 +400,17 @@ impl Tracer {
         std::mem::take(&mut self.spawned)
     }
 
-    /// Whether a thread counts as idle although it is not sleeping: it is queued, is in a group-stop, or waits for
+    /// Whether a thread is kept in a ptrace-stop, because it is queued or preempted.
+    pub(crate) fn holds(&self, thread: u32) -> bool {
+        let tid = thread.cast_signed();
+        self.run_queue.contains(tid) || self.threads.get(&tid).is_some_and(Thread::is_preempted)
+    }
+
+    /// Whether a thread counts as idle although it is not sleeping: it is held, is in a group-stop, or waits for
     /// a `vfork` child.
     pub(crate) fn is_suspended(&self, thread: u32) -> bool {
-        let tid = thread.cast_signed();
-        let thread = self.threads.get(&tid);
-        thread.is_some_and(|thread| thread.group_stopped || thread.in_vfork)
-            || self.run_queue.contains(tid)
+        let state = self.threads.get(&thread.cast_signed());
+        state.is_some_and(|state| state.group_stopped || state.in_vfork) || self.holds(thread)
     }
 
     /// Called when the program is idle: resets the limits on clock reads and polls. The arguments count its lines
@@ -423,11 +451,15 @@ impl Tracer {
 
     fn next_expiry(&self) -> Option<(Run, u64, Expiry)> {
         let threads = self.threads.iter().filter_map(|(tid, thread)| {
-            let ThreadState::Waiting(wait) = &thread.state else {
-                return None;
+            let (when, expiry) = match &thread.state {
+                ThreadState::Waiting(wait) => (
+                    self.clock.when(wait.deadline).max(wait.started),
+                    Expiry::Thread(*tid),
+                ),
+                ThreadState::Preempted(until) => (*until, Expiry::Preemption(*tid)),
+                _ => return None,
             };
-            let when = self.clock.when(wait.deadline).max(wait.started);
-            Some((when, thread.order, Expiry::Thread(*tid)))
+            Some((when, thread.order, expiry))
         });
         let timer = self.timers.next_expiry(&self.clock);
         let timer = timer.map(|(when, order, id)| (when, order, Expiry::Timer(id)));
@@ -448,6 +480,12 @@ impl Tracer {
                     self.record_clock_use(kind);
                 }
                 self.timers.fire(id, &self.clock, self.now);
+            }
+            Expiry::Preemption(tid) => {
+                self.threads
+                    .entry(tid)
+                    .and_modify(|thread| thread.state = ThreadState::Other);
+                ignore_esrch(self.on_syscall_entry(tid))?;
             }
             Expiry::Thread(tid) => {
                 if let Some(thread) = self.threads.get_mut(&tid)
@@ -480,6 +518,10 @@ impl Tracer {
 
     /// Advances the time while the program runs, and fires everything that is due.
     fn advance_and_fire(&mut self, by: Run) -> io::Result<()> {
+        // A thread may be spinning on a lock of the preempted one, which takes much real time.
+        if self.threads.values().any(Thread::is_preempted) {
+            self.preemptions.end();
+        }
         self.now += by;
         self.update_pages(VDSO_READ_BUDGET);
         while self.fire()? {}
@@ -724,11 +766,22 @@ impl Tracer {
             self.with_storage(|storage| storage.mark_unknown(COMPAT_SYSCALLS.to_owned()));
             return with_errno(resume(tid, Resume::Run, 0));
         }
+        let has_others = self.threads.len() > 1;
         let Some(thread) = self.threads.get_mut(&tid) else {
             return with_errno(resume(tid, Resume::Run, 0));
         };
         let process = thread.process;
         let interrupted_wait = thread.interrupted_wait.take();
+        if syscalls::WRITES.contains(&registers.syscall()) {
+            if has_others && self.preemptions.is_due() {
+                thread.state = ThreadState::Preempted(self.now + preemption::DURATION);
+                return Ok(());
+            }
+            // Writes to stdout and stderr are traced for nothing else.
+            if registers.arguments()[0] <= 2 {
+                return with_errno(resume(tid, Resume::Run, 0));
+            }
+        }
         if let Some(fixup) = random_device::fixup_for(tid, &registers) {
             return self.run_with_fixup(tid, fixup);
         }
@@ -960,7 +1013,9 @@ impl Tracer {
         self.record_clock_use(kind);
         let process = self.threads.get(&tid).map(|thread| thread.process);
         let page = process.and_then(|process| self.pages.get(&process));
-        if page.is_some_and(|page| page.is_budget_exhausted()) {
+        if self.preemptions.has_begun() {
+            self.now += preemption::CLOCK_TICK;
+        } else if page.is_some_and(|page| page.is_budget_exhausted()) {
             return self.on_vdso_budget_exhausted(kind);
         }
         if let Some(thread) = self.threads.get_mut(&tid) {
@@ -1025,7 +1080,7 @@ impl Tracer {
         let mut registers = Registers(ptrace::getregs(pid)?);
         let memory = Memory(pid);
         match state {
-            ThreadState::New | ThreadState::Other => {}
+            ThreadState::New | ThreadState::Other | ThreadState::Preempted(_) => {}
             ThreadState::Waiting(ref wait) | ThreadState::TimedOut(ref wait) => {
                 let timed_out = matches!(state, ThreadState::TimedOut(_));
                 if wait.is_poll {
@@ -1109,6 +1164,7 @@ fn is_file(thread: i32, descriptor: u64) -> bool {
 /// The timed wait or timer that expires next.
 enum Expiry {
     Thread(i32),
+    Preemption(i32),
     Timer(TimerId),
 }
 

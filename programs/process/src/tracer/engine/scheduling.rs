@@ -155,10 +155,10 @@ impl Tracer {
         Ok(())
     }
 
-    /// Resumes a thread that has read the clock. If that has advanced the time since `before`, it reads in a loop and may be
+    /// Resumes a thread that has read the clock. If that has advanced the time by a step since `before`, it reads in a loop and may be
     /// waiting for a queued thread, as a JVM does at a safepoint. Then it yields.
     pub(super) fn resume_after_clock_read(&mut self, tid: i32, before: Run) -> io::Result<()> {
-        if self.now > before && !self.run_queue.is_empty() {
+        if self.now >= before + CLOCK_READ_STEP && !self.run_queue.is_empty() {
             self.switch(tid, Switch::Yielded)
         } else {
             resume_thread(tid, Resume::Run, 0)
