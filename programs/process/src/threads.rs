@@ -242,7 +242,7 @@ pub(super) struct TaskStatus {
 impl TaskStatus {
     /// Looks up a thread or process. `None` if the id does not exist or is not visible.
     pub(super) fn of(tid: u32) -> Option<Self> {
-        Self::parse(&fs::read(format!("/proc/{tid}/status")).ok()?)
+        Self::parse(&read_status(tid).ok()?)
     }
 
     fn parse(status: &[u8]) -> Option<Self> {
@@ -262,9 +262,17 @@ impl TaskStatus {
     }
 }
 
+/// Reads a thread's `status`. The file has no size, so `fs::read` would take it in seven small pieces.
+fn read_status(tid: impl Display) -> io::Result<Vec<u8>> {
+    let mut status = Vec::with_capacity(4 << 10);
+    io::Read::read_to_end(&mut File::open(format!("/proc/{tid}/status"))?, &mut status)?;
+    Ok(status)
+}
+
 /// Whether a program has a handler for a signal.
 pub(super) fn has_signal_handler(process: impl Display, signal: i32) -> bool {
-    let status = fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
+    let status = read_status(process).unwrap_or_default();
+    let status = String::from_utf8_lossy(&status);
     let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:"));
     let caught = caught.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
     caught.is_some_and(|mask| mask >> (signal - 1) & 1 == 1)

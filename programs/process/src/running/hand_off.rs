@@ -52,6 +52,18 @@ impl Process {
         }
         Ok(false)
     }
+
+    /// Whether the cheap check shows that a traced program has a thread to run, which is resumed if it is queued.
+    pub(super) fn keeps_running(&mut self) -> Result<bool, ExternalError> {
+        let (Some(detector), Some(tracer)) = (&mut self.detector, &mut self.tracer) else {
+            return Ok(false);
+        };
+        Ok(match detector.check_traced(tracer) {
+            Some(Activity::Busy) => true,
+            Some(Activity::Idle) => tracer.has_pending_stop() || self.run_next_thread()?,
+            _ => tracer.has_pending_stop(),
+        })
+    }
 }
 
 /// Leaves the CPU to programs that have been `busy` without a ptrace-stop.

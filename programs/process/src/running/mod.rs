@@ -874,6 +874,9 @@ impl Process {
 
     /// Checks whether the program is idle; `None` if this system does not expose that.
     fn check_activity(&mut self) -> Result<Option<Activity>, ExternalError> {
+        if self.keeps_running()? {
+            return Ok(Some(Activity::Busy));
+        }
         let tracer = self.tracer.as_ref();
         let is_suspended = |thread| tracer.is_some_and(|tracer| tracer.is_suspended(thread));
         let activity = self

@@ -128,6 +128,10 @@ impl Tracer {
         match *self {}
     }
 
+    pub(crate) fn has_pending_stop(&mut self) -> bool {
+        match *self {}
+    }
+
     pub(crate) fn handle_stops(&mut self) -> io::Result<bool> {
         match *self {}
     }

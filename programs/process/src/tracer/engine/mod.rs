@@ -243,7 +243,7 @@ pub(crate) struct Tracer {
     /// The pages from which processes read the clock without a stop.
     pages: BTreeMap<i32, Arc<ClockPage>>,
     fault_handlers: BTreeMap<i32, FaultHandler>,
-    /// The first stops of threads whose creation has not been reported yet.
+    /// Stops that were not handled yet, mostly of threads whose creation has not been reported.
     early_stops: BTreeMap<i32, Stop>,
     /// A process has exhausted its budget of vDSO reads since the program was last idle.
     vdso_budget_exhausted: bool,
@@ -536,16 +536,27 @@ impl Tracer {
                 return Ok(handled > 0);
             };
             self.handle_stop(tid, stop)?;
-            // A timed wait is mostly the last thing before the program is idle.
-            if self
-                .threads
-                .get(&tid)
-                .is_some_and(|thread| matches!(thread.state, ThreadState::Waiting(_)))
-            {
+            // A wait is mostly the last thing before the program is idle.
+            if self.threads.get(&tid).is_some_and(|thread| {
+                matches!(
+                    thread.state,
+                    ThreadState::Waiting(_)
+                        | ThreadState::InSyscall(ExitFixup::Switch(Switch::Woken))
+                )
+            }) {
                 break;
             }
         }
         Ok(true)
+    }
+
+    /// Whether a stop waits to be handled. True after an error, which handling stops then reports.
+    pub(crate) fn has_pending_stop(&mut self) -> bool {
+        let Ok(stop) = self.next_stop_of_any() else {
+            return true;
+        };
+        self.early_stops.extend(stop);
+        stop.is_some()
     }
 
     /// One wait covers the program's process group. Only the threads that may have left it are asked one by one.
@@ -1077,6 +1088,12 @@ impl Tracer {
             return Ok(());
         };
         let state = std::mem::replace(&mut thread.state, ThreadState::Other);
+        if let ThreadState::InSyscall(ExitFixup::Switch(
+            switch @ (Switch::Woken | Switch::Yielded),
+        )) = state
+        {
+            return with_errno(self.switch(tid, switch));
+        }
         let mut registers = Registers(ptrace::getregs(pid)?);
         let memory = Memory(pid);
         match state {
@@ -1111,9 +1128,8 @@ impl Tracer {
                 }
             }
             ThreadState::InSyscall(ExitFixup::Switch(switch)) => {
-                let has_woken_nobody =
-                    matches!(switch, Switch::Preempted(_)) && registers.result() <= 0;
-                if !has_woken_nobody {
+                // Otherwise it has woken nobody.
+                if registers.result() > 0 {
                     return with_errno(self.switch(tid, switch));
                 }
             }

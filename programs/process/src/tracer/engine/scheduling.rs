@@ -178,6 +178,8 @@ impl Tracer {
             self.advance_and_fire(CLOCK_READ_STEP)?;
         }
         resume_thread(tid, Resume::Run, 0)?;
+        // A check before it has run would be wasted.
+        std::thread::yield_now();
         Ok(true)
     }
 }
