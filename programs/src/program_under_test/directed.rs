@@ -13,7 +13,10 @@ use crate::driver::{MAX_IDLE_PERIOD, why_no_virtual_time};
 const MIN_IDLE_PERIOD: Nanos = Nanos::from_millis(10_000);
 
 /// The number of timers and messages for which the second one may last.
-const MAX_IDLE_EVENTS: u64 = 10_000;
+const IDLE_EVENTS: u64 = 1_000;
+
+/// The same for [`directed::LONG_IDLE_SEEDS`]. It would be most of the cost of a check of one or two runs.
+const LONG_IDLE_EVENTS: u64 = 10_000;
 
 /// The directed runs of one campaign.
 pub(super) struct DirectedRuns<'a> {
@@ -43,7 +46,12 @@ impl<'a> DirectedRuns<'a> {
             return Ok(self.failure);
         }
         let events = self.run(directed::idle_period(shape, seed, MIN_IDLE_PERIOD))?;
-        if let Some(factor @ 2..) = MAX_IDLE_EVENTS.checked_div(events) {
+        let budget = if seed.is_multiple_of(directed::LONG_IDLE_SEEDS) {
+            LONG_IDLE_EVENTS
+        } else {
+            IDLE_EVENTS
+        };
+        if let Some(factor @ 2..) = budget.checked_div(events) {
             let length = MIN_IDLE_PERIOD.times(factor).min(MAX_IDLE_PERIOD);
             self.run(directed::idle_period(shape, seed, length))?;
         }

@@ -1,7 +1,7 @@
 //! The directed runs that follow a campaign's random ones.
 
 use super::{FaultLevel, FirstFailure, RunError, Subject, Tally};
-use sibcheck_simulator::plans::Shape;
+use sibcheck_simulator::plans::{Shape, directed::LONG_IDLE_SEEDS};
 
 /// Runs the subject's directed plans with the faults of the highest level that had runs. Only a failure is counted, at the
 /// lowest level that has its faults.
@@ -19,6 +19,11 @@ pub(super) fn run(
         faults: highest.faults.clone(),
         ..shape.clone()
     };
+    let rounds = levels.iter().map(|level| level.planned).max().unwrap_or(0);
+    let mut seeds = (0..rounds).map(|round| seed.wrapping_add(round));
+    let seed = seeds
+        .find(|seed| seed.is_multiple_of(LONG_IDLE_SEEDS))
+        .unwrap_or(seed);
     let Some(failure) = subject.run_directed(seed, &shape)? else {
         return Ok(None);
     };
