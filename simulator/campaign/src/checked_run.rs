@@ -18,7 +18,7 @@ use sibcheck_simulator::{
     plans::{Plan, Position, ShrinkHints},
     runner::{Recorded, Run},
     simulation::Nanos,
-    workloads::Workload,
+    workloads::{Dialect, Workload},
 };
 
 /// A run and the verdict on its history, for any workload.
@@ -195,12 +195,20 @@ impl CheckedRun {
         let evidence_steps = steps(&evidence);
         // The steps on the evidence's keys up to its last operation: of all clients, and of its clients only.
         let last = evidence.last().copied();
-        let operation = |op: OpId| self.told.operation(op);
-        let keys: BTreeSet<u32> = evidence.iter().map(|op| operation(*op).key).collect();
+        let has_logs = plan.program.as_ref().and_then(Dialect::model) == Some(calls::Model::Kafka);
+        let key = |op: &OpId| {
+            // A history has all logs as one object, so only the plan tells them apart.
+            if has_logs {
+                let (client, step) = self.run.steps.get(op.at())?;
+                return Some(plan.clients.get(*client)?.get(*step)?.key);
+            }
+            Some(self.told.operation(*op).key)
+        };
+        let keys: BTreeSet<_> = evidence.iter().map(key).collect();
         let clients: BTreeSet<usize> = evidence_steps.iter().map(|(client, _)| *client).collect();
         let key_steps: BTreeSet<Position> = OpId::all(self.run.steps.len())
             .take_while(|op| last.is_none_or(|last| *op <= last))
-            .filter(|op| keys.contains(&operation(*op).key))
+            .filter(|op| keys.contains(&key(op)))
             .filter_map(|op| self.run.steps.get(op.at()).copied())
             .collect();
         let client_steps = key_steps

@@ -6,7 +6,7 @@
 //! (`script.rs`), where removing one operation moves no other. The edits, the most promising first:
 //!
 //! 1. keep only the operations in the evidence of the failure, at their old times or spread evenly, or
-//!    with a little of their surroundings (`excerpt.rs`);
+//!    with a little of their surroundings (`race.rs`, `excerpt.rs`);
 //! 2. remove ever smaller groups of faults and operations (delta debugging, Zeller & Hildebrandt
 //!    2002);
 //! 3. use plainer operations, fewer nodes, keys and clients; milder, shorter faults; rounder times;
@@ -23,6 +23,7 @@
 mod excerpt;
 mod faults;
 mod operations;
+mod race;
 mod script;
 mod servers;
 mod wander;
@@ -89,6 +90,8 @@ pub struct Shrinker {
 enum Edit {
     /// Keep only the steps of one set of suspects, spread anew if a spacing is given.
     Suspects(usize, Option<Spacing>),
+    /// Keep the operations of a race, under another seed.
+    Race(u64),
     /// Keep the excerpt that this seed selects.
     Excerpt(u64),
     ServerExcerpt(servers::Excerpt),
@@ -119,7 +122,7 @@ const SERVER_STAGES: [Stage; 3] = [
 ];
 
 /// The stages, the most promising first.
-const STAGES: [Stage; 12] = [
+const STAGES: [Stage; 13] = [
     |shrinker| {
         let suspects = 0..shrinker.sighting.suspects.len();
         let ways = [None, Some(Spacing::ALL[0]), Some(Spacing::ALL[1])];
@@ -127,6 +130,7 @@ const STAGES: [Stage; 12] = [
             .flat_map(|which| ways.map(|way| Edit::Suspects(which, way)))
             .collect()
     },
+    |shrinker| race::seeds(&shrinker.best).map(Edit::Race).collect(),
     |shrinker| {
         let is_open = shrinker.best.has_store_tasks() && shrinker.best.operations() > 6;
         (0..if is_open { EXCERPTS } else { 0 })
@@ -197,6 +201,9 @@ impl Edit {
                 if let Some(spacing) = spacing {
                     edited.respace(spacing);
                 }
+            }
+            Self::Race(seed) => {
+                race::isolate(&mut edited, shrinker.sighting.suspects.first()?, seed)?;
             }
             Self::Excerpt(seed) => {
                 excerpt::excerpt(&mut edited, shrinker.sighting.suspects.first()?, seed)?;
