@@ -204,7 +204,7 @@ fn a_kept_plan_runs_first_with_its_neighbours() {
     let check = Check::new().kept(&folder).runs(50);
     let again = check.replicas::<RegisterMap>().unwrap_err().to_string();
     assert!(
-        again.contains("lost.json: fails with") && again.contains("the plan of the kept case"),
+        again.contains("lost.json: fails with") && again.contains("this is the kept plan"),
         "{again}"
     );
     check.replicas::<DottedMap>().unwrap();

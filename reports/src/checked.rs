@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use sibcheck_base::interrupt::EndSignal;
-use sibcheck_campaign::{CheckedRun, Coverage, Gap, Limits, Shard, Tally};
+use sibcheck_campaign::{CheckedRun, Coverage, Evidence, Gap, Limits, Shard, Tally};
 use sibcheck_checkers::{
     Claim, Invariant, Object, Outcome, Promise, history::Fault, names::as_text, outside::Outside,
     transactions::Level,
@@ -14,7 +14,7 @@ use sibcheck_programs::{
     driver::{Deviation, FailureKind, NodeFailure, UnknownRequest, UnsupportedKind},
     program_under_test::{FaultLevel, Repeats},
 };
-use sibcheck_search::{Job, KeptResult, KeptState};
+use sibcheck_search::{FailureClass, Job, KeptResult, KeptState};
 use sibcheck_simulator::{
     plans::{Shape, Shrunk, Time},
     simulation::FaultName,
@@ -206,20 +206,9 @@ impl Checked {
             || program.is_some_and(|program| program.refused.is_some())
     }
 
-    /// The verdict on the whole check. A violation counts unless it is conditional. If something that was requested was not
-    /// exercised, the outcome is never valid.
+    /// The verdict on the whole check.
     pub fn outcome(&self) -> Outcome {
-        let outcome = match (&self.proof, self.tally.outcome()) {
-            _ if self.basis.is_conditional() => Outcome::Unknown,
-            (Some(proof), _) if !proof.is_of_a_failure() => Outcome::Violated,
-            // That violation has a result of its own.
-            (Some(_), Outcome::Violated) => Outcome::Unknown,
-            (_, outcome) => outcome,
-        };
-        if outcome == Outcome::Valid && !self.untested().is_empty() {
-            return Outcome::Unknown;
-        }
-        outcome
+        self.evidence().outcome()
     }
 
     /// What the runs have exercised. Faults are not demanded of an interrupted check, which is reported separately.
@@ -237,40 +226,26 @@ impl Checked {
         }
     }
 
-    /// What was requested but not exercised.
-    fn gaps(&self) -> Vec<Gap> {
-        let mut gaps = self.coverage().gaps();
-        gaps.retain(|gap| !matches!(gap, Gap::Faults(_, faults) if faults.iter().all(|fault| self.basis.inferred_faults.contains(fault))));
-        gaps
+    fn evidence(&self) -> Evidence<'_> {
+        let mut evidence = Evidence::new(self.coverage(), &self.basis.inferred_faults);
+        evidence.limits = self.limits;
+        evidence.finding = match &self.proof {
+            _ if self.basis.is_conditional() => Some(FailureClass::Conditional),
+            Some(proof) if proof.is_of_a_failure() => Some(FailureClass::Breakdown),
+            Some(_) => Some(FailureClass::Violation),
+            None => None,
+        };
+        evidence
     }
 
     /// Whether the check has passed although a fault had no effect, since that was only inferred.
     pub fn excuses_faults(&self) -> bool {
-        self.proof.is_none() && self.gaps().len() < self.coverage().gaps().len()
+        self.proof.is_none() && self.evidence().gaps().len() < self.coverage().gaps().len()
     }
 
     /// What was requested but not exercised, one sentence each.
     pub fn untested(&self) -> Vec<String> {
-        let latency = "latency limits: the nodes' timers do not follow the clock of lockstep; use --time virtual or --time real";
-        let latency = (self.measurable_limits() != self.limits).then(|| latency.to_owned());
-        self.gaps()
-            .iter()
-            .map(Gap::to_string)
-            .chain(latency)
-            .collect()
-    }
-
-    fn measurable_limits(&self) -> Limits {
-        if self
-            .tally
-            .situations
-            .count(sibcheck_campaign::UNSEEN_TIMERS)
-            > 0
-        {
-            self.limits.without_latencies()
-        } else {
-            self.limits
-        }
+        self.evidence().untested()
     }
 
     /// Advice on how to exercise what is still untested.
@@ -278,7 +253,7 @@ impl Checked {
         let more = self.shape.operations.saturating_mul(20).max(2_000);
         let program = self.program.as_ref();
         let time = program.map(|program| program.time);
-        let gaps = self.gaps();
+        let gaps = self.evidence().gaps();
         let first = gaps.first()?;
         if let Some(error) = program.and_then(|program| program.first_error.as_ref())
             && matches!(first, Gap::Writes | Gap::Reads)
@@ -319,12 +294,7 @@ impl Checked {
 
     /// What costs more than it may, a sentence each.
     pub fn exceeded(&self) -> Vec<String> {
-        if self.limits.are_none() || self.proof.is_some() {
-            return Vec::new();
-        }
-        let mut exceeded = self.measurable_limits().exceeded(self.tally.efficiency());
-        exceeded.extend(self.limits.unavailable(&self.tally));
-        exceeded
+        self.evidence().exceeded()
     }
 
     pub(super) fn exit(&self) -> Exit {

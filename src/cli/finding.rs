@@ -2,7 +2,7 @@
 
 use std::{path::Path, time::Duration};
 
-use sibcheck_campaign::{Assumptions, CheckedRun, FirstFailure, Subject, reproduce_and_shrink};
+use sibcheck_campaign::{Assumptions, CheckedRun, FirstFailure, Subject, target::ShrunkFailure};
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_reports::{Proof, causes, kept_by_both};
 use sibcheck_simulator::plans::Shrunk;
@@ -33,48 +33,41 @@ pub(super) struct PlanFinding {
 }
 
 impl Handling<'_> {
-    /// Shrinks a failure that `needs` some assumptions, checks whether it shows in every run, and saves the smallest plan.
-    pub(super) fn follow_up<S: Subject>(
+    /// Announces a failure that `needs` some assumptions, and saves it if it may not occur again.
+    pub(super) fn begin<S: Subject>(
         self,
         subject: &S,
-        failure: FirstFailure,
-        mut needs: Assumptions,
-    ) -> PlanFinding {
-        let first_needs = needs.guarantees.clone();
-        let first = (&failure.plan, &failure.observed, &first_needs[..]);
-        let saved = |smallest| {
-            let runs = SavedRuns {
-                first,
-                is_repeatable: S::IS_DETERMINISTIC,
-                smallest,
-            };
-            save(self.results, subject, failure.seed, &runs)
+        failure: &FirstFailure,
+        needs: &Assumptions,
+    ) {
+        let runs = SavedRuns {
+            first: (&failure.plan, &failure.observed, &needs.guarantees),
+            is_repeatable: false,
+            smallest: None,
         };
         let how = if S::IS_DETERMINISTIC {
             format!("repeat with: {}", Outside(&failure.command))
         } else {
-            match saved(None) {
+            match save(self.results, subject, failure.seed, &runs) {
                 Ok(folder) => format!("saved in {}", outside::path(&folder)),
                 Err(why) => format!("not saved: {why}"),
             }
         };
-        self.announce(subject, &failure.observed.judged, &needs, &how);
-        let mut shrinking = Shrinking::default();
-        let progress = &mut |tries, smallest| shrinking.tell(tries, smallest);
-        let reproduction = reproduce_and_shrink(
-            subject,
-            &failure,
-            self.shrink_for,
-            &self.listening.interrupt,
-            progress,
-        );
-        shrinking.end();
-        let (mut plan, mut observed) = reproduction
-            .smallest
-            .unwrap_or_else(|| (failure.plan.clone(), failure.observed.clone()));
-        if plan != failure.plan {
-            needs.narrow(subject, &mut plan, &mut observed);
-        }
+        self.announce(subject, &failure.observed.judged, needs, &how);
+    }
+
+    /// Saves a failure with its smallest plan.
+    pub(super) fn end<S: Subject>(self, subject: &S, failure: ShrunkFailure) -> PlanFinding {
+        let ShrunkFailure {
+            first,
+            first_needs,
+            plan,
+            observed,
+            needs,
+            reproduction,
+            kept,
+            ..
+        } = failure;
         if needs.guarantees != first_needs {
             self.announce(subject, &observed.judged, &needs, "after shrinking");
         }
@@ -83,14 +76,19 @@ impl Handling<'_> {
             notes.extend(causes(&observed.judged.run));
         }
         notes.extend(kept_by_both(
-            &*failure.observed.judged.told,
+            &*first.observed.judged.told,
             &*observed.judged.told,
         ));
+        let runs = SavedRuns {
+            first: (&first.plan, &first.observed, &first_needs),
+            is_repeatable: S::IS_DETERMINISTIC,
+            smallest: Some((&plan, &observed, &needs.guarantees)),
+        };
         let proof = Proof {
-            original: failure.plan.operations(),
-            saved: saved(Some((&plan, &observed, &needs.guarantees[..]))),
-            seed: failure.seed,
-            command: failure.command,
+            original: first.plan.operations(),
+            saved: save(self.results, subject, first.seed, &runs),
+            seed: first.seed,
+            command: first.command,
             judged: observed.judged,
             trace: observed.trace,
             failure: observed.failure,
@@ -101,11 +99,23 @@ impl Handling<'_> {
             repeats: reproduction.repeats,
             notes,
         };
-        PlanFinding {
-            proof,
-            needs,
-            kept: None,
-        }
+        PlanFinding { proof, needs, kept }
+    }
+
+    /// Announces, shrinks and saves a failure outside of a search.
+    pub(super) fn follow_up(
+        self,
+        subject: &impl Subject,
+        first: FirstFailure,
+        needs: Assumptions,
+    ) -> PlanFinding {
+        self.begin(subject, &first, &needs);
+        let (mut shrinking, interrupt) = (Shrinking::default(), &self.listening.interrupt);
+        let progress = &mut |tries, operations| shrinking.tell(tries, operations);
+        let shrunk =
+            ShrunkFailure::new(subject, first, needs, self.shrink_for, interrupt, progress);
+        shrinking.end();
+        self.end(subject, shrunk)
     }
 
     /// Prints a line as soon as something is found. `how` tells how to see it again.

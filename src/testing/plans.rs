@@ -1,15 +1,15 @@
-//! Plans as the target of a Rust test.
+//! Connects the target for plans to a Rust test.
 
 use std::{path::Path, time::Duration};
 
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{
-    CampaignOn, Effort, FirstFailure, Gap, Subject, Tally,
-    kept::{self, KeptPlan},
-    reproduce_and_shrink,
+    CampaignOn, Effort, Evidence, FirstFailure, Subject, Tally,
+    kept::{KeptFailure, KeptPlan},
+    target::{Frontend, PlanSchedule, Plans, ShrunkFailure},
 };
-use sibcheck_search::{Identity, KeptCase, Progress, Replay, ShouldStop, Target};
-use sibcheck_simulator::plans::PlanFile;
+use sibcheck_search::{KeptCase, Progress, Replay, ShouldStop};
+use sibcheck_simulator::plans::{PlanFile, Shape};
 
 use super::{Check, Outcome, Problem, RUNS, SEED, given, plan_text, read_case, unreadable};
 
@@ -19,20 +19,50 @@ const SHRINKING: Duration = Duration::from_secs(10);
 /// Sets the subject up for a kept plan, which it may adapt.
 type SubjectFor<'a, S> = &'a dyn Fn(&mut KeptPlan) -> Result<S, Problem>;
 
-struct Plans<'a, 's, S: Subject> {
-    check: &'a Check,
+/// All runs of a campaign in one turn.
+struct AllRuns<'s, S: Subject> {
     campaign: CampaignOn<'s, S>,
-    subject_for: SubjectFor<'a, S>,
     is_finished: bool,
 }
 
-impl<S: Subject> Target for Plans<'_, '_, S> {
-    /// With which plan of a kept case it is, if it is one.
-    type Failure = (FirstFailure, Option<String>);
-    type Finding = Problem;
+impl<'s, S: Subject> PlanSchedule<'s> for AllRuns<'s, S> {
+    type Subject = S;
     type Error = Problem;
 
-    fn replay(&mut self, case: &KeptCase) -> Result<Replay<Self::Failure>, Problem> {
+    fn campaign(&self) -> &CampaignOn<'s, S> {
+        &self.campaign
+    }
+
+    fn campaign_mut(&mut self) -> &mut CampaignOn<'s, S> {
+        &mut self.campaign
+    }
+
+    fn run(&mut self, _: ShouldStop<'_>) -> Result<Vec<FirstFailure>, Problem> {
+        self.is_finished = true;
+        let found = self.campaign.run(&Interrupt::default(), |_, _| {});
+        Ok(found.map_err(Problem::unknown)?.into_iter().collect())
+    }
+
+    fn progress(&self) -> Progress {
+        Progress {
+            is_finished: self.is_finished,
+            ..Progress::default()
+        }
+    }
+}
+
+/// Reads the kept plans of a test, and turns its findings into problems.
+struct Test<'a, S> {
+    check: &'a Check,
+    shape: Shape,
+    jobs: usize,
+    subject_for: SubjectFor<'a, S>,
+}
+
+impl<S: Subject> Frontend<S, Problem> for Test<'_, S> {
+    type Finding = Problem;
+
+    fn replay(&self, case: &KeptCase) -> Result<Replay<(KeptFailure, S)>, Problem> {
         // A test may make several checks.
         if !read_case(&case.path)?.contains("\"sibcheck_plan\"") {
             return Ok(Replay::Foreign);
@@ -40,7 +70,7 @@ impl<S: Subject> Target for Plans<'_, '_, S> {
         let read = |path: &Path| {
             PlanFile::read(&read_case(path)?).map_err(|error| unreadable(path, error))
         };
-        let shape = &self.campaign.shape;
+        let shape = &self.shape;
         let is_own = |file: &PlanFile| {
             file.plan.program == shape.program && file.plan.workload() == shape.workload()
         };
@@ -61,64 +91,23 @@ impl<S: Subject> Target for Plans<'_, '_, S> {
             return Ok(skipped);
         }
         let subject = (self.subject_for)(&mut kept)?;
-        let replay = kept
-            .replay(&subject, self.campaign.jobs)
-            .map_err(Problem::unknown)?;
-        Ok(replay.map(|failure| {
-            (
-                failure.first,
-                Some(failure.variant.unwrap_or_else(|| "the plan".to_owned())),
-            )
-        }))
+        let replay = kept.replay(&subject, self.jobs).map_err(Problem::unknown)?;
+        Ok(replay.map(|failure| (failure, subject)))
     }
 
-    fn run(&mut self, _: ShouldStop<'_>) -> Result<Vec<Self::Failure>, Problem> {
-        self.is_finished = true;
-        let found = self
-            .campaign
-            .run(&Interrupt::default(), |_, _| {})
-            .map_err(Problem::unknown)?;
-        Ok(found.into_iter().map(|failure| (failure, None)).collect())
-    }
-
-    fn identify(&mut self, (first, _): &mut Self::Failure) -> Identity {
-        kept::identity(&first.observed)
-    }
-
-    fn follow_up(&mut self, (first, variant): Self::Failure, _: &mut Identity) -> Problem {
-        let subject = self.campaign.subject;
-        if let Some(variant) = variant {
-            let problem = self
-                .check
-                .problem(subject, first.seed, first.plan, &first.observed);
-            return Problem {
-                text: format!("{}\n  this is {variant} of the kept case", problem.text),
-                ..problem
-            };
+    fn finding(&mut self, subject: &S, failure: ShrunkFailure) -> Problem {
+        let first = failure.first;
+        let mut problem = self
+            .check
+            .problem(subject, first.seed, failure.plan, &failure.observed);
+        if let Some(which) = failure.kept {
+            problem.text = format!("{}\n  this is {which}", problem.text);
+            return problem;
         }
-        let shrunk = reproduce_and_shrink(
-            subject,
-            &first,
-            Some(self.check.shrink_for.unwrap_or(SHRINKING)),
-            &Interrupt::default(),
-            &mut |_, _| {},
-        );
-        let original = plan_text(subject, first.plan.clone());
-        let (plan, observed) = shrunk.smallest.unwrap_or((first.plan, first.observed));
-        let problem = self.check.problem(subject, first.seed, plan, &observed);
-        let problem = Problem {
-            text: format!("{}\n  repeat with: {}", problem.text, first.command),
-            seed: Some(first.seed),
-            ..problem
-        };
-        self.check.keep(problem, Some(&original))
-    }
-
-    fn progress(&self) -> Progress {
-        Progress {
-            is_finished: self.is_finished,
-            ..Progress::default()
-        }
+        problem.text = format!("{}\n  repeat with: {}", problem.text, first.command);
+        problem.seed = Some(first.seed);
+        self.check
+            .keep(problem, Some(&plan_text(subject, first.plan)))
     }
 }
 
@@ -137,27 +126,32 @@ impl Check {
         for level in &mut campaign.rungs {
             level.planned = runs;
         }
-        let Plans { campaign, .. } = self.search(Plans {
+        let test = Test {
             check: self,
-            campaign,
+            shape: campaign.shape.clone(),
+            jobs: campaign.jobs,
             subject_for,
-            is_finished: false,
-        })?;
-        // Faults that somebody asked for must have had an effect.
-        let is_optional =
-            |gap: &Gap| self.faults.is_none() && matches!(gap, Gap::Faults(..) | Gap::Level(_));
-        if let Some(gap) = campaign
-            .coverage()
-            .gaps()
-            .iter()
-            .find(|gap| !is_optional(gap))
-        {
-            return Err(Problem::unknown(gap));
-        }
-        if campaign.tally.outcome() == Outcome::Valid {
+        };
+        let mut plans = Plans::new(
+            AllRuns {
+                campaign,
+                is_finished: false,
+            },
+            test,
+        );
+        plans.shrink_for = self.shrink_for.or(Some(SHRINKING));
+        let campaign = self.search(plans)?.schedule.campaign;
+        let optional: &[_] = if self.faults.is_some() {
+            &[]
+        } else {
+            &campaign.shape.faults
+        };
+        let evidence = Evidence::new(campaign.coverage(), optional);
+        if evidence.outcome() == Outcome::Valid {
             return Ok(campaign.tally);
         }
-        let reasons: Vec<&str> = campaign.tally.unknown.keys().map(String::as_str).collect();
+        let mut reasons = evidence.untested();
+        reasons.extend(campaign.tally.unknown.into_keys());
         Err(Problem::unknown(reasons.join("; ")))
     }
 }

@@ -15,6 +15,7 @@ mod compat;
 mod coverage;
 mod directed;
 mod efficiency;
+mod evidence;
 mod failure;
 #[doc(hidden)]
 pub mod kept;
@@ -29,6 +30,8 @@ mod search;
 mod shrink_limit;
 mod subject;
 mod tally;
+#[doc(hidden)]
+pub mod target;
 
 pub use assumptions::Assumptions;
 pub use budget::TimeBudget;
@@ -38,6 +41,8 @@ pub use compat::{Campaign, Failure, run_and_judge, run_and_judge_traced, shrink_
 pub use coverage::{Coverage, Gap};
 pub use efficiency::PERCENTILES;
 pub use efficiency::{Delays, Efficiency, Limits, NoLimit};
+#[doc(hidden)]
+pub use evidence::Evidence;
 pub use failure::{FailureKind, NodeFailure};
 pub use levels::{FaultLevel, WantedFaults, fault_levels, had_no_effect, single_level};
 pub use reproduce::{Repeats, Reproduction, reproduce_and_shrink};

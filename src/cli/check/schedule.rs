@@ -2,7 +2,9 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use sibcheck_campaign::{CampaignOn, Effort, FirstFailure, Purpose, RunError, Subject, TimeBudget};
+use sibcheck_campaign::{
+    CampaignOn, Effort, FirstFailure, Purpose, RunError, Subject, TimeBudget, target::PlanSchedule,
+};
 use sibcheck_checkers::outside::Outside;
 use sibcheck_reports::{Checked, Report, words::count};
 use sibcheck_search::{Progress, ShouldStop};
@@ -12,8 +14,7 @@ use crate::{
     cli::{
         Failure,
         kept_plans::KeptPlans,
-        output,
-        plans::{PlanSchedule, Plans},
+        output, plans,
         results::{SavedRuns, save},
         runs::Budget,
         session::Session,
@@ -99,9 +100,9 @@ impl<'s, S: Subject> Rounds<'s, S> {
         report: &mut Report,
     ) -> Result<(Checked, Self), Failure> {
         let session = self.session;
-        let mut engine = Plans::engine(session, settings, self, kept);
+        let mut engine = plans::engine(session, settings, self, kept);
         engine.run_to_end(|_| {})?;
-        let mut checked = Plans::take_results(&mut engine, &mut report.kept).remove(0);
+        let mut checked = plans::take_results(&mut engine, &mut report.kept).remove(0);
         let rounds = engine.target.schedule;
         let has_passed =
             checked.proof.is_none() && rounds.error.is_none() && !session.rule.is_over();
@@ -114,6 +115,7 @@ impl<'s, S: Subject> Rounds<'s, S> {
 
 impl<'s, S: Subject> PlanSchedule<'s> for Rounds<'s, S> {
     type Subject = S;
+    type Error = Failure;
 
     fn campaign(&self) -> &CampaignOn<'s, S> {
         &self.campaign

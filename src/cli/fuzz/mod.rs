@@ -18,7 +18,7 @@ use super::{
     kept_plans::KeptPlans,
     library::target::Scripts,
     output,
-    plans::Plans,
+    plans::{self, PlanEngine},
     results::print_report,
     session::Session,
 };
@@ -89,11 +89,11 @@ impl Lane for Engine<Scripts<'_>> {
     }
 }
 
-impl<'s> Lane for Engine<Plans<'s, OpenSearch<'s, Store>>> {
+impl<'s> Lane for PlanEngine<'s, OpenSearch<'s, Store>> {
     fn report(&mut self, report: &mut Report) -> Option<Job> {
         report
             .checked
-            .extend(Plans::take_results(self, &mut report.kept));
+            .extend(plans::take_results(self, &mut report.kept));
         None
     }
 }
@@ -173,7 +173,7 @@ fn fuzz_stores(
             &refuted,
         )?;
         schedule.search.has_feedback = arguments.mutate;
-        Ok(Box::new(Plans::engine(
+        Ok(Box::new(plans::engine(
             session,
             settings,
             schedule,

@@ -2,13 +2,15 @@
 
 use std::{cell::RefCell, time::Duration};
 
-use sibcheck_campaign::{CampaignOn, FirstFailure, RunError, Search, Subject};
+use sibcheck_campaign::{
+    CampaignOn, FirstFailure, RunError, Search, Subject, target::PlanSchedule,
+};
 use sibcheck_search::{Progress, ShouldStop};
 use sibcheck_simulator::plans::{Guarantee, fewest_runs};
 
 use super::corpus::Corpus;
 use crate::{
-    cli::{Failure, output, plans::PlanSchedule, session::Session},
+    cli::{Failure, output, session::Session},
     settings::Settings,
 };
 
@@ -88,6 +90,7 @@ impl<'s, S: Subject> OpenSearch<'s, S> {
 
 impl<'s, S: Subject> PlanSchedule<'s> for OpenSearch<'s, S> {
     type Subject = S;
+    type Error = Failure;
 
     fn campaign(&self) -> &CampaignOn<'s, S> {
         &self.search.campaign

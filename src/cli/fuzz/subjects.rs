@@ -8,7 +8,7 @@ use std::{
 use sibcheck_checkers::{Outcome, outside::Outside};
 use sibcheck_programs::program_under_test::ProgramUnderTest;
 use sibcheck_reports::{Checked, Report};
-use sibcheck_search::{Engine, Job, Progress, Slot, Turns};
+use sibcheck_search::{Job, Progress, Slot, Turns};
 
 use super::{Lane, schedule::OpenSearch, search};
 use crate::{
@@ -18,7 +18,7 @@ use crate::{
         kept_plans::KeptPlans,
         library::target::Scripts,
         output,
-        plans::{Plans, inference},
+        plans::{self, PlanEngine, inference},
         selection::{Selected, Subjects},
         session::Session,
     },
@@ -30,7 +30,7 @@ const SEEDS_PER_DIALECT: u64 = 1_000_000_000;
 
 /// The engine of one dialect of a program.
 struct DialectLane<'s> {
-    engine: Engine<Plans<'s, OpenSearch<'s, ProgramUnderTest>>>,
+    engine: PlanEngine<'s, OpenSearch<'s, ProgramUnderTest>>,
     program: &'s Selected,
     prepared: &'s Prepared,
 }
@@ -51,7 +51,7 @@ impl Turns<Failure> for DialectLane<'_> {
 
 impl Lane for DialectLane<'_> {
     fn report(&mut self, report: &mut Report) -> Option<Job> {
-        for mut checked in Plans::take_results(&mut self.engine, &mut report.kept) {
+        for mut checked in plans::take_results(&mut self.engine, &mut report.kept) {
             let campaign = &self.engine.target.schedule.search.campaign;
             add_figures(&mut checked, self.program, self.prepared, campaign);
             report.checked.push(checked);
@@ -142,7 +142,7 @@ pub(super) fn fuzz(
         )?;
         schedule.search.has_feedback = mutates;
         let kept = KeptPlans::of_program(session, program, subject, dialect == 0)?;
-        let engine = Plans::engine(session, settings, schedule, kept);
+        let engine = plans::engine(session, settings, schedule, kept);
         Ok(Box::new(DialectLane {
             engine,
             program,

@@ -1,0 +1,85 @@
+//! Decides the outcome of a campaign, for reports and Rust tests alike.
+
+use sibcheck_checkers_core::Outcome;
+use sibcheck_search::FailureClass;
+use sibcheck_simulator::simulation::FaultName;
+
+use crate::{Coverage, Gap, Limits, UNSEEN_TIMERS};
+
+/// All that the outcome of a campaign follows from.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Evidence<'a> {
+    /// What its runs have exercised.
+    pub coverage: Coverage<'a>,
+    /// The faults that nobody has asked for, which need not have had an effect.
+    pub optional_faults: &'a [FaultName],
+    /// The sort of its finding, if it has one.
+    pub finding: Option<FailureClass>,
+    /// What the subject may cost.
+    pub limits: Limits,
+}
+
+impl<'a> Evidence<'a> {
+    /// The evidence of a campaign without a finding and without limits.
+    pub fn new(coverage: Coverage<'a>, optional_faults: &'a [FaultName]) -> Self {
+        Self {
+            coverage,
+            optional_faults,
+            finding: None,
+            limits: Limits::default(),
+        }
+    }
+
+    /// A violation counts unless it is conditional. If something that was requested was not exercised, the outcome is never
+    /// valid.
+    pub fn outcome(&self) -> Outcome {
+        match (self.finding, self.coverage.tally.outcome()) {
+            (Some(FailureClass::Violation), _) => Outcome::Violated,
+            // A violation beside another finding has a result of its own.
+            (Some(FailureClass::Conditional), _) | (Some(_), Outcome::Violated) => Outcome::Unknown,
+            (_, Outcome::Valid) if !self.untested().is_empty() => Outcome::Unknown,
+            (_, outcome) => outcome,
+        }
+    }
+
+    /// What was requested but not exercised.
+    pub fn gaps(&self) -> Vec<Gap> {
+        let is_optional = |fault| self.optional_faults.contains(&fault);
+        let mut gaps = self.coverage.gaps();
+        gaps.retain(
+            |gap| !matches!(gap, Gap::Faults(_, faults) if faults.iter().copied().all(is_optional)),
+        );
+        gaps
+    }
+
+    /// The gaps and the limits that could not be measured, one sentence each.
+    pub fn untested(&self) -> Vec<String> {
+        let latency = "latency limits: the nodes' timers do not follow the clock of lockstep; use --time virtual or --time real";
+        let latency = (self.measurable_limits() != self.limits).then(|| latency.to_owned());
+        self.gaps()
+            .iter()
+            .map(Gap::to_string)
+            .chain(latency)
+            .collect()
+    }
+
+    /// What costs more than it may, one sentence each.
+    pub fn exceeded(&self) -> Vec<String> {
+        if self.limits.are_none() || self.finding.is_some() {
+            return Vec::new();
+        }
+        let tally = self.coverage.tally;
+        let mut exceeded = self.measurable_limits().exceeded(tally.efficiency());
+        exceeded.extend(self.limits.unavailable(tally));
+        exceeded
+    }
+
+    fn measurable_limits(&self) -> Limits {
+        if self.coverage.tally.situations.count(UNSEEN_TIMERS) > 0 {
+            self.limits.without_latencies()
+        } else {
+            self.limits
+        }
+    }
+}

@@ -1,0 +1,249 @@
+//! Plans on a store or program as the target of an engine, for `check`, `fuzz` and Rust tests alike.
+//!
+//! They differ in their [`PlanSchedule`], and in the [`Frontend`] that reads their files and tells their user.
+
+use std::{marker::PhantomData, time::Duration};
+
+use sibcheck_base::{interrupt::Interrupt, outside};
+use sibcheck_search::{FailureClass, Identity, KeptCase, Progress, Replay, ShouldStop, Target};
+use sibcheck_simulator::plans::{Guarantee, Plan};
+
+use crate::{
+    Assumptions, CampaignOn, FirstFailure, Observed, Reproduction, Subject,
+    kept::{self, KeptFailure},
+    reproduce_and_shrink,
+};
+
+/// Which plans are run, and for how long.
+pub trait PlanSchedule<'s> {
+    /// The store or program.
+    type Subject: Subject + 's;
+    /// Why plans cannot be run.
+    type Error;
+
+    /// The subject, the bounds of its plans, and the results so far.
+    fn campaign(&self) -> &CampaignOn<'s, Self::Subject>;
+
+    /// The same, to count a failure.
+    fn campaign_mut(&mut self) -> &mut CampaignOn<'s, Self::Subject>;
+
+    /// As [`Target::run`].
+    fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<FirstFailure>, Self::Error>;
+
+    /// As [`Target::run_last`].
+    fn run_last(&mut self) -> Result<Option<FirstFailure>, Self::Error> {
+        Ok(None)
+    }
+
+    /// The time for shrinking, if less than the usual one is left.
+    fn shrink_time(&self) -> Option<Duration> {
+        None
+    }
+
+    /// Takes note of guesses that a finding needs.
+    fn refute(&mut self, _guesses: &[Guarantee]) {}
+
+    /// As [`Target::progress`].
+    fn progress(&self) -> Progress;
+}
+
+/// The files and the user of a search on subjects `S`, whose errors are `E`.
+pub trait Frontend<S, E> {
+    /// A finding as the user gets it.
+    type Finding;
+
+    /// Reads a kept case and runs it. A failure comes with the subject as its plan sets it up.
+    fn replay(&self, case: &KeptCase) -> Result<Replay<(KeptFailure, S)>, E>;
+
+    /// Takes note of a failure before it is shrunk.
+    fn on_failure(&mut self, _subject: &S, _first: &FirstFailure, _needs: &Assumptions) {}
+
+    /// Takes note of the number of plans that shrinking has tried, and of the operations that are left.
+    fn on_shrinking(&mut self, _tries: u64, _operations: usize) {}
+
+    /// Saves and describes a failure.
+    fn finding(&mut self, subject: &S, failure: ShrunkFailure) -> Self::Finding;
+}
+
+/// A failing plan, and the undeclared guarantees that it needs once it is identified.
+pub struct PlanFailure<S> {
+    first: FirstFailure,
+    needs: Assumptions,
+    /// If it is that of a kept case: which plan failed, and the subject as that sets it up.
+    kept: Option<(String, S)>,
+}
+
+impl<S> From<FirstFailure> for PlanFailure<S> {
+    fn from(first: FirstFailure) -> Self {
+        Self {
+            first,
+            needs: Assumptions::default(),
+            kept: None,
+        }
+    }
+}
+
+/// A failure before and after shrinking.
+#[non_exhaustive]
+pub struct ShrunkFailure {
+    /// The failure as it was found.
+    pub first: FirstFailure,
+    /// The undeclared guarantees that it needed then.
+    pub first_needs: Vec<Guarantee>,
+    /// The smallest plan that fails.
+    pub plan: Plan,
+    /// Its run.
+    pub observed: Observed,
+    /// The undeclared guarantees that it needs.
+    pub needs: Assumptions,
+    /// How shrinking and the replays went.
+    pub reproduction: Reproduction,
+    /// Which plan of a kept case it is, if it is one.
+    pub kept: Option<String>,
+}
+
+impl ShrunkFailure {
+    /// Shrinks a failure that `needs` some assumptions, as [`reproduce_and_shrink`] does.
+    pub fn new(
+        subject: &impl Subject,
+        first: FirstFailure,
+        mut needs: Assumptions,
+        shrink_for: Option<Duration>,
+        interrupt: &Interrupt,
+        progress: &mut dyn FnMut(u64, usize),
+    ) -> Self {
+        let first_needs = needs.guarantees.clone();
+        let mut reproduction =
+            reproduce_and_shrink(subject, &first, shrink_for, interrupt, progress);
+        let unshrunk = || (first.plan.clone(), first.observed.clone());
+        let (mut plan, mut observed) = reproduction.smallest.take().unwrap_or_else(unshrunk);
+        if plan != first.plan {
+            needs.narrow(subject, &mut plan, &mut observed);
+        }
+        Self {
+            first,
+            first_needs,
+            plan,
+            observed,
+            needs,
+            reproduction,
+            kept: None,
+        }
+    }
+}
+
+/// The plans of a store, or of one dialect of a program.
+pub struct Plans<'s, D, F> {
+    /// Which of them are run.
+    pub schedule: D,
+    /// What gets their findings.
+    pub frontend: F,
+    /// What they demand although it was not declared.
+    pub assumptions: Assumptions,
+    /// The time for shrinking, if the user has given one.
+    pub shrink_for: Option<Duration>,
+    /// Ends shrinking once it is raised.
+    pub interrupt: Interrupt,
+    /// Whether a node has failed. Each further failure would leave the node's folder behind.
+    has_node_failure: bool,
+    subject: PhantomData<&'s ()>,
+}
+
+impl<D, F> Plans<'_, D, F> {
+    /// Plans that assume nothing.
+    pub fn new(schedule: D, frontend: F) -> Self {
+        Self {
+            schedule,
+            frontend,
+            assumptions: Assumptions::default(),
+            shrink_for: None,
+            interrupt: Interrupt::default(),
+            has_node_failure: false,
+            subject: PhantomData,
+        }
+    }
+}
+
+impl<'s, D: PlanSchedule<'s>, F: Frontend<D::Subject, D::Error>> Target for Plans<'s, D, F> {
+    type Failure = PlanFailure<D::Subject>;
+    type Finding = F::Finding;
+    type Error = D::Error;
+
+    fn replay(&mut self, case: &KeptCase) -> Result<Replay<Self::Failure>, D::Error> {
+        Ok(self.frontend.replay(case)?.map(|(failure, subject)| {
+            let variant = failure
+                .variant
+                .map_or_else(String::new, |variant| variant + " of ");
+            let which = format!("{variant}the kept plan {}", outside::path(&case.path));
+            PlanFailure {
+                kept: Some((which, subject)),
+                ..failure.first.into()
+            }
+        }))
+    }
+
+    fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<Self::Failure>, D::Error> {
+        let failures = self.schedule.run(should_stop)?;
+        Ok(failures.into_iter().map(PlanFailure::from).collect())
+    }
+
+    fn run_last(&mut self) -> Result<Option<Self::Failure>, D::Error> {
+        Ok(self.schedule.run_last()?.map(PlanFailure::from))
+    }
+
+    fn identify(&mut self, PlanFailure { first, needs, kept }: &mut Self::Failure) -> Identity {
+        if kept.is_none() {
+            let subject = self.schedule.campaign().subject;
+            *needs = self
+                .assumptions
+                .needed_by(subject, &mut first.plan, &mut first.observed);
+        }
+        let mut identity = kept::identity(&first.observed);
+        identity
+            .causes
+            .extend(needs.guarantees.iter().map(Guarantee::to_string));
+        identity
+    }
+
+    fn follow_up(
+        &mut self,
+        PlanFailure { first, needs, kept }: Self::Failure,
+        identity: &mut Identity,
+    ) -> F::Finding {
+        let mut shrink_for = self.shrink_for.or(self.schedule.shrink_time());
+        let (which, own_subject) = kept.unzip();
+        if which.is_some() {
+            self.schedule.campaign_mut().count_kept(&first);
+            // The case was shrunk before it was kept.
+            shrink_for = Some(Duration::ZERO);
+        }
+        let subject = own_subject
+            .as_ref()
+            .unwrap_or(self.schedule.campaign().subject);
+        self.frontend.on_failure(subject, &first, &needs);
+        let progress = &mut |tries, operations| self.frontend.on_shrinking(tries, operations);
+        let mut shrunk =
+            ShrunkFailure::new(subject, first, needs, shrink_for, &self.interrupt, progress);
+        shrunk.kept = which;
+        let guesses = &shrunk.needs.guarantees;
+        self.schedule.refute(guesses);
+        if guesses.is_empty() {
+            identity.causes = kept::identity(&shrunk.first.observed).causes;
+            identity
+                .causes
+                .extend(kept::anomalies(&*shrunk.observed.judged.told));
+            self.has_node_failure |= shrunk.first.observed.failure.is_some();
+        } else {
+            // The same anomaly without a guess is a finding of its own.
+            identity.class = FailureClass::Conditional;
+            identity.causes = guesses.iter().map(Guarantee::to_string).collect();
+        }
+        self.frontend.finding(subject, shrunk)
+    }
+
+    fn progress(&self) -> Progress {
+        let mut progress = self.schedule.progress();
+        progress.is_finished |= self.has_node_failure;
+        progress
+    }
+}
