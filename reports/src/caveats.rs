@@ -35,7 +35,7 @@ pub(super) fn caveats(checked: &Checked) -> Vec<String> {
 pub(super) fn weaknesses(checked: &Checked) -> Vec<String> {
     let (shape, tally) = (&checked.shape, &checked.tally);
     if tally.outcome() != Outcome::Valid {
-        return Vec::new();
+        return checked.basis.warnings.clone();
     }
     let mut caveats = Vec::new();
     if tally.situations.count(LOST_COMMITS) > 0 {

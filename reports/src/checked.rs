@@ -268,6 +268,12 @@ impl Checked {
                 Outside(error)
             ));
         }
+        if time == Some(Time::Virtual) && *first == Gap::Writes && self.tally.writes.all() > 0 {
+            return Some(
+                "it responded to no write: the handler may hang, throw or lack its reply"
+                    .to_owned(),
+            );
+        }
         if gaps.contains(&Gap::BigValues) {
             return Some("smaller values: --big-values with another number".to_owned());
         }

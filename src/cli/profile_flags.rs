@@ -22,8 +22,9 @@ pub(super) struct ProfileFlags {
     #[arg(long, group = "program", value_name = "NAME|FILE", help = lists::dialects())]
     pub(super) dialect: Option<NamedDialect>,
 
-    /// The number of nodes [default: 3, or 5 for dynamo; 1 for --claim linearizable, and for programs with echoes,
-    /// siblings or unreplicated registers unless a claim or a network fault is given]
+    /// The number of nodes [default: 3; 5 for dynamo, broadcasts and ids; 1 for a store that is linearizable only alone, if that
+    /// is claimed, and for programs with echoes, siblings or unreplicated registers, unless a weaker claim or a network fault
+    /// is given]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100))]
     nodes: Option<u32>,
 

@@ -69,6 +69,8 @@ pub(crate) struct Draft {
     pub(crate) clock_refused: Option<String>,
     /// Whether it is checked on one node by default, although its nodes talk to each other if there are more.
     pub(crate) replicates: bool,
+    /// Whether the dialect was detected only by a handler that does not work.
+    pub(crate) seems_broken: bool,
 }
 
 /// A program that is ready to be checked in one dialect.
@@ -221,6 +223,7 @@ impl Probes {
             is_restless: false,
             clock_refused: None,
             replicates: false,
+            seems_broken: self.prober.seems_broken(dialect),
         };
         draft.declared.configure(&mut draft.program);
         self.prober.speak(dialect.clone());

@@ -105,7 +105,7 @@ pub(in crate::cli) struct Arguments {
     mix_contexts: bool,
 
     /// Deliver all messages of two milliseconds at once, so that a program's handlers overlap: as a last fault level,
-    /// or always with --all-faults-at-once
+    /// or always with --all-faults-at-once. In virtual time it also preempts threads
     #[arg(long, group = "program")]
     bursts: bool,
 

@@ -299,6 +299,11 @@ pub(in crate::cli) fn add_figures<'c>(
         .basis
         .warnings
         .extend(bin::has_fallen_back().then(|| NO_VIRTUAL_TIME.to_owned()));
+    if details.seems_broken && (checked.proof.is_some() || checked.tally.writes.ok == 0) {
+        let why = "this dialect is checked because the program has a handler for one of its requests; if it is not meant \
+                   to work, respond with error 10, or give --dialect";
+        checked.basis.warnings.push(why.to_owned());
+    }
     checked.basis.inferred_faults = prepared.settings.inferred_faults();
     checked.basis.has_random_addresses =
         campaign.shape.time == Time::Virtual && sibcheck_process::addresses_stay_random();

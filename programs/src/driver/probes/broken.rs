@@ -41,6 +41,12 @@ fn message_types(dialect: &Dialect) -> BTreeSet<String> {
 }
 
 impl Prober {
+    /// Whether a dialect was detected only by a handler that does not work.
+    #[doc(hidden)]
+    pub fn seems_broken(&self, dialect: &Dialect) -> bool {
+        self.broken.contains(dialect)
+    }
+
     /// Adds the broken dialects to those that were `found`, so that their runs report what is wrong.
     pub(super) fn add_broken(&mut self, found: &mut Vec<Dialect>, all: &[Unconfirmed]) {
         let mut stateful = found.clone();
@@ -63,6 +69,7 @@ impl Prober {
                     .any(|known| self.is_sent_to_peers(known, &one.kind))
             {
                 found.push(one.dialect.clone());
+                self.broken.push(one.dialect.clone());
             }
         }
     }

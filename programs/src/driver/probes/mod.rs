@@ -61,6 +61,8 @@ pub struct Prober {
     misaddressed: bool,
     /// The types of the messages that nodes have sent to each other.
     peer_types: BTreeSet<String>,
+    /// The detected dialects whose probes have failed, beside working ones.
+    broken: Vec<Dialect>,
     /// Whether the program crashes on a message without an `id`, while its dialect is not known yet.
     needs_ids: bool,
     cluster: Option<Cluster>,
@@ -87,6 +89,7 @@ impl Prober {
             is_busy_polling: false,
             misaddressed: false,
             peer_types: BTreeSet::new(),
+            broken: Vec::new(),
             needs_ids: false,
             cluster: None,
             cpu: None,
