@@ -8,6 +8,7 @@
 //! output continuously. This is for programs that are driven by their own timers, that never become idle,
 //! or whose idleness cannot be observed.
 
+mod bursts;
 mod conversation;
 mod deviations;
 mod disk;
@@ -243,11 +244,6 @@ impl<'p, W: Workload> External<'p, W> {
         self.time.simulated().map(VirtualTime::leaks)
     }
 
-    /// Whether a running node has had more than one thread.
-    pub(crate) fn have_threads(&self) -> bool {
-        member::processes(&self.members).any(Process::has_had_threads)
-    }
-
     /// Grants fewer gossip rounds to nodes that do not converge, and no time to exit, for callers that try many plans.
     pub fn hurry(&mut self) {
         self.quick = true;
@@ -378,14 +374,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
             }
             Wire::Request { request, line } => {
                 self.storm.on_request(node);
-                if self.preempts_threads {
-                    // A request makes work for the other nodes, too.
-                    let processes = self
-                        .members
-                        .iter_mut()
-                        .flat_map(|member| &mut member.process);
-                    processes.for_each(Process::schedule_preemption);
-                }
+                self.schedule_preemptions();
                 if let Some(sent) = self.requests.get_mut(&request) {
                     sent.node = Some(node);
                     self.in_flight.entry(sent.client).or_default().push(request);
@@ -407,22 +396,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn rest(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
-        let burst = std::mem::take(&mut self.members[node as usize].burst);
-        if std::mem::take(&mut self.members[node as usize].needs_settling)
-            && self.members[node as usize].process.is_some()
-        {
-            self.push_time(node);
-            let Some(process) = self.members[node as usize].process.as_mut() else {
-                return;
-            };
-            let mut lines = Vec::new();
-            let settled = if burst.is_empty() {
-                process.settle(&mut lines)
-            } else {
-                process.deliver(&burst.join("\n"), &mut lines)
-            };
-            self.handle_output(node, &lines, settled, out);
-        }
+        self.end_burst(node, out);
     }
 
     fn timer(&mut self, _: u32, _: u32, _: &mut Vec<Output<Packet>>) {}
