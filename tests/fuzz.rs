@@ -96,6 +96,16 @@ fn the_corpus_depends_on_seed_and_shard_but_not_on_threads() {
 }
 
 #[test]
+fn the_plan_pool_does_not_use_up_the_runs() {
+    let folder = empty_folder("fuzz-pool-runs");
+    let search = "fuzz --store dotted --runs 50 --corpus pool --seed";
+    run(&folder, &format!("{search} 1")).expect(0, &["50 runs"]);
+    let runs = plans(&folder.join("pool")).len() + 50;
+    assert!(runs > 50);
+    run(&folder, &format!("{search} 5000")).expect(0, &[&format!("{runs} runs")]);
+}
+
+#[test]
 fn a_corpus_survives_a_kill_and_a_damaged_plan() {
     let folder = empty_folder("fuzz-kill");
     let corpus = folder.join("sibcheck-results/corpus");

@@ -16,6 +16,15 @@ class Redirects(raft.Node):
         return super().on_request(client, body)
 
 
+class ThrowsWithoutLeader(raft.Node):
+    """Correct: like Redirects, with the error of an uncaught exception."""
+
+    def on_request(self, client, body):
+        if self.role != raft.LEADER:
+            return self.answer(client, body["msg_id"], raft.error(13, "leader is null"))
+        return super().on_request(client, body)
+
+
 class ReplicatesOnHeartbeats(Redirects):
     """Correct."""
 

@@ -450,7 +450,7 @@ fn costs_do_not_depend_on_the_seed() {
     let folder = empty_folder("conventions-costs");
     for seed in 1..=3 {
         let line = format!(
-            "check --bin NODE --dialect broadcast --seed {seed} --runs 1 --faults none --ops 40 --limits messages=9 --format json"
+            "check --bin NODE --dialect broadcast --seed {seed} --runs 1 --faults none --nodes 3 --ops 40 --limits messages=9 --format json"
         );
         let store = first_store(&run(&folder, &line, "broadcast").expect(0, &[]));
         assert_eq!(store["messages"]["between_nodes"], 40, "{store}");

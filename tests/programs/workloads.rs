@@ -118,7 +118,7 @@ fn names_and_runs_are_counted_against_the_nodes_of_the_workload() {
     let with = |more: &[&str]| Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()));
     let said = with(&["--node-names", "x,y,z", "--runs", "2,1,1"]);
     assert!(said.stdout.contains("4 runs on 3 nodes"), "{said:?}");
-    with(&["--node-names", "x,y"]).expect(2, &["2 names for 3 nodes"]);
+    with(&["--node-names", "x,y"]).expect(2, &["2 names for 5 nodes"]);
     with(&["--runs", "1,1,1,1"]).expect(2, &["there are 3 fault levels"]);
 }
 

@@ -1,4 +1,4 @@
-// Ids from a goroutine for each request. The argument is "racy", "locked", or "clock" for timestamps in nanoseconds.
+// Ids from a goroutine for each request. The argument is "racy" or "locked".
 package main
 
 import (
@@ -8,7 +8,6 @@ import (
 	"log"
 	"os"
 	"sync"
-	"time"
 )
 
 type message struct {
@@ -23,10 +22,7 @@ var (
 )
 
 func nextID() int64 {
-	switch os.Args[1] {
-	case "clock":
-		return time.Now().UnixNano()
-	case "locked":
+	if os.Args[1] == "locked" {
 		lock.Lock()
 		defer lock.Unlock()
 	}
