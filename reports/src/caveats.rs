@@ -31,7 +31,7 @@ pub(super) fn caveats(checked: &Checked) -> Vec<String> {
     caveats
 }
 
-/// Why a VALID verdict is weaker than it seems, in a few words each. Empty for other outcomes.
+/// Why a VALID verdict is weaker than it seems, in a few words each. Other outcomes get only the warnings of their basis.
 pub(super) fn weaknesses(checked: &Checked) -> Vec<String> {
     let (shape, tally) = (&checked.shape, &checked.tally);
     if tally.outcome() != Outcome::Valid {
