@@ -1,19 +1,44 @@
-//! Checks a clock, a versioned store or a CRDT by calling it directly.
+//! Checks a clock, a versioned store or a CRDT by calling it directly, from a test or a cargo-fuzz target.
 //!
-//! The harness carries every update itself, so it knows what each replica has received and what it must return:
+//! Implement [`Clock`], [`ProcessClock`], [`SiblingStore`] or [`Crdt`] for your type, and give its [`Library`] to a
+//! [`LibraryCheck`]. That carries every update itself, so it knows what each replica must return.
 //!
-//! ```text
-//! seed ──▶ Script ──▶ Program (calls and assertions) ──▶ Machine ──▶ results ──▶ Finding
+//! ```
+//! use std::cmp::Ordering;
+//!
+//! use sibcheck_libraries::{Clock, Library, LibraryCheck};
+//!
+//! #[derive(Clone, Debug)]
+//! struct Counters([u64; 4]);
+//!
+//! impl Clock for Counters {
+//!     fn new() -> Self {
+//!         Self([0; 4])
+//!     }
+//!     fn increment(&mut self, actor: usize) {
+//!         self.0[actor] += 1;
+//!     }
+//!     fn merge(&mut self, other: &Self) {
+//!         // Wrong: this takes one of the two arrays, and not the maximum of each counter.
+//!         self.0 = self.0.max(other.0);
+//!     }
+//!     fn compare(&self, other: &Self) -> Option<Ordering> {
+//!         let exceeds = |a: &Self, b: &Self| a.0.iter().zip(b.0).any(|(a, b)| *a > b);
+//!         let (is_ahead, is_behind) = (exceeds(self, other), exceeds(other, self));
+//!         (!is_ahead || !is_behind).then(|| is_ahead.cmp(&is_behind))
+//!     }
+//! }
+//!
+//! let problem = LibraryCheck::new(Library::clock::<Counters>(4)).run().unwrap_err();
+//! assert!(problem.to_string().starts_with("Clock order"), "{problem}");
 //! ```
 //!
-//! Only the positions in a text depend on results. So a machine executes most programs in one round trip, and each
-//! can be printed as a test.
-//!
-//! This crate is internal: users depend on `sibcheck`.
+//! `sibcheck init --library tests/clock.rs` writes such a test, and a fuzz target for the same type.
 
 #[cfg(feature = "hosts")]
 mod adapter;
 mod assertion;
+mod check;
 mod contract;
 mod describe;
 #[cfg(feature = "hosts")]
@@ -27,9 +52,13 @@ mod models;
 mod native;
 #[cfg(feature = "hosts")]
 mod output;
+mod panics;
 #[cfg(feature = "hosts")]
 mod process;
 mod program;
+#[cfg(feature = "hosts")]
+#[doc(hidden)]
+pub mod rust_template;
 mod script;
 mod search;
 mod sequence;
@@ -40,6 +69,8 @@ mod splice;
 #[cfg(feature = "hosts")]
 mod standalone;
 mod step_set;
+#[doc(hidden)]
+pub mod target;
 #[cfg(feature = "hosts")]
 mod templates;
 #[cfg(feature = "hosts")]
@@ -47,19 +78,32 @@ mod toolchain;
 mod traits;
 
 #[cfg(feature = "hosts")]
+#[doc(hidden)]
 pub use adapter::{Adapter, Language, Watchdog};
+pub use check::{LibraryCheck, LibraryProblem};
 pub use contract::{Contexts, Contract, Delivery, Model, Names, Policy, Unit, Values};
+#[doc(hidden)]
 pub use finding::{Finding, Replay, replay};
 #[cfg(feature = "hosts")]
+#[doc(hidden)]
 pub use host::Host;
 pub use native::Library;
+#[doc(hidden)]
 pub use program::{Event, LibraryError, Machine};
+#[doc(hidden)]
 pub use script::{Script, ScriptError};
-pub use search::{Search, Statistics};
+#[doc(hidden)]
+pub use search::Search;
+pub use search::Statistics;
+pub use serde::Serialize;
+pub use sibcheck_clocks::contract::Clock;
 #[cfg(feature = "hosts")]
+#[doc(hidden)]
 pub use standalone::StandaloneTest;
 #[cfg(feature = "hosts")]
+#[doc(hidden)]
 pub use templates::template;
 #[cfg(feature = "hosts")]
+#[doc(hidden)]
 pub use toolchain::Toolchain;
 pub use traits::{Crdt, Operation, ProcessClock, SiblingStore};

@@ -4,19 +4,16 @@ use std::{
     any::Any,
     collections::BTreeMap,
     hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash},
-    panic::{AssertUnwindSafe, catch_unwind},
 };
 
 use serde_json::Value as Json;
-use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_clocks::contract::{ACTORS, Clock};
 
 use crate::{
     assertion::order_word,
-    contract::{Contract, Model, SHOW, Values},
-    finding::Finding,
+    contract::{Contract, Model, Names, SHOW, Values},
+    panics,
     program::{Argument, Call, Crash, Execution, LibraryError, Machine, Origin, Target, Variable},
-    search::check_bytes,
     traits::{Crdt, Operation, ProcessClock, SiblingStore},
 };
 
@@ -97,6 +94,8 @@ fn call_clock<C: Clock + 'static>(frame: &mut Frame<'_>) -> Option<Object> {
                     .collect::<Vec<_>>(),
             )?;
         }
+        "save" => return Some(Box::new(clock.save()?)),
+        "load" => clock = C::load(frame.get::<Vec<u8>>(0)?)?,
         "compare" => return report(order_word(clock.compare(frame.get(1)?))),
         SHOW => return report(format!("{clock:?}")),
         _ => {}
@@ -244,13 +243,14 @@ pub struct Library {
 impl Library {
     /// A clock with up to this many actors, of which at most 64 are used. Any [`Clock`] has room for 4.
     pub fn clock<C: Clock + 'static>(actors: usize) -> Self {
-        let decodes = C::from_counters(&[0; ACTORS]).map(|_| "from_counters");
+        let mut functions = vec![SHOW, "copy"];
+        functions.extend(C::from_counters(&[0; ACTORS]).map(|_| "from_counters"));
+        if panics::catch(|| C::new().save()) != Ok(None) {
+            functions.extend(["save", "load"]);
+        }
         let contract = Contract {
             max_replicas: actors,
-            ..Contract::new(
-                Model::Clock,
-                &[decodes.as_slice(), &[SHOW, "copy"]].concat(),
-            )
+            ..Contract::new(Model::Clock, &functions)
         };
         Self {
             contract,
@@ -307,24 +307,15 @@ impl Library {
         }
     }
 
-    /// Runs the script that any bytes stand for: the body of a cargo-fuzz target.
-    ///
-    /// # Panics
-    ///
-    /// With the shrunk script, if a result is wrong.
-    #[expect(clippy::panic, reason = "that is how a fuzz target reports")]
-    pub fn fuzz(mut self, bytes: &[u8]) {
-        if let Some(finding) =
-            check_bytes(&mut self, bytes).unwrap_or_else(|error| panic!("{error}"))
-        {
-            let watch = Stopwatch::start();
-            let finding = finding.shrunk(&mut self, &|| watch.elapsed() > Finding::SHRINK_TIME);
-            panic!(
-                "{}\n{finding}for Check::replay:\n{}",
-                finding.headline(),
-                finding.script.to_json()
-            );
+    /// Changes the options of its contract, as in `.with_options(|options| options.max_counter = 65_535)`.
+    #[must_use]
+    pub fn with_options(mut self, change: impl FnOnce(&mut Contract)) -> Self {
+        change(&mut self.contract);
+        if self.contract.model == Model::Clock {
+            // The trait takes only numbers.
+            self.contract.names = Names::Numbered;
         }
+        self
     }
 }
 
@@ -341,10 +332,7 @@ impl Machine for Library {
                 call,
                 variables: &mut variables,
             };
-            match (
-                catch_unwind(AssertUnwindSafe(|| (self.dispatch)(&mut frame))),
-                call.target,
-            ) {
+            match (panics::catch(|| (self.dispatch)(&mut frame)), call.target) {
                 (Ok(Some(_)), Target::Discard) => {}
                 (Ok(Some(object)), Target::Store(variable)) => {
                     drop(variables.insert(variable, object));
@@ -359,18 +347,13 @@ impl Machine for Library {
                         self.contract.model.describe(call.function)
                     )));
                 }
-                (Err(panic), _) => {
-                    let message = panic
-                        .downcast_ref::<&str>()
-                        .map(ToString::to_string)
-                        .or_else(|| panic.downcast_ref().cloned());
-                    let message = message.unwrap_or_default();
+                (Err((message, traceback)), _) => {
                     execution.crash = Some(Crash {
                         call: at,
                         kind: "panic",
                         origin: Some(Origin::of_message(&message, call.function)),
                         message,
-                        traceback: String::new(),
+                        traceback,
                     });
                     break;
                 }

@@ -5,7 +5,7 @@ use std::{fmt::Write as _, path::PathBuf};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{Outcome, outside::Outside};
-use sibcheck_libraries::{Contract, Finding, Statistics};
+use sibcheck_libraries::{Contract, Finding, Statistics, target::Verdict};
 
 use crate::{Report, exit::Exit, json::objects, words::count};
 
@@ -81,16 +81,21 @@ impl LibraryFinding {
     }
 }
 
-fn exit_without_findings(statistics: &Statistics) -> Exit {
-    statistics.gap().map_or(Exit::Holds, |_| Exit::Inconclusive)
+impl From<Verdict> for Exit {
+    fn from(verdict: Verdict) -> Self {
+        match verdict {
+            Verdict::Valid => Self::Holds,
+            Verdict::Violated => Self::Violation,
+            Verdict::Failed => Self::Node,
+            Verdict::Inconclusive(_) => Self::Inconclusive,
+        }
+    }
 }
 
 impl CheckedLibrary {
     pub(super) fn exit(&self) -> Exit {
-        let exits = self.findings.iter().map(|found| Exit::from(&found.finding));
-        exits
-            .chain(self.is_cut_short.then_some(Exit::Inconclusive))
-            .fold(exit_without_findings(&self.statistics), Exit::and)
+        let findings = self.findings.iter().map(|found| &found.finding);
+        Verdict::of(&self.statistics, self.is_cut_short, findings).into()
     }
 
     /// The verdict, or `None` if only calls have failed. An interrupted check is never valid.
@@ -213,7 +218,7 @@ pub(super) fn merge<'a>(parts: impl Iterator<Item = &'a Json>) -> (Json, Exit) {
             break;
         }
     }
-    let exit = found.unwrap_or(exit_without_findings(&statistics));
+    let exit = found.unwrap_or(Verdict::of(&statistics, false, []).into());
     whole["not_reached"] = statistics.not_reached().into();
     whole["statistics"] = json!(statistics);
     whole["complete_scope"] = statistics.complete_scope().into();

@@ -13,6 +13,8 @@ mod findings;
 mod job;
 mod kept;
 pub mod pool;
+#[doc(hidden)]
+pub mod rust_test;
 mod shard;
 mod stop_rule;
 mod turns;

@@ -27,7 +27,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "COMMAND", required_unless_present = "library")]
     bin: Option<String>,
 
-    /// Write this adapter for a library instead: .py, .mjs, .go or .java
+    /// Write this adapter for a library instead: .py, .mjs, .go, .java or .rs
     #[arg(long, value_name = "FILE", value_parser = super::format::file)]
     library: Option<PathBuf>,
 
@@ -123,10 +123,13 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
 
 /// Writes an adapter to fill in.
 fn write_adapter(path: &Path, model: Model, overwrites: bool) -> Result<Exit, Failure> {
+    if path.extension() == Some("rs".as_ref()) {
+        return super::library::rust_files::write(path, model, overwrites).map(|()| Exit::Holds);
+    }
     let file = outside::path(path);
     let text = sibcheck_libraries::template(path, model).ok_or_else(|| {
         Failure::usage(format!(
-            "{file}: the name of a new adapter ends in .py, .mjs, .go or .java"
+            "{file}: the name of a new adapter ends in .py, .mjs, .go, .java or .rs"
         ))
     })?;
     if path.symlink_metadata().is_ok() && !overwrites {

@@ -11,7 +11,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::StoreName;
 
-use super::SEED;
+use sibcheck_search::rust_test::SEED;
 
 /// Nodes of this type, which serve the clients of a workload.
 pub(super) struct Cluster<W, N> {

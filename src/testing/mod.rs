@@ -48,27 +48,20 @@ pub use replica::{Replica, Value};
 pub use sibcheck_campaign::Tally;
 pub use sibcheck_checkers::{Claim, Outcome, transactions::Level};
 pub use sibcheck_libraries::{
-    Contexts, Contract, Crdt, Delivery, Library, Model, Names, Operation, Policy, ProcessClock,
-    SiblingStore, Statistics, Unit, Values,
+    Clock, Contexts, Contract, Crdt, Delivery, Library, LibraryCheck, LibraryProblem, Model, Names,
+    Operation, Policy, ProcessClock, SiblingStore, Statistics, Unit, Values,
 };
 pub use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
 
-use std::{
-    fs,
-    marker::PhantomData,
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::{marker::PhantomData, path::PathBuf, time::Duration};
 
-use sibcheck_base::{files, interrupt::Interrupt, random::stable_hash};
 use sibcheck_campaign::{Assumptions, CampaignOn, Observed, Purpose, Subject, single_level};
 use sibcheck_checkers::{
     AnyJudged,
-    outside::{self, Outside},
     verify::{self, Claimed},
 };
 use sibcheck_reports::{self as reports, page, words::uncoloured};
-use sibcheck_search::{Engine, KeptCase, KeptResult, KeptState, StopRule, Target};
+use sibcheck_search::rust_test::{Folders, test_name};
 use sibcheck_simulator::{
     nodes::Serves,
     plans::{InvariantName, Plan, PlanFile, Shape},
@@ -79,20 +72,8 @@ use sibcheck_stores::{StoreName, raft::Reads};
 use cluster::Cluster;
 use replica::Gossiping;
 
-/// The environment variable with the seed of the first run.
-const SEED: &str = "SIBCHECK_SEED";
-
-/// The environment variable with the number of runs.
-const RUNS: &str = "SIBCHECK_RUNS";
-
-/// The environment variable that lets a failing test keep its failure.
-const KEEP: &str = "SIBCHECK_KEEP";
-
 /// The usual number of runs of nodes in this process.
 const USUAL_RUNS: u64 = 500;
-
-/// The folder that has a subfolder of kept cases for each test.
-const KEPT_FOLDER: &str = "sibcheck-tests";
 
 /// Why an isolation level cannot be checked.
 const NO_TRANSACTIONS: &str = "an isolation level was given, but there are no transactions";
@@ -112,9 +93,7 @@ pub struct Check {
     isolation: Option<Level>,
     seed: Option<u64>,
     replay: Option<String>,
-    results: Option<PathBuf>,
-    kept: Option<PathBuf>,
-    no_kept: bool,
+    folders: Folders,
     shrink_for: Option<Duration>,
 }
 
@@ -191,21 +170,21 @@ impl Check {
     /// The folder in which the picture and the plan of a violation are saved: `target/sibcheck` unless it is given.
     #[must_use]
     pub fn results(mut self, folder: impl Into<PathBuf>) -> Self {
-        self.results = Some(folder.into());
+        self.folders.results = Some(folder.into());
         self
     }
 
     /// The folder of kept plans and scripts, which run before new ones: `sibcheck-tests/TEST` unless it is given.
     #[must_use]
     pub fn kept(mut self, folder: impl Into<PathBuf>) -> Self {
-        self.kept = Some(folder.into());
+        self.folders.kept = Some(folder.into());
         self
     }
 
     /// Skips the kept plans and scripts.
     #[must_use]
     pub fn no_kept(mut self) -> Self {
-        self.no_kept = true;
+        self.folders.no_kept = true;
         self
     }
 
@@ -246,7 +225,7 @@ impl Check {
     fn cluster<W: Workload, N: Serves<W>>(&self, like: StoreName) -> Result<Tally, Problem> {
         let subject = Cluster::<W, N> {
             like,
-            test: test().unwrap_or_default(),
+            test: test_name().unwrap_or_default(),
             nodes: PhantomData,
         };
         let mut shape = Shape::with_nodes(like, self.nodes.unwrap_or(Shape::NODES));
@@ -311,47 +290,6 @@ impl Check {
         shape
     }
 
-    /// The folder of the kept cases, if it has a name.
-    fn kept_folder(&self) -> Option<PathBuf> {
-        self.kept
-            .clone()
-            .or_else(|| Some(Path::new(KEPT_FOLDER).join(file_name(&test()?))))
-    }
-
-    /// Runs the kept cases and then new ones. Returns the target, unless there is a problem.
-    fn search<T: Target<Finding = Problem, Error = Problem>>(
-        &self,
-        target: T,
-    ) -> Result<T, Problem> {
-        let folder = self.kept_folder().filter(|_| !self.no_kept);
-        let kept = folder.map_or(Ok(Vec::new()), |folder| {
-            KeptCase::all_in(&folder).map_err(|error| unreadable(&folder, error))
-        })?;
-        let mut engine = Engine::new(target, StopRule::until_finding(Interrupt::default()), kept);
-        engine.run_to_end(|_| {})?;
-        let line =
-            |case: &KeptResult| format!("{}: {}\n", Outside(&case.path), Outside(&case.detail));
-        let listed = engine
-            .kept
-            .iter()
-            .filter(|case| case.state != KeptState::Passed);
-        let listed: String = listed.map(line).collect();
-        match engine.groups.pop() {
-            Some(group) => Err(Problem {
-                text: listed + &group.finding.text,
-                ..group.finding
-            }),
-            None if engine
-                .kept
-                .iter()
-                .any(|case| matches!(case.state, KeptState::Fixed | KeptState::Stale)) =>
-            {
-                Err(Problem::new(Outcome::Unknown, listed))
-            }
-            None => Ok(engine.target),
-        }
-    }
-
     /// The plan to replay, if one was given.
     fn saved_plan(&self) -> Result<Option<PlanFile>, Problem> {
         let read = self.replay.as_deref().map(PlanFile::read).transpose();
@@ -384,51 +322,6 @@ impl Check {
         Ok(tally)
     }
 
-    /// Keeps a new failure if the environment asks for that, and adds to its text how that went or is done.
-    fn keep(&self, problem: Problem, original: Option<&str>) -> Problem {
-        let (Some(folder), Some(text)) = (self.kept_folder(), &problem.plan) else {
-            return problem;
-        };
-        let case = KeptCase {
-            path: folder.join(format!("case-{:08x}.json", stable_hash(text) >> 32)),
-            known: None,
-        };
-        let is_asked =
-            std::env::var_os(KEEP).is_some_and(|value| !value.is_empty() && value != "0");
-        let line = match is_asked.then(|| case.save(text, original)) {
-            Some(Ok(())) => format!("it is kept in {}", outside::path(&case.path)),
-            Some(Err(error)) => format!("failed to keep it in {}: {error}", outside::path(&folder)),
-            None => format!("to keep it as a regression test, run this again with {KEEP}=1"),
-        };
-        Problem {
-            text: format!("{}\n  {line}", problem.text),
-            ..problem
-        }
-    }
-
-    /// Saves the plan and the page of a failure, and says where.
-    fn save(&self, subject: String, number: u64, plan: &[u8], html: &str) -> String {
-        let name = file_name(&test().unwrap_or(subject));
-        let folder = self
-            .results
-            .clone()
-            .unwrap_or_else(|| Path::new("target").join("sibcheck"));
-        let [page, file] = ["html", "json"]
-            .map(|extension| folder.join(format!("{name}-seed-{number}.{extension}")));
-        let saved = fs::create_dir_all(&folder).and_then(|()| {
-            fs::write(&file, plan)?;
-            fs::write(&page, html)
-        });
-        match saved {
-            Ok(()) => format!(
-                "a picture of it is in {}\n  its plan, for Check::replay, is in {}",
-                outside::path(&page),
-                outside::path(&file)
-            ),
-            Err(error) => format!("its picture was not saved: {error}"),
-        }
-    }
-
     /// Saves and describes a failing run. The number tells its files from those of other runs.
     fn problem<S: Subject>(
         &self,
@@ -443,12 +336,9 @@ impl Check {
         }
         plan.violated = observed.judged.gravest().map(InvariantName);
         let json = plan_text(subject, plan);
-        let saved = self.save(
-            subject.name(),
-            number,
-            json.as_bytes(),
-            &page::of_run(observed),
-        );
+        let saved = self
+            .folders
+            .save(subject.name(), number, &json, &page::of_run(observed));
         Problem {
             kind: if observed.is_violation() {
                 ProblemKind::Violation
@@ -472,46 +362,4 @@ fn plan_text(subject: &impl Subject, plan: Plan) -> String {
     // Writing to memory cannot fail.
     let _ = subject.plan_file(plan).write(&mut json);
     String::from_utf8_lossy(&json).into_owned()
-}
-
-/// A name without the characters that a file name should not have.
-fn file_name(name: &str) -> String {
-    name.replace(|c: char| !c.is_alphanumeric() && c != '_', "-")
-}
-
-/// Reads a kept case.
-fn read_case(path: &Path) -> Result<String, Problem> {
-    let bytes = files::read(path, files::Kind::Plan).map_err(|error| unreadable(path, error))?;
-    Ok(String::from_utf8_lossy(&bytes)
-        .trim_start_matches('\u{feff}')
-        .to_owned())
-}
-
-/// The problem of a kept case, or a folder of them, that cannot be read.
-fn unreadable(path: &Path, error: impl std::fmt::Display) -> Problem {
-    Problem::unknown(format_args!("{}: {error}", outside::path(path)))
-}
-
-/// The name of the test that runs, if its thread has it.
-fn test() -> Option<String> {
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "the name only stands in messages and file names"
-    )]
-    let thread = std::thread::current();
-    let name = thread.name().filter(|name| *name != "main");
-    name.map(str::to_owned)
-}
-
-/// A number in the environment.
-fn given(variable: &str) -> Result<Option<u64>, Problem> {
-    let Ok(text) = std::env::var(variable) else {
-        return Ok(None);
-    };
-    let number = text.parse().map_err(|_| {
-        Problem::unknown(format_args!(
-            "{variable} is {text:?}, which is not a whole number"
-        ))
-    })?;
-    Ok(Some(number))
 }

@@ -8,10 +8,13 @@ use sibcheck_campaign::{
     kept::{KeptFailure, KeptPlan},
     target::{Frontend, PlanSchedule, Plans, ShrunkFailure},
 };
-use sibcheck_search::{KeptCase, Progress, Replay, ShouldStop};
+use sibcheck_search::{
+    KeptCase, Progress, Replay, ShouldStop,
+    rust_test::{Ending, RUNS, SEED, given, read_case, unreadable},
+};
 use sibcheck_simulator::plans::{PlanFile, Shape};
 
-use super::{Check, Outcome, Problem, RUNS, SEED, given, plan_text, read_case, unreadable};
+use super::{Check, Outcome, Problem, plan_text};
 
 /// How long a violation is shrunk at most.
 const SHRINKING: Duration = Duration::from_secs(10);
@@ -64,7 +67,10 @@ impl<S: Subject> Frontend<S, Problem> for Test<'_, S> {
 
     fn replay(&self, case: &KeptCase) -> Result<Replay<(KeptFailure, S)>, Problem> {
         // A test may make several checks.
-        if !read_case(&case.path)?.contains("\"sibcheck_plan\"") {
+        if !read_case(&case.path)
+            .map_err(Problem::unknown)?
+            .contains("\"sibcheck_plan\"")
+        {
             return Ok(Replay::Foreign);
         }
         let read = |path: &Path| {
@@ -78,9 +84,10 @@ impl<S: Subject> Frontend<S, Problem> for Test<'_, S> {
             .original()
             .exists()
             .then(|| read(&case.original()))
-            .transpose()?;
+            .transpose()
+            .map_err(Problem::unknown)?;
         let mut kept = KeptPlan {
-            file: read(&case.path)?,
+            file: read(&case.path).map_err(Problem::unknown)?,
             original: original.filter(is_own),
             known: case.known.clone(),
         };
@@ -106,8 +113,12 @@ impl<S: Subject> Frontend<S, Problem> for Test<'_, S> {
         }
         problem.text = format!("{}\n  repeat with: {}", problem.text, first.command);
         problem.seed = Some(first.seed);
-        self.check
-            .keep(problem, Some(&plan_text(subject, first.plan)))
+        let (plan, original) = (problem.plan.as_deref(), plan_text(subject, first.plan));
+        problem.text += &self
+            .check
+            .folders
+            .keep(plan.unwrap_or_default(), Some(&original));
+        problem
     }
 }
 
@@ -119,8 +130,14 @@ impl Check {
         usual_runs: u64,
         subject_for: SubjectFor<'_, S>,
     ) -> Result<Tally, Problem> {
-        let runs = given(RUNS)?.or(self.runs).unwrap_or(usual_runs);
-        campaign.seed = given(SEED)?.or(self.seed).unwrap_or(campaign.seed);
+        let runs = given(RUNS)
+            .map_err(Problem::unknown)?
+            .or(self.runs)
+            .unwrap_or(usual_runs);
+        campaign.seed = given(SEED)
+            .map_err(Problem::unknown)?
+            .or(self.seed)
+            .unwrap_or(campaign.seed);
         campaign.effort = Effort::Planned;
         campaign.jobs = std::thread::available_parallelism().map_or(1, usize::from);
         for level in &mut campaign.rungs {
@@ -140,7 +157,16 @@ impl Check {
             test,
         );
         plans.shrink_for = self.shrink_for.or(Some(SHRINKING));
-        let campaign = self.search(plans)?.schedule.campaign;
+        let campaign = match self.folders.search(plans, Problem::unknown)? {
+            Ending::Passed(plans) => plans.schedule.campaign,
+            Ending::Found(kept, problem) => {
+                return Err(Problem {
+                    text: kept + &problem.text,
+                    ..problem
+                });
+            }
+            Ending::Outdated(kept) => return Err(Problem::new(Outcome::Unknown, kept)),
+        };
         let optional: &[_] = if self.faults.is_some() {
             &[]
         } else {

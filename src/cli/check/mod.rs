@@ -20,7 +20,7 @@ use sibcheck_stores::{Store, StoreName};
 use super::{
     Exit, Failure, flag,
     kept_plans::KeptPlans,
-    library::{SelectedLibrary, target::Scripts},
+    library::{SelectedLibrary, target::LibraryRun},
     output::{self, Progress},
     results::print_report,
     runs,
@@ -104,7 +104,7 @@ fn check_library(
         duration: time,
         ..StopRule::until_finding(session.listening.interrupt.clone())
     };
-    let mut engine = Scripts::engine(session, library.clone(), planned, rule)?;
+    let mut engine = LibraryRun::engine(session, library.clone(), planned, rule)?;
     let name = outside::path(&library.adapter.path).to_string();
     let share = planned
         .map(|all| session.job.shard.share(all))
@@ -124,7 +124,7 @@ fn check_library(
         progress.end();
     }
     end?;
-    Ok(Scripts::report(&mut engine, report))
+    Ok(LibraryRun::report(&mut engine, report))
 }
 
 /// The named stores with their settings, or else those of [`DEFAULT_STORES`] that the options apply to. The fully replicated

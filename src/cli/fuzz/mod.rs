@@ -9,14 +9,14 @@ use std::{cell::RefCell, path::PathBuf};
 
 use clap::{Args, Command, builder::Resettable};
 use sibcheck_reports::Report;
-use sibcheck_search::{Engine, Job, Mode, Slot, Turns, take_turns};
+use sibcheck_search::{Job, Mode, Slot, Turns, take_turns};
 use sibcheck_stores::Store;
 
 use super::{
     Exit, Failure,
     check::{flags, store_settings},
     kept_plans::KeptPlans,
-    library::target::Scripts,
+    library::target::{LibraryRun, ScriptEngine},
     output,
     plans::{self, PlanEngine},
     results::print_report,
@@ -83,9 +83,9 @@ trait Lane: Turns<Failure> {
     fn report(&mut self, report: &mut Report) -> Option<Job>;
 }
 
-impl Lane for Engine<Scripts<'_>> {
+impl Lane for ScriptEngine<'_> {
     fn report(&mut self, report: &mut Report) -> Option<Job> {
-        Some(Scripts::report(self, report))
+        Some(LibraryRun::report(self, report))
     }
 }
 

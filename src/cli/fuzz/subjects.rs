@@ -16,7 +16,7 @@ use crate::{
         Failure, bin,
         check::program::{add_figures, list_unchecked},
         kept_plans::KeptPlans,
-        library::target::Scripts,
+        library::target::LibraryRun,
         output,
         plans::{self, PlanEngine, inference},
         selection::{Selected, Subjects},
@@ -110,7 +110,7 @@ pub(super) fn fuzz(
     let mut lanes = search(session, &slots, |at| {
         let Some(at) = at.checked_sub(libraries.len()) else {
             let planned = session.job.runs.first().copied();
-            return Ok(Box::new(Scripts::engine(
+            return Ok(Box::new(LibraryRun::engine(
                 session,
                 libraries[at].clone(),
                 planned,

@@ -1,6 +1,7 @@
 //! `--library`: the flags, and the start of an adapter's host.
 
 pub(super) mod replay;
+pub(super) mod rust_files;
 mod saved;
 pub(super) mod target;
 
@@ -167,6 +168,11 @@ fn start(adapter: &Adapter) -> Result<Host, Failure> {
         return Err(Failure::usage("the call-timeout must be more than 0s"));
     }
     let file = outside::path(&adapter.path);
+    if adapter.path.extension() == Some("rs".as_ref()) {
+        return Err(Failure::usage(format!(
+            "{file} is a Rust test: run it with cargo test"
+        )));
+    }
     let metadata = adapter.path.metadata().map_err(|error| {
         Failure::reading(
             &error,

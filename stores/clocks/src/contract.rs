@@ -47,7 +47,7 @@ pub trait Clock: Clone + Debug {
     /// The clock that has seen no event.
     fn new() -> Self;
 
-    /// Adds the next event of an actor, which is below [`ACTORS`].
+    /// Adds the next event of an actor, which is below [`ACTORS`], or below the number that `Library::clock` gets.
     fn increment(&mut self, actor: usize);
 
     /// Adds all events that `other` has seen.
@@ -58,6 +58,16 @@ pub trait Clock: Clone + Debug {
 
     /// Builds a clock from a counter for each actor, including zeros, as a decoder does. By default this is not tested.
     fn from_counters(_counters: &[u64]) -> Option<Self> {
+        None
+    }
+
+    /// Serializes the clock. Only `Library::clock` tests this, and by default it does not.
+    fn save(&self) -> Option<Vec<u8>> {
+        None
+    }
+
+    /// The clock that [`Clock::save`] has serialized.
+    fn load(_saved: &[u8]) -> Option<Self> {
         None
     }
 }
