@@ -1,4 +1,6 @@
 import java.io.BufferedReader;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.FileOutputStream;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
@@ -10,7 +12,11 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.Parameter;
+import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
+import java.lang.reflect.Type;
+import java.nio.Buffer;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -175,7 +181,31 @@ public final class SibcheckHost {
 
     private final Map<Class<?>, List<Field>> copiedFields = new HashMap<>();
 
-    /** Copies an object field by field. Constants, lambdas and closed classes of the JDK are taken to be immutable. */
+    /** Copies the closed classes of the JDK that hold bytes or text, and that reading or writing changes. Others are shared. */
+    private static Object copyClosed(Object value) {
+        if (value instanceof ByteBuffer bytes) {
+            ByteBuffer own = bytes.isDirect() ? ByteBuffer.allocateDirect(bytes.capacity()) : ByteBuffer.allocate(bytes.capacity());
+            return own.put(bytes.duplicate().clear()).limit(bytes.limit()).position(bytes.position()).order(bytes.order());
+        } else if (value instanceof Buffer buffer) {
+            return buffer.duplicate();
+        } else if (value instanceof StringBuilder text) {
+            return new StringBuilder(text);
+        } else if (value instanceof StringBuffer text) {
+            return new StringBuffer(text);
+        } else if (value instanceof ByteArrayInputStream input && input.getClass() == ByteArrayInputStream.class) {
+            input.mark(0);
+            byte[] rest = input.readAllBytes();
+            input.reset();
+            return new ByteArrayInputStream(rest);
+        } else if (value instanceof ByteArrayOutputStream output && output.getClass() == ByteArrayOutputStream.class) {
+            ByteArrayOutputStream own = new ByteArrayOutputStream();
+            own.writeBytes(output.toByteArray());
+            return own;
+        }
+        return value;
+    }
+
+    /** Copies an object field by field. Constants and lambdas are taken to be immutable. */
     private Object copy(Object value, Map<Object, Object> copies) throws ReflectiveOperationException {
         if (value == null || value instanceof Enum<?> || copies.containsKey(value)) {
             return copies.getOrDefault(value, value);
@@ -194,7 +224,7 @@ public final class SibcheckHost {
         }
         List<Field> fields = copiedFields.get(type);
         if (fields == null || fields.isEmpty()) {
-            return value;
+            return copies.computeIfAbsent(value, SibcheckHost::copyClosed);
         } else if (type.isRecord()) {
             Constructor<?> constructor = type.getDeclaredConstructor(
                     Arrays.stream(type.getRecordComponents()).map(RecordComponent::getType).toArray(Class<?>[]::new));
@@ -227,10 +257,21 @@ public final class SibcheckHost {
         return text.toString();
     }
 
-    /** Converts an argument of a request to the type of its parameter. An integer gets the number in a name. */
+    /** Converts a number to an integer type, which also takes the number in a name. Other values stay as they are. */
+    private static Object fit(Object value, Type type) {
+        Object plain = value instanceof String name && name.matches("n\\d+") ? Long.valueOf(name.substring(1)) : value;
+        if (!(plain instanceof Long number)) {
+            return value;
+        } else if (type == int.class || type == Integer.class) {
+            return number.intValue();
+        } else if (type == short.class || type == Short.class) {
+            return number.shortValue();
+        }
+        return type == long.class || type == Long.class ? number : value;
+    }
+
+    /** Converts an argument of a request to the type of its parameter. */
     private Object argument(Object given, Parameter parameter) {
-        Class<?> type = parameter.getType();
-        boolean isInt = type == int.class || type == Integer.class;
         if (given instanceof Long) {
             return variables.get(given);
         } else if (given instanceof Map<?, ?> body && body.get("calls") instanceof List<?> calls) {
@@ -239,14 +280,13 @@ public final class SibcheckHost {
             return new ArrayList<>(((List<?>) list.get("variables")).stream().map(variables::get).toList());
         }
         Object value = given instanceof List<?> boxed ? boxed.get(0) : given;
-        if (value instanceof String name && name.matches("n\\d+") && (isInt || type == long.class || type == Long.class)) {
-            value = Long.valueOf(name.substring(1));
-        } else if (value instanceof Map<?, ?> counters && parameter.getParameterizedType().getTypeName().endsWith("Integer>")) {
-            Map<Object, Integer> narrow = new LinkedHashMap<>();
-            counters.forEach((actor, counter) -> narrow.put(actor, ((Long) counter).intValue()));
-            return narrow;
+        if (value instanceof Map<?, ?> counters && parameter.getParameterizedType() instanceof ParameterizedType map) {
+            Type[] types = map.getActualTypeArguments();
+            Map<Object, Object> fitted = new LinkedHashMap<>();
+            counters.forEach((actor, counter) -> fitted.put(fit(actor, types[0]), fit(counter, types[types.length - 1])));
+            return fitted;
         }
-        return isInt && value instanceof Long number ? (Object) number.intValue() : value;
+        return fit(value, parameter.getType());
     }
 
     /** Calls a method, which may leave out the last parameters. */
