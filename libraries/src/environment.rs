@@ -9,7 +9,7 @@ use std::{
 const TOOLS: [&str; 5] = ["sibcheck", "pip", "setuptools", "pkg_resources", "wheel"];
 
 /// The interpreter of the first virtual environment of these: that of `ENV/bin/sibcheck` if it has other packages, the
-/// active one, the project's, and that of sibcheck in any case.
+/// active one, the active one of conda, the project's, and that of sibcheck in any case.
 pub(crate) fn python_for(adapter: &Path) -> PathBuf {
     // Not the resolved path: pipx links to an environment without the user's packages.
     let started = env::args_os().next().map(PathBuf::from).unwrap_or_default();
@@ -23,10 +23,15 @@ pub(crate) fn python_for(adapter: &Path) -> PathBuf {
         .into_iter()
         .chain(active)
         .filter(|folder| has_other_packages(folder));
+    // Conda activates its base in every shell, so that says nothing about a project.
+    let conda = env::var_os("CONDA_PREFIX")
+        .map(PathBuf::from)
+        .filter(|_| env::var_os("CONDA_DEFAULT_ENV").is_none_or(|name| name != "base"));
     chosen
+        .chain(conda.clone())
         .chain(of_project)
         .chain(own)
-        .filter(|folder| folder.join("pyvenv.cfg").is_file())
+        .filter(|folder| folder.join("pyvenv.cfg").is_file() || Some(folder) == conda.as_ref())
         .map(|folder| folder.join("bin/python3"))
         .find(|python| python.is_file())
         .unwrap_or_else(|| "python3".into())

@@ -72,6 +72,7 @@ impl Process {
         command.args(&words[1..]);
         if Language::of(&adapter.path) == Some(Language::Python) {
             command.env("PYTHONHASHSEED", adapter.hash_seed());
+            command.envs(std::env::var_os("SIBCHECK_PYTHONPATH").map(|path| ("PYTHONPATH", path)));
         }
         command
             .envs(&adapter.env)

@@ -110,9 +110,9 @@ def _run(command: str, paths: tuple[str | os.PathLike[str], ...], flags: dict[st
         # Without a profile, the command would check the reference stores and pass.
         words.append("--require-profile")
     environment = {"SIBCHECK_PYTHON": sys.executable, **os.environ}
-    if environment["SIBCHECK_PYTHON"] == sys.executable and (flags.get("library") or flags.get("model")):
-        # An adapter can import whatever the test can.
-        environment["PYTHONPATH"] = os.pathsep.join(map(os.path.abspath, sys.path))
+    if environment["SIBCHECK_PYTHON"] == sys.executable:
+        # An adapter can import whatever the test can. Node programs keep their own path.
+        environment["SIBCHECK_PYTHONPATH"] = os.pathsep.join(map(os.path.abspath, sys.path))
     words += ["--", *(os.fspath(path) for path in paths)] if paths else []
     done = subprocess.run(words, env=environment, capture_output=True, encoding="utf-8", errors="replace")
     if done.returncode != 0:
