@@ -51,8 +51,8 @@ pub(crate) enum Expected {
         what: &'static str,
         by: &'static str,
     },
-    /// The wall time of a stamp.
-    WallTime(u64),
+    /// The wall time of a stamp, and by how much it may differ.
+    WallTime(u64, u32),
     Siblings(ExpectedSiblings),
     Count(i64),
     /// For the elements or keys that are certain: the current values, none if it is absent. With the law that
@@ -230,13 +230,15 @@ impl Assertion {
                     )
                 })
             }
-            Expected::WallTime(time) => (actual.as_f64() != json!(time).as_f64()).then(|| {
-                Mismatch::new(
-                    "physical time",
-                    "a stamp's time is not the greatest wall time of its event and its causes",
-                    json!(time),
-                )
-            }),
+            Expected::WallTime(time, error) => {
+                ((actual.as_f64()? - json!(time).as_f64()?).abs() > f64::from(*error)).then(|| {
+                    Mismatch::new(
+                        "physical time",
+                        "a stamp's time is not the greatest wall time of its event and its causes",
+                        json!(time),
+                    )
+                })
+            }
             Expected::Count(count) => (actual.as_f64() != json!(count).as_f64()).then(|| {
                 Mismatch::new(
                     "counter value",

@@ -194,7 +194,7 @@ pub struct Contract {
     pub detects_concurrency: bool,
     /// Whether a receipt is an event of a process clock, with a stamp.
     pub receive_ticks: bool,
-    /// The greatest difference between wall clocks that a process clock accepts.
+    /// The difference between wall clocks from which a process clock may refuse a stamp.
     pub max_drift_ms: Option<u64>,
     /// The unit to which a process clock rounds its wall time.
     pub resolution_ms: u64,
@@ -206,6 +206,12 @@ pub struct Contract {
     pub writes_after_operations: bool,
     /// What the positions in a text count.
     pub unit: Option<Unit>,
+    /// Whether a stamp of a process clock compares as equal to itself, and not as concurrent.
+    pub detects_equality: bool,
+    /// By how much the wall time of a stamp may differ from the one that was set, as after a conversion to fixed point.
+    pub time_error_ms: u32,
+    /// Whether an increment may add more than 1 to a counter of a clock.
+    pub counters_leap: bool,
 }
 
 impl Default for Contract {
@@ -284,6 +290,9 @@ impl Contract {
             writes_on_receive: false,
             writes_after_operations: false,
             unit: None,
+            detects_equality: true,
+            time_error_ms: 0,
+            counters_leap: false,
         }
     }
 
@@ -314,6 +323,15 @@ impl Contract {
                 .any(|(name, ..)| *name == function)
     }
 
+    /// Whether `close` is called on the replicas of each script.
+    #[cfg(feature = "hosts")]
+    pub(crate) fn closes_replicas(&self) -> bool {
+        self.edition >= 2
+            && self.model != Model::Clock
+            && self.has("close")
+            && !self.is_operation("close")
+    }
+
     /// Whether an operation must act on its own replica as on a plain collection.
     pub(crate) fn has_local_effect(&self) -> bool {
         self.local_effect.unwrap_or(self.edition >= 2)
@@ -327,7 +345,9 @@ impl Contract {
 
     /// Whether clocks, stamps and contexts are passed without a copy.
     pub(crate) fn shares_objects(&self) -> bool {
+        // A change shows as an object that no longer equals its copy.
         self.aliasing.unwrap_or(self.edition >= 2)
+            && self.detects_equality
             && (self.model.is_clock() || self.model == Model::Siblings)
     }
 
@@ -476,6 +496,10 @@ impl Contract {
         }
         let errors = [
             (
+                !self.detects_equality && self.model != Model::ProcessClock,
+                "detects_equality is for the model process-clock; a clock can have descends instead of compare",
+            ),
+            (
                 !(1..=2).contains(&self.edition),
                 "this build knows the editions 1 and 2",
             ),
@@ -526,69 +550,5 @@ impl Contract {
             .into_iter()
             .find(|(is_wrong, _)| *is_wrong)
             .map_or(Ok(()), |(_, what)| Err(what.to_owned()))
-    }
-
-    /// The same contract with the values that the options of edition 2 have for its model.
-    fn in_effect(&self) -> Self {
-        Self {
-            aliasing: Some(self.shares_objects()),
-            local_effect: Some(self.has_local_effect()),
-            values: Some(self.written_values()),
-            detects_concurrency: self.detects_concurrency || self.model != Model::ProcessClock,
-            receive_ticks: self.receive_ticks || self.model != Model::ProcessClock,
-            ..self.clone()
-        }
-    }
-
-    /// The contracts that promise one thing less, the mildest first, each with its option and that option's value.
-    pub(crate) fn relaxations(&self) -> Vec<(&'static str, Self)> {
-        type Relax = fn(&mut Contract);
-        let all: [(&str, Relax); 21] = [
-            ("aliasing = false", |it| it.aliasing = Some(false)),
-            ("values = \"strings\"", |it| {
-                it.values = Some(it.written_values().min(Values::Strings));
-            }),
-            ("values = \"distinct\"", |it| {
-                it.values = Some(Values::Distinct);
-            }),
-            ("names = \"numbered\"", |it| it.names = Names::Numbered),
-            ("detects_concurrency = false", |it| {
-                it.detects_concurrency = false;
-            }),
-            ("receive_ticks = false", |it| it.receive_ticks = false),
-            ("zero_counters = false", |it| it.zero_counters = false),
-            ("saves_pending = false", |it| it.saves_pending = false),
-            ("exports_pending = false", |it| it.exports_pending = false),
-            ("removes_absent = false", |it| it.removes_absent = false),
-            ("duplicates = false", |it| it.duplicates = false),
-            ("delivery = \"any\"", |it| it.delivery = Delivery::Any),
-            ("delivery = \"causal\"", |it| it.delivery = Delivery::Causal),
-            ("delivery = \"causal\" and duplicates = false", |it| {
-                (it.delivery, it.duplicates) = (Delivery::Causal, false);
-            }),
-            ("contexts = \"local\"", |it| it.contexts = Contexts::Local),
-            ("contexts = \"fresh\"", |it| it.contexts = Contexts::Fresh),
-            ("whole_state = true", |it| {
-                it.whole_state = it.model == Model::Siblings;
-            }),
-            ("policy = null", |it| it.policy = None),
-            ("local_effect = false", |it| it.local_effect = Some(false)),
-            // The operations of a model give a receiver no reason to write.
-            ("writes_after_operations = true", |it| {
-                it.writes_after_operations |=
-                    it.model.is_sequence() && !it.operations.is_empty() && it.has("merge");
-            }),
-            ("writes_on_receive = true", |it| {
-                it.writes_on_receive |= it.model == Model::Opaque && it.has("merge");
-            }),
-        ];
-        let relaxed = all.into_iter().map(|(option, relax)| {
-            let mut contract = self.clone();
-            relax(&mut contract);
-            (option, contract)
-        });
-        relaxed
-            .filter(|(_, contract)| contract.in_effect() != self.in_effect())
-            .collect()
     }
 }

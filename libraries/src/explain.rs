@@ -7,9 +7,11 @@ use crate::{
     describe::{has_output, shortened},
     finding::{Finding, Run},
     generate::{DEFAULT_RUNS, Size, generate, seeded},
+    misuse::order_function,
     models::{REFLEXIVITY, compile, name, output_of},
-    program::{Argument, Call, LibraryError, Machine, Target},
-    script::{Action, Edit, Script, Step},
+    program::{Argument, Call, Machine, Program, Target},
+    relaxations::COUNTERS_LEAP,
+    script::{Action, Context, Script, Step},
 };
 
 /// The fewest scripts that must pass under an option before it is suggested. A rare failure needs more, since it could be
@@ -32,19 +34,16 @@ impl Finding {
         // Few scripts that pass say nothing about a failure that took more to find.
         if scripts <= DEFAULT_RUNS && finding.replays.is_some_and(|(failed, runs)| failed == runs) {
             let mut relaxations = machine.contract().relaxations().into_iter();
-            let option =
-                relaxations.find(|(_, relaxed)| finding.is_permitted(machine, relaxed, is_over));
+            let option = relaxations.find(|(option, relaxed)| {
+                (*option != COUNTERS_LEAP || counters_leap(machine))
+                    && finding.is_permitted(machine, relaxed)
+            });
             finding.permitted_by = option
                 .map(|(option, _)| option.to_owned())
                 .or_else(|| finding.replica_limit(machine));
-            if finding.permitted_by.is_none()
-                && scripts * OPTION_FACTOR > OPTION_SCRIPTS
-                && is_over()
-            {
-                finding
-                    .notes
-                    .push("an option may permit it; to try them, raise --shrink-for".to_owned());
-            }
+            finding
+                .notes
+                .extend(finding.precondition(machine).map(str::to_owned));
             if machine.contract().model == Model::Text
                 && finding
                     .permitted_by
@@ -81,24 +80,37 @@ impl Finding {
         finding
     }
 
-    /// Whether another contract lets this script pass, and others too. It is not known to if the time ends first.
-    fn is_permitted(
-        &self,
-        machine: &mut dyn Machine,
-        contract: &Contract,
-        is_over: &dyn Fn() -> bool,
-    ) -> bool {
+    /// Whether another contract lets this script pass, and others too.
+    fn is_permitted(&self, machine: &mut dyn Machine, contract: &Contract) -> bool {
         let scripts = (self.scripts * OPTION_FACTOR).clamp(OPTION_SCRIPTS, DEFAULT_RUNS);
         let others = (0..scripts)
             .map(|seed| generate(contract, &mut seeded(seed), Size::of_run(seed, contract)).1);
         std::iter::once(compile(&self.script, contract))
             .chain(others)
-            .zip(0..)
-            .all(|(program, done)| {
-                (done <= OPTION_SCRIPTS || !is_over())
-                    && Run::of(machine, &program, self.is_hang())
-                        .is_ok_and(|run| run.failure.is_none())
-            })
+            .all(|program| self.is_absent_from(machine, &program))
+    }
+
+    /// Whether a program passes.
+    fn is_absent_from(&self, machine: &mut dyn Machine, program: &Program<'_>) -> bool {
+        Run::of(machine, program, self.is_hang()).is_ok_and(|run| run.failure.is_none())
+    }
+
+    /// A note, if the script passes under a condition that libraries often set, and that only their user can spell out.
+    fn precondition(&self, machine: &mut dyn Machine) -> Option<&'static str> {
+        let mut contract = machine.contract().clone();
+        if contract.offers("set_time") && !self.is_violation() && self.call.starts_with("receive") {
+            contract.max_drift_ms = Some(0);
+            return self.is_absent_from(machine, &compile(&self.script, &contract)).then_some("it passes if all wall clocks agree; if the library limits their difference, declare max_drift_ms");
+        }
+        let mut program = compile(&self.script, &contract);
+        let mut unused = MAX_REPLICAS;
+        for call in &mut program.calls {
+            if let ("load", [node, _]) = (call.function, &mut call.arguments[..]) {
+                *node = Argument::Text(name('n', unused));
+                unused += 1;
+            }
+        }
+        (unused > MAX_REPLICAS && self.is_absent_from(machine, &program)).then_some("it passes if load gets a new name; if the library needs a new id at each start, make one in load")
     }
 
     /// For an index error, the option with the most replicas under which it does not occur.
@@ -119,7 +131,6 @@ impl Finding {
                     max_replicas: *limit,
                     ..contract.clone()
                 },
-                &|| false,
             )
         });
         Some(format!(
@@ -195,82 +206,21 @@ impl Finding {
     }
 }
 
-/// Refuses an adapter whose `merge` or `apply` returns the changed replica, and leaves its first argument as it was.
-pub(crate) fn require_change_in_place(machine: &mut dyn Machine) -> Result<(), LibraryError> {
+/// Whether the first increment of a clock gives another counter than 1.
+fn counters_leap(machine: &mut dyn Machine) -> bool {
     let contract = machine.contract().clone();
-    let edit = Edit {
-        function: contract.mutators()[0].to_owned(),
-        widths: vec![1; usize::from(contract.model == Model::Text)],
-        ..Edit::default()
+    let increment = Action::Update {
+        function: "increment".to_owned(),
+        n: 0,
+        context: Context::Current,
     };
-    for (function, action) in [("merge", Action::Merge(0)), ("apply", Action::Deliver(0))] {
-        let steps = vec![
-            Step::of_edits(0, vec![edit.clone()]),
-            Step {
-                replica: 1,
-                key: 0,
-                action,
-            },
-        ];
-        let mut program = compile(&Script::new(contract.model, steps), &contract);
-        let Some(at) = program
-            .calls
-            .iter()
-            .position(|call| call.function == function && call.target == Target::Discard)
-        else {
-            continue;
-        };
-        let mut passes_with = |target| {
-            program.calls[at].target = target;
-            Run::of(machine, &program, false).is_ok_and(|run| run.failure.is_none())
-        };
-        if !passes_with(Target::Discard) && passes_with(Target::Store(1)) {
-            return Err(LibraryError::Adapter(format!(
-                "{function} returns a replica, but {}; keep an immutable value in an object that can be changed",
-                contract.model.describe(function)
-            )));
-        }
-    }
-    Ok(())
-}
-
-/// The function that orders two clocks, if the model is `clock`.
-fn order_function(contract: &Contract) -> Option<&'static str> {
-    ["compare", "descends"]
-        .into_iter()
-        .find(|name| contract.model == Model::Clock && contract.has(name))
-}
-
-/// Refuses a clock that shares its state with the host's copy of it, as one in a closure does.
-pub(crate) fn require_independent_copies(machine: &mut dyn Machine) -> Result<(), LibraryError> {
-    let contract = machine.contract();
-    let Some(order) =
-        order_function(contract).filter(|_| contract.has(SHOW) && !contract.has("copy"))
-    else {
-        return Ok(());
-    };
-    let call = Call::new;
-    let [empty, clock, copy] = [0, 1, 2].map(Argument::Variable);
-    let compare = call(order, Target::Report, &[empty, clock.clone()]);
-    let calls = [
-        call("new", Target::Store(0), &[]),
-        call("new", Target::Store(1), &[]),
-        call("copy", Target::Store(2), &[clock]),
-        compare.clone(),
-        call(
-            "increment",
-            Target::Store(2),
-            &[copy, Argument::Text(name('n', 0))],
-        ),
-        compare,
-    ];
-    match &machine.execute(&calls, false)?.results[..] {
-        [before, after] if before != after => Err(LibraryError::Adapter(format!(
-            "a clock changes with its copy: {}",
-            Model::Clock.describe("copy")
-        ))),
-        _ => Ok(()),
-    }
+    let steps = [increment, Action::Decode(0)].map(|action| Step {
+        replica: 0,
+        key: 0,
+        action,
+    });
+    let program = compile(&Script::new(Model::Clock, steps.into()), &contract);
+    Run::of(machine, &program, false).is_ok_and(|run| run.failure.is_some())
 }
 
 /// Whether merging the empty clock into another one gives a later clock.

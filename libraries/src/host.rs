@@ -251,7 +251,32 @@ impl Host {
             }
             done += batch.len();
         }
+        let made = all.crash.as_ref().map_or(calls.len(), |crash| crash.call);
+        self.close(&calls[..made]);
         Ok(all)
+    }
+
+    /// Closes the replicas that these calls have made.
+    fn close(&mut self, calls: &[Call<'_>]) {
+        if !self.contract.closes_replicas() || self.process.is_none() {
+            return;
+        }
+        let close = |call: &Call<'_>| match (call.function, call.target) {
+            ("new", Target::Store(replica)) => Some(Call::new(
+                "close",
+                Target::Discard,
+                &[Argument::Variable(replica)],
+            )),
+            _ => None,
+        };
+        let calls: Vec<_> = calls.iter().filter_map(close).collect();
+        if !matches!(
+            self.request(&calls, &[], self.adapter.timeout),
+            Ok(Execution { crash: None, .. })
+        ) {
+            // An older adapter may have this name for something else. If data is left over, that is reported.
+            self.contract.functions.retain(|name| name != "close");
+        }
     }
 
     /// Sends one request. After a failure that is not recoverable the process is gone, since a panic may have corrupted it.

@@ -48,6 +48,7 @@ mod finding;
 mod generate;
 #[cfg(feature = "hosts")]
 mod host;
+mod misuse;
 mod models;
 mod native;
 #[cfg(feature = "hosts")]
@@ -56,6 +57,7 @@ mod panics;
 #[cfg(feature = "hosts")]
 mod process;
 mod program;
+mod relaxations;
 #[cfg(feature = "hosts")]
 #[doc(hidden)]
 pub mod rust_template;

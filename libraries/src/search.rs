@@ -14,9 +14,9 @@ use sibcheck_search::{
 
 use crate::{
     contract::Contract,
-    explain::{require_change_in_place, require_independent_copies},
     finding::{Finding, Run},
     generate::{COVERING_RUNS, Choose, DEFAULT_RUNS, Enumerated, Size, generate, seeded},
+    misuse::{require_change_in_place, require_empty_replicas, require_independent_copies},
     program::{LibraryError, Machine},
 };
 
@@ -168,6 +168,9 @@ fn run_confirmed(
                 continue;
             }
             // A refusal confirms nothing, so every worker meets it.
+            if !finding.is_hang() && !confirmed.contains(&finding.cause()) {
+                require_empty_replicas(machine, &finding.script)?;
+            }
             if finding.is_violation() && !confirmed.contains(&finding.cause()) {
                 require_change_in_place(machine)?;
                 require_independent_copies(machine)?;

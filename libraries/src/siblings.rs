@@ -103,6 +103,14 @@ impl ExpectedSiblings {
                 && own.iter().any(|write| later.covered.contains(write.step))
         };
         match (self.writes.iter().find(supersedes), absent) {
+            (Some(later), None) => wrong(
+                "dominance",
+                format!(
+                    "a write of {extra} is returned twice, or the one that step {} has superseded is returned too",
+                    later.step + 1
+                ),
+                extra,
+            ),
             (Some(later), _) => wrong(
                 "dominance",
                 format!(

@@ -40,6 +40,8 @@ export interface ClockAdapter<Clock = any> extends Common {
   max_counter?: number;
   /** The number of entries above which a clock may be pruned. */
   max_entries?: number;
+  /** Whether an increment may add more than 1 to a counter. */
+  counters_leap?: boolean;
 }
 
 /** A vector, Lamport or hybrid clock of one node. `tick` and `receive` change it, and return their event's stamp. */
@@ -59,7 +61,7 @@ export interface ProcessClockAdapter<Clock = any, Stamp = any> extends Common {
   detects_concurrency?: boolean;
   /** Whether a receipt is an event. Default true. */
   receive_ticks?: boolean;
-  /** The greatest difference between two wall clocks. */
+  /** Two wall clocks differ by less than this. */
   max_drift_ms?: number;
   /** Adds a large number to the clock's own counter. */
   advance?(clock: Clock, events: number): unknown;
@@ -67,12 +69,20 @@ export interface ProcessClockAdapter<Clock = any, Stamp = any> extends Common {
   max_counter?: number;
   /** The unit to which wall times are rounded. Default 1. */
   resolution_ms?: number;
+  /** By how much `physical` may differ from the time that was set. Default 0. */
+  time_error_ms?: number;
+  /** Whether a stamp compares as equal to itself, and not as concurrent. Default true. */
+  detects_equality?: boolean;
+  /** Releases the clock after its script. */
+  close?(clock: Clock): unknown;
 }
 
 interface Replicated<Replica> extends Common {
   new: (node: string) => Async<Replica>;
   save?(replica: Replica): unknown;
   load?(node: string, saved: any): Async<Replica>;
+  /** Releases the replica after its script, and deletes its data. */
+  close?(replica: Replica): unknown;
   /** The most keys, or elements of a set. Default 4. */
   max_keys?: number;
   /** Whether an absent key or element may be removed. Default true. */

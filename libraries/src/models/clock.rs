@@ -41,6 +41,8 @@ pub(super) struct Clocks {
     shared: Vec<usize>,
     /// The position of the first hash of a clock with these events.
     hashes: BTreeMap<Events, usize>,
+    /// Under `counters_leap`, whether counters come from `from_counters` or from increments. The two do not compare.
+    is_decoded: Option<bool>,
 }
 
 impl Oracle for Clocks {
@@ -67,6 +69,14 @@ impl Oracle for Clocks {
         seen[actor] = seen[actor]
             .checked_add(events)
             .filter(|counter| *counter <= out.contract.max_counter)?;
+        if out.contract.counters_leap
+            && matches!(step.action, Action::Decode(_) | Action::Update { .. })
+        {
+            let is_decoded = matches!(step.action, Action::Decode(_));
+            if *self.is_decoded.get_or_insert(is_decoded) != is_decoded {
+                return None;
+            }
+        }
         let function = self.change(step, other, &seen, out);
         self.latest.insert(actor, out.step);
         self.seen.insert(new, seen);

@@ -10,7 +10,7 @@ mod siblings;
 use std::{cmp::Ordering, rc::Rc};
 
 use crate::{
-    assertion::{Assertion, Expected, Law},
+    assertion::{Assertion, Expected, Law, order_word},
     contract::{Contract, MAX_KEYS, MAX_REPLICAS, Model, Names},
     program::{Argument, Call, Program, Target, Variable},
     script::{Action, MAX_STEPS, Script, Step},
@@ -178,7 +178,8 @@ impl<'c> Emitter<'c> {
         let original = Argument::Variable(variable);
         let copy = self.store(output_of(self.step), "copy", vec![original.clone()]);
         let (function, expected) = if self.contract.has("compare") {
-            ("compare", Expected::Order("equal", &REFLEXIVITY))
+            let order = self.contract.detects_equality.then_some(Ordering::Equal);
+            ("compare", Expected::Order(order_word(order), &REFLEXIVITY))
         } else {
             ("descends", Expected::Truth(true, &REFLEXIVITY))
         };

@@ -32,8 +32,8 @@ struct Past {
     events: Events,
     /// The greatest wall time among them.
     wall_time: u64,
-    /// The greatest one at which one of their clocks was loaded, and which it may have read then.
-    loaded_at: u64,
+    /// The greatest one at which one of their clocks was loaded or got a stamp without an event.
+    may_have_read: u64,
     /// Whether one of their clocks was advanced, and so may have carried a full counter into its time.
     is_advanced: bool,
 }
@@ -77,9 +77,13 @@ impl Oracle for ProcessClocks {
     }
 }
 
-/// The greatest difference between two wall clocks.
+/// The greatest difference between two wall clocks. It stays below the limit, which a stamp's counter may exceed otherwise.
 fn max_drift(out: &Emitter<'_>) -> u64 {
-    out.contract.max_drift_ms.unwrap_or(u64::MAX) / out.contract.resolution_ms
+    out.contract
+        .max_drift_ms
+        .unwrap_or(u64::MAX)
+        .saturating_sub(1)
+        / out.contract.resolution_ms
 }
 
 impl ProcessClocks {
@@ -105,7 +109,7 @@ impl ProcessClocks {
                 self.prepare(replica, out);
                 out.reload(replica)?;
                 let node = self.nodes.get_mut(&replica)?;
-                node.past.loaded_at = node.past.loaded_at.max(node.wall_time);
+                node.past.may_have_read = node.past.may_have_read.max(node.wall_time);
                 self.set_time(replica, self.nodes[&replica].wall_time, out)
             }
             Action::Decode(events) => {
@@ -130,7 +134,7 @@ impl ProcessClocks {
         let past = Past {
             events: [0; MAX_REPLICAS],
             wall_time: 0,
-            loaded_at: 0,
+            may_have_read: 0,
             is_advanced: false,
         };
         let node = self.nodes.entry(replica).or_insert(Node {
@@ -179,12 +183,17 @@ impl ProcessClocks {
         } else {
             out.import(source)
         };
-        let ours = &mut self.nodes.get_mut(&replica)?.past;
+        let Node {
+            past: ours,
+            wall_time,
+            ..
+        } = self.nodes.get_mut(&replica)?;
         ours.events = std::array::from_fn(|at| ours.events[at].max(theirs.events[at]));
         ours.wall_time = ours.wall_time.max(theirs.wall_time);
-        ours.loaded_at = ours.loaded_at.max(theirs.loaded_at);
+        ours.may_have_read = ours.may_have_read.max(theirs.may_have_read);
         ours.is_advanced |= theirs.is_advanced;
         if !out.contract.receive_ticks {
+            ours.may_have_read = ours.may_have_read.max(*wall_time);
             out.call("receive", Target::Discard, vec![clock, stamp]);
             self.watch(Some(source), "receive", out);
             return Some(());
@@ -242,15 +251,23 @@ impl ProcessClocks {
             .collect();
         let mut third = None;
         for earlier in near {
+            if earlier == new && !out.contract.detects_equality {
+                continue;
+            }
             self.compare(new, earlier, third, out);
             self.compare(earlier, new, None, out);
             third = Some(earlier);
         }
-        if out.contract.has("physical") && past.loaded_at <= past.wall_time && !past.is_advanced {
+        if out.contract.has("physical") && past.may_have_read <= past.wall_time && !past.is_advanced
+        {
             out.assert(
                 "physical",
                 vec![stamp],
-                Expected::WallTime(past.wall_time * out.contract.resolution_ms).into(),
+                Expected::WallTime(
+                    past.wall_time * out.contract.resolution_ms,
+                    out.contract.time_error_ms,
+                )
+                .into(),
             );
         }
         Some(())

@@ -1,0 +1,81 @@
+//! The options that may permit a finding.
+
+use crate::contract::{Contexts, Contract, Delivery, Model, Names, Values};
+
+/// The option for clocks whose counters do not count their events.
+pub(crate) const COUNTERS_LEAP: &str = "counters_leap = true";
+
+impl Contract {
+    /// The same contract with the values that the options of edition 2 have for its model.
+    fn in_effect(&self) -> Self {
+        Self {
+            aliasing: Some(self.shares_objects()),
+            local_effect: Some(self.has_local_effect()),
+            values: Some(self.written_values()),
+            detects_concurrency: self.detects_concurrency || self.model != Model::ProcessClock,
+            receive_ticks: self.receive_ticks || self.model != Model::ProcessClock,
+            ..self.clone()
+        }
+    }
+
+    /// The contracts that promise one thing less, the mildest first, each with its option and that option's value.
+    pub(crate) fn relaxations(&self) -> Vec<(&'static str, Self)> {
+        type Relax = fn(&mut Contract);
+        let all: [(&str, Relax); 24] = [
+            ("aliasing = false", |it| it.aliasing = Some(false)),
+            ("values = \"strings\"", |it| {
+                it.values = Some(it.written_values().min(Values::Strings));
+            }),
+            ("values = \"distinct\"", |it| {
+                it.values = Some(Values::Distinct);
+            }),
+            ("names = \"numbered\"", |it| it.names = Names::Numbered),
+            ("detects_concurrency = false", |it| {
+                it.detects_concurrency = false;
+            }),
+            ("receive_ticks = false", |it| it.receive_ticks = false),
+            ("zero_counters = false", |it| it.zero_counters = false),
+            ("detects_equality = false", |it| {
+                it.detects_equality &= it.model != Model::ProcessClock
+            }),
+            ("time_error_ms = 1", |it| {
+                it.time_error_ms = it.time_error_ms.max(it.offers("physical").into())
+            }),
+            (COUNTERS_LEAP, |it| {
+                it.counters_leap |= it.offers("from_counters")
+            }),
+            ("saves_pending = false", |it| it.saves_pending = false),
+            ("exports_pending = false", |it| it.exports_pending = false),
+            ("removes_absent = false", |it| it.removes_absent = false),
+            ("duplicates = false", |it| it.duplicates = false),
+            ("delivery = \"any\"", |it| it.delivery = Delivery::Any),
+            ("delivery = \"causal\"", |it| it.delivery = Delivery::Causal),
+            ("delivery = \"causal\" and duplicates = false", |it| {
+                (it.delivery, it.duplicates) = (Delivery::Causal, false);
+            }),
+            ("contexts = \"local\"", |it| it.contexts = Contexts::Local),
+            ("contexts = \"fresh\"", |it| it.contexts = Contexts::Fresh),
+            ("whole_state = true", |it| {
+                it.whole_state = it.model == Model::Siblings;
+            }),
+            ("policy = null", |it| it.policy = None),
+            ("local_effect = false", |it| it.local_effect = Some(false)),
+            // The operations of a model give a receiver no reason to write.
+            ("writes_after_operations = true", |it| {
+                it.writes_after_operations |=
+                    it.model.is_sequence() && !it.operations.is_empty() && it.has("merge");
+            }),
+            ("writes_on_receive = true", |it| {
+                it.writes_on_receive |= it.model == Model::Opaque && it.has("merge");
+            }),
+        ];
+        let relaxed = all.into_iter().map(|(option, relax)| {
+            let mut contract = self.clone();
+            relax(&mut contract);
+            (option, contract)
+        });
+        relaxed
+            .filter(|(_, contract)| contract.in_effect() != self.in_effect())
+            .collect()
+    }
+}
