@@ -228,11 +228,18 @@ impl Frontend<Library> for Test<'_> {
         LibraryProblem::unknown(error)
     }
 
-    fn finding(&self, finding: Finding, kept: Option<&Path>, _: &mut Library) -> LibraryProblem {
+    fn finding(
+        &self,
+        finding: Finding,
+        kept: Option<&Path>,
+        library: &mut Library,
+    ) -> LibraryProblem {
         let script = finding.script.clone();
         let mut problem = LibraryProblem::of(finding);
         if kept.is_none() {
-            problem.text += &self.0.keep(&script.to_json(), None);
+            problem.text += &self
+                .0
+                .keep(&script.with_measured_repeats(library).to_json(), None);
         }
         problem
     }

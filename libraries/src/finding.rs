@@ -21,6 +21,12 @@ use crate::{
 /// How often a shrunk script is run again, since libraries use time and randomness.
 const REPLAYS: u32 = 5;
 
+/// How often a script is run before it is kept, to measure how often it fails.
+const MEASURED_RUNS: u16 = 50;
+
+/// A script that fails only sometimes is repeated so often that this many failures are expected.
+const EXPECTED_FAILURES: u16 = 20;
+
 /// What went wrong in a call.
 #[derive(Clone, Debug)]
 pub(crate) enum Failure {
@@ -172,7 +178,12 @@ pub fn replay(machine: &mut dyn Machine, script: &Script) -> Result<Replay, Libr
         )));
     }
     let program = compile(script, &contract);
-    let run = Run::of(machine, &program, false)?;
+    let mut run = Run::of(machine, &program, false)?;
+    for _ in 1..script.repeats.unwrap_or(1) {
+        if run.failure.is_none() {
+            run = Run::of(machine, &program, false)?;
+        }
+    }
     Ok(
         match (
             Finding::new(script, &contract, run),
@@ -204,6 +215,35 @@ pub fn replay(machine: &mut dyn Machine, script: &Script) -> Result<Replay, Libr
             (None, None) => Replay::Passed,
         },
     )
+}
+
+impl Script {
+    /// The script with as many repeats as it takes to fail in every replay.
+    #[must_use]
+    pub fn with_measured_repeats(self, machine: &mut dyn Machine) -> Self {
+        let contract = machine.contract().clone();
+        let (program, mut failed, mut runs) = (compile(&self, &contract), 0, 0);
+        while runs < MEASURED_RUNS
+            && let Ok(run) = Run::of(machine, &program, false)
+        {
+            runs += 1;
+            failed += u16::from(run.failure.is_some());
+            // Each hang or exit costs a timeout or a new process.
+            if matches!(
+                run.failure,
+                Some((_, Failure::Crash(Crash { origin: None, .. })))
+            ) {
+                break;
+            }
+        }
+        let repeats = (EXPECTED_FAILURES * runs)
+            .checked_div(failed)
+            .filter(|_| failed < runs);
+        Self {
+            repeats: repeats.max(self.repeats),
+            ..self
+        }
+    }
 }
 
 impl Finding {

@@ -31,6 +31,9 @@ pub struct Script {
     version: u32,
     pub(crate) model: Model,
     pub(crate) steps: Vec<Step>,
+    /// How often a replay runs it, if it fails only sometimes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) repeats: Option<u16>,
 }
 
 /// Something that happens at one replica.
@@ -178,12 +181,18 @@ impl Script {
             version: VERSION,
             model,
             steps,
+            repeats: None,
         }
     }
 
     /// The model that it is for.
     pub const fn model(&self) -> Model {
         self.model
+    }
+
+    /// How often a replay runs it, if it fails only sometimes.
+    pub const fn repeats(&self) -> Option<u16> {
+        self.repeats
     }
 
     /// Whether a file is meant to be a script.
@@ -246,8 +255,11 @@ impl Script {
     pub fn to_json(&self) -> String {
         let line = |step| format!("  {}", serde_json::to_string(step).unwrap_or_default());
         let steps: Vec<_> = self.steps.iter().map(line).collect();
+        let repeats = self
+            .repeats
+            .map_or_else(String::new, |repeats| format!("\"repeats\": {repeats}, "));
         format!(
-            "{{\"sibcheck_script\": {VERSION}, \"model\": \"{}\", \"steps\": [\n{}\n]}}\n",
+            "{{\"sibcheck_script\": {VERSION}, \"model\": \"{}\", {repeats}\"steps\": [\n{}\n]}}\n",
             self.model,
             steps.join(",\n")
         )

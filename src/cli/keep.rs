@@ -11,7 +11,7 @@ use sibcheck_base::{
     files::{self, Temporary},
     random::stable_hash,
 };
-use sibcheck_campaign::kept::{KeptPlan, Reliability};
+use sibcheck_campaign::kept::{KeptPlan, NODE_FAILURE, Reliability};
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_search::KeptCase;
 
@@ -19,7 +19,7 @@ use super::{
     Exit, Failure,
     kept_plans::{read_kept, read_plan},
     library::{
-        LibraryFlags, SelectedLibrary,
+        ADAPTER_FILE, LibraryFlags, SelectedLibrary,
         replay::{ScriptRunner, read_script},
     },
     output,
@@ -65,6 +65,22 @@ pub(super) struct Arguments {
     library: Option<PathBuf>,
 }
 
+impl Arguments {
+    /// Whether a results folder is given, and not one finding.
+    fn takes_all(&self) -> bool {
+        self.finding.is_dir() && case_in(&self.finding).is_none()
+    }
+
+    /// The case at a path, with the label of a known bug. Only a finding that is given alone loses its earlier mark.
+    fn case(&self, path: PathBuf, known: Option<String>) -> KeptCase {
+        let earlier = KeptCase::at(path.clone()).ok().filter(|_| self.takes_all());
+        KeptCase {
+            path,
+            known: known.or(earlier.and_then(|case| case.known)),
+        }
+    }
+}
+
 pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
     let given = LibraryFlags {
         library: arguments.library.clone(),
@@ -75,7 +91,8 @@ pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
         .subjects(&given, &Options::default(), None, &[])?;
     let mut files = case_files(&arguments.finding);
     let is_script = |file: &PathBuf| read_script(file).is_ok();
-    if files.len() > 1 && !subjects.is_empty() {
+    let may_be_foreign = files.len() > 1 || files.iter().any(|file| adapter_of(file).is_some());
+    if arguments.takes_all() && may_be_foreign && !subjects.is_empty() {
         // A results folder may have findings of other subjects.
         files.retain(|file| {
             if is_script(file) {
@@ -115,8 +132,25 @@ pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
     Ok(Exit::Holds)
 }
 
-/// The only library after whose adapter the folder of a finding's script is named.
+/// The adapter that the folder of a finding's script names, if it is found from here.
+fn adapter_of(script: &Path) -> Option<PathBuf> {
+    let text = crate::text_file::read_text(&script.with_file_name(ADAPTER_FILE), files::Kind::Case)
+        .ok()?;
+    Path::new(text.lines().next()?).canonicalize().ok()
+}
+
+/// The library of a finding's script: by its adapter, or else the only one after which its folder is named.
 fn library_of<'s>(script: &Path, subjects: &'s Subjects) -> Option<&'s SelectedLibrary> {
+    if let Some(adapter) = adapter_of(script) {
+        let mut all = subjects.libraries.iter();
+        return all.find(|library| {
+            library
+                .adapter
+                .path
+                .canonicalize()
+                .is_ok_and(|path| path == adapter)
+        });
+    }
     let (stem, _) = script
         .parent()?
         .file_name()?
@@ -164,11 +198,16 @@ fn case_files(path: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// Whether the verdict beside a plan is that of a run without a finding, as `--save-first` leaves it.
-fn has_passed(plan: &Path) -> bool {
+/// The verdict beside a plan, or null.
+fn verdict_of(plan: &Path) -> Json {
     let text =
         files::read(&plan.with_file_name(VERDICT_FILE), files::Kind::Report).unwrap_or_default();
-    let verdict: Json = serde_json::from_slice(&text).unwrap_or_default();
+    serde_json::from_slice(&text).unwrap_or_default()
+}
+
+/// Whether the verdict beside a plan is that of a run without a finding, as `--save-first` leaves it.
+fn has_passed(plan: &Path) -> bool {
+    let verdict = verdict_of(plan);
     verdict["violations"].as_array().is_some_and(Vec::is_empty) && verdict["node_failure"].is_null()
 }
 
@@ -203,17 +242,17 @@ fn keep_plan(arguments: &Arguments, path: &Path, subjects: &Subjects) -> Result<
         .transpose()?;
     let violated = file.plan.violated.map(|violated| violated.0.name());
     let folder = program.map_or_else(|| PLANS_FOLDER.into(), Selected::plans);
-    let case = KeptCase {
-        path: path_in(
-            &folder,
-            arguments.name.clone(),
-            violated.unwrap_or("plan"),
-            &text,
-        )?,
-        known: arguments
-            .known
-            .then(|| violated.unwrap_or_default().to_owned()),
-    };
+    let has_node_failure = !verdict_of(path)["node_failure"].is_null();
+    let label = violated
+        .or(has_node_failure.then_some(NODE_FAILURE))
+        .unwrap_or_default();
+    let target = path_in(
+        &folder,
+        arguments.name.clone(),
+        violated.unwrap_or("plan"),
+        &text,
+    )?;
+    let case = arguments.case(target, arguments.known.then(|| label.to_owned()));
     let selection = match program {
         Some(program) => program.flags_or_bin(),
         None if file.store.is_none() => " --bin COMMAND".to_owned(),
@@ -284,11 +323,23 @@ fn keep_script(
     path: &Path,
     library: &SelectedLibrary,
 ) -> Result<(), Failure> {
-    let script = read_script(path)?;
-    let (text, source) = (script.to_json(), outside::path(path));
+    let (mut script, source) = (read_script(path)?, outside::path(path));
+    let target = path_in(
+        &library.scripts_folder(),
+        arguments.name.clone(),
+        "script",
+        &script.to_json(),
+    )?;
+    if holds(&target, &script.to_json()) {
+        // It has the repeats that were measured while the bug was there.
+        script = read_script(&target)?;
+    }
     // An adapter that cannot be loaded here does not prevent keeping. One that refuses the script does.
     let label = match ScriptRunner::new(library) {
-        Ok(mut runner) => Ok(runner.failure(&script)?),
+        Ok(mut runner) => {
+            script = runner.measure(script);
+            Ok(runner.failure(&script)?)
+        }
         Err(failure) => Err(failure),
     };
     let label = label.map(|finding| finding.map(|finding| finding.label()));
@@ -297,19 +348,14 @@ fn keep_script(
             "{source} does not fail, so it is no known bug; leave --known out"
         ))
     };
-    let case = KeptCase {
-        path: path_in(
-            &library.scripts_folder(),
-            arguments.name.clone(),
-            "script",
-            &text,
-        )?,
-        known: arguments
-            .known
-            .then(|| label.clone()?.ok_or_else(passes))
-            .transpose()?,
-    };
-    write(&case, (&text, None), "scripts", &library.flags)?;
+    let known = arguments.known.then(|| label.clone()?.ok_or_else(passes));
+    let case = arguments.case(target, known.transpose()?);
+    write(&case, (&script.to_json(), None), "scripts", &library.flags)?;
+    if let Some(repeats) = script.repeats() {
+        output::advise(&format!(
+            "it fails only sometimes, so a replay runs it up to {repeats} times\n"
+        ))?;
+    }
     match label {
         Ok(Some(label)) => output::advise(&format!("it fails with {}\n", Outside(label)))?,
         Ok(None) => output::tell(DOES_NOT_FAIL),
@@ -342,6 +388,17 @@ fn path_in(
     Ok(folder.join(format!("{}.json", name.trim_end_matches(".json"))))
 }
 
+/// Whether a file has this case, whatever its line endings, its layout and its number of repeats.
+fn holds(path: &Path, text: &str) -> bool {
+    let parse = |text: &str| {
+        let mut case: Json = serde_json::from_str(text).ok()?;
+        case.as_object_mut()?.remove("repeats");
+        Some(case)
+    };
+    crate::text_file::read_text(path, files::Kind::Plan)
+        .is_ok_and(|kept| parse(&kept) == parse(text))
+}
+
 /// Saves a case and its original, which `replay` runs with these flags like `all` others.
 fn write(
     case: &KeptCase,
@@ -351,7 +408,7 @@ fn write(
 ) -> Result<(), Failure> {
     let path = &case.path;
     let target = outside::path(path);
-    if path.exists() && !files::holds(path, text.as_bytes()).unwrap_or(false) {
+    if path.exists() && !holds(path, text) {
         return Err(Failure::usage(format!(
             "{target} holds another plan; choose another --name"
         )));

@@ -53,6 +53,11 @@ impl ScriptRunner {
         Ok(result)
     }
 
+    /// The script with as many repeats as it takes to fail in every replay.
+    pub(in crate::cli) fn measure(&mut self, script: Script) -> Script {
+        script.with_measured_repeats(&mut self.host)
+    }
+
     /// How a script fails, if it does.
     pub(in crate::cli) fn failure(&mut self, script: &Script) -> Result<Option<Finding>, Failure> {
         Ok(match self.replay(script)? {

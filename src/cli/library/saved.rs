@@ -6,7 +6,7 @@ use sibcheck_checkers::outside;
 use sibcheck_libraries::{Adapter, Finding, Host, Language, Script, StandaloneTest};
 use sibcheck_reports::{LibraryFinding, page, words::count};
 
-use super::SelectedLibrary;
+use super::{ADAPTER_FILE, SelectedLibrary};
 use crate::{
     cli::{output, results::write_folder},
     corpus::{PAGE_FILE, SCRIPT_FILE},
@@ -35,6 +35,7 @@ impl SavedFinding {
         }
         let files = [
             (SCRIPT_FILE, finding.script.to_json()),
+            (ADAPTER_FILE, format!("{path}\n")),
             (PAGE_FILE, page::of_script(&path, &finding)),
         ];
         let files: Vec<_> = files
