@@ -11,7 +11,7 @@ use crate::{
     assertion::{Mismatch, Test, check_distinct, normalize},
     contract::Contract,
     describe::{event, shown, source},
-    models::{compile, name},
+    models::{compile, compile_as, name},
     program::{Argument, Call, Crash, Event, LibraryError, Machine, Origin, Program},
     script::Script,
     sequence::{self, Stop},
@@ -58,6 +58,8 @@ pub(crate) struct Run {
     pub(crate) failure: Option<(usize, Failure)>,
     /// Whether the elements of a list could not be followed.
     pub(crate) is_untracked: bool,
+    /// Whether its program was [sparse](Program::is_sparse).
+    is_sparse: bool,
 }
 
 impl Run {
@@ -85,6 +87,7 @@ impl Run {
                     results,
                     failure: Some((*call, Failure::Mismatch(mismatch))),
                     is_untracked: false,
+                    is_sparse: program.is_sparse,
                 });
             }
         }
@@ -101,6 +104,7 @@ impl Run {
             results,
             failure,
             is_untracked,
+            is_sparse: program.is_sparse,
         })
     }
 }
@@ -140,6 +144,9 @@ pub struct Finding {
         allow(dead_code, reason = "only adapters get standalone tests")
     )]
     pub(crate) results: Vec<Json>,
+    /// Whether they are those of a [sparse](Program::is_sparse) program.
+    #[cfg(feature = "hosts")]
+    pub(crate) is_sparse: bool,
 }
 
 /// The result of a saved script.
@@ -220,7 +227,7 @@ pub fn replay(machine: &mut dyn Machine, script: &Script) -> Result<Replay, Libr
 impl Script {
     /// The script with as many repeats as it takes to fail in every replay.
     #[must_use]
-    pub fn with_measured_repeats(self, machine: &mut dyn Machine) -> Self {
+    pub fn with_measured_repeats(mut self, machine: &mut dyn Machine) -> Self {
         let contract = machine.contract().clone();
         let (program, mut failed, mut runs) = (compile(&self, &contract), 0, 0);
         while runs < MEASURED_RUNS
@@ -239,10 +246,8 @@ impl Script {
         let repeats = (EXPECTED_FAILURES * runs)
             .checked_div(failed)
             .filter(|_| failed < runs);
-        Self {
-            repeats: repeats.max(self.repeats),
-            ..self
-        }
+        self.repeats = repeats.max(self.repeats);
+        self
     }
 }
 
@@ -250,7 +255,7 @@ impl Finding {
     /// Describes the failure of a run, if it has one.
     pub(crate) fn new(script: &Script, contract: &Contract, run: Run) -> Option<Self> {
         let (at, failure) = run.failure?;
-        let program = compile(script, contract).resolved(&run.results);
+        let program = compile_as(script, contract, run.is_sparse).resolved(&run.results);
         let call = &program.calls[at];
         let mut events: Vec<_> = (0..=call.step)
             .map(|step| event(script, step, &program))
@@ -307,6 +312,8 @@ impl Finding {
             failure: (at, failure),
             scripts: 0,
             results: run.results,
+            #[cfg(feature = "hosts")]
+            is_sparse: run.is_sparse,
         })
     }
 

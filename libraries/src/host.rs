@@ -239,7 +239,10 @@ impl Host {
     ) -> Result<Execution, LibraryError> {
         let mut all = Execution::default();
         let mut done = 0;
-        for batch in calls.chunk_by(|_, next| !singly && !next.needs_results()) {
+        while done < calls.len() {
+            let is_ready =
+                |call: &&Call<'_>| !singly && call.needed_results() <= Some(all.results.len());
+            let batch = &calls[done..=done + calls[done + 1..].iter().take_while(is_ready).count()];
             let part = self.request(batch, &all.results, timeout)?;
             all.results.extend(part.results);
             if let Some(crash) = part.crash {

@@ -34,13 +34,15 @@ impl Argument {
         Self::Value([value.into()])
     }
 
-    fn needs_results(&self) -> bool {
+    fn needed_results(&self) -> Option<usize> {
         match self {
             Self::Body { calls } => calls
                 .iter()
                 .flat_map(|(_, arguments)| arguments)
-                .any(Self::needs_results),
-            other => matches!(other, Self::Offset(_)),
+                .filter_map(Self::needed_results)
+                .max(),
+            Self::Offset(offset) => Some(offset.before.map_or(0, |at| at + 1)),
+            _ => None,
         }
     }
 
@@ -86,15 +88,18 @@ impl<'c> Call<'c> {
         }
     }
 
-    /// Whether it can be made only when the earlier results are known.
-    pub(crate) fn needs_results(&self) -> bool {
-        self.arguments.iter().any(Argument::needs_results)
+    /// How many results must be known before it is made, if its arguments depend on them.
+    pub(crate) fn needed_results(&self) -> Option<usize> {
+        self.arguments
+            .iter()
+            .filter_map(Argument::needed_results)
+            .max()
     }
 
     /// The call as it is made after these results.
     pub(crate) fn resolved(&self, results: &[Json]) -> Cow<'_, Self> {
         let mut call = Cow::Borrowed(self);
-        if self.needs_results() {
+        if self.needed_results().is_some() {
             for argument in &mut call.to_mut().arguments {
                 argument.resolve(results);
             }
@@ -139,6 +144,8 @@ pub(crate) struct Program<'c> {
     pub(crate) skipped: Vec<usize>,
     /// The number of assertions that involve concurrent updates.
     pub(crate) concurrent: u64,
+    /// Whether it compares only the pairs of clocks that can tell something new. Saved and shrunk scripts compare more.
+    pub(crate) is_sparse: bool,
     /// The reads of a list or a text, up to the first of the adapter's own operations.
     pub(crate) sequence: Vec<Read>,
     /// Under `writes_on_receive`, the positions of a replica's results before and after each `apply`.

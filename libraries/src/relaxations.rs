@@ -36,13 +36,13 @@ impl Contract {
             ("receive_ticks = false", |it| it.receive_ticks = false),
             ("zero_counters = false", |it| it.zero_counters = false),
             ("detects_equality = false", |it| {
-                it.detects_equality &= it.model != Model::ProcessClock
+                it.detects_equality &= it.model != Model::ProcessClock;
             }),
             ("time_error_ms = 1", |it| {
-                it.time_error_ms = it.time_error_ms.max(it.offers("physical").into())
+                it.time_error_ms = it.time_error_ms.max(it.offers("physical").into());
             }),
             (COUNTERS_LEAP, |it| {
-                it.counters_leap |= it.offers("from_counters")
+                it.counters_leap |= it.offers("from_counters");
             }),
             ("saves_pending = false", |it| it.saves_pending = false),
             ("exports_pending = false", |it| it.exports_pending = false),

@@ -133,7 +133,7 @@ pub(crate) fn generate<'c>(
     mutators.extend((mutators.is_empty() || contract.model != Model::Opaque).then_some(main));
     let mut generator = Generator {
         contract,
-        compiler: Compiler::new(contract),
+        compiler: Compiler::new(contract, size == Size::Any),
         steps: Vec::new(),
         replicas,
         authors: if choose(4) == 3 {

@@ -167,7 +167,7 @@ for await (const line of createInterface({ input: process.stdin })) {
     try {
       let value = adapter[name](...given.map(argument));
       if (isThenable(name, value)) value = await value;
-      if (target === true) results.push(toJson(value));
+      if (target === true) results.push(typeof value === "string" ? JSON.stringify(value) : toJson(value));
       else if (target !== false) {
         if (value === undefined && inPlace.includes(name) && !Object.isFrozen(variables[given[0]])) {
           value = variables[given[0]];

@@ -20,6 +20,8 @@ from importlib.machinery import PathFinder
 from typing import Any
 
 IMMUTABLE = (tuple, frozenset, str, bytes, int)
+ATOMS = {str, bytes, int, float, bool, type(None)}
+NEVER_AWAITED = {*ATOMS, dict, list, set, tuple}
 PRELOADED = set(sys.modules)
 # The functions that have returned an awaitable, and those that have changed a clock in place.
 awaited: set[str] = set()
@@ -69,12 +71,19 @@ def snapshot(value: Any) -> Any:
     """Copies a result, which later calls may change."""
     if isinstance(value, enum.Enum) and not isinstance(value, str):
         return value.name
-    if type(value) is str or type(value) is list and all([type(item) is str for item in value]):
+    if type(value) is list and all([type(item) is str for item in value]):
         return value[:]
     try:
         return json.loads(encode(value))
     except (TypeError, ValueError) as error:
         raise Misuse(error) from None
+
+
+def deep_copy(value: Any) -> Any:
+    """Does what `copy.deepcopy` does, and much faster for the flat dictionary that most clocks are."""
+    if type(value) is dict and ATOMS.issuperset(map(type, [*value, *value.values()])):
+        return value.copy()
+    return copy.deepcopy(value)
 
 
 @functools.lru_cache(maxsize=None)
@@ -158,7 +167,7 @@ def describe(error: BaseException, function: Any) -> dict[str, Any]:
         "recoverable": isinstance(error, Exception) and not isinstance(error, (MemoryError, SystemError)),
         "message": str(error) if isinstance(error, Misuse) else f"{type(error).__name__}: {error}"[:300].rstrip(": "),
         "traceback": "".join(traceback.format_exception(type(error), error, frames, limit=-12)),
-        "misuse": isinstance(error, Misuse) or is_unfit or function is copy.deepcopy,
+        "misuse": isinstance(error, Misuse) or is_unfit or function in (deep_copy, copy.deepcopy),
     }
 
 
@@ -200,7 +209,7 @@ def serve(adapter: dict[str, Any]) -> None:
     options = {name: value for name, value in adapter.items() if type(value) in (str, int, bool)}
     responses = open(3, "w", buffering=1, closefd=False)
     print(encode({**options, "operations": adapter.get("operations", []), "functions": [*functions]}), file=responses)
-    functions.setdefault("copy", copy.deepcopy)
+    functions.setdefault("copy", deep_copy)
     functions["__about__"] = about
     in_place = {"increment", "merge"} if options.get("model") == "clock" else set()
     constructors = {"from_counters", *in_place} if in_place else {"new", "load"}
@@ -223,11 +232,12 @@ def serve(adapter: dict[str, Any]) -> None:
         failure = None
         for at, (name, target, arguments) in enumerate(json.loads(line)):
             try:
-                value = functions[name](*[variables[a] if type(a) is int else argument(a) for a in arguments])
-                if value is not None and is_awaitable(name, value):
+                values = [variables[a] if type(a) is int else a if type(a) is str else argument(a) for a in arguments]
+                value = functions[name](*values)
+                if type(value) not in NEVER_AWAITED and is_awaitable(name, value):
                     value = event_loop().run_until_complete(value)
                 if target is True:
-                    results.append(snapshot(value))
+                    results.append(value if type(value) in (str, bool) else snapshot(value))
                 elif target is not False:
                     if value is None and name in in_place and not isinstance(variables[arguments[0]], IMMUTABLE):
                         value = variables[arguments[0]]

@@ -3,7 +3,10 @@
 //! Each step leaves a copy of its clock. If objects are shared, an actor goes on with the object itself, which its peers
 //! get too, and a call must change no other object than its first argument.
 
-use std::{cmp::Ordering, collections::BTreeMap};
+use std::{
+    cmp::Ordering,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use serde_json::Map;
 
@@ -43,6 +46,8 @@ pub(super) struct Clocks {
     hashes: BTreeMap<Events, usize>,
     /// Under `counters_leap`, whether counters come from `from_counters` or from increments. The two do not compare.
     is_decoded: Option<bool>,
+    /// The [`relation`] of each pair that a sparse program has compared.
+    relations: BTreeSet<u8>,
 }
 
 impl Oracle for Clocks {
@@ -89,14 +94,7 @@ impl Oracle for Clocks {
             self.compare(EMPTY, new, out);
             return Some(());
         }
-        for (at, earlier) in self.seen.keys().enumerate() {
-            let is_near =
-                at < COMPARED || at + COMPARED >= self.seen.len() || [old, other].contains(earlier);
-            if is_near && self.is_exact(*earlier, out) {
-                self.compare(new, *earlier, out);
-                self.compare(*earlier, new, out);
-            }
-        }
+        self.compare_with_earlier(new, [old, other], out);
         if out.contract.has("hash_of") {
             let same_as = self.hashes.get(&seen).map(|first| (*first, CLOCK_HASH));
             let result = out.assert(
@@ -113,7 +111,49 @@ impl Oracle for Clocks {
     }
 }
 
+/// A bit for each way in which the entries of two clocks relate: less, equal or greater, with or without an absent one. A
+/// comparison takes the same branches for all pairs with the same bits.
+fn relation(a: &[u64], b: &[u64]) -> u8 {
+    let mut bits = 0;
+    for (a, b) in a.iter().zip(b) {
+        bits |= match (a, b) {
+            (0, 0) => 0,
+            (0, _) => 1,
+            (_, 0) => 2,
+            _ if a < b => 4,
+            _ if a > b => 8,
+            _ => 16,
+        };
+    }
+    bits
+}
+
 impl Clocks {
+    /// Compares a new clock with earlier ones. A sparse program takes only those that relate to it in a new way, and its inputs,
+    /// which show a counter that is too low.
+    fn compare_with_earlier(
+        &mut self,
+        new: Variable,
+        inputs: [Variable; 2],
+        out: &mut Emitter<'_>,
+    ) {
+        let actors = self.latest.keys().last().map_or(0, |last| last + 1);
+        let own = &self.seen[&new][..actors];
+        for (at, (earlier, seen)) in self.seen.iter().enumerate() {
+            let is_input = inputs.contains(earlier);
+            let is_near = is_input || at < COMPARED || at + COMPARED >= self.seen.len();
+            if !is_near || !self.is_exact(*earlier, out) {
+                continue;
+            }
+            if !out.program.is_sparse || self.relations.insert(relation(own, seen)) {
+                self.compare(new, *earlier, out);
+                self.compare(*earlier, new, out);
+            } else if is_input {
+                self.compare(new, *earlier, out);
+            }
+        }
+    }
+
     /// The variable with the copy of an actor's latest clock.
     fn clock_of(&self, actor: usize) -> Variable {
         self.latest
@@ -224,11 +264,12 @@ impl Clocks {
             .collect();
         peers.sort_unstable();
         let shared = self.shared.iter().map(|step| (*step, shared_of(*step)));
+        let watched = if out.program.is_sparse { 1 } else { WATCHED };
         for (step, variable) in peers
             .into_iter()
             .rev()
-            .take(WATCHED)
-            .chain(shared.rev().take(WATCHED))
+            .take(watched)
+            .chain(shared.rev().take(watched))
         {
             if self.is_exact(output_of(step), out) {
                 out.assert_unchanged(variable, step, "clock", function);

@@ -221,7 +221,7 @@ pub(crate) struct Compiler<'c> {
 }
 
 impl<'c> Compiler<'c> {
-    pub(crate) fn new(contract: &'c Contract) -> Self {
+    pub(crate) fn new(contract: &'c Contract, is_sparse: bool) -> Self {
         Self {
             oracle: match contract.model {
                 Model::Clock => Box::<clock::Clocks>::default(),
@@ -232,7 +232,10 @@ impl<'c> Compiler<'c> {
             mutators: contract.mutators(),
             out: Emitter {
                 contract,
-                program: Program::default(),
+                program: Program {
+                    is_sparse,
+                    ..Program::default()
+                },
                 step: 0,
                 created: [false; MAX_REPLICAS],
             },
@@ -273,7 +276,16 @@ impl<'c> Compiler<'c> {
 
 /// The program of a script.
 pub(crate) fn compile<'c>(script: &Script, contract: &'c Contract) -> Program<'c> {
-    let mut compiler = Compiler::new(contract);
+    compile_as(script, contract, false)
+}
+
+/// The same, which may be [sparse](Program::is_sparse).
+pub(crate) fn compile_as<'c>(
+    script: &Script,
+    contract: &'c Contract,
+    is_sparse: bool,
+) -> Program<'c> {
+    let mut compiler = Compiler::new(contract, is_sparse);
     for (at, step) in script.steps.iter().enumerate() {
         compiler.out.step = at;
         if !compiler.push(step) {

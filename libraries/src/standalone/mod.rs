@@ -21,7 +21,7 @@ use crate::{
     contract::Contract,
     finding::{Failure, Finding},
     host::START_TIMEOUT,
-    models::compile,
+    models::compile_as,
     process::{Process, Silence},
     program::{Argument, Call, Machine, Target},
 };
@@ -165,7 +165,8 @@ fn needed_calls<'c>(
     machine: &mut dyn Machine,
 ) -> (Vec<Call<'c>>, Option<usize>) {
     let (last, failure) = &finding.failure;
-    let mut program = compile(&finding.script, contract).resolved(&finding.results);
+    let mut program =
+        compile_as(&finding.script, contract, finding.is_sparse).resolved(&finding.results);
     program.calls.truncate(last + 1);
     let compared = match failure {
         Failure::Mismatch(Mismatch {
