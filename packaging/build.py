@@ -115,7 +115,7 @@ def npm_platform(folder: Path, out: Path, version: str) -> Path:
     cpu = {"x86_64": "x64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
     name = f"sibcheck-{sys.platform}-{cpu}"
     manifest = json.loads((ROOT / "packaging/npm/package.json").read_text())
-    del manifest["bin"], manifest["types"]
+    del manifest["bin"], manifest["main"], manifest["types"]
     manifest.update(name=name, version=version, os=[sys.platform], cpu=[cpu])
     return pack_npm(folder, manifest, out / f"registry/{name}-{version}.tgz")
 

@@ -1,3 +1,41 @@
+// Functions that run sibcheck from a test. Each waits for its command, and returns the report or throws `CheckFailed`.
+
+/** A path, or a `file:` URL. */
+export type Path = string | { href: string };
+
+/**
+ * The flags of a command: `shrinkFor: "5s"` is `--shrink-for 5s`. True sets a switch; false and null omit it. An array is
+ * joined with commas, but for `bin` it is the words of the command.
+ */
+export type Flags = Record<string, Path | number | bigint | boolean | null | undefined | (Path | number)[]>;
+
+/** The result was not valid. The message is the report. */
+export class CheckFailed extends Error {
+  /** 1 for a violation, 2 for a usage error, 3 if inconclusive, 4 if the subject failed, 5 if the machine did. */
+  exitCode: number;
+}
+
+/** Checks a `library`, a `bin` or the subjects of sibcheck.toml. The default `seed` is 1. */
+export function check(flags?: Flags): string;
+
+/** Searches with a new seed, for a minute unless `for` or `runs` is given. */
+export function fuzz(flags?: Flags): string;
+
+/** Keeps a finding, by default all of them. */
+export function keep(findingOrFlags?: Path | Flags, flags?: Flags): string;
+
+/** Replays saved failures, by default the kept ones. */
+export function replay(pathsOrFlags?: Path | Path[] | Flags, flags?: Flags): string;
+
+/** Checks recorded histories. */
+export function verify(paths: Path | Path[], flags?: Flags): string;
+
+/** Declares a test for each kept case, with the `test` of node:test, Vitest or Jest. */
+export function keptTests(test: (name: string, body: () => void) => unknown, flags?: Flags): void;
+
+/** The path of the executable that was installed with this package. */
+export function executable(): string;
+
 // The types of an adapter's default export, for `sibcheck check --library` and `sibcheck verify --model`:
 //
 //     /** @type {import("sibcheck").ClockAdapter<MyClock>} */

@@ -16,17 +16,13 @@ function fail(message) {
   process.exit(5);
 }
 
-/** The path of the executable: inside this package if it came as a file, else in an optional dependency. */
+/** The path of the executable. Exits if there is none. */
 function executable() {
-  const name = `sibcheck-${process.platform}-${process.arch}`;
-  for (const folder of [`./${name}`, name]) {
-    try {
-      return require.resolve(`${folder}/sibcheck`);
-    } catch {
-      continue;
-    }
+  try {
+    return require("./index.cjs").executable();
+  } catch (error) {
+    return fail(/** @type {Error} */ (error).message);
   }
-  return fail(`${name} is missing; install a sibcheck that was built for this platform, with its optional dependencies`);
 }
 
 if (process.argv[2] === "--print-executable") {
