@@ -28,7 +28,7 @@ pub(super) struct Arguments {
     bin: Option<String>,
 
     /// Write this adapter for a library instead: .py, .mjs, .go, .java or .rs
-    #[arg(long, value_name = "FILE", value_parser = super::format::file)]
+    #[arg(long, value_name = "FILE", value_parser = adapter_file)]
     library: Option<PathBuf>,
 
     /// Its model: clock, process-clock, siblings, counter, set, map, list, text, opaque
@@ -119,6 +119,14 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
         Outside(selection)
     ));
     Ok(Exit::Holds)
+}
+
+/// Accepts the path of a new adapter. That of a Rust test gets its folder later.
+fn adapter_file(path: &str) -> Result<PathBuf, String> {
+    if Path::new(path).extension() == Some("rs".as_ref()) {
+        return Ok(path.into());
+    }
+    super::format::file(path)
 }
 
 /// Writes an adapter to fill in.
