@@ -528,3 +528,39 @@ fn kept_scripts_run_first_and_a_known_panic_is_excused() {
     assert!(check.library(buggy()).unwrap().failed > 0);
     assert!(text(correct(), &check).contains("passes now"));
 }
+
+/// Saves a byte of each counter.
+#[derive(Clone, Debug)]
+struct SavedInBytes([u64; 2]);
+
+impl Clock for SavedInBytes {
+    fn new() -> Self {
+        Self([0; 2])
+    }
+    fn increment(&mut self, actor: usize) {
+        self.0[actor] += 1;
+    }
+    fn merge(&mut self, other: &Self) {
+        self.0 = [0, 1].map(|actor| self.0[actor].max(other.0[actor]));
+    }
+    fn compare(&self, other: &Self) -> Option<Ordering> {
+        let [a, b] = [0, 1].map(|actor| self.0[actor].cmp(&other.0[actor]));
+        (a.then(b) == b.then(a)).then_some(a.then(b))
+    }
+    fn save(&self) -> Option<Vec<u8>> {
+        Some(self.0.map(|counter| counter.to_le_bytes()[0]).into())
+    }
+    fn load(saved: &[u8]) -> Option<Self> {
+        Some(Self([0, 1].map(|actor| saved[actor].into())))
+    }
+}
+
+#[test]
+fn a_clock_is_saved_and_takes_options() {
+    let clock = Library::clock::<SavedInBytes>(2);
+    let problem = check().library(clock.clone()).unwrap_err();
+    assert!(problem.plan().unwrap().contains("reload"), "{problem}");
+    check()
+        .library(clock.with_options(|options| options.max_counter = 255))
+        .unwrap();
+}

@@ -265,3 +265,59 @@ fn a_store_keeps_unusual_values_and_reconciles_only_what_it_was_given() {
         ],
     );
 }
+
+const PACKED: &str = r#"
+model, edition, detects_concurrency, receive_ticks = "process-clock", 2, False, False
+def new(node): return {"wall": 0, "last": 0}
+def set_time(c, ms): c["wall"] = ms << 20
+def tick(c): c["last"] = max(c["last"] + 1, c["wall"]); return c["last"]
+def receive(c, stamp): c["last"] = max(c["last"], stamp)
+def compare(a, b): return (a > b) - (a < b)
+def physical(stamp): return stamp >> 20
+"#;
+
+#[test]
+fn a_production_clock_passes_or_is_told_its_option() {
+    let low = "def physical(stamp): return (stamp - 1) >> 20";
+    let limited = "own = receive\ndef receive(c, stamp): assert stamp - c['wall'] <= 250 << 20; own(c, stamp)";
+    let strict =
+        "def compare(a, b): return 'before' if a < b else 'after' if a > b else 'concurrent'";
+    check_each(
+        "packed",
+        &with_few_replicas(PACKED),
+        &[
+            (
+                "def receive(c, stamp): c['last'] = max(c['last'], stamp, c['wall'])",
+                0,
+                "VALID",
+            ),
+            (
+                "def receive(c, stamp): c['last'] = max(c['last'], c['wall'])",
+                1,
+                "VIOLATED",
+            ),
+            (low, 1, "time_error_ms = 1"),
+            (&format!("{low}\ntime_error_ms = 1"), 0, "VALID"),
+            (
+                "def physical(stamp): return (stamp >> 20) - 2\ntime_error_ms = 1",
+                1,
+                "VIOLATED",
+            ),
+            (limited, 4, "declare max_drift_ms"),
+            (&format!("{limited}\nmax_drift_ms = 250"), 0, "VALID"),
+            (strict, 1, "detects_equality = False"),
+        ],
+    );
+    let leaping = format!(
+        "{CLOCK}def from_counters(all): return {{a: n for a, n in all.items() if n}}\ndef increment(c, a): c[a] = c.get(a, 1000) + 1\n"
+    );
+    check_each(
+        "leaping",
+        &with_few_replicas(&leaping),
+        &[
+            ("", 1, "counters_leap = True"),
+            ("counters_leap = True", 0, "VALID"),
+            ("counters_leap = True\nmerge = dict.update", 1, "VIOLATED"),
+        ],
+    );
+}

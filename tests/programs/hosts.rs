@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 
 use crate::support::{empty_folder, have, run_line, search};
 
-fn project(name: &str, files: &[(&str, &str)]) -> PathBuf {
+pub(crate) fn project(name: &str, files: &[(&str, &str)]) -> PathBuf {
     let folder = empty_folder(&format!("hosts-{name}"));
     for (file, text) in files {
         let path = folder.join(file);

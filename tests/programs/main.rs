@@ -32,6 +32,7 @@ mod outside;
 mod power;
 mod processes;
 mod profiles;
+mod projects;
 mod races;
 mod real_time;
 mod registers;
