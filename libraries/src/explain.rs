@@ -142,7 +142,10 @@ impl Finding {
     /// Adds to the steps how the library prints their clocks, stamps and contexts, and notes a context that changes.
     pub fn show_objects(&mut self, machine: &mut dyn Machine) {
         let contract = machine.contract().clone();
-        if !contract.has(SHOW)
+        // They come from another run, which may be one that passes.
+        let is_erratic = self.replays.is_some_and(|(failed, runs)| failed < runs);
+        if is_erratic
+            || !contract.has(SHOW)
             || contract.model.is_replicated()
             || self.script.steps.len() > MAX_STEPS_SHOWN
         {
