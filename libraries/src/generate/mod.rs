@@ -41,6 +41,8 @@ pub(crate) enum Size {
     Small,
     /// Mostly small, but now and then wide or long.
     Any,
+    /// The same, with a [sparse](Program::is_sparse) program. The saved inputs of fuzz targets must keep all their comparisons.
+    Sparse,
     /// As many replicas as the contract allows. Their first updates are concurrent, or form a chain.
     Widest { is_chain: bool },
     /// The most steps.
@@ -66,7 +68,7 @@ impl Size {
             _ if run % 24 == 13 && contract.model == Model::Text => Self::Pasted,
             _ if run % 8 == 6 && orders::fits(contract) => Self::Orders,
             ..SMALL_RUNS => Self::Small,
-            _ => Self::Any,
+            _ => Self::Sparse,
         }
     }
 }
@@ -116,12 +118,13 @@ pub(crate) fn generate<'c>(
 ) -> (Script, Program<'c>) {
     // Each update is delivered to each replica at the end, which makes a long script longer still.
     let extra_steps = if contract.has("apply") { 90 } else { 340 };
+    let is_any = matches!(size, Size::Any | Size::Sparse);
     let (replicas, length) = match choose(64) {
         _ if matches!(size, Size::Widest { .. }) => (MAX_REPLICAS, 20 + choose(60)),
         _ if size == Size::Orders => (2 + choose(3), 4 + choose(15)),
         _ if size == Size::Longest => (2 + choose(2), 59 + extra_steps),
-        63 if size == Size::Any => (5 + choose(MAX_REPLICAS - 4), 20 + choose(60)),
-        62 if size == Size::Any => (2 + choose(2), 60 + choose(extra_steps)),
+        63 if is_any => (5 + choose(MAX_REPLICAS - 4), 20 + choose(60)),
+        62 if is_any => (2 + choose(2), 60 + choose(extra_steps)),
         55..62 => (3 + choose(3), 10 + choose(40)),
         _ => (2 + choose(2), 3 + choose(24)),
     };
@@ -133,7 +136,7 @@ pub(crate) fn generate<'c>(
     mutators.extend((mutators.is_empty() || contract.model != Model::Opaque).then_some(main));
     let mut generator = Generator {
         contract,
-        compiler: Compiler::new(contract, size == Size::Any),
+        compiler: Compiler::new(contract, size == Size::Sparse),
         steps: Vec::new(),
         replicas,
         authors: if choose(4) == 3 {
