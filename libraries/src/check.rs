@@ -191,7 +191,7 @@ impl LibraryCheck {
             let finding = finding.shrunk(&mut self.library, &|| watch.elapsed() > self.shrink_for);
             let script = finding.script.to_json();
             let problem = Test(&self.folders).finding(finding, None, &mut self.library);
-            panic!("{problem}\nfor Check::replay:\n{script}");
+            panic!("{problem}\nfor LibraryCheck::replay:\n{script}");
         }
     }
 }

@@ -101,6 +101,11 @@ cargo-fuzz = true
 
 [workspace]
 
+# With the instrumentation, a higher level takes minutes to compile.
+[profile.release]
+opt-level = 1
+lto = "off"
+
 [dependencies]
 libfuzzer-sys = "0.4"
 {package} = {{ path = ".." }}
@@ -145,11 +150,11 @@ fn commands(root: &Path, name: &str) -> String {
         (!folder.is_empty()).then(|| format!("  cd {}\n", Outside(shell_words::quote(&folder))));
     format!(
         "{}  cargo add --dev sibcheck-libraries{source}
-  cargo test --test {name}
+  cargo test --test {name} -- --nocapture
 
   cargo install cargo-fuzz
   cargo add --manifest-path fuzz/Cargo.toml sibcheck-libraries{source}
-  cargo fuzz run -s none {name}
+  cargo fuzz run -s none {name} -- -len_control=0
 
 {hint}If the adapter uses further crates, add them to fuzz/Cargo.toml, too.",
         enter.unwrap_or_default()
