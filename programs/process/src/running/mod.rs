@@ -1269,9 +1269,22 @@ pub fn await_startup<'p>(
     /// After this long without a ptrace-stop, the programs are CPU-bound and need not be waited for together.
     const MAX_TIME_WITHOUT_STOPS: Duration = Duration::from_secs(1);
     let mut last_stop = now();
-    let deadline = last_stop + timeout;
+    let began = last_stop;
+    // On a busy machine, a limit lasts until the programs have had that much CPU time.
+    let is_within = |limit: Duration, since: Instant, starting: &[&mut Process]| {
+        let detectors = starting
+            .iter()
+            .filter_map(|process| process.detector.as_ref());
+        let elapsed = now() - since;
+        elapsed < limit
+            || elapsed < limit * MAX_EXTENSION_FACTOR
+                && detectors.map(IdleDetector::cpu_time).sum::<Duration>() < limit
+    };
     let mut starting: Vec<&mut Process> = processes.into_iter().collect();
-    while !starting.is_empty() && now() < deadline && (now() - last_stop) < MAX_TIME_WITHOUT_STOPS {
+    while !starting.is_empty()
+        && is_within(timeout, began, &starting)
+        && is_within(MAX_TIME_WITHOUT_STOPS, last_stop, &starting)
+    {
         let mut stops = false;
         let mut position = 0;
         while position < starting.len() {
