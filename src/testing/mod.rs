@@ -188,7 +188,7 @@ impl Check {
         self
     }
 
-    /// The time limit for shrinking a failure : 10 s unless it is given.
+    /// The time limit for shrinking a failure: 10 s unless it is given.
     #[must_use]
     pub fn shrink_for(mut self, limit: Duration) -> Self {
         self.shrink_for = Some(limit);
