@@ -122,7 +122,7 @@ fn records_may_be_edn() {
 fn one_text_of_a_field_may_mean_if_absent() {
     let table = "op,value,mode,start,end\nput,a,add,1,2\nput,b,X,3,4\nget,b,,5,6\n";
     let [right, wrong] = ["overwrite", "add"].map(|mode| table.replace('X', mode));
-    verify("mode", &right, "--field if-absent=mode").expect(2, &["several texts"]);
+    verify("mode", &right, "--field if-absent=mode").expect(2, &["several values"]);
     verify("mode", &right, "--field if-absent=mode=add").expect(3, &["--field ignore=mode"]);
     verify(
         "mode",

@@ -478,7 +478,7 @@ fn the_text_of_a_condition_has_to_occur() {
         &format!("{} --field force=overwrite=always", flags("False")),
     )
     .expect(1, &[]);
-    verify("misspelt", table, &flags("no")).expect(2, &["the field and the text"]);
+    verify("misspelt", table, &flags("no")).expect(2, &["the field and the value"]);
 }
 
 #[test]

@@ -375,6 +375,6 @@ fn a_result_folder_is_judged_and_compared_with_its_results() {
             .map(|(kind, f, value)| format!("0 :{kind} :{f} {value}\n"))
             .concat(),
     );
-    verify("history.edn").expect(0, &["history.txt beside it was checked"]);
+    verify("history.edn").expect(0, &["history.txt in the same folder was checked"]);
     verify(".").expect(0, &["file: history.txt"]);
 }

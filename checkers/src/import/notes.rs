@@ -267,7 +267,7 @@ impl fmt::Display for Note {
             }
             Self::FailuresSayNothing { failed } => write!(
                 f,
-                "failed compare-and-sets are taken to have had no effect for whatever reason, so nothing was concluded from them: {failed}; if they found another value, give --outcome mismatch=FIELD=TEXT"
+                "failed compare-and-sets are taken to have had no effect and to have observed nothing: {failed}; if they found another value, give --outcome mismatch=FIELD=TEXT"
             ),
             Self::Sorted => f.write_str(
                 "events were not listed in the order of their times, so they were sorted by them",
@@ -293,7 +293,7 @@ impl fmt::Display for Note {
             ),
             Self::EqualNumbers => f.write_str("numbers that are equal are one value: 1.0 is 1"),
             Self::Tombstones => f.write_str(
-                "nothing says whether reads show tombstones, so they are taken to hide them, and what only a shown tombstone proves was not checked; where reads always show them, use --tombstones shown",
+                "nothing says whether reads show tombstones, so the checks that need tombstones were skipped; if reads always show them, use --tombstones shown",
             ),
             Self::Unplaced { operations } => write!(
                 f,

@@ -426,6 +426,6 @@ impl<'a> Event<'a> {
 /// The error for a function that a model lacks.
 pub(super) fn unknown<T>(functions: &str) -> Result<T, String> {
     Err(format!(
-        "this model has the functions {functions}; --function FUNCTION=NAME says which of them a name means, or choose another --model, which may be a file of your own"
+        "this model has the functions {functions}; map your name to one of them with --function FUNCTION=NAME, or choose another --model, which may be a file of your own"
     ))
 }

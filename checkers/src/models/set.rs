@@ -240,7 +240,7 @@ impl Decode for Set {
                 (
                     Request::Contains(element()?),
                     Some(flag.ok_or(
-                        "expected true or false as the result; --field output=PATH names it, or --outcome rejected=PATH=TEXT says which response means false, with --field ignore=PATH for a result that is no answer",
+                        "expected true or false as the result; --field output=PATH names it, or --outcome rejected=PATH=TEXT says which response means false; if the result means something else, add --field ignore=PATH",
                     )?),
                 )
             }

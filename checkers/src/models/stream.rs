@@ -351,7 +351,7 @@ fn size_at(version: Raw<'_>, event: &Event<'_>) -> Result<Option<Size>, String> 
 /// The offset with a role, counted from 0.
 fn offset(event: &Event<'_>, side: usize, role: Role) -> Result<Option<i128>, String> {
     let given = event.given(side, role).map(integer).transpose().map_err(|problem| {
-        format!("{problem}; an offset counts records, and --field ignore=PATH leaves any other position unchecked")
+        format!("{problem}; an offset counts records; if this field is another kind of position, give --field ignore=PATH")
     })?;
     Ok(given.map(|number| number.saturating_sub(event.follows(Convention::OffsetsFromOne).into())))
 }

@@ -89,9 +89,9 @@ pub(super) fn check_own<'a>(
 fn refuse_options_of_objects(options: &Options<'_>, model: Option<BuiltIn>) -> Result<(), Error> {
     let has_registers = matches!(model, Some(BuiltIn::Versioned | BuiltIn::Revisioned));
     let problem = if options.known.null_is_unknown {
-        "a model takes null as it is; leave --null out, and record such reads as info"
+        "a model cannot treat null as unknown; leave --null out, and give reads with an unknown result the type info"
     } else if options.declares(Role::ReplacedValue) {
-        "the role replaced-value is only for registers; for a model, name it as the output, with --convention returns-old-value"
+        "the role replaced-value is only for registers; for a model, give --field output=PATH with --convention returns-old-value"
     } else if options.absent.is_some() && !has_registers {
         "of the models, only versioned and revisioned take --absent; give --outcome missing=FIELD=TEXT instead"
     } else if model.is_none() && options.needs_model() {
@@ -129,7 +129,7 @@ fn limits(model: BuiltIn, options: &models::Options, checked: &Checked) -> Vec<R
     if checked.conventions.contains(&Convention::FailsOnlyIfHeld) {
         assume(
             "spurious_failures",
-            "an attempt may fail although the lock is free; if not, give --convention fails-only-if-held",
+            "an acquire may fail although the lock is free; if it fails only while the lock is held, give --convention fails-only-if-held",
         );
     }
     let reentries = [Convention::Reentrant, Convention::Renewable];
@@ -155,7 +155,7 @@ fn limits(model: BuiltIn, options: &models::Options, checked: &Checked) -> Vec<R
     {
         assume(
             "rejections_show_elements",
-            "a change is rejected exactly if it would change nothing; declare other errors with --outcome failed=PATH=TEXT",
+            "a rejected add means that the element was present, and a rejected remove that it was absent; declare other errors with --outcome failed=PATH=TEXT",
         );
     }
     if is_violated

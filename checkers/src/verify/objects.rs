@@ -141,7 +141,8 @@ fn calls(options: &Options<'_>, history: calls::History) -> Result<Found, String
     }
     if promise.replica_monotonic && history.nodes.is_empty() {
         return Err(
-            "it does not say which node answered; leave --replica-monotonic out".to_owned(),
+            "the history does not say which node answered; leave --replica-monotonic out"
+                .to_owned(),
         );
     }
     let verdict = calls::judge(&history, promise).map_err(contradicts)?;

@@ -41,7 +41,7 @@ impl<'a> Reading<'a> {
         let mut file = file?;
         if needs_model {
             return Err(Error::invalid(
-                "these fields and conventions are for a built-in model; add --model (there, --convention preloaded replaces --initial)",
+                "these fields and conventions are for a built-in model; add --model NAME, and replace any --initial by --convention preloaded",
             ));
         }
         if let Some(error) = refusal

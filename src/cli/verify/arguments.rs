@@ -57,20 +57,20 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, value_name = "FILTER|@FILE")]
     pub(super) map: Option<String>,
 
-    /// Read all files as one history, ordered by their times, as for the logs of single clients
+    /// Merge all files into one history, ordered by time. Use this if each client wrote its own log
     #[arg(long)]
     pub(super) join: bool,
 
-    #[arg(long = "field", value_name = "ROLE=PATH", help = format!("The field that has a role, as in version=header.revision; may be repeated. The roles: {}", FieldRole::ROLES.join(", ")))]
+    #[arg(long = "field", value_name = "ROLE=PATH", help = format!("Name the field that has a role, as in version=header.revision; may be repeated. See docs/reference/field-options.md. The roles: {}", FieldRole::ROLES.join(", ")))]
     pub(super) fields: Vec<FieldRole>,
 
-    /// The name that a function has in the file, as in put=index; may be repeated
+    /// Translate a function name: put=index treats the file's "index" as a put; may be repeated
     #[arg(long = "function", value_name = "FUNCTION=NAME", value_parser = FieldRole::of_function, hide_short_help = true)]
     pub(super) functions: Vec<FieldRole>,
 
-    /// The outcome of completions with some text in a field, as in rejected=reply=EXISTS; may be repeated. The outcomes: ok,
+    /// Set the outcome of responses that have TEXT in the field PATH, as in rejected=reply=EXISTS; may be repeated. The outcomes: ok,
     /// rejected (its condition was false), mismatch (a cas found another value), missing (no such key), failed (no effect), unknown.
-    /// The first that matches counts, so give those for ok last; a later one for the same text replaces it
+    /// The first matching rule is used, so put the rules for ok last. A later rule for the same text replaces an earlier rule
     #[arg(
         long = "outcome",
         value_name = "OUTCOME=PATH=TEXT",
@@ -78,7 +78,7 @@ pub(in crate::cli) struct Arguments {
     )]
     pub(super) outcomes: Vec<OutcomeWord>,
 
-    /// The ways in which the store differs from its built-in model: see docs/models/sequential.md [default: most are tried]
+    /// The ways in which the store differs from its built-in model: see docs/reference/conventions.md [default: none; the result is UNKNOWN if a likely convention would change it]
     #[arg(long = "convention", value_name = "NAME", value_delimiter = ',', hide_short_help = true, value_parser = PossibleValuesParser::new(Convention::NAMES).try_map(|name| name.parse::<Convention>().map_err(|error| error.to_string())))]
     pub(super) conventions: Vec<Convention>,
 
@@ -86,7 +86,7 @@ pub(in crate::cli) struct Arguments {
     #[arg(long)]
     pub(super) explain: bool,
 
-    /// The time after which one call of a model is a hang [default: 2s]
+    /// The time limit for each call of your own model [default: 2s]
     #[arg(long, value_name = "TIME", requires = "model", value_parser = crate::profile::values::duration, hide_short_help = true)]
     pub(super) call_timeout: Option<Duration>,
 
@@ -98,21 +98,21 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, conflicts_with_all = ["claim", "replica_monotonic"])]
     pub(super) strongest: bool,
 
-    /// Whether values are pairs of a key and a value, as jepsen.independent has them [default: detected]
+    /// Whether values are pairs of a key and a value, as in jepsen.independent [default: detected]
     #[arg(long, value_enum)]
     pub(super) keyed: Option<YesOrNo>,
 
-    /// The data type of a foreign file that does not show it: register, unique-ids, broadcast, g-set,
+    /// The data type, if it cannot be detected from the file: register, unique-ids, broadcast, g-set,
     /// g-counter, pn-counter, kafka or queue [default: detected]
     #[arg(long, value_name = "NAME")]
     pub(super) object: Option<import::Described>,
 
-    /// Whether reads show tombstones, of plain JSON lines of siblings [default: what the header
+    /// Whether reads of siblings return tombstones; only for plain JSON lines [default: what the header
     /// says, or hidden]
     #[arg(long, value_enum)]
     pub(super) tombstones: Option<Deleted>,
 
-    /// The initial value of registers in foreign files, as JSON or as a word [default: nothing, or 0 or an empty value if that
+    /// The initial value of registers, as JSON or a bare string; not for sibcheck's own formats [default: absent, or 0 or an empty value if that
     /// is read before any write]
     #[arg(long, value_name = "VALUE", allow_negative_numbers = true)]
     pub(super) initial: Option<String>,
@@ -121,7 +121,7 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, conflicts_with = "initial")]
     pub(super) preloaded: bool,
 
-    /// A value of registers in foreign files that stands for none, as JSON or as a word [default: null]
+    /// The value that means that a key is absent, as JSON or a bare string; not for sibcheck's own formats [default: null]
     #[arg(
         long,
         value_name = "VALUE",
@@ -130,7 +130,7 @@ pub(in crate::cli) struct Arguments {
     )]
     pub(super) absent: Option<String>,
 
-    /// What a read of null or nil means in foreign files
+    /// What a read of null or nil means; not for sibcheck's own formats
     #[arg(long, value_enum, default_value = "absent")]
     pub(super) null: Null,
 
@@ -138,7 +138,7 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, value_enum, hide_short_help = true)]
     pub(super) expects_absent: Option<YesOrNo>,
 
-    /// Whether a context that a write returned names only that write, as a CouchDB revision does [default: no]
+    /// Whether the context that a write returned covers only that write, like a CouchDB revision, even if a read of several siblings returns it too [default: no]
     #[arg(long, value_enum, hide_short_help = true)]
     #[expect(clippy::doc_markdown, reason = "it is a help text")]
     pub(super) revisions: Option<YesOrNo>,

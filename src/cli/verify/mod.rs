@@ -152,7 +152,10 @@ fn verify_complete(
     else {
         return Ok((file.to_owned(), judgement));
     };
-    let why = format!("{}, so the history.txt beside it was checked", gap.text);
+    let why = format!(
+        "{}, so the history.txt in the same folder was checked",
+        gap.text
+    );
     *remarks = vec![Remark::new("other_file", "instead", why)];
     let judgement = verify_file(options, &text, remarks)?;
     Ok((text, judgement))

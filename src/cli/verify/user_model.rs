@@ -74,8 +74,9 @@ impl UserModel {
         let (mut host, functions) = Host::start_model(adapter.clone())?;
         let fields = Deserialize::deserialize(host.call("fields", &[])?);
         Ok(Self {
-            fields: fields
-                .map_err(|_| LibraryError::Adapter("fields is a list of names".to_owned()))?,
+            fields: fields.map_err(|_| {
+                LibraryError::Adapter("`fields` must be a list of names".to_owned())
+            })?,
             initial: text(host.call("initial", &[])?),
             has_partitions: functions.iter().any(|name| name == "partition"),
             host,

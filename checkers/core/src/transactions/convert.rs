@@ -35,7 +35,7 @@ pub enum NotTransactions {
     Appends,
     /// The initial value is also written, so that a read of it does not tell its writer.
     #[error(
-        "{0} is taken for the initial value and is also written, so a read of it does not tell its writer; if the registers start empty, add --initial nil"
+        "{0} is taken for the initial value and is also written, so a read of it is ambiguous; if the registers start empty, add --initial nil"
     )]
     WrittenInitial(String),
 }

@@ -74,7 +74,7 @@ impl Misfits {
         missing.map_or(Ok(()), |field| {
             if field.when.is_some() {
                 return refuse(
-                    format!("no event has the field and the text of --field {}", Outside(field)),
+                    format!("no event has the field and the value named by --field {}", Outside(field)),
                     "spell both as the file does, or leave the option out; --explain lists the fields",
                 );
             }

@@ -108,7 +108,7 @@ pub(crate) fn events(
         .map(|client| Key::of(client, true).name);
     let mut invocation = Event::common(line, Kind::Invoke, client.unwrap_or_default(), fields)?;
     let missing = || {
-        fault("expected what the operation did, such as read or write (--field function=PATH names its field, and --function get=0 a number)".to_owned())
+        fault("expected what the operation did, such as read or write (--field function=PATH names its field; if functions are numbers, add options such as --function get=0)".to_owned())
     };
     let function = invocation.function.ok_or_else(missing)?;
     let (start, end) = span(fields).map_err(fault)?;
@@ -185,7 +185,7 @@ pub(crate) fn ending(fields: &Fields, end: Option<Moment>) -> Result<Ending, Str
                 && !is_flag(said) =>
         {
             Err(format!(
-                "expected a status of ok, fail or info, or one that --outcome declares, found {}; if the field {} is no status, give it another role with --field",
+                "expected a status of ok, fail or info, or one that --outcome declares, found {}; if the field {} is not a status, give it another role with --field",
                 Outside(said.to_json()),
                 fields.spelling(Column::Status).unwrap_or_default()
             ))
@@ -203,7 +203,7 @@ pub(crate) fn no_read_values(operations: &Operations) -> Option<Remark> {
     let mut values = reads.filter_map(Operation::answered).peekable();
     (operations.are_records && values.peek().is_some() && values.all(Raw::is_null)).then(|| {
         let text =
-            "no read has found a value; if one is in another field, give --field output=PATH";
+            "no read has found a value; if the values are in another field, give --field output=PATH";
         Remark::new("no_read_values", "assumed", text.to_owned())
     })
 }

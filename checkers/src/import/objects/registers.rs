@@ -310,7 +310,7 @@ impl Registers {
     ) -> Result<(), BadEvent> {
         match (&mut operation.action, recorded.status) {
             (Action::Read(returned), Status::Ok) => {
-                let remedy = "record what each answered read found, null for nothing, or give --outcome missing=FIELD=TEXT, such as get:missing=result=null for a result that is left out";
+                let remedy = "record the value of each completed read, with null for an absent key, or give --outcome missing=FIELD=TEXT; if such reads have no result field, that is get:missing=result=null";
                 let missing = || recorded.bad_response("expected the value that was read", remedy);
                 *returned = Some(self.value(answered.ok_or_else(missing)?));
             }
@@ -374,7 +374,7 @@ impl Registers {
                 "this read returned {}, and only single values were written, so this is not a register but perhaps a set or a list",
                 shown::value(self.names.named(found))
             ),
-            remedy: "if a field of it is the value, give --field output=PATH; for a set, name the function that adds an element \"add\", and see docs/reference/foreign-formats.md for other objects",
+            remedy: "if the value is one field of this result, give --field output=PATH; for a set, name the function that adds an element \"add\", and see docs/reference/foreign-formats.md for other objects",
         })
     }
 

@@ -225,7 +225,7 @@ impl Operations {
         let Some(time) = event.time.filter(|_| self.times.len() == position as usize) else {
             (self.times, self.backwards) = (Vec::new(), None);
             if self.are_records || !self.files.is_empty() {
-                self.fault = Some(Fault { line: event.line, problem: "expected a time in every event, since the order of the lines does not count".to_owned(), remedy: "record one, or name its field with --map" });
+                self.fault = Some(Fault { line: event.line, problem: "expected a time in every event, since records and joined files are ordered by time".to_owned(), remedy: "record the time, or name its field with --map" });
             }
             return;
         };

@@ -51,7 +51,7 @@ impl Versioned {
             .flatten();
         match field.filter(|(_, mode)| mode.is_string() && mode.0 != "\"\"" && !is_false(*mode)) {
             Some((_, mode)) if *self.first_mode.get_or_insert_with(|| value(mode)) != value(mode) => Err(
-                "the field for if-absent has several texts; name the one that means it, as in --field if-absent=mode=add".to_owned(),
+                "the field for if-absent has several values; name the value that requires an absent key, as in --field if-absent=mode=add".to_owned(),
             ),
             _ => Ok(()),
         }

@@ -49,7 +49,7 @@ fn contains(event: &Event<'_>) -> Result<bool, String> {
     // A record may have its result in the place of a value.
     let asked = event.peek(REQUEST, Role::Value).map(|(_, value)| value);
     if asked.is_some_and(|value| !value.is_null() && Some(value) != result) {
-        return Err("here contains takes only a key; for the elements of a set, give --model set and --function add=NAME".to_owned());
+        return Err("in this model, `contains` takes only a key; for the elements of a set, give --model set and --function add=NAME".to_owned());
     }
     // The import has copied the result there.
     event.get(RESPONSE, Role::Value);
@@ -392,7 +392,7 @@ impl Decode for Versioned {
             .peek(RESPONSE, Role::Version)
             .is_some_and(|(path, version)| version.is_object() && !path.is_tag)
         {
-            return Err("the version is an object; first name the number within it with another --field version=PATH, or compare it as a whole with --field etag=PATH".to_owned());
+            return Err("the version is an object; name the number within it with --field version=PATH, before any other path for the version, or compare it as a whole with --field etag=PATH".to_owned());
         }
         let returned = self.version(event, RESPONSE, Role::Version);
         self.demand_condition(event)?;

@@ -38,7 +38,7 @@ pub(super) fn unfit_model(reading: &Reading<'_>) -> Option<String> {
         return None;
     };
     Some(format!(
-        "violated with --model {model} ({violation}), which {why}; confirm it with that option, or give a model of your own"
+        "violated with --model {model} ({violation}), which {why}; this model was guessed, so confirm it with --model {model}, or give a model of your own"
     ))
 }
 
@@ -51,7 +51,7 @@ pub(super) fn unchecked(reading: &Reading<'_>) -> Option<String> {
         && options.known.object.is_none()
         && has(Remark::IGNORED_CONDITIONS)
     {
-        "the conditions of puts were not checked; give --model revisioned for that, or --object register to ignore them"
+        "the conditions of puts were not checked; give --model revisioned to check them, or --object register to ignore them"
     } else if reading.is_violated() {
         return None;
     } else if !reading.is_valid() {
@@ -75,12 +75,12 @@ pub(super) fn unchecked(reading: &Reading<'_>) -> Option<String> {
 fn advice(untested: &Untested) -> String {
     match untested {
         Untested::Unread => "no cas has a condition; name it with --field condition=PATH for a version or --field expected=PATH for a value, or give --function put=NAME".to_owned(),
-        Untested::NoOwners => "operations have neither an owner nor a client, so all count as those of the holder; name one with --field owner=PATH".to_owned(),
+        Untested::NoOwners => "operations have neither an owner nor a client, so all were treated as coming from the lock's holder; name the owner with --field owner=PATH".to_owned(),
         Untested::UnwrittenRejection(finding) => format!(
-            "{finding}; that is a violation, unless it is the store's sign for a rejection (--outcome rejected=PATH=TEXT) or for no value (--absent)"
+            "{finding}; that is a violation, unless the value means a rejection (give --outcome rejected=PATH=TEXT) or an absent key (give --absent VALUE)"
         ),
         Untested::NeverMatch(path) => format!(
-            "all conditions are texts and all versions are numbers, so none could match; record them alike, or confirm that with {}",
+            "all conditions are strings and all versions are numbers, so none could match; record both in the same form, or confirm the field with {}",
             Flag::field(Role::Condition, path)
         ),
     }
