@@ -326,7 +326,7 @@ impl Saved {
         let observed = if let Some(dialect) = file.plan.program.clone().filter(|_| !in_process) {
             let program = program(file).ok_or_else(|| {
                 self.malformed(&format_args!(
-                    "this plan was made for a program that speaks {dialect}: name it with --bin or --program, or its folder in the list of --programs"
+                    "this plan was made for a program that speaks {dialect}: name it with --bin or --program, or add the plan's folder to the --programs file"
                 ))
             })?;
             let subject = ProgramUnderTest::for_replay(program, file)

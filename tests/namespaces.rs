@@ -313,7 +313,7 @@ fn options_of_the_simulated_network_are_refused() {
     let folder = empty_folder("namespaces-options");
     for (options, word) in [
         ("--bin cat --faults loss", "partition, pause"),
-        ("--bin cat --time lockstep", "leave --time out"),
+        ("--bin cat --time lockstep", "leave --time lockstep out"),
         ("--bin cat --latency 5ms", "leave --latency out"),
         ("--bin cat --nodes 17", "16 nodes"),
         ("--store raft", "--store"),

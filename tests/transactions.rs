@@ -120,7 +120,7 @@ fn options_of_transactions_are_refused_elsewhere() {
     for (line, error) in [
         (
             "check --store dotted --claim serializable",
-            "takes no other isolation level",
+            "neither a choice of isolation level",
         ),
         (
             "check --store txn:serializable --claim quorum",

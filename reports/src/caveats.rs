@@ -66,7 +66,7 @@ pub(super) fn weaknesses(checked: &Checked) -> Vec<String> {
         && !coverage.needs_no_messages()
         && checked.outcome() == Outcome::Valid
     {
-        let tip = "--network namespaces reaches their own sockets";
+        let tip = "if they use their own sockets, add --network namespaces";
         caveats.push(format!(
             "the nodes exchanged no message through sibcheck; {tip}"
         ));

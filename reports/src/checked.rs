@@ -275,7 +275,7 @@ impl Checked {
             );
         }
         if gaps.contains(&Gap::BigValues) {
-            return Some("smaller values: --big-values with another number".to_owned());
+            return Some("try smaller values: lower --big-values".to_owned());
         }
         let only_clock =
             |gap: &Gap| matches!(gap, Gap::Faults(_, faults) if *faults == [FaultName::Clock]);
@@ -283,18 +283,20 @@ impl Checked {
             return Some("if the store reads no clock, leave clock out of --faults".to_owned());
         }
         let timers = format!(
-            "if the nodes send messages on timers, those do not run in lockstep, and faults are over before any \
-             fires: --time virtual, or --time real --ops {more}"
+            "in lockstep, faults end before any timer fires, so if \
+             the nodes send messages on timers, use --time virtual, or --time real --ops {more}"
         );
-        let outside = "if the nodes replicate over sockets of their own, add --network namespaces; if over files, check \
-                       what reaches them: --faults pause,crash";
+        let outside = "if the nodes replicate over sockets of their own, add --network namespaces; if they share files, use \
+                       --faults pause,crash";
         Some(match (first, time) {
             (Gap::Messages, Some(Time::Lockstep)) => format!("{outside}; {timers}"),
             (Gap::Messages, _) => outside.to_owned(),
             (_, Some(Time::Lockstep)) => timers,
-            (_, Some(Time::Virtual)) => format!("more runs, or longer ones: --ops {more}"),
-            (_, Some(Time::Real)) => format!("runs that last longer: --ops {more}"),
-            (_, None) => format!("more runs: --runs {}", (self.runs * 20).max(200)),
+            (_, Some(Time::Virtual)) => {
+                format!("raise --runs, or make each run longer with --ops {more}")
+            }
+            (_, Some(Time::Real)) => format!("make each run longer with --ops {more}"),
+            (_, None) => format!("try more runs: --runs {}", (self.runs * 20).max(200)),
         })
     }
 

@@ -186,7 +186,7 @@ impl Reader<'_> {
             };
             let what = || {
                 format!(
-                    "{key} has up to {MAX_ENTRIES} tables, as in [{key}.NAME]; or did you mean {other}?"
+                    "{key} expects up to {MAX_ENTRIES} tables, as in [{key}.NAME]; or did you mean {other}?"
                 )
             };
             let table = value
@@ -240,7 +240,7 @@ impl Reader<'_> {
         if let Some(entry) = table.get_key_value("library") {
             let paths = self.value(entry, |value| match value.as_array() {
                 Some(paths) if paths.len() > MAX_ENTRIES => {
-                    Err(format!("there may be {MAX_ENTRIES} at most"))
+                    Err(format!("the list may have {MAX_ENTRIES} entries at most"))
                 }
                 Some(_) => texts(value),
                 None => Ok(vec![text(value)?]),
@@ -262,7 +262,7 @@ impl Reader<'_> {
         if let Some(entry) = table.get_key_value("dialects") {
             profile.dialects = self.value(entry, |value| match texts(value)? {
                 names if names.len() > MAX_ENTRIES => {
-                    Err(format!("there may be {MAX_ENTRIES} at most"))
+                    Err(format!("the list may have {MAX_ENTRIES} entries at most"))
                 }
                 names => names
                     .iter()

@@ -70,7 +70,7 @@ pub(crate) fn template(command: &str, dialects: &[String], prepared: &[Prepared]
         }
     }
     if exceptions.iter().any(|own| !own.is_empty()) {
-        lines.push("\n# What differs in single dialects.".to_owned());
+        lines.push("\n# Settings that apply to only one dialect.".to_owned());
     }
     for (one, own) in prepared
         .iter()
@@ -194,7 +194,7 @@ fn explanation(rule: &Rule) -> String {
         Guarantee::ReplacedDisks => "add the line replace-disks = true".to_owned(),
     };
     format!(
-        "TODO: {edit} if the store promises that: {}.",
+        "TODO: {edit} if the store promises that. Evidence: {}.",
         rule.evidence
     )
 }

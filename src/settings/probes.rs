@@ -331,9 +331,10 @@ impl Probes {
                 Some(dialect),
             )?;
             let state = if has_registers { "registers" } else { "state" };
-            format!("3, as they share their {state}; for another number: --nodes")
+            format!("3, as they share their {state}; use --nodes N for another number")
         } else {
-            "1, as three exchanged no message, so replication is NOT checked; for that: --nodes 3, or --network namespaces".to_owned()
+            "1, as three exchanged no message, so replication is NOT checked; to check it, add --nodes 3, \
+             or --network namespaces if the nodes use their own sockets".to_owned()
         };
         validate_names(declared, shape.nodes)?;
         prober.set_cluster(program.names.clone(), shape.nodes);
@@ -447,7 +448,8 @@ impl Probes {
         }
         if self.depth == Depth::Fuzz && draft.shape.has_leader() {
             return Ok(Some(
-                "the usual one: more runs give more failovers than more clients do".to_owned(),
+                "the default, since many small runs test more failovers than a few large runs"
+                    .to_owned(),
             ));
         }
         if self

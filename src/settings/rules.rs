@@ -54,17 +54,17 @@ const RULES: &[Rule] = &[
     },
     Rule {
         guarantee: Survives(Crash), is_guess: true, depth: Depth::Check,
-        evidence: "a write survived a clean restart of all nodes, but not each survived a kill",
+        evidence: "a write survived a clean restart of all nodes, but some writes did not survive a kill",
         applies: |case| case.is_persistent(),
     },
     Rule {
         guarantee: Survives(Crash), is_guess: true, depth: Depth::Fuzz,
-        evidence: "nodes with a leader sync files",
+        evidence: "the nodes follow a leader and sync their files",
         applies: |case| case.shape.has_leader() && case.is(Registers) && case.passes(Experiment::SyncsFiles),
     },
     Rule {
         guarantee: Survives(Stop), is_guess: false, depth: Depth::Check,
-        evidence: "writes survived a clean restart right after their acknowledgement, but no kill",
+        evidence: "writes survived a clean restart right after their acknowledgement, but did not survive a kill",
         applies: |case| !case.is_durable() && case.is_persistent() && case.passes(Experiment::Restart),
     },
     Rule {
@@ -74,7 +74,7 @@ const RULES: &[Rule] = &[
     },
     Rule {
         guarantee: Survives(PowerLoss), is_guess: true, depth: Depth::Fuzz,
-        evidence: "nodes with a leader persist their state, which consensus needs synced",
+        evidence: "the nodes follow a leader and persist their state, and consensus is safe only if that state is synced",
         applies: |case| case.shape.has_leader() && case.is_persistent(),
     },
     Rule {
@@ -94,7 +94,7 @@ const RULES: &[Rule] = &[
     },
     Rule {
         guarantee: Survives(Clock), is_guess: false, depth: Depth::Check,
-        evidence: "a node of a store of siblings read its clock during a write",
+        evidence: "the store keeps siblings, and a node read its clock during a write",
         applies: |case| case.is(Siblings) && case.passes(Experiment::ReadsClock),
     },
     Rule {
@@ -104,12 +104,12 @@ const RULES: &[Rule] = &[
     },
     Rule {
         guarantee: Survives(Duplicate), is_guess: false, depth: Depth::Fuzz,
-        evidence: "any network but Maelstrom's has it",
+        evidence: "real networks lose and duplicate messages, and this dialect is not a Maelstrom workload",
         applies: |case| !case.dialect.is_maelstrom_workload(),
     },
     Rule {
         guarantee: Survives(Loss), is_guess: false, depth: Depth::Fuzz,
-        evidence: "any network but Maelstrom's has it",
+        evidence: "real networks lose and duplicate messages, and this dialect is not a Maelstrom workload",
         applies: |case| !case.dialect.is_maelstrom_workload(),
     },
     Rule {
@@ -119,23 +119,23 @@ const RULES: &[Rule] = &[
     },
     Rule {
         guarantee: ReplacedDisks, is_guess: true, depth: Depth::Fuzz,
-        evidence: "nodes of a persistent store of siblings can join",
+        evidence: "the store persists siblings, and new nodes can join",
         applies: |case| case.is(Siblings) && case.is_persistent() && case.passes(Experiment::Join),
     },
     Rule {
         guarantee: ReplacedDisks, is_guess: true, depth: Depth::Fuzz,
-        evidence: "nodes with a leader can join, and a write survived the loss of each disk in turn",
+        evidence: "the nodes follow a leader, new nodes can join, and a write survived the loss of each disk in turn",
         applies: |case| case.shape.has_leader() && case.shape.nodes > 2 && case.is_persistent()
             && case.passes(Experiment::Join) && case.passes(Experiment::DiskLosses),
     },
     Rule {
         guarantee: Quorum, is_guess: true, depth: Depth::Check,
-        evidence: "it held without faults and in a partition",
+        evidence: "reads saw all acknowledged writes, both without faults and in a partition",
         applies: |case| case.passes(Experiment::Quorum) && case.passes(Experiment::QuorumInPartition),
     },
     Rule {
         guarantee: Quorum, is_guess: true, depth: Depth::Fuzz,
-        evidence: "it held without faults, though not in a partition",
+        evidence: "reads saw all acknowledged writes without faults, though not in a partition",
         applies: |case| case.passes(Experiment::Quorum),
     },
 ];
@@ -235,11 +235,13 @@ mod tests {
             )
         };
         let table = format!("--- |\n{}\n", RULES.iter().map(row).collect::<String>());
-        let manual =
-            std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/guide/fuzz.md"));
+        let manual = std::fs::read_to_string(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/docs/reference/search.md"
+        ));
         assert!(
             manual.unwrap().contains(&table),
-            "docs/guide/fuzz.md should have:\n{table}"
+            "docs/reference/search.md should have:\n{table}"
         );
     }
 }

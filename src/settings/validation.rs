@@ -38,7 +38,7 @@ pub(super) fn validate(options: &Options, shape: &Shape) -> Result<(), SettingsE
     );
     refuse!(
         options.schedule.steady_for.is_some() && options.faults == Some(WantedFaults::All),
-        "--steady-for has no faults but partition and reorder; leave all out of --faults"
+        "--steady-for supports only the faults partition and reorder; replace --faults all with --faults partition,reorder"
     );
     for fault in options.named_faults() {
         validate_fault(*fault, options, shape)?;
@@ -65,11 +65,11 @@ fn validate_fault(fault: FaultName, options: &Options, shape: &Shape) -> Result<
     );
     refuse!(
         options.schedule.steady_for.is_some() && !fault.is_harmless(),
-        "--steady-for has no faults but partition and reorder; leave {name} out of --faults"
+        "--steady-for supports only the faults partition and reorder; leave {name} out of --faults"
     );
     refuse!(
         !options.supports(fault),
-        "--network namespaces needs --time virtual for the fault {name}; in real time it has partition, pause, stop, crash, \
+        "--network namespaces needs --time virtual for the fault {name}; real time supports only partition, pause, stop, crash, \
          disk-loss, old-disk, leave and client-loss"
     );
     let Some(store) = shape.store else {
@@ -81,7 +81,7 @@ fn validate_fault(fault: FaultName, options: &Options, shape: &Shape) -> Result<
     );
     refuse!(
         fault.is_of_programs(),
-        "--faults {name} is for programs (--bin): a reference store loses what it has not synced in every crash; name crash \
+        "--faults {name} is for programs (--bin): a reference store loses what it has not synced in every crash; use --faults crash \
          instead"
     );
     refuse!(
@@ -91,7 +91,7 @@ fn validate_fault(fault: FaultName, options: &Options, shape: &Shape) -> Result<
     refuse!(
         fault == FaultName::OldDisk && !store.notices_old_disks(),
         "--faults old-disk: a node of this store cannot notice an old copy of its disk, which lacks votes and entries on \
-         which others rely; name disk-loss instead"
+         which others rely; use --faults disk-loss instead"
     );
     refuse!(
         fault.loses_disks() && store.spare_disks(shape.nodes) == 0,
@@ -103,7 +103,7 @@ fn validate_fault(fault: FaultName, options: &Options, shape: &Shape) -> Result<
 
 fn validate_namespaces(options: &Options, shape: &Shape) -> Result<(), SettingsError> {
     for (flag, is_given) in [
-        ("--time", options.time() == Some(Time::Lockstep)),
+        ("--time lockstep", options.time() == Some(Time::Lockstep)),
         ("--period", shape.period.is_some()),
         ("--bursts", options.bursts),
         ("--steady-for", options.schedule.steady_for.is_some()),
@@ -111,12 +111,12 @@ fn validate_namespaces(options: &Options, shape: &Shape) -> Result<(), SettingsE
     ] {
         refuse!(
             is_given,
-            "--network namespaces has its own plans, in real or virtual time; leave {flag} out"
+            "{flag} cannot be combined with --network namespaces; leave {flag} out"
         );
     }
     refuse!(
         shape.conditions.latency.is_some() && options.time() != Some(Time::Virtual),
-        "--network namespaces has real latencies in real time; add --time virtual, or leave --latency out"
+        "--network namespaces cannot set latencies in real time; add --time virtual, or leave --latency out"
     );
     let (ports, nodes) = (
         options
@@ -127,7 +127,7 @@ fn validate_namespaces(options: &Options, shape: &Shape) -> Result<(), SettingsE
     );
     refuse!(
         !ports.is_multiple_of(nodes as usize),
-        "--localhost-ports has {ports} ports for {nodes} nodes; give each node as many, or correct --nodes"
+        "--localhost-ports has {ports} ports for {nodes} nodes; list the same number of ports for each node, or correct --nodes"
     );
     let max = Namespaces::MAX_NODES;
     refuse!(
@@ -162,7 +162,7 @@ fn validate_store(store: StoreName, options: &Options, shape: &Shape) -> Result<
     refuse!(
         matches!(options.claim, Some(Claimed::Level(level)) if !is_its_own(level))
             || options.max_txn_length.is_some(),
-        "the store {store} takes no other isolation level and no --max-txn-length; raft:2pc and those named txn:… do"
+        "the store {store} supports neither a choice of isolation level nor --max-txn-length; use --store raft:2pc or a store named txn:…"
     );
     Ok(())
 }

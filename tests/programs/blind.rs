@@ -248,7 +248,7 @@ fn a_raft_that_syncs_its_votes_but_not_its_log_is_crashed() {
             "lost-log",
             &node,
             options,
-            &["nodes with a leader sync files"],
+            &["the nodes follow a leader and sync their files"],
         );
     }
 }

@@ -126,7 +126,10 @@ fn where_power_cannot_be_lost_that_is_said() {
     let store = ["check", "--store", "dotted", "--faults", "power-loss"];
     let said = Said::by(&mut sibcheck(&folder, &store));
     assert_eq!(said.code, Some(2), "{said:?}");
-    assert!(said.stderr.contains("name crash instead"), "{said:?}");
+    assert!(
+        said.stderr.contains("use --faults crash instead"),
+        "{said:?}"
+    );
     if !have("python3") {
         return;
     }

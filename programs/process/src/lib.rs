@@ -206,7 +206,7 @@ pub enum ExternalError {
     },
     /// The program is dead.
     #[error(
-        "node {name} died ({}); run the same line by hand{}",
+        "node {name} died ({}); a node or shim must not exit until its stdin closes{}",
         format_status(*status), format_stderr_tail(last_words)
     )]
     Died {

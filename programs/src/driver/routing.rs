@@ -268,7 +268,7 @@ impl<W: Workload> External<'_, W> {
                 (frame.number, &frame.text),
                 "refuses its init",
                 "an init_ok",
-                "accept any node_id and node_ids; if names are hard-coded, see --node-names",
+                "accept any node_id and node_ids; if names are hard-coded, list them in --node-names",
             );
         }
         if std::mem::replace(&mut self.members[node as usize].initialised, true) {

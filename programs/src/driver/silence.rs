@@ -101,13 +101,13 @@ impl Silence {
             ),
             SilenceCause::Buffered(count) => (
                 format!("{what}, but {count} lines came when its input ended: stdout is block-buffered"),
-                "flush stdout after each line: flush=True or `python3 -u`, fflush, setvbuf, `stdbuf -oL`; if it does, \
-                 the code that writes the response is blocked waiting for input"
+                "flush stdout after each line: flush=True or `python3 -u`, fflush, setvbuf, `stdbuf -oL`; if the program already \
+                 flushes, the code that writes the response is blocked waiting for input"
                     .to_owned(),
             ),
             SilenceCause::Polling => (
                 format!("{what} while it was busy-polling, but it responded when its input ended"),
-                "flush stdout after each line; if it does, virtual time has slowed its loop down: use --time real"
+                "flush stdout after each line; if the program already flushes, virtual time has slowed its loop down: use --time real"
                     .to_owned(),
             ),
             _ if self.listeners.is_some() => (

@@ -148,7 +148,7 @@ impl<W: Workload> External<'_, W> {
             {
                 let what =
                     format!("a peer cannot reach it at {address}, since it listens on {listener}");
-                self.fail(FailureKind::Start, node, &what, "let it listen on 0.0.0.0, or let peers use localhost and give --localhost-ports");
+                self.fail(FailureKind::Start, node, &what, "let it listen on 0.0.0.0, or address peers as localhost and list their ports in --localhost-ports");
             }
         }
     }

@@ -345,7 +345,7 @@ pub(super) fn notes_on_time(program: &ProgramFigures) -> Vec<String> {
     if !program.leaks.calls.is_empty() {
         let calls: Vec<&str> = program.leaks.calls.iter().copied().collect();
         notes.push(format!(
-            "not virtualized: {}; runs may not repeat",
+            "not virtualized: {}; runs may not repeat. If the program relies on this for its timing, use --time real",
             calls.join(", ")
         ));
     }

@@ -207,8 +207,8 @@ pub(super) fn write_unknown(out: &mut String, judged: &dyn AnyJudged, width: usi
     // A history may have thousands of keys, for each of which the same is lacking.
     for unknown in all.iter().take(MOST_UNKNOWN) {
         let more = match unknown.reason {
-            Reason::Steps { .. } => "; --budget-steps allows more",
-            Reason::Memory { .. } => "; --budget-bytes allows more",
+            Reason::Steps { .. } => "; raise --budget-steps",
+            Reason::Memory { .. } => "; raise --budget-bytes",
             _ => "",
         };
         let line = format!("not tested: {}{more}", judged.why(unknown));

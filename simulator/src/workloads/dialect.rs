@@ -54,7 +54,7 @@ impl fmt::Display for Dialect {
 /// The name of a dialect is not known.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "there is no dialect {0:?}; the dialects are {known} and those that a file describes: give its path, as in ./mine.toml",
+    "there is no dialect {0:?}; the dialects are {known}; for a dialect file, give its path, as in ./mine.toml",
     known = Dialect::all().iter().map(Dialect::name).collect::<Vec<_>>().join(", ")
 )]
 pub struct UnknownDialect(String);

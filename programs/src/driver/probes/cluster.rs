@@ -543,7 +543,7 @@ impl Cluster {
                     FailureKind::Output,
                     self.names[node].as_str(),
                     &format!("it refuses its init: {}", deviations::excerpt(&refusal)),
-                    "accept any node_id and node_ids; if names are hard-coded, see --node-names",
+                    "accept any node_id and node_ids; if names are hard-coded, list them in --node-names",
                 )));
             }
             self.members[node].initialised =

@@ -67,8 +67,8 @@ impl Refusals {
             node,
             "it does not respond to the read request of any known dialect",
             &format!(
-                "give --dialect NAME if it speaks one of them anyway, or describe its own in a \
-                 file (docs/reference/dialect-files.md) and give --dialect FILE. Probe results:\n{}",
+                "give --dialect NAME if it does speak a built-in dialect, or describe its messages in a file \
+                 (docs/reference/dialect-files.md) and give --dialect FILE. Probe results:\n{}",
                 lines.join("\n")
             ),
         )
