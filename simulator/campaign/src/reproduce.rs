@@ -34,6 +34,9 @@ const SERVER_TIME: Duration = Duration::from_secs(30);
 /// The same in virtual time, where further tries keep helping.
 const VIRTUAL_SERVER_TIME: Duration = Duration::from_mins(1);
 
+/// A plan of up to this many operations is easy to read, so the report does not suggest shrinking it for longer.
+const MAX_READABLE_OPERATIONS: usize = 10;
+
 /// The results of replaying a failing plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Repeats {
@@ -145,6 +148,7 @@ pub fn reproduce_and_shrink<S: Subject>(
         finding,
         failures: Vec::new(),
         error: None,
+        needs_more_time: false,
     };
     if S::IS_DETERMINISTIC {
         let (shrunk, _) = reproducer.shrink((plan, observed), shrink_for, progress);
@@ -152,6 +156,7 @@ pub fn reproduce_and_shrink<S: Subject>(
         return Reproduction {
             smallest: smallest.map(|observed| (shrunk.plan, observed)),
             tries: shrunk.tries,
+            notes: reproducer.notes(),
             ..Reproduction::default()
         };
     }
@@ -238,6 +243,8 @@ struct Reproducer<'a, S> {
     failures: Vec<NodeFailure>,
     /// The error that ended the search, if any.
     error: Option<RunError>,
+    /// Whether shrinking reached its time limit while the plan was still large.
+    needs_more_time: bool,
 }
 
 impl<S: Subject> Reproducer<'_, S> {
@@ -282,13 +289,15 @@ impl<S: Subject> Reproducer<'_, S> {
         None
     }
 
-    /// Formats the other failures as notes for the report.
+    /// Formats the other failures, and advice on shrinking, as notes for the report.
     fn notes(self) -> Vec<String> {
         let failures = self.failures.into_iter();
         let failures = failures.map(|failure| format!("in a repeat, {failure}"));
         let error = self.error.filter(|error| *error != RunError::Interrupted);
         let error = error.map(|error| format!("in a repeat: {error}"));
-        failures.chain(error).collect()
+        let advice = "shrinking ran out of time; for a smaller plan, raise --shrink-for";
+        let advice = self.needs_more_time.then(|| advice.to_owned());
+        failures.chain(error).chain(advice).collect()
     }
 
     /// Runs a plan several times, but starts no run after `limit`. Returns a run that reproduces the finding, if there was
@@ -332,7 +341,7 @@ impl<S: Subject> Reproducer<'_, S> {
     /// Shrinks a plan as long as the finding occurs. Returns the final result, and the smallest plan that reproduced
     /// the finding, with its run.
     fn shrink(
-        &self,
+        &mut self,
         (plan, first): (&Plan, &Observed),
         shrink_for: Option<Duration>,
         progress: &mut dyn FnMut(u64, usize),
@@ -345,7 +354,7 @@ impl<S: Subject> Reproducer<'_, S> {
         } = *self;
         let mut limit = ShrinkLimit::begin(shrink_for, finding.is_worth_many_runs());
         let first = finding.shrink_hints(plan, first).unwrap_or_default();
-        let found = shrink(
+        let (shrunk, smallest) = shrink(
             subject,
             finding,
             plan.clone(),
@@ -358,8 +367,11 @@ impl<S: Subject> Reproducer<'_, S> {
                 proceed
             },
         );
+        let is_past_deadline = interrupt.is_raised() && interrupt.signal().is_none();
+        self.needs_more_time = (is_past_deadline || limit.has_expired(shrunk.tries))
+            && shrunk.plan.operations() > MAX_READABLE_OPERATIONS;
         subject.end_of_shrinking();
-        found
+        (shrunk, smallest)
     }
 }
 

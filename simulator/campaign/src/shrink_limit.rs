@@ -42,16 +42,21 @@ impl ShrinkLimit {
 
     /// Whether to continue after `tries` attempts, when the smallest failing plan has `smallest` operations.
     pub fn go_on(&mut self, tries: u64, smallest: usize) -> bool {
-        let limit = match self.custom_limit {
-            Some(custom_limit) => custom_limit,
-            None if self.is_violation && tries < MIN_SHRINK_ATTEMPTS => MAX_SHRINK_TIME,
-            None => DEFAULT_SHRINK_TIME,
-        };
         if smallest < self.best.0 {
             self.best = (smallest, tries);
         }
         // A plan with a single operation is small enough.
         let is_stalled = smallest <= 1 || tries > self.best.1 + MAX_STALLED_ATTEMPTS;
-        self.watch.elapsed() < limit && (self.is_violation || !is_stalled)
+        !self.has_expired(tries) && (self.is_violation || !is_stalled)
+    }
+
+    /// Whether the time limit that applies after `tries` attempts has passed.
+    pub(super) fn has_expired(&self, tries: u64) -> bool {
+        let limit = match self.custom_limit {
+            Some(custom_limit) => custom_limit,
+            None if self.is_violation && tries < MIN_SHRINK_ATTEMPTS => MAX_SHRINK_TIME,
+            None => DEFAULT_SHRINK_TIME,
+        };
+        self.watch.elapsed() >= limit
     }
 }
