@@ -22,7 +22,8 @@ pub(crate) const COVERING_RUNS: u64 = 20;
 /// The number of runs in a default check.
 pub(crate) const DEFAULT_RUNS: u64 = 2_000;
 
-/// So many runs come before the large scripts that are left to chance, since each may take a slow library seconds.
+/// Only after this many runs are some random scripts wide or long, since each may take a slow library seconds. From then
+/// on, programs are also [sparse](Program::is_sparse).
 const SMALL_RUNS: u64 = 200;
 
 /// Returns a number below its argument.

@@ -41,6 +41,7 @@ impl<W: Workload> External<'_, W> {
             }
             let timeout = self.program.patience;
             let is_responsive = self.members[node as usize].unanswered < MAX_UNANSWERED;
+            // Real time is costly, so the wait is much shorter if no earlier wait has produced a response.
             let timeout = match (self.tolerated.waiting_is_useless(), is_responsive) {
                 (true, _) => timeout / 100,
                 (false, true) => timeout,

@@ -6,7 +6,7 @@ use sibcheck_base::stopwatch::Stopwatch;
 
 use super::MAX_SHRINK_TIME;
 
-/// The deadline for all runs, from the start of a check.
+/// The deadline for runs beyond the minimum, from the start of a check. The time of probes is included.
 const RUNS_DEADLINE: Duration = Duration::from_secs(45);
 
 /// The deadline for shrinking, from the start of a check. The smallest plan is replayed afterwards.

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-/// The largest factor by which time limits are extended.
+/// The largest factor by which time limits are extended on a busy machine. Runs in real time get no extension.
 const MAX_SLOWDOWN: f64 = 3.0;
 
 /// CPU time in clock ticks.

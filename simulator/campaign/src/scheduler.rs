@@ -29,6 +29,7 @@ enum Scenario {
 }
 
 /// Scenarios that take turns. Their number is coprime to those of the generator's strata and variants.
+/// A scenario that is listed several times gets a larger share of the plans.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Scheduler([Scenario; 7]);
 

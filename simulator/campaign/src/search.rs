@@ -28,6 +28,7 @@ const POOL_SIZE: usize = 512;
 const CONTESTANTS: usize = 6;
 
 /// Only new plans are run until this many were. Until then the counts do not show which behaviours are rare.
+/// Afterwards, `--mutate` applies to a quarter of the runs.
 const WARM_UP_RUNS: u64 = 256;
 
 /// The fewest plans that are drawn ahead of the evaluation.

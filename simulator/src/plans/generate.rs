@@ -164,6 +164,7 @@ fn add_faults<W: Workload>(
             (None, latency) => latency,
         };
     }
+    // Heartbeats are reordered in every plan of the fault level "reordering", and in some plans of later levels.
     if let Some(period) = shape.period
         && shape.store.is_none()
         && shape.has_leader()

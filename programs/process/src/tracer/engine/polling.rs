@@ -8,13 +8,14 @@ use sibcheck_base::node_clock::{NodeClock, Run};
 
 use super::{waits::Wait, x86_64 as syscalls};
 
-/// After this many polls with `select` and its like, a thread is busy-polling.
+/// After this many polls with `select` and its like, a thread is busy-polling. A poll is a call with a zero timeout.
+/// A long sleep resets the count.
 const MAX_SELECTS: u32 = 200;
 
 /// This many polls of an event loop in a row take no time.
 const FREE_EVENT_POLLS: u32 = 5_000;
 
-/// Of the following ones, one in so many blocks for so many nanoseconds.
+/// Of the following polls, one in [`EVENT_POLLS_PER_PAUSE`] blocks for [`PAUSE`] nanoseconds.
 const EVENT_POLLS_PER_PAUSE: u32 = 1_000;
 const PAUSE: Run = 1_000_000;
 

@@ -61,7 +61,7 @@ impl Preemptions {
         self.has_begun
     }
 
-    /// Allows no further one.
+    /// Allows no further preemption. A node gets none once a thread has spun while another was preempted.
     pub(super) const fn end(&mut self) {
         self.has_ended = true;
     }
