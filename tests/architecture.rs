@@ -571,3 +571,30 @@ fn what_has_a_name_is_documented() {
         );
     }
 }
+
+#[test]
+fn every_published_crate_has_the_licenses() {
+    let mut folders = vec![root().to_owned()];
+    let mut published = 0;
+    while let Some(folder) = folders.pop() {
+        let Ok(manifest) = fs::read_to_string(folder.join("Cargo.toml")) else {
+            continue;
+        };
+        folders.extend(
+            fs::read_dir(&folder)
+                .unwrap()
+                .map(|entry| entry.unwrap().path()),
+        );
+        if !manifest.contains("publish = false") {
+            published += 1;
+            for license in ["LICENSE-MIT", "LICENSE-APACHE"] {
+                assert!(
+                    folder.join(license).is_file(),
+                    "{} lacks {license}",
+                    folder.display()
+                );
+            }
+        }
+    }
+    assert!(published >= 18, "{published}");
+}
