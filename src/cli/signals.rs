@@ -3,9 +3,13 @@
 use std::{
     sync::{Arc, Mutex, PoisonError, atomic::AtomicBool},
     thread,
+    time::Duration,
 };
 
-use sibcheck_base::interrupt::{EndSignal, Interrupt};
+use sibcheck_base::{
+    interrupt::{EndSignal, Interrupt},
+    stopwatch::Stopwatch,
+};
 use signal_hook::{
     consts::{SIGABRT, SIGINT, SIGTERM},
     flag,
@@ -13,6 +17,9 @@ use signal_hook::{
 };
 
 use super::{Exit, Failure, output};
+
+/// A SIGTERM that follows the first signal this soon is a copy of it: `timeout` signals both a process and its group.
+const DUPLICATE_WINDOW: Duration = Duration::from_secs(1);
 
 /// The signal handler. The first signal raises the interrupt, so that findings so far are reported. The
 /// second ends this process immediately, with a last message.
@@ -54,14 +61,17 @@ pub(super) fn listen() -> Result<Listening, Failure> {
     };
     let here = listening.clone();
     let listener = move || {
+        let mut since_first: Option<Stopwatch> = None;
         for number in signals.forever() {
             let signal = if number == SIGTERM {
                 EndSignal::Terminate
             } else {
                 EndSignal::Interrupt
             };
-            if here.interrupt.is_raised() {
-                here.end_at_once(signal);
+            match since_first {
+                Some(watch) if number == SIGTERM && watch.elapsed() < DUPLICATE_WINDOW => continue,
+                Some(_) => here.end_at_once(signal),
+                None => since_first = Some(Stopwatch::start()),
             }
             here.interrupt.raise(signal);
             let name = signal.name();

@@ -27,6 +27,8 @@ use std::{
         Mutex, PoisonError,
         atomic::{AtomicU64, Ordering},
     },
+    thread,
+    time::Duration,
 };
 
 use sibcheck_base::{
@@ -49,6 +51,9 @@ use sibcheck_simulator::{
 use crate::driver::{
     BadNames, Deviation, External, FailureKind, NodeFailure, NodeNames, Program, Tolerated,
 };
+
+/// How much later than a node this process may get the signal that ends their job.
+const MAX_SIGNAL_DELAY: Duration = Duration::from_millis(100);
 
 /// A program under test and the observations from its runs.
 #[derive(Debug)]
@@ -419,7 +424,12 @@ impl ProgramUnderTest {
             .as_ref()
             .is_some_and(|failure| failure.kind() == FailureKind::BusyMachine);
         let failure = failure.filter(|_| !recorded.run.machine_was_busy);
-        let kind = failure.as_ref().map(NodeFailure::kind);
+        let kind = match failure.as_ref().map(NodeFailure::kind) {
+            Some(FailureKind::Death) if self.is_job_ending(purpose) => {
+                Some(FailureKind::Interrupted)
+            }
+            kind => kind,
+        };
         // The trace needs the names of the history.
         let names = (
             recorded.history.clients.clone(),
@@ -467,6 +477,15 @@ impl ProgramUnderTest {
                 }
             }),
         })
+    }
+
+    /// Whether a signal is ending this process. Slurm and systemd signal the nodes too, whose deaths are then no findings.
+    fn is_job_ending(&self, purpose: Purpose) -> bool {
+        // Shrinking a death repeats it many times, and cannot make a new finding.
+        if purpose == Purpose::Search {
+            thread::sleep(MAX_SIGNAL_DELAY);
+        }
+        self.program.interrupt.signal().is_some()
     }
 }
 
