@@ -49,7 +49,16 @@ pub(super) fn merge(
         ));
         exit = Exit::Inconclusive;
     }
-    for (_, report) in reports {
+    for ((path, report), job) in reports.iter().zip(jobs) {
+        if let Some(job) = job
+            && report["interrupted"] == true
+        {
+            output::tell(&format!(
+                "warning: shard {} was interrupted; {} has its results so far",
+                job.shard,
+                outside::path(path)
+            ));
+        }
         let code = report["exit_code"]
             .as_u64()
             .and_then(|code| u8::try_from(code).ok());
