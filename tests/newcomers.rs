@@ -45,3 +45,49 @@ fn a_conflict_names_only_the_flags_that_were_given() {
         assert!(!said.stderr.contains("--dialect"), "{said:?}");
     }
 }
+
+#[test]
+fn the_short_help_of_every_command_fits_one_screen() {
+    let folder = empty_folder("newcomers-help");
+    // There is a page for each command.
+    run_line(&folder, "man .").expect(0, &[]);
+    let pages: Vec<_> = fs::read_dir(&folder)
+        .unwrap()
+        .map(|page| page.unwrap().path())
+        .collect();
+    assert!(pages.len() > 20);
+    for page in pages {
+        let words = page
+            .file_stem()
+            .unwrap()
+            .to_str()
+            .unwrap()
+            .splitn(3, '-')
+            .skip(1);
+        let said = Said::by(
+            crate::support::installed()
+                .args(words)
+                .arg("-h")
+                .env("COLUMNS", "80"),
+        );
+        let help = said.expect(0, &["Usage: sibcheck"]).stdout;
+        assert!(
+            help.lines().count() <= 24 && help.lines().all(|line| line.chars().count() <= 80),
+            "{help}"
+        );
+    }
+}
+
+#[test]
+fn more_time_for_shrinking_is_suggested_only_if_it_ran_out() {
+    let folder = empty_folder("newcomers-shrinking");
+    for (limit, is_suggested) in [("1ns", true), ("0s", false), ("10m", false)] {
+        let line = format!("check --store faulty:last-writer-wins --seed 1 --shrink-for {limit}");
+        let report = run_line(&folder, &line).expect(1, &[]).unwrapped();
+        assert_eq!(
+            report.contains("raise --shrink-for"),
+            is_suggested,
+            "{limit}: {report}"
+        );
+    }
+}

@@ -106,7 +106,7 @@ impl FaultName {
         match self {
             Self::Clock => Some("clocks can be wrong"),
             Self::PowerLoss => Some("power can be lost"),
-            Self::ServiceLoss => Some("a node can notice that a service is silent"),
+            Self::ServiceLoss => Some("messages to a service can be lost"),
             _ => None,
         }
     }

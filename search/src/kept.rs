@@ -174,6 +174,6 @@ pub struct KeptResult {
     pub path: String,
     /// How it has ended: `passed`, `violated`, `failed`, `known`, `fixed`, `stale` or `inconclusive`.
     pub state: KeptState,
-    /// That in words; empty if it passed.
+    /// A description of the outcome; empty if the case passed.
     pub detail: String,
 }

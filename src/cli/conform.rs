@@ -40,12 +40,12 @@ use super::{
 /// Run a few fixed cases against a program, as a smoke test
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Without files it sends a few requests that every store of the dialect must handle correctly, one
-process at a time, and checks the responses as check does. The dialect is detected unless given. Where
-a built-in dialect has published samples, differences from them are notes: details such as msg_ids are
-not required, unless --strict is given.
-A case in a file is text; see corpora/conformance/. Lines are compared as JSON, in their order for each
-destination; output beyond them is allowed, and every field counts.
+Without files, conform sends a few requests that every store of the dialect must handle, and checks \
+the responses. If a built-in dialect has published sample messages, differences from them are only \
+noted, unless you give --strict.
+
+A case in a file lists input lines and the expected output; see corpora/conformance/. Lines are \
+compared as JSON, in order for each destination. Every field must match. Further output is allowed.
 
 Examples:
   sibcheck conform --bin 'python3 node.py'

@@ -33,8 +33,8 @@ fn after_help() -> String {
         names.join(", ")
     };
     let about = format!(
-        "The nodes are the reference store's own, in the simulation in which it is checked: time is virtual, \
-         and the same commands always give the same answers.\n\n\
+        "The demo runs the reference store in the simulator. Time is virtual, \
+         so the same commands always give the same results.\n\n\
          --interactive takes {} and help. With --store raft it takes {} and help, \
          and after the command transactions {}. If \
          standard input is not a terminal, commands are read from it, and an invalid one makes the exit code 2.",

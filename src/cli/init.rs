@@ -18,7 +18,7 @@ use crate::{
     settings::{Depth, Options, Prepared, Profile, SettingsError, TimeMode},
 };
 
-/// Declare a program in sibcheck.toml, or start a library's adapter
+/// Write sibcheck.toml for a program, or an adapter or shim to edit
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("program").multiple(true))]
 #[command(after_help = "Example: sibcheck init --bin 'python3 node.py' --nodes 3")]
@@ -27,15 +27,15 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "COMMAND", required_unless_present_any = ["library", "shim"])]
     bin: Option<String>,
 
-    /// Write this adapter for a library instead: .py, .mjs, .go, .java or .rs
+    /// Write a template of a library's adapter into this file: .py, .mjs, .go, .java or .rs
     #[arg(long, value_name = "FILE", value_parser = adapter_file)]
     library: Option<PathBuf>,
 
-    /// Its model: clock, process-clock, siblings, counter, set, map, list, text, opaque
+    /// The adapter's data type: clock, process-clock, siblings, counter, set, map, list, text, opaque
     #[arg(long, default_value = "clock", conflicts_with = "bin")]
     model: Model,
 
-    /// Write this shim (.py) and a dialect for an HTTP store instead
+    /// Write a template of a shim for an HTTP server into this file (.py), together with a dialect file
     #[arg(long, value_name = "FILE", value_parser = super::format::file, conflicts_with_all = ["bin", "library", "model", "profile"])]
     shim: Option<PathBuf>,
 

@@ -41,7 +41,7 @@ const DOES_NOT_FAIL: &str =
 /// A case is called unreliable if fewer of its runs fail, apart from repeats of its plan.
 const MIN_FAILURES: u32 = 3;
 
-/// Keep a failure as a regression test, which check, fuzz and replay run
+/// Keep a failure as a regression test for check, fuzz and replay
 #[derive(Debug, Args)]
 #[command(after_help = "Example: sibcheck keep sibcheck-results/program-seed-7 --name lost-gossip")]
 pub(super) struct Arguments {
@@ -52,15 +52,15 @@ pub(super) struct Arguments {
     #[arg(long)]
     name: Option<String>,
 
-    /// Expect it to fail: it is listed, and fails a run only once it passes. Exceptions of the same type and place are
-    /// excused, too
+    /// Mark the case as a known bug. It no longer fails a run, until it starts to pass. For a library, this also excuses other
+    /// exceptions of the same type from the same line
     #[arg(long)]
     known: bool,
 
     #[command(flatten)]
     selection: Selection,
 
-    /// The adapter that the finding is about; its scripts are kept in a folder beside it
+    /// The adapter that the finding is about; the cases of clock.py are kept in clock.scripts/
     #[arg(long, value_name = "FILE")]
     library: Option<PathBuf>,
 }
@@ -110,7 +110,7 @@ pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
     }
     if files.len() > 1 && (arguments.name.is_some() || arguments.known) {
         return Err(Failure::usage(format!(
-            "{place} holds {} findings; give the folder of one for --name or --known",
+            "{place} holds {} findings; --name and --known need the folder of a single finding",
             files.len()
         )));
     }

@@ -10,17 +10,11 @@ fn list<'n>(names: impl IntoIterator<Item = &'n str>) -> String {
     names.into_iter().collect::<Vec<_>>().join(", ")
 }
 
-/// The help text of `--claim`: `what` describes the claim's purpose, and `usual` the default.
-pub(super) fn claims(what: &str, usual: &str) -> String {
-    let claims = list(Claim::ALL.iter().map(|claim| claim.name()));
-    format!("{what}: one of {claims} [default: {usual}]")
-}
-
-/// The help text of `--claim` where it also takes isolation levels.
-pub(super) fn claims_and_levels(what: &str, usual: &str) -> String {
+/// The help text of `--claim`, with the description of its default.
+pub(super) fn claims(default: &str) -> String {
     format!(
-        "{}. For transactions: one of {} [default: find the strongest]",
-        claims(what, usual),
+        "The consistency model to check: {}.\n\nFor transactions, an isolation level: {}.\n\n{default}",
+        list(Claim::ALL.iter().map(|claim| claim.name())),
         Claimed::levels()
     )
 }
@@ -52,9 +46,10 @@ pub(super) fn faults() -> String {
         list(kinds.map(FaultName::name))
     };
     format!(
-        "Faults to inject, separated by commas, or none. The usual ones are {}. Further ones are {}. For a store, `all` is \
-         every fault that it tolerates. For a program, it is the usual ones but client-loss, and check adds them one at a \
-         time [default: all for a store; for a program reorder, partition and those that it is seen to survive]",
+        "The faults to inject, separated by commas, or `none`, or `all`.\n\nCommon faults: {}.\nOther faults: {}.\n\n\
+         For a built-in store, `all` is the default, and means every fault that the store tolerates. For a program, `all` \
+         means the common faults except client-loss. A program's default is reorder, partition, and the faults that probes \
+         show it is built for.",
         names(false),
         names(true)
     )

@@ -105,7 +105,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "FAULTS", value_delimiter = ',', value_parser = ["partition"])]
     nemesis: Vec<String>,
 
-    /// The mean time between the start of a partition and its end, and from there to the next
+    /// The mean length of a partition, and of the time between two partitions
     #[arg(long, value_name = "SECONDS", default_value_t = 10.0, value_parser = between(0.01, 1_200.0))]
     nemesis_interval: f64,
 

@@ -33,7 +33,9 @@ mod run_folder;
 mod runs;
 mod selection;
 mod session;
+mod shard;
 mod shim_files;
+mod short_help;
 mod shrinking;
 mod signals;
 mod stores;
@@ -55,21 +57,23 @@ use format::{GivenFormat, tell_failure};
 
 pub use sibcheck_reports::exit::{Exit, Failure};
 
-/// Checks replicated stores: siblings, clocks, sessions, linearizability, transactions, sets, counters, queues and logs.
+/// Checks whether a replicated store, a clock or a CRDT keeps its promises.
 #[derive(Debug, Parser)]
 #[command(version, propagate_version = true, max_term_width = 100)]
 #[command(mut_subcommand("check", check::help::arrange))]
 #[command(mut_subcommand("fuzz", |command| fuzz::adapt(check::help::arrange(command))))]
-#[command(mut_subcommand("init", |command| check::help::shorten(command, &["profile", "force", "library", "model", "shim"])))]
+#[command(mut_subcommands(short_help::shorten))]
 #[command(mut_subcommands(library::restrict))]
-#[command(help_template = overview::template(&Command::augment_subcommands(clap::Command::new(""))))]
-#[command(after_help = "\
+#[command(help_template = overview::TEMPLATE)]
+#[command(before_help = overview::commands(false), before_long_help = overview::commands(true))]
+#[command(after_help = "Example: sibcheck check --bin ./my-node --nodes 3")]
+#[command(after_long_help = "\
 Examples:
   sibcheck check                               check the reference stores
   sibcheck check --store faulty:stale-leader   watch a planted bug being caught
   sibcheck check --bin ./my-node --nodes 3     check your own program
   sibcheck fuzz --bin ./my-node --nodes 3      search it until Ctrl-C
-  sibcheck test -w broadcast --bin ./my-node   the same with Maelstrom's options
+  sibcheck test -w broadcast --bin ./my-node   check it with Maelstrom's options
   sibcheck init --bin ./my-node --nodes 3      declare it in sibcheck.toml
   sibcheck check --library adapter.py          check a clock, store or CRDT class
   sibcheck verify history.edn                  check a recorded history

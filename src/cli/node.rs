@@ -12,12 +12,11 @@ use super::{Exit, Failure, lists};
 /// Serve a store on stdin and stdout as a Maelstrom node
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Dialects: versioned speaks vc (vc_write, vc_read), dotted and dynamo speak dvv (dvv_update, dvv_get),
-raft speaks lin-kv (read, write, cas) and knows delete.
+versioned speaks the dialect vc. dotted and dynamo speak dvv. raft speaks lin-kv, with deletes.
 
-With a data folder, the node answers only when its data is on storage. After a kill it finds all of it
-in the same folder. It refuses a folder that is damaged, or that belongs to another node, store,
-cluster or version, and changes nothing in it.
+With --data-dir, the node responds only after its data is synced, and recovers that data after a \
+crash. It refuses, and leaves unchanged, a folder that is damaged or that belongs to another node, \
+store, cluster or version.
 
 Examples:
   echo '{\"src\":\"c0\",\"dest\":\"n1\",\"body\":{\"type\":\"init\",\"msg_id\":1,' \\

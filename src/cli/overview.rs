@@ -1,8 +1,6 @@
-//! The list of commands in `--help`, by groups.
+//! The list of commands in `-h` and `--help`, by groups.
 
-use std::fmt::Write;
-
-use clap::Command;
+use clap::{Command, Subcommand as _};
 
 /// The commands under each heading. The others come last.
 const GROUPS: [(&str, &[&str]); 3] = [
@@ -14,26 +12,34 @@ const GROUPS: [(&str, &[&str]); 3] = [
     ("Reference stores", &["stores", "demo", "node", "ring"]),
 ];
 
-/// The template of the help of a command with these subcommands.
-pub(super) fn template(all: &Command) -> String {
+/// The layout of the program's own help, which has the list of commands in place of `before-help`.
+pub(super) const TEMPLATE: &str =
+    "{about-with-newline}\n{usage-heading} {usage}\n\n{before-help}Options:\n{options}{after-help}";
+
+/// Lists the commands. Unless the list is `full`, only those of the first group are described.
+pub(super) fn commands(full: bool) -> String {
+    let all = super::Command::augment_subcommands(Command::new(""));
     let names = all.get_subcommands().map(Command::get_name);
     let others: Vec<_> = names
         .filter(|name| GROUPS.iter().all(|(_, names)| !names.contains(name)))
         .collect();
     let header = all.get_styles().get_header();
     let literal = all.get_styles().get_literal();
-    let mut text = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
+    let mut lines = Vec::new();
     for (heading, names) in GROUPS.into_iter().chain([("Other commands", &others[..])]) {
-        // Writing to a string cannot fail.
-        let _ = writeln!(text, "\n{header}{heading}:{header:#}");
+        if !full && !lines.is_empty() {
+            lines.push(format!("{heading}: {}", names.join(", ")));
+            continue;
+        }
+        lines.push(format!("{header}{heading}:{header:#}"));
         for command in names.iter().filter_map(|name| all.find_subcommand(name)) {
-            let _ = writeln!(
-                text,
+            lines.push(format!(
                 "  {literal}{:<12}{literal:#} {}",
                 command.get_name(),
                 command.get_about().unwrap_or_default()
-            );
+            ));
         }
+        lines.push(String::new());
     }
-    format!("{text}\n{header}Options:{header:#}\n{{options}}{{after-help}}")
+    lines.join("\n").trim_end().to_owned()
 }

@@ -144,7 +144,9 @@ fn add_finding(
         if needs.guarantees.contains(&rule.guarantee) {
             checked.basis.conditions.push(condition(rule, settings));
         } else if used.contains(&rule.guarantee) {
-            proof.notes.push(inference(rule) + "; --faults replaces it");
+            proof
+                .notes
+                .push(inference(rule) + "; use --faults to choose the faults yourself");
         }
         if rule.guarantee == Guarantee::Quorum {
             checked.shape.claim = proof.shrunk.plan.claim;

@@ -22,23 +22,32 @@ pub(super) struct ProfileFlags {
     #[arg(long, group = "program", value_name = "NAME|FILE", help = lists::dialects())]
     pub(super) dialect: Option<NamedDialect>,
 
-    /// The number of nodes [default: 3; 5 for dynamo, broadcasts and ids; 1 for a store that is linearizable only alone, if that
-    /// is claimed, and for programs with echoes, siblings or unreplicated registers, unless a weaker claim or a network fault
-    /// is given]
+    /// The number of nodes. Give it to make sure that replication is tested.
+    ///
+    /// A program gets 3 by default, or 5 for broadcast and unique-ids. It gets 1 for echo, for stores with siblings, and for
+    /// registers whose nodes exchange no messages. A network fault, a claim weaker than linearizable or
+    /// --network namespaces raises that 1 to 3. init also chooses 3 for a store with siblings that replicates.
+    ///
+    /// A built-in store gets 3, and dynamo gets 5. A store gets 1 if it keeps the claim only on a single node.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100))]
     nodes: Option<u32>,
 
-    #[arg(long, value_hint = ValueHint::Other, help = lists::claims_and_levels("The consistency model to check", "that of the profile, the store or the dialect; fuzz may infer a stronger one"))]
+    #[arg(long, value_hint = ValueHint::Other, help = lists::claims(
+        "The default is the claim of the profile, the built-in store or the dialect. Registers are checked as linearizable. Stores \
+         with siblings are checked as linearizable on one node, and as eventual on several; check and fuzz may also try quorum. \
+         For txn-list-append and txn-rw-register, only read-uncommitted is required, and the strongest level is reported."
+    ))]
     claim: Option<Claimed>,
 
     #[arg(long, value_name = "KINDS", value_delimiter = ',', help = lists::faults())]
     faults: Vec<String>,
 
-    /// The store survives the replacement of a disk whose writes are on other nodes, too; only fuzz tests that
+    /// Declare that a node may restart with an empty or old disk once its writes are on other nodes. Only fuzz tests this
     #[arg(long, group = "program", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
     replace_disks: Option<bool>,
 
-    /// Also require that no node's reads go backwards. The reference stores keep this unless they crash
+    /// Also require that reads at one node never go back to an older state. Use this only if each node serves reads from its
+    /// own copy. A store that reads from a quorum, such as dynamo, does not promise it
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
     replica_monotonic: Option<bool>,
 
@@ -46,9 +55,15 @@ pub(super) struct ProfileFlags {
     #[arg(long, group = "program", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
     strict: Option<bool>,
 
-    /// How time passes for the program. lockstep: it runs until it is idle, and its clock is left alone. virtual: its
-    /// clocks and timers follow the simulation (Linux on x86-64). real: the machine's time. auto: virtual if the
-    /// program has timers, else lockstep [default: auto]
+    /// How time passes for the program [default: auto, or real with --network namespaces]
+    ///
+    /// virtual: its clocks and timers follow the simulation (Linux on x86-64).
+    ///
+    /// lockstep: it handles one message at a time, and its clock is not controlled.
+    ///
+    /// real: it runs in the machine's time.
+    ///
+    /// auto: virtual if the program has timers, and otherwise lockstep.
     #[arg(long, group = "program")]
     time: Option<TimeMode>,
 
@@ -62,7 +77,7 @@ pub(super) struct ProfileFlags {
     #[arg(long, group = "program", value_name = "TIME")]
     recovery: Option<Period>,
 
-    /// The program's nodes wait for peers before they respond, so latencies are kept well below --period [default:
+    /// Declare that nodes wait for their peers before they respond. Latencies then stay well below --period [default:
     /// detected in virtual time]
     #[arg(long = "needs-quorum", alias = "agrees-first", group = "program", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
     agrees_first: Option<bool>,
@@ -79,8 +94,8 @@ pub(super) struct ProfileFlags {
     #[arg(long, value_name = "NAMES", group = "program")]
     node_names: Option<NodeNames>,
 
-    /// Client operations in each run [default: 100, or 200 for dynamo; for a program without any size option, more if
-    /// it starts slowly, with clients, keys and groups in proportion]
+    /// Client operations in each run [default: 100, or 200 for dynamo, or 600 with --network namespaces]. A program that starts
+    /// slowly gets larger runs, unless you give --ops, --clients, --keys or --groups
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_OPERATIONS)))]
     ops: Option<u32>,
 
@@ -96,12 +111,12 @@ pub(super) struct ProfileFlags {
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     groups: Option<u32>,
 
-    /// Kinds of keys and values to omit, separated by commas; all leaves only plain ones, and cas omits
-    /// compare-and-set [default: none; for a program those that it rejects in a probe]
+    /// Kinds of unusual keys and values not to send, separated by commas. `all` sends only plain keys and values. `cas` omits
+    /// compare-and-set [default: the kinds that the program rejects in a probe; all with --network namespaces]
     #[arg(long, value_name = "KINDS")]
     leave_out: Option<Kinds>,
 
-    /// The most micro-operations in a transaction [default: 4]
+    /// The maximum number of reads and writes in a transaction [default: 4]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=i64::from(MAX_TXN_LENGTH)))]
     max_txn_length: Option<u8>,
 }

@@ -10,7 +10,7 @@ use std::{
 use clap::Args;
 use sibcheck_campaign::{Limits, Shard};
 
-use super::Failure;
+use super::{Failure, shard};
 
 /// Which runs a campaign makes, and what becomes of their results. No plan depends on it, except by its seed.
 #[derive(Debug, Args)]
@@ -20,42 +20,44 @@ pub(super) struct Budget {
     #[arg(long)]
     pub(super) seed: Option<u64>,
 
-    /// The number of runs for each store or library [default: 2000], or for each fault level of a program [default: as many as
-    /// fit in 10 s, or in 20 to 40 s if nodes elect a leader]. One number for all, or a list
+    /// The number of runs for each store, each library, or each fault level of a program. A list such as 5,20,20 gives each
+    /// store or level its own number [default: 2000; for a program, as many as fit in 10 s, or in 20 to 40 s if it has a leader]
     #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u64).range(1..))]
     pub(super) runs: Vec<u64>,
 
     /// How long to check, as in 30s, 10m or 2h. It changes only the number of runs; stores or fault levels share the
-    /// time. With --runs, the first limit that is reached counts
+    /// time. With --runs, the check ends at whichever limit comes first
     #[arg(long = "for", value_name = "DURATION")]
     pub(super) duration: Option<humantime::Duration>,
 
-    /// Run only one shard of the runs, as in 2/3 for the second third; `sibcheck merge` combines the reports
     #[arg(
         long,
         value_name = "K/N",
+        help = format!("Make only shard K of N of the runs, as in 2/3. All shards need the same --seed and --runs. {}", shard::HELP),
+        value_parser = shard::parse,
         conflicts_with = "duration",
         default_value_t,
         hide_default_value = true
     )]
     pub(super) shard: Shard,
 
-    /// Parallel runs. Where time limits a search, more of them get further. Always 1 in real time
+    /// The number of runs that execute in parallel; always 1 in real time
     /// [default: the number of processors]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=1_024))]
     pub(super) jobs: Option<u16>,
 
-    /// The time limit for shrinking, as in 30s; 0s turns it off [default: 10s, or up to 25s for a slow program]
+    /// The time limit for shrinking, as in 30s; 0s turns it off [default: 10s; up to 25s for a slow program; for real
+    /// servers 30s, or 60s in virtual time]
     #[arg(long, value_name = "TIME")]
     pub(super) shrink_for: Option<humantime::Duration>,
 
-    /// Fail above these costs, as in messages=20,median=400ms,longest=600ms: messages between nodes per request, and
-    /// the time until an acknowledged value is everywhere. availability=0.99 is the fraction of requests that must
-    /// succeed
+    /// Fail if a limit is exceeded, as in messages=20,median=400ms,longest=600ms,availability=0.99. `messages` limits the
+    /// messages between nodes per request. `median` and `longest` limit the time until an acknowledged value is on all
+    /// nodes. `availability` is the fraction of requests that must succeed
     #[arg(long, value_name = "LIMITS", group = "program")]
     pub(super) limits: Option<Limits>,
 
-    /// Do not run the kept failures first
+    /// Do not run the kept cases first
     #[arg(long)]
     pub(super) no_kept: bool,
 

@@ -24,8 +24,8 @@ pub(super) struct Selection {
     #[arg(long, value_name = "COMMAND")]
     pub(super) bin: Option<String>,
 
-    /// The profile that declares the program and its promises [default: sibcheck.toml, if there is one here or, without
-    /// --bin and --library, above in this repository]
+    /// The profile that declares the program and its promises [default: sibcheck.toml in the working directory].
+    /// Without --bin and --library, the parent folders in the repository are searched too
     #[arg(long, value_name = "FILE")]
     profile: Option<PathBuf>,
 

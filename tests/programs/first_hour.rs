@@ -233,7 +233,8 @@ fn how_many_runs_and_nodes_there_are_is_said() {
         ];
         let said = sibcheck("runs", &[&claimed[..], &brief].concat());
         assert_eq!(said.code, Some(0), "{said:?}");
-        let told = "nodes       3, as --claim eventual needs replicas; for another number: --nodes";
+        let told =
+            "nodes       3, as --claim eventual needs replicas; use --nodes N for another number";
         assert!(said.stdout.contains(told), "{said:?}");
     }
 }

@@ -368,7 +368,7 @@ pub(crate) struct ReplayReport {
     pub(crate) schema_version: u32,
     /// The cases that were run.
     pub(crate) cases: Vec<Case>,
-    /// The `path` and the `error` of each other one.
+    /// The `path` and the `error` of each case that could not be checked.
     pub(crate) unreadable: Vec<BTreeMap<&'static str, String>>,
     /// What limits the result, a sentence each.
     pub(crate) caveats: Vec<&'static str>,

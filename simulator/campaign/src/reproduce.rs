@@ -369,6 +369,7 @@ impl<S: Subject> Reproducer<'_, S> {
         );
         let is_past_deadline = interrupt.is_raised() && interrupt.signal().is_none();
         self.needs_more_time = (is_past_deadline || limit.has_expired(shrunk.tries))
+            && shrink_for != Some(Duration::ZERO)
             && shrunk.plan.operations() > MAX_READABLE_OPERATIONS;
         subject.end_of_shrinking();
         (shrunk, smallest)

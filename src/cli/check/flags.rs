@@ -22,13 +22,11 @@ use crate::{
     settings::Options,
 };
 
-/// Run clients against a store under faults, and check what they observe
+/// Test a program, a library or a built-in store under faults
 #[derive(Debug, Args)]
 // What only says something about a program.
 #[command(group = ArgGroup::new("program").multiple(true).conflicts_with("store"))]
 #[command(after_help = "\
-Example: sibcheck check --bin 'python3 node.py' --nodes 3 --faults partition")]
-#[command(after_long_help = "\
 Examples:
   sibcheck check                     sibcheck.toml, or the reference stores
   sibcheck check --seed 7 --runs 10000               more runs, repeatable
@@ -42,7 +40,7 @@ Examples:
 )]
 pub(in crate::cli) struct Arguments {
     #[arg(long, value_name = "NAME", conflicts_with_all = ["bin", "profile", "program_name"], value_hint = ValueHint::Other, help = format!(
-        "A built-in store; may be repeated: {} [default: versioned, dotted, dynamo and raft; the last two only if the other options suit them]", lists::stores(|_| true)
+        "A built-in store; may be repeated: {} [default: without a program or library, versioned and dotted, and also dynamo and raft if they support the other options]", lists::stores(|_| true)
     ))]
     pub(in crate::cli) store: Vec<Store>,
 
@@ -78,7 +76,7 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, value_name = "TIME", requires = "rate", conflicts_with = "ops")]
     for_time: Option<humantime::Duration>,
 
-    /// Make half of the requests reads, so that costs can be compared; --rate and limits of costs imply it
+    /// Make half of the requests reads, so that costs can be compared; --rate, and --limits on messages or latency, turn this on
     #[arg(long, group = "program")]
     balanced: bool,
 
@@ -87,7 +85,7 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, group = "program", value_name = "TIME", value_parser = values::span, conflicts_with_all = ["rate", "groups", "bursts"])]
     steady_for: Option<Nanos>,
 
-    /// The mean time between the start of a partition and its end, and from there to the next [default: 10s]
+    /// The mean length of a partition, and of the time between two partitions [default: 10s]
     #[arg(long, value_name = "TIME", value_parser = values::span, requires = "steady_for")]
     fault_interval: Option<Nanos>,
 
@@ -104,8 +102,8 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, group = "program")]
     mix_contexts: bool,
 
-    /// Deliver all messages of two milliseconds at once, so that a program's handlers overlap: as a last fault level,
-    /// or always with --all-faults-at-once. In virtual time it also preempts threads
+    /// Deliver the messages of every two milliseconds together, so that a program's handlers overlap. In virtual time, also
+    /// preempt its threads. This adds a last fault level, or applies to every run with --all-faults-at-once
     #[arg(long, group = "program")]
     bursts: bool,
 

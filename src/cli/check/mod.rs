@@ -48,7 +48,7 @@ pub(super) fn run(arguments: &Arguments, logging: Option<Logging>) -> Result<Rep
     let seed = budget.seed.or(subjects.seed);
     if seed.is_none() && budget.shard != Shard::WHOLE {
         return Err(Failure::usage(
-            "--shard needs --seed, or a seed in the profile, since all shards must have the same",
+            "--shard needs --seed, or a seed in the profile, since all shards must use the same seed",
         ));
     }
     let mut session = Session::begin(Mode::Check, arguments.subject_flags(), budget)?;
@@ -96,7 +96,7 @@ fn check_library(
         [scripts] => Some(scripts),
         _ => {
             return Err(Failure::usage(
-                "--runs takes one number for a library: that of its scripts",
+                "--runs takes one number for a library; give the number of scripts, as in --runs 2000",
             ));
         }
     };

@@ -281,7 +281,7 @@ pub(in crate::cli) fn add_figures<'c>(
             "1, as --claim {claim} is tested on one node unless --nodes says otherwise"
         )),
         (_, claim) => claim.map(|claim| {
-            format!("{nodes}, as --claim {claim} needs replicas; for another number: --nodes")
+            format!("{nodes}, as --claim {claim} needs replicas; use --nodes N for another number")
         }),
     };
     let tolerated = subject.tolerated().into_iter();

@@ -21,18 +21,20 @@ use super::{
     plans::{self, PlanEngine},
     results::print_report,
     session::Session,
+    shard,
 };
 use schedule::OpenSearch;
 use status::Status;
 
-/// Search for bugs until stopped, with inferred faults and targeted scenarios
+/// Search for rare bugs until stopped, with targeted scenarios
 #[derive(Debug, Args)]
 #[group(id = "fuzz")]
 pub(super) struct Arguments {
     #[command(flatten)]
     pub(super) check: flags::Arguments,
 
-    /// Stop at the first finding that needs no guess; without a limit, at any
+    /// Stop at the first finding. With --for or --runs, the search continues past a conditional finding, which depends on a
+    /// promise that you have not declared
     #[arg(long)]
     first: bool,
 
@@ -40,12 +42,12 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "DIR")]
     corpus: Option<PathBuf>,
 
-    /// Rerun plans that reached rare behaviour with another timing
-    #[arg(long, conflicts_with = "no_feedback", hide_short_help = true)]
+    /// Rerun plans that reached rare behaviour with different latencies and client timing
+    #[arg(long, conflicts_with = "no_feedback")]
     mutate: bool,
 
     /// Neither read nor write the plan pool
-    #[arg(long, conflicts_with = "corpus", hide_short_help = true)]
+    #[arg(long, conflicts_with = "corpus")]
     no_feedback: bool,
 }
 
@@ -53,27 +55,28 @@ pub(super) struct Arguments {
 pub(super) fn adapt(command: Command) -> Command {
     let examples = "\
 Example: sibcheck fuzz --bin 'python3 node.py' --nodes 3 --for 10m
-The faults and the claim that a program is built for are inferred, unless given.";
+
+Without --faults, --claim or a profile, sibcheck probes the program to choose faults and a claim.";
     command
         .after_help(examples)
-        .after_long_help(examples)
         .mut_arg("duration", |arg| {
             arg.help("How long to search [default: until Ctrl-C]")
-                .long_help(Resettable::Reset)
         })
         .mut_arg("runs", |arg| {
             arg.help("Stop after this many runs of each store or dialect")
         })
         .mut_arg("seed", |arg| {
-            arg.long_help(
-                "The seed of the first run; run k has the seed SEED + k [default: random]",
-            )
+            arg.help("The seed of the first run; run k has the seed SEED + k [default: random]")
         })
         .mut_arg("no_ladder", |arg| arg.hide(true))
         .mut_arg("save_first", |arg| arg.hide(true))
         .mut_arg("shard", |arg| {
-            arg.help("Search with other seeds than the other machines, as in 2/3")
-                .conflicts_with(Resettable::Reset)
+            arg.help(format!(
+                "Search as shard K of N, as in 2/3. Each shard uses different seeds. {}",
+                shard::HELP
+            ))
+            .help_heading(None)
+            .conflicts_with(Resettable::Reset)
         })
 }
 
@@ -124,7 +127,7 @@ pub(super) fn fuzz(arguments: &Arguments) -> Result<Exit, Failure> {
     let (check, budget) = (&arguments.check, &arguments.check.budget);
     if budget.save_first || budget.runs.len() > 1 {
         return Err(Failure::usage(
-            "fuzz takes no --save-first, and one number for --runs; `sibcheck check` takes more",
+            "fuzz supports neither --save-first nor a list for --runs; remove it, or use `sibcheck check`",
         ));
     }
     let subjects = check.subjects()?;

@@ -96,7 +96,9 @@ pub(super) fn fuzz(
             &session.listening.interrupt,
         )?;
         for evidence in &probes.extensions {
-            output::tell(&format!("inferred {evidence}; --dialect replaces it"));
+            output::tell(&format!(
+                "inferred {evidence}; use --dialect to choose the dialect yourself"
+            ));
         }
         let dialects = probes.dialects().map_err(bin::refusal(&program.profile))?;
         targets.extend((0..dialects.len()).map(|dialect| (dialect, position)));

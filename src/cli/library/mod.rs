@@ -36,12 +36,12 @@ const COMPATIBLE: &str = "library call_timeout seed runs duration shard jobs shr
 #[derive(Debug, Default, Args)]
 #[group(skip)]
 pub(super) struct LibraryFlags {
-    /// The adapter of a clock, store or CRDT: a file of Python, JavaScript, Go or Java, or a program that is its own host
+    /// The adapter of a clock, store or CRDT: a file of Python, JavaScript, Go or Java, or a program that speaks the library protocol
     #[arg(long, value_name = "FILE")]
     pub(super) library: Option<PathBuf>,
 
-    /// The time after which one call of a library is a hang [default: 2s]
-    #[arg(long, value_name = "TIME", value_parser = values::duration, hide_short_help = true)]
+    /// Report a hang if one call of a library takes longer than this [default: 2s]
+    #[arg(long, value_name = "TIME", value_parser = values::duration)]
     pub(super) call_timeout: Option<Duration>,
 }
 

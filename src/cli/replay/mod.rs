@@ -38,8 +38,8 @@ use worker::{Case, Source, Worker, to_failure};
 /// Rerun saved plans, histories, cases and fuzz inputs
 #[derive(Debug, Args)]
 #[command(after_help = "\
-A case that names the verdict it expects must get it; any other must be valid. A kept plan is
-followed by its original and its neighbours, unless you name its file.
+A case passes if it is valid, or if it gets the verdict that its file expects. A kept case also runs \
+its plan as it was before shrinking, and variations of its timing. To run one plan alone, name its file.
 
 Examples:
   sibcheck replay
@@ -71,17 +71,16 @@ pub(super) struct Arguments {
     #[arg(long)]
     shrink: bool,
 
-    /// The time limit for shrinking each plan, such as 30s or 5m [default: 10s, or up to 25s for a program
-    /// that is slow]
+    /// The time limit for shrinking each plan, such as 30s or 5m [default: as for check]
     #[arg(long, value_name = "TIME", requires = "shrink")]
     shrink_for: Option<humantime::Duration>,
 
-    /// Where shrunk plans, and the failing neighbours of kept ones, are saved
+    /// Where shrunk plans, and the failing variations of kept cases, are saved
     #[arg(long, value_name = "DIR", default_value = "sibcheck-results")]
     results: PathBuf,
 
-    /// Cases that run in parallel. A plan in real time always runs alone [default: one, with its neighbours on all
-    /// processors]
+    /// The number of cases that run in parallel. A plan in real time always runs alone [default: 1; the variations of a kept
+    /// case use all processors]
     #[arg(long, conflicts_with = "shrink", value_parser = clap::value_parser!(u16).range(1..=1_024))]
     jobs: Option<u16>,
 
@@ -101,10 +100,11 @@ pub(super) struct Arguments {
     #[command(flatten)]
     setup: NetworkFlags,
 
-    /// Check only one shard of the cases, as in 2/3 for the second third; `sibcheck merge` combines the reports
     #[arg(
         long,
         value_name = "K/N",
+        help = format!("Run only shard K of N of the cases, as in 2/3. {}", super::shard::HELP),
+        value_parser = super::shard::parse,
         default_value_t,
         hide_default_value = true,
         conflicts_with = "shrink"

@@ -45,7 +45,10 @@ pub(in crate::cli) struct Arguments {
     #[arg(required = true, value_name = "FILE")]
     pub(super) files: Vec<PathBuf>,
 
-    #[arg(long, value_hint = clap::ValueHint::Other, help = lists::claims_and_levels("The consistency model to check", "the one that the history names; else linearizable for registers, eventual for siblings"))]
+    #[arg(long, value_hint = clap::ValueHint::Other, help = lists::claims(
+        "The default is the claim that the history names. Without one, registers are checked as linearizable, and siblings as \
+         eventual. For transactions, only read-uncommitted is then required, and the strongest level is reported."
+    ))]
     pub(super) claim: Option<Claimed>,
 
     #[arg(long, value_name = "NAME|FILE", conflicts_with_all = ["strongest", "replica_monotonic", "object", "tombstones", "initial", "preloaded", "null", "expects_absent", "revisions"], help = format!(
@@ -65,21 +68,17 @@ pub(in crate::cli) struct Arguments {
     pub(super) fields: Vec<FieldRole>,
 
     /// Translate a function name: put=index treats the file's "index" as a put; may be repeated
-    #[arg(long = "function", value_name = "FUNCTION=NAME", value_parser = FieldRole::of_function, hide_short_help = true)]
+    #[arg(long = "function", value_name = "FUNCTION=NAME", value_parser = FieldRole::of_function)]
     pub(super) functions: Vec<FieldRole>,
 
     /// Set the outcome of responses that have TEXT in the field PATH, as in rejected=reply=EXISTS; may be repeated. The outcomes: ok,
     /// rejected (its condition was false), mismatch (a cas found another value), missing (no such key), failed (no effect), unknown.
     /// The first matching rule is used, so put the rules for ok last. A later rule for the same text replaces an earlier rule
-    #[arg(
-        long = "outcome",
-        value_name = "OUTCOME=PATH=TEXT",
-        hide_short_help = true
-    )]
+    #[arg(long = "outcome", value_name = "OUTCOME=PATH=TEXT")]
     pub(super) outcomes: Vec<OutcomeWord>,
 
     /// The ways in which the store differs from its built-in model: see docs/reference/conventions.md [default: none; the result is UNKNOWN if a likely convention would change it]
-    #[arg(long = "convention", value_name = "NAME", value_delimiter = ',', hide_short_help = true, value_parser = PossibleValuesParser::new(Convention::NAMES).try_map(|name| name.parse::<Convention>().map_err(|error| error.to_string())))]
+    #[arg(long = "convention", value_name = "NAME", value_delimiter = ',', value_parser = PossibleValuesParser::new(Convention::NAMES).try_map(|name| name.parse::<Convention>().map_err(|error| error.to_string())))]
     pub(super) conventions: Vec<Convention>,
 
     /// Show the role of each field, and how one operation of each kind was read
@@ -87,7 +86,7 @@ pub(in crate::cli) struct Arguments {
     pub(super) explain: bool,
 
     /// The time limit for each call of your own model [default: 2s]
-    #[arg(long, value_name = "TIME", requires = "model", value_parser = crate::profile::values::duration, hide_short_help = true)]
+    #[arg(long, value_name = "TIME", requires = "model", value_parser = crate::profile::values::duration)]
     pub(super) call_timeout: Option<Duration>,
 
     /// Also require that no node's reads go backwards
@@ -122,12 +121,7 @@ pub(in crate::cli) struct Arguments {
     pub(super) preloaded: bool,
 
     /// The value that means that a key is absent, as JSON or a bare string; not for sibcheck's own formats [default: null]
-    #[arg(
-        long,
-        value_name = "VALUE",
-        allow_negative_numbers = true,
-        hide_short_help = true
-    )]
+    #[arg(long, value_name = "VALUE", allow_negative_numbers = true)]
     pub(super) absent: Option<String>,
 
     /// What a read of null or nil means; not for sibcheck's own formats
@@ -135,11 +129,11 @@ pub(in crate::cli) struct Arguments {
     pub(super) null: Null,
 
     /// Whether a put with an empty `expected` requires that its key is absent [default: yes, unless the file has a cas]
-    #[arg(long, value_enum, hide_short_help = true)]
+    #[arg(long, value_enum)]
     pub(super) expects_absent: Option<YesOrNo>,
 
     /// Whether the context that a write returned covers only that write, like a CouchDB revision, even if a read of several siblings returns it too [default: no]
-    #[arg(long, value_enum, hide_short_help = true)]
+    #[arg(long, value_enum)]
     #[expect(clippy::doc_markdown, reason = "it is a help text")]
     pub(super) revisions: Option<YesOrNo>,
 

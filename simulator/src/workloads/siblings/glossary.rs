@@ -35,7 +35,7 @@ fn write_response_fields(write: &WriteSchema) -> Vec<Field> {
         response_field(
             write.past.as_ref(),
             CLOCK,
-            "the version vector beside the dot: the context of the write",
+            "the version vector that comes with the dot: the context of the write",
         ),
         status,
     ];
