@@ -77,8 +77,29 @@ fn the_readme_leads_to_every_page() {
     let readme = fs::read_to_string(root.join("README.md")).unwrap();
     for page in pages() {
         let name = page.strip_prefix(root).unwrap().to_str().unwrap();
-        let own = name == "README.md" || name.starts_with("examples/");
+        let own = ["README.md", "docs/SUMMARY.md"].contains(&name) || name.starts_with("examples/");
         assert!(own || readme.contains(&format!("]({name})")), "{name}");
+    }
+}
+
+#[test]
+fn the_book_has_every_page_and_links_only_to_its_own_files() {
+    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs");
+    let summary = fs::read_to_string(docs.join("SUMMARY.md")).unwrap();
+    for page in crate::support::manual() {
+        let Ok(name) = page.strip_prefix(&docs) else {
+            continue;
+        };
+        let outside = format!("]({}", "../".repeat(name.iter().count()));
+        let name = name.to_str().unwrap();
+        assert!(
+            name == "SUMMARY.md" || summary.contains(&format!("]({name})")),
+            "SUMMARY.md lacks {name}"
+        );
+        assert!(
+            !prose(&page).concat().contains(&outside),
+            "{name} links to a file outside docs/: write its path instead"
+        );
     }
 }
 
@@ -98,4 +119,20 @@ fn hand_written_pages_are_short() {
             page.display()
         );
     }
+}
+
+#[test]
+fn the_finding_in_the_readme_is_what_its_command_prints() {
+    let (_, rest) = include_str!("../README.md")
+        .split_once("`cargo run -- ")
+        .unwrap();
+    let (command, rest) = rest.split_once('`').unwrap();
+    let finding = rest
+        .split("```")
+        .nth(1)
+        .unwrap()
+        .strip_prefix("text\n")
+        .unwrap();
+    let folder = crate::support::empty_folder("readme-finding");
+    crate::support::run_line(&folder, command).expect(1, &[finding]);
 }

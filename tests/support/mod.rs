@@ -54,6 +54,18 @@ pub(crate) fn installed() -> Command {
     command
 }
 
+/// A shell script that finds the program in its `PATH`.
+pub(crate) fn shell(folder: &Path, script: &str) -> Command {
+    let own = Path::new(env!("CARGO_BIN_EXE_sibcheck")).parent().unwrap();
+    let mut shell = Command::new("bash");
+    shell
+        .args(["-euo", "pipefail", "-c", script])
+        .current_dir(folder)
+        .env_remove("COLUMNS")
+        .env("PATH", [own.as_os_str(), &path()].join(OsStr::new(":")));
+    shell
+}
+
 /// The exit code.
 pub(crate) fn code(output: &Output) -> i32 {
     output.status.code().unwrap()
