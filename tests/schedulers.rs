@@ -5,11 +5,14 @@
 
 use std::{
     fs,
-    io::{BufRead, BufReader, Read},
+    io::{BufRead, BufReader},
     path::Path,
-    process::Stdio,
+    process::{Child, Stdio},
+    thread,
+    time::Duration,
 };
 
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value as Json;
 
 use crate::support::{Said, empty_folder, have, run_line, shell};
@@ -90,6 +93,13 @@ fn a_shard_is_never_guessed() {
     }
 }
 
+/// Sends SIGTERM once a line of stderr has this text.
+fn terminate_after(child: &mut Child, text: &str) {
+    let mut lines = BufReader::new(child.stderr.as_mut().unwrap()).lines();
+    assert!(lines.any(|line| line.unwrap().contains(text)));
+    kill_process(Pid::from_child(child), Signal::TERM).unwrap();
+}
+
 /// The shell script in a recipe, which the key `next` follows.
 fn script_of(recipe: &str, next: &str) -> String {
     let text = fs::read_to_string(format!("{EXAMPLES}/cluster/{recipe}")).unwrap();
@@ -124,15 +134,8 @@ fn the_recipes_write_reports_that_merge_even_after_an_eviction() {
         &format!("{UNSET}; export JOB_COMPLETION_INDEX=0\n{script}\nexit"),
     );
     let mut pod = pod.stderr(Stdio::piped()).spawn().unwrap();
-    let mut stderr = BufReader::new(pod.stderr.take().unwrap());
-    assert!(
-        (&mut stderr)
-            .lines()
-            .any(|line| line.unwrap().contains("VIOLATED"))
-    );
-    Said::by(&mut shell(&folder, &format!("kill {}", pod.id()))).expect(0, &[]);
-    stderr.read_to_end(&mut Vec::new()).unwrap();
-    assert_eq!(pod.wait().unwrap().code(), Some(1));
+    terminate_after(&mut pod, "VIOLATED");
+    Said::of(pod.wait_with_output().unwrap()).expect(1, &["report written"]);
 
     let [merge, _] = crate::ci::recipes();
     Said::by(&mut shell(&folder, &merge.replace("/shards", "shards"))).expect(
@@ -146,26 +149,46 @@ fn the_recipes_write_reports_that_merge_even_after_an_eviction() {
     run_line(&folder, "replay merged").expect(1, &["Dropped sibling"]);
 }
 
-/// Slurm and systemd signal every process of a job, and `timeout` signals its command twice.
+/// `timeout` signals its command, and then the command's process group.
 #[test]
-fn a_signal_to_the_whole_job_is_no_finding_and_loses_no_report() {
+fn a_duplicate_of_sigterm_loses_no_report() {
+    // The full pipe keeps the process alive until its report is read.
+    let script = "head -c 65536 /dev/zero; exec sibcheck fuzz --store faulty:last-writer-wins --seed 1 --for 5m";
+    let mut command = shell(&empty_folder("schedulers-duplicate"), script);
+    let mut child = command
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    terminate_after(&mut child, "VIOLATED");
+    terminate_after(&mut child, "stopping");
+    thread::sleep(Duration::from_millis(200));
+    Said::of(child.wait_with_output().unwrap()).expect(1, &["interrupted by SIGTERM"]);
+}
+
+/// Slurm signals every process of a job, so a node can die before sibcheck has its own signal.
+#[test]
+fn a_node_that_dies_with_the_job_is_no_finding() {
     if !have("python3") {
         return;
     }
-    let folder = empty_folder("schedulers-signals");
+    let folder = empty_folder("schedulers-death");
+    // It closes stdout first, so that sibcheck notices the death before the signal.
     let node = r#"
-import json, os, signal, sys
-for line in sys.stdin:
+import json, os, signal, sys, time
+for count, line in enumerate(sys.stdin):
     message = json.loads(line)
     body = message["body"]
-    if body["msg_id"] == 50:
-        for pid in [int(sys.argv[1])] * 200 + [os.getpid()]:
+    if count == 250:
+        os.close(1)
+        time.sleep(0.02)
+        for pid in int(sys.argv[1]), os.getpid():
             os.kill(pid, signal.SIGTERM)
     body.update(type=body["type"] + "_ok", in_reply_to=body["msg_id"])
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
 "#;
     fs::write(folder.join("node.py"), node).unwrap();
-    let check = "exec sibcheck check --bin \"python3 node.py $$\" --dialect echo --time lockstep --seed 1 --runs 1 --ops 100 --clients 1";
-    let said = Said::by(&mut shell(&folder, check)).expect(143, &["program: UNKNOWN"]);
-    assert!(!said.stdout.contains("died"), "{said:?}");
+    let check = "exec sibcheck check --bin \"python3 node.py $$\" --dialect echo --time lockstep \
+                 --seed 1 --runs 1 --ops 300";
+    Said::by(&mut shell(&folder, check)).expect(143, &["program: UNKNOWN"]);
 }

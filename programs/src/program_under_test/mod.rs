@@ -424,12 +424,7 @@ impl ProgramUnderTest {
             .as_ref()
             .is_some_and(|failure| failure.kind() == FailureKind::BusyMachine);
         let failure = failure.filter(|_| !recorded.run.machine_was_busy);
-        let kind = match failure.as_ref().map(NodeFailure::kind) {
-            Some(FailureKind::Death) if self.is_job_ending(purpose) => {
-                Some(FailureKind::Interrupted)
-            }
-            kind => kind,
-        };
+        let kind = failure.as_ref().map(|each| self.kind_of(each, purpose));
         // The trace needs the names of the history.
         let names = (
             recorded.history.clients.clone(),
@@ -479,13 +474,16 @@ impl ProgramUnderTest {
         })
     }
 
-    /// Whether a signal is ending this process. Slurm and systemd signal the nodes too, whose deaths are then no findings.
-    fn is_job_ending(&self, purpose: Purpose) -> bool {
-        // Shrinking a death repeats it many times, and cannot make a new finding.
+    /// Returns the kind of a failure. After a signal it is an interruption, since Slurm and systemd signal the nodes too.
+    fn kind_of(&self, failure: &NodeFailure, purpose: Purpose) -> FailureKind {
+        // Shrinking repeats a failure many times, and cannot make a new finding.
         if purpose == Purpose::Search {
             thread::sleep(MAX_SIGNAL_DELAY);
         }
-        self.program.interrupt.signal().is_some()
+        match self.program.interrupt.signal() {
+            Some(_) => FailureKind::Interrupted,
+            None => failure.kind(),
+        }
     }
 }
 
