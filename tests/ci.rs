@@ -87,6 +87,8 @@ fn a_missing_shard_is_no_success() {
     };
     assert_eq!(plans("sibcheck-results/corpus"), plans("1/corpus 2/corpus"));
     assert_ne!(plans("sibcheck-results/corpus"), plans("1/corpus"));
+    shell(&folder, "sibcheck fuzz --store dotted --runs 1 --ops 1 --faults crash,loss,pause --seed 1 --shard 2/2 --no-feedback --format json --output 2.json").expect(3, &[]);
+    shell(&folder, "sibcheck merge 1.json 2.json").expect(3, &["shard 2/2 was inconclusive"]);
 }
 
 #[test]

@@ -50,20 +50,24 @@ pub(super) fn merge(
         exit = Exit::Inconclusive;
     }
     for ((path, report), job) in reports.iter().zip(jobs) {
-        if let Some(job) = job
-            && report["interrupted"] == true
-        {
-            output::tell(&format!(
-                "warning: shard {} was interrupted; {} has its results so far",
-                job.shard,
-                outside::path(path)
-            ));
-        }
         let code = report["exit_code"]
             .as_u64()
             .and_then(|code| u8::try_from(code).ok());
         // An interrupted shard has not searched for all of its time.
-        exit = exit.and(code.and_then(Exit::of_code).unwrap_or(Exit::Inconclusive));
+        let own = code.and_then(Exit::of_code).unwrap_or(Exit::Inconclusive);
+        exit = exit.and(own);
+        let state = match own {
+            _ if report["interrupted"] == true => "interrupted",
+            Exit::Inconclusive => "inconclusive",
+            _ => continue,
+        };
+        if let Some(job) = job {
+            output::tell(&format!(
+                "warning: shard {} was {state}; see {}",
+                job.shard,
+                outside::path(path)
+            ));
+        }
     }
     let mut copy = |from: &Path, to: PathBuf| {
         let copied = copy_folder(from, &to, 1).inspect_err(|error| {
