@@ -574,7 +574,7 @@ fn what_has_a_name_is_documented() {
 
 #[test]
 fn every_published_crate_has_the_licenses() {
-    let mut folders = vec![root().to_owned()];
+    let mut folders = vec![root()];
     let mut published = 0;
     while let Some(folder) = folders.pop() {
         let Ok(manifest) = fs::read_to_string(folder.join("Cargo.toml")) else {

@@ -52,8 +52,8 @@ pub(super) struct Arguments {
     #[arg(long)]
     name: Option<String>,
 
-    /// Mark the case as a known bug. It no longer fails a run, until it starts to pass. For a library, this also excuses other
-    /// exceptions of the same type from the same line
+    /// Mark the case as a known bug. Its failure is then expected, and a pass exits with 1 until you delete the mark. For a
+    /// library, this also excuses other exceptions of the same type from the same line
     #[arg(long)]
     known: bool,
 

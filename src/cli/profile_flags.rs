@@ -25,17 +25,20 @@ pub(super) struct ProfileFlags {
     /// The number of nodes. Give it to make sure that replication is tested.
     ///
     /// A program gets 3 by default, or 5 for broadcast and unique-ids. It gets 1 for echo, for stores with siblings, and for
-    /// registers whose nodes exchange no messages. A network fault, a claim weaker than linearizable or
-    /// --network namespaces raises that 1 to 3. init also chooses 3 for a store with siblings that replicates.
+    /// registers whose nodes exchange no messages. Such a program gets 3 if --faults names a network fault (`all` does not
+    /// count), if --claim is weaker than linearizable, or with --network namespaces. init also chooses 3 for a store with
+    /// siblings that replicates.
     ///
-    /// A built-in store gets 3, and dynamo gets 5. A store gets 1 if it keeps the claim only on a single node.
+    /// A built-in store gets 3, dynamo gets 5, and the txn stores get 1. With --claim linearizable, a store that promises this
+    /// only on a single node gets 1.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100))]
     nodes: Option<u32>,
 
     #[arg(long, value_hint = ValueHint::Other, help = lists::claims(
-        "The default is the claim of the profile, the built-in store or the dialect. Registers are checked as linearizable. Stores \
-         with siblings are checked as linearizable on one node, and as eventual on several; check and fuzz may also try quorum. \
-         For txn-list-append and txn-rw-register, only read-uncommitted is required, and the strongest level is reported."
+        "Not every data type supports every claim. The default is the claim of the profile, the built-in store or the dialect. \
+         Registers are checked as linearizable. Stores with siblings are checked as linearizable on one node, and as eventual \
+         on several; check and fuzz may also try quorum. For txn-list-append, txn-rw-register and the txn stores, only \
+         read-uncommitted is required, and the strongest level is reported."
     ))]
     claim: Option<Claimed>,
 
@@ -63,7 +66,8 @@ pub(super) struct ProfileFlags {
     ///
     /// real: it runs in the machine's time.
     ///
-    /// auto: virtual if the program has timers, and otherwise lockstep.
+    /// auto: virtual if the program has timers, or if its dialect or the faults need it. Otherwise lockstep, or real if the
+    /// program never becomes idle.
     #[arg(long, group = "program")]
     time: Option<TimeMode>,
 
