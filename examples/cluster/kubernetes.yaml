@@ -5,7 +5,7 @@ metadata:
   name: sibcheck
 spec:
   completionMode: Indexed
-  completions: 20 # the same number as in --shard below
+  completions: 20  # the same number as in --shard below
   parallelism: 20
   # A shard with a finding exits with 1. Neither retry it nor stop the other shards.
   backoffLimitPerIndex: 0
@@ -33,4 +33,4 @@ spec:
       volumes:
         - name: shards
           persistentVolumeClaim:
-            claimName: shards # empty, with the access mode ReadWriteMany
+            claimName: shards  # empty, with the access mode ReadWriteMany
