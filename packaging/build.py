@@ -34,13 +34,19 @@ def cargo_version() -> str:
     return next(str(crate["version"]) for crate in crates if crate["name"] == "sibcheck")
 
 
-def license_texts(crate: Path, expression: str) -> list[str]:
-    """The license files in a crate's folder. Without any, the Apache License if its SPDX expression offers that."""
+def license_texts(crate: Path, expression: str, authors: list[str]) -> list[str]:
+    """The license files in a crate's folder. Without any, the standard text of a license in its SPDX expression."""
     prefixes = ("LICEN", "COPY", "NOTICE", "UNLICEN")
     files = sorted(path for path in crate.iterdir() if path.is_file() and path.name.upper().startswith(prefixes))
-    if not files and "Apache-2.0" not in expression.split(" OR "):
-        raise FileNotFoundError(f"{crate.name} has no license file")
-    return [path.read_text("utf-8", "replace") for path in files or [ROOT / "LICENSE-APACHE"]]
+    if files:
+        return [path.read_text("utf-8", "replace") for path in files]
+    offered = expression.split(" OR ")
+    if "Apache-2.0" in offered:
+        return [(ROOT / "LICENSE-APACHE").read_text("utf-8")]
+    if "MIT" in offered and authors:
+        text = (ROOT / "LICENSE-MIT").read_text("utf-8")
+        return [f"Copyright (c) {', '.join(authors)}\n\n{text[text.index('Permission') :]}"]
+    raise FileNotFoundError(f"{crate.name} has no license file")
 
 
 def third_party_licenses() -> str:
@@ -52,7 +58,7 @@ def third_party_licenses() -> str:
     users: dict[str, list[str]] = {}
     for crate in metadata["packages"]:
         if crate["source"] and (name := f"{crate['name']} v{crate['version']}") in used:
-            for text in license_texts(Path(crate["manifest_path"]).parent, crate["license"] or ""):
+            for text in license_texts(Path(crate["manifest_path"]).parent, crate["license"] or "", crate["authors"]):
                 users.setdefault(text, []).append(f"{name} ({crate['license']}), source on crates.io")
     runtimes = ["rust", "glibc", "libgcc"] if sys.platform == "linux" else ["rust"]
     sections = [(ROOT / f"packaging/licenses/{name}.txt").read_text("utf-8") for name in runtimes]
