@@ -471,19 +471,16 @@ fn circles_are_found_however_they_are_written() {
 }
 
 /// The files that may be longer than [`LONGEST`], with the reason.
-const LONG: [(&str, &str); 7] = [
-    (
-        "stores/src/registry/bugs.rs",
+const LONG: [(&str, &str); 6] = [
+(
+"stores/src/registry/bugs.rs",
         "one table, whose order is released",
     ),
     (
         "programs/process/src/running/mod.rs",
         "one state: a running process, its pipes and its end",
     ),
-    (
-        "programs/process/src/tracer/engine/mod.rs",
-        "one state: what each traced thread is about",
-    ),
+    
     (
         "simulator/src/runner.rs",
         "one state: a run from the first request to the last read",

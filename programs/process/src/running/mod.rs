@@ -47,8 +47,6 @@ const MAX_TRACED_SLEEP: Duration = Duration::from_micros(40);
 /// If a traced program computes for this long without reading the clock, virtual time advances: it may depend on other
 /// threads that are in a timed wait.
 const CPU_BOUND_THRESHOLD: Duration = Duration::from_millis(100);
-/// The same for a server, which often computes for long when it starts.
-const MAX_SERVER_COMPUTATION: Duration = Duration::from_secs(1);
 
 /// How much virtual time a traced program may take to exit when its input is closed.
 const VIRTUAL_EXIT_TIMEOUT: Duration = Duration::from_mins(1);
@@ -70,6 +68,8 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum number of rounds of killing descendants that were started meanwhile.
 const MAX_KILL_ROUNDS: usize = 8;
 const TRACE_REMEDY: &str = "it needs ptrace and seccomp (Docker's default profile allows both); without them: `--time real`, or `--time lockstep` for a program without timers";
+const OPEN_LOG: &str = "create the tracer's log";
+const LOG_REMEDY: &str = "set SIBCHECK_TRACER_LOG to a folder that can be written, or unset it";
 const READ_REMEDY: &str = "this is a system error; run again with `--time real`";
 const DESCRIPTORS_REMEDY: &str =
     "sibcheck ran out of file descriptors; raise `ulimit -n`, or lower --jobs";
@@ -241,11 +241,10 @@ impl Process {
         // From here on an error drops the process, which kills it.
         if let Some(tracing) = launch.tracing {
             let path_prefix = launch.stderr_file.as_path();
-            process.tracer = match Tracer::seize(process.id(), tracing, role, path_prefix, &folder)
-            {
-                Ok(tracer) => Some(tracer),
-                Err(source) => return Err(process.system_error(Self::TRACE, source)),
-            };
+            let tracer = Tracer::seize(process.id(), tracing, role, path_prefix, &folder);
+            let tracer = tracer.map_err(|source| process.system_error(Self::TRACE, source))?;
+            let opened = process.tracer.insert(tracer).open_log(&folder);
+            opened.map_err(|source| process.system_error(OPEN_LOG, source))?;
         }
         process
             .prepare(&folder, baseline)
@@ -927,11 +926,10 @@ impl Process {
         let cpu_time = self.computed();
         let before = *cpu_sample.cpu_time.get_or_insert(cpu_time);
         let used = cpu_time.saturating_sub(before);
-        let allowed = if self.is_traced_server() {
-            MAX_SERVER_COMPUTATION
-        } else {
-            CPU_BOUND_THRESHOLD / 2
-        };
+        let allowed = self
+            .tracer
+            .as_ref()
+            .map_or(Duration::MAX, Tracer::max_computation);
         if used < allowed {
             return Ok(());
         }
@@ -1153,7 +1151,7 @@ impl Process {
     }
 
     fn is_traced_server(&self) -> bool {
-        self.tracer.as_ref().is_some_and(Tracer::is_server)
+        self.tracer.as_ref().is_some_and(Tracer::has_launcher)
     }
 
     fn kill_all(&mut self) {
@@ -1256,6 +1254,7 @@ impl Process {
         let (action, remedy) = match action {
             _ if descriptors::are_exhausted(&source) => ("watch the process", DESCRIPTORS_REMEDY),
             Self::TRACE => (action, TRACE_REMEDY),
+            OPEN_LOG => (action, LOG_REMEDY),
             _ => (action, READ_REMEDY),
         };
         ExternalError::System {

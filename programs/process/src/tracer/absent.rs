@@ -115,7 +115,15 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn is_server(&self) -> bool {
+    pub(crate) fn open_log(&mut self, _: &Path) -> io::Result<()> {
+        match *self {}
+    }
+
+    pub(crate) fn max_computation(&self) -> std::time::Duration {
+        match *self {}
+    }
+
+    pub(crate) fn has_launcher(&self) -> bool {
         match *self {}
     }
 

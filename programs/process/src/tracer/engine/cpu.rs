@@ -1,13 +1,17 @@
-//! What a program sees of its processors: the time stamp counter, and affinity masks.
+//! What a program sees of its processors: how many there are, and their time stamp counter.
 
-use nix::{errno::Errno, sys::ptrace, unistd::Pid};
+use nix::{
+    libc::{self, SIGSEGV},
+    unistd::Pid,
+};
 use sibcheck_base::node_clock::ClockKind;
 
 use super::{
-    SIGSEGV, Tracer, has_signal_handler,
-    memory::Memory,
-    x86_64::{self as syscalls, Registers},
+    Tracer,
+    memory::{Borrowed, Memory},
+    x86_64::{Registers, Syscall},
 };
+use crate::threads::has_signal_handler;
 
 /// The CPU affinity mask reported to a program: four CPUs, on every machine. Runtimes start a worker for each, and a
 /// single worker starves as soon as one task blocks.
@@ -31,12 +35,12 @@ impl Tracer {
         registers: &Registers,
         memory: Memory,
     ) {
-        let [_, address, ..] = registers.arguments();
+        let [_, address, ..] = registers.syscall().arguments;
         if let (Ok(action), Ok([handler, flags])) =
             (memory.read(address), memory.read_word_pair(address))
         {
             // 0 and 1 are `SIG_DFL` and `SIG_IGN`.
-            if handler > 1 && flags & i64::from(nix::libc::SA_RESETHAND) == 0 {
+            if handler > 1 && flags & i64::from(libc::SA_RESETHAND) == 0 {
                 self.fault_handlers.insert(
                     process,
                     FaultHandler {
@@ -50,18 +54,17 @@ impl Tracer {
         }
     }
 
-    /// Emulates an instruction that reads the time stamp counter, if that raised the thread's `SIGSEGV`. Returns the
-    /// signal to deliver, or 0.
-    pub(super) fn emulate_tsc_read(&mut self, tid: i32) -> Result<i32, Errno> {
-        let (pid, mut code, mut signal) = (Pid::from_raw(tid), [0; 3], 0);
-        let (memory, before) = (Memory(pid), Registers(ptrace::getregs(pid)?));
+    /// Emulates an instruction that reads the time stamp counter, if that raised the thread's `SIGSEGV`. Returns whether it did.
+    pub(super) fn emulate_tsc_read(&mut self, tid: i32, before: Registers) -> nix::Result<bool> {
+        let memory = Memory(Pid::from_raw(tid));
+        let mut code = [0; 3];
         // The last byte may lie on a page that is not mapped.
         memory.read_some(before.instruction_pointer(), &mut code)?;
         let mut registers = before;
         if !registers.emulate_rdtsc(code, || self.read_clock(tid, &before, ClockKind::Steady)) {
-            return Ok(SIGSEGV);
+            return Ok(false);
         }
-        ptrace::setregs(pid, registers.0)?;
+        registers.store(tid)?;
         let handler = self
             .threads
             .get(&tid)
@@ -72,56 +75,18 @@ impl Tracer {
         }) = handler
             && !has_signal_handler(tid, SIGSEGV)
         {
-            let (address, number) = (registers.scratch(action.len()), SIGSEGV as u64);
-            memory.write(address, &action)?;
-            self.inject(
-                tid,
-                instruction,
-                (syscalls::RT_SIGACTION, [number, address, 0, 8, 0, 0]),
-                &mut signal,
-            )?;
-            memory.write_words(address, &[1 << (number - 1)])?;
-            let block = [nix::libc::SIG_BLOCK as u64, address, 0, 8, 0, 0];
-            self.inject(
-                tid,
-                instruction,
-                (syscalls::RT_SIGPROCMASK, block),
-                &mut signal,
-            )?;
+            let room = Borrowed::new(memory, &registers, &action)?;
+            let install =
+                Syscall::new(libc::SYS_rt_sigaction, [SIGSEGV as u64, room.address, 0, 8]);
+            self.inject(tid, instruction, install)?;
+            memory.write_words(room.address, &[1 << (SIGSEGV - 1)])?;
+            let block = Syscall::new(
+                libc::SYS_rt_sigprocmask,
+                [libc::SIG_BLOCK as u64, room.address, 0, 8],
+            );
+            self.inject(tid, instruction, block)?;
         }
-        Ok(signal)
-    }
-
-    /// Emulates `sched_getaffinity` and `sched_setaffinity`. The threads stay on their one real CPU.
-    pub(super) fn emulate_affinity(
-        &mut self,
-        tid: i32,
-        registers: &Registers,
-        memory: Memory,
-    ) -> Result<i64, Errno> {
-        let [target, size, address, ..] = registers.arguments();
-        let target = i32::try_from(target)
-            .ok()
-            .filter(|target| *target != 0)
-            .unwrap_or(tid);
-        let mut of_others = VISIBLE_CPU_MASK;
-        let mask = self
-            .threads
-            .get_mut(&target)
-            .map_or(&mut of_others, |thread| &mut thread.affinity);
-        match registers.syscall() {
-            syscalls::SCHED_GETAFFINITY if size >= 8 => {
-                memory.write_words(address, &[*mask]).map(|()| 8)
-            }
-            syscalls::SCHED_SETAFFINITY if size > 0 => {
-                let wanted = u64::from(memory.read::<1>(address)?[0]) & VISIBLE_CPU_MASK;
-                *mask = Some(wanted)
-                    .filter(|wanted| *wanted != 0)
-                    .ok_or(Errno::EINVAL)?;
-                Ok(0)
-            }
-            _ => Err(Errno::EINVAL),
-        }
+        Ok(true)
     }
 }
 

@@ -3,7 +3,7 @@
 //! A shell is started in place of the program. It stops itself, and later executes the program. While it is stopped it
 //! is seized, and syscalls are injected through the instruction in which it stopped: they disable address
 //! randomisation, make reads of the time stamp counter trap, disallow new privileges (which the kernel requires), and
-//! install the seccomp filters. All these settings are inherited, also across `exec`, so they need not be repeated for
+//! install the seccomp filter. All these settings are inherited, also across `exec`, so they need not be repeated for
 //! child processes. With a shell, users of this library need no code of their own in the child process.
 //!
 //! Go is configured to use one CPU, which makes its programs repeatable; its scheduler does not starve a task for that.
@@ -11,7 +11,7 @@
 use std::{ffi::OsStr, io, path::Path, process::Command};
 
 use nix::{
-    errno::Errno,
+    libc,
     sys::{
         personality::{self, Persona},
         ptrace::{self, Options},
@@ -22,11 +22,13 @@ use rustix::process::{Pid as ProcessId, Signal, WaitId, WaitIdOptions, kill_proc
 use sibcheck_ptrace::{Resume, resume};
 
 use super::{
-    Stop,
-    filter::Filter,
+    Filter,
+    inject::{InjectionOutcome, inject_syscall},
+    log::LOG_VARIABLE,
     memory::Memory,
-    scheduling, wait_for_stop,
-    x86_64::{self as syscalls, Registers, SYSCALL_INSTRUCTION},
+    scheduling,
+    stops::{Stop, wait_for_stop},
+    x86_64::{Registers, SYSCALL_INSTRUCTION, Syscall},
 };
 
 /// The shell stops itself; once resumed, it executes the program.
@@ -43,8 +45,6 @@ const ADDR_NO_RANDOMIZE: u64 = 0x0004_0000;
 const TRAP_TSC_READS: [u64; 2] = [26, 2];
 /// `PR_SET_NO_NEW_PRIVS`.
 const SET_NO_NEW_PRIVILEGES: [u64; 2] = [38, 1];
-/// The `seccomp` operation that installs a filter.
-const SECCOMP_SET_MODE_FILTER: u64 = 1;
 
 /// The distance below the stack pointer at which data is written: far below the part that the shell uses.
 const SCRATCH_OFFSET: u64 = 16 << 10;
@@ -54,6 +54,8 @@ pub(crate) fn command(program: &Path) -> Command {
     let mut command = Command::new(SHELL);
     let arguments = ["-c", STOP_THEN_EXEC, "sh"].map(OsStr::new);
     command.args(arguments).arg(program);
+    // A further variable could change the run that is being examined.
+    command.env_remove(LOG_VARIABLE);
     if std::env::var_os(GOMAXPROCS).is_none() {
         command.env(GOMAXPROCS, "1");
     }
@@ -68,8 +70,8 @@ pub fn addresses_stay_random() -> bool {
         .is_err()
 }
 
-/// Seizes the shell once it has stopped, installs the filters, and resumes it. Returns its CPU, if it was pinned to one.
-pub(super) fn seize(root: Pid, filters: &[Filter]) -> io::Result<Option<usize>> {
+/// Seizes the shell once it has stopped, installs the filter, and resumes it. Returns its CPU, if it was pinned to one.
+pub(super) fn seize(root: Pid, filter: &Filter) -> io::Result<Option<usize>> {
     let Some(process) = ProcessId::from_raw(root.as_raw()) else {
         return Err(io::ErrorKind::InvalidInput.into());
     };
@@ -98,90 +100,37 @@ pub(super) fn seize(root: Pid, filters: &[Filter]) -> io::Result<Option<usize>> 
         }
     }
     kill_process(process, Signal::CONT)?;
-    prepare(root, filters)?;
+    prepare(root, filter)?;
     resume(root.as_raw(), Resume::Run, 0)?;
     Ok(cpu)
 }
 
-/// Injects the syscalls, and restores the registers.
-fn prepare(root: Pid, filters: &[Filter]) -> io::Result<()> {
-    let saved = Registers(ptrace::getregs(root)?);
+/// Injects the syscalls.
+fn prepare(root: Pid, filter: &Filter) -> io::Result<()> {
+    let registers = Registers::of(root.as_raw())?;
     let memory = Memory(root);
-    if memory.read(saved.syscall_address())? != SYSCALL_INSTRUCTION {
+    let instruction = registers.syscall_address();
+    if memory.read(instruction)? != SYSCALL_INSTRUCTION {
         return Err(io::Error::other("the shell did not stop in a system call"));
     }
-    let [set_tsc, sigsegv] = TRAP_TSC_READS;
-    let [no_new_privs, enable] = SET_NO_NEW_PRIVILEGES;
-    let mut calls = vec![
-        (syscalls::PERSONALITY, [ADDR_NO_RANDOMIZE, 0, 0, 0, 0, 0]),
-        (syscalls::PRCTL, [set_tsc, sigsegv, 0, 0, 0, 0]),
-        (syscalls::PRCTL, [no_new_privs, enable, 0, 0, 0, 0]),
-    ];
-    let mut address = (saved.stack_pointer() - SCRATCH_OFFSET) & !15;
-    for filter in filters {
-        filter.write(memory, address)?;
-        calls.push((
-            syscalls::SECCOMP,
-            [SECCOMP_SET_MODE_FILTER, 0, address, 0, 0, 0],
-        ));
-        address += filter.size() as u64;
-    }
-    for (syscall, arguments) in calls {
-        let InjectionOutcome::Result(result) =
-            inject_syscall(root, saved, saved.syscall_address(), (syscall, arguments))?.0
-        else {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        };
-        // Docker refuses this personality, and some virtual machines have no accessible counter. Time is virtual without them.
-        let is_optional = syscall == syscalls::PERSONALITY
-            || (syscall, arguments[0]) == (syscalls::PRCTL, set_tsc);
-        if result < 0 && !is_optional {
-            let code = i32::try_from(-result).unwrap_or(Errno::EINVAL as i32);
-            return Err(io::Error::from_raw_os_error(code));
+    let inject = |syscall| match inject_syscall(root.as_raw(), instruction, syscall, &mut 0)? {
+        InjectionOutcome::Result(result) => io::Result::Ok(result),
+        InjectionOutcome::Exited(_) => Err(io::ErrorKind::UnexpectedEof.into()),
+    };
+    // Docker refuses this personality, and some virtual machines have no accessible counter. Time is virtual without them.
+    inject(Syscall::new(libc::SYS_personality, [ADDR_NO_RANDOMIZE]))?;
+    inject(Syscall::new(libc::SYS_prctl, TRAP_TSC_READS))?;
+    let install = filter.write(memory, (registers.stack_pointer() - SCRATCH_OFFSET) & !15)?;
+    for required in [
+        Syscall::new(libc::SYS_prctl, SET_NO_NEW_PRIVILEGES),
+        install,
+    ] {
+        let result = inject(required)?;
+        if result < 0 {
+            return Err(io::Error::from_raw_os_error(
+                i32::try_from(-result).unwrap_or(libc::EINVAL),
+            ));
         }
     }
-    ptrace::setregs(root, saved.0)?;
     Ok(())
-}
-
-/// The outcome of an injected syscall.
-pub(super) enum InjectionOutcome {
-    Result(i64),
-    /// The thread exited, with this status.
-    Exited(i32),
-}
-
-/// Makes a stopped thread execute one syscall with the `syscall` instruction at `address`. Its registers are left as
-/// they are after the syscall. Also returns the last signal that arrived meanwhile, or 0.
-pub(super) fn inject_syscall(
-    thread: Pid,
-    saved: Registers,
-    address: u64,
-    (syscall, arguments): (u32, [u64; 6]),
-) -> io::Result<(InjectionOutcome, i32)> {
-    let mut registers = saved;
-    registers.inject(address, syscall, arguments);
-    ptrace::setregs(thread, registers.0)?;
-    let mut signal = 0;
-    // Once for syscall entry, and once for syscall exit.
-    for _ in 0..2 {
-        if let Some(status) = run_to_syscall_stop(thread, &mut signal)? {
-            return Ok((InjectionOutcome::Exited(status), signal));
-        }
-    }
-    let result = Registers(ptrace::getregs(thread)?).result();
-    Ok((InjectionOutcome::Result(result), signal))
-}
-
-/// Resumes a stopped thread until it enters or exits a syscall. Returns its status if it exited instead.
-pub(super) fn run_to_syscall_stop(thread: Pid, signal: &mut i32) -> io::Result<Option<i32>> {
-    loop {
-        resume(thread.as_raw(), Resume::ToSyscall, 0)?;
-        match wait_for_stop(thread)? {
-            Stop::Syscall => return Ok(None),
-            Stop::Exited(status) => return Ok(Some(status)),
-            Stop::Signal(other) => *signal = other,
-            _ => {}
-        }
-    }
 }

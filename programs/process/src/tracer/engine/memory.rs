@@ -7,6 +7,9 @@ use nix::{
     sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev},
     unistd::Pid,
 };
+use sibcheck_base::node_clock::SECOND;
+
+use super::x86_64::Registers;
 
 /// The memory of the thread with this id.
 #[derive(Clone, Copy, Debug)]
@@ -82,5 +85,76 @@ impl Memory {
             text.extend_from_slice(&chunk[..read]);
         }
         Ok(text)
+    }
+}
+
+/// A `timespec` or `timeval` in a program's memory.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct TimeValue {
+    pub(super) address: u64,
+    /// The unit of its fraction of a second, in nanoseconds.
+    pub(super) unit: u64,
+}
+
+impl TimeValue {
+    pub(super) const fn timespec(address: u64) -> Self {
+        Self { address, unit: 1 }
+    }
+
+    pub(super) const fn timeval(address: u64) -> Self {
+        Self {
+            address,
+            unit: 1_000,
+        }
+    }
+
+    /// Reads it as nanoseconds; `None` for a value that the kernel would reject.
+    pub(super) fn read(self, memory: Memory) -> Option<u64> {
+        let [seconds, fraction] = memory.read_word_pair(self.address).ok()?;
+        let seconds = u64::try_from(seconds).ok()?;
+        let fraction = u64::try_from(fraction).ok()?;
+        (fraction < SECOND / self.unit).then(|| {
+            seconds
+                .saturating_mul(SECOND)
+                .saturating_add(fraction * self.unit)
+        })
+    }
+
+    /// Writes the remaining time of a wait. Like the kernel, it ignores a failure.
+    pub(super) fn write(self, memory: Memory, ns: u64) {
+        let _ =
+            memory.write_words_if_non_null(self.address, &[ns / SECOND, ns % SECOND / self.unit]);
+    }
+}
+
+/// Memory below a thread's stack, borrowed for the arguments of a syscall of ours. Dropping it puts the old content back:
+/// below a small stack, such as a goroutine's, there may be other data.
+#[derive(Debug)]
+pub(super) struct Borrowed {
+    memory: Memory,
+    pub(super) address: u64,
+    saved: Vec<u8>,
+}
+
+impl Borrowed {
+    /// Borrows room for these bytes, and writes them there.
+    pub(super) fn new(memory: Memory, registers: &Registers, bytes: &[u8]) -> Result<Self, Errno> {
+        let address = registers.scratch(bytes.len());
+        let mut saved = vec![0; bytes.len()];
+        memory.read_some(address, &mut saved)?;
+        let borrowed = Self {
+            memory,
+            address,
+            saved,
+        };
+        memory.write(address, bytes)?;
+        Ok(borrowed)
+    }
+}
+
+impl Drop for Borrowed {
+    fn drop(&mut self) {
+        // It fails only if the thread is gone.
+        let _ = self.memory.write(self.address, &self.saved);
     }
 }

@@ -4,9 +4,11 @@
 //! the speed of a real machine. Only if it goes on does it count as busy-polling: then each poll blocks for milliseconds,
 //! which keeps an endless loop cheap to simulate.
 
+use std::collections::BTreeMap;
+
 use sibcheck_base::node_clock::{NodeClock, Run};
 
-use super::{waits::Wait, x86_64 as syscalls};
+use super::timeout::Timeout;
 
 /// After this many polls with `select` and its like, a thread is busy-polling. A poll is a call with a zero timeout.
 /// A long sleep resets the count.
@@ -30,9 +32,57 @@ const MAX_EVENT_POLLS_BEFORE_OUTPUT: u32 = 1_000_000;
 const INITIAL_BACKOFF: Run = 2_000_000;
 const MAX_BACKOFF_DOUBLINGS: u32 = 4;
 
+/// The kind of call with which a thread polls.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum PollKind {
+    /// `poll` and `epoll_wait`.
+    EventLoop,
+    /// `select` and its like.
+    Select,
+}
+
+/// The threads of a program that have polled recently.
+#[derive(Debug, Default)]
+pub(super) struct Pollers {
+    by_thread: BTreeMap<i32, Polling>,
+    backlog: Backlog,
+}
+
+impl Pollers {
+    pub(super) fn of(&mut self, tid: i32) -> &mut Polling {
+        self.by_thread.entry(tid).or_default()
+    }
+
+    pub(super) fn remove(&mut self, tid: i32) {
+        self.by_thread.remove(&tid);
+    }
+
+    pub(super) fn any_slowed(&self) -> bool {
+        self.by_thread.values().any(Polling::is_slowed)
+    }
+
+    /// Notes that the program is idle after so many lines of input and output.
+    pub(super) fn on_idle<'t>(
+        &mut self,
+        inputs: usize,
+        outputs: usize,
+        clock: &NodeClock,
+        timeout_of: impl Fn(i32) -> Option<&'t Timeout>,
+    ) {
+        self.backlog.update(inputs, outputs);
+        self.by_thread.retain(|tid, polling| {
+            polling.on_idle(timeout_of(*tid), clock, self.backlog);
+            *polling != Polling::default()
+        });
+        if !self.any_slowed() {
+            self.backlog = Backlog::default();
+        }
+    }
+}
+
 /// The input lines that a program with a polling thread has not followed by an output line yet.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Backlog {
+struct Backlog {
     lines: usize,
     /// Whether the latest output came while earlier input was waiting. An endless loop responds at once instead.
     has_progressed: bool,
@@ -40,14 +90,14 @@ pub(super) struct Backlog {
 
 impl Backlog {
     /// Counts the lines since the program was last idle.
-    pub(super) fn update(&mut self, inputs: usize, outputs: usize) {
+    fn update(&mut self, inputs: usize, outputs: usize) {
         self.has_progressed = self.lines > 0 && outputs > 0;
         self.lines = (self.lines + inputs).saturating_sub(outputs);
     }
 }
 
 /// The recent polls of a thread.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Polling {
     /// The polls with `select` and its like since the thread last slept for long.
     selects: u32,
@@ -59,18 +109,14 @@ pub(super) struct Polling {
 
 impl Polling {
     /// Counts a poll. Returns how long it has to block, if at all.
-    pub(super) fn on_poll(&mut self, syscall: u32) -> Option<Run> {
-        let is_event_poll = matches!(
-            syscall,
-            syscalls::POLL | syscalls::EPOLL_WAIT | syscalls::EPOLL_PWAIT
-        );
+    pub(super) fn on_poll(&mut self, kind: PollKind) -> Option<Run> {
         if self.selects >= MAX_SELECTS {
             self.empty_polls.get_or_insert(0);
         }
         if let Some(count) = self.empty_polls {
             return Some(INITIAL_BACKOFF << count.min(MAX_BACKOFF_DOUBLINGS));
         }
-        if !is_event_poll {
+        if kind == PollKind::Select {
             self.selects += 1;
             return None;
         }
@@ -87,7 +133,7 @@ impl Polling {
     }
 
     /// Notes that the program is idle, with the thread's timed wait if it is in one.
-    pub(super) fn on_idle(&mut self, wait: Option<&Wait>, clock: &NodeClock, backlog: Backlog) {
+    fn on_idle(&mut self, wait: Option<&Timeout>, clock: &NodeClock, backlog: Backlog) {
         // A loop that sleeps briefly between its polls is still busy-polling.
         if !wait.is_some_and(|wait| wait.is_short_sleep(clock)) {
             self.selects = 0;
@@ -111,7 +157,7 @@ impl Polling {
     }
 
     /// Whether the thread is idle only because some of its polls are made to block.
-    pub(super) fn is_slowed(&self) -> bool {
+    fn is_slowed(&self) -> bool {
         self.empty_polls.is_some() || self.event_polls >= FREE_EVENT_POLLS
     }
 }

@@ -20,6 +20,11 @@ impl Randomness {
         Self(generator)
     }
 
+    /// Begins again with the first byte.
+    pub(super) fn rewind(&mut self) {
+        self.0.set_word_pos(0);
+    }
+
     /// Returns up to `count` random bytes.
     pub(super) fn bytes(&mut self, count: u64) -> Vec<u8> {
         let mut bytes = vec![0; usize::try_from(count.min(MAX_BYTES_PER_CALL)).unwrap_or(0)];

@@ -7,6 +7,12 @@
 //!
 //! The tracer does not see every wake-up, such as those by signals. So all threads also share one CPU. `SCHED_BATCH` is
 //! no substitute for the queue: the kernel still chooses after each stop, and each resumed thread waits for the tracer to yield.
+//!
+//! # Strict turns
+//!
+//! Threads may also wake each other through sockets. With strict turns, every syscall that may block stops its thread at the
+//! exit, where a woken thread joins the run queue. The kernel completes that syscall whenever it likes, so a read might return
+//! one write or two. The running thread's next output therefore waits until all threads that the last one has woken have stopped.
 
 use std::{collections::BTreeSet, io, time::Duration};
 
@@ -14,13 +20,10 @@ use rustix::{
     process::{Pid, getpriority_process},
     thread::{CpuSet, sched_getcpu, sched_setaffinity},
 };
-use sibcheck_base::random::mixed;
-use sibcheck_ptrace::{Resume, set_time_slice};
+use sibcheck_base::node_clock::Run;
+use sibcheck_ptrace::set_time_slice;
 
-use super::{
-    CLOCK_READ_STEP, Role, Run, ThreadState, Tracer, Tracing, ignore_esrch, is_file, resume_thread,
-    x86_64::{self as syscalls, Registers},
-};
+use super::{Tracer, ignore_esrch, thread::State, time::BUSY_WAIT_STEP};
 
 /// The shortest time slice that the kernel grants. On a busy machine, a woken thread with a short slice runs at once; otherwise
 /// each stop would wait for the slice of another process to end.
@@ -32,8 +35,8 @@ const MAX_STOPS_PER_TURN: u32 = 10_000;
 /// After this many switches without idleness, each further one takes time: the threads may be spinning until a timer fires.
 const MAX_FREE_SWITCHES: i64 = 5_000;
 
-/// An event loop is woken by a write of at most this many bytes to its `eventfd`, pipe or socket.
-const MAX_WAKEUP_BYTES: u64 = 8;
+/// After this many syscalls that did not block, the running thread yields: it may be polling for another.
+const MAX_CALLS_PER_TURN: u32 = 1_000;
 
 /// Pins a program to our current CPU, where its stops are handled fastest, and shortens its time slice and ours. What is
 /// not allowed is skipped. Returns the CPU, if the program was pinned.
@@ -61,51 +64,41 @@ pub(super) enum Switch {
     Deferred,
 }
 
-/// The threads of a node that the tracer keeps stopped.
+/// A strict turn: the time for which one thread runs.
 #[derive(Debug)]
+struct Turn {
+    thread: i32,
+    /// The number of its syscalls that might have blocked.
+    calls: u32,
+    has_output: bool,
+}
+
+/// The threads of a node that are ready to run, and the one that runs.
+#[derive(Debug, Default)]
 pub(super) struct RunQueue {
-    /// Whether a woken thread runs before the one that woke it.
-    pub(super) is_preemptive: bool,
-    /// The rank, the position in the creation order and the id of each thread. The kernel decides in which order the stops
-    /// of one turn arrive, so that order is not used.
+    /// The rank, number and id of each thread. The kernel decides in which order the stops of one turn arrive, so that
+    /// order is not used.
     threads: BTreeSet<(i64, u64, i32)>,
+    turn: Option<Turn>,
     /// The number of switches since the program was idle.
-    turn: i64,
+    switches: i64,
+    /// The number of stops since the last switch during which another thread was ready.
     stops_in_turn: u32,
     wakeups: i64,
 }
 
 impl RunQueue {
-    pub(super) fn new(tracing: Tracing, role: Role) -> Self {
-        // Each start takes one bit of the seed. So probes, whose seed is 0, get the cheaper order.
-        let bit = mixed(0, tracing.stream) % u64::from(u64::BITS);
-        Self {
-            is_preemptive: role != Role::Server && tracing.seed >> bit & 1 == 1,
-            threads: BTreeSet::new(),
-            turn: 0,
-            stops_in_turn: 0,
-            wakeups: 0,
-        }
-    }
-
     pub(super) fn is_empty(&self) -> bool {
         self.threads.is_empty()
     }
 
-    pub(super) fn contains(&self, tid: i32) -> bool {
-        self.threads.iter().any(|(.., queued)| *queued == tid)
-    }
-
-    /// Notes a thread's stop, and returns whether the current turn is over. A queued thread reports only its death, or the
-    /// `exec` of a thread that has taken its id.
-    pub(super) fn on_stop(&mut self, tid: i32) -> bool {
+    pub(super) fn remove(&mut self, tid: i32) {
         self.threads.retain(|(.., queued)| *queued != tid);
-        self.stops_in_turn += u32::from(!self.threads.is_empty());
-        self.stops_in_turn > MAX_STOPS_PER_TURN
     }
 
     pub(super) fn on_idle(&mut self) {
-        self.turn = 0;
+        self.switches = 0;
+        self.turn = None;
     }
 
     /// Numbers a wake-up before it happens: afterwards, the woken thread's next stop may arrive before the waker's.
@@ -114,25 +107,11 @@ impl RunQueue {
         Switch::Preempted(self.wakeups)
     }
 
-    /// Returns the switch that may follow a syscall. Timed waits are handled elsewhere.
-    pub(super) fn switch_after(&mut self, tid: i32, registers: &Registers) -> Option<Switch> {
-        let [first, second, third, timeout, ..] = registers.arguments();
-        let is_among = |operations: &[u32]| {
-            operations
-                .iter()
-                .any(|operation| u64::from(*operation) == second & 0x7f)
-        };
-        match registers.syscall() {
-            syscalls::SCHED_YIELD => Some(Switch::Yielded),
-            syscalls::FUTEX if is_among(&syscalls::FUTEX_WAKES) => Some(self.next_wakeup()),
-            syscalls::FUTEX if timeout == 0 => Some(Switch::Woken),
-            syscalls::WRITE | syscalls::SENDTO
-                if self.is_preemptive && third <= MAX_WAKEUP_BYTES && !is_file(tid, first) =>
-            {
-                Some(self.next_wakeup())
-            }
-            _ => None,
-        }
+    /// Counts an output, unless it has to wait because the current turn has had one.
+    pub(super) fn admit_output(&mut self) -> bool {
+        self.turn
+            .as_mut()
+            .is_none_or(|turn| !std::mem::replace(&mut turn.has_output, true))
     }
 }
 
@@ -142,66 +121,88 @@ impl Tracer {
         self.cpu == Some(sched_getcpu())
     }
 
-    /// Puts a stopped thread in the run queue if the node's order asks for that, and resumes it otherwise.
-    pub(super) fn switch(&mut self, tid: i32, switch: Switch) -> io::Result<()> {
-        let queue = &mut self.run_queue;
+    /// Counts a stop, and lets the next thread run too if the current one has had too many.
+    pub(super) fn count_stop(&mut self) -> nix::Result<()> {
+        self.run_queue.stops_in_turn += u32::from(!self.run_queue.is_empty());
+        if self.run_queue.stops_in_turn > MAX_STOPS_PER_TURN {
+            self.run_next_thread().map_err(super::errno)?;
+        }
+        Ok(())
+    }
+
+    /// Puts a stopped thread in the run queue if the node's order asks for that at this switch, and resumes it otherwise.
+    pub(super) fn go_on(&mut self, tid: i32, switch: Option<Switch>) -> nix::Result<()> {
         let has_others = self.threads.len() > 1;
-        let rank = match switch {
-            Switch::Preempted(wakeup) if has_others && queue.is_preemptive => -wakeup,
-            Switch::Woken if has_others && !queue.is_preemptive => queue.turn,
-            Switch::Yielded => queue.turn + 1,
-            Switch::Deferred => i64::MIN,
-            Switch::Preempted(_) | Switch::Woken => return resume_thread(tid, Resume::Run, 0),
+        let switches = self.run_queue.switches;
+        let (rank, state) = match switch {
+            Some(Switch::Preempted(wakeup)) if has_others && self.rules.woken_runs_first => {
+                (-wakeup, State::Ready)
+            }
+            Some(Switch::Woken) if has_others && !self.rules.woken_runs_first => {
+                (switches, State::Ready)
+            }
+            Some(Switch::Yielded) => (switches + 1, State::Ready),
+            Some(Switch::Deferred) => (i64::MIN, State::Deferred),
+            Some(Switch::Preempted(_) | Switch::Woken) | None => {
+                return self.resume(tid, State::Running);
+            }
         };
-        let order = self.threads.get(&tid).map_or(0, |thread| thread.order);
-        queue.threads.insert((rank, order, tid));
+        if let Some(thread) = self.threads.get(&tid) {
+            self.run_queue.threads.insert((rank, thread.number, tid));
+            self.set_state(tid, state);
+        }
         Ok(())
     }
 
     /// Resumes or queues a thread at the exit of a syscall that may have blocked.
-    pub(super) fn switch_after_wait(&mut self, tid: i32, timed_out: bool) -> io::Result<()> {
-        let switch = match &mut self.server {
-            Some(server) => server.switch_at_exit(tid, timed_out),
-            None => (!timed_out).then_some(Switch::Woken),
+    pub(super) fn go_on_after_wait(&mut self, tid: i32, timed_out: bool) -> nix::Result<()> {
+        let switch = match &mut self.run_queue.turn {
+            Some(turn) if turn.thread == tid => {
+                turn.calls += 1;
+                (turn.calls > MAX_CALLS_PER_TURN).then_some(Switch::Yielded)
+            }
+            // Timeouts of an idle program come one by one.
+            None if timed_out => {
+                self.begin_turn(tid);
+                None
+            }
+            _ => Some(Switch::Woken),
         };
-        switch.map_or_else(
-            || resume_thread(tid, Resume::Run, 0),
-            |switch| self.switch(tid, switch),
-        )
+        self.go_on(tid, switch)
     }
 
-    /// Resumes a thread that has read the clock. If that has advanced the time by a step since `before`, it reads in a loop and may be
-    /// waiting for a queued thread, as a JVM does at a safepoint. Then it yields.
-    pub(super) fn resume_after_clock_read(&mut self, tid: i32, before: Run) -> io::Result<()> {
-        if self.now >= before + CLOCK_READ_STEP && !self.run_queue.is_empty() {
-            self.switch(tid, Switch::Yielded)
-        } else {
-            resume_thread(tid, Resume::Run, 0)
-        }
+    /// Whether a thread yields after it has read the clock. If that has advanced the time by a step since `before`, it reads in a
+    /// loop and may be waiting for a queued thread, as a JVM does at a safepoint.
+    pub(super) fn yields_after_clock_read(&self, before: Run) -> bool {
+        self.now >= before + BUSY_WAIT_STEP && !self.run_queue.is_empty()
+    }
+
+    fn begin_turn(&mut self, thread: i32) {
+        self.run_queue.turn = self.rules.strict_turns.then_some(Turn {
+            thread,
+            calls: 0,
+            has_output: false,
+        });
     }
 
     /// Resumes the first thread of the run queue. Returns false if that is empty.
     pub(crate) fn run_next_thread(&mut self) -> io::Result<bool> {
-        let queue = &mut self.run_queue;
-        queue.stops_in_turn = 0;
-        let Some((.., tid)) = queue.threads.pop_first() else {
+        self.run_queue.stops_in_turn = 0;
+        let Some((.., tid)) = self.run_queue.threads.pop_first() else {
             return Ok(false);
         };
-        if let Some(server) = &mut self.server {
-            server.set_running(Some(tid));
+        self.begin_turn(tid);
+        self.log(tid, format_args!("runs"));
+        if let Some(State::Deferred) = self.set_state(tid, State::Running) {
+            ignore_esrch(self.on_syscall_entry(tid))?;
+            return Ok(true);
         }
-        if let Some(thread) = self.threads.get_mut(&tid)
-            && matches!(thread.state, ThreadState::Deferred)
-        {
-            thread.state = ThreadState::Other;
-            return ignore_esrch(self.on_syscall_entry(tid)).map(|()| true);
+        self.run_queue.switches += 1;
+        if self.run_queue.switches > MAX_FREE_SWITCHES {
+            self.leaks.crept += BUSY_WAIT_STEP;
+            self.advance_and_fire(BUSY_WAIT_STEP)?;
         }
-        queue.turn += 1;
-        if queue.turn > MAX_FREE_SWITCHES {
-            self.leaks.crept += CLOCK_READ_STEP;
-            self.advance_and_fire(CLOCK_READ_STEP)?;
-        }
-        resume_thread(tid, Resume::Run, 0)?;
+        self.resume(tid, State::Running)?;
         // A check before it has run would be wasted.
         std::thread::yield_now();
         Ok(true)

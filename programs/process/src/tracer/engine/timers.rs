@@ -5,33 +5,20 @@
 
 use std::{
     collections::BTreeMap,
-    fs,
     io::{self, PipeReader},
-    os::unix::fs::{FileTypeExt, MetadataExt},
 };
 
 use nix::errno::Errno;
 use rustix::process::{Pid, Signal, kill_process};
 
-use sibcheck_base::node_clock::{ClockKind, NodeClock, Reading, Run, SECOND};
+use sibcheck_base::node_clock::{ClockKind, NodeClock, Reading, Run};
 use sibcheck_ptrace::signal_of_timer;
 
-use super::{
-    device::Device,
-    memory::Memory,
-    waits::{clock_kind, nanos},
-    x86_64::{self as syscalls, Registers},
-};
+use super::{device::Device, memory::Memory};
 use crate::threads::sibling_thread;
 
 /// The minimum interval of periodic timers, in nanoseconds.
 const MIN_INTERVAL: u64 = 100_000;
-
-/// The real-time interval timer; the other two measure CPU time.
-const ITIMER_REAL: u64 = 0;
-
-/// `TFD_TIMER_ABSTIME`.
-const ABSOLUTE: u64 = 1;
 
 /// The owner under which `timerfd`s are stored, since several processes can share one.
 const SHARED_OWNER: i32 = 0;
@@ -64,8 +51,7 @@ impl SigEvent {
     const SIGALRM: i32 = 14;
 
     /// Reads the notification that a call of `timer_create` requests.
-    pub(super) fn from_timer_create(registers: &Registers, memory: Memory) -> Result<Self, Errno> {
-        let [clock, event, ..] = registers.arguments();
+    pub(super) fn read(memory: Memory, event: u64, clock: u64) -> Result<Self, Errno> {
         let default = Self {
             signal: Self::SIGALRM,
             thread: None,
@@ -114,6 +100,29 @@ pub(super) struct Timers {
 /// Identifies a timer of a node by its owner and key.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TimerId(i32, TimerKey);
+
+impl TimerId {
+    pub(super) const fn alarm(process: i32) -> Self {
+        Self(process, TimerKey::Alarm)
+    }
+
+    pub(super) const fn timerfd(inode: u64) -> Self {
+        Self(SHARED_OWNER, TimerKey::Timerfd(inode))
+    }
+
+    pub(super) const fn posix(process: i32, id: i32) -> Self {
+        Self(process, TimerKey::Posix(id))
+    }
+}
+
+/// What a timer is set to, in nanoseconds.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Setting {
+    /// When it expires next; 0 if it is not armed.
+    pub(super) value: u64,
+    /// The time between further expiries; 0 for none.
+    pub(super) interval: u64,
+}
 
 impl Timers {
     /// Returns the timer that expires first: the time, its position in the creation order, and its id.
@@ -192,15 +201,16 @@ impl Timers {
         Ok(reader)
     }
 
-    /// The `timerfd` that a descriptor refers to, with the id of its clock. It takes a thread, since `/proc` lists no descriptors
-    /// for a process whose main thread has exited.
-    fn timerfd(&self, Memory(thread): Memory, descriptor: u64) -> Option<(TimerKey, &Device, u64)> {
-        let file = fs::metadata(format!("/proc/{thread}/fd/{descriptor}")).ok()?;
-        let (device, clock) = self
-            .timerfds
-            .get(&file.ino())
-            .filter(|_| file.file_type().is_fifo())?;
-        Some((TimerKey::Timerfd(file.ino()), device, *clock))
+    /// The id of the clock on which a timer was created; `None` if no call has created it.
+    pub(super) fn clock_id(&self, TimerId(owner, key): TimerId) -> Option<u64> {
+        match key {
+            TimerKey::Alarm => None,
+            TimerKey::Timerfd(inode) => self.timerfds.get(&inode).map(|(_, clock)| *clock),
+            TimerKey::Posix(id) => self
+                .sigevents
+                .get(&(owner, id))
+                .map(|sigevent| sigevent.clock),
+        }
     }
 
     /// Registers a new timer of `timer_create`, whose id is at this address.
@@ -218,149 +228,55 @@ impl Timers {
         }
     }
 
-    /// Emulates a syscall that sets or reads a timer. `None`: the syscall is passed through unchanged.
-    pub(super) fn emulate_syscall(
+    /// Removes a timer of `timer_create`.
+    pub(super) fn delete(&mut self, process: i32, id: i32) {
+        self.by_id.remove(&(process, TimerKey::Posix(id)));
+        self.sigevents.remove(&(process, id));
+    }
+
+    /// Arms or disarms a timer. The first time, it takes the next position in the creation order.
+    pub(super) fn set(
         &mut self,
-        registers: &Registers,
-        process: i32,
-        memory: Memory,
+        TimerId(owner, key): TimerId,
+        due: Option<Reading>,
+        interval: u64,
+        last_number: &mut u64,
+    ) {
+        if let TimerKey::Timerfd(inode) = key
+            && let Some((device, _)) = self.timerfds.get(&inode)
+        {
+            // This discards expirations that were not read.
+            device.take_word();
+        }
+        let timer = self.by_id.entry((owner, key)).or_insert_with(|| {
+            *last_number += 1;
+            Timer {
+                order: *last_number,
+                due: None,
+                interval: 0,
+            }
+        });
+        timer.due = due;
+        // As with short sleeps, no program can rely on a timer with such a short interval.
+        timer.interval = if interval == 0 {
+            0
+        } else {
+            interval.max(MIN_INTERVAL)
+        };
+    }
+
+    /// Returns the time until a timer expires, and its interval.
+    pub(super) fn setting(
+        &self,
+        TimerId(owner, key): TimerId,
         clock: &NodeClock,
         now: Run,
-        order: &mut u64,
-    ) -> Option<Result<i64, Errno>> {
-        let [first, second, third, fourth, ..] = registers.arguments();
-        let mut set = |timers: &mut Self, key, due, interval: u64| {
-            let owner = match key {
-                TimerKey::Timerfd(_) => SHARED_OWNER,
-                TimerKey::Alarm | TimerKey::Posix(_) => process,
-            };
-            let timer = timers.by_id.entry((owner, key)).or_insert_with(|| {
-                *order += 1;
-                Timer {
-                    order: *order,
-                    due: None,
-                    interval: 0,
-                }
-            });
-            // As with short sleeps, no program can rely on a timer with such a short interval.
-            let interval = if interval == 0 {
-                0
-            } else {
-                interval.max(MIN_INTERVAL)
-            };
-            (timer.due, timer.interval) = (due, interval);
-        };
-        match registers.syscall() {
-            syscalls::ALARM => {
-                let remaining = self.remaining((process, TimerKey::Alarm), clock, now);
-                let seconds = first & u64::from(u32::MAX);
-                let due = (seconds > 0).then(|| clock.after(now, seconds * SECOND));
-                set(self, TimerKey::Alarm, due, 0);
-                // At least one second while the timer is armed.
-                let seconds = (remaining.0 + SECOND / 2) / SECOND;
-                let seconds = seconds.max(u64::from(remaining.0 > 0));
-                Some(Ok(seconds.cast_signed()))
-            }
-            syscalls::SETITIMER if first & u64::from(u32::MAX) == ITIMER_REAL => {
-                let old = self.remaining((process, TimerKey::Alarm), clock, now);
-                if second != 0 {
-                    let (interval, value) = (
-                        nanos(memory, second, true)?,
-                        nanos(memory, second + 16, true)?,
-                    );
-                    let due = (value > 0).then(|| clock.after(now, value));
-                    set(self, TimerKey::Alarm, due, interval);
-                } else {
-                    set(self, TimerKey::Alarm, None, 0);
-                }
-                Some(write_timer_value(memory, third, old, 1_000))
-            }
-            syscalls::GETITIMER if first & u64::from(u32::MAX) == ITIMER_REAL => {
-                let old = self.remaining((process, TimerKey::Alarm), clock, now);
-                Some(write_timer_value(memory, second, old, 1_000))
-            }
-            syscalls::TIMERFD_SETTIME => {
-                let (key, device, clock_id) = self.timerfd(memory, first)?;
-                let (interval, value) = (
-                    nanos(memory, third, false)?,
-                    nanos(memory, third + 16, false)?,
-                );
-                let old = self.remaining((SHARED_OWNER, key), clock, now);
-                let due = expiry_time(second & ABSOLUTE != 0, clock_id, value, clock, now);
-                // This discards expirations that were not read.
-                device.take_word();
-                set(self, key, due, interval);
-                Some(write_timer_value(memory, fourth, old, 1))
-            }
-            syscalls::TIMERFD_GETTIME => {
-                let old =
-                    self.remaining((SHARED_OWNER, self.timerfd(memory, first)?.0), clock, now);
-                Some(write_timer_value(memory, second, old, 1))
-            }
-            syscalls::TIMER_SETTIME | syscalls::TIMER_GETTIME => {
-                let id = i32::try_from(first).ok()?;
-                let clock_id = self.sigevents.get(&(process, id))?.clock;
-                let key = TimerKey::Posix(id);
-                let old = self.remaining((process, key), clock, now);
-                if registers.syscall() == syscalls::TIMER_GETTIME {
-                    return Some(write_timer_value(memory, second, old, 1));
-                }
-                let (interval, value) = (
-                    nanos(memory, third, false)?,
-                    nanos(memory, third + 16, false)?,
-                );
-                let due = expiry_time(second & ABSOLUTE != 0, clock_id, value, clock, now);
-                set(self, key, due, interval);
-                Some(write_timer_value(memory, fourth, old, 1))
-            }
-            syscalls::TIMER_DELETE => {
-                let id = i32::try_from(first).ok()?;
-                self.by_id.remove(&(process, TimerKey::Posix(id)));
-                self.sigevents.remove(&(process, id));
-                None
-            }
-            _ => None,
-        }
+    ) -> Setting {
+        self.by_id
+            .get(&(owner, key))
+            .map_or_else(Setting::default, |timer| Setting {
+                value: timer.due.map_or(0, |due| clock.lacks(due, now).max(1)),
+                interval: timer.interval,
+            })
     }
-
-    /// Returns the time until a timer expires, and its interval; zeros for one that is not armed.
-    fn remaining(&self, key: (i32, TimerKey), clock: &NodeClock, now: Run) -> (u64, u64) {
-        let Some(timer) = self.by_id.get(&key) else {
-            return (0, 0);
-        };
-        let remaining = |due| clock.lacks(due, now).max(1);
-        (timer.due.map_or(0, remaining), timer.interval)
-    }
-}
-
-/// Returns the expiry time of a timer that is set to this value; `None` if the value disarms it.
-fn expiry_time(
-    absolute: bool,
-    clock_id: u64,
-    value: u64,
-    clock: &NodeClock,
-    now: Run,
-) -> Option<Reading> {
-    let due = if absolute {
-        Reading {
-            kind: clock_kind(clock_id),
-            ns: value,
-        }
-    } else {
-        clock.after(now, value)
-    };
-    (value > 0).then_some(due)
-}
-
-/// Writes a timer's interval and remaining time, unless the address is null.
-fn write_timer_value(
-    memory: Memory,
-    address: u64,
-    (remaining, interval): (u64, u64),
-    unit: u64,
-) -> Result<i64, Errno> {
-    let words = [interval, remaining].map(|ns| [ns / SECOND, ns % SECOND / unit]);
-    memory
-        .write_words_if_non_null(address, words.as_flattened())
-        .map(|()| 0)
 }

@@ -1,0 +1,46 @@
+//! A line for each decision of the tracer, to find where two runs of one plan part.
+//!
+//! A line has the virtual time in nanoseconds, the thread's number, the call and the action. It has nothing that differs
+//! between runs that repeat: no pid or address, and not the order in which the kernel reports woken threads.
+
+use std::{
+    env, fmt,
+    fs::{self, File},
+    io::{self, BufWriter, Write},
+    path::{Path, PathBuf},
+};
+
+use sibcheck_base::{node_clock::Run, outside};
+
+/// The environment variable that names a folder for the logs.
+pub(super) const LOG_VARIABLE: &str = "SIBCHECK_TRACER_LOG";
+
+/// The log of one start of a node.
+#[derive(Debug)]
+pub(super) struct Log(BufWriter<File>);
+
+impl Log {
+    /// Opens the log of the node whose files are in `RUN/NODE`, if logs were asked for. It continues `RUN/NODE.log`.
+    pub(super) fn open(node_folder: &Path) -> io::Result<Option<Self>> {
+        let Some(logs) = env::var_os(LOG_VARIABLE).filter(|logs| !logs.is_empty()) else {
+            return Ok(None);
+        };
+        let run = node_folder.parent().and_then(Path::file_name);
+        let folder = PathBuf::from(logs).join(run.unwrap_or_default());
+        let path = folder
+            .join(node_folder.file_name().unwrap_or_default())
+            .with_added_extension("log");
+        let file = fs::create_dir_all(&folder)
+            .and_then(|()| File::options().create(true).append(true).open(&path));
+        let file = file.map_err(|error| {
+            io::Error::new(error.kind(), format!("{}: {error}", outside::path(&path)))
+        })?;
+        Ok(Some(Self(BufWriter::new(file))))
+    }
+
+    /// Adds a line about the thread or timer with this number.
+    pub(super) fn write(&mut self, now: Run, number: u64, decision: fmt::Arguments<'_>) {
+        // A full disk must not change the run that is being examined.
+        let _ = writeln!(self.0, "{now} #{number} {decision}");
+    }
+}

@@ -1,0 +1,272 @@
+//! Handles the syscalls at which a thread stops.
+//!
+//! [`table`] has a row for each call, which says when it stops and names its handler. A handler only decides: it returns an
+//! [`Action`], which [`Tracer::apply`] carries out.
+
+#![expect(clippy::unnecessary_wraps, reason = "all handlers have one signature")]
+
+mod clock;
+mod files;
+mod filter;
+mod io;
+mod machine;
+mod random;
+mod row;
+mod sockets;
+mod table;
+mod timers;
+mod waits;
+
+use std::{
+    cell::OnceCell,
+    fmt,
+    panic::{RefUnwindSafe, UnwindSafe},
+};
+
+use nix::{errno::Errno, libc, sys::ptrace, unistd::Pid};
+use sibcheck_base::node_clock::{Reading, Run};
+
+use super::{
+    COMPAT_SYSCALLS, Tracer,
+    descriptors::Descriptor,
+    memory::{Borrowed, Memory},
+    scheduling::Switch,
+    thread::{State, Wait},
+    x86_64::{Registers, Syscall, failure},
+};
+pub(super) use files::CrashPoint;
+pub(super) use filter::Filter;
+pub(super) use random::RandomDevices;
+pub(super) use sockets::Sockets;
+use table::descriptor_filter;
+pub(super) use table::program_filter;
+pub(crate) use table::{awaits_event, blocks_indefinitely};
+
+/// The name in reports for what a program gets that cannot open our pipes.
+const NO_DEVICES: &str = "timerfd after a change of user or root folder";
+
+/// A thread at the entry or exit of a syscall.
+struct Call {
+    tid: i32,
+    process: i32,
+    name: &'static str,
+    syscall: Syscall,
+    registers: Registers,
+    memory: Memory,
+    /// The deadline that the call had before a signal interrupted it.
+    earlier_deadline: Option<Reading>,
+    descriptor: OnceCell<Descriptor>,
+}
+
+/// What happens to a syscall at its entry.
+enum Action {
+    /// The kernel executes it.
+    Pass,
+    /// It returns this result without being executed.
+    Return(i64),
+    /// The same, and the thread then runs after all others.
+    Yield(i64),
+    /// The kernel executes this syscall in its place, in which the thread may block.
+    Block(Syscall, Wait),
+    /// The kernel executes this syscall in its place, and the handler looks at the result.
+    Inspect(Syscall, ExitHandler),
+    /// It is handled again at this time.
+    Hold(Run),
+    /// It is handled again once the threads that were woken have stopped.
+    Defer,
+    /// The program is killed.
+    Crash,
+}
+
+impl Action {
+    /// Lets the kernel execute the call, and calls `handler` at its exit.
+    fn inspect(call: &Call, handler: impl AtExit) -> Self {
+        Self::Inspect(call.syscall, ExitHandler(Box::new(handler)))
+    }
+}
+
+impl From<nix::Result<i64>> for Action {
+    fn from(result: nix::Result<i64>) -> Self {
+        Self::Return(result.unwrap_or_else(failure))
+    }
+}
+
+impl fmt::Display for Action {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Pass => write!(formatter, "pass"),
+            Self::Return(result) => write!(formatter, "return {result}"),
+            Self::Yield(_) => write!(formatter, "yield"),
+            Self::Block(
+                _,
+                Wait {
+                    timeout: Some(timeout),
+                    ..
+                },
+            ) => write!(formatter, "may block until {}", timeout.deadline.ns),
+            Self::Block(..) => write!(formatter, "may block"),
+            Self::Inspect(..) => write!(formatter, "inspect"),
+            Self::Hold(until) => write!(formatter, "hold until {until}"),
+            Self::Defer => write!(formatter, "defer"),
+            Self::Crash => write!(formatter, "crash"),
+        }
+    }
+}
+
+/// The result of a handler. An error is the tracer's own, and not one that the syscall returns.
+type Decision = nix::Result<Action>;
+
+/// A closure for the exit of a syscall. It returns why the thread may have to wait.
+trait AtExit:
+    FnOnce(&mut Tracer, &Call) -> nix::Result<Option<Switch>>
+    + Send
+    + Sync
+    + UnwindSafe
+    + RefUnwindSafe
+    + 'static
+{
+}
+
+impl<F> AtExit for F where
+    F: FnOnce(&mut Tracer, &Call) -> nix::Result<Option<Switch>>
+        + Send
+        + Sync
+        + UnwindSafe
+        + RefUnwindSafe
+        + 'static
+{
+}
+
+/// What a handler has left to do at the exit of its syscall.
+pub(super) struct ExitHandler(Box<dyn AtExit>);
+
+impl fmt::Debug for ExitHandler {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("ExitHandler")
+    }
+}
+
+impl Tracer {
+    /// Handles a thread that is about to make a syscall that the filter selects.
+    pub(super) fn on_syscall_entry(&mut self, tid: i32) -> nix::Result<()> {
+        let mut call = self.current_call(tid)?;
+        let action = if is_compat(&call)? {
+            self.leaks.calls.insert(COMPAT_SYSCALLS);
+            self.with_storage(|storage| storage.mark_unknown(COMPAT_SYSCALLS.to_owned()));
+            self.has_other_groups = true;
+            Action::Pass
+        } else if let Some(row) = table::find(call.syscall.number) {
+            call.name = row.name;
+            (row.handler)(self, &call)?
+        } else {
+            // A filter of the program's own has stopped it.
+            Action::Pass
+        };
+        self.apply(&call, action)
+    }
+
+    /// Carries out a handler's decision, and logs it.
+    fn apply(&mut self, call: &Call, action: Action) -> nix::Result<()> {
+        let &Call {
+            tid,
+            name,
+            mut registers,
+            ..
+        } = call;
+        self.log(tid, format_args!("{name}: {action}"));
+        match action {
+            Action::Return(result) | Action::Yield(result) => registers.skip(result),
+            Action::Block(syscall, _) | Action::Inspect(syscall, _) => {
+                registers.set_syscall(syscall);
+            }
+            _ => {}
+        }
+        if registers.syscall() != call.syscall {
+            registers.store(tid)?;
+        }
+        match action {
+            Action::Pass | Action::Return(_) => self.resume(tid, State::Running)?,
+            Action::Yield(_) => self.go_on(tid, Some(Switch::Yielded))?,
+            Action::Block(_, wait) => self.resume(tid, State::Blocked(wait))?,
+            Action::Inspect(_, handler) => self.resume(tid, State::Finishing(handler))?,
+            Action::Hold(until) => drop(self.set_state(tid, State::Held(until))),
+            Action::Defer => self.go_on(tid, Some(Switch::Deferred))?,
+            Action::Crash => self.kill_program(),
+        }
+        Ok(())
+    }
+
+    /// Handles a thread at the exit of a syscall.
+    pub(super) fn on_syscall_exit(&mut self, tid: i32) -> nix::Result<()> {
+        match self.set_state(tid, State::Running) {
+            Some(State::Blocked(wait)) => self.finish_wait(tid, &wait),
+            Some(State::Finishing(ExitHandler(handler))) => {
+                let call = self.current_call(tid)?;
+                let switch = handler(self, &call)?;
+                self.go_on(tid, switch)
+            }
+            _ => self.resume(tid, State::Running),
+        }
+    }
+
+    fn current_call(&mut self, tid: i32) -> nix::Result<Call> {
+        let registers = Registers::of(tid)?;
+        let syscall = registers.syscall();
+        let thread = self.threads.get_mut(tid).ok_or(Errno::ESRCH)?;
+        let interrupted = thread
+            .interrupted_wait
+            .take()
+            .filter(|wait| wait.syscall == syscall);
+        Ok(Call {
+            tid,
+            process: thread.process,
+            name: "unknown",
+            syscall,
+            registers,
+            memory: Memory(Pid::from_raw(tid)),
+            earlier_deadline: interrupted.map(|wait| wait.deadline),
+            descriptor: OnceCell::new(),
+        })
+    }
+
+    /// What the first argument of a call refers to.
+    fn descriptor(&mut self, call: &Call) -> Descriptor {
+        *call
+            .descriptor
+            .get_or_init(|| Descriptor::of(call.tid, call.syscall.int(0)))
+    }
+}
+
+/// Whether a call is one of 32 bits, whose number means something else.
+fn is_compat(call: &Call) -> nix::Result<bool> {
+    Ok(!call.registers.is_native_syscall()
+        && ptrace::getevent(Pid::from_raw(call.tid))? == i64::from(filter::COMPAT_SYSCALL_TAG))
+}
+
+/// Replaces a syscall that returns a descriptor by one that opens a path for reading. `pipe` stays open until then.
+fn open_instead(
+    call: &Call,
+    path: &str,
+    flags: u64,
+    pipe: Option<std::io::PipeReader>,
+) -> Decision {
+    let path = Borrowed::new(call.memory, &call.registers, format!("{path}\0").as_bytes())?;
+    let open = Syscall::new(libc::SYS_openat, [0, path.address, flags]);
+    let original = call.syscall;
+    let restore = move |tracer: &mut Tracer, call: &Call| {
+        drop((path, pipe));
+        let mut registers = call.registers;
+        registers.set_syscall(original);
+        // A program that has changed its user may not open our pipes. It repeats the syscall, and gets the real thing.
+        if [Errno::EACCES, Errno::ENOENT]
+            .map(failure)
+            .contains(&registers.result())
+        {
+            tracer.leaks.calls.insert(NO_DEVICES);
+            registers.inject(registers.syscall_address(), original);
+        }
+        registers.store(call.tid)?;
+        Ok(None)
+    };
+    Ok(Action::Inspect(open, ExitHandler(Box::new(restore))))
+}

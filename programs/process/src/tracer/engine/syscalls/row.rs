@@ -1,0 +1,110 @@
+//! The columns of the table of syscalls.
+
+use super::{
+    super::{Tracer, rules::Rules, x86_64::Syscall},
+    Call, Decision,
+};
+
+/// The bits of the second argument of `futex` that are the operation, and not flags.
+pub(super) const FUTEX_OPERATION_BITS: u32 = 0x7f;
+
+/// Operations of `futex` that wait: `WAIT`, `WAIT_BITSET`, `LOCK_PI`, `WAIT_REQUEUE_PI`, `LOCK_PI2`.
+pub(super) const FUTEX_WAITS: &[u32] = &[0, 9, 6, 11, 13];
+
+/// Those that wake: `WAKE`, `WAKE_BITSET`, `WAKE_OP`.
+pub(super) const FUTEX_WAKES: &[u32] = &[1, 10, 5];
+
+/// What the tracer knows of a syscall.
+pub(super) struct Row {
+    pub(super) name: &'static str,
+    pub(super) number: u32,
+    pub(super) handler: fn(&mut Tracer, &Call) -> Decision,
+    /// A thread stops at the call if any of these pairs applies.
+    pub(super) stops: &'static [(Scope, Condition)],
+    pub(super) sleep: Sleep,
+}
+
+/// The programs in which a syscall stops. Most are named after a field of [`Rules`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Scope {
+    All,
+    StrictTurns,
+    WokenFirst,
+    WakerFirst,
+    Preemption,
+    FileOperations,
+    Durability,
+    SocketTimeouts,
+    FixedPorts,
+    HiddenUsage,
+    /// Those that have opened a random device, if that is the call's first argument.
+    RandomDevice,
+}
+
+impl Scope {
+    /// Whether it includes a program from its start.
+    pub(super) const fn includes(self, rules: &Rules) -> bool {
+        match self {
+            Self::All => true,
+            Self::StrictTurns => rules.strict_turns,
+            Self::WokenFirst => rules.woken_runs_first,
+            Self::WakerFirst => !rules.woken_runs_first,
+            Self::Preemption => rules.preempts_at_writes,
+            Self::FileOperations => rules.file_operations,
+            Self::Durability => rules.durability,
+            Self::SocketTimeouts => rules.socket_timeouts,
+            Self::FixedPorts => rules.fixed_ports,
+            Self::HiddenUsage => rules.hides_usage,
+            Self::RandomDevice => false,
+        }
+    }
+}
+
+/// The arguments with which a syscall stops. Positions count from 0.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Condition {
+    Always,
+    /// This argument is a number of milliseconds, as a signed 32-bit integer that is not negative.
+    Millis(u8),
+    /// This argument is not a null pointer.
+    NonNull(u8),
+    /// This argument is this number.
+    Equals(u8, u32),
+    /// The first argument is a file descriptor other than stdin, stdout and stderr.
+    NotStdio,
+    /// It is one of these operations of `futex`.
+    Futex(&'static [u32]),
+    /// It is an operation of `futex` that waits with a timeout.
+    TimedFutexWait,
+}
+
+impl Condition {
+    pub(super) fn holds(self, syscall: &Syscall) -> bool {
+        match self {
+            Self::Always => true,
+            Self::Millis(position) => syscall.int(position.into()).cast_signed() >= 0,
+            Self::NonNull(position) => syscall.arguments[usize::from(position)] != 0,
+            Self::Equals(position, value) => syscall.int(position.into()) == value,
+            Self::NotStdio => syscall.int(0) > 2,
+            Self::Futex(operations) => {
+                operations.contains(&(syscall.int(1) & FUTEX_OPERATION_BITS))
+            }
+            Self::TimedFutexWait => {
+                Self::Futex(FUTEX_WAITS).holds(syscall) && Self::NonNull(3).holds(syscall)
+            }
+        }
+    }
+}
+
+/// What a thread waits for if `/proc` shows it in a syscall.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Sleep {
+    /// Anything, such as a disk.
+    Unknown,
+    /// Input, or a disk if its descriptor is a file.
+    Read,
+    /// Input, a child or another thread.
+    Event,
+    /// A socket or a signal.
+    External,
+}

@@ -1,0 +1,302 @@
+//! Every syscall that the tracer handles, with its number on x86-64. The seccomp filters are built from these rows.
+
+use std::sync::LazyLock;
+
+use nix::libc;
+
+use super::{
+    super::{rules::Rules, x86_64::Syscall},
+    clock, files,
+    filter::Filter,
+    io, machine, random,
+    row::{
+        Condition::{Always, Equals, Futex, Millis, NonNull, NotStdio, TimedFutexWait},
+        FUTEX_WAITS, FUTEX_WAKES, Row, Scope, Sleep,
+    },
+    sockets, timers, waits,
+};
+
+/// Builds rows from lines of the form `name number handler, [Scope: Condition, …], Sleep;`. The last column is optional.
+macro_rules! rows {
+    (@sleep) => { Sleep::Unknown };
+    (@sleep $sleep:ident) => { Sleep::$sleep };
+    ($($name:ident $number:literal $handler:path, [$($scope:ident: $condition:expr),+] $(, $sleep:ident)?;)*) => {
+        &[$(Row {
+            name: stringify!($name),
+            number: $number,
+            handler: $handler,
+            stops: &[$((Scope::$scope, $condition)),+],
+            sleep: rows!(@sleep $($sleep)?),
+        }),*]
+    };
+}
+
+const SIGSEGV: u32 = libc::SIGSEGV.cast_unsigned();
+const SET_DUMPABLE: u32 = libc::PR_SET_DUMPABLE.cast_unsigned();
+const ITIMER_REAL: u32 = libc::ITIMER_REAL.cast_unsigned();
+
+/// Frequent calls come first, as the filter checks them one by one.
+static TABLE: &[Row] = rows! {
+    futex             202 waits::futex,           [All: TimedFutexWait, WakerFirst: Futex(FUTEX_WAITS),
+                                                   WokenFirst: Futex(FUTEX_WAKES)], Event;
+    read                0 io::read,               [StrictTurns: Always, RandomDevice: Always], Read;
+    write               1 io::write,              [Preemption: Always, StrictTurns: NotStdio, WokenFirst: NotStdio,
+                                                   FileOperations: NotStdio];
+
+    // Waits.
+    epoll_wait        232 waits::epoll_wait,      [All: Millis(3), StrictTurns: Always], Event;
+    epoll_pwait       281 waits::epoll_wait,      [All: Millis(3), StrictTurns: Always], Event;
+    epoll_pwait2      441 waits::epoll_pwait2,    [All: NonNull(3), StrictTurns: Always], Event;
+    poll                7 waits::poll,            [All: Millis(2), StrictTurns: Always], Event;
+    ppoll             271 waits::ppoll,           [All: NonNull(2), StrictTurns: Always], Event;
+    select             23 waits::select,          [All: NonNull(4), StrictTurns: Always], Event;
+    pselect6          270 waits::pselect,         [All: NonNull(4), StrictTurns: Always], Event;
+    nanosleep          35 waits::nanosleep,       [All: Always];
+    clock_nanosleep   230 waits::clock_nanosleep, [All: Always];
+    sched_yield        24 waits::sched_yield,     [All: Always];
+    futex_waitv       449 waits::futex_waitv,     [All: NonNull(3)];
+    futex_wait        455 waits::futex_wait,      [All: NonNull(4)];
+    rt_sigtimedwait   128 waits::sigtimedwait,    [All: NonNull(2), StrictTurns: Always];
+    rt_sigsuspend     130 waits::untimed,         [StrictTurns: Always];
+    pause              34 waits::untimed,         [StrictTurns: Always], External;
+    wait4              61 waits::untimed,         [StrictTurns: Always], Event;
+    waitid            247 waits::untimed,         [StrictTurns: Always], Event;
+    semop              65 waits::untimed,         [StrictTurns: Always];
+    flock              73 waits::untimed,         [StrictTurns: Always];
+    mq_timedsend      242 waits::in_real_time,    [All: NonNull(4)];
+    mq_timedreceive   243 waits::in_real_time,    [All: NonNull(4)];
+    semtimedop        220 waits::in_real_time,    [All: NonNull(3)];
+    io_getevents      208 waits::in_real_time,    [All: NonNull(4)];
+    io_pgetevents     333 waits::in_real_time,    [All: NonNull(4)];
+
+    // Clocks.
+    clock_gettime     228 clock::clock_gettime,   [All: Always];
+    gettimeofday       96 clock::gettimeofday,    [All: Always];
+    time              201 clock::time,            [All: Always];
+    times             100 clock::times,           [All: Always];
+    sysinfo            99 clock::sysinfo,         [All: Always];
+
+    // Sockets, and other calls that wake a thread.
+    recvfrom           45 sockets::receive,       [StrictTurns: Always], External;
+    recvmsg            47 sockets::receive,       [StrictTurns: Always], External;
+    recvmmsg          299 sockets::recvmmsg,      [All: NonNull(4), StrictTurns: Always], External;
+    accept             43 sockets::receive,       [StrictTurns: Always], External;
+    accept4           288 sockets::receive,       [StrictTurns: Always], External;
+    sendto             44 sockets::sendto,        [StrictTurns: Always, WokenFirst: Always];
+    sendmsg            46 sockets::send,          [StrictTurns: Always];
+    sendmmsg          307 sockets::send,          [StrictTurns: Always];
+    connect            42 sockets::connect,       [StrictTurns: Always];
+    socket             41 sockets::socket,        [FixedPorts: Always];
+    setsockopt         54 sockets::setsockopt,    [SocketTimeouts: Always];
+    shutdown           48 sockets::notify,        [StrictTurns: Always];
+    epoll_ctl         233 sockets::notify,        [StrictTurns: Always];
+    kill               62 sockets::notify,        [StrictTurns: Always];
+    tgkill            234 sockets::notify,        [StrictTurns: Always];
+
+    // Descriptors of any kind.
+    open                2 io::open,               [All: Always];
+    openat            257 io::openat,             [All: Always];
+    close               3 io::close,              [StrictTurns: Always];
+    readv              19 io::readv,              [StrictTurns: Always, RandomDevice: Always], Read;
+    writev             20 io::writev,             [Preemption: Always, StrictTurns: Always, FileOperations: NotStdio];
+    pwrite64           18 io::pwrite,             [Preemption: Always, FileOperations: NotStdio];
+    pwritev           296 io::pwrite,             [Preemption: Always, FileOperations: NotStdio];
+    pwritev2          328 io::pwritev2,           [Preemption: Always, FileOperations: NotStdio];
+    sendfile           40 io::sendfile,           [StrictTurns: Always, Durability: Always];
+
+    // Files. Calls that only wait for a disk always stop, so that they can be skipped.
+    fsync              74 files::fsync,           [All: Always];
+    fdatasync          75 files::fsync,           [All: Always];
+    sync              162 files::sync,            [All: Always];
+    syncfs            306 files::syncfs,          [Durability: Always];
+    msync              26 files::msync,           [FileOperations: Always];
+    ftruncate          77 files::ftruncate,       [FileOperations: Always];
+    rename             82 files::change_name,     [FileOperations: Always];
+    renameat          264 files::change_name,     [FileOperations: Always];
+    renameat2         316 files::change_name,     [FileOperations: Always];
+    link               86 files::change_name,     [FileOperations: Always];
+    unlink             87 files::change_name,     [FileOperations: Always];
+    unlinkat          263 files::change_name,     [FileOperations: Always];
+    fallocate         285 files::change,          [Durability: Always];
+    splice            275 files::copy,            [Durability: Always];
+    copy_file_range   326 files::copy,            [Durability: Always];
+    io_submit         209 files::io_submit,       [Durability: Always];
+
+    // Randomness.
+    getrandom         318 random::getrandom,      [All: Always];
+    pread64            17 random::read,           [RandomDevice: Always];
+    preadv            295 random::readv,          [RandomDevice: Always];
+    preadv2           327 random::readv,          [RandomDevice: Always];
+    dup                32 random::dup,            [RandomDevice: Always];
+    dup2               33 random::dup,            [RandomDevice: Always];
+    dup3              292 random::dup,            [RandomDevice: Always];
+    fcntl              72 io::fcntl,              [RandomDevice: Always];
+
+    // Timers. The other interval timers measure CPU time.
+    timerfd_create    283 timers::timerfd_create,  [All: Always];
+    timerfd_settime   286 timers::timerfd_settime, [All: Always];
+    timerfd_gettime   287 timers::timerfd_gettime, [All: Always];
+    setitimer          38 timers::setitimer,      [All: Equals(0, ITIMER_REAL)];
+    getitimer          36 timers::getitimer,      [All: Equals(0, ITIMER_REAL)];
+    alarm              37 timers::alarm,          [All: Always];
+    timer_create      222 timers::timer_create,   [All: Always];
+    timer_settime     223 timers::timer_settime,  [All: Always];
+    timer_gettime     224 timers::timer_gettime,  [All: Always];
+    timer_delete      226 timers::timer_delete,   [All: Always];
+
+    // The machine and its processes.
+    sched_getaffinity 204 machine::get_affinity,  [All: Always];
+    sched_setaffinity 203 machine::set_affinity,  [All: Always];
+    getrusage          98 machine::getrusage,     [HiddenUsage: Always];
+    rt_sigaction       13 machine::sigaction,     [All: Equals(0, SIGSEGV)];
+    prctl             157 machine::set_dumpable,  [All: Equals(0, SET_DUMPABLE)];
+    io_uring_setup    425 machine::unavailable,   [All: Always];
+    setpgid           109 machine::change_group,  [All: Always];
+    setsid            112 machine::change_group,  [All: Always];
+};
+
+/// Returns the row of a syscall.
+pub(super) fn find(number: i64) -> Option<&'static Row> {
+    static BY_NUMBER: LazyLock<Vec<Option<&Row>>> = LazyLock::new(|| {
+        let last = TABLE.iter().map(|row| row.number).max().unwrap_or(0);
+        (0..=last)
+            .map(|number| TABLE.iter().find(|row| row.number == number))
+            .collect()
+    });
+    *BY_NUMBER.get(usize::try_from(number).ok()?)?
+}
+
+/// The filter of a new program.
+pub(in super::super) fn program_filter(rules: &Rules) -> Filter {
+    Filter::new(TABLE, |scope, condition| {
+        scope.includes(rules).then_some(condition)
+    })
+}
+
+/// A further filter, which stops a program when it reads or duplicates this descriptor of a random device.
+pub(super) fn descriptor_filter(descriptor: u32) -> Filter {
+    Filter::new(TABLE, |scope, _| {
+        (scope == Scope::RandomDevice).then_some(Equals(0, descriptor))
+    })
+}
+
+/// Whether a thread that is blocked in this syscall is woken only by input, children or other threads.
+pub(crate) fn blocks_indefinitely(number: u32, arguments: [u64; 6]) -> bool {
+    let syscall = Syscall::new(number.into(), arguments);
+    find(syscall.number).is_some_and(|row| {
+        // A wait stops all programs exactly if it has a timeout.
+        let has_timeout = row
+            .stops
+            .iter()
+            .any(|(scope, condition)| *scope == Scope::All && condition.holds(&syscall));
+        matches!(row.sleep, Sleep::Read | Sleep::Event) && !has_timeout
+    })
+}
+
+/// Whether a thread that is blocked in this syscall waits for an event, and not for a disk. `reads_pipe` says that its stdin is one.
+pub(crate) fn awaits_event(number: u32, [descriptor]: [u64; 1], reads_pipe: bool) -> bool {
+    find(number.into()).is_some_and(|row| match row.sleep {
+        Sleep::Unknown => false,
+        Sleep::Read => reads_pipe && descriptor == 0,
+        Sleep::Event | Sleep::External => true,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use sibcheck_base::{node_clock::NodeClock, random::mixed};
+
+    use super::*;
+    use crate::{Role, Tracing};
+
+    fn rules(role: Role, seed: u64, storage: bool) -> Rules {
+        let tracing = Tracing {
+            seed,
+            stream: 1,
+            clock: NodeClock::default(),
+            file_operations: false,
+            storage,
+        };
+        Rules::new(tracing, role)
+    }
+
+    #[test]
+    fn each_call_has_one_row() {
+        for row in TABLE {
+            assert_eq!(find(row.number.into()).unwrap().name, row.name);
+        }
+    }
+
+    #[test]
+    fn filters_stop_exactly_what_the_rows_say() {
+        let values = [
+            0,
+            1,
+            2,
+            3,
+            4,
+            9,
+            11,
+            128,
+            129,
+            393,
+            0x5421,
+            0xffff_ffff,
+            1 << 32,
+            u64::MAX,
+        ];
+        let mut random = 0;
+        let mut draw = |_| {
+            random = mixed(random, 1);
+            values[usize::try_from(random).unwrap() % values.len()]
+        };
+        for role in [Role::Node, Role::PreemptibleNode, Role::Server] {
+            for rules in [rules(role, 0, false), rules(role, u64::MAX, true)] {
+                let filter = program_filter(&rules);
+                for number in (0..500).cycle().take(50_000) {
+                    let syscall = Syscall::new::<6>(number, std::array::from_fn(&mut draw));
+                    let mut stops = find(number).into_iter().flat_map(|row| row.stops);
+                    let expected = stops.any(|(scope, condition)| {
+                        scope.includes(&rules) && condition.holds(&syscall)
+                    });
+                    assert_eq!(filter.stops(syscall), expected, "{syscall:?} {rules:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_node_stops_at_timeouts_and_syncs_but_not_at_plain_io() {
+        let filter = program_filter(&rules(Role::Node, 0, false));
+        for (number, arguments, stops) in [
+            (libc::SYS_epoll_wait, [3, 8, 1, 0], true),
+            (libc::SYS_epoll_wait, [3, 8, 1, 0xffff_ffff], false),
+            (libc::SYS_poll, [8, 1, 1, 0], true),
+            (libc::SYS_poll, [8, 1, u64::MAX, 0], false),
+            (libc::SYS_ppoll, [8, 1, 1 << 32, 0], true),
+            (libc::SYS_ppoll, [8, 1, 0, 0], false),
+            (libc::SYS_futex, [8, 393, 0, 8], true),
+            (libc::SYS_futex, [8, 129, 1, 8], false),
+            (libc::SYS_fsync, [3; 4], true),
+            (libc::SYS_fdatasync, [3; 4], true),
+            (libc::SYS_sync, [0; 4], true),
+            (libc::SYS_read, [0; 4], false),
+            (libc::SYS_write, [3; 4], false),
+            (libc::SYS_rename, [8; 4], false),
+        ] {
+            assert_eq!(
+                filter.stops(Syscall::new(number, arguments)),
+                stops,
+                "{number} {arguments:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn the_filter_of_a_descriptor_leaves_others_alone() {
+        let stops =
+            |number, descriptor| descriptor_filter(5).stops(Syscall::new(number, [descriptor]));
+        assert!(stops(libc::SYS_read, 5) && stops(libc::SYS_dup2, 5));
+        assert!(!stops(libc::SYS_read, 6) && !stops(libc::SYS_write, 5));
+    }
+}

@@ -1,0 +1,313 @@
+//! Syscalls that wait for descriptors, other threads, signals or time. Their timeouts are taken from the kernel.
+
+use nix::{errno::Errno, libc, unistd::Pid};
+use sibcheck_base::node_clock::{ClockKind, Reading};
+
+use super::{
+    super::{
+        Tracer,
+        memory::{Memory, TimeValue},
+        polling::PollKind,
+        thread::Wait,
+        timeout::{Kind, Timeout, clock_kind},
+        x86_64::{Registers, Syscall},
+    },
+    Action, Call, Decision,
+    row::{Condition, FUTEX_OPERATION_BITS, FUTEX_WAKES},
+};
+
+/// The `futex` flag by which absolute times refer to the wall clock.
+const FUTEX_CLOCK_REALTIME: u64 = 256;
+/// The `clock_nanosleep` flag for an absolute time.
+const TIMER_ABSTIME: u64 = 1;
+
+/// A sleep shorter than [`TINY_SLEEP_THRESHOLD`] lasts [`TINY_SLEEP_DURATION`]: the kernel only guarantees a minimum.
+/// Runtimes that repeatedly sleep for 20 µs while they are busy would otherwise be woken a thousand times per request
+/// for nothing.
+const TINY_SLEEP_THRESHOLD: u64 = 100_000;
+const TINY_SLEEP_DURATION: u64 = 1_500_000;
+
+/// A call that may block, and has no timeout.
+pub(super) fn untimed(_: &mut Tracer, call: &Call) -> Decision {
+    Ok(Action::Block(call.syscall, Wait::new(None)))
+}
+
+/// A call whose timeout is not simulated.
+pub(super) fn in_real_time(tracer: &mut Tracer, call: &Call) -> Decision {
+    tracer.leaks.calls.insert(call.name);
+    Ok(Action::Pass)
+}
+
+pub(super) fn sched_yield(_: &mut Tracer, _: &Call) -> Decision {
+    Ok(Action::Yield(0))
+}
+
+/// A call that has woken another thread if its result is positive.
+pub(super) fn wake(tracer: &mut Tracer, call: &Call) -> Decision {
+    let switch = tracer.run_queue.next_wakeup();
+    Ok(Action::inspect(call, move |_, call| {
+        Ok((call.registers.result() > 0).then_some(switch))
+    }))
+}
+
+pub(super) fn nanosleep(tracer: &mut Tracer, call: &Call) -> Decision {
+    let [duration, remaining, ..] = call.syscall.arguments;
+    sleep(
+        tracer,
+        call,
+        Limit::after(call, TimeValue::timespec(duration)),
+        Some(TimeValue::timespec(remaining)),
+    )
+}
+
+pub(super) fn clock_nanosleep(tracer: &mut Tracer, call: &Call) -> Decision {
+    let [clock, flags, time, remaining, ..] = call.syscall.arguments;
+    if flags & TIMER_ABSTIME != 0 {
+        return sleep(tracer, call, Limit::at(call, time, clock_kind(clock)), None);
+    }
+    sleep(
+        tracer,
+        call,
+        Limit::after(call, TimeValue::timespec(time)),
+        Some(TimeValue::timespec(remaining)),
+    )
+}
+
+pub(super) fn poll(tracer: &mut Tracer, call: &Call) -> Decision {
+    poll_for_millis(tracer, call, 2)
+}
+
+pub(super) fn epoll_wait(tracer: &mut Tracer, call: &Call) -> Decision {
+    poll_for_millis(tracer, call, 3)
+}
+
+pub(super) fn epoll_pwait2(tracer: &mut Tracer, call: &Call) -> Decision {
+    let duration = TimeValue::timespec(call.syscall.arguments[3]);
+    Request::new(call, 3, Limit::after(call, duration), Kind::Poll(None))
+        .poll(tracer, PollKind::Select)
+}
+
+pub(super) fn ppoll(tracer: &mut Tracer, call: &Call) -> Decision {
+    let duration = TimeValue::timespec(call.syscall.arguments[2]);
+    Request::new(
+        call,
+        2,
+        Limit::after(call, duration),
+        Kind::Poll(Some(duration)),
+    )
+    .poll(tracer, PollKind::Select)
+}
+
+pub(super) fn select(tracer: &mut Tracer, call: &Call) -> Decision {
+    let duration = TimeValue::timeval(call.syscall.arguments[4]);
+    Request::new(
+        call,
+        4,
+        Limit::after(call, duration),
+        Kind::Select(duration),
+    )
+    .poll(tracer, PollKind::Select)
+}
+
+pub(super) fn pselect(tracer: &mut Tracer, call: &Call) -> Decision {
+    let duration = TimeValue::timespec(call.syscall.arguments[4]);
+    Request::new(
+        call,
+        4,
+        Limit::after(call, duration),
+        Kind::Select(duration),
+    )
+    .poll(tracer, PollKind::Select)
+}
+
+pub(super) fn sigtimedwait(tracer: &mut Tracer, call: &Call) -> Decision {
+    let limit = Limit::after(call, TimeValue::timespec(call.syscall.arguments[2]));
+    Request::new(call, 2, limit, Kind::Fails(Errno::EAGAIN)).block(tracer)
+}
+
+pub(super) fn futex(tracer: &mut Tracer, call: &Call) -> Decision {
+    if Condition::Futex(FUTEX_WAKES).holds(&call.syscall) {
+        return wake(tracer, call);
+    }
+    let [_, flags, _, time, ..] = call.syscall.arguments;
+    let limit = match (call.syscall.int(1) & FUTEX_OPERATION_BITS).cast_signed() {
+        libc::FUTEX_WAIT => Limit::after(call, TimeValue::timespec(time)),
+        libc::FUTEX_LOCK_PI => Limit::at(call, time, ClockKind::Wall),
+        _ if flags & FUTEX_CLOCK_REALTIME != 0 => Limit::at(call, time, ClockKind::Wall),
+        _ => Limit::at(call, time, ClockKind::Steady),
+    };
+    Request::new(call, 3, limit, Kind::Fails(Errno::ETIMEDOUT)).block(tracer)
+}
+
+pub(super) fn futex_waitv(tracer: &mut Tracer, call: &Call) -> Decision {
+    let [.., time, clock, _] = call.syscall.arguments;
+    Request::new(
+        call,
+        3,
+        Limit::at(call, time, clock_kind(clock)),
+        Kind::Fails(Errno::ETIMEDOUT),
+    )
+    .block(tracer)
+}
+
+pub(super) fn futex_wait(tracer: &mut Tracer, call: &Call) -> Decision {
+    let [.., time, clock] = call.syscall.arguments;
+    Request::new(
+        call,
+        4,
+        Limit::at(call, time, clock_kind(clock)),
+        Kind::Fails(Errno::ETIMEDOUT),
+    )
+    .block(tracer)
+}
+
+/// A poll whose timeout is the argument at this position.
+fn poll_for_millis(tracer: &mut Tracer, call: &Call, position: usize) -> Decision {
+    let millis = u64::try_from(call.syscall.int(position).cast_signed());
+    let limit = millis.map_or(Limit::None, |millis| Limit::After(millis * 1_000_000));
+    let mut request = Request::new(call, position, limit, Kind::Poll(None));
+    request.untimed.arguments[position] = u32::MAX.into();
+    request.poll(tracer, PollKind::EventLoop)
+}
+
+fn sleep(tracer: &Tracer, call: &Call, limit: Limit, remaining: Option<TimeValue>) -> Decision {
+    let limit = match limit {
+        Limit::After(1..TINY_SLEEP_THRESHOLD) => Limit::After(TINY_SLEEP_DURATION),
+        Limit::None => return Ok(Action::Pass),
+        other => other,
+    };
+    let request = Request {
+        call,
+        untimed: Syscall::new(libc::SYS_pause, []),
+        limit,
+        kind: Kind::Sleep(remaining),
+        is_poll: false,
+    };
+    match request.deadline(tracer) {
+        Some(deadline) if tracer.clock.when(deadline) > tracer.now => request.block(tracer),
+        None if limit == Limit::Invalid => Ok(Action::Pass),
+        _ => Ok(Action::Return(0)),
+    }
+}
+
+/// How long a call may wait.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Limit {
+    None,
+    /// For so many nanoseconds.
+    After(u64),
+    At(Reading),
+    /// The kernel would reject the timeout.
+    Invalid,
+}
+
+impl Limit {
+    /// Reads a duration.
+    pub(super) fn after(call: &Call, duration: TimeValue) -> Self {
+        if duration.address == 0 {
+            return Self::None;
+        }
+        duration
+            .read(call.memory)
+            .map_or(Self::Invalid, Self::After)
+    }
+
+    /// Reads a `timespec` with a time of a clock.
+    pub(super) fn at(call: &Call, address: u64, kind: ClockKind) -> Self {
+        match Self::after(call, TimeValue::timespec(address)) {
+            Self::After(ns) => Self::At(Reading { kind, ns }),
+            other => other,
+        }
+    }
+}
+
+/// The wait that a call asks for.
+pub(super) struct Request<'c> {
+    call: &'c Call,
+    /// The same call without its timeout.
+    untimed: Syscall,
+    limit: Limit,
+    kind: Kind,
+    /// It is made to wait although its timeout is zero.
+    is_poll: bool,
+}
+
+impl<'c> Request<'c> {
+    /// The wait of a call whose argument at this position points to its timeout.
+    pub(super) const fn new(call: &'c Call, position: usize, limit: Limit, kind: Kind) -> Self {
+        Self {
+            call,
+            untimed: call.syscall.with_argument(position, 0),
+            limit,
+            kind,
+            is_poll: false,
+        }
+    }
+
+    fn deadline(&self, tracer: &Tracer) -> Option<Reading> {
+        self.call.earlier_deadline.or(match self.limit {
+            Limit::None | Limit::Invalid | Limit::After(0) => None,
+            Limit::After(duration) => Some(tracer.clock.after(tracer.now, duration)),
+            Limit::At(time) => Some(time),
+        })
+    }
+
+    /// Waits for descriptors. A thread that polls them all the time has to wait even with a timeout of zero.
+    fn poll(mut self, tracer: &mut Tracer, kind: PollKind) -> Decision {
+        self.is_poll = self.limit == Limit::After(0);
+        if self.is_poll && self.call.earlier_deadline.is_none() {
+            self.limit = Limit::After(tracer.pollers.of(self.call.tid).on_poll(kind).unwrap_or(0));
+        }
+        self.block(tracer)
+    }
+
+    pub(super) fn block(self, tracer: &Tracer) -> Decision {
+        let Self {
+            call,
+            kind,
+            is_poll,
+            ..
+        } = self;
+        Ok(match self.deadline(tracer) {
+            Some(deadline) => {
+                let timeout = Timeout {
+                    deadline,
+                    started: tracer.now,
+                    kind,
+                    syscall: call.syscall,
+                    is_poll,
+                };
+                Action::Block(self.untimed, Wait::new(Some(timeout)))
+            }
+            None if self.limit == Limit::None => Action::Block(call.syscall, Wait::new(None)),
+            // It does not wait, or the kernel returns the right error.
+            None => Action::Pass,
+        })
+    }
+}
+
+impl Tracer {
+    /// Handles a thread at the exit of a syscall that may have blocked.
+    pub(super) fn finish_wait(&mut self, tid: i32, wait: &Wait) -> nix::Result<()> {
+        if let Some(timeout) = &wait.timeout {
+            if timeout.is_poll {
+                self.pollers.of(tid).on_poll_end(wait.has_timed_out);
+            }
+            let mut registers = Registers::of(tid)?;
+            let memory = Memory(Pid::from_raw(tid));
+            let interrupted = timeout.end(
+                &mut registers,
+                memory,
+                &self.clock,
+                self.now,
+                wait.has_timed_out,
+            );
+            self.threads
+                .get_mut(tid)
+                .ok_or(Errno::ESRCH)?
+                .interrupted_wait = interrupted;
+            registers.store(tid)?;
+        }
+        self.go_on_after_wait(tid, wait.has_timed_out)
+    }
+}

@@ -1,0 +1,185 @@
+//! The traced threads, and what each of them waits for.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Deref,
+};
+
+use sibcheck_base::node_clock::{NodeClock, Run};
+
+use super::{
+    ExitHandler,
+    timeout::{InterruptedWait, Timeout},
+};
+
+/// The state of a thread.
+#[derive(Debug)]
+pub(super) enum State {
+    /// It has not reached its first stop.
+    New,
+    /// It was resumed. It may be blocked in a syscall that is not traced.
+    Running,
+    /// It is in a syscall that does not block, and stops again at the exit.
+    Finishing(ExitHandler),
+    /// It is in a syscall that may block, and stops again at the exit.
+    Blocked(Wait),
+    /// It is in the run queue.
+    Ready,
+    /// It is in the run queue at the entry of a syscall, which is handled in its next turn.
+    Deferred,
+    /// It is kept at the entry of a syscall until this time.
+    Held(Run),
+}
+
+/// A syscall that may block.
+#[derive(Debug)]
+pub(super) struct Wait {
+    pub(super) timeout: Option<Timeout>,
+    /// It has reached its deadline, and is being interrupted.
+    pub(super) has_timed_out: bool,
+}
+
+impl Wait {
+    pub(super) const fn new(timeout: Option<Timeout>) -> Self {
+        Self {
+            timeout,
+            has_timed_out: false,
+        }
+    }
+}
+
+/// A traced thread.
+#[derive(Debug)]
+pub(super) struct Thread {
+    /// The id of its process.
+    pub(super) process: i32,
+    /// Its position in the creation order of all threads and timers of the node.
+    pub(super) number: u64,
+    state: State,
+    /// The time under which it is listed in [`Threads::deadlines`].
+    deadline: Option<Run>,
+    pub(super) interrupted_wait: Option<InterruptedWait>,
+    /// The signal that it gets when it is resumed, or 0.
+    pub(super) signal: i32,
+    /// It is in a group-stop.
+    pub(super) group_stopped: bool,
+    /// It is suspended until its `vfork` child releases its memory.
+    pub(super) in_vfork: bool,
+    /// The CPUs on which it believes it may run.
+    pub(super) affinity: u64,
+}
+
+impl Thread {
+    pub(super) const fn new(process: i32, number: u64, affinity: u64) -> Self {
+        Self {
+            process,
+            number,
+            state: State::New,
+            deadline: None,
+            interrupted_wait: None,
+            signal: 0,
+            group_stopped: false,
+            in_vfork: false,
+            affinity,
+        }
+    }
+
+    pub(super) const fn state(&self) -> &State {
+        &self.state
+    }
+
+    /// Whether the tracer keeps it in a ptrace-stop.
+    pub(super) const fn is_kept_stopped(&self) -> bool {
+        matches!(self.state, State::Ready | State::Deferred | State::Held(_))
+    }
+
+    /// The timeout of its wait, until that has ended.
+    pub(super) const fn timeout(&self) -> Option<&Timeout> {
+        match &self.state {
+            State::Blocked(wait) if !wait.has_timed_out => wait.timeout.as_ref(),
+            _ => None,
+        }
+    }
+}
+
+/// The threads of a program by id, with an index of their deadlines. Each change costs O(log threads).
+#[derive(Debug, Default)]
+pub(super) struct Threads {
+    by_id: BTreeMap<i32, Thread>,
+    /// The time, number and id of each thread that is held or in a timed wait.
+    deadlines: BTreeSet<(Run, u64, i32)>,
+}
+
+impl Deref for Threads {
+    type Target = BTreeMap<i32, Thread>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.by_id
+    }
+}
+
+impl Threads {
+    pub(super) fn insert(&mut self, tid: i32, thread: Thread) {
+        self.by_id.insert(tid, thread);
+    }
+
+    pub(super) fn remove(&mut self, tid: i32) {
+        if let Some(Thread {
+            deadline: Some(deadline),
+            number,
+            ..
+        }) = self.by_id.remove(&tid)
+        {
+            self.deadlines.remove(&(deadline, number, tid));
+        }
+    }
+
+    pub(super) fn get_mut(&mut self, tid: i32) -> Option<&mut Thread> {
+        self.by_id.get_mut(&tid)
+    }
+
+    pub(super) fn state(&self, tid: i32) -> Option<&State> {
+        self.by_id.get(&tid).map(Thread::state)
+    }
+
+    /// The ids of the threads that have a property. O(threads).
+    pub(super) fn ids(&self, has_property: impl Fn(&Thread) -> bool) -> Vec<i32> {
+        let found = self.by_id.iter().filter(|(_, thread)| has_property(thread));
+        found.map(|(tid, _)| *tid).collect()
+    }
+
+    /// Changes the state of a thread, and returns the previous one.
+    pub(super) fn set_state(&mut self, tid: i32, state: State, clock: &NodeClock) -> Option<State> {
+        let previous = std::mem::replace(&mut self.by_id.get_mut(&tid)?.state, state);
+        self.update_deadline(tid, clock);
+        Some(previous)
+    }
+
+    /// The time, number and id of the thread that is due first.
+    pub(super) fn next_deadline(&self) -> Option<(Run, u64, i32)> {
+        self.deadlines.first().copied()
+    }
+
+    /// Recomputes the deadlines for a clock that has jumped or changed its rate.
+    pub(super) fn on_clock_change(&mut self, clock: &NodeClock) {
+        for (.., tid) in std::mem::take(&mut self.deadlines) {
+            self.update_deadline(tid, clock);
+        }
+    }
+
+    fn update_deadline(&mut self, tid: i32, clock: &NodeClock) {
+        let Some(thread) = self.by_id.get_mut(&tid) else {
+            return;
+        };
+        if let Some(deadline) = thread.deadline {
+            self.deadlines.remove(&(deadline, thread.number, tid));
+        }
+        thread.deadline = match thread.state {
+            State::Held(until) => Some(until),
+            _ => thread.timeout().map(|timeout| timeout.when(clock)),
+        };
+        if let Some(deadline) = thread.deadline {
+            self.deadlines.insert((deadline, thread.number, tid));
+        }
+    }
+}

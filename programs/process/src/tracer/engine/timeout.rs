@@ -1,0 +1,156 @@
+//! The timeout of a wait, and what its syscall returns when the wait ends.
+//!
+//! The thread blocks in the kernel without a timeout, so that data, signals and wake-ups by other threads end the wait
+//! as usual. At its deadline it is interrupted, and the syscall returns the result of a timeout. In both cases the
+//! registers whose timeout was removed are restored, since programs may rely on them.
+
+use nix::{errno::Errno, libc};
+use sibcheck_base::node_clock::{ClockKind, NodeClock, Reading, Run};
+
+use super::{
+    memory::{Memory, TimeValue},
+    x86_64::{Registers, Syscall, failure},
+};
+
+/// Kernel-internal results that never reach a program: the syscall is restarted, or returns `EINTR`.
+const ERESTARTSYS: i64 = -512;
+const ERESTARTNOINTR: i64 = -513;
+const ERESTARTNOHAND: i64 = -514;
+const ERESTART_RESTARTBLOCK: i64 = -516;
+
+/// The maximum sleep between two polls of a thread that counts as busy-polling.
+const MAX_SHORT_SLEEP: u64 = 10_000_000;
+
+/// The timeout of a thread's wait.
+#[derive(Clone, Debug)]
+pub(super) struct Timeout {
+    pub(super) deadline: Reading,
+    /// When the wait began.
+    pub(super) started: Run,
+    pub(super) kind: Kind,
+    /// The syscall as the program made it.
+    pub(super) syscall: Syscall,
+    /// The program passed a zero timeout.
+    pub(super) is_poll: bool,
+}
+
+/// How a syscall reports the end of its wait. A time value is where it writes the remaining time.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Kind {
+    /// It returns 0 at its deadline, and the remaining time if it is interrupted.
+    Sleep(Option<TimeValue>),
+    /// It returns 0 at its deadline.
+    Poll(Option<TimeValue>),
+    /// It also clears its sets of descriptors.
+    Select(TimeValue),
+    /// It fails with this error at its deadline.
+    Fails(Errno),
+}
+
+/// A wait that a signal interrupted, and that is restarted unless a handler ran.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct InterruptedWait {
+    pub(super) syscall: Syscall,
+    pub(super) deadline: Reading,
+}
+
+/// Returns the node's clock for a clock id. CPU-time clocks count as the steady clock.
+pub(super) fn clock_kind(clock: u64) -> ClockKind {
+    // REALTIME, REALTIME_COARSE, REALTIME_ALARM, TAI.
+    if matches!(clock, 0 | 5 | 8 | 11) {
+        ClockKind::Wall
+    } else {
+        ClockKind::Steady
+    }
+}
+
+impl Timeout {
+    /// The time of the run at which it expires.
+    pub(super) fn when(&self, clock: &NodeClock) -> Run {
+        clock.when(self.deadline).max(self.started)
+    }
+
+    /// Whether the wait is a sleep of at most [`MAX_SHORT_SLEEP`].
+    pub(super) fn is_short_sleep(&self, clock: &NodeClock) -> bool {
+        matches!(self.kind, Kind::Sleep(_)) && self.when(clock) - self.started <= MAX_SHORT_SLEEP
+    }
+
+    /// Adjusts the registers at syscall exit, however the wait ended. `timed_out` means that it was interrupted at its
+    /// deadline.
+    pub(super) fn end(
+        &self,
+        registers: &mut Registers,
+        memory: Memory,
+        clock: &NodeClock,
+        now: Run,
+        timed_out: bool,
+    ) -> Option<InterruptedWait> {
+        let result = registers.result();
+        registers.set_syscall(self.syscall);
+        let interrupted = matches!(
+            result,
+            ERESTARTSYS | ERESTARTNOINTR | ERESTARTNOHAND | ERESTART_RESTARTBLOCK
+        ) || result == failure(Errno::EINTR);
+        if interrupted && timed_out {
+            registers.skip(self.write_timeout_result(memory));
+            return None;
+        }
+        let remaining = if self.is_poll {
+            0
+        } else {
+            clock.lacks(self.deadline, now)
+        };
+        match self.kind {
+            Kind::Sleep(Some(slot)) if interrupted => slot.write(memory, remaining),
+            Kind::Poll(Some(slot)) | Kind::Select(slot) => slot.write(memory, remaining),
+            _ => {}
+        }
+        if !interrupted {
+            return None;
+        }
+        // With a timeout, all these syscalls return `EINTR` if a handler has run, and are restarted otherwise.
+        if matches!(result, ERESTARTSYS | ERESTART_RESTARTBLOCK) {
+            registers.set_result(ERESTARTNOHAND);
+        }
+        Some(InterruptedWait {
+            syscall: self.syscall,
+            deadline: self.deadline,
+        })
+    }
+
+    /// Writes the outputs of a timeout, and returns the syscall's return value.
+    fn write_timeout_result(&self, memory: Memory) -> i64 {
+        match self.kind {
+            Kind::Fails(errno) => return failure(errno),
+            Kind::Sleep(_) | Kind::Poll(None) => {}
+            Kind::Poll(Some(remaining)) => remaining.write(memory, 0),
+            Kind::Select(remaining) => {
+                remaining.write(memory, 0);
+                let [count, sets @ ..] = self.syscall.arguments;
+                let words = count.min(1 << 20).div_ceil(64);
+                let zeros = vec![0; usize::try_from(words).unwrap_or(0)];
+                for set in sets.into_iter().take(3) {
+                    let _ = memory.write_words_if_non_null(set, &zeros);
+                }
+            }
+        }
+        0
+    }
+}
+
+/// Turns the `EINTR` of a syscall that the kernel never restarts into a restart. A traced thread is interrupted even by
+/// signals that it ignores, which it would never notice otherwise. Returns whether the registers have changed.
+pub(super) fn restart_unless_handled(registers: &mut Registers) -> bool {
+    let is_interrupted = registers.result() == failure(Errno::EINTR)
+        && matches!(
+            registers.syscall().number,
+            libc::SYS_epoll_wait
+                | libc::SYS_epoll_pwait
+                | libc::SYS_epoll_pwait2
+                | libc::SYS_rt_sigtimedwait
+        );
+    if is_interrupted {
+        registers.set_result(ERESTARTNOHAND);
+    }
+    is_interrupted
+}
