@@ -32,3 +32,24 @@ mod as_of_a1e07d5;
 #[rustfmt::skip]
 #[path = "released/as_of_efc78a7.rs"]
 mod as_of_efc78a7;
+
+#[rustfmt::skip]
+#[path = "released/as_of_46f726c.rs"]
+mod as_of_46f726c;
+
+// The other classes run in `tests/programs/`, to which continuous integration refuses namespaces.
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn a_kept_plan_of_a_server_fails_until_the_fix() {
+    use crate::support::{Said, have, path};
+
+    if crate::namespaces::cluster().is_some() && have("python3") {
+        let mut python = std::process::Command::new("python3");
+        python
+            .args(["tests/released/as_of_46f726c/pins.py", "Server"])
+            .current_dir(env!("CARGO_MANIFEST_DIR"))
+            .env("PATH", path())
+            .env("SIBCHECK", env!("CARGO_BIN_EXE_sibcheck"));
+        Said::by(&mut python).expect(0, &[]);
+    }
+}

@@ -64,3 +64,23 @@ fn recorded_commands_with_a_users_model_keep_their_exit_codes() {
         pinned("efc78a7", "Verify");
     }
 }
+
+#[test]
+fn the_npm_module_works_as_released() {
+    if have("node") {
+        pinned("46f726c", "Npm");
+    }
+}
+
+#[test]
+fn released_shims_work() {
+    pinned("46f726c", "Shim");
+}
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn a_kept_plan_of_a_race_fails_until_the_fix() {
+    if have("rustc") {
+        pinned("46f726c", "Race");
+    }
+}
