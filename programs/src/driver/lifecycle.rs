@@ -9,7 +9,8 @@ use sibcheck_process::{
 use sibcheck_simulator::{nodes::Output, simulation::Death, workloads::Workload};
 
 use super::{
-    Deviation, External, FailureKind, NodeFailure, Packet, framing::Framer, silence::Silence,
+    Deviation, External, FailureKind, NodeFailure, Packet, Transport, framing::Framer,
+    silence::Silence,
 };
 
 /// The maximum amount of a node's stderr that is kept with a finding, from its end.
@@ -27,9 +28,11 @@ impl<W: Workload> External<'_, W> {
     /// itself.
     pub fn finish(&mut self) {
         // Servers take seconds to shut down, and nothing depends on it any more.
-        self.network = None;
+        if self.transport.is_routed() {
+            self.transport = Transport::Pipes;
+        }
         let graceful = self.failure.is_none()
-            && self.sockets.is_none()
+            && !self.transport.is_relayed()
             && !self.quick
             && !self.tolerated.ignores_eof();
         let mut processes: Vec<Process> = self
@@ -66,7 +69,7 @@ impl<W: Workload> External<'_, W> {
 
     /// Shuts a node down cleanly, and kills what is left of it after a grace period.
     pub(super) fn shut_down(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
-        if self.sockets.is_some() {
+        if self.transport.is_relayed() {
             return self.begin_shutdown(node, out);
         }
         if let Some(mut process) = self.members[node as usize].process.take() {
@@ -84,7 +87,7 @@ impl<W: Workload> External<'_, W> {
 
     /// Stops or continues the processes of a node, without waiting for its output.
     pub(super) fn set_paused(&mut self, node: u32, is_paused: bool) {
-        if self.network.is_some() {
+        if self.transport.is_routed() {
             self.with_network(|network| network.namespaces.set_paused(node, is_paused));
         } else if let Some(process) = &mut self.members[node as usize].process
             && let Err(error) = if is_paused {
@@ -209,7 +212,7 @@ impl<W: Workload> External<'_, W> {
 
     /// How long a node may be busy at a time. A shim starts its server while it handles `init`.
     pub(super) const fn busy_timeout(&self) -> Duration {
-        if self.sockets.is_some() {
+        if self.transport.is_relayed() {
             self.program.start_patience
         } else {
             self.program.busy_patience
@@ -255,10 +258,10 @@ impl<W: Workload> External<'_, W> {
                 .program
                 .launch(name.as_str(), folder, self.stderr_file(node))
         };
-        if let Some(namespaces) = self.namespaces() {
+        if let Some(namespaces) = self.transport.namespaces() {
             launch = namespaces.wrap(node as usize, launch)?;
         }
-        let role = match &mut self.sockets {
+        let role = match self.transport.relayed_mut() {
             Some(sockets) => {
                 sockets.relay.set_down(node, false);
                 Role::Server

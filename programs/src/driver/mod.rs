@@ -1,12 +1,9 @@
-//! Nodes that are external programs, run in lockstep with virtual time or in real time.
+//! Nodes that are external programs.
 //!
-//! The harness is the network, so it also controls time: it writes a message to a program's stdin and lets
-//! the program run until it is idle; the program's output becomes new messages at the same virtual time.
-//! Nothing sleeps, and a program without timers or randomness of its own behaves the same in every run.
+//! The harness is the network, so it also controls time: it gives a program a message and lets it run until it is idle;
+//! the program's output becomes new messages at the same virtual time. Only in real time do programs run freely.
 //!
-//! In real time (`Time::Real`) the same network delays messages by the real clock, and reads the programs'
-//! output continuously. This is for programs that are driven by their own timers, that never become idle,
-//! or whose idleness cannot be observed.
+//! A run has a `TimeMode` and a `Transport`. `ARCHITECTURE.md` has the table of the modes that they make.
 
 mod bursts;
 mod conversation;
@@ -21,18 +18,17 @@ mod member;
 mod message_class;
 mod names;
 mod parse;
-mod private_network;
 mod probes;
 mod program;
 mod quiescence;
 mod responses;
 mod routing;
 mod silence;
-mod sockets;
 mod startup;
 mod storm;
 mod time_mode;
 mod timers;
+mod transport;
 mod virtual_time;
 mod waiting;
 mod wire;
@@ -78,11 +74,10 @@ use crate::{big_integers::to_text, services::Services};
 use envelope::MessageIds;
 use expectations::Expectations;
 use member::{Member, Starting};
-use private_network::PrivateNetwork;
 use quiescence::Quiescence;
-use sockets::Sockets;
 use storm::StormDetector;
 use time_mode::TimeMode;
+use transport::Transport;
 use virtual_time::VirtualTime;
 
 /// A request that a client has sent.
@@ -107,13 +102,10 @@ pub struct External<'p, W: Workload> {
     tolerated: &'p Tolerated,
     schema: &'p W::Words,
     names: Vec<Actor>,
-    /// The network namespaces of servers in real time. It is dropped before the members, whose launchers reap their
-    /// programs.
-    network: Option<PrivateNetwork>,
     /// The nodes, in the order of their names.
     members: Vec<Member>,
-    /// The network of servers in virtual time. It is dropped after the members, whose tracers reap their programs.
-    sockets: Option<Sockets>,
+    /// It is dropped after the members, whose tracers reap their programs.
+    transport: Transport,
     /// The number of nodes until they are started, then 0.
     unstarted: u32,
     codec: W::Speaker<'p>,
@@ -199,8 +191,7 @@ impl<'p, W: Workload> External<'p, W> {
             schema,
             codec: W::Speaker::new(schema, &names, plan.clients.len(), values),
             names,
-            network: None,
-            sockets: None,
+            transport: Transport::Pipes,
             members: (0..nodes).map(|_| Member::default()).collect(),
             unstarted: nodes,
             folder,
@@ -258,7 +249,7 @@ impl<'p, W: Workload> External<'p, W> {
     /// slow program gets fewer requests.
     fn stop_if_too_slow(&mut self) {
         if let (Some(limit), Some(time)) = (self.time_limit, self.time.simulated())
-            && self.sockets.is_none()
+            && !self.transport.is_relayed()
             && time.get() < limit
             && now() - self.began > Duration::from_nanos(limit.0).max(MIN_REAL_TIME_LIMIT)
         {
@@ -561,15 +552,15 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn have_own_network(&self) -> bool {
-        self.network.is_some()
+        self.transport.is_routed()
     }
 
     fn have_relayed_sockets(&self) -> bool {
-        self.sockets.is_some()
+        self.transport.is_relayed()
     }
 
     fn on_loss(&mut self, message: &Packet) {
-        if let (Some(sockets), Some(relayed)) = (&mut self.sockets, &message.relayed) {
+        if let (Some(sockets), Some(relayed)) = (self.transport.relayed_mut(), &message.relayed) {
             sockets.relay.on_loss(relayed);
         }
     }

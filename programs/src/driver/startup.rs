@@ -14,7 +14,7 @@ use sibcheck_simulator::{
     workloads::{Schema as _, Workload},
 };
 
-use super::{External, INITIATOR, Member, Packet, Starting, private_network::init_body};
+use super::{External, INITIATOR, Member, Packet, Starting, transport::init_body};
 
 /// The real time between two checks of a starting node.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -41,14 +41,14 @@ impl<W: Workload> External<'_, W> {
         let traced = self.time.simulated().is_some();
         let starting = &mut self.members[nodes.start as usize..nodes.end as usize];
         // Servers share a PID namespace, so they start one by one to get the same ids in every run.
-        if traced && self.sockets.is_none() {
+        if traced && !self.transport.is_relayed() {
             let processes = starting.iter_mut().flat_map(|member| &mut member.process);
             await_startup(processes, self.program.start_patience)?;
         }
         for node in nodes.clone() {
             self.send_init(node)?;
         }
-        if is_restart && (self.time.is_real() || self.sockets.is_some()) {
+        if is_restart && (self.time.is_real() || self.transport.is_relayed()) {
             for node in nodes.clone() {
                 self.members[node as usize].starting = Some(Starting {
                     deadline: self.time.now() + self.program.start_patience,
@@ -62,7 +62,7 @@ impl<W: Workload> External<'_, W> {
             }
             return Ok(());
         }
-        let timeout = if traced && self.sockets.is_none() {
+        let timeout = if traced && !self.transport.is_relayed() {
             INIT_TIMEOUT
         } else {
             self.program.start_patience
@@ -101,7 +101,7 @@ impl<W: Workload> External<'_, W> {
     fn send_init(&mut self, node: u32) -> Result<(), ExternalError> {
         let name = &self.names[node as usize];
         let timeout = self.busy_timeout();
-        let body = init_body(name, &self.names, self.namespaces());
+        let body = init_body(name, &self.names, self.transport.namespaces());
         let init = json!({"src": INITIATOR, "dest": name, "body": body}).to_string();
         let member = &mut self.members[node as usize];
         let Some(process) = member.process.as_mut() else {

@@ -11,7 +11,7 @@ use sibcheck_simulator::{
     workloads::Workload,
 };
 
-use super::{External, Packet, member, quiescence::Quiescence};
+use super::{External, Packet, Transport, member, quiescence::Quiescence};
 
 /// The maximum number of gossip rounds for nodes to converge.
 const MAX_ROUNDS: u32 = 20;
@@ -84,11 +84,11 @@ impl<W: Workload> External<'_, W> {
 
     /// Lets the nodes' timers run. `changed` tells whether the last round changed the final reads.
     pub(super) fn wait_for_gossip(&mut self, changed: bool) -> Option<Grace<Packet>> {
-        let is_slow = self.time.is_real() || self.sockets.is_some();
+        let is_slow = self.time.is_real() || self.transport.is_relayed();
         if self.quick && is_slow && self.expectations.fails_before_convergence {
             return None;
         }
-        if let Some(sockets) = &mut self.sockets {
+        if let Some(sockets) = self.transport.relayed_mut() {
             return sockets.next_round();
         }
         if let Some(time) = self.time.simulated_mut() {
@@ -99,7 +99,7 @@ impl<W: Workload> External<'_, W> {
                 settle: Nanos::ZERO,
             });
         }
-        if let Some(network) = &mut self.network {
+        if let Transport::Routed(network) = &mut self.transport {
             return network.next_round(self.members.iter().any(|member| member.starting.is_some()));
         }
         if changed {

@@ -9,8 +9,8 @@ use sibcheck_simulator::{
 
 use super::Cluster;
 use crate::driver::{
-    FailureKind, INITIATOR, Program, private_network::init_body, probes::error::ProbeError,
-    silence::Silence, startup::INIT_TIMEOUT,
+    FailureKind, INITIATOR, Program, probes::error::ProbeError, silence::Silence,
+    startup::INIT_TIMEOUT, transport::init_body,
 };
 
 /// The message limit until all nodes have responded to `init`. A program such as `cat` echoes messages forever.

@@ -1,4 +1,4 @@
-//! The second transport: the sockets of servers in virtual time, whose packets go through the relay.
+//! The sockets of servers in virtual time, whose packets go through the relay.
 //!
 //! A node gets one packet at a time, and only while it is idle. So the machine's load does not decide what it reads together.
 
@@ -13,7 +13,7 @@ use sibcheck_simulator::{
     workloads::Workload,
 };
 
-use super::{External, FailureKind, Packet, Wire};
+use super::super::{External, FailureKind, Packet, Wire};
 use crate::relay::{Message, Relay};
 
 /// How long final reads are repeated at least while they differ or fail. Anti-entropy may run only every few minutes.
@@ -26,10 +26,10 @@ const SETTLE_TIMES: u64 = 360;
 const FIRST_ROUND: Nanos = Nanos::from_millis(20_000);
 
 /// The relayed network of a run.
-pub(super) struct Sockets {
+pub(in crate::driver) struct Relayed {
     taps: Vec<Tap>,
-    pub(super) namespaces: Namespaces,
-    pub(super) relay: Relay,
+    pub(in crate::driver) namespaces: Namespaces,
+    pub(in crate::driver) relay: Relay,
     /// The addresses that have refused a connection although their node was ready.
     refused: BTreeSet<SocketAddrV4>,
     convergence_timeout: Nanos,
@@ -37,8 +37,8 @@ pub(super) struct Sockets {
     waited: Nanos,
 }
 
-impl Sockets {
-    pub(super) fn new(namespaces: Namespaces, taps: Vec<Tap>, plan: &Plan) -> Self {
+impl Relayed {
+    pub(in crate::driver) fn new(namespaces: Namespaces, taps: Vec<Tap>, plan: &Plan) -> Self {
         Self {
             relay: Relay::new(taps.len()),
             taps,
@@ -50,7 +50,7 @@ impl Sockets {
     }
 
     /// The time until the next round of final reads; `None` when the nodes have had enough.
-    pub(super) fn next_round(&mut self) -> Option<Grace<Packet>> {
+    pub(in crate::driver) fn next_round(&mut self) -> Option<Grace<Packet>> {
         let settle = self
             .waited
             .max(FIRST_ROUND)
@@ -83,14 +83,14 @@ impl<W: Workload> External<'_, W> {
     /// Acts on the run's sockets, if it has any, and passes the current time. An error ends the run.
     fn with_sockets<T>(
         &mut self,
-        action: impl FnOnce(&mut Sockets, Duration) -> io::Result<T>,
+        action: impl FnOnce(&mut Relayed, Duration) -> io::Result<T>,
     ) -> Option<T> {
-        let result = action(self.sockets.as_mut()?, self.time.now());
+        let result = action(self.transport.relayed_mut()?, self.time.now());
         result.map_err(|error| self.fail_network(&error)).ok()
     }
 
     /// Exchanges packets with a node in this state until it is idle, and routes what it has sent. Returns its new state.
-    pub(super) fn exchange_packets(
+    pub(in crate::driver) fn exchange_packets(
         &mut self,
         node: u32,
         mut state: Result<Idle, ExternalError>,
@@ -135,8 +135,8 @@ impl<W: Workload> External<'_, W> {
         let member = &self.members[node as usize];
         if member.initialised
             && self
-                .sockets
-                .as_mut()
+                .transport
+                .relayed_mut()
                 .is_some_and(|sockets| sockets.refused.insert(address))
             && let Some(mut listeners) = member.process.as_ref().and_then(Process::listeners)
         {
@@ -154,13 +154,13 @@ impl<W: Workload> External<'_, W> {
     }
 
     /// Gives a node what a peer has sent over a socket.
-    pub(super) fn deliver_relayed(
+    pub(in crate::driver) fn deliver_relayed(
         &mut self,
         node: u32,
         message: &Message,
         out: &mut Vec<Output<Packet>>,
     ) {
-        if let Some(sockets) = &mut self.sockets {
+        if let Some(sockets) = self.transport.relayed_mut() {
             sockets.relay.on_arrival(message, self.time.now());
             self.delivered += 1;
             self.handle_output(node, &[], Ok(Idle::Reached), out);
@@ -168,7 +168,7 @@ impl<W: Workload> External<'_, W> {
     }
 
     /// Asks a server to shut down.
-    pub(super) fn begin_shutdown(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
+    pub(in crate::driver) fn begin_shutdown(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
         self.abandon_requests(node);
         let member = &mut self.members[node as usize];
         member.process.iter_mut().for_each(Process::close_input);
@@ -177,7 +177,7 @@ impl<W: Workload> External<'_, W> {
     }
 
     /// Kills a server that has not shut down by the time of its restart.
-    pub(super) fn end_shutdown(&mut self, node: u32) {
+    pub(in crate::driver) fn end_shutdown(&mut self, node: u32) {
         let member = &mut self.members[node as usize];
         if std::mem::take(&mut member.is_stopping) && member.process.is_some() {
             self.record_no_exit(self.names[node as usize].clone().as_str());
@@ -186,7 +186,7 @@ impl<W: Workload> External<'_, W> {
     }
 
     /// Resets the connections of a node whose processes have ended, and has their zombies reaped.
-    pub(super) fn disconnect(&mut self, node: u32) {
+    pub(in crate::driver) fn disconnect(&mut self, node: u32) {
         self.with_sockets(|sockets, _| {
             sockets.namespaces.kill(node)?;
             sockets.read_packets(node)?;
@@ -196,18 +196,22 @@ impl<W: Workload> External<'_, W> {
     }
 
     /// When the relay has work for a node next.
-    pub(super) fn relay_due(&self, node: u32) -> Option<Duration> {
-        self.sockets
-            .as_ref()
+    pub(in crate::driver) fn relay_due(&self, node: u32) -> Option<Duration> {
+        self.transport
+            .relayed()
             .filter(|_| !self.members[node as usize].paused)?
             .relay
             .due(node)
     }
 
     /// Does the relay's work for a node. Returns false if none is due.
-    pub(super) fn fire_relay(&mut self, node: u32, out: &mut Vec<Output<Packet>>) -> bool {
+    pub(in crate::driver) fn fire_relay(
+        &mut self,
+        node: u32,
+        out: &mut Vec<Output<Packet>>,
+    ) -> bool {
         let now = self.time.now();
-        match (self.relay_due(node), &mut self.sockets) {
+        match (self.relay_due(node), self.transport.relayed_mut()) {
             (Some(due), Some(sockets)) if due <= now => sockets.relay.retry(node, now),
             _ => return false,
         }
