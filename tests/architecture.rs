@@ -471,16 +471,11 @@ fn circles_are_found_however_they_are_written() {
 }
 
 /// The files that may be longer than [`LONGEST`], with the reason.
-const LONG: [(&str, &str); 6] = [
-(
-"stores/src/registry/bugs.rs",
+const LONG: [(&str, &str); 5] = [
+    (
+        "stores/src/registry/bugs.rs",
         "one table, whose order is released",
     ),
-    (
-        "programs/process/src/running/mod.rs",
-        "one state: a running process, its pipes and its end",
-    ),
-    
     (
         "simulator/src/runner.rs",
         "one state: a run from the first request to the last read",

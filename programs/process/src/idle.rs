@@ -224,12 +224,15 @@ impl IdleDetector {
         self.last_scan = None;
     }
 
-    /// Adds a spawned thread, for callers that observe all of them. It may have exited already.
-    pub(super) fn add_spawned(&mut self, process: u32, tid: u32) -> io::Result<()> {
-        if self.is_tracked(tid) {
-            return Ok(());
+    /// Adds the threads that a tracer has seen spawn, and then drops those that it has seen exit.
+    pub(super) fn add_spawned(&mut self, tracer: &mut tracer::Tracer) -> io::Result<()> {
+        for (process, tid) in tracer.take_spawned_threads() {
+            self.tracked.retain(|tracked| {
+                tracked.thread.tid != tid && tracer.has_thread(tracked.thread.tid)
+            });
+            self.add(process, tid)?;
         }
-        self.add(process, tid)
+        Ok(())
     }
 
     /// Checks whether the program is idle. This is cheap when it is not: the thread that ran last is checked first.

@@ -91,6 +91,14 @@ impl Tracer {
         match *self {}
     }
 
+    pub(crate) fn has_thread(&self, _: u32) -> bool {
+        match *self {}
+    }
+
+    pub(crate) fn progress(&self) -> u64 {
+        match *self {}
+    }
+
     pub(crate) fn holds(&self, _: u32) -> bool {
         match *self {}
     }

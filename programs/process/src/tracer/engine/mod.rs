@@ -82,6 +82,8 @@ pub(crate) struct Tracer {
     /// The wait status of the root process, once it has exited.
     status: Option<i32>,
 
+    /// The number of stops and turns so far.
+    progress: u64,
     run_queue: RunQueue,
     preemptions: Preemptions,
     pollers: Pollers,
@@ -133,6 +135,7 @@ impl Tracer {
             pending_stops: BTreeMap::new(),
             has_other_groups: false,
             status: None,
+            progress: 0,
             run_queue: RunQueue::default(),
             preemptions: Preemptions::new(tracing),
             pollers: Pollers::default(),
@@ -202,6 +205,16 @@ impl Tracer {
     /// Takes the pid and tid of each thread spawned since the last call.
     pub(crate) fn take_spawned_threads(&mut self) -> Vec<(u32, u32)> {
         std::mem::take(&mut self.spawned)
+    }
+
+    /// Whether a thread belongs to the program, and has not exited.
+    pub(crate) fn has_thread(&self, thread: u32) -> bool {
+        self.threads.contains_key(&thread.cast_signed())
+    }
+
+    /// A number that changes whenever a thread stops or is started, and so not while one only computes.
+    pub(crate) fn progress(&self) -> u64 {
+        self.progress
     }
 
     /// Whether a thread is kept in a ptrace-stop.

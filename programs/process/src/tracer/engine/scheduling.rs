@@ -123,6 +123,7 @@ impl Tracer {
 
     /// Counts a stop, and lets the next thread run too if the current one has had too many.
     pub(super) fn count_stop(&mut self) -> nix::Result<()> {
+        self.progress += 1;
         self.run_queue.stops_in_turn += u32::from(!self.run_queue.is_empty());
         if self.run_queue.stops_in_turn > MAX_STOPS_PER_TURN {
             self.run_next_thread().map_err(super::errno)?;
@@ -192,6 +193,7 @@ impl Tracer {
             return Ok(false);
         };
         self.begin_turn(tid);
+        self.progress += 1;
         self.log(tid, format_args!("runs"));
         if let Some(State::Deferred) = self.set_state(tid, State::Running) {
             ignore_esrch(self.on_syscall_entry(tid))?;

@@ -1,0 +1,117 @@
+//! What a runner can do with a traced program: set its time, fire its timers, and crash it.
+
+use std::time::Duration;
+
+use sibcheck_base::{node_clock::NodeClock, time::nanos};
+
+use super::{ExternalError, Process, Tracer};
+use crate::Leaks;
+
+impl Process {
+    /// Whether the program is traced, that is on a simulated clock.
+    pub fn is_traced(&self) -> bool {
+        self.tracer.is_some()
+    }
+
+    /// Returns the virtual time since the start of the run, for a traced program. It can be later than the time last
+    /// set, if the program polled its clock or computed for long.
+    pub fn time(&self) -> Option<Duration> {
+        let tracer = self.tracer.as_ref()?;
+        Some(Duration::from_nanos(tracer.now()))
+    }
+
+    /// Advances virtual time to `time`; it never goes back.
+    pub fn pass_to(&mut self, time: Duration) {
+        if let Some(tracer) = &mut self.tracer {
+            tracer.advance_to(nanos(time));
+        }
+    }
+
+    /// Replaces the clock of a traced program.
+    pub fn set_clock(&mut self, clock: NodeClock) {
+        if let Some(tracer) = &mut self.tracer {
+            tracer.set_clock(clock);
+        }
+    }
+
+    /// Whether a traced program has used its clock since the last call in a way that a clock fault affects: it read the
+    /// wall clock, or a wait with a wall-clock deadline timed out; or, while the clock drifts, it read any clock, or
+    /// any wait timed out. Reads without further effect count too.
+    pub fn clock_was_used(&mut self) -> bool {
+        self.tracer.as_mut().is_some_and(Tracer::clock_was_used)
+    }
+
+    /// Returns when the next timer or timed wait of a traced program expires; `None` while it is paused.
+    pub fn due(&self) -> Option<Duration> {
+        let tracer = self
+            .tracer
+            .as_ref()
+            .filter(|_| !self.paused && !self.reaped)?;
+        tracer.due().map(Duration::from_nanos)
+    }
+
+    /// Fires the first timer or timed wait that is due now. Call [`Process::settle`] next.
+    ///
+    /// # Errors
+    ///
+    /// When the program has exited.
+    pub fn fire(&mut self) -> Result<(), ExternalError> {
+        self.check_alive()?;
+        let Some(tracer) = &mut self.tracer else {
+            return Ok(());
+        };
+        let fired = tracer.fire();
+        fired
+            .map(drop)
+            .map_err(|source| self.system_error("wake the program", source))
+    }
+
+    /// Sets a crash point: the program crashes just before its n-th write, sync, rename or removal of a file from now;
+    /// `None` clears it. Returns false where this is not supported.
+    pub fn doom(&mut self, nth: Option<u32>) -> bool {
+        match &mut self.tracer {
+            Some(tracer) => {
+                tracer.crash_at_file_operation(nth);
+                true
+            }
+            None => false,
+        }
+    }
+
+    /// Lets one of the next few writes of a preemptible program stop its thread for some virtual time.
+    #[doc(hidden)]
+    pub fn schedule_preemption(&mut self) {
+        if let Some(tracer) = &mut self.tracer {
+            tracer.schedule_preemption();
+        }
+    }
+
+    /// Whether the program busy-polls for input, so that only a simulated clock lets it become idle.
+    pub fn is_busy_polling(&self) -> bool {
+        self.tracer.as_ref().is_some_and(Tracer::is_busy_polling)
+    }
+
+    /// Whether the program crashed at the crash point set by [`Process::doom`].
+    pub fn fell(&self) -> bool {
+        self.tracer.as_ref().is_some_and(Tracer::has_crashed)
+    }
+
+    /// Simulates a power loss after the program was killed: reverts its folder to the durable state. Returns how many
+    /// files were reverted; `None` if the durable state is unknown and nothing was changed.
+    ///
+    /// # Errors
+    ///
+    /// When the folder cannot be read or written to.
+    pub fn lose_power(&mut self, keeps_names: bool) -> Result<Option<u64>, ExternalError> {
+        let Some(tracer) = &mut self.tracer else {
+            return Ok(None);
+        };
+        let lost = tracer.lose_power(keeps_names);
+        lost.map_err(|source| self.system_error("roll back the node's files", source))
+    }
+
+    /// Returns what the program did that could not be bound to virtual time.
+    pub fn leaks(&self) -> Option<&Leaks> {
+        self.tracer.as_ref().map(Tracer::leaks)
+    }
+}

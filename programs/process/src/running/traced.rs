@@ -1,0 +1,230 @@
+//! Waits for a traced program, which runs only while its stops are handled.
+//!
+//! Mostly it handles one event within moments, and sleeps again. Only a longer wait pays for watching the timeout, the
+//! pipes and the CPU time.
+
+use std::{
+    io,
+    time::{Duration, Instant},
+};
+
+use sibcheck_base::time::nanos;
+
+use super::{
+    Activity, ExternalError, Idle, IdleDetector, Line, MAX_EXTENSION_FACTOR, MAX_SLEEP, Process,
+    SPIN_DURATION, Tracer, backoff, now,
+};
+use crate::Unsettled;
+
+/// How long a program runs before the wait counts as long.
+const SHORT_WAIT: Duration = Duration::from_millis(20);
+
+/// How often the CPU time of a program is read while it makes no progress.
+const CPU_SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The time since a program last made progress that the tracer can see.
+struct Lull {
+    /// The value of [`Tracer::progress`].
+    progress: u64,
+    since: Instant,
+    sampled_at: Instant,
+    /// The CPU time from which its computation is measured; `None` before the first sample.
+    cpu_time: Option<Duration>,
+}
+
+impl Lull {
+    fn begin(progress: u64) -> Self {
+        let since = now();
+        Self {
+            progress,
+            since,
+            sampled_at: since,
+            cpu_time: None,
+        }
+    }
+
+    /// Begins anew after progress, and otherwise leaves the CPU to the programs.
+    fn update(&mut self, progress: u64) {
+        if progress != self.progress {
+            *self = Self::begin(progress);
+        } else if self.since.elapsed() < SPIN_DURATION {
+            std::thread::yield_now();
+        } else {
+            std::thread::sleep(backoff(self.since.elapsed()));
+        }
+    }
+}
+
+impl Process {
+    /// Lets the program run until none of its threads can.
+    pub(super) fn settle_traced(
+        &mut self,
+        until: Instant,
+        out: &mut Vec<Line>,
+    ) -> Result<Idle, ExternalError> {
+        let lines_before = out.len();
+        let mut lull = Lull::begin(self.progress());
+        let mut checked_at = lull.since + SHORT_WAIT;
+        let mut deadline = None;
+        loop {
+            let unsettled = match self.run_traced()? {
+                None => return Ok(Idle::Never(Unsettled::Unobservable)),
+                Some(Activity::Dead) => return Err(self.on_exit(out)),
+                Some(Activity::Busy) => Unsettled::Running,
+                Some(Activity::Idle) if self.exchange_with_idle(out)? => Unsettled::Running,
+                // It may be in a timed wait before it reads.
+                Some(Activity::Idle) if self.due().is_some() || !self.leaves_input_unread() => {
+                    break;
+                }
+                Some(Activity::Idle) => Unsettled::InputUnread,
+            };
+            lull.update(self.progress());
+            if checked_at.elapsed() < MAX_SLEEP {
+                continue;
+            }
+            self.exchange(out)?;
+            self.advance_for_cpu_time(&mut lull)?;
+            let deadline = deadline.get_or_insert_with(|| self.begin_wait(until));
+            if self.time_left(deadline, lull.since > checked_at).is_none() {
+                return Ok(Idle::Never(unsettled));
+            }
+            self.check_interrupt()?;
+            checked_at = now();
+        }
+        if let Some(tracer) = &mut self.tracer {
+            tracer.on_idle(
+                std::mem::take(&mut self.new_inputs),
+                out.len() - lines_before,
+            );
+        }
+        Ok(Idle::Reached)
+    }
+
+    /// Handles stops, and starts the next thread if all others have blocked. `None` if this system does not show that.
+    pub(super) fn run_traced(&mut self) -> Result<Option<Activity>, ExternalError> {
+        self.handle_stops()?;
+        let activity = self
+            .scan()
+            .map_err(|source| self.system_error("read /proc", source))?;
+        if activity == Some(Activity::Idle) && self.run_next_thread()? {
+            return Ok(Some(Activity::Busy));
+        }
+        Ok(activity)
+    }
+
+    /// Looks at every thread in `/proc`, to see whether all have blocked.
+    fn scan(&mut self) -> io::Result<Option<Activity>> {
+        let (Some(detector), Some(tracer)) = (&mut self.detector, &mut self.tracer) else {
+            return Ok(None);
+        };
+        if tracer.status().is_some() {
+            return Ok(Some(Activity::Dead));
+        }
+        let activity = match detector.check_traced(tracer) {
+            Some(activity) => activity,
+            None if tracer.has_pending_stop() => Activity::Busy,
+            None => {
+                detector.invalidate();
+                detector.check(&|thread| tracer.is_suspended(thread))?
+            }
+        };
+        let has_stopped = activity == Activity::Idle && tracer.has_pending_stop();
+        Ok(Some(if has_stopped {
+            Activity::Busy
+        } else {
+            activity
+        }))
+    }
+
+    /// Handles the ptrace-stops of a traced program, and resumes its threads. Returns whether there were any.
+    pub(super) fn handle_stops(&mut self) -> Result<bool, ExternalError> {
+        self.with_tracer(Tracer::handle_stops)
+    }
+
+    /// Resumes a thread of the tracer's run queue. Returns false if there is none.
+    pub(super) fn run_next_thread(&mut self) -> Result<bool, ExternalError> {
+        self.with_tracer(Tracer::run_next_thread)
+    }
+
+    /// Calls the tracer, if there is one, and tells the idle detector of new threads.
+    fn with_tracer<T: Default>(
+        &mut self,
+        action: impl FnOnce(&mut Tracer) -> io::Result<T>,
+    ) -> Result<T, ExternalError> {
+        let Some(tracer) = &mut self.tracer else {
+            return Ok(T::default());
+        };
+        let result = action(tracer);
+        if let Some(detector) = &mut self.detector {
+            detector
+                .add_spawned(tracer)
+                .map_err(|source| self.system_error("read /proc", source))?;
+        }
+        result.map_err(|source| self.system_error(Self::TRACE, source))
+    }
+
+    fn progress(&self) -> u64 {
+        self.tracer.as_ref().map_or(0, Tracer::progress)
+    }
+
+    /// Advances virtual time for a program that computes without reading the clock, by the CPU time it has used.
+    fn advance_for_cpu_time(&mut self, lull: &mut Lull) -> Result<(), ExternalError> {
+        if lull.sampled_at.elapsed() < CPU_SAMPLE_INTERVAL {
+            return Ok(());
+        }
+        lull.sampled_at = now();
+        let cpu_time = self.computed();
+        let used = cpu_time.saturating_sub(*lull.cpu_time.get_or_insert(cpu_time));
+        self.with_tracer(|tracer| {
+            if used < tracer.max_computation() {
+                return Ok(());
+            }
+            lull.cpu_time = Some(cpu_time);
+            tracer.advance_for_cpu_time(nanos(used))
+        })
+    }
+}
+
+/// Lets newly started traced programs run in parallel until each is idle for the first time, or the timeout expires. A
+/// program that is still busy then is dealt with at its first message.
+///
+/// # Errors
+///
+/// When a program can no longer be traced.
+pub fn await_startup<'p>(
+    processes: impl IntoIterator<Item = &'p mut Process>,
+    timeout: Duration,
+) -> Result<(), ExternalError> {
+    /// After this long without a ptrace-stop, the programs are CPU-bound and need not be waited for together.
+    const MAX_TIME_WITHOUT_STOPS: Duration = Duration::from_secs(1);
+    let mut lull = Lull::begin(0);
+    let began = lull.since;
+    // On a busy machine, a limit lasts until the programs have had that much CPU time.
+    let is_within = |limit: Duration, since: Instant, starting: &[&mut Process]| {
+        let detectors = starting
+            .iter()
+            .filter_map(|process| process.detector.as_ref());
+        let elapsed = now() - since;
+        elapsed < limit
+            || elapsed < limit * MAX_EXTENSION_FACTOR
+                && detectors.map(IdleDetector::cpu_time).sum::<Duration>() < limit
+    };
+    let mut starting: Vec<&mut Process> = processes.into_iter().collect();
+    while !starting.is_empty()
+        && is_within(timeout, began, &starting)
+        && is_within(MAX_TIME_WITHOUT_STOPS, lull.since, &starting)
+    {
+        let mut position = 0;
+        while position < starting.len() {
+            let process = &mut *starting[position];
+            process.check_interrupt()?;
+            if process.recheck_activity()? == Some(Activity::Busy) {
+                position += 1;
+            } else {
+                starting.swap_remove(position);
+            }
+        }
+        lull.update(starting.iter().map(|process| process.progress()).sum());
+    }
+    Ok(())
+}
