@@ -2,16 +2,25 @@
 //!
 //! A traced program is pinned to the CPU on which it was started, and takes turns with its tracer. If the scheduler moves
 //! the tracer away, each turn has to wake another CPU, which makes a run half as slow again.
+//!
+//! Pinned threads cannot be balanced by the scheduler, so they spread out by themselves, also across processes. Each takes a
+//! *seat* on its CPU by binding a socket to an abstract name, which needs no file and is freed when its process dies.
 
 #[cfg(target_os = "linux")]
-use std::sync::{Mutex, PoisonError};
+use std::{
+    io,
+    os::{
+        linux::net::SocketAddrExt,
+        unix::net::{SocketAddr, UnixDatagram},
+    },
+};
 
 #[cfg(target_os = "linux")]
 use rustix::thread::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 
-/// The CPU of each pinned thread of this process.
+/// The seats on each CPU. Further threads stay where they are.
 #[cfg(target_os = "linux")]
-static IN_USE: Mutex<Vec<usize>> = Mutex::new(Vec::new());
+const SEATS: usize = 64;
 
 /// Pins the calling thread until it is dropped, which the same thread must do. Threads and processes that it starts
 /// meanwhile inherit the CPU.
@@ -20,6 +29,8 @@ pub struct CpuPin {
     cpu: usize,
     #[cfg(target_os = "linux")]
     allowed: CpuSet,
+    #[cfg(target_os = "linux")]
+    _seat: Option<UnixDatagram>,
 }
 
 impl CpuPin {
@@ -29,20 +40,25 @@ impl CpuPin {
         // The count is taken once, and must not be that of a pinned thread.
         super::contention::cpu_count();
         let allowed = sched_getaffinity(None).ok()?;
-        let mut in_use = IN_USE.lock().unwrap_or_else(PoisonError::into_inner);
-        // The scheduler knows the load of other processes, so its choice breaks ties.
-        let current = sched_getcpu();
-        let load = |cpu: &usize| {
-            let threads = in_use.iter().filter(|used| *used == cpu);
-            (threads.count(), *cpu != current)
+        let mut cpus = match wanted {
+            Some(cpu) => vec![cpu],
+            None => (0..CpuSet::MAX_CPU)
+                .filter(|cpu| allowed.is_set(*cpu))
+                .collect(),
         };
-        let cpus = (0..CpuSet::MAX_CPU).filter(|cpu| allowed.is_set(*cpu));
-        let cpu = wanted.or_else(|| cpus.min_by_key(load))?;
+        // The scheduler knows the load of other programs, so its choice breaks ties.
+        let current = sched_getcpu();
+        cpus.sort_by_key(|cpu| *cpu != current);
+        let (cpu, seat) = take_seat("sibcheck", &cpus).unzip();
+        let cpu = cpu.or(cpus.first().copied())?;
         let mut only = CpuSet::new();
         only.set(cpu);
         sched_setaffinity(None, &only).ok()?;
-        in_use.push(cpu);
-        Some(Self { cpu, allowed })
+        Some(Self {
+            cpu,
+            allowed,
+            _seat: seat,
+        })
     }
 
     /// Returns `None`: programs are traced on Linux only.
@@ -62,16 +78,35 @@ impl Drop for CpuPin {
     fn drop(&mut self) {
         // Fails only if all these CPUs were taken from the process, and then the kernel has chosen others.
         let _ = sched_setaffinity(None, &self.allowed);
-        let mut in_use = IN_USE.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(position) = in_use.iter().position(|cpu| *cpu == self.cpu) {
-            in_use.swap_remove(position);
+    }
+}
+
+/// Takes the lowest free seat of these CPUs, and returns its CPU. `prefix` begins the names of the seats.
+#[cfg(target_os = "linux")]
+fn take_seat(prefix: &str, cpus: &[usize]) -> Option<(usize, UnixDatagram)> {
+    for seat in 0..SEATS {
+        for cpu in cpus {
+            let name = SocketAddr::from_abstract_name(format!("{prefix}/cpu-{cpu}/{seat}")).ok()?;
+            match UnixDatagram::bind_addr(&name) {
+                Ok(socket) => return Some((*cpu, socket)),
+                Err(error) if error.kind() == io::ErrorKind::AddrInUse => {}
+                Err(_) => return None,
+            }
         }
     }
+    None
 }
 
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
     use super::*;
+
+    #[test]
+    fn seats_are_spread_over_the_cpus() {
+        let prefix = format!("sibcheck-test-{}", std::process::id());
+        let seats = [(); 5].map(|()| take_seat(&prefix, &[1, 0]).unwrap());
+        assert_eq!(seats.map(|(cpu, _)| cpu), [1, 0, 1, 0, 1]);
+    }
 
     #[test]
     fn a_thread_gets_its_cpus_back() {
