@@ -67,6 +67,26 @@ pub(super) enum Blocking {
     Hidden,
 }
 
+impl Blocking {
+    /// Reads a thread's `syscall` file, if that could be opened.
+    pub(super) fn read(syscall: Option<&File>) -> Self {
+        let mut buffer = [0; SYSCALL_BYTES];
+        match syscall.map(|file| file.read_at(&mut buffer, 0)) {
+            // The content is `running`, or the syscall in which it is blocked, or `-1 …` when it is blocked outside of
+            // a syscall.
+            Some(Ok(length)) if length > 0 => {
+                if buffer[0] == b'r' {
+                    Self::Runnable
+                } else {
+                    Self::Blocked
+                }
+            }
+            Some(Err(error)) if error.raw_os_error() == Some(ESRCH) => Self::Blocked,
+            Some(Ok(_) | Err(_)) | None => Self::Hidden,
+        }
+    }
+}
+
 /// A thread's CPU time, run delay (time waiting for a CPU) and number of timeslices. They are compared as a whole: the
 /// first changes when the thread leaves the CPU, and the third when it is scheduled again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -148,24 +168,7 @@ impl Thread {
     /// Reads whether the thread is blocked. The state `S` does not prove that: the kernel sets it before it rechecks
     /// the wait condition, and `wait4` keeps it set while it reaps children, even with `WNOHANG`.
     pub(super) fn blocking(&self) -> Blocking {
-        let mut buffer = [0; SYSCALL_BYTES];
-        match self
-            .syscall
-            .as_ref()
-            .map(|file| file.read_at(&mut buffer, 0))
-        {
-            // The content is `running`, or the syscall in which it is blocked, or `-1 …` when it is blocked outside of
-            // a syscall.
-            Some(Ok(length)) if length > 0 => {
-                if buffer[0] == b'r' {
-                    Blocking::Runnable
-                } else {
-                    Blocking::Blocked
-                }
-            }
-            Some(Err(error)) if error.raw_os_error() == Some(ESRCH) => Blocking::Blocked,
-            Some(Ok(_) | Err(_)) | None => Blocking::Hidden,
-        }
+        Blocking::read(self.syscall.as_ref())
     }
 
     /// Returns the number and arguments of the syscall in which the thread is blocked. `None` if it is not blocked in

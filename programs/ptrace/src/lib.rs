@@ -2,16 +2,19 @@
 //!
 //! The safe wrappers of ptrace support only signals with names, so they cannot pass on the real-time
 //! signals that thread libraries use. They also lack `PTRACE_LISTEN` and signals that carry a timer's
-//! data. This crate adds that, time slices, shared memory and an allocator, and holds all the `unsafe` code of this repository.
+//! data. This crate adds that, time slices, an alarm, shared memory and an allocator, and holds
+//! all the `unsafe` code of this repository.
 #![cfg(target_os = "linux")]
 //!
 //! This crate is internal: users depend on `sibcheck`.
 
+mod alarm;
 mod allocator;
 mod shared;
 
 use std::{io, time::Duration};
 
+pub use alarm::Alarm;
 pub use allocator::ExitingAllocator;
 pub use shared::SharedWords;
 

@@ -2,9 +2,9 @@
 
 use std::{fs::File, io, ops::Deref, os::fd::AsRawFd, ptr, sync::atomic::AtomicU64};
 
-type Words = [AtomicU64; 8];
+type Words = [AtomicU64; 512];
 
-/// The first words of a file, mapped into memory. If somebody truncates the file, an access raises `SIGBUS`.
+/// The first page of a file, mapped into memory. If somebody truncates the file, an access raises `SIGBUS`.
 #[derive(Debug)]
 pub struct SharedWords(*const Words);
 

@@ -27,6 +27,14 @@ impl Process {
         }
     }
 
+    /// Notes that the program has got input, such as a packet, which may wake its threads.
+    #[doc(hidden)]
+    pub fn on_input(&mut self) {
+        if let Some(tracer) = &mut self.tracer {
+            tracer.on_input();
+        }
+    }
+
     /// Replaces the clock of a traced program.
     pub fn set_clock(&mut self, clock: NodeClock) {
         if let Some(tracer) = &mut self.tracer {

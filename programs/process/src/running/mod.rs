@@ -57,6 +57,9 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 const TRACE_REMEDY: &str = "it needs ptrace and seccomp (Docker's default profile allows both); without them: `--time real`, or `--time lockstep` for a program without timers";
 const OPEN_LOG: &str = "create the tracer's log";
 const LOG_REMEDY: &str = "set SIBCHECK_TRACER_LOG to a folder that can be written, or unset it";
+const CONFIRM: &str = "confirm that all threads are blocked";
+const CONFIRM_REMEDY: &str =
+    "the tracer has missed a wake-up; SIBCHECK_TRACER_LOG shows the calls before it";
 const READ_REMEDY: &str = "this is a system error; run again with `--time real`";
 const DESCRIPTORS_REMEDY: &str =
     "sibcheck ran out of file descriptors; raise `ulimit -n`, or lower --jobs";
@@ -418,6 +421,7 @@ impl Process {
             _ if descriptors::are_exhausted(&source) => ("watch the process", DESCRIPTORS_REMEDY),
             Self::TRACE => (action, TRACE_REMEDY),
             OPEN_LOG => (action, LOG_REMEDY),
+            CONFIRM => (action, CONFIRM_REMEDY),
             _ => (action, READ_REMEDY),
         };
         ExternalError::System {

@@ -81,6 +81,7 @@ impl Process {
         // Unsent input is dropped: waiting for it would keep stdin open for ever.
         self.unsent.clear();
         self.stdin = None;
+        self.on_input();
     }
 
     /// Writes unsent input and reads available output, both without waiting. Reading makes room in a full
@@ -128,7 +129,11 @@ impl Process {
         let lines = out.len();
         let pushed = self.lines.push(&self.chunk[..count], out);
         pushed.map_err(|storm| self.storm_error(storm))?;
-        Ok(count >= FEW_BYTES || out.len() - lines >= FEW_LINES)
+        let may_have_woken = count >= FEW_BYTES || out.len() - lines >= FEW_LINES;
+        if may_have_woken {
+            self.on_input();
+        }
+        Ok(may_have_woken)
     }
 
     fn unsent_bytes(&self) -> usize {
@@ -140,6 +145,7 @@ impl Process {
 
     /// Writes as much as there is room for.
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.on_input();
         let Some(stdin) = &mut self.stdin else {
             return Err(io::ErrorKind::BrokenPipe.into());
         };
@@ -169,6 +175,7 @@ impl Process {
                 }
                 Ok(count) => {
                     any = true;
+                    self.on_input();
                     self.lines
                         .push(&self.chunk[..count], out)
                         .map_err(|storm| self.storm_error(storm))?;

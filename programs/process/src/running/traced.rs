@@ -11,10 +11,10 @@ use std::{
 use sibcheck_base::time::nanos;
 
 use super::{
-    Activity, ExternalError, Idle, IdleDetector, Line, MAX_EXTENSION_FACTOR, MAX_SLEEP, Process,
-    SPIN_DURATION, Tracer, backoff, now,
+    Activity, CONFIRM, ExternalError, Idle, IdleDetector, Line, MAX_EXTENSION_FACTOR, MAX_SLEEP,
+    Process, SPIN_DURATION, Tracer, backoff, now,
 };
-use crate::Unsettled;
+use crate::{Unsettled, tracer::Knowledge};
 
 /// How long a program runs before the wait counts as long.
 const SHORT_WAIT: Duration = Duration::from_millis(20);
@@ -102,12 +102,23 @@ impl Process {
 
     /// Handles stops, and starts the next thread if all others have blocked. `None` if this system does not show that.
     pub(super) fn run_traced(&mut self) -> Result<Option<Activity>, ExternalError> {
-        self.handle_stops()?;
+        let knowledge = self.with_tracer(Tracer::run)?;
+        match knowledge {
+            Knowledge::Busy => return Ok(Some(Activity::Busy)),
+            Knowledge::Idle => return Ok(Some(Activity::Idle)),
+            Knowledge::Unknown => drop(self.handle_stops()?),
+            Knowledge::ToConfirm => {}
+        }
         let activity = self
             .scan()
             .map_err(|source| self.system_error("read /proc", source))?;
-        if activity == Some(Activity::Idle) && self.run_next_thread()? {
-            return Ok(Some(Activity::Busy));
+        if activity == Some(Activity::Idle) {
+            self.tracer.iter_mut().for_each(Tracer::on_all_blocked);
+            if self.run_next_thread()? {
+                return Ok(Some(Activity::Busy));
+            }
+        } else if knowledge == Knowledge::ToConfirm {
+            return Err(self.system_error(CONFIRM, io::Error::other("a scan has found one awake")));
         }
         Ok(activity)
     }

@@ -4,7 +4,7 @@ use std::{io, path::Path, process::Command};
 
 use sibcheck_base::node_clock::NodeClock;
 
-use super::{Leaks, Role, Tracing};
+use super::{Knowledge, Leaks, Role, Tracing};
 
 /// An uninhabited type, since no program can be traced here.
 #[derive(Debug)]
@@ -96,6 +96,18 @@ impl Tracer {
     }
 
     pub(crate) fn progress(&self) -> u64 {
+        match *self {}
+    }
+
+    pub(crate) fn run(&mut self) -> io::Result<Knowledge> {
+        match *self {}
+    }
+
+    pub(crate) fn on_input(&mut self) {
+        match *self {}
+    }
+
+    pub(crate) fn on_all_blocked(&mut self) {
         match *self {}
     }
 

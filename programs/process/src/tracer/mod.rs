@@ -2,7 +2,7 @@
 //!
 //! The program runs under ptrace(2) with a seccomp filter that stops it in syscalls that read the clock, wait with a
 //! timeout, or request randomness. Its clocks return the node's clock ([`NodeClock`]) at the current virtual time. A
-//! thread in a timed wait blocks in the kernel without a timeout, and the timers of a process are kept here. Nothing
+//! thread in a timed wait blocks without a timeout, and the timers of a process are kept here. Nothing
 //! expires by itself: the runner queries the next expiry ([`Tracer::due`]), and fires it ([`Tracer::fire`]) when all
 //! nodes are idle. So timers, messages and faults happen in one order, and virtual time costs only the work done in it.
 //! Waits with the same deadline time out one after the other, ordered by node and by the creation of threads and
@@ -15,7 +15,7 @@
 //!
 //! - Only the thread that seized a program may act on it and wait for it. It waits for its process group and known tids
 //!   only: a wait for any child would consume events that others wait for.
-//! - A thread whose syscall needs a fixup is stopped again at syscall exit.
+//! - A thread whose syscall may block, or has a result to be changed, is stopped again at syscall exit.
 //! - A thread stays stopped until its stop is handled. All stops are handled while someone waits for
 //!   the program; between two waits it is idle.
 
@@ -43,6 +43,21 @@ pub enum Role {
     PreemptibleNode,
     /// The launcher of a node in namespaces.
     Server,
+}
+
+/// What the tracer knows of a program that it has run for a while.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[allow(dead_code, reason = "some builds have no tracer")]
+pub(super) enum Knowledge {
+    /// A thread can run.
+    Busy,
+    /// No thread can run.
+    Idle,
+    /// All threads are blocked or queued, which a scan of `/proc` is to confirm.
+    ToConfirm,
+    /// Only a scan can tell.
+    #[default]
+    Unknown,
 }
 
 /// The sources of a program's time and randomness.

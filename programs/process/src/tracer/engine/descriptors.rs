@@ -1,7 +1,10 @@
 //! What a program's file descriptors refer to.
 
 use std::{
+    collections::BTreeMap,
     fs,
+    io::Read,
+    ops::RangeInclusive,
     os::unix::fs::{FileTypeExt, MetadataExt},
 };
 
@@ -47,6 +50,64 @@ impl Descriptor {
     }
 }
 
+/// What is remembered of a descriptor.
+#[derive(Debug)]
+struct Entry {
+    descriptor: Descriptor,
+    /// Whether it has `O_NONBLOCK`, once that was asked.
+    is_non_blocking: Option<bool>,
+}
+
+/// The open descriptors that were looked up, by process and number. It is valid only while all calls that close or change
+/// a descriptor are traced.
+#[derive(Debug, Default)]
+pub(super) struct Descriptors(BTreeMap<(i32, u32), Entry>);
+
+impl Descriptors {
+    /// What a descriptor of a thread in this process refers to.
+    pub(super) fn get(&mut self, process: i32, tid: i32, number: u32) -> Descriptor {
+        if let Some(entry) = self.0.get(&(process, number)) {
+            return entry.descriptor;
+        }
+        let descriptor = Descriptor::of(tid, number);
+        if descriptor != Descriptor::Unknown {
+            self.0.insert(
+                (process, number),
+                Entry {
+                    descriptor,
+                    is_non_blocking: None,
+                },
+            );
+        }
+        descriptor
+    }
+
+    /// Whether a descriptor that was looked up has `O_NONBLOCK`.
+    pub(super) fn is_non_blocking(&mut self, process: i32, tid: i32, number: u32) -> bool {
+        let ask = || flags(tid, number) & libc::O_NONBLOCK != 0;
+        self.0
+            .get_mut(&(process, number))
+            .is_some_and(|entry| *entry.is_non_blocking.get_or_insert_with(ask))
+    }
+
+    /// Forgets descriptors that are being closed.
+    pub(super) fn forget(&mut self, process: i32, numbers: RangeInclusive<u32>) {
+        let keys = (process, *numbers.start())..=(process, *numbers.end());
+        self.0.extract_if(keys, |_, _| true).for_each(drop);
+    }
+
+    /// Forgets the flags of an open file, which its duplicates in all processes share.
+    pub(super) fn forget_flags(&mut self, descriptor: Descriptor) {
+        for entry in self
+            .0
+            .values_mut()
+            .filter(|entry| entry.descriptor == descriptor)
+        {
+            entry.is_non_blocking = None;
+        }
+    }
+}
+
 /// The path by which we open a thread's descriptor.
 pub(super) fn path(tid: i32, number: u32) -> String {
     format!("/proc/{tid}/fd/{number}")
@@ -54,7 +115,11 @@ pub(super) fn path(tid: i32, number: u32) -> String {
 
 /// Returns the flags of an open file, or 0.
 pub(super) fn flags(tid: i32, number: u32) -> i32 {
-    let fdinfo = fs::read_to_string(format!("/proc/{tid}/fdinfo/{number}")).unwrap_or_default();
+    // They are in the second line.
+    let mut start = [0; 64];
+    let length = fs::File::open(format!("/proc/{tid}/fdinfo/{number}"))
+        .and_then(|mut file| file.read(&mut start));
+    let fdinfo = String::from_utf8_lossy(&start[..length.unwrap_or(0)]);
     let flags = fdinfo.lines().find_map(|line| line.strip_prefix("flags:"));
     flags
         .and_then(|flags| i32::from_str_radix(flags.trim(), 8).ok())

@@ -7,7 +7,6 @@ use nix::{errno::Errno, libc, unistd::Pid};
 use super::{
     COMPAT_SYSCALLS, Tracer,
     memory::Memory,
-    time::VDSO_READ_BUDGET,
     vdso::{self, ClockPage},
     x86_64::{Registers, Syscall},
 };
@@ -95,7 +94,7 @@ impl Tracer {
         let (Ok(page), Some(_)) = (page, shared) else {
             return Ok(false);
         };
-        page.update(&self.clock, self.now, VDSO_READ_BUDGET);
+        page.update(&self.clock, self.now, vdso::READ_BUDGET);
         self.pages.insert(tid, Arc::new(page));
         Ok(vdso::install(tid, address, vdso, offsets, self.rules.wall_clock_ticks).is_ok())
     }

@@ -28,6 +28,7 @@ use super::{
     memory::Memory,
     scheduling,
     stops::{Stop, wait_for_stop},
+    wakeups::ORACLE_VARIABLE,
     x86_64::{Registers, SYSCALL_INSTRUCTION, Syscall},
 };
 
@@ -55,7 +56,7 @@ pub(crate) fn command(program: &Path) -> Command {
     let arguments = ["-c", STOP_THEN_EXEC, "sh"].map(OsStr::new);
     command.args(arguments).arg(program);
     // A further variable could change the run that is being examined.
-    command.env_remove(LOG_VARIABLE);
+    command.env_remove(LOG_VARIABLE).env_remove(ORACLE_VARIABLE);
     if std::env::var_os(GOMAXPROCS).is_none() {
         command.env(GOMAXPROCS, "1");
     }

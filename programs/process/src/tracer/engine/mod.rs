@@ -1,12 +1,14 @@
 //! The tracer of one program, as its [`Process`](crate::Process) calls it.
 //!
 //! A thread stops (`stops`), mostly at a syscall. The call's row in `syscalls/table` names a handler, which returns an
-//! action. The action sets the thread's state (`thread`), and `scheduling` and `time` decide when it goes on.
+//! action. The action sets the thread's state (`thread`), and `scheduling` and `time` decide when it goes on. `wakeups`
+//! knows when all threads have blocked.
 
 mod cpu;
 mod descriptors;
 mod device;
 mod exec;
+mod futexes;
 mod inject;
 mod launch;
 mod log;
@@ -24,6 +26,7 @@ mod time;
 mod timeout;
 mod timers;
 mod vdso;
+mod wakeups;
 mod x86_64;
 
 use std::{
@@ -41,6 +44,8 @@ use sibcheck_base::node_clock::{NodeClock, Run};
 use super::{Leaks, Role, Tracing};
 pub(crate) use cpu::cpu_time;
 use cpu::{FaultHandler, VISIBLE_CPU_MASK};
+use descriptors::Descriptors;
+use futexes::Futexes;
 pub use launch::addresses_stay_random;
 pub(crate) use launch::command;
 use log::Log;
@@ -57,6 +62,7 @@ use thread::{State, Thread, Threads};
 use time::ClockReads;
 use timers::Timers;
 use vdso::ClockPage;
+use wakeups::Wakeups;
 
 /// The name for 32-bit syscalls in reports: none of them is simulated.
 const COMPAT_SYSCALLS: &str = "32-bit system calls";
@@ -87,6 +93,8 @@ pub(crate) struct Tracer {
     run_queue: RunQueue,
     preemptions: Preemptions,
     pollers: Pollers,
+    wakeups: Wakeups,
+    futexes: Futexes,
 
     now: Run,
     clock: NodeClock,
@@ -98,6 +106,7 @@ pub(crate) struct Tracer {
 
     randomness: Randomness,
     random_devices: RandomDevices,
+    descriptors: Descriptors,
     sockets: Sockets,
     /// The durable state of its files, if its machine can lose power.
     storage: Option<Storage>,
@@ -139,6 +148,8 @@ impl Tracer {
             run_queue: RunQueue::default(),
             preemptions: Preemptions::new(tracing),
             pollers: Pollers::default(),
+            wakeups: Wakeups::new(rules.strict_turns),
+            futexes: Futexes::default(),
             now: 0,
             clock: tracing.clock,
             clock_reads: ClockReads::default(),
@@ -147,12 +158,13 @@ impl Tracer {
             timers: Timers::default(),
             randomness: Randomness::new(tracing.seed, tracing.stream),
             random_devices: RandomDevices::default(),
+            descriptors: Descriptors::default(),
             sockets: Sockets::new(tracing.stream),
             storage,
             crash_point: CrashPoint::None,
             leaks: Leaks::default(),
         };
-        tracer.add_thread(root, root, VISIBLE_CPU_MASK);
+        tracer.add_thread(root, Thread::new(root, root, VISIBLE_CPU_MASK));
         tracer.set_state(root, State::Running);
         Ok(tracer)
     }
@@ -212,9 +224,9 @@ impl Tracer {
         self.threads.contains_key(&thread.cast_signed())
     }
 
-    /// A number that changes whenever a thread stops or is started, and so not while one only computes.
+    /// A number that changes whenever a thread stops, is started or makes time pass, but not while it only computes.
     pub(crate) fn progress(&self) -> u64 {
-        self.progress
+        self.progress + self.clock_reads.ticks_so_far()
     }
 
     /// Whether a thread is kept in a ptrace-stop.
@@ -234,6 +246,7 @@ impl Tracer {
     /// Called when the program is idle: resets the limits on clock reads and polls. The arguments count its lines
     /// since it was last idle.
     pub(crate) fn on_idle(&mut self, inputs: usize, outputs: usize) {
+        self.collect_ticks();
         self.run_queue.on_idle();
         let timeout_of = |tid| self.threads.get(&tid)?.timeout();
         self.pollers

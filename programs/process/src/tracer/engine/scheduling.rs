@@ -101,6 +101,31 @@ impl RunQueue {
         self.turn = None;
     }
 
+    pub(super) fn has_turn(&self, tid: i32) -> bool {
+        self.turn.as_ref().is_some_and(|turn| turn.thread == tid)
+    }
+
+    /// Whether a thread still has its turn after one more call that does not block.
+    pub(super) fn keeps_turn(&self, tid: i32) -> bool {
+        self.stops_left() > 0
+            && self
+                .turn
+                .as_ref()
+                .is_some_and(|turn| turn.thread == tid && turn.calls < MAX_CALLS_PER_TURN)
+    }
+
+    /// How many more stops the current turn may have.
+    pub(super) const fn stops_left(&self) -> u32 {
+        MAX_STOPS_PER_TURN.saturating_sub(self.stops_in_turn)
+    }
+
+    /// Counts stops, or calls that were spared one.
+    pub(super) fn count_stops(&mut self, count: u32) {
+        if !self.is_empty() {
+            self.stops_in_turn += count;
+        }
+    }
+
     /// Numbers a wake-up before it happens: afterwards, the woken thread's next stop may arrive before the waker's.
     pub(super) fn next_wakeup(&mut self) -> Switch {
         self.wakeups += 1;
@@ -124,8 +149,9 @@ impl Tracer {
     /// Counts a stop, and lets the next thread run too if the current one has had too many.
     pub(super) fn count_stop(&mut self) -> nix::Result<()> {
         self.progress += 1;
-        self.run_queue.stops_in_turn += u32::from(!self.run_queue.is_empty());
+        self.run_queue.count_stops(1);
         if self.run_queue.stops_in_turn > MAX_STOPS_PER_TURN {
+            self.wakeups.require_scan();
             self.run_next_thread().map_err(super::errno)?;
         }
         Ok(())
@@ -188,6 +214,7 @@ impl Tracer {
 
     /// Resumes the first thread of the run queue. Returns false if that is empty.
     pub(crate) fn run_next_thread(&mut self) -> io::Result<bool> {
+        self.collect_ticks();
         self.run_queue.stops_in_turn = 0;
         let Some((.., tid)) = self.run_queue.threads.pop_first() else {
             return Ok(false);
@@ -205,8 +232,10 @@ impl Tracer {
             self.advance_and_fire(BUSY_WAIT_STEP)?;
         }
         self.resume(tid, State::Running)?;
-        // A check before it has run would be wasted.
-        std::thread::yield_now();
+        if !self.wakeups.are_known() {
+            // A scan before it has run would be wasted.
+            std::thread::yield_now();
+        }
         Ok(true)
     }
 }

@@ -4,7 +4,7 @@ use std::{io, sync::Arc};
 
 use nix::{
     errno::Errno,
-    libc::{SIGSEGV, SIGTRAP},
+    libc::{self, SIGSEGV, SIGTRAP},
     sys::ptrace,
     unistd::Pid,
 };
@@ -13,6 +13,7 @@ use sibcheck_ptrace::{Resume, resume};
 
 use super::{
     Tracer, errno, ignore_esrch,
+    memory::Memory,
     scheduling::Switch,
     thread::{State, Thread},
     timeout,
@@ -75,7 +76,7 @@ impl Stop {
 
 /// Waits until a thread stops.
 pub(super) fn wait_for_stop(thread: Pid) -> io::Result<Stop> {
-    match waitpid(ProcessId::from_raw(thread.as_raw()), WAIT_ALL)? {
+    match rustix::io::retry_on_intr(|| waitpid(ProcessId::from_raw(thread.as_raw()), WAIT_ALL))? {
         Some((_, status)) => Ok(Stop::from_status(status)),
         None => Err(io::ErrorKind::NotFound.into()),
     }
@@ -144,19 +145,32 @@ impl Tracer {
             .threads
             .ids(|thread| group.is_none() || thread.process != self.root)
         {
-            if let Some(stop) = self.next_stop(tid)? {
+            if let Some(stop) = self.next_stop(tid, WaitOptions::NOHANG)? {
                 return Ok(Some((tid, stop)));
             }
         }
         Ok(None)
     }
 
-    fn next_stop(&mut self, thread: i32) -> io::Result<Option<Stop>> {
-        match waitpid(ProcessId::from_raw(thread), WAIT_ALL | WaitOptions::NOHANG) {
+    /// Waits for a thread with these options. Returns whether it has a pending stop.
+    pub(super) fn fetch_stop(&mut self, tid: i32, options: WaitOptions) -> io::Result<bool> {
+        if !self.pending_stops.contains_key(&tid) {
+            let Some(stop) = self.next_stop(tid, options)? else {
+                return Ok(false);
+            };
+            self.pending_stops.insert(tid, stop);
+        }
+        self.wakeups.forget(tid);
+        Ok(true)
+    }
+
+    fn next_stop(&mut self, thread: i32, options: WaitOptions) -> io::Result<Option<Stop>> {
+        match waitpid(ProcessId::from_raw(thread), WAIT_ALL | options) {
             Ok(status) => Ok(status.map(|(_, status)| Stop::from_status(status))),
             // Another thread of its process has called `exec`, or took over its tid by doing so.
             Err(rustix::io::Errno::CHILD) => {
                 self.remove_thread(thread);
+                self.wakeups.require_scan();
                 Ok(None)
             }
             Err(rustix::io::Errno::INTR) => Ok(None),
@@ -183,19 +197,26 @@ impl Tracer {
         if matches!(stop, Stop::Exited(_) | Stop::Exec) {
             self.run_queue.remove(tid);
         }
-        self.count_stop()?;
+        self.wakeups.forget(tid);
+        // A thread that is only woken leaves the clock to the one that runs.
+        if self.run_queue.has_turn(tid) || !matches!(stop, Stop::Syscall | Stop::Interrupt) {
+            self.collect_ticks();
+        }
+        if stop != Stop::Seccomp {
+            self.count_stop()?;
+        }
         let Some(thread) = self.threads.get_mut(tid) else {
             return Ok(());
         };
         ignore_esrch(match stop {
-            Stop::Exited(status) => {
-                self.on_exit(tid, status);
-                Ok(())
-            }
-            Stop::Seccomp => self.on_syscall_entry(tid),
+            Stop::Exited(status) => self.on_exit(tid, status),
+            Stop::Seccomp => self.on_seccomp_stop(tid),
             Stop::Syscall => self.on_syscall_exit(tid),
             Stop::Spawn { vfork } => {
                 thread.in_vfork = vfork;
+                if vfork {
+                    self.wakeups.require_scan();
+                }
                 self.on_spawn(tid)
             }
             Stop::VforkDone => {
@@ -210,6 +231,8 @@ impl Tracer {
             }
             Stop::Group(_) => {
                 thread.group_stopped = true;
+                self.expect_signal()?;
+                self.wakeups.on_wake(tid);
                 resume(tid, Resume::Listen, 0).map_err(errno)
             }
             Stop::Signal(signal) => self.on_signal(tid, signal),
@@ -223,6 +246,10 @@ impl Tracer {
             _ => Resume::Run,
         };
         self.set_state(tid, state);
+        self.wakeups.on_wake(tid);
+        if how == Resume::Run {
+            self.grant_ticks(tid);
+        }
         let signal = self
             .threads
             .get_mut(tid)
@@ -249,6 +276,8 @@ impl Tracer {
             .interrupted_wait
             .take_if(|_| has_signal_handler(tid, signal));
         thread.signal = signal;
+        // The mask of its handler may pass other pending signals on to other threads.
+        self.expect_signal()?;
         self.log(tid, format_args!("gets signal {signal}"));
         self.resume(tid, State::Running)
     }
@@ -257,14 +286,24 @@ impl Tracer {
     fn on_spawn(&mut self, tid: i32) -> nix::Result<()> {
         let child = ptrace::getevent(Pid::from_raw(tid))?;
         let child = i32::try_from(child).map_err(|_| Errno::ESRCH)?;
+        let flags = clone_flags(tid).unwrap_or(0);
+        let shares = |flag: i32| flags & u64::from(flag.cast_unsigned()) != 0;
+        let spawner = self.threads.get_mut(tid).ok_or(Errno::ESRCH)?;
+        let parent = spawner.process;
         let process =
             TaskStatus::of(child.cast_unsigned()).map_or(child, |task| task.process.cast_signed());
-        let &Thread {
-            process: parent,
-            affinity,
-            ..
-        } = self.threads.get(&tid).ok_or(Errno::ESRCH)?;
-        self.add_thread(process, child, affinity);
+        let address_space = if shares(libc::CLONE_VM) {
+            spawner.address_space
+        } else {
+            child
+        };
+        spawner.has_children |= process == child;
+        let thread = Thread::new(process, address_space, spawner.affinity);
+        self.add_thread(child, thread);
+        // Descriptors are remembered by process.
+        if shares(libc::CLONE_THREAD) != shares(libc::CLONE_FILES) {
+            self.expect_anything()?;
+        }
         self.log(child, format_args!("is spawned"));
         if self.rules.has_launcher && tid == self.root {
             // Saved plans must not depend on how many bytes this build of the launcher has used.
@@ -282,17 +321,22 @@ impl Tracer {
         self.go_on(tid, Some(switch))
     }
 
-    pub(super) fn add_thread(&mut self, process: i32, tid: i32, affinity: u64) {
+    pub(super) fn add_thread(&mut self, tid: i32, mut thread: Thread) {
         self.last_number += 1;
-        self.threads
-            .insert(tid, Thread::new(process, self.last_number, affinity));
+        thread.number = self.last_number;
         self.spawned
-            .push((process.cast_unsigned(), tid.cast_unsigned()));
+            .push((thread.process.cast_unsigned(), tid.cast_unsigned()));
+        self.threads.insert(tid, thread);
+        self.wakeups.on_wake(tid);
     }
 
     fn remove_thread(&mut self, tid: i32) {
         self.threads.remove(tid);
         self.pollers.remove(tid);
+        self.futexes.remove(tid);
+        self.pending_stops.remove(&tid);
+        self.wakeups.forget(tid);
+        self.wakeups.on_io();
     }
 
     /// Handles `exec`: the process runs another program, with this thread only.
@@ -300,15 +344,17 @@ impl Tracer {
         self.pages.remove(&tid);
         self.fault_handlers.remove(&tid);
         self.timers.on_exec(tid);
+        self.futexes.remove(tid);
+        self.descriptors.forget(tid, 0..=u32::MAX);
+        self.wakeups.on_output();
         for other in self.threads.ids(|thread| thread.process == tid) {
             if other != tid {
                 self.remove_thread(other);
             }
         }
-        self.threads
-            .get_mut(tid)
-            .ok_or(Errno::ESRCH)?
-            .interrupted_wait = None;
+        let thread = self.threads.get_mut(tid).ok_or(Errno::ESRCH)?;
+        thread.interrupted_wait = None;
+        thread.address_space = tid;
         self.log(tid, format_args!("executes a program"));
         match self.set_up_after_exec(tid) {
             Ok(()) => {}
@@ -321,8 +367,13 @@ impl Tracer {
         self.resume(tid, State::Running)
     }
 
-    fn on_exit(&mut self, tid: i32, status: i32) {
+    fn on_exit(&mut self, tid: i32, status: i32) -> nix::Result<()> {
+        let causes_signal = self
+            .threads
+            .get(&tid)
+            .is_some_and(|thread| thread.process == tid || thread.has_children);
         self.remove_thread(tid);
+        self.descriptors.forget(tid, 0..=u32::MAX);
         self.timers.remove_process(tid);
         self.random_devices.remove_process(tid);
         self.pages.remove(&tid);
@@ -330,5 +381,22 @@ impl Tracer {
         if tid == self.root {
             self.status = Some(status);
         }
+        if causes_signal {
+            self.expect_signal()?;
+        }
+        Ok(())
+    }
+}
+
+/// The flags of the call with which a stopped thread has spawned another.
+fn clone_flags(tid: i32) -> nix::Result<u64> {
+    let call = Registers::of(tid)?.syscall();
+    match call.number {
+        libc::SYS_clone => Ok(call.arguments[0]),
+        libc::SYS_clone3 => Memory(Pid::from_raw(tid))
+            .read(call.arguments[0])
+            .map(u64::from_le_bytes),
+        libc::SYS_vfork => Ok(libc::CLONE_VM as u64),
+        _ => Ok(0),
     }
 }

@@ -2,7 +2,9 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    fs::File,
     ops::Deref,
+    sync::OnceLock,
 };
 
 use sibcheck_base::node_clock::{NodeClock, Run};
@@ -10,7 +12,9 @@ use sibcheck_base::node_clock::{NodeClock, Run};
 use super::{
     ExitHandler,
     timeout::{InterruptedWait, Timeout},
+    x86_64::{Registers, Syscall},
 };
+use crate::threads::Blocking;
 
 /// The state of a thread.
 #[derive(Debug)]
@@ -31,19 +35,45 @@ pub(super) enum State {
     Held(Run),
 }
 
+/// What can end a wait, besides its timeout and a signal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Waker {
+    /// Nothing is needed: the call returns at once.
+    Needless,
+    /// The tracer, which has replaced this call by `pause`.
+    Tracer(Syscall),
+    /// Nothing else. The exit of a child is a signal too.
+    Signal,
+    /// I/O, the wake-up of a futex in the kernel, or the exit of a thread.
+    Io,
+    Unknown,
+}
+
+/// How the tracer ends a wait.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum End {
+    TimesOut,
+    Returns(i64),
+}
+
 /// A syscall that may block.
 #[derive(Debug)]
 pub(super) struct Wait {
+    pub(super) waker: Waker,
     pub(super) timeout: Option<Timeout>,
-    /// It has reached its deadline, and is being interrupted.
-    pub(super) has_timed_out: bool,
+    /// The registers with which the thread would enter the kernel, while it is kept at the entry of its call.
+    pub(super) parked: Option<Box<Registers>>,
+    /// The tracer has ended it, and the stop at its exit is yet to be handled.
+    pub(super) end: Option<End>,
 }
 
 impl Wait {
-    pub(super) const fn new(timeout: Option<Timeout>) -> Self {
+    pub(super) const fn new(waker: Waker, timeout: Option<Timeout>) -> Self {
         Self {
+            waker,
             timeout,
-            has_timed_out: false,
+            parked: None,
+            end: None,
         }
     }
 }
@@ -53,6 +83,8 @@ impl Wait {
 pub(super) struct Thread {
     /// The id of its process.
     pub(super) process: i32,
+    /// The id of the process whose memory it uses. After `vfork`, that is the parent.
+    pub(super) address_space: i32,
     /// Its position in the creation order of all threads and timers of the node.
     pub(super) number: u64,
     state: State,
@@ -67,13 +99,18 @@ pub(super) struct Thread {
     pub(super) in_vfork: bool,
     /// The CPUs on which it believes it may run.
     pub(super) affinity: u64,
+    /// It has spawned a process, which may get a signal at its exit.
+    pub(super) has_children: bool,
+    syscall_file: OnceLock<Option<File>>,
 }
 
 impl Thread {
-    pub(super) const fn new(process: i32, number: u64, affinity: u64) -> Self {
+    /// A thread that has yet to get its number.
+    pub(super) const fn new(process: i32, address_space: i32, affinity: u64) -> Self {
         Self {
             process,
-            number,
+            address_space,
+            number: 0,
             state: State::New,
             deadline: None,
             interrupted_wait: None,
@@ -81,6 +118,8 @@ impl Thread {
             group_stopped: false,
             in_vfork: false,
             affinity,
+            has_children: false,
+            syscall_file: OnceLock::new(),
         }
     }
 
@@ -90,13 +129,33 @@ impl Thread {
 
     /// Whether the tracer keeps it in a ptrace-stop.
     pub(super) const fn is_kept_stopped(&self) -> bool {
-        matches!(self.state, State::Ready | State::Deferred | State::Held(_))
+        matches!(
+            self.state,
+            State::Ready
+                | State::Deferred
+                | State::Held(_)
+                | State::Blocked(Wait {
+                    parked: Some(_),
+                    ..
+                })
+        )
+    }
+
+    /// Whether a thread that is awake is expected to stop before it blocks.
+    pub(super) const fn will_stop(&self) -> bool {
+        !matches!(self.state, State::Blocked(Wait { end: None, .. }))
+    }
+
+    /// Asks `/proc` whether it is blocked.
+    pub(super) fn blocking(&self, tid: i32) -> Blocking {
+        let open = || File::open(format!("/proc/{}/task/{tid}/syscall", self.process)).ok();
+        Blocking::read(self.syscall_file.get_or_init(open).as_ref())
     }
 
     /// The timeout of its wait, until that has ended.
     pub(super) const fn timeout(&self) -> Option<&Timeout> {
         match &self.state {
-            State::Blocked(wait) if !wait.has_timed_out => wait.timeout.as_ref(),
+            State::Blocked(wait) if wait.end.is_none() => wait.timeout.as_ref(),
             _ => None,
         }
     }
@@ -153,6 +212,19 @@ impl Threads {
         let previous = std::mem::replace(&mut self.by_id.get_mut(&tid)?.state, state);
         self.update_deadline(tid, clock);
         Some(previous)
+    }
+
+    /// Records how the wait of a thread ends, and returns that wait.
+    pub(super) fn end_wait(&mut self, tid: i32, end: End) -> Option<&Wait> {
+        let thread = self.by_id.get_mut(&tid)?;
+        let State::Blocked(wait) = &mut thread.state else {
+            return None;
+        };
+        wait.end = Some(end);
+        if let Some(deadline) = thread.deadline.take() {
+            self.deadlines.remove(&(deadline, thread.number, tid));
+        }
+        Some(wait)
     }
 
     /// The time, number and id of the thread that is due first.

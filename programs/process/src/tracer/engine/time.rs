@@ -1,20 +1,23 @@
 //! How a node's time passes: when the runner says so, when a thread reads the clock in a loop, and when it computes for long.
 //! Also fires the timeouts and timers that are then due.
 
-use std::{collections::BTreeMap, io};
+use std::{collections::BTreeMap, io, sync::Arc};
 
-use nix::{sys::ptrace, unistd::Pid};
 use sibcheck_base::node_clock::{ClockKind, NodeClock, Run};
 
-use super::{Tracer, ignore_esrch, preemption, thread::State, timers::TimerId, x86_64::Registers};
+use super::{
+    Tracer, ignore_esrch, preemption,
+    thread::{End, State, Thread},
+    timers::TimerId,
+    vdso::{ClockPage, READ_BUDGET},
+    x86_64::Registers,
+};
 
 /// How often a thread may read the clock from one call site before the program is idle. Each further read advances
 /// time, so that a loop that polls the clock terminates.
 const MAX_CLOCK_READS: u32 = 1_000;
 
-/// The same limit for all threads of a process that reads the clock through the vDSO, without stops, and the limit
-/// after each further advance of time.
-pub(super) const VDSO_READ_BUDGET: u32 = 20_000;
+/// The budget of reads through a clock page after each such advance of time.
 const VDSO_READ_REFILL: u32 = 20;
 
 /// How far a clock read beyond these limits advances time, in nanoseconds.
@@ -33,6 +36,34 @@ pub(super) struct ClockReads {
     has_exhausted_budget: bool,
     /// A thread has used the clock since the last query, apart from reads through the clock pages.
     was_used: bool,
+    /// The highest count in `by_site`.
+    most_at_one_site: u32,
+    grant: Option<Grant>,
+}
+
+/// The ticks that a running thread may take from its page: reads of the wall clock that advance the time.
+#[derive(Debug)]
+struct Grant {
+    tid: i32,
+    page: Arc<ClockPage>,
+    ticks: u32,
+}
+
+impl ClockReads {
+    /// The ticks that were taken and not yet collected.
+    pub(super) fn ticks_so_far(&self) -> u64 {
+        self.grant
+            .as_ref()
+            .map_or(0, |grant| grant.page.ticks_taken(grant.ticks).into())
+    }
+
+    /// Counts a read, and returns the number of those from its site.
+    fn count(&mut self, tid: i32, stack_pointer: u64) -> u32 {
+        let count = self.by_site.entry((tid, stack_pointer)).or_default();
+        *count = count.saturating_add(1);
+        self.most_at_one_site = self.most_at_one_site.max(*count);
+        *count
+    }
 }
 
 /// What expires next.
@@ -51,7 +82,7 @@ impl Tracer {
     pub(crate) fn advance_to(&mut self, now: Run) {
         if now > self.now {
             self.now = now;
-            self.update_pages(VDSO_READ_BUDGET);
+            self.update_pages(READ_BUDGET);
         }
     }
 
@@ -72,7 +103,7 @@ impl Tracer {
     pub(crate) fn set_clock(&mut self, clock: NodeClock) {
         self.clock = clock;
         self.threads.on_clock_change(&clock);
-        self.update_pages(VDSO_READ_BUDGET);
+        self.update_pages(READ_BUDGET);
     }
 
     /// Whether the program has used its clock since the last call.
@@ -92,8 +123,58 @@ impl Tracer {
     /// Lifts the limits on the clock reads of a program that has become idle.
     pub(super) fn reset_clock_reads(&mut self) {
         self.clock_reads.by_site.clear();
+        self.clock_reads.most_at_one_site = 0;
         if std::mem::take(&mut self.clock_reads.has_exhausted_budget) {
-            self.update_pages(VDSO_READ_BUDGET);
+            self.update_pages(READ_BUDGET);
+        }
+    }
+
+    /// Lets a thread that is about to run read the wall clock without a stop, as often as it certainly stays within all limits.
+    pub(super) fn grant_ticks(&mut self, tid: i32) {
+        self.collect_ticks();
+        if self.rules.wall_clock_ticks
+            && !self.clock.drifts()
+            && !self.preemptions.has_begun()
+            && self.run_queue.has_turn(tid)
+            && self.runs_alone(tid)
+            && let Some(thread) = self.threads.get(&tid)
+            && let Some(page) = self.pages.get(&thread.process)
+        {
+            let reads_left = MAX_CLOCK_READS.saturating_sub(self.clock_reads.most_at_one_site);
+            let ticks = page.grant_ticks(reads_left.min(self.run_queue.stops_left()));
+            self.clock_reads.grant = Some(Grant {
+                tid,
+                page: Arc::clone(page),
+                ticks,
+            });
+        }
+    }
+
+    /// Ends the grant, and accounts for its ticks as [`Tracer::read_clock`] would have.
+    pub(super) fn collect_ticks(&mut self) {
+        let Some(Grant { tid, page, ticks }) = self.clock_reads.grant.take() else {
+            return;
+        };
+        let before = self.now;
+        for stack_pointer in page.revoke_ticks(ticks) {
+            self.clock_reads.count(tid, stack_pointer);
+            self.run_queue.count_stops(1);
+            self.progress += 1;
+            self.now += preemption::CLOCK_TICK;
+        }
+        if self.now == before {
+            return;
+        }
+        self.record_clock_use(ClockKind::Wall);
+        if let Some(thread) = self.threads.get_mut(tid) {
+            thread.interrupted_wait = None;
+        }
+        for other in self
+            .pages
+            .values()
+            .filter(|other| !Arc::ptr_eq(other, &page))
+        {
+            other.update(&self.clock, self.now, READ_BUDGET);
         }
     }
 
@@ -110,13 +191,7 @@ impl Tracer {
         } else if page.is_some_and(|page| page.is_budget_exhausted()) {
             return self.on_vdso_budget_exhausted(kind);
         }
-        let count = self
-            .clock_reads
-            .by_site
-            .entry((tid, registers.stack_pointer()))
-            .or_default();
-        *count = count.saturating_add(1);
-        if *count > MAX_CLOCK_READS {
+        if self.clock_reads.count(tid, registers.stack_pointer()) > MAX_CLOCK_READS {
             self.advance_for_busy_wait();
         }
         self.clock.shows(kind, self.now)
@@ -141,13 +216,15 @@ impl Tracer {
             self.advance_for_busy_wait();
             self.update_pages(VDSO_READ_REFILL);
         } else {
-            self.update_pages(VDSO_READ_BUDGET);
+            self.update_pages(READ_BUDGET);
         }
         self.clock.shows(kind, self.now)
     }
 
     /// Advances the time because a thread is CPU-bound.
     pub(crate) fn advance_for_cpu_time(&mut self, by: Run) -> io::Result<()> {
+        self.wakeups.require_scan();
+        self.handle_stops()?;
         // It may be spinning until a queued thread goes on.
         if self.run_next_thread()? {
             return Ok(());
@@ -167,7 +244,7 @@ impl Tracer {
             self.preemptions.end();
         }
         self.now += by;
-        self.update_pages(VDSO_READ_BUDGET);
+        self.update_pages(READ_BUDGET);
         while self.fire()? {}
         Ok(())
     }
@@ -207,6 +284,10 @@ impl Tracer {
                 if let Some(kind) = self.timers.clock_kind(id) {
                     self.record_clock_use(kind);
                 }
+                if id.sends_signal() {
+                    self.expect_signal()?;
+                }
+                self.wakeups.on_output();
                 self.timers.fire(id, &self.clock, self.now);
             }
             Expiry::Thread(tid) => ignore_esrch(self.on_deadline(tid))?,
@@ -216,14 +297,11 @@ impl Tracer {
 
     /// Ends the timed wait of a thread, or the time for which it is held.
     fn on_deadline(&mut self, tid: i32) -> nix::Result<()> {
-        let Some(State::Blocked(mut wait)) = self.set_state(tid, State::Running) else {
+        let Some(timeout) = self.threads.get(&tid).and_then(Thread::timeout) else {
+            self.set_state(tid, State::Running);
             return self.on_syscall_entry(tid);
         };
-        if let Some(timeout) = &wait.timeout {
-            self.record_clock_use(timeout.deadline.kind);
-        }
-        wait.has_timed_out = true;
-        self.set_state(tid, State::Blocked(wait));
-        ptrace::interrupt(Pid::from_raw(tid))
+        self.record_clock_use(timeout.deadline.kind);
+        self.end_wait(tid, End::TimesOut)
     }
 }

@@ -13,9 +13,9 @@ use super::{
 };
 
 /// Kernel-internal results that never reach a program: the syscall is restarted, or returns `EINTR`.
-const ERESTARTSYS: i64 = -512;
+pub(super) const ERESTARTSYS: i64 = -512;
 const ERESTARTNOINTR: i64 = -513;
-const ERESTARTNOHAND: i64 = -514;
+pub(super) const ERESTARTNOHAND: i64 = -514;
 const ERESTART_RESTARTBLOCK: i64 = -516;
 
 /// The maximum sleep between two polls of a thread that counts as busy-polling.

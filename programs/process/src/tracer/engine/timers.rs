@@ -102,6 +102,10 @@ pub(super) struct Timers {
 pub(super) struct TimerId(i32, TimerKey);
 
 impl TimerId {
+    pub(super) const fn sends_signal(self) -> bool {
+        !matches!(self.1, TimerKey::Timerfd(_))
+    }
+
     pub(super) const fn alarm(process: i32) -> Self {
         Self(process, TimerKey::Alarm)
     }

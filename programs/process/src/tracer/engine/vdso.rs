@@ -3,8 +3,7 @@
 //! tracer, and with the processes that the program forks.
 //!
 //! Runtimes read the clock hundreds of times while they start, and several times per request; a stop for each would
-//! cost more than all other stops together. The page begins with six words written by the
-//! tracer, followed by two in which the code counts reads:
+//! cost more than all other stops together. The page has these words:
 //!
 //! | word | content |
 //! | --- | --- |
@@ -13,6 +12,11 @@
 //! | 3, 4 | the wall clock, in seconds and nanoseconds |
 //! | 5 | the microseconds of the wall clock |
 //! | 6, 7 | how often the wall clock and the steady clock were read |
+//! | 8 | how many ticks are left |
+//! | 9 and up | the stack pointer of each tick, from the highest word down |
+//!
+//! A *tick* is a read of the wall clock that takes time. The code advances both clocks itself, and the tracer catches up
+//! at the thread's next stop.
 //!
 //! The code is on the following page, and the three functions of the vDSO jump to it. When the budget is exhausted, or
 //! a clock is requested that is not on the page, the code makes the syscall, and the filter stops it. The kernel allows
@@ -28,6 +32,15 @@ use std::{
 
 use sibcheck_base::node_clock::{ClockKind, NodeClock, Run, SECOND};
 use sibcheck_ptrace::SharedWords;
+
+use super::preemption::CLOCK_TICK;
+
+/// How often the threads of a process may read the clock without a stop while time stands still.
+pub(super) const READ_BUDGET: u32 = 20_000;
+
+/// The word with the number of ticks that are left, and the most that the words after it can record.
+const TICKS: usize = 8;
+const MAX_TICKS: u32 = 500;
 
 /// The maximum number of bytes read of a vDSO, which has a few pages.
 const MAX_IMAGE_BYTES: usize = 16 << 10;
@@ -84,6 +97,29 @@ impl ClockPage {
         wall_read || steady && steady_read
     }
 
+    /// Allows up to so many ticks, and returns their number. None may reach a full second, since the code does not carry.
+    pub(super) fn grant_ticks(&self, wanted: u32) -> u32 {
+        let fraction = self.0[2].load(Relaxed).max(self.0[4].load(Relaxed));
+        let within_second = (SECOND - 1).saturating_sub(fraction) / CLOCK_TICK;
+        let ticks = wanted
+            .min(MAX_TICKS)
+            .min(within_second.try_into().unwrap_or(0));
+        self.0[TICKS].store(ticks.into(), Relaxed);
+        ticks
+    }
+
+    /// How many of the `granted` ticks were taken.
+    pub(super) fn ticks_taken(&self, granted: u32) -> u32 {
+        granted.saturating_sub(self.0[TICKS].load(Relaxed).try_into().unwrap_or(0))
+    }
+
+    /// Allows no further tick, and returns the stack pointers of those that were taken.
+    pub(super) fn revoke_ticks(&self, granted: u32) -> impl Iterator<Item = u64> {
+        let taken = self.ticks_taken(granted);
+        self.0[TICKS].store(0, Relaxed);
+        (0..taken).map(move |tick| self.0[TICKS + (granted - tick) as usize].load(Relaxed))
+    }
+
     /// Writes the current time and the read budget to the page.
     pub(super) fn update(&self, clock: &NodeClock, now: Run, read_budget: u32) {
         let [steady, wall] =
@@ -103,13 +139,13 @@ impl ClockPage {
 }
 
 /// Writes the code and the jumps to it. `address` is that of the [`MAPPING_BYTES`], and `vdso` that of the vDSO.
-/// With `traces_wall_clock`, each precise read of the wall clock is a syscall.
+/// With `wall_clock_ticks`, each precise read of the wall clock is a tick, or else a syscall.
 pub(super) fn install(
     process: i32,
     address: u64,
     vdso: u64,
     offsets: Offsets,
-    traces_wall_clock: bool,
+    wall_clock_ticks: bool,
 ) -> io::Result<()> {
     let memory = OpenOptions::new()
         .write(true)
@@ -118,7 +154,7 @@ pub(super) fn install(
     for (function, code) in offsets
         .functions
         .into_iter()
-        .zip(code(address, traces_wall_clock))
+        .zip(code(address, wall_clock_ticks))
     {
         memory.write_all_at(&code, code_address)?;
         memory.write_all_at(&jump_to(code_address), vdso + function)?;
@@ -134,8 +170,38 @@ fn jump_to(address: u64) -> Vec<u8> {
     [&[0x48, 0xb8][..], &address.to_le_bytes(), &[0xff, 0xe0]].concat()
 }
 
+/// `mov eax, number; syscall; ret`.
+const fn syscall(number: u8) -> [u8; 8] {
+    [0xb8, number, 0, 0, 0, 0x0f, 0x05, 0xc3]
+}
+
+/// The length of [`tick`].
+const TICK_BYTES: u8 = 53;
+
+/// Code that takes a tick from the page in `rax`. If none is left, it makes this syscall and returns.
+fn tick(number: u8) -> Vec<u8> {
+    const { assert!(CLOCK_TICK == 1_000, "the code adds one microsecond") };
+    let nanoseconds = &CLOCK_TICK.to_le_bytes()[..4];
+    [
+        // mov rcx, [rax+64]; test rcx, rcx; jg take; call
+        &[0x48, 0x8b, 0x48, 64, 0x48, 0x85, 0xc9, 0x7f, 8][..],
+        &syscall(number),
+        // take: mov [rax+64+8*rcx], rsp; dec qword [rax+64]
+        &[0x48, 0x89, 0x64, 0xc8, 64, 0x48, 0xff, 0x48, 64],
+        // add qword [rax+16], nanoseconds; add qword [rax+32], nanoseconds
+        &[0x48, 0x81, 0x40, 16],
+        nanoseconds,
+        &[0x48, 0x81, 0x40, 32],
+        nanoseconds,
+        // inc qword [rax+40]; mov qword [rax], budget
+        &[0x48, 0xff, 0x40, 40, 0x48, 0xc7, 0x00],
+        &READ_BUDGET.to_le_bytes(),
+    ]
+    .concat()
+}
+
 /// Returns the machine code of each function, for a page at this address.
-fn code(page: u64, traces_wall_clock: bool) -> [Vec<u8>; 3] {
+fn code(page: u64, wall_clock_ticks: bool) -> [Vec<u8>; 3] {
     // mov rax, page; dec qword [rax]; js, whose offset follows
     let prologue = [
         &[0x48, 0xb8][..],
@@ -143,16 +209,14 @@ fn code(page: u64, traces_wall_clock: bool) -> [Vec<u8>; 3] {
         &[0x48, 0xff, 0x08, 0x78],
     ]
     .concat();
-    // mov eax, call; syscall; ret
-    let syscall = |number: u8| vec![0xb8, number, 0, 0, 0, 0x0f, 0x05, 0xc3];
     let [bit_0, bit_1, bit_2, bit_3] = WALL_CLOCKS;
-    let to_wall = if traces_wall_clock { 36 } else { 14 };
+    let to_wall = if wall_clock_ticks { 44 } else { 14 };
     let clock_gettime = [
         &prologue[..],
         &[51],
         // cmp edi, 11; ja call
         &[0x83, 0xff, 11, 0x77, 46],
-        // mov ecx, wall clocks; bt ecx, edi; jc wall, or call
+        // mov ecx, wall clocks; bt ecx, edi; jc wall, or tick
         &[
             0xb9, bit_0, bit_1, bit_2, bit_3, 0x0f, 0xa3, 0xf9, 0x72, to_wall,
         ],
@@ -166,6 +230,9 @@ fn code(page: u64, traces_wall_clock: bool) -> [Vec<u8>; 3] {
         // store: mov [rsi], rcx; mov [rsi+8], rdx; xor eax, eax; ret
         &[0x48, 0x89, 0x0e, 0x48, 0x89, 0x56, 8, 0x31, 0xc0, 0xc3],
         &syscall(228),
+        // tick: …; jmp wall
+        &tick(228),
+        &[0xeb, 0_u8.wrapping_sub(TICK_BYTES + 32)],
     ]
     .concat();
     let gettimeofday = [
@@ -183,6 +250,17 @@ fn code(page: u64, traces_wall_clock: bool) -> [Vec<u8>; 3] {
         &syscall(96),
     ]
     .concat();
+    let ticking_gettimeofday = [
+        // test rsi, rsi; jz page; call
+        &[0x48, 0x85, 0xf6, 0x74, 8][..],
+        &syscall(96),
+        // page: mov rax, page
+        &prologue[..10],
+        &tick(96),
+        // What follows the prologue and its offset.
+        &gettimeofday[prologue.len() + 1..],
+    ]
+    .concat();
     let time = [
         &prologue[..],
         &[17],
@@ -196,8 +274,8 @@ fn code(page: u64, traces_wall_clock: bool) -> [Vec<u8>; 3] {
     .concat();
     [
         clock_gettime,
-        if traces_wall_clock {
-            syscall(96)
+        if wall_clock_ticks {
+            ticking_gettimeofday
         } else {
             gettimeofday
         },

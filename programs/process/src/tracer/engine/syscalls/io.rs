@@ -6,8 +6,12 @@ use super::{
     super::{Tracer, descriptors::Descriptor, preemption},
     Action, Call, Decision, files, machine, open_instead, random,
     row::Condition,
-    sockets,
+    signals, sockets,
 };
+
+/// The requests of `ioctl` that set `O_NONBLOCK` and `O_ASYNC`.
+pub(super) const FIONBIO: u32 = 0x5421;
+pub(super) const FIOASYNC: u32 = 0x5452;
 
 /// No path that the tracer looks for is longer.
 const MAX_PATH_BYTES: usize = 32;
@@ -37,15 +41,70 @@ fn open_path(tracer: &Tracer, call: &Call, address: u64) -> Decision {
 }
 
 pub(super) fn close(tracer: &mut Tracer, call: &Call) -> Decision {
-    match tracer.descriptor(call) {
-        Descriptor::File => Ok(Action::Pass),
-        _ => sockets::notify(tracer, call),
+    let action = match tracer.descriptor(call) {
+        Descriptor::File => Action::Pass,
+        _ => sockets::notify(tracer, call)?,
+    };
+    if matches!(action, Action::Pass) {
+        let number = call.syscall.int(0);
+        tracer.descriptors.forget(call.process, number..=number);
     }
+    Ok(action)
+}
+
+pub(super) fn close_range(tracer: &mut Tracer, call: &Call) -> Decision {
+    tracer.descriptors.forget(call.process, 0..=u32::MAX);
+    transfer(tracer, call)
+}
+
+/// A call that closes its second descriptor, and makes it a duplicate of the first.
+pub(super) fn dup2(tracer: &mut Tracer, call: &Call) -> Decision {
+    let number = call.syscall.int(1);
+    tracer.descriptors.forget(call.process, number..=number);
+    tracer.wakeups.on_output();
+    random::dup(tracer, call)
+}
+
+pub(super) fn unshare(tracer: &mut Tracer, call: &Call) -> Decision {
+    // Descriptors are remembered by process.
+    if call.syscall.int(0).cast_signed() & libc::CLONE_FILES != 0 {
+        tracer.expect_anything()?;
+    }
+    Ok(Action::Pass)
+}
+
+/// A call that may change whether its descriptor blocks.
+fn set_flags(tracer: &mut Tracer, call: &Call) -> Decision {
+    let descriptor = tracer.descriptor(call);
+    tracer.descriptors.forget_flags(descriptor);
+    Ok(Action::Pass)
+}
+
+pub(super) fn ioctl(tracer: &mut Tracer, call: &Call) -> Decision {
+    match call.syscall.int(1) {
+        FIOASYNC => signals::subscribe(tracer, call),
+        _ => set_flags(tracer, call),
+    }
+}
+
+/// A call that may wake the other end of a descriptor, but is not scheduled.
+pub(super) fn transfer(tracer: &mut Tracer, _: &Call) -> Decision {
+    tracer.wakeups.on_output();
+    Ok(Action::Pass)
+}
+
+pub(super) fn splice(tracer: &mut Tracer, call: &Call) -> Decision {
+    tracer.wakeups.on_output();
+    files::copy(tracer, call)
 }
 
 pub(super) fn fcntl(tracer: &mut Tracer, call: &Call) -> Decision {
     match call.syscall.int(1).cast_signed() {
         libc::F_DUPFD | libc::F_DUPFD_CLOEXEC => random::dup(tracer, call),
+        libc::F_SETFL if call.syscall.int(2).cast_signed() & libc::O_ASYNC != 0 => {
+            signals::subscribe(tracer, call)
+        }
+        libc::F_SETFL => set_flags(tracer, call),
         _ => Ok(Action::Pass),
     }
 }
@@ -90,6 +149,8 @@ pub(super) fn pwrite(tracer: &mut Tracer, call: &Call) -> Decision {
 }
 
 pub(super) fn pwritev2(tracer: &mut Tracer, call: &Call) -> Decision {
+    // With an offset of -1, it writes to pipes and sockets too.
+    tracer.wakeups.on_io();
     let syncs = call.syscall.int(5).cast_signed() & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0;
     write_or(tracer, call, |tracer| files::write(tracer, call, syncs))
 }
@@ -104,6 +165,8 @@ fn write_or(
         Ok(Action::Hold(tracer.now + preemption::DURATION))
     } else if Condition::NotStdio.holds(&call.syscall) {
         otherwise(tracer)
+    } else if tracer.rules.strict_turns && tracer.descriptor(call) != Descriptor::File {
+        transfer(tracer, call)
     } else {
         Ok(Action::Pass)
     }

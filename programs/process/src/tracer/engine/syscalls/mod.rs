@@ -8,10 +8,12 @@
 mod clock;
 mod files;
 mod filter;
+mod futex;
 mod io;
 mod machine;
 mod random;
 mod row;
+mod signals;
 mod sockets;
 mod table;
 mod timers;
@@ -31,7 +33,7 @@ use super::{
     descriptors::Descriptor,
     memory::{Borrowed, Memory},
     scheduling::Switch,
-    thread::{State, Wait},
+    thread::{State, Wait, Waker},
     x86_64::{Registers, Syscall, failure},
 };
 pub(super) use files::CrashPoint;
@@ -56,6 +58,24 @@ struct Call {
     /// The deadline that the call had before a signal interrupted it.
     earlier_deadline: Option<Reading>,
     descriptor: OnceCell<Descriptor>,
+}
+
+impl Call {
+    /// Makes the call return this result without being executed.
+    fn skip(&self, result: i64) -> nix::Result<()> {
+        let mut registers = self.registers;
+        registers.skip(result);
+        registers.store(self.tid)
+    }
+
+    fn replace(&self, syscall: Syscall) -> nix::Result<()> {
+        if syscall == self.syscall {
+            return Ok(());
+        }
+        let mut registers = self.registers;
+        registers.set_syscall(syscall);
+        registers.store(self.tid)
+    }
 }
 
 /// What happens to a syscall at its entry.
@@ -148,12 +168,28 @@ impl fmt::Debug for ExitHandler {
 
 impl Tracer {
     /// Handles a thread that is about to make a syscall that the filter selects.
+    pub(super) fn on_seccomp_stop(&mut self, tid: i32) -> nix::Result<()> {
+        let call = self.current_call(tid)?;
+        if !table::find(call.syscall.number)
+            .is_some_and(|row| row.is_only_watched(&call.syscall, &self.rules))
+        {
+            self.count_stop()?;
+        }
+        self.dispatch(call)
+    }
+
+    /// Handles the syscall at whose entry a thread was kept.
     pub(super) fn on_syscall_entry(&mut self, tid: i32) -> nix::Result<()> {
-        let mut call = self.current_call(tid)?;
+        let call = self.current_call(tid)?;
+        self.dispatch(call)
+    }
+
+    fn dispatch(&mut self, mut call: Call) -> nix::Result<()> {
         let action = if is_compat(&call)? {
             self.leaks.calls.insert(COMPAT_SYSCALLS);
             self.with_storage(|storage| storage.mark_unknown(COMPAT_SYSCALLS.to_owned()));
             self.has_other_groups = true;
+            self.expect_anything()?;
             Action::Pass
         } else if let Some(row) = table::find(call.syscall.number) {
             call.name = row.name;
@@ -167,33 +203,57 @@ impl Tracer {
 
     /// Carries out a handler's decision, and logs it.
     fn apply(&mut self, call: &Call, action: Action) -> nix::Result<()> {
-        let &Call {
-            tid,
-            name,
-            mut registers,
-            ..
-        } = call;
-        self.log(tid, format_args!("{name}: {action}"));
+        let tid = call.tid;
+        self.log(tid, format_args!("{}: {action}", call.name));
         match action {
-            Action::Return(result) | Action::Yield(result) => registers.skip(result),
-            Action::Block(syscall, _) | Action::Inspect(syscall, _) => {
-                registers.set_syscall(syscall);
+            Action::Pass => self.resume(tid, State::Running),
+            Action::Return(result) => {
+                call.skip(result)?;
+                self.resume(tid, State::Running)
             }
-            _ => {}
+            Action::Yield(result) => {
+                call.skip(result)?;
+                self.go_on(tid, Some(Switch::Yielded))
+            }
+            Action::Block(syscall, wait) => self.begin_wait(call, syscall, wait),
+            Action::Inspect(syscall, handler) => {
+                call.replace(syscall)?;
+                self.resume(tid, State::Finishing(handler))
+            }
+            Action::Hold(until) => {
+                self.set_state(tid, State::Held(until));
+                Ok(())
+            }
+            Action::Defer => self.go_on(tid, Some(Switch::Deferred)),
+            Action::Crash => {
+                self.expect_signal()?;
+                self.kill_program();
+                Ok(())
+            }
         }
-        if registers.syscall() != call.syscall {
-            registers.store(tid)?;
+    }
+
+    /// Lets a thread wait in a syscall, with as few further stops as possible.
+    fn begin_wait(&mut self, call: &Call, syscall: Syscall, mut wait: Wait) -> nix::Result<()> {
+        let tid = call.tid;
+        match wait.waker {
+            Waker::Needless if self.wakeups.are_known() && self.run_queue.keeps_turn(tid) => {
+                self.count_stop()?;
+                self.go_on_after_wait(tid, false)
+            }
+            Waker::Tracer(_) if self.wakeups.are_known() || wait.end.is_some() => {
+                wait.parked
+                    .insert(Box::new(call.registers))
+                    .set_syscall(syscall);
+                let end = wait.end;
+                self.set_state(tid, State::Blocked(wait));
+                end.map_or(Ok(()), |end| self.end_wait(tid, end))
+            }
+            _ => {
+                call.replace(syscall)?;
+                self.resume(tid, State::Blocked(wait))
+            }
         }
-        match action {
-            Action::Pass | Action::Return(_) => self.resume(tid, State::Running)?,
-            Action::Yield(_) => self.go_on(tid, Some(Switch::Yielded))?,
-            Action::Block(_, wait) => self.resume(tid, State::Blocked(wait))?,
-            Action::Inspect(_, handler) => self.resume(tid, State::Finishing(handler))?,
-            Action::Hold(until) => drop(self.set_state(tid, State::Held(until))),
-            Action::Defer => self.go_on(tid, Some(Switch::Deferred))?,
-            Action::Crash => self.kill_program(),
-        }
-        Ok(())
     }
 
     /// Handles a thread at the exit of a syscall.
@@ -231,9 +291,14 @@ impl Tracer {
 
     /// What the first argument of a call refers to.
     fn descriptor(&mut self, call: &Call) -> Descriptor {
-        *call
-            .descriptor
-            .get_or_init(|| Descriptor::of(call.tid, call.syscall.int(0)))
+        *call.descriptor.get_or_init(|| {
+            let number = call.syscall.int(0);
+            if self.wakeups.is_blind() {
+                Descriptor::of(call.tid, number)
+            } else {
+                self.descriptors.get(call.process, call.tid, number)
+            }
+        })
     }
 }
 

@@ -24,11 +24,25 @@ pub(super) struct Row {
     pub(super) sleep: Sleep,
 }
 
+impl Row {
+    /// Whether a call has stopped only for [`Scope::Watch`]. Such a stop does not count towards the length of a turn.
+    pub(super) fn is_only_watched(&self, syscall: &Syscall, rules: &Rules) -> bool {
+        let reasons = self
+            .stops
+            .iter()
+            .filter(|(scope, condition)| scope.includes(rules) && condition.holds(syscall));
+        let mut scopes = reasons.map(|(scope, _)| *scope).peekable();
+        scopes.peek().is_some() && scopes.all(|scope| scope == Scope::Watch)
+    }
+}
+
 /// The programs in which a syscall stops. Most are named after a field of [`Rules`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Scope {
     All,
     StrictTurns,
+    /// Those with strict turns, but only so that the tracer learns of a wake-up or a changed descriptor.
+    Watch,
     WokenFirst,
     WakerFirst,
     Preemption,
@@ -46,7 +60,7 @@ impl Scope {
     pub(super) const fn includes(self, rules: &Rules) -> bool {
         match self {
             Self::All => true,
-            Self::StrictTurns => rules.strict_turns,
+            Self::StrictTurns | Self::Watch => rules.strict_turns,
             Self::WokenFirst => rules.woken_runs_first,
             Self::WakerFirst => !rules.woken_runs_first,
             Self::Preemption => rules.preempts_at_writes,

@@ -10,7 +10,7 @@ use super::{
         Tracer,
         descriptors::Descriptor,
         memory::{Borrowed, TimeValue},
-        thread::Wait,
+        thread::{Wait, Waker},
         timeout::{Kind, Timeout},
         x86_64::Syscall,
     },
@@ -100,24 +100,50 @@ pub(super) fn setsockopt(tracer: &mut Tracer, call: &Call) -> Decision {
         tracer.sockets.timeouts.insert((inode, option), timeout);
         return Ok(Action::Return(0));
     }
+    // Some options release data that was held back.
+    tracer.wakeups.on_io();
     Ok(Action::Pass)
 }
 
 /// A call that waits for input.
 pub(super) fn receive(tracer: &mut Tracer, call: &Call) -> Decision {
-    if !tracer.rules.strict_turns {
-        return Ok(Action::Pass);
-    }
-    let timeout = timeout(tracer, call, libc::SO_RCVTIMEO, Errno::EAGAIN);
-    Ok(Action::Block(call.syscall, Wait::new(timeout)))
+    input(tracer, call, 0)
+}
+
+pub(super) fn recvfrom(tracer: &mut Tracer, call: &Call) -> Decision {
+    input(tracer, call, call.syscall.int(3).cast_signed())
+}
+
+pub(super) fn recvmsg(tracer: &mut Tracer, call: &Call) -> Decision {
+    input(tracer, call, call.syscall.int(2).cast_signed())
 }
 
 pub(super) fn recvmmsg(tracer: &mut Tracer, call: &Call) -> Decision {
     let has_own_timeout = call.syscall.arguments[4] != 0;
     if has_own_timeout && timeout(tracer, call, libc::SO_RCVTIMEO, Errno::EAGAIN).is_none() {
+        tracer.wakeups.on_io();
         return waits::in_real_time(tracer, call);
     }
-    receive(tracer, call)
+    input(tracer, call, libc::MSG_WAITALL)
+}
+
+fn input(tracer: &mut Tracer, call: &Call, flags: i32) -> Decision {
+    if !tracer.rules.strict_turns {
+        return Ok(Action::Pass);
+    }
+    if !tracer.descriptor(call).is_on_disk() {
+        tracer.wakeups.on_io();
+    }
+    let waker = if flags & libc::MSG_DONTWAIT != 0 || never_blocks(tracer, call) {
+        Waker::Needless
+    } else if flags & libc::MSG_WAITALL != 0 || tracer.descriptor(call) == Descriptor::Unknown {
+        // It may take data, and so wake a sender, without coming to a stop.
+        Waker::Unknown
+    } else {
+        Waker::Io
+    };
+    let timeout = timeout(tracer, call, libc::SO_RCVTIMEO, Errno::EAGAIN);
+    Ok(Action::Block(call.syscall, Wait::new(waker, timeout)))
 }
 
 /// Whether a `write` or `sendto` affects the order of threads, unless it goes to a file.
@@ -148,19 +174,34 @@ pub(super) fn connect(tracer: &mut Tracer, call: &Call) -> Decision {
 
 /// A call that wakes a thread without waiting.
 pub(super) fn notify(tracer: &mut Tracer, _: &Call) -> Decision {
-    Ok(if tracer.run_queue.admit_output() {
-        Action::Pass
-    } else {
-        Action::Defer
-    })
+    if !tracer.run_queue.admit_output() {
+        return Ok(Action::Defer);
+    }
+    tracer.wakeups.on_output();
+    Ok(Action::Pass)
 }
 
 fn output(tracer: &mut Tracer, call: &Call, at_timeout: Errno) -> Decision {
     if !tracer.run_queue.admit_output() {
         return Ok(Action::Defer);
     }
+    tracer.wakeups.on_output();
+    // A blocked sender goes on whenever there is room, without coming to a stop.
+    let waker = if never_blocks(tracer, call) {
+        Waker::Needless
+    } else {
+        Waker::Unknown
+    };
     let timeout = timeout(tracer, call, libc::SO_SNDTIMEO, at_timeout);
-    Ok(Action::Block(call.syscall, Wait::new(timeout)))
+    Ok(Action::Block(call.syscall, Wait::new(waker, timeout)))
+}
+
+/// Whether no call on the descriptor waits for another thread or node.
+fn never_blocks(tracer: &mut Tracer, call: &Call) -> bool {
+    tracer.descriptor(call).is_on_disk()
+        || tracer
+            .descriptors
+            .is_non_blocking(call.process, call.tid, call.syscall.int(0))
 }
 
 /// The timeout that an option of its socket gives a call, which then fails with this error.

@@ -8,12 +8,12 @@ use super::{
     super::{rules::Rules, x86_64::Syscall},
     clock, files,
     filter::Filter,
-    io, machine, random,
+    futex, io, machine, random,
     row::{
         Condition::{Always, Equals, Futex, Millis, NonNull, NotStdio, TimedFutexWait},
         FUTEX_WAITS, FUTEX_WAKES, Row, Scope, Sleep,
     },
-    sockets, timers, waits,
+    signals, sockets, timers, waits,
 };
 
 /// Builds rows from lines of the form `name number handler, [Scope: Condition, …], Sleep;`. The last column is optional.
@@ -33,15 +33,16 @@ macro_rules! rows {
 
 const SIGSEGV: u32 = libc::SIGSEGV.cast_unsigned();
 const SET_DUMPABLE: u32 = libc::PR_SET_DUMPABLE.cast_unsigned();
+const F_SETFL: u32 = libc::F_SETFL.cast_unsigned();
 const ITIMER_REAL: u32 = libc::ITIMER_REAL.cast_unsigned();
 
 /// Frequent calls come first, as the filter checks them one by one.
 static TABLE: &[Row] = rows! {
-    futex             202 waits::futex,           [All: TimedFutexWait, WakerFirst: Futex(FUTEX_WAITS),
-                                                   WokenFirst: Futex(FUTEX_WAKES)], Event;
+    futex             202 futex::futex,           [All: TimedFutexWait, WakerFirst: Futex(FUTEX_WAITS),
+                                                   WokenFirst: Futex(FUTEX_WAKES), Watch: Always], Event;
     read                0 io::read,               [StrictTurns: Always, RandomDevice: Always], Read;
     write               1 io::write,              [Preemption: Always, StrictTurns: NotStdio, WokenFirst: NotStdio,
-                                                   FileOperations: NotStdio];
+                                                   FileOperations: NotStdio, Watch: Always];
 
     // Waits.
     epoll_wait        232 waits::epoll_wait,      [All: Millis(3), StrictTurns: Always], Event;
@@ -54,15 +55,17 @@ static TABLE: &[Row] = rows! {
     nanosleep          35 waits::nanosleep,       [All: Always];
     clock_nanosleep   230 waits::clock_nanosleep, [All: Always];
     sched_yield        24 waits::sched_yield,     [All: Always];
-    futex_waitv       449 waits::futex_waitv,     [All: NonNull(3)];
-    futex_wait        455 waits::futex_wait,      [All: NonNull(4)];
+    futex_waitv       449 futex::futex_waitv,     [All: NonNull(3), Watch: Always];
+    futex_wait        455 futex::futex_wait,      [All: NonNull(4), Watch: Always];
+    futex_wake        454 futex::in_kernel,       [Watch: Always];
+    futex_requeue     456 futex::in_kernel,       [Watch: Always];
     rt_sigtimedwait   128 waits::sigtimedwait,    [All: NonNull(2), StrictTurns: Always];
-    rt_sigsuspend     130 waits::untimed,         [StrictTurns: Always];
-    pause              34 waits::untimed,         [StrictTurns: Always], External;
-    wait4              61 waits::untimed,         [StrictTurns: Always], Event;
-    waitid            247 waits::untimed,         [StrictTurns: Always], Event;
-    semop              65 waits::untimed,         [StrictTurns: Always];
-    flock              73 waits::untimed,         [StrictTurns: Always];
+    rt_sigsuspend     130 waits::for_signal,      [StrictTurns: Always];
+    pause              34 waits::for_signal,      [StrictTurns: Always], External;
+    wait4              61 waits::for_signal,      [StrictTurns: Always], Event;
+    waitid            247 waits::for_signal,      [StrictTurns: Always], Event;
+    semop              65 waits::for_lock,        [StrictTurns: Always];
+    flock              73 waits::for_lock,        [StrictTurns: Always];
     mq_timedsend      242 waits::in_real_time,    [All: NonNull(4)];
     mq_timedreceive   243 waits::in_real_time,    [All: NonNull(4)];
     semtimedop        220 waits::in_real_time,    [All: NonNull(3)];
@@ -76,9 +79,9 @@ static TABLE: &[Row] = rows! {
     times             100 clock::times,           [All: Always];
     sysinfo            99 clock::sysinfo,         [All: Always];
 
-    // Sockets, and other calls that wake a thread.
-    recvfrom           45 sockets::receive,       [StrictTurns: Always], External;
-    recvmsg            47 sockets::receive,       [StrictTurns: Always], External;
+    // Sockets.
+    recvfrom           45 sockets::recvfrom,      [StrictTurns: Always], External;
+    recvmsg            47 sockets::recvmsg,       [StrictTurns: Always], External;
     recvmmsg          299 sockets::recvmmsg,      [All: NonNull(4), StrictTurns: Always], External;
     accept             43 sockets::receive,       [StrictTurns: Always], External;
     accept4           288 sockets::receive,       [StrictTurns: Always], External;
@@ -90,8 +93,18 @@ static TABLE: &[Row] = rows! {
     setsockopt         54 sockets::setsockopt,    [SocketTimeouts: Always];
     shutdown           48 sockets::notify,        [StrictTurns: Always];
     epoll_ctl         233 sockets::notify,        [StrictTurns: Always];
-    kill               62 sockets::notify,        [StrictTurns: Always];
-    tgkill            234 sockets::notify,        [StrictTurns: Always];
+
+    // Signals, and other events that the kernel sends.
+    kill               62 signals::kill,          [StrictTurns: Always];
+    tgkill            234 signals::kill,          [StrictTurns: Always];
+    tkill             200 signals::send,          [Watch: Always];
+    rt_sigqueueinfo   129 signals::send,          [Watch: Always];
+    rt_tgsigqueueinfo 297 signals::send,          [Watch: Always];
+    pidfd_send_signal 424 signals::send,          [Watch: Always];
+    exit_group        231 signals::send,          [Watch: Always];
+    inotify_add_watch 254 signals::subscribe,     [Watch: Always];
+    io_setup          206 signals::subscribe,     [Watch: Always];
+    mq_open           240 signals::subscribe,     [Watch: Always];
 
     // Descriptors of any kind.
     open                2 io::open,               [All: Always];
@@ -101,8 +114,17 @@ static TABLE: &[Row] = rows! {
     writev             20 io::writev,             [Preemption: Always, StrictTurns: Always, FileOperations: NotStdio];
     pwrite64           18 io::pwrite,             [Preemption: Always, FileOperations: NotStdio];
     pwritev           296 io::pwrite,             [Preemption: Always, FileOperations: NotStdio];
-    pwritev2          328 io::pwritev2,           [Preemption: Always, FileOperations: NotStdio];
+    pwritev2          328 io::pwritev2,           [Preemption: Always, FileOperations: NotStdio, Watch: Always];
     sendfile           40 io::sendfile,           [StrictTurns: Always, Durability: Always];
+    splice            275 io::splice,             [Durability: Always, Watch: Always];
+    dup2               33 io::dup2,               [RandomDevice: Always, Watch: Always];
+    dup3              292 io::dup2,               [RandomDevice: Always, Watch: Always];
+    fcntl              72 io::fcntl,              [RandomDevice: Always, Watch: Equals(1, F_SETFL)];
+    tee               276 io::transfer,           [Watch: Always];
+    vmsplice          278 io::transfer,           [Watch: Always];
+    close_range       436 io::close_range,        [Watch: Always];
+    unshare           272 io::unshare,            [Watch: Always];
+    ioctl              16 io::ioctl,              [Watch: Equals(1, io::FIONBIO), Watch: Equals(1, io::FIOASYNC)];
 
     // Files. Calls that only wait for a disk always stop, so that they can be skipped.
     fsync              74 files::fsync,           [All: Always];
@@ -118,7 +140,6 @@ static TABLE: &[Row] = rows! {
     unlink             87 files::change_name,     [FileOperations: Always];
     unlinkat          263 files::change_name,     [FileOperations: Always];
     fallocate         285 files::change,          [Durability: Always];
-    splice            275 files::copy,            [Durability: Always];
     copy_file_range   326 files::copy,            [Durability: Always];
     io_submit         209 files::io_submit,       [Durability: Always];
 
@@ -128,9 +149,6 @@ static TABLE: &[Row] = rows! {
     preadv            295 random::readv,          [RandomDevice: Always];
     preadv2           327 random::readv,          [RandomDevice: Always];
     dup                32 random::dup,            [RandomDevice: Always];
-    dup2               33 random::dup,            [RandomDevice: Always];
-    dup3              292 random::dup,            [RandomDevice: Always];
-    fcntl              72 io::fcntl,              [RandomDevice: Always];
 
     // Timers. The other interval timers measure CPU time.
     timerfd_create    283 timers::timerfd_create,  [All: Always];

@@ -1,4 +1,4 @@
-//! Syscalls that wait for descriptors, other threads, signals or time. Their timeouts are taken from the kernel.
+//! Syscalls that wait for descriptors, locks, signals or time. Their timeouts are taken from the kernel.
 
 use nix::{errno::Errno, libc, unistd::Pid};
 use sibcheck_base::node_clock::{ClockKind, Reading};
@@ -8,16 +8,13 @@ use super::{
         Tracer,
         memory::{Memory, TimeValue},
         polling::PollKind,
-        thread::Wait,
-        timeout::{Kind, Timeout, clock_kind},
+        thread::{End, Wait, Waker},
+        timeout::{ERESTARTNOHAND, ERESTARTSYS, Kind, Timeout, clock_kind},
         x86_64::{Registers, Syscall},
     },
     Action, Call, Decision,
-    row::{Condition, FUTEX_OPERATION_BITS, FUTEX_WAKES},
 };
 
-/// The `futex` flag by which absolute times refer to the wall clock.
-const FUTEX_CLOCK_REALTIME: u64 = 256;
 /// The `clock_nanosleep` flag for an absolute time.
 const TIMER_ABSTIME: u64 = 1;
 
@@ -27,9 +24,14 @@ const TIMER_ABSTIME: u64 = 1;
 const TINY_SLEEP_THRESHOLD: u64 = 100_000;
 const TINY_SLEEP_DURATION: u64 = 1_500_000;
 
-/// A call that may block, and has no timeout.
-pub(super) fn untimed(_: &mut Tracer, call: &Call) -> Decision {
-    Ok(Action::Block(call.syscall, Wait::new(None)))
+/// A call that waits for a signal or a child, without a timeout.
+pub(super) fn for_signal(_: &mut Tracer, call: &Call) -> Decision {
+    Ok(Action::Block(call.syscall, Wait::new(Waker::Signal, None)))
+}
+
+/// A call that waits for a lock of the kernel, without a timeout.
+pub(super) fn for_lock(_: &mut Tracer, call: &Call) -> Decision {
+    Ok(Action::Block(call.syscall, Wait::new(Waker::Unknown, None)))
 }
 
 /// A call whose timeout is not simulated.
@@ -122,43 +124,7 @@ pub(super) fn pselect(tracer: &mut Tracer, call: &Call) -> Decision {
 
 pub(super) fn sigtimedwait(tracer: &mut Tracer, call: &Call) -> Decision {
     let limit = Limit::after(call, TimeValue::timespec(call.syscall.arguments[2]));
-    Request::new(call, 2, limit, Kind::Fails(Errno::EAGAIN)).block(tracer)
-}
-
-pub(super) fn futex(tracer: &mut Tracer, call: &Call) -> Decision {
-    if Condition::Futex(FUTEX_WAKES).holds(&call.syscall) {
-        return wake(tracer, call);
-    }
-    let [_, flags, _, time, ..] = call.syscall.arguments;
-    let limit = match (call.syscall.int(1) & FUTEX_OPERATION_BITS).cast_signed() {
-        libc::FUTEX_WAIT => Limit::after(call, TimeValue::timespec(time)),
-        libc::FUTEX_LOCK_PI => Limit::at(call, time, ClockKind::Wall),
-        _ if flags & FUTEX_CLOCK_REALTIME != 0 => Limit::at(call, time, ClockKind::Wall),
-        _ => Limit::at(call, time, ClockKind::Steady),
-    };
-    Request::new(call, 3, limit, Kind::Fails(Errno::ETIMEDOUT)).block(tracer)
-}
-
-pub(super) fn futex_waitv(tracer: &mut Tracer, call: &Call) -> Decision {
-    let [.., time, clock, _] = call.syscall.arguments;
-    Request::new(
-        call,
-        3,
-        Limit::at(call, time, clock_kind(clock)),
-        Kind::Fails(Errno::ETIMEDOUT),
-    )
-    .block(tracer)
-}
-
-pub(super) fn futex_wait(tracer: &mut Tracer, call: &Call) -> Decision {
-    let [.., time, clock] = call.syscall.arguments;
-    Request::new(
-        call,
-        4,
-        Limit::at(call, time, clock_kind(clock)),
-        Kind::Fails(Errno::ETIMEDOUT),
-    )
-    .block(tracer)
+    Request::new(call, 2, limit, Kind::Fails(Errno::EAGAIN)).block(tracer, Waker::Signal)
 }
 
 /// A poll whose timeout is the argument at this position.
@@ -166,7 +132,10 @@ fn poll_for_millis(tracer: &mut Tracer, call: &Call, position: usize) -> Decisio
     let millis = u64::try_from(call.syscall.int(position).cast_signed());
     let limit = millis.map_or(Limit::None, |millis| Limit::After(millis * 1_000_000));
     let mut request = Request::new(call, position, limit, Kind::Poll(None));
-    request.untimed.arguments[position] = u32::MAX.into();
+    request.untimed.arguments[position] = match limit {
+        Limit::None => call.syscall.arguments[position],
+        _ => u32::MAX.into(),
+    };
     request.poll(tracer, PollKind::EventLoop)
 }
 
@@ -178,13 +147,13 @@ fn sleep(tracer: &Tracer, call: &Call, limit: Limit, remaining: Option<TimeValue
     };
     let request = Request {
         call,
-        untimed: Syscall::new(libc::SYS_pause, []),
+        untimed: call.syscall,
         limit,
         kind: Kind::Sleep(remaining),
         is_poll: false,
     };
     match request.deadline(tracer) {
-        Some(deadline) if tracer.clock.when(deadline) > tracer.now => request.block(tracer),
+        Some(deadline) if tracer.clock.when(deadline) > tracer.now => request.pause(tracer),
         None if limit == Limit::Invalid => Ok(Action::Pass),
         _ => Ok(Action::Return(0)),
     }
@@ -258,10 +227,17 @@ impl<'c> Request<'c> {
         if self.is_poll && self.call.earlier_deadline.is_none() {
             self.limit = Limit::After(tracer.pollers.of(self.call.tid).on_poll(kind).unwrap_or(0));
         }
-        self.block(tracer)
+        self.block(tracer, Waker::Io)
     }
 
-    pub(super) fn block(self, tracer: &Tracer) -> Decision {
+    /// Waits until the tracer ends the wait.
+    pub(super) fn pause(mut self, tracer: &Tracer) -> Decision {
+        self.untimed = Syscall::new(libc::SYS_pause, []);
+        let waker = Waker::Tracer(self.call.syscall);
+        self.block(tracer, waker)
+    }
+
+    pub(super) fn block(self, tracer: &Tracer, waker: Waker) -> Decision {
         let Self {
             call,
             kind,
@@ -277,9 +253,11 @@ impl<'c> Request<'c> {
                     syscall: call.syscall,
                     is_poll,
                 };
-                Action::Block(self.untimed, Wait::new(Some(timeout)))
+                Action::Block(self.untimed, Wait::new(waker, Some(timeout)))
             }
-            None if self.limit == Limit::None => Action::Block(call.syscall, Wait::new(None)),
+            None if self.limit == Limit::None => {
+                Action::Block(self.untimed, Wait::new(waker, None))
+            }
             // It does not wait, or the kernel returns the right error.
             None => Action::Pass,
         })
@@ -289,25 +267,40 @@ impl<'c> Request<'c> {
 impl Tracer {
     /// Handles a thread at the exit of a syscall that may have blocked.
     pub(super) fn finish_wait(&mut self, tid: i32, wait: &Wait) -> nix::Result<()> {
-        if let Some(timeout) = &wait.timeout {
-            if timeout.is_poll {
-                self.pollers.of(tid).on_poll_end(wait.has_timed_out);
+        self.futexes.remove(tid);
+        let timed_out = wait.end == Some(End::TimesOut);
+        let registers = || match wait.parked.as_deref().copied() {
+            Some(mut registers) => {
+                // As if it had been interrupted in `pause`.
+                registers.set_result(ERESTARTNOHAND);
+                Ok(registers)
             }
-            let mut registers = Registers::of(tid)?;
+            None => Registers::of(tid),
+        };
+        if let Some(timeout) = &wait.timeout
+            && !matches!(wait.end, Some(End::Returns(_)))
+        {
+            if timeout.is_poll {
+                self.pollers.of(tid).on_poll_end(timed_out);
+            }
+            let mut registers = registers()?;
             let memory = Memory(Pid::from_raw(tid));
-            let interrupted = timeout.end(
-                &mut registers,
-                memory,
-                &self.clock,
-                self.now,
-                wait.has_timed_out,
-            );
+            let interrupted = timeout.end(&mut registers, memory, &self.clock, self.now, timed_out);
             self.threads
                 .get_mut(tid)
                 .ok_or(Errno::ESRCH)?
                 .interrupted_wait = interrupted;
             registers.store(tid)?;
+        } else if let Waker::Tracer(syscall) = wait.waker {
+            let mut registers = registers()?;
+            registers.set_syscall(syscall);
+            match wait.end {
+                Some(End::Returns(result)) => registers.skip(result),
+                // A signal has interrupted it.
+                _ => registers.set_result(ERESTARTSYS),
+            }
+            registers.store(tid)?;
         }
-        self.go_on_after_wait(tid, wait.has_timed_out)
+        self.go_on_after_wait(tid, timed_out)
     }
 }

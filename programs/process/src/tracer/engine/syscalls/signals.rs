@@ -1,0 +1,23 @@
+//! Syscalls that send a signal, or let the kernel wake threads later.
+
+use super::{super::Tracer, Action, Call, Decision};
+
+/// A call that sends a signal, and counts as an output.
+pub(super) fn kill(tracer: &mut Tracer, call: &Call) -> Decision {
+    if !tracer.run_queue.admit_output() {
+        return Ok(Action::Defer);
+    }
+    send(tracer, call)
+}
+
+/// A call that causes a signal.
+pub(super) fn send(tracer: &mut Tracer, _: &Call) -> Decision {
+    tracer.expect_signal()?;
+    Ok(Action::Pass)
+}
+
+/// A call after which a thread may be woken without any call that is traced.
+pub(super) fn subscribe(tracer: &mut Tracer, _: &Call) -> Decision {
+    tracer.expect_anything()?;
+    Ok(Action::Pass)
+}

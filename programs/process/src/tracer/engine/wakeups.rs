@@ -1,0 +1,322 @@
+//! Knows which threads may be awake, so that the others cost nothing.
+//!
+//! **A thread that was seen blocked stays blocked until something happens that can wake it.** With strict turns, the tracer
+//! sees all such events, and each wait names its [`Waker`]:
+//!
+//! | the thread waits for | it is looked at again |
+//! | --- | --- |
+//! | time, or a private futex | never: the tracer ends these waits, and keeps the thread *parked* at its stop meanwhile |
+//! | a signal or a child | after a signal |
+//! | a descriptor, or a shared futex | after I/O, a shared wake-up, or a thread's exit |
+//! | anything else | after each turn |
+//!
+//! A woken thread stops at the exit of its syscall, so it can wake others only by completing that call. Looks therefore
+//! begin anew whenever one finds a thread awake.
+//!
+//! Where this knowledge ends, the caller scans all threads in `/proc`: for an unknown wait, and from a signal until all
+//! threads have blocked again. Parked threads enter `pause` before a signal is sent, so that the kernel can deliver it.
+//!
+//! # Cost
+//!
+//! A turn costs O(log threads) for each stop, and two syscalls for each thread that waits for descriptors if it has done I/O.
+
+use std::{cell::LazyCell, env, io, time::Duration};
+
+use nix::{sys::ptrace, unistd::Pid};
+use rustix::process::WaitOptions;
+use sibcheck_ptrace::Alarm;
+
+use super::{
+    Tracer, ignore_esrch,
+    stops::Stop,
+    thread::{End, State, Thread, Wait, Waker},
+};
+use crate::{threads::Blocking, tracer::Knowledge};
+
+/// The environment variable with which a scan has to confirm each conclusion that all threads have blocked.
+pub(super) const ORACLE_VARIABLE: &str = "SIBCHECK_TRACER_ORACLE";
+
+/// How long a running thread is waited for at a time. It may compute, or have blocked in a syscall that is not traced.
+const MAX_WAIT: Duration = Duration::from_millis(4);
+
+/// The number of steps after which the caller can check whether it still wants to wait.
+const MAX_STEPS: u32 = 2_000;
+
+/// One in so many idle programs is scanned anyway, to notice what comes from outside, such as a kill.
+const IDLES_PER_SCAN: u64 = 64;
+
+/// Whether the tracer knows what every thread does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Sight {
+    Complete,
+    /// Not until a scan has found all threads blocked.
+    Lost,
+    /// Never: the program has ways to wake a thread that are not traced.
+    Blind,
+}
+
+/// The threads that may be awake.
+#[derive(Debug)]
+pub(super) struct Wakeups {
+    sight: Sight,
+    has_oracle: bool,
+    /// The threads that were resumed or woken, and not seen stopped or blocked since. The latest comes last.
+    awake: Vec<i32>,
+    /// The threads that were seen waiting for I/O. The latest comes last, and is the most likely to wake.
+    listeners: Vec<i32>,
+    /// Those that were not looked at since the last I/O.
+    unchecked: Vec<i32>,
+    /// That I/O was an output, whose receivers have to stop before the sender's next stop is handled.
+    has_output: bool,
+    idles: u64,
+}
+
+impl Wakeups {
+    pub(super) fn new(strict_turns: bool) -> Self {
+        Self {
+            sight: if strict_turns {
+                Sight::Lost
+            } else {
+                Sight::Blind
+            },
+            has_oracle: env::var_os(ORACLE_VARIABLE).is_some_and(|value| !value.is_empty()),
+            awake: Vec::new(),
+            listeners: Vec::new(),
+            unchecked: Vec::new(),
+            has_output: false,
+            idles: 0,
+        }
+    }
+
+    pub(super) fn are_known(&self) -> bool {
+        self.sight == Sight::Complete
+    }
+
+    pub(super) fn is_blind(&self) -> bool {
+        self.sight == Sight::Blind
+    }
+
+    pub(super) fn require_scan(&mut self) {
+        self.sight = self.sight.max(Sight::Lost);
+    }
+
+    pub(super) fn on_wake(&mut self, tid: i32) {
+        if !self.is_blind() {
+            self.forget(tid);
+            self.awake.push(tid);
+        }
+    }
+
+    /// Forgets a thread that has stopped or exited.
+    pub(super) fn forget(&mut self, tid: i32) {
+        for threads in [&mut self.awake, &mut self.listeners, &mut self.unchecked] {
+            threads.retain(|other| *other != tid);
+        }
+    }
+
+    /// Notes I/O of any kind. Even a read may wake a thread, by making room.
+    pub(super) fn on_io(&mut self) {
+        self.unchecked.clone_from(&self.listeners);
+    }
+
+    pub(super) fn on_output(&mut self) {
+        self.on_io();
+        self.has_output = true;
+    }
+}
+
+/// What a look at a thread has found.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Look {
+    /// Its stop is now pending.
+    Stopped,
+    Blocked,
+    Runnable,
+}
+
+impl Tracer {
+    /// Notes that the program has got input or a packet, or room for its output.
+    pub(crate) fn on_input(&mut self) {
+        self.wakeups.on_io();
+    }
+
+    /// Runs the program's threads in turn, for as long as their states are known without a scan.
+    pub(crate) fn run(&mut self) -> io::Result<Knowledge> {
+        if self.wakeups.are_known() && !self.shares_cpu() {
+            // A thread that is woken from another CPU still seems blocked for a moment.
+            self.wakeups.require_scan();
+        }
+        let alarm = LazyCell::new(|| Alarm::start(MAX_WAIT));
+        for _ in 0..MAX_STEPS {
+            if !self.wakeups.are_known() {
+                return Ok(Knowledge::Unknown);
+            }
+            if let Some(&tid) = self.wakeups.awake.last() {
+                let will_stop = self.threads.get(&tid).is_some_and(Thread::will_stop);
+                if will_stop && alarm.is_some() && self.fetch_stop(tid, WaitOptions::empty())? {
+                    continue;
+                }
+                match self.look(tid)? {
+                    Look::Stopped => {}
+                    Look::Blocked => self.on_blocked(tid),
+                    Look::Runnable => return Ok(Knowledge::Busy),
+                }
+            } else if (self.wakeups.has_output || self.next_pending().is_none())
+                && let Some(tid) = self.wakeups.unchecked.pop()
+            {
+                self.check_listener(tid)?;
+            } else if let Some((tid, stop)) = self.next_pending() {
+                self.wakeups.has_output = false;
+                self.pending_stops.remove(&tid);
+                self.handle_stop(tid, stop)?;
+            } else if self.wakeups.has_oracle {
+                return Ok(Knowledge::ToConfirm);
+            } else if !self.run_next_thread()? {
+                self.wakeups.idles += 1;
+                if !self.wakeups.idles.is_multiple_of(IDLES_PER_SCAN) {
+                    return Ok(Knowledge::Idle);
+                }
+                self.wakeups.require_scan();
+            }
+        }
+        Ok(Knowledge::Busy)
+    }
+
+    /// Notes that a scan has found all threads blocked.
+    pub(crate) fn on_all_blocked(&mut self) {
+        if self.wakeups.is_blind() {
+            return;
+        }
+        self.wakeups.sight = Sight::Complete;
+        self.wakeups.unchecked.clear();
+        for tid in self.wakeups.awake.clone() {
+            self.on_blocked(tid);
+        }
+    }
+
+    /// Whether a thread is the only one that may be executing the program's code.
+    pub(super) fn runs_alone(&self, tid: i32) -> bool {
+        let runs_too = |other: &i32| {
+            *other != tid && matches!(self.threads.state(*other), Some(State::Running))
+        };
+        !self.wakeups.is_blind() && !self.wakeups.awake.iter().any(runs_too)
+    }
+
+    /// Prepares for a signal, which may wake any thread. O(threads).
+    pub(super) fn expect_signal(&mut self) -> nix::Result<()> {
+        self.wakeups.require_scan();
+        let is_parked = |thread: &Thread| {
+            matches!(
+                thread.state(),
+                State::Blocked(Wait {
+                    parked: Some(_),
+                    end: None,
+                    ..
+                })
+            )
+        };
+        for tid in self.threads.ids(is_parked) {
+            if let Some(State::Blocked(mut wait)) = self.set_state(tid, State::Running)
+                && let Some(registers) = wait.parked.take()
+            {
+                ignore_esrch(registers.store(tid))?;
+                self.resume(tid, State::Blocked(wait))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Relies on scans from now on, because threads may be woken in a way that is not traced.
+    pub(super) fn expect_anything(&mut self) -> nix::Result<()> {
+        self.wakeups.sight = Sight::Blind;
+        self.expect_signal()
+    }
+
+    /// Ends the wait of a blocked thread, which then stops at the exit of its syscall.
+    pub(super) fn end_wait(&mut self, tid: i32, end: End) -> nix::Result<()> {
+        self.futexes.remove(tid);
+        let Some(wait) = self.threads.end_wait(tid, end) else {
+            return Ok(());
+        };
+        if wait.parked.is_some() {
+            self.pending_stops.insert(tid, Stop::Syscall);
+            return Ok(());
+        }
+        self.wakeups.on_wake(tid);
+        ignore_esrch(ptrace::interrupt(Pid::from_raw(tid)))
+    }
+
+    /// The pending stop to handle first. The threads that the running one has woken come before it.
+    fn next_pending(&self) -> Option<(i32, Stop)> {
+        let known = self
+            .pending_stops
+            .iter()
+            .filter(|(tid, _)| self.threads.contains_key(tid));
+        // Only one thread has the turn.
+        let (tid, stop) = known
+            .take(2)
+            .min_by_key(|(tid, _)| self.run_queue.has_turn(**tid))?;
+        Some((*tid, *stop))
+    }
+
+    /// Looks at a thread that I/O may have woken.
+    fn check_listener(&mut self, tid: i32) -> io::Result<()> {
+        match self.look(tid)? {
+            Look::Blocked => return Ok(()),
+            Look::Stopped => {}
+            Look::Runnable => self.wakeups.on_wake(tid),
+        }
+        self.wakeups.on_io();
+        Ok(())
+    }
+
+    /// Finds out what a thread does. One that is runnable first gets the CPU.
+    fn look(&mut self, tid: i32) -> io::Result<Look> {
+        if self.blocking(tid) == Blocking::Runnable {
+            std::thread::yield_now();
+            if self.fetch_stop(tid, WaitOptions::NOHANG)? {
+                return Ok(Look::Stopped);
+            }
+            if self.blocking(tid) == Blocking::Runnable {
+                return Ok(Look::Runnable);
+            }
+        }
+        // `/proc` shows a stopped thread as blocked.
+        Ok(if self.fetch_stop(tid, WaitOptions::NOHANG)? {
+            Look::Stopped
+        } else {
+            Look::Blocked
+        })
+    }
+
+    fn blocking(&mut self, tid: i32) -> Blocking {
+        let blocking = self
+            .threads
+            .get(&tid)
+            .map_or(Blocking::Hidden, |thread| thread.blocking(tid));
+        if blocking == Blocking::Hidden {
+            self.wakeups.require_scan();
+        }
+        blocking
+    }
+
+    fn on_blocked(&mut self, tid: i32) {
+        match self.threads.state(tid) {
+            Some(State::Blocked(Wait {
+                waker: Waker::Io,
+                end: None,
+                ..
+            })) => {
+                self.wakeups.forget(tid);
+                self.wakeups.listeners.push(tid);
+            }
+            Some(State::Blocked(Wait {
+                waker: Waker::Tracer(_) | Waker::Signal,
+                end: None,
+                ..
+            }))
+            | None => self.wakeups.forget(tid),
+            Some(_) => self.wakeups.require_scan(),
+        }
+    }
+}
