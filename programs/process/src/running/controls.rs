@@ -27,11 +27,11 @@ impl Process {
         }
     }
 
-    /// Notes that the program has got input, such as a packet, which may wake its threads.
+    /// Notes that the program has got a packet, which may wake its threads.
     #[doc(hidden)]
-    pub fn on_input(&mut self) {
+    pub fn on_packet(&mut self) {
         if let Some(tracer) = &mut self.tracer {
-            tracer.on_input();
+            tracer.on_packet();
         }
     }
 

@@ -136,6 +136,13 @@ impl Process {
         Ok(may_have_woken)
     }
 
+    /// Notes that a change of its pipes may wake the program.
+    fn on_input(&mut self) {
+        if let Some(tracer) = &mut self.tracer {
+            tracer.on_input();
+        }
+    }
+
     fn unsent_bytes(&self) -> usize {
         self.unsent
             .iter()

@@ -102,25 +102,43 @@ impl Process {
 
     /// Handles stops, and starts the next thread if all others have blocked. `None` if this system does not show that.
     pub(super) fn run_traced(&mut self) -> Result<Option<Activity>, ExternalError> {
-        let knowledge = self.with_tracer(Tracer::run)?;
-        match knowledge {
+        let activity = match self.with_tracer(Tracer::run)? {
             Knowledge::Busy => return Ok(Some(Activity::Busy)),
             Knowledge::Idle => return Ok(Some(Activity::Idle)),
-            Knowledge::Unknown => drop(self.handle_stops()?),
-            Knowledge::ToConfirm => {}
-        }
-        let activity = self
-            .scan()
-            .map_err(|source| self.system_error("read /proc", source))?;
+            Knowledge::ToConfirm => self
+                .confirm()
+                .map_err(|source| self.system_error(CONFIRM, source))?,
+            Knowledge::Unknown => {
+                self.handle_stops()?;
+                self.scan()
+                    .map_err(|source| self.system_error("read /proc", source))?
+            }
+        };
         if activity == Some(Activity::Idle) {
             self.tracer.iter_mut().for_each(Tracer::on_all_blocked);
             if self.run_next_thread()? {
                 return Ok(Some(Activity::Busy));
             }
-        } else if knowledge == Knowledge::ToConfirm {
-            return Err(self.system_error(CONFIRM, io::Error::other("a scan has found one awake")));
         }
         Ok(activity)
+    }
+
+    /// Scans a program whose threads the tracer takes to be blocked. It is an error if one of them stops or keeps running.
+    fn confirm(&mut self) -> io::Result<Option<Activity>> {
+        let began = now();
+        loop {
+            // One scan may fail to prove it, as when a thread has just exited.
+            let activity = self.scan()?;
+            if activity != Some(Activity::Busy) {
+                return Ok(activity);
+            }
+            if self.tracer.as_mut().is_some_and(Tracer::has_pending_stop)
+                || began.elapsed() > self.idle_timeout
+            {
+                return Err(io::Error::other("a scan has found one awake"));
+            }
+            std::thread::yield_now();
+        }
     }
 
     /// Looks at every thread in `/proc`, to see whether all have blocked.

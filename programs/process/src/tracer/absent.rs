@@ -107,6 +107,10 @@ impl Tracer {
         match *self {}
     }
 
+    pub(crate) fn on_packet(&mut self) {
+        match *self {}
+    }
+
     pub(crate) fn on_all_blocked(&mut self) {
         match *self {}
     }

@@ -104,7 +104,7 @@ impl<W: Workload> External<'_, W> {
             self.push_time(node);
             if let Some(process) = &mut self.members[node as usize].process {
                 let mut lines = Vec::new();
-                process.on_input();
+                process.on_packet();
                 state = process.settle(&mut lines);
                 self.pull_time(node);
                 self.route_output(node, &lines, state.is_err(), out);

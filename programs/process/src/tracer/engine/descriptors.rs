@@ -5,10 +5,19 @@ use std::{
     fs,
     io::Read,
     ops::RangeInclusive,
-    os::unix::fs::{FileTypeExt, MetadataExt},
+    os::{
+        fd::OwnedFd,
+        unix::fs::{FileTypeExt, MetadataExt},
+    },
+    sync::Arc,
+    sync::OnceLock,
 };
 
 use nix::libc;
+use rustix::{
+    event::{PollFd, PollFlags, Timespec, poll},
+    process::{Pid, PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open},
+};
 
 /// The device numbers of `/dev/urandom` and `/dev/random`.
 const RANDOM_DEVICES: [u64; 2] = [libc::makedev(1, 9), libc::makedev(1, 8)];
@@ -50,12 +59,34 @@ impl Descriptor {
     }
 }
 
+/// Our duplicate of a program's epoll instance. It shows whether a wait would end, so that none has to enter the kernel before.
+#[derive(Clone, Debug)]
+pub(super) struct Epoll(Arc<OwnedFd>);
+
+impl Epoll {
+    /// `None` for another kind of descriptor, and where `pidfd_getfd` is refused.
+    fn duplicate(process: i32, number: u32) -> Option<Self> {
+        fs::read_link(path(process, number))
+            .ok()
+            .filter(|target| target == "anon_inode:[eventpoll]")?;
+        let pidfd = pidfd_open(Pid::from_raw(process)?, PidfdFlags::empty()).ok()?;
+        let duplicate = pidfd_getfd(pidfd, number.cast_signed(), PidfdGetfdFlags::empty()).ok()?;
+        Some(Self(Arc::new(duplicate)))
+    }
+
+    pub(super) fn has_events(&self) -> bool {
+        let mut polled = [PollFd::new(&self.0, PollFlags::IN)];
+        rustix::io::retry_on_intr(|| poll(&mut polled, Some(&Timespec::default()))) != Ok(0)
+    }
+}
+
 /// What is remembered of a descriptor.
 #[derive(Debug)]
 struct Entry {
     descriptor: Descriptor,
     /// Whether it has `O_NONBLOCK`, once that was asked.
     is_non_blocking: Option<bool>,
+    epoll: OnceLock<Option<Epoll>>,
 }
 
 /// The open descriptors that were looked up, by process and number. It is valid only while all calls that close or change
@@ -76,6 +107,7 @@ impl Descriptors {
                 Entry {
                     descriptor,
                     is_non_blocking: None,
+                    epoll: OnceLock::new(),
                 },
             );
         }
@@ -88,6 +120,26 @@ impl Descriptors {
         self.0
             .get_mut(&(process, number))
             .is_some_and(|entry| *entry.is_non_blocking.get_or_insert_with(ask))
+    }
+
+    /// The epoll instance of a descriptor that was looked up. A thread counts as its waiter while it has the result.
+    pub(super) fn epoll(&self, process: i32, number: u32) -> Option<Epoll> {
+        let entry = self.0.get(&(process, number))?;
+        entry
+            .epoll
+            .get_or_init(|| Epoll::duplicate(process, number))
+            .clone()
+    }
+
+    /// If a descriptor is an epoll instance that has a waiter, leaves its waits to the kernel from now on, and returns true.
+    pub(super) fn give_up_epoll_in_use(&mut self, process: i32, number: u32) -> bool {
+        let epoll = self
+            .0
+            .get_mut(&(process, number))
+            .and_then(|entry| entry.epoll.get_mut());
+        epoll
+            .and_then(|epoll| epoll.take_if(|epoll| Arc::strong_count(&epoll.0) > 1))
+            .is_some()
     }
 
     /// Forgets descriptors that are being closed.

@@ -15,7 +15,7 @@ use super::{
     Tracer, errno, ignore_esrch,
     memory::Memory,
     scheduling::Switch,
-    thread::{State, Thread},
+    thread::{Channel, State, Thread},
     timeout,
     x86_64::Registers,
 };
@@ -336,7 +336,7 @@ impl Tracer {
         self.futexes.remove(tid);
         self.pending_stops.remove(&tid);
         self.wakeups.forget(tid);
-        self.wakeups.on_io();
+        self.wakeups.on_io(Channel::Any);
     }
 
     /// Handles `exec`: the process runs another program, with this thread only.
@@ -346,7 +346,7 @@ impl Tracer {
         self.timers.on_exec(tid);
         self.futexes.remove(tid);
         self.descriptors.forget(tid, 0..=u32::MAX);
-        self.wakeups.on_output();
+        self.wakeups.on_output(Channel::Any);
         for other in self.threads.ids(|thread| thread.process == tid) {
             if other != tid {
                 self.remove_thread(other);

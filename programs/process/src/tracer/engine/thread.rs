@@ -11,6 +11,7 @@ use sibcheck_base::node_clock::{NodeClock, Run};
 
 use super::{
     ExitHandler,
+    descriptors::{Descriptor, Epoll},
     timeout::{InterruptedWait, Timeout},
     x86_64::{Registers, Syscall},
 };
@@ -44,9 +45,39 @@ pub(super) enum Waker {
     Tracer(Syscall),
     /// Nothing else. The exit of a child is a signal too.
     Signal,
-    /// I/O, the wake-up of a futex in the kernel, or the exit of a thread.
-    Io,
+    Io(Channel),
     Unknown,
+}
+
+/// What a thread waits on, or what a call acts on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Channel {
+    /// The data of pipes.
+    Pipes,
+    /// The data and connections of sockets.
+    Sockets,
+    /// The futexes that the kernel keeps.
+    Futexes,
+    /// The room in buffers, and the state of other descriptors.
+    Other,
+    /// All of these, as for `poll` or `exec`.
+    Any,
+}
+
+impl Channel {
+    /// The channel of the data of a descriptor.
+    pub(super) const fn of(descriptor: Descriptor) -> Self {
+        match descriptor {
+            Descriptor::Pipe(_) => Self::Pipes,
+            Descriptor::Socket(_) => Self::Sockets,
+            Descriptor::Other => Self::Other,
+            _ => Self::Any,
+        }
+    }
+
+    pub(super) fn overlaps(self, other: Self) -> bool {
+        self == other || self == Self::Any || other == Self::Any
+    }
 }
 
 /// How the tracer ends a wait.
@@ -63,6 +94,8 @@ pub(super) struct Wait {
     pub(super) timeout: Option<Timeout>,
     /// The registers with which the thread would enter the kernel, while it is kept at the entry of its call.
     pub(super) parked: Option<Box<Registers>>,
+    /// The epoll instance for which it is the only thread to wait.
+    pub(super) epoll: Option<Epoll>,
     /// The tracer has ended it, and the stop at its exit is yet to be handled.
     pub(super) end: Option<End>,
 }
@@ -73,6 +106,7 @@ impl Wait {
             waker,
             timeout,
             parked: None,
+            epoll: None,
             end: None,
         }
     }
@@ -143,7 +177,18 @@ impl Thread {
 
     /// Whether a thread that is awake is expected to stop before it blocks.
     pub(super) const fn will_stop(&self) -> bool {
-        !matches!(self.state, State::Blocked(Wait { end: None, .. }))
+        match &self.state {
+            State::Blocked(wait) => wait.end.is_some() || matches!(wait.waker, Waker::Needless),
+            _ => true,
+        }
+    }
+
+    /// Its wait, if that goes on and has not entered the kernel.
+    pub(super) const fn parked_wait(&self) -> Option<&Wait> {
+        match &self.state {
+            State::Blocked(wait) if wait.parked.is_some() && wait.end.is_none() => Some(wait),
+            _ => None,
+        }
     }
 
     /// Asks `/proc` whether it is blocked.

@@ -7,7 +7,7 @@ use sibcheck_base::node_clock::{ClockKind, NodeClock, Run};
 
 use super::{
     Tracer, ignore_esrch, preemption,
-    thread::{End, State, Thread},
+    thread::{Channel, End, State, Thread},
     timers::TimerId,
     vdso::{ClockPage, READ_BUDGET},
     x86_64::Registers,
@@ -287,7 +287,7 @@ impl Tracer {
                 if id.sends_signal() {
                     self.expect_signal()?;
                 }
-                self.wakeups.on_output();
+                self.wakeups.on_output(Channel::Pipes);
                 self.timers.fire(id, &self.clock, self.now);
             }
             Expiry::Thread(tid) => ignore_esrch(self.on_deadline(tid))?,

@@ -7,7 +7,8 @@
 //! | --- | --- |
 //! | time, or a private futex | never: the tracer ends these waits, and keeps the thread *parked* at its stop meanwhile |
 //! | a signal or a child | after a signal |
-//! | a descriptor, or a shared futex | after I/O, a shared wake-up, or a thread's exit |
+//! | a descriptor, or a shared futex | after a call on its [`Channel`], or a thread's exit |
+//! | an epoll instance | the same, but it stays parked until the instance has events |
 //! | anything else | after each turn |
 //!
 //! A woken thread stops at the exit of its syscall, so it can wake others only by completing that call. Looks therefore
@@ -18,18 +19,20 @@
 //!
 //! # Cost
 //!
-//! A turn costs O(log threads) for each stop, and two syscalls for each thread that waits for descriptors if it has done I/O.
+//! A turn costs O(log threads) for each stop, and its I/O one or two syscalls for each thread that waits on that channel.
 
-use std::{cell::LazyCell, env, io, time::Duration};
+use std::{cell::LazyCell, collections::BTreeSet, env, io, time::Duration};
 
 use nix::{sys::ptrace, unistd::Pid};
 use rustix::process::WaitOptions;
 use sibcheck_ptrace::Alarm;
 
 use super::{
-    Tracer, ignore_esrch,
+    Tracer,
+    descriptors::Epoll,
+    ignore_esrch,
     stops::Stop,
-    thread::{End, State, Thread, Wait, Waker},
+    thread::{Channel, End, State, Thread, Wait, Waker},
 };
 use crate::{threads::Blocking, tracer::Knowledge};
 
@@ -62,10 +65,10 @@ pub(super) struct Wakeups {
     has_oracle: bool,
     /// The threads that were resumed or woken, and not seen stopped or blocked since. The latest comes last.
     awake: Vec<i32>,
-    /// The threads that were seen waiting for I/O. The latest comes last, and is the most likely to wake.
-    listeners: Vec<i32>,
+    /// The threads that were seen waiting for I/O.
+    listeners: Vec<(i32, Channel)>,
     /// Those that were not looked at since the last I/O.
-    unchecked: Vec<i32>,
+    unchecked: BTreeSet<i32>,
     /// That I/O was an output, whose receivers have to stop before the sender's next stop is handled.
     has_output: bool,
     idles: u64,
@@ -82,7 +85,7 @@ impl Wakeups {
             has_oracle: env::var_os(ORACLE_VARIABLE).is_some_and(|value| !value.is_empty()),
             awake: Vec::new(),
             listeners: Vec::new(),
-            unchecked: Vec::new(),
+            unchecked: BTreeSet::new(),
             has_output: false,
             idles: 0,
         }
@@ -109,18 +112,22 @@ impl Wakeups {
 
     /// Forgets a thread that has stopped or exited.
     pub(super) fn forget(&mut self, tid: i32) {
-        for threads in [&mut self.awake, &mut self.listeners, &mut self.unchecked] {
-            threads.retain(|other| *other != tid);
+        self.awake.retain(|other| *other != tid);
+        self.listeners.retain(|(other, _)| *other != tid);
+        self.unchecked.remove(&tid);
+    }
+
+    /// Notes something that may wake the threads that wait on a channel.
+    pub(super) fn on_io(&mut self, channel: Channel) {
+        for (tid, awaited) in &self.listeners {
+            if awaited.overlaps(channel) {
+                self.unchecked.insert(*tid);
+            }
         }
     }
 
-    /// Notes I/O of any kind. Even a read may wake a thread, by making room.
-    pub(super) fn on_io(&mut self) {
-        self.unchecked.clone_from(&self.listeners);
-    }
-
-    pub(super) fn on_output(&mut self) {
-        self.on_io();
+    pub(super) fn on_output(&mut self, channel: Channel) {
+        self.on_io(channel);
         self.has_output = true;
     }
 }
@@ -132,12 +139,19 @@ enum Look {
     Stopped,
     Blocked,
     Runnable,
+    /// It was parked, and now fetches its events.
+    Unparked,
 }
 
 impl Tracer {
-    /// Notes that the program has got input or a packet, or room for its output.
+    /// Notes that the program has got input, or room for its output.
     pub(crate) fn on_input(&mut self) {
-        self.wakeups.on_io();
+        self.wakeups.on_io(Channel::Pipes);
+    }
+
+    /// Notes that the program's kernel has got a packet.
+    pub(crate) fn on_packet(&mut self) {
+        self.wakeups.on_io(Channel::Sockets);
     }
 
     /// Runs the program's threads in turn, for as long as their states are known without a scan.
@@ -149,20 +163,15 @@ impl Tracer {
         let alarm = LazyCell::new(|| Alarm::start(MAX_WAIT));
         for _ in 0..MAX_STEPS {
             if !self.wakeups.are_known() {
+                self.unpark_listeners(|_| true)?;
                 return Ok(Knowledge::Unknown);
             }
             if let Some(&tid) = self.wakeups.awake.last() {
-                let will_stop = self.threads.get(&tid).is_some_and(Thread::will_stop);
-                if will_stop && alarm.is_some() && self.fetch_stop(tid, WaitOptions::empty())? {
-                    continue;
-                }
-                match self.look(tid)? {
-                    Look::Stopped => {}
-                    Look::Blocked => self.on_blocked(tid),
-                    Look::Runnable => return Ok(Knowledge::Busy),
+                if !self.follow(tid, || alarm.is_some())? {
+                    return Ok(Knowledge::Busy);
                 }
             } else if (self.wakeups.has_output || self.next_pending().is_none())
-                && let Some(tid) = self.wakeups.unchecked.pop()
+                && let Some(tid) = self.wakeups.unchecked.pop_last()
             {
                 self.check_listener(tid)?;
             } else if let Some((tid, stop)) = self.next_pending() {
@@ -170,6 +179,8 @@ impl Tracer {
                 self.pending_stops.remove(&tid);
                 self.handle_stop(tid, stop)?;
             } else if self.wakeups.has_oracle {
+                // The scan finds these awake, if there are any.
+                self.unpark_listeners(Epoll::has_events)?;
                 return Ok(Knowledge::ToConfirm);
             } else if !self.run_next_thread()? {
                 self.wakeups.idles += 1;
@@ -205,23 +216,8 @@ impl Tracer {
     /// Prepares for a signal, which may wake any thread. O(threads).
     pub(super) fn expect_signal(&mut self) -> nix::Result<()> {
         self.wakeups.require_scan();
-        let is_parked = |thread: &Thread| {
-            matches!(
-                thread.state(),
-                State::Blocked(Wait {
-                    parked: Some(_),
-                    end: None,
-                    ..
-                })
-            )
-        };
-        for tid in self.threads.ids(is_parked) {
-            if let Some(State::Blocked(mut wait)) = self.set_state(tid, State::Running)
-                && let Some(registers) = wait.parked.take()
-            {
-                ignore_esrch(registers.store(tid))?;
-                self.resume(tid, State::Blocked(wait))?;
-            }
+        for tid in self.threads.ids(|thread| thread.parked_wait().is_some()) {
+            self.unpark(tid, None)?;
         }
         Ok(())
     }
@@ -239,6 +235,7 @@ impl Tracer {
             return Ok(());
         };
         if wait.parked.is_some() {
+            self.wakeups.forget(tid);
             self.pending_stops.insert(tid, Stop::Syscall);
             return Ok(());
         }
@@ -259,27 +256,54 @@ impl Tracer {
         Some((*tid, *stop))
     }
 
+    /// Waits for a thread that is awake to stop or block. Returns false if it is still running after a while.
+    fn follow(&mut self, tid: i32, start_alarm: impl FnOnce() -> bool) -> io::Result<bool> {
+        if self.threads.get(&tid).is_some_and(Thread::will_stop) && start_alarm() {
+            if self.fetch_stop(tid, WaitOptions::empty())? {
+                return Ok(true);
+            }
+        } else if self.parked_epoll(tid).is_none() {
+            // A look before it has run would be wasted.
+            std::thread::yield_now();
+        }
+        let look = self.look(tid)?;
+        if look == Look::Blocked {
+            self.on_blocked(tid);
+        }
+        Ok(look != Look::Runnable)
+    }
+
     /// Looks at a thread that I/O may have woken.
     fn check_listener(&mut self, tid: i32) -> io::Result<()> {
         match self.look(tid)? {
-            Look::Blocked => return Ok(()),
+            // A parked thread is the only waiter of its instance, and has no wake-up to pass on.
+            Look::Blocked | Look::Unparked => return Ok(()),
             Look::Stopped => {}
             Look::Runnable => self.wakeups.on_wake(tid),
         }
-        self.wakeups.on_io();
+        // It makes room by reading, and may wake the next waiter for what it leaves.
+        if let Some(State::Blocked(Wait {
+            waker: Waker::Io(channel),
+            ..
+        })) = self.threads.state(tid)
+        {
+            self.wakeups.on_io(*channel);
+        }
         Ok(())
     }
 
-    /// Finds out what a thread does. One that is runnable first gets the CPU.
     fn look(&mut self, tid: i32) -> io::Result<Look> {
-        if self.blocking(tid) == Blocking::Runnable {
-            std::thread::yield_now();
-            if self.fetch_stop(tid, WaitOptions::NOHANG)? {
-                return Ok(Look::Stopped);
+        if let Some(epoll) = self.parked_epoll(tid) {
+            if !epoll.has_events() {
+                return Ok(Look::Blocked);
             }
-            if self.blocking(tid) == Blocking::Runnable {
-                return Ok(Look::Runnable);
-            }
+            self.unpark(tid, Some(Waker::Needless))?;
+            return Ok(Look::Unparked);
+        }
+        match self.threads.get(&tid).map(|thread| thread.blocking(tid)) {
+            Some(Blocking::Runnable) => return Ok(Look::Runnable),
+            Some(Blocking::Blocked) => {}
+            Some(Blocking::Hidden) | None => self.wakeups.require_scan(),
         }
         // `/proc` shows a stopped thread as blocked.
         Ok(if self.fetch_stop(tid, WaitOptions::NOHANG)? {
@@ -289,26 +313,46 @@ impl Tracer {
         })
     }
 
-    fn blocking(&mut self, tid: i32) -> Blocking {
-        let blocking = self
-            .threads
-            .get(&tid)
-            .map_or(Blocking::Hidden, |thread| thread.blocking(tid));
-        if blocking == Blocking::Hidden {
-            self.wakeups.require_scan();
+    fn parked_epoll(&self, tid: i32) -> Option<&Epoll> {
+        self.threads.get(&tid)?.parked_wait()?.epoll.as_ref()
+    }
+
+    /// Lets a parked thread enter the kernel, perhaps with news of what it waits for.
+    fn unpark(&mut self, tid: i32, waker: Option<Waker>) -> nix::Result<()> {
+        if let Some(State::Blocked(mut wait)) = self.set_state(tid, State::Running) {
+            // An untimed `epoll_wait` is not changed.
+            if let Some(registers) = wait.parked.take()
+                && (wait.epoll.is_none() || wait.timeout.is_some())
+            {
+                ignore_esrch(registers.store(tid))?;
+            }
+            wait.waker = waker.unwrap_or(wait.waker);
+            self.resume(tid, State::Blocked(wait))?;
         }
-        blocking
+        Ok(())
+    }
+
+    /// Lets the threads that are parked for these epoll instances enter the kernel, where a scan can see them.
+    fn unpark_listeners(&mut self, is_wanted: impl Fn(&Epoll) -> bool) -> nix::Result<()> {
+        let listeners = self.wakeups.listeners.iter().map(|(tid, _)| tid);
+        let threads = listeners.chain(&self.wakeups.awake).copied();
+        let parked: Vec<i32> = threads
+            .filter(|tid| self.parked_epoll(*tid).is_some_and(&is_wanted))
+            .collect();
+        parked
+            .into_iter()
+            .try_for_each(|tid| self.unpark(tid, None))
     }
 
     fn on_blocked(&mut self, tid: i32) {
         match self.threads.state(tid) {
             Some(State::Blocked(Wait {
-                waker: Waker::Io,
+                waker: Waker::Io(channel),
                 end: None,
                 ..
             })) => {
                 self.wakeups.forget(tid);
-                self.wakeups.listeners.push(tid);
+                self.wakeups.listeners.push((tid, *channel));
             }
             Some(State::Blocked(Wait {
                 waker: Waker::Tracer(_) | Waker::Signal,

@@ -11,7 +11,7 @@ use super::{
         Tracer,
         futexes::{Futex, Waiter},
         memory::TimeValue,
-        thread::{End, Waker},
+        thread::{Channel, End, Waker},
         timeout::{Kind, clock_kind},
         x86_64::failure,
     },
@@ -33,7 +33,7 @@ pub(super) fn futex(tracer: &mut Tracer, call: &Call) -> Decision {
     let Some(futex) =
         served(tracer, call, 0).filter(|_| !has_flag(call, libc::FUTEX_CLOCK_REALTIME))
     else {
-        tracer.wakeups.on_output();
+        tracer.wakeups.on_output(Channel::Futexes);
         return Ok(Action::Pass);
     };
     let count = call.syscall.int(2);
@@ -69,7 +69,7 @@ pub(super) fn futex_wait(tracer: &mut Tracer, call: &Call) -> Decision {
 /// A call that needs the kernel's queues. The waiters of ours wake spuriously, as futexes allow, and wait again there.
 pub(super) fn in_kernel(tracer: &mut Tracer, _: &Call) -> Decision {
     tracer.futexes.are_in_kernel = true;
-    tracer.wakeups.on_output();
+    tracer.wakeups.on_output(Channel::Futexes);
     let waiters = tracer.futexes.all();
     wake_all(tracer, &waiters)?;
     Ok(Action::Pass)
@@ -106,7 +106,7 @@ fn wait(tracer: &mut Tracer, call: &Call) -> Decision {
         _ => return request.block(tracer, Waker::Unknown),
     };
     let Some(futex) = served(tracer, call, 0) else {
-        return request.block(tracer, Waker::Io);
+        return request.block(tracer, Waker::Io(Channel::Futexes));
     };
     let mut action = request.pause(tracer)?;
     if let Action::Block(_, wait) = &mut action {

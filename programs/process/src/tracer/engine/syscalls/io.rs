@@ -3,10 +3,10 @@
 use nix::libc;
 
 use super::{
-    super::{Tracer, descriptors::Descriptor, preemption},
+    super::{Tracer, descriptors::Descriptor, preemption, thread::Channel},
     Action, Call, Decision, files, machine, open_instead, random,
     row::Condition,
-    signals, sockets,
+    signals, sockets, waits,
 };
 
 /// The requests of `ioctl` that set `O_NONBLOCK` and `O_ASYNC`.
@@ -43,6 +43,7 @@ fn open_path(tracer: &Tracer, call: &Call, address: u64) -> Decision {
 pub(super) fn close(tracer: &mut Tracer, call: &Call) -> Decision {
     let action = match tracer.descriptor(call) {
         Descriptor::File => Action::Pass,
+        _ if waits::defers_to_epoll_waiter(tracer, call) => Action::Defer,
         _ => sockets::notify(tracer, call)?,
     };
     if matches!(action, Action::Pass) {
@@ -61,7 +62,7 @@ pub(super) fn close_range(tracer: &mut Tracer, call: &Call) -> Decision {
 pub(super) fn dup2(tracer: &mut Tracer, call: &Call) -> Decision {
     let number = call.syscall.int(1);
     tracer.descriptors.forget(call.process, number..=number);
-    tracer.wakeups.on_output();
+    tracer.wakeups.on_output(Channel::Any);
     random::dup(tracer, call)
 }
 
@@ -89,12 +90,12 @@ pub(super) fn ioctl(tracer: &mut Tracer, call: &Call) -> Decision {
 
 /// A call that may wake the other end of a descriptor, but is not scheduled.
 pub(super) fn transfer(tracer: &mut Tracer, _: &Call) -> Decision {
-    tracer.wakeups.on_output();
+    tracer.wakeups.on_output(Channel::Any);
     Ok(Action::Pass)
 }
 
 pub(super) fn splice(tracer: &mut Tracer, call: &Call) -> Decision {
-    tracer.wakeups.on_output();
+    tracer.wakeups.on_output(Channel::Any);
     files::copy(tracer, call)
 }
 
@@ -150,7 +151,7 @@ pub(super) fn pwrite(tracer: &mut Tracer, call: &Call) -> Decision {
 
 pub(super) fn pwritev2(tracer: &mut Tracer, call: &Call) -> Decision {
     // With an offset of -1, it writes to pipes and sockets too.
-    tracer.wakeups.on_io();
+    tracer.wakeups.on_io(Channel::Any);
     let syncs = call.syscall.int(5).cast_signed() & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0;
     write_or(tracer, call, |tracer| files::write(tracer, call, syncs))
 }
@@ -166,7 +167,9 @@ fn write_or(
     } else if Condition::NotStdio.holds(&call.syscall) {
         otherwise(tracer)
     } else if tracer.rules.strict_turns && tracer.descriptor(call) != Descriptor::File {
-        transfer(tracer, call)
+        let channel = Channel::of(tracer.descriptor(call));
+        tracer.wakeups.on_output(channel);
+        Ok(Action::Pass)
     } else {
         Ok(Action::Pass)
     }

@@ -241,6 +241,14 @@ impl Tracer {
                 self.count_stop()?;
                 self.go_on_after_wait(tid, false)
             }
+            Waker::Io(_) if self.wakeups.are_known() && wait.epoll.is_some() => {
+                wait.parked
+                    .insert(Box::new(call.registers))
+                    .set_syscall(syscall);
+                self.set_state(tid, State::Blocked(wait));
+                self.wakeups.on_wake(tid);
+                Ok(())
+            }
             Waker::Tracer(_) if self.wakeups.are_known() || wait.end.is_some() => {
                 wait.parked
                     .insert(Box::new(call.registers))

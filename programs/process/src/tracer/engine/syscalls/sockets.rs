@@ -10,7 +10,7 @@ use super::{
         Tracer,
         descriptors::Descriptor,
         memory::{Borrowed, TimeValue},
-        thread::{Wait, Waker},
+        thread::{Channel, Wait, Waker},
         timeout::{Kind, Timeout},
         x86_64::Syscall,
     },
@@ -101,7 +101,7 @@ pub(super) fn setsockopt(tracer: &mut Tracer, call: &Call) -> Decision {
         return Ok(Action::Return(0));
     }
     // Some options release data that was held back.
-    tracer.wakeups.on_io();
+    tracer.wakeups.on_io(Channel::Sockets);
     Ok(Action::Pass)
 }
 
@@ -121,7 +121,7 @@ pub(super) fn recvmsg(tracer: &mut Tracer, call: &Call) -> Decision {
 pub(super) fn recvmmsg(tracer: &mut Tracer, call: &Call) -> Decision {
     let has_own_timeout = call.syscall.arguments[4] != 0;
     if has_own_timeout && timeout(tracer, call, libc::SO_RCVTIMEO, Errno::EAGAIN).is_none() {
-        tracer.wakeups.on_io();
+        tracer.wakeups.on_io(Channel::Other);
         return waits::in_real_time(tracer, call);
     }
     input(tracer, call, libc::MSG_WAITALL)
@@ -132,7 +132,8 @@ fn input(tracer: &mut Tracer, call: &Call, flags: i32) -> Decision {
         return Ok(Action::Pass);
     }
     if !tracer.descriptor(call).is_on_disk() {
-        tracer.wakeups.on_io();
+        // It makes room.
+        tracer.wakeups.on_io(Channel::Other);
     }
     let waker = if flags & libc::MSG_DONTWAIT != 0 || never_blocks(tracer, call) {
         Waker::Needless
@@ -140,7 +141,7 @@ fn input(tracer: &mut Tracer, call: &Call, flags: i32) -> Decision {
         // It may take data, and so wake a sender, without coming to a stop.
         Waker::Unknown
     } else {
-        Waker::Io
+        Waker::Io(Channel::of(tracer.descriptor(call)))
     };
     let timeout = timeout(tracer, call, libc::SO_RCVTIMEO, Errno::EAGAIN);
     Ok(Action::Block(call.syscall, Wait::new(waker, timeout)))
@@ -172,12 +173,13 @@ pub(super) fn connect(tracer: &mut Tracer, call: &Call) -> Decision {
     output(tracer, call, Errno::EINPROGRESS)
 }
 
-/// A call that wakes a thread without waiting.
-pub(super) fn notify(tracer: &mut Tracer, _: &Call) -> Decision {
+/// A call that wakes those who wait for its descriptor or the other end, without waiting itself.
+pub(super) fn notify(tracer: &mut Tracer, call: &Call) -> Decision {
     if !tracer.run_queue.admit_output() {
         return Ok(Action::Defer);
     }
-    tracer.wakeups.on_output();
+    let channel = Channel::of(tracer.descriptor(call));
+    tracer.wakeups.on_output(channel);
     Ok(Action::Pass)
 }
 
@@ -185,7 +187,8 @@ fn output(tracer: &mut Tracer, call: &Call, at_timeout: Errno) -> Decision {
     if !tracer.run_queue.admit_output() {
         return Ok(Action::Defer);
     }
-    tracer.wakeups.on_output();
+    let channel = Channel::of(tracer.descriptor(call));
+    tracer.wakeups.on_output(channel);
     // A blocked sender goes on whenever there is room, without coming to a stop.
     let waker = if never_blocks(tracer, call) {
         Waker::Needless

@@ -6,9 +6,10 @@ use sibcheck_base::node_clock::{ClockKind, Reading};
 use super::{
     super::{
         Tracer,
+        descriptors::Descriptor,
         memory::{Memory, TimeValue},
         polling::PollKind,
-        thread::{End, Wait, Waker},
+        thread::{Channel, End, Wait, Waker},
         timeout::{ERESTARTNOHAND, ERESTARTSYS, Kind, Timeout, clock_kind},
         x86_64::{Registers, Syscall},
     },
@@ -80,7 +81,32 @@ pub(super) fn poll(tracer: &mut Tracer, call: &Call) -> Decision {
 }
 
 pub(super) fn epoll_wait(tracer: &mut Tracer, call: &Call) -> Decision {
-    poll_for_millis(tracer, call, 3)
+    if call.syscall.int(3) != 0 && defers_to_epoll_waiter(tracer, call) {
+        return Ok(Action::Defer);
+    }
+    let mut action = poll_for_millis(tracer, call, 3)?;
+    // The kernel has to see a signal mask or an invalid size at once.
+    let has_mask = call.syscall.number == libc::SYS_epoll_pwait && call.syscall.arguments[4] != 0;
+    if let Action::Block(_, wait) = &mut action
+        && !has_mask
+        && call.syscall.int(2).cast_signed() > 0
+        && !tracer.wakeups.is_blind()
+        && tracer.descriptor(call) == Descriptor::Other
+    {
+        wait.epoll = tracer.descriptors.epoll(call.process, call.syscall.int(0));
+    }
+    Ok(action)
+}
+
+/// Whether a call on an epoll instance has to wait until the thread that is parked for it has entered the kernel.
+pub(super) fn defers_to_epoll_waiter(tracer: &mut Tracer, call: &Call) -> bool {
+    let has_waiter = tracer
+        .descriptors
+        .give_up_epoll_in_use(call.process, call.syscall.int(0));
+    if has_waiter {
+        tracer.wakeups.require_scan();
+    }
+    has_waiter
 }
 
 pub(super) fn epoll_pwait2(tracer: &mut Tracer, call: &Call) -> Decision {
@@ -227,7 +253,7 @@ impl<'c> Request<'c> {
         if self.is_poll && self.call.earlier_deadline.is_none() {
             self.limit = Limit::After(tracer.pollers.of(self.call.tid).on_poll(kind).unwrap_or(0));
         }
-        self.block(tracer, Waker::Io)
+        self.block(tracer, Waker::Io(Channel::Any))
     }
 
     /// Waits until the tracer ends the wait.
