@@ -1,6 +1,6 @@
 //! A timeout for `wait4`, which has none of its own.
 
-use std::{marker::PhantomData, mem, ptr, sync::LazyLock, time::Duration};
+use std::{cell::Cell, marker::PhantomData, mem, ptr, sync::LazyLock, time::Duration};
 
 /// Processes ignore this signal by default, and debuggers do not stop at it.
 const SIGNAL: libc::c_int = libc::SIGURG;
@@ -10,6 +10,8 @@ static IS_HANDLED: LazyLock<bool> = LazyLock::new(install_handler);
 
 thread_local! {
     static TIMER: Option<Timer> = Timer::for_this_thread();
+    /// The period of the timer; zero while it is disarmed.
+    static PERIOD: Cell<Duration> = const { Cell::new(Duration::ZERO) };
 }
 
 /// Until it is dropped, blocking syscalls of the thread that has started it fail with `EINTR` once in each period.
@@ -23,6 +25,15 @@ impl Alarm {
     pub fn start(period: Duration) -> Option<Self> {
         set_period(period).then(|| Self(PhantomData))
     }
+
+    /// Calls `action` without interruptions by the calling thread's alarm, if it has one.
+    pub fn suspended<T>(action: impl FnOnce() -> T) -> T {
+        let period = PERIOD.get();
+        set_period(Duration::ZERO);
+        let result = action();
+        set_period(period);
+        result
+    }
 }
 
 impl Drop for Alarm {
@@ -32,8 +43,12 @@ impl Drop for Alarm {
 }
 
 fn set_period(period: Duration) -> bool {
-    let set = TIMER.try_with(|timer| timer.as_ref().is_some_and(|timer| timer.set(period)));
-    set == Ok(true)
+    let set = |timer: &Option<Timer>| timer.as_ref().is_some_and(|timer| timer.set(period));
+    let is_set = PERIOD.get() == period || TIMER.try_with(set) == Ok(true);
+    if is_set {
+        PERIOD.set(period);
+    }
+    is_set
 }
 
 fn install_handler() -> bool {
@@ -109,20 +124,17 @@ mod tests {
     #[test]
     fn an_alarm_interrupts_waits_until_it_is_dropped() {
         let (mut silent, _peer) = UnixStream::pair().unwrap();
+        let mut wait = |timeout| {
+            silent.set_read_timeout(timeout).unwrap();
+            silent.read(&mut [0]).unwrap_err().kind()
+        };
+        let briefly = Some(Duration::from_millis(10));
         let alarm = Alarm::start(Duration::from_millis(1)).unwrap();
         for _ in 0..3 {
-            assert_eq!(
-                silent.read(&mut [0]).unwrap_err().kind(),
-                ErrorKind::Interrupted
-            );
+            assert_eq!(wait(None), ErrorKind::Interrupted);
+            assert_eq!(Alarm::suspended(|| wait(briefly)), ErrorKind::WouldBlock);
         }
         drop(alarm);
-        silent
-            .set_read_timeout(Some(Duration::from_millis(10)))
-            .unwrap();
-        assert_eq!(
-            silent.read(&mut [0]).unwrap_err().kind(),
-            ErrorKind::WouldBlock
-        );
+        assert_eq!(wait(briefly), ErrorKind::WouldBlock);
     }
 }

@@ -43,13 +43,11 @@ impl Lull {
         }
     }
 
-    /// Begins anew after progress, and otherwise leaves the CPU to the programs.
+    /// Begins anew after progress, and otherwise sleeps once the lull has become long.
     fn update(&mut self, progress: u64) {
         if progress != self.progress {
             *self = Self::begin(progress);
-        } else if self.since.elapsed() < SPIN_DURATION {
-            std::thread::yield_now();
-        } else {
+        } else if self.since.elapsed() >= SPIN_DURATION {
             std::thread::sleep(backoff(self.since.elapsed()));
         }
     }
@@ -137,11 +135,10 @@ impl Process {
             {
                 return Err(io::Error::other("a scan has found one awake"));
             }
-            std::thread::yield_now();
         }
     }
 
-    /// Looks at every thread in `/proc`, to see whether all have blocked.
+    /// Looks at every thread in `/proc`, to see whether all have blocked. If one is runnable, it gets the CPU.
     fn scan(&mut self) -> io::Result<Option<Activity>> {
         let (Some(detector), Some(tracer)) = (&mut self.detector, &mut self.tracer) else {
             return Ok(None);
@@ -151,12 +148,15 @@ impl Process {
         }
         let activity = match detector.check_traced(tracer) {
             Some(activity) => activity,
-            None if tracer.has_pending_stop() => Activity::Busy,
+            None if tracer.has_pending_stop() => return Ok(Some(Activity::Busy)),
             None => {
                 detector.invalidate();
                 detector.check(&|thread| tracer.is_suspended(thread))?
             }
         };
+        if activity == Activity::Busy {
+            std::thread::yield_now();
+        }
         let has_stopped = activity == Activity::Idle && tracer.has_pending_stop();
         Ok(Some(if has_stopped {
             Activity::Busy

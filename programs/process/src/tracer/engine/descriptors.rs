@@ -1,23 +1,14 @@
 //! What a program's file descriptors refer to.
 
-use std::{
-    collections::BTreeMap,
-    fs,
-    io::Read,
-    ops::RangeInclusive,
-    os::{
-        fd::OwnedFd,
-        unix::fs::{FileTypeExt, MetadataExt},
-    },
-    sync::Arc,
-    sync::OnceLock,
-};
+use std::{collections::BTreeMap, fs, io::Read, ops::RangeInclusive, sync::OnceLock};
 
 use nix::libc;
 use rustix::{
-    event::{PollFd, PollFlags, Timespec, poll},
-    process::{Pid, PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open},
+    fs::{FileType, stat},
+    io::retry_on_intr,
 };
+
+use super::epoll::Epoll;
 
 /// The device numbers of `/dev/urandom` and `/dev/random`.
 const RANDOM_DEVICES: [u64; 2] = [libc::makedev(1, 9), libc::makedev(1, 8)];
@@ -39,15 +30,15 @@ pub(super) enum Descriptor {
 impl Descriptor {
     /// Asks the kernel. It takes a thread, since `/proc` lists no descriptors for a process whose main thread has exited.
     pub(super) fn of(tid: i32, number: u32) -> Self {
-        let Ok(file) = fs::metadata(path(tid, number)) else {
+        let Ok(file) = retry_on_intr(|| stat(path(tid, number))) else {
             return Self::Unknown;
         };
-        match file.file_type() {
-            kind if kind.is_file() => Self::File,
-            kind if kind.is_dir() => Self::Folder,
-            kind if kind.is_fifo() => Self::Pipe(file.ino()),
-            kind if kind.is_socket() => Self::Socket(file.ino()),
-            kind if kind.is_char_device() && RANDOM_DEVICES.contains(&file.rdev()) => {
+        match FileType::from_raw_mode(file.st_mode) {
+            FileType::RegularFile => Self::File,
+            FileType::Directory => Self::Folder,
+            FileType::Fifo => Self::Pipe(file.st_ino),
+            FileType::Socket => Self::Socket(file.st_ino),
+            FileType::CharacterDevice if RANDOM_DEVICES.contains(&file.st_rdev) => {
                 Self::RandomDevice
             }
             _ => Self::Other,
@@ -56,27 +47,6 @@ impl Descriptor {
 
     pub(super) const fn is_on_disk(self) -> bool {
         matches!(self, Self::File | Self::Folder)
-    }
-}
-
-/// Our duplicate of a program's epoll instance. It shows whether a wait would end, so that none has to enter the kernel before.
-#[derive(Clone, Debug)]
-pub(super) struct Epoll(Arc<OwnedFd>);
-
-impl Epoll {
-    /// `None` for another kind of descriptor, and where `pidfd_getfd` is refused.
-    fn duplicate(process: i32, number: u32) -> Option<Self> {
-        fs::read_link(path(process, number))
-            .ok()
-            .filter(|target| target == "anon_inode:[eventpoll]")?;
-        let pidfd = pidfd_open(Pid::from_raw(process)?, PidfdFlags::empty()).ok()?;
-        let duplicate = pidfd_getfd(pidfd, number.cast_signed(), PidfdGetfdFlags::empty()).ok()?;
-        Some(Self(Arc::new(duplicate)))
-    }
-
-    pub(super) fn has_events(&self) -> bool {
-        let mut polled = [PollFd::new(&self.0, PollFlags::IN)];
-        rustix::io::retry_on_intr(|| poll(&mut polled, Some(&Timespec::default()))) != Ok(0)
     }
 }
 
@@ -92,17 +62,21 @@ struct Entry {
 /// The open descriptors that were looked up, by process and number. It is valid only while all calls that close or change
 /// a descriptor are traced.
 #[derive(Debug, Default)]
-pub(super) struct Descriptors(BTreeMap<(i32, u32), Entry>);
+pub(super) struct Descriptors {
+    entries: BTreeMap<(i32, u32), Entry>,
+    /// The program has a `signalfd`, whose events only its own threads can fetch.
+    pub(super) has_signalfd: bool,
+}
 
 impl Descriptors {
     /// What a descriptor of a thread in this process refers to.
     pub(super) fn get(&mut self, process: i32, tid: i32, number: u32) -> Descriptor {
-        if let Some(entry) = self.0.get(&(process, number)) {
+        if let Some(entry) = self.entries.get(&(process, number)) {
             return entry.descriptor;
         }
         let descriptor = Descriptor::of(tid, number);
         if descriptor != Descriptor::Unknown {
-            self.0.insert(
+            self.entries.insert(
                 (process, number),
                 Entry {
                     descriptor,
@@ -117,14 +91,17 @@ impl Descriptors {
     /// Whether a descriptor that was looked up has `O_NONBLOCK`.
     pub(super) fn is_non_blocking(&mut self, process: i32, tid: i32, number: u32) -> bool {
         let ask = || flags(tid, number) & libc::O_NONBLOCK != 0;
-        self.0
+        self.entries
             .get_mut(&(process, number))
             .is_some_and(|entry| *entry.is_non_blocking.get_or_insert_with(ask))
     }
 
     /// The epoll instance of a descriptor that was looked up. A thread counts as its waiter while it has the result.
     pub(super) fn epoll(&self, process: i32, number: u32) -> Option<Epoll> {
-        let entry = self.0.get(&(process, number))?;
+        let entry = self
+            .entries
+            .get(&(process, number))
+            .filter(|_| !self.has_signalfd)?;
         entry
             .epoll
             .get_or_init(|| Epoll::duplicate(process, number))
@@ -134,24 +111,24 @@ impl Descriptors {
     /// If a descriptor is an epoll instance that has a waiter, leaves its waits to the kernel from now on, and returns true.
     pub(super) fn give_up_epoll_in_use(&mut self, process: i32, number: u32) -> bool {
         let epoll = self
-            .0
+            .entries
             .get_mut(&(process, number))
             .and_then(|entry| entry.epoll.get_mut());
         epoll
-            .and_then(|epoll| epoll.take_if(|epoll| Arc::strong_count(&epoll.0) > 1))
+            .and_then(|epoll| epoll.take_if(|epoll| epoll.has_waiter()))
             .is_some()
     }
 
     /// Forgets descriptors that are being closed.
     pub(super) fn forget(&mut self, process: i32, numbers: RangeInclusive<u32>) {
         let keys = (process, *numbers.start())..=(process, *numbers.end());
-        self.0.extract_if(keys, |_, _| true).for_each(drop);
+        self.entries.extract_if(keys, |_, _| true).for_each(drop);
     }
 
     /// Forgets the flags of an open file, which its duplicates in all processes share.
     pub(super) fn forget_flags(&mut self, descriptor: Descriptor) {
         for entry in self
-            .0
+            .entries
             .values_mut()
             .filter(|entry| entry.descriptor == descriptor)
         {

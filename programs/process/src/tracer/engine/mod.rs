@@ -7,6 +7,7 @@
 mod cpu;
 mod descriptors;
 mod device;
+mod epoll;
 mod exec;
 mod futexes;
 mod inject;

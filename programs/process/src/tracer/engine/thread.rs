@@ -11,7 +11,8 @@ use sibcheck_base::node_clock::{NodeClock, Run};
 
 use super::{
     ExitHandler,
-    descriptors::{Descriptor, Epoll},
+    descriptors::Descriptor,
+    epoll::Epoll,
     timeout::{InterruptedWait, Timeout},
     x86_64::{Registers, Syscall},
 };
@@ -108,6 +109,15 @@ impl Wait {
             parked: None,
             epoll: None,
             end: None,
+        }
+    }
+
+    /// The syscall as the program made it, if the tracer has replaced it or supplies its result.
+    pub(super) fn changed_syscall(&self) -> Option<Syscall> {
+        match (&self.timeout, self.waker) {
+            (Some(timeout), _) => Some(timeout.syscall),
+            (None, Waker::Tracer(syscall)) => Some(syscall),
+            (None, _) => self.parked.as_deref().map(Registers::syscall),
         }
     }
 }

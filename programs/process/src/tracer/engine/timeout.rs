@@ -86,7 +86,6 @@ impl Timeout {
         timed_out: bool,
     ) -> Option<InterruptedWait> {
         let result = registers.result();
-        registers.set_syscall(self.syscall);
         let interrupted = matches!(
             result,
             ERESTARTSYS | ERESTARTNOINTR | ERESTARTNOHAND | ERESTART_RESTARTBLOCK

@@ -8,7 +8,7 @@
 //! | time, or a private futex | never: the tracer ends these waits, and keeps the thread *parked* at its stop meanwhile |
 //! | a signal or a child | after a signal |
 //! | a descriptor, or a shared futex | after a call on its [`Channel`], or a thread's exit |
-//! | an epoll instance | the same, but it stays parked until the instance has events |
+//! | an epoll instance | the same, but it stays parked, and the tracer fetches its events |
 //! | anything else | after each turn |
 //!
 //! A woken thread stops at the exit of its syscall, so it can wake others only by completing that call. Looks therefore
@@ -28,9 +28,8 @@ use rustix::process::WaitOptions;
 use sibcheck_ptrace::Alarm;
 
 use super::{
-    Tracer,
-    descriptors::Epoll,
-    ignore_esrch,
+    Tracer, ignore_esrch,
+    memory::Memory,
     stops::Stop,
     thread::{Channel, End, State, Thread, Wait, Waker},
 };
@@ -139,8 +138,6 @@ enum Look {
     Stopped,
     Blocked,
     Runnable,
-    /// It was parked, and now fetches its events.
-    Unparked,
 }
 
 impl Tracer {
@@ -163,7 +160,9 @@ impl Tracer {
         let alarm = LazyCell::new(|| Alarm::start(MAX_WAIT));
         for _ in 0..MAX_STEPS {
             if !self.wakeups.are_known() {
-                self.unpark_listeners(|_| true)?;
+                for tid in self.parked_listeners() {
+                    self.unpark(tid)?;
+                }
                 return Ok(Knowledge::Unknown);
             }
             if let Some(&tid) = self.wakeups.awake.last() {
@@ -179,8 +178,10 @@ impl Tracer {
                 self.pending_stops.remove(&tid);
                 self.handle_stop(tid, stop)?;
             } else if self.wakeups.has_oracle {
-                // The scan finds these awake, if there are any.
-                self.unpark_listeners(Epoll::has_events)?;
+                // If one of these has events, the scan finds its stop.
+                for tid in self.parked_listeners() {
+                    self.look(tid)?;
+                }
                 return Ok(Knowledge::ToConfirm);
             } else if !self.run_next_thread()? {
                 self.wakeups.idles += 1;
@@ -217,7 +218,7 @@ impl Tracer {
     pub(super) fn expect_signal(&mut self) -> nix::Result<()> {
         self.wakeups.require_scan();
         for tid in self.threads.ids(|thread| thread.parked_wait().is_some()) {
-            self.unpark(tid, None)?;
+            self.unpark(tid)?;
         }
         Ok(())
     }
@@ -262,7 +263,7 @@ impl Tracer {
             if self.fetch_stop(tid, WaitOptions::empty())? {
                 return Ok(true);
             }
-        } else if self.parked_epoll(tid).is_none() {
+        } else if !self.is_parked(tid) {
             // A look before it has run would be wasted.
             std::thread::yield_now();
         }
@@ -276,8 +277,9 @@ impl Tracer {
     /// Looks at a thread that I/O may have woken.
     fn check_listener(&mut self, tid: i32) -> io::Result<()> {
         match self.look(tid)? {
-            // A parked thread is the only waiter of its instance, and has no wake-up to pass on.
-            Look::Blocked | Look::Unparked => return Ok(()),
+            Look::Blocked => return Ok(()),
+            // It is the only waiter of its epoll instance, and has no wake-up to pass on.
+            Look::Stopped if self.holds(tid.cast_unsigned()) => return Ok(()),
             Look::Stopped => {}
             Look::Runnable => self.wakeups.on_wake(tid),
         }
@@ -293,12 +295,18 @@ impl Tracer {
     }
 
     fn look(&mut self, tid: i32) -> io::Result<Look> {
-        if let Some(epoll) = self.parked_epoll(tid) {
-            if !epoll.has_events() {
+        if let Some(Wait {
+            epoll: Some(epoll),
+            parked: Some(registers),
+            ..
+        }) = self.threads.get(&tid).and_then(Thread::parked_wait)
+        {
+            let Some(result) = epoll.complete(registers.syscall(), Memory(Pid::from_raw(tid)))
+            else {
                 return Ok(Look::Blocked);
-            }
-            self.unpark(tid, Some(Waker::Needless))?;
-            return Ok(Look::Unparked);
+            };
+            self.end_wait(tid, End::Returns(result))?;
+            return Ok(Look::Stopped);
         }
         match self.threads.get(&tid).map(|thread| thread.blocking(tid)) {
             Some(Blocking::Runnable) => return Ok(Look::Runnable),
@@ -313,35 +321,29 @@ impl Tracer {
         })
     }
 
-    fn parked_epoll(&self, tid: i32) -> Option<&Epoll> {
-        self.threads.get(&tid)?.parked_wait()?.epoll.as_ref()
+    fn is_parked(&self, tid: i32) -> bool {
+        self.threads
+            .get(&tid)
+            .and_then(Thread::parked_wait)
+            .is_some()
     }
 
-    /// Lets a parked thread enter the kernel, perhaps with news of what it waits for.
-    fn unpark(&mut self, tid: i32, waker: Option<Waker>) -> nix::Result<()> {
-        if let Some(State::Blocked(mut wait)) = self.set_state(tid, State::Running) {
-            // An untimed `epoll_wait` is not changed.
-            if let Some(registers) = wait.parked.take()
-                && (wait.epoll.is_none() || wait.timeout.is_some())
-            {
-                ignore_esrch(registers.store(tid))?;
-            }
-            wait.waker = waker.unwrap_or(wait.waker);
+    /// The threads that are parked for an epoll instance. A scan does not see their events.
+    fn parked_listeners(&self) -> Vec<i32> {
+        let listeners = self.wakeups.listeners.iter().map(|(tid, _)| tid);
+        let threads = listeners.chain(&self.wakeups.awake).copied();
+        threads.filter(|tid| self.is_parked(*tid)).collect()
+    }
+
+    /// Lets a parked thread enter the kernel.
+    fn unpark(&mut self, tid: i32) -> nix::Result<()> {
+        if let Some(State::Blocked(mut wait)) = self.set_state(tid, State::Running)
+            && let Some(registers) = wait.parked.take()
+        {
+            ignore_esrch(registers.store(tid))?;
             self.resume(tid, State::Blocked(wait))?;
         }
         Ok(())
-    }
-
-    /// Lets the threads that are parked for these epoll instances enter the kernel, where a scan can see them.
-    fn unpark_listeners(&mut self, is_wanted: impl Fn(&Epoll) -> bool) -> nix::Result<()> {
-        let listeners = self.wakeups.listeners.iter().map(|(tid, _)| tid);
-        let threads = listeners.chain(&self.wakeups.awake).copied();
-        let parked: Vec<i32> = threads
-            .filter(|tid| self.parked_epoll(*tid).is_some_and(&is_wanted))
-            .collect();
-        parked
-            .into_iter()
-            .try_for_each(|tid| self.unpark(tid, None))
     }
 
     fn on_blocked(&mut self, tid: i32) {

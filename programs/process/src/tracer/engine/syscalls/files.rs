@@ -6,6 +6,7 @@
 use std::fs::{self, File};
 
 use nix::libc;
+use sibcheck_ptrace::Alarm;
 
 use super::{
     super::{
@@ -49,7 +50,8 @@ impl Tracer {
         if storage.unknown().is_some() {
             return None;
         }
-        let result = action(storage);
+        // A signal would make a copy fail.
+        let result = Alarm::suspended(|| action(storage));
         self.leaks
             .storage
             .extend(storage.unknown().map(str::to_owned));
@@ -142,13 +144,15 @@ pub(super) fn io_submit(tracer: &mut Tracer, _: &Call) -> Decision {
 
 /// Records a sync at the exit of a call that changes a file, if the call or the file's flags ask for one.
 fn change_file(tracer: &mut Tracer, call: &Call, number: u32, syncs: bool) -> Decision {
-    let file = tracer.with_storage(|storage| {
-        // `O_SYNC` includes this flag. `O_DIRECT` alone does not flush the disk's own cache, and neither does
-        // `sync_file_range`, so what they write may be lost.
-        let syncs = syncs || descriptors::flags(call.tid, number) & libc::O_DSYNC != 0;
-        (syncs && Descriptor::of(call.tid, number).is_on_disk())
-            .then(|| open(storage, call.tid, number))?
-    });
+    // `O_SYNC` includes this flag. `O_DIRECT` alone does not flush the disk's own cache, and neither does
+    // `sync_file_range`, so what they write may be lost.
+    let is_durable = tracer.rules.durability
+        && (syncs || descriptors::flags(call.tid, number) & libc::O_DSYNC != 0)
+        && Descriptor::of(call.tid, number).is_on_disk();
+    if !is_durable {
+        return Ok(Action::Pass);
+    }
+    let file = tracer.with_storage(|storage| open(storage, call.tid, number));
     let Some(file) = file.flatten() else {
         return Ok(Action::Pass);
     };

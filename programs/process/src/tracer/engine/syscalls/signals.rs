@@ -16,6 +16,12 @@ pub(super) fn send(tracer: &mut Tracer, _: &Call) -> Decision {
     Ok(Action::Pass)
 }
 
+pub(super) fn signalfd(tracer: &mut Tracer, call: &Call) -> Decision {
+    tracer.descriptors.has_signalfd = true;
+    // A pending signal may make it readable at once.
+    send(tracer, call)
+}
+
 /// A call after which a thread may be woken without any call that is traced.
 pub(super) fn subscribe(tracer: &mut Tracer, _: &Call) -> Decision {
     tracer.expect_anything()?;

@@ -102,6 +102,8 @@ static TABLE: &[Row] = rows! {
     rt_tgsigqueueinfo 297 signals::send,          [Watch: Always];
     pidfd_send_signal 424 signals::send,          [Watch: Always];
     exit_group        231 signals::send,          [Watch: Always];
+    signalfd          282 signals::signalfd,      [Watch: Always];
+    signalfd4         289 signals::signalfd,      [Watch: Always];
     inotify_add_watch 254 signals::subscribe,     [Watch: Always];
     io_setup          206 signals::subscribe,     [Watch: Always];
     mq_open           240 signals::subscribe,     [Watch: Always];

@@ -7,6 +7,7 @@ use super::{
     super::{
         Tracer,
         descriptors::Descriptor,
+        epoll::MAX_EVENTS,
         memory::{Memory, TimeValue},
         polling::PollKind,
         thread::{Channel, End, Wait, Waker},
@@ -89,7 +90,7 @@ pub(super) fn epoll_wait(tracer: &mut Tracer, call: &Call) -> Decision {
     let has_mask = call.syscall.number == libc::SYS_epoll_pwait && call.syscall.arguments[4] != 0;
     if let Action::Block(_, wait) = &mut action
         && !has_mask
-        && call.syscall.int(2).cast_signed() > 0
+        && (1..=MAX_EVENTS).contains(&call.syscall.int(2))
         && !tracer.wakeups.is_blind()
         && tracer.descriptor(call) == Descriptor::Other
     {
@@ -295,35 +296,32 @@ impl Tracer {
     pub(super) fn finish_wait(&mut self, tid: i32, wait: &Wait) -> nix::Result<()> {
         self.futexes.remove(tid);
         let timed_out = wait.end == Some(End::TimesOut);
-        let registers = || match wait.parked.as_deref().copied() {
-            Some(mut registers) => {
-                // As if it had been interrupted in `pause`.
-                registers.set_result(ERESTARTNOHAND);
-                Ok(registers)
-            }
-            None => Registers::of(tid),
-        };
-        if let Some(timeout) = &wait.timeout
-            && !matches!(wait.end, Some(End::Returns(_)))
-        {
-            if timeout.is_poll {
-                self.pollers.of(tid).on_poll_end(timed_out);
-            }
-            let mut registers = registers()?;
-            let memory = Memory(Pid::from_raw(tid));
-            let interrupted = timeout.end(&mut registers, memory, &self.clock, self.now, timed_out);
-            self.threads
-                .get_mut(tid)
-                .ok_or(Errno::ESRCH)?
-                .interrupted_wait = interrupted;
-            registers.store(tid)?;
-        } else if let Waker::Tracer(syscall) = wait.waker {
-            let mut registers = registers()?;
+        if wait.timeout.as_ref().is_some_and(|timeout| timeout.is_poll) {
+            self.pollers.of(tid).on_poll_end(timed_out);
+        }
+        if let Some(syscall) = wait.changed_syscall() {
+            let mut registers = match wait.parked.as_deref().copied() {
+                Some(mut registers) => {
+                    // As if it had been interrupted in the kernel.
+                    registers.set_result(ERESTARTNOHAND);
+                    registers
+                }
+                None => Registers::of(tid)?,
+            };
             registers.set_syscall(syscall);
-            match wait.end {
-                Some(End::Returns(result)) => registers.skip(result),
-                // A signal has interrupted it.
-                _ => registers.set_result(ERESTARTSYS),
+            if let Some(End::Returns(result)) = wait.end {
+                registers.skip(result);
+            } else if let Some(timeout) = &wait.timeout {
+                let memory = Memory(Pid::from_raw(tid));
+                let interrupted =
+                    timeout.end(&mut registers, memory, &self.clock, self.now, timed_out);
+                self.threads
+                    .get_mut(tid)
+                    .ok_or(Errno::ESRCH)?
+                    .interrupted_wait = interrupted;
+            } else {
+                // A signal has interrupted the `pause` that stood for a futex.
+                registers.set_result(ERESTARTSYS);
             }
             registers.store(tid)?;
         }
