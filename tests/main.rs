@@ -49,6 +49,7 @@ mod sockets;
 mod special_conditions;
 mod testing;
 mod texts;
+mod tracer;
 mod transactions;
 mod tutorials;
 mod verify;
