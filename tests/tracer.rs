@@ -73,9 +73,12 @@ fn one_plan_gives_one_log() {
     };
     let [first, second] = ["a", "a-longer-path"].map(|logs| {
         check(logs).expect(0, &["VALID"]);
+        assert_eq!(fs::read_dir(folder.join(logs)).unwrap().count(), 1);
         fs::read_to_string(folder.join(logs).join("run-1/n1.log")).unwrap()
     });
     assert_eq!(first, second);
+    // The launcher only waits for the program, until the log has ended.
+    assert!(!first.contains("#1 gets signal 17"));
     for decision in [
         "#3 runs",
         "#3 futex: may block",

@@ -269,7 +269,9 @@ impl<W: Workload> External<'_, W> {
             None if self.preempts_threads => Role::PreemptibleNode,
             None => Role::Node,
         };
-        self.members[node as usize].process = Some(Process::spawn_with(&launch, role)?);
+        let mut process = Process::spawn_with(&launch, role)?;
+        process.open_log(&launch.folder)?;
+        self.members[node as usize].process = Some(process);
         self.push_time(node);
         Ok(())
     }

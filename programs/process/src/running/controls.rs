@@ -1,10 +1,10 @@
 //! What a runner can do with a traced program: set its time, fire its timers, and crash it.
 
-use std::time::Duration;
+use std::{path::Path, time::Duration};
 
 use sibcheck_base::{node_clock::NodeClock, time::nanos};
 
-use super::{ExternalError, Process, Tracer};
+use super::{ExternalError, OPEN_LOG, Process, Tracer};
 use crate::Leaks;
 
 impl Process {
@@ -25,6 +25,16 @@ impl Process {
         if let Some(tracer) = &mut self.tracer {
             tracer.advance_to(nanos(time));
         }
+    }
+
+    /// Logs the tracer's decisions on the node of a run whose files are in `folder`, if logs were asked for.
+    #[doc(hidden)]
+    pub fn open_log(&mut self, folder: &Path) -> Result<(), ExternalError> {
+        let opened = self
+            .tracer
+            .as_mut()
+            .map_or(Ok(()), |tracer| tracer.open_log(folder));
+        opened.map_err(|source| self.system_error(OPEN_LOG, source))
     }
 
     /// Notes that the program has got a packet, which may wake its threads.

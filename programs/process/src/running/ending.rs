@@ -155,7 +155,7 @@ impl Process {
     fn end_launcher(&mut self) {
         let deadline = now() + KILL_TIMEOUT;
         while self.has_launcher() && !self.has_exited() && now() < deadline {
-            if let Some(tracer) = &self.tracer {
+            if let Some(tracer) = &mut self.tracer {
                 tracer.kill_program();
             }
             if !matches!(self.run_next_thread(), Ok(true)) {

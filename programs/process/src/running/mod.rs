@@ -191,8 +191,7 @@ impl Process {
             let path_prefix = launch.stderr_file.as_path();
             let tracer = Tracer::seize(process.id(), tracing, role, path_prefix, &folder);
             let tracer = tracer.map_err(|source| process.system_error(Self::TRACE, source))?;
-            let opened = process.tracer.insert(tracer).open_log(&folder);
-            opened.map_err(|source| process.system_error(OPEN_LOG, source))?;
+            process.tracer = Some(tracer);
         }
         process
             .prepare(&folder, baseline)

@@ -135,7 +135,7 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn kill_program(&self) {
+    pub(crate) fn kill_program(&mut self) {
         match *self {}
     }
 

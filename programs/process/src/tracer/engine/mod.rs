@@ -278,7 +278,9 @@ impl Tracer {
     }
 
     /// Kills all processes of the program, but not a launcher: the cluster cannot end before that has reaped its child.
-    pub(crate) fn kill_program(&self) {
+    pub(crate) fn kill_program(&mut self) {
+        // The kernel decides in which order the processes die.
+        self.log = None;
         self.kill_except((self.has_launcher() && self.last_number > 1).then_some(self.root));
     }
 
