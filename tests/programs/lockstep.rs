@@ -321,7 +321,8 @@ fn a_store_that_replicates_some_time_after_a_write_is_waited_for() {
     let store = fs::read_to_string(example("python/vc_store.py")).unwrap();
     let at_once = "        self.replicate([key], self.peers)\n        return";
     assert_eq!(store.matches(at_once).count(), 2, "a write and a read");
-    let later = "        threading.Timer(0.1, self.later, [key]).start()\n        return";
+    // Longer than a run, so that only waiting lets the timers fire.
+    let later = "        threading.Timer(1, self.later, [key]).start()\n        return";
     let store = store.replacen(at_once, later, 1);
     let store = store.replacen(at_once, "        return", 1);
     let store = store.replace(
