@@ -313,6 +313,45 @@ mod tests {
     }
 
     #[test]
+    fn waits_stop_only_if_they_have_a_timeout() {
+        let filter = Filter::new(TABLE, |scope, condition| {
+            matches!(
+                scope,
+                Scope::All | Scope::FileOperations | Scope::Durability
+            )
+            .then_some(condition)
+        });
+        let call =
+            |number, position, value| Syscall::new(number, [7; 6]).with_argument(position, value);
+        for (timeout, stops) in [
+            (0, true),
+            (u64::MAX, false),
+            (0xffff_ffff, false),
+            (1, true),
+        ] {
+            assert_eq!(filter.stops(call(libc::SYS_epoll_wait, 3, timeout)), stops);
+            assert_eq!(filter.stops(call(libc::SYS_poll, 2, timeout)), stops);
+        }
+        for (pointer, stops) in [(0, false), (1, true), (1 << 32, true), (u64::MAX, true)] {
+            assert_eq!(filter.stops(call(libc::SYS_ppoll, 2, pointer)), stops);
+            assert_eq!(filter.stops(call(libc::SYS_pselect6, 4, pointer)), stops);
+            for (operation, waits) in [(0, true), (1, false), (9, true), (6, true), (5, false)] {
+                for flags in [0, 128, 256, 384] {
+                    let futex =
+                        call(libc::SYS_futex, 3, pointer).with_argument(1, operation | flags);
+                    assert_eq!(filter.stops(futex), stops && waits);
+                }
+            }
+        }
+        let stops = |number, argument| filter.stops(Syscall::new(number, [argument; 6]));
+        assert!(stops(libc::SYS_clock_gettime, 0) && stops(libc::SYS_getrandom, 0));
+        // read, write to stdout, close, mmap.
+        assert!([0, 1, 3, 9].iter().all(|number| !stops(*number, 1)));
+        // write to a file, fsync, rename, sync.
+        assert!([1, 74, 82, 162].iter().all(|number| stops(*number, 3)));
+    }
+
+    #[test]
     fn the_filter_of_a_descriptor_leaves_others_alone() {
         let stops =
             |number, descriptor| descriptor_filter(5).stops(Syscall::new(number, [descriptor]));
