@@ -224,7 +224,7 @@ impl IdleDetector {
         self.last_scan = None;
     }
 
-    /// Adds the threads that a tracer has seen spawn, and then drops those that it has seen exit.
+    /// Adds the threads that a tracer has seen spawn. Each spawn also drops those that it has seen exit.
     pub(super) fn add_spawned(&mut self, tracer: &mut tracer::Tracer) -> io::Result<()> {
         for (process, tid) in tracer.take_spawned_threads() {
             self.tracked.retain(|tracked| {

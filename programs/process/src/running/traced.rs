@@ -23,7 +23,7 @@ const SHORT_WAIT: Duration = Duration::from_millis(20);
 const CPU_SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The time since a program last made progress that the tracer can see.
-struct Lull {
+struct Stall {
     /// The value of [`Tracer::progress`].
     progress: u64,
     since: Instant,
@@ -32,7 +32,7 @@ struct Lull {
     cpu_time: Option<Duration>,
 }
 
-impl Lull {
+impl Stall {
     fn begin(progress: u64) -> Self {
         let since = now();
         Self {
@@ -43,7 +43,7 @@ impl Lull {
         }
     }
 
-    /// Begins anew after progress, and otherwise sleeps once the lull has become long.
+    /// Begins anew after progress, and otherwise sleeps once the stall has become long.
     fn update(&mut self, progress: u64) {
         if progress != self.progress {
             *self = Self::begin(progress);
@@ -61,8 +61,8 @@ impl Process {
         out: &mut Vec<Line>,
     ) -> Result<Idle, ExternalError> {
         let lines_before = out.len();
-        let mut lull = Lull::begin(self.progress());
-        let mut checked_at = lull.since + SHORT_WAIT;
+        let mut stall = Stall::begin(self.progress());
+        let mut checked_at = stall.since + SHORT_WAIT;
         let mut deadline = None;
         loop {
             let unsettled = match self.run_traced()? {
@@ -76,14 +76,14 @@ impl Process {
                 }
                 Some(Activity::Idle) => Unsettled::InputUnread,
             };
-            lull.update(self.progress());
+            stall.update(self.progress());
             if checked_at.elapsed() < MAX_SLEEP {
                 continue;
             }
             self.exchange(out)?;
-            self.advance_for_cpu_time(&mut lull)?;
+            self.advance_for_cpu_time(&mut stall)?;
             let deadline = deadline.get_or_insert_with(|| self.begin_wait(until));
-            if self.time_left(deadline, lull.since > checked_at).is_none() {
+            if self.time_left(deadline, stall.since > checked_at).is_none() {
                 return Ok(Idle::Never(unsettled));
             }
             self.check_interrupt()?;
@@ -197,18 +197,18 @@ impl Process {
     }
 
     /// Advances virtual time for a program that computes without reading the clock, by the CPU time it has used.
-    fn advance_for_cpu_time(&mut self, lull: &mut Lull) -> Result<(), ExternalError> {
-        if lull.sampled_at.elapsed() < CPU_SAMPLE_INTERVAL {
+    fn advance_for_cpu_time(&mut self, stall: &mut Stall) -> Result<(), ExternalError> {
+        if stall.sampled_at.elapsed() < CPU_SAMPLE_INTERVAL {
             return Ok(());
         }
-        lull.sampled_at = now();
+        stall.sampled_at = now();
         let cpu_time = self.computed();
-        let used = cpu_time.saturating_sub(*lull.cpu_time.get_or_insert(cpu_time));
+        let used = cpu_time.saturating_sub(*stall.cpu_time.get_or_insert(cpu_time));
         self.with_tracer(|tracer| {
             if used < tracer.max_computation() {
                 return Ok(());
             }
-            lull.cpu_time = Some(cpu_time);
+            stall.cpu_time = Some(cpu_time);
             tracer.advance_for_cpu_time(nanos(used))
         })
     }
@@ -226,8 +226,8 @@ pub fn await_startup<'p>(
 ) -> Result<(), ExternalError> {
     /// After this long without a ptrace-stop, the programs are CPU-bound and need not be waited for together.
     const MAX_TIME_WITHOUT_STOPS: Duration = Duration::from_secs(1);
-    let mut lull = Lull::begin(0);
-    let began = lull.since;
+    let mut stall = Stall::begin(0);
+    let began = stall.since;
     // On a busy machine, a limit lasts until the programs have had that much CPU time.
     let is_within = |limit: Duration, since: Instant, starting: &[&mut Process]| {
         let detectors = starting
@@ -241,7 +241,7 @@ pub fn await_startup<'p>(
     let mut starting: Vec<&mut Process> = processes.into_iter().collect();
     while !starting.is_empty()
         && is_within(timeout, began, &starting)
-        && is_within(MAX_TIME_WITHOUT_STOPS, lull.since, &starting)
+        && is_within(MAX_TIME_WITHOUT_STOPS, stall.since, &starting)
     {
         let mut position = 0;
         while position < starting.len() {
@@ -253,7 +253,7 @@ pub fn await_startup<'p>(
                 starting.swap_remove(position);
             }
         }
-        lull.update(starting.iter().map(|process| process.progress()).sum());
+        stall.update(starting.iter().map(|process| process.progress()).sum());
     }
     Ok(())
 }

@@ -5,12 +5,14 @@
 
 use std::{
     env, fmt,
-    fs::{self, File},
+    fs::File,
     io::{self, BufWriter, Write},
     path::{Path, PathBuf},
 };
 
 use sibcheck_base::{node_clock::Run, outside};
+
+use crate::files::open_for_append;
 
 /// The environment variable that names a folder for the logs.
 pub(super) const LOG_VARIABLE: &str = "SIBCHECK_TRACER_LOG";
@@ -30,9 +32,7 @@ impl Log {
         let path = folder
             .join(node_folder.file_name().unwrap_or_default())
             .with_added_extension("log");
-        let file = fs::create_dir_all(&folder)
-            .and_then(|()| File::options().create(true).append(true).open(&path));
-        let file = file.map_err(|error| {
+        let file = open_for_append(&path).map_err(|error| {
             io::Error::new(error.kind(), format!("{}: {error}", outside::path(&path)))
         })?;
         Ok(Some(Self(BufWriter::new(file))))

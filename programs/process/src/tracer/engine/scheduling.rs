@@ -119,10 +119,10 @@ impl RunQueue {
         MAX_STOPS_PER_TURN.saturating_sub(self.stops_in_turn)
     }
 
-    /// Counts stops, or calls that were spared one.
-    pub(super) fn count_stops(&mut self, count: u32) {
+    /// Counts a stop, or a call that was spared one.
+    pub(super) fn count_stop(&mut self) {
         if !self.is_empty() {
-            self.stops_in_turn += count;
+            self.stops_in_turn += 1;
         }
     }
 
@@ -149,7 +149,7 @@ impl Tracer {
     /// Counts a stop, and lets the next thread run too if the current one has had too many.
     pub(super) fn count_stop(&mut self) -> nix::Result<()> {
         self.progress += 1;
-        self.run_queue.count_stops(1);
+        self.run_queue.count_stop();
         if self.run_queue.stops_in_turn > MAX_STOPS_PER_TURN {
             self.wakeups.require_scan();
             self.run_next_thread().map_err(super::errno)?;

@@ -302,7 +302,7 @@ impl Tracer {
         self.add_thread(child, thread);
         // Descriptors are remembered by process.
         if shares(libc::CLONE_THREAD) != shares(libc::CLONE_FILES) {
-            self.expect_anything()?;
+            self.disable_tracking()?;
         }
         self.log(child, format_args!("is spawned"));
         if self.rules.has_launcher && tid == self.root {

@@ -41,7 +41,7 @@ pub(super) enum State {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Waker {
     /// Nothing is needed: the call returns at once.
-    Needless,
+    NonBlocking,
     /// The tracer, which has replaced this call by `pause`.
     Tracer(Syscall),
     /// Nothing else. The exit of a child is a signal too.
@@ -188,7 +188,7 @@ impl Thread {
     /// Whether a thread that is awake is expected to stop before it blocks.
     pub(super) const fn will_stop(&self) -> bool {
         match &self.state {
-            State::Blocked(wait) => wait.end.is_some() || matches!(wait.waker, Waker::Needless),
+            State::Blocked(wait) => wait.end.is_some() || matches!(wait.waker, Waker::NonBlocking),
             _ => true,
         }
     }

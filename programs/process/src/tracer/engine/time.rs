@@ -158,7 +158,7 @@ impl Tracer {
         let before = self.now;
         for stack_pointer in page.revoke_ticks(ticks) {
             self.clock_reads.count(tid, stack_pointer);
-            self.run_queue.count_stops(1);
+            self.run_queue.count_stop();
             self.progress += 1;
             self.now += preemption::CLOCK_TICK;
         }

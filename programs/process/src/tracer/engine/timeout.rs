@@ -1,6 +1,6 @@
 //! The timeout of a wait, and what its syscall returns when the wait ends.
 //!
-//! The thread blocks in the kernel without a timeout, so that data, signals and wake-ups by other threads end the wait
+//! The thread blocks without a timeout, so that data, signals and wake-ups by other threads end the wait
 //! as usual. At its deadline it is interrupted, and the syscall returns the result of a timeout. In both cases the
 //! registers whose timeout was removed are restored, since programs may rely on them.
 

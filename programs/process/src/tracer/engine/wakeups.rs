@@ -15,7 +15,7 @@
 //! begin anew whenever one finds a thread awake.
 //!
 //! Where this knowledge ends, the caller scans all threads in `/proc`: for an unknown wait, and from a signal until all
-//! threads have blocked again. Parked threads enter `pause` before a signal is sent, so that the kernel can deliver it.
+//! threads have blocked again. Parked threads enter the kernel before a signal is sent, so that it can be delivered.
 //!
 //! # Cost
 //!
@@ -44,23 +44,23 @@ const MAX_WAIT: Duration = Duration::from_millis(4);
 /// The number of steps after which the caller can check whether it still wants to wait.
 const MAX_STEPS: u32 = 2_000;
 
-/// One in so many idle programs is scanned anyway, to notice what comes from outside, such as a kill.
+/// Each time that a program has become idle this often, it is scanned anyway to notice what comes from outside, such as a kill.
 const IDLES_PER_SCAN: u64 = 64;
 
 /// Whether the tracer knows what every thread does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Sight {
+enum Tracking {
     Complete,
     /// Not until a scan has found all threads blocked.
     Lost,
     /// Never: the program has ways to wake a thread that are not traced.
-    Blind,
+    Disabled,
 }
 
 /// The threads that may be awake.
 #[derive(Debug)]
 pub(super) struct Wakeups {
-    sight: Sight,
+    tracking: Tracking,
     has_oracle: bool,
     /// The threads that were resumed or woken, and not seen stopped or blocked since. The latest comes last.
     awake: Vec<i32>,
@@ -76,10 +76,10 @@ pub(super) struct Wakeups {
 impl Wakeups {
     pub(super) fn new(strict_turns: bool) -> Self {
         Self {
-            sight: if strict_turns {
-                Sight::Lost
+            tracking: if strict_turns {
+                Tracking::Lost
             } else {
-                Sight::Blind
+                Tracking::Disabled
             },
             has_oracle: env::var_os(ORACLE_VARIABLE).is_some_and(|value| !value.is_empty()),
             awake: Vec::new(),
@@ -91,19 +91,19 @@ impl Wakeups {
     }
 
     pub(super) fn are_known(&self) -> bool {
-        self.sight == Sight::Complete
+        self.tracking == Tracking::Complete
     }
 
-    pub(super) fn is_blind(&self) -> bool {
-        self.sight == Sight::Blind
+    pub(super) fn are_untracked(&self) -> bool {
+        self.tracking == Tracking::Disabled
     }
 
     pub(super) fn require_scan(&mut self) {
-        self.sight = self.sight.max(Sight::Lost);
+        self.tracking = self.tracking.max(Tracking::Lost);
     }
 
     pub(super) fn on_wake(&mut self, tid: i32) {
-        if !self.is_blind() {
+        if !self.are_untracked() {
             self.forget(tid);
             self.awake.push(tid);
         }
@@ -196,10 +196,10 @@ impl Tracer {
 
     /// Notes that a scan has found all threads blocked.
     pub(crate) fn on_all_blocked(&mut self) {
-        if self.wakeups.is_blind() {
+        if self.wakeups.are_untracked() {
             return;
         }
-        self.wakeups.sight = Sight::Complete;
+        self.wakeups.tracking = Tracking::Complete;
         self.wakeups.unchecked.clear();
         for tid in self.wakeups.awake.clone() {
             self.on_blocked(tid);
@@ -211,7 +211,7 @@ impl Tracer {
         let runs_too = |other: &i32| {
             *other != tid && matches!(self.threads.state(*other), Some(State::Running))
         };
-        !self.wakeups.is_blind() && !self.wakeups.awake.iter().any(runs_too)
+        !self.wakeups.are_untracked() && !self.wakeups.awake.iter().any(runs_too)
     }
 
     /// Prepares for a signal, which may wake any thread. O(threads).
@@ -224,8 +224,8 @@ impl Tracer {
     }
 
     /// Relies on scans from now on, because threads may be woken in a way that is not traced.
-    pub(super) fn expect_anything(&mut self) -> nix::Result<()> {
-        self.wakeups.sight = Sight::Blind;
+    pub(super) fn disable_tracking(&mut self) -> nix::Result<()> {
+        self.wakeups.tracking = Tracking::Disabled;
         self.expect_signal()
     }
 

@@ -69,7 +69,7 @@ pub(super) fn dup2(tracer: &mut Tracer, call: &Call) -> Decision {
 pub(super) fn unshare(tracer: &mut Tracer, call: &Call) -> Decision {
     // Descriptors are remembered by process.
     if call.syscall.int(0).cast_signed() & libc::CLONE_FILES != 0 {
-        tracer.expect_anything()?;
+        tracer.disable_tracking()?;
     }
     Ok(Action::Pass)
 }

@@ -189,7 +189,7 @@ impl Tracer {
             self.leaks.calls.insert(COMPAT_SYSCALLS);
             self.with_storage(|storage| storage.mark_unknown(COMPAT_SYSCALLS.to_owned()));
             self.has_other_groups = true;
-            self.expect_anything()?;
+            self.disable_tracking()?;
             Action::Pass
         } else if let Some(row) = table::find(call.syscall.number) {
             call.name = row.name;
@@ -237,7 +237,7 @@ impl Tracer {
     fn begin_wait(&mut self, call: &Call, syscall: Syscall, mut wait: Wait) -> nix::Result<()> {
         let tid = call.tid;
         match wait.waker {
-            Waker::Needless if self.wakeups.are_known() && self.run_queue.keeps_turn(tid) => {
+            Waker::NonBlocking if self.wakeups.are_known() && self.run_queue.keeps_turn(tid) => {
                 self.count_stop()?;
                 self.go_on_after_wait(tid, false)
             }
@@ -301,7 +301,7 @@ impl Tracer {
     fn descriptor(&mut self, call: &Call) -> Descriptor {
         *call.descriptor.get_or_init(|| {
             let number = call.syscall.int(0);
-            if self.wakeups.is_blind() {
+            if self.wakeups.are_untracked() {
                 Descriptor::of(call.tid, number)
             } else {
                 self.descriptors.get(call.process, call.tid, number)

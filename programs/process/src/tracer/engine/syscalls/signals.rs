@@ -24,6 +24,6 @@ pub(super) fn signalfd(tracer: &mut Tracer, call: &Call) -> Decision {
 
 /// A call after which a thread may be woken without any call that is traced.
 pub(super) fn subscribe(tracer: &mut Tracer, _: &Call) -> Decision {
-    tracer.expect_anything()?;
+    tracer.disable_tracking()?;
     Ok(Action::Pass)
 }

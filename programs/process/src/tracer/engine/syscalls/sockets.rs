@@ -136,7 +136,7 @@ fn input(tracer: &mut Tracer, call: &Call, flags: i32) -> Decision {
         tracer.wakeups.on_io(Channel::Other);
     }
     let waker = if flags & libc::MSG_DONTWAIT != 0 || never_blocks(tracer, call) {
-        Waker::Needless
+        Waker::NonBlocking
     } else if flags & libc::MSG_WAITALL != 0 || tracer.descriptor(call) == Descriptor::Unknown {
         // It may take data, and so wake a sender, without coming to a stop.
         Waker::Unknown
@@ -184,14 +184,12 @@ pub(super) fn notify(tracer: &mut Tracer, call: &Call) -> Decision {
 }
 
 fn output(tracer: &mut Tracer, call: &Call, at_timeout: Errno) -> Decision {
-    if !tracer.run_queue.admit_output() {
+    if matches!(notify(tracer, call)?, Action::Defer) {
         return Ok(Action::Defer);
     }
-    let channel = Channel::of(tracer.descriptor(call));
-    tracer.wakeups.on_output(channel);
     // A blocked sender goes on whenever there is room, without coming to a stop.
     let waker = if never_blocks(tracer, call) {
-        Waker::Needless
+        Waker::NonBlocking
     } else {
         Waker::Unknown
     };

@@ -94,7 +94,7 @@ pub(super) fn timer_create(tracer: &mut Tracer, call: &Call) -> Decision {
     // The ids of CPU-time clocks are 2, 3 and negative.
     if matches!(clock, 2 | 3 | 0x8000_0000..) {
         tracer.leaks.calls.insert("a timer of CPU time");
-        tracer.expect_anything()?;
+        tracer.disable_tracking()?;
         return Ok(Action::Pass);
     }
     Ok(match SigEvent::read(call.memory, event, clock) {

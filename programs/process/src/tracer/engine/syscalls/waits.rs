@@ -1,4 +1,4 @@
-//! Syscalls that wait for descriptors, locks, signals or time. Their timeouts are taken from the kernel.
+//! Syscalls that wait for descriptors, locks, signals or time. Their timeouts expire in virtual time.
 
 use nix::{errno::Errno, libc, unistd::Pid};
 use sibcheck_base::node_clock::{ClockKind, Reading};
@@ -91,7 +91,7 @@ pub(super) fn epoll_wait(tracer: &mut Tracer, call: &Call) -> Decision {
     if let Action::Block(_, wait) = &mut action
         && !has_mask
         && (1..=MAX_EVENTS).contains(&call.syscall.int(2))
-        && !tracer.wakeups.is_blind()
+        && !tracer.wakeups.are_untracked()
         && tracer.descriptor(call) == Descriptor::Other
     {
         wait.epoll = tracer.descriptors.epoll(call.process, call.syscall.int(0));
