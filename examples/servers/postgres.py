@@ -8,9 +8,11 @@ at the node's own server.
 import glob
 import json
 import os
+import shutil
 import struct
 import subprocess
 import sys
+import time
 
 import shim
 
@@ -47,13 +49,23 @@ def run(address, *statements):
 
 
 class Postgres(shim.Shim):
-    def start(self):
-        if self.address == self.first and not os.path.exists("data"):
-            subprocess.run([tool("initdb"), "-U", "postgres", "--no-sync", "data"], stdout=sys.stderr, check=True)
-            with open("data/pg_hba.conf", "w") as rules:
+    def create(self, folder):
+        """Creates a database, or copies that of the primary."""
+        shutil.rmtree(folder, ignore_errors=True)  # what a crash has left
+        if self.address == self.first:
+            subprocess.run([tool("initdb"), "-U", "postgres", "--no-sync", folder], stdout=sys.stderr, check=True)
+            with open(f"{folder}/pg_hba.conf", "w") as rules:
                 rules.write("host all all all trust\nhost replication all all trust\n")
-        while not os.path.exists("data"):  # until the primary is up
-            subprocess.run([tool("pg_basebackup"), "-h", self.first, "-U", "postgres", "-NR", "-c", "fast", "-D", "data"])
+        else:
+            backup = [tool("pg_basebackup"), "-h", self.first, "-U", "postgres", "-NR", "-c", "fast", "-D", folder]
+            while subprocess.run(backup).returncode != 0:  # until the primary is up
+                time.sleep(0.1)
+        subprocess.run(["sync", "-f", folder], check=True)  # much faster than a sync of each file
+
+    def start(self):
+        if not os.path.exists("data"):
+            self.create("data.new")
+            shim.commit("data.new", "data")
         settings = ["listen_addresses=*", "unix_socket_directories=", "dynamic_shared_memory_type=mmap", "deadlock_timeout=20ms"]
         self.spawn(tool("postgres"), "-D", "data", *("--" + setting for setting in settings))
 
