@@ -26,6 +26,7 @@ mod plans;
 mod profile_flags;
 mod programs;
 mod prompt;
+mod reaper;
 mod replay;
 mod results;
 mod ring;
@@ -232,6 +233,7 @@ fn arguments() -> Result<Arguments, Exit> {
 /// Parses the command line of this process, runs the command, and returns how to exit.
 pub fn main() -> Exit {
     become_a_node();
+    reaper::run_as_init();
     signals::end_without_memory();
     let arguments = match arguments() {
         Ok(arguments) => arguments,
