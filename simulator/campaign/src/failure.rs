@@ -106,6 +106,16 @@ impl NodeFailure {
         }
     }
 
+    /// Adds a line to its message.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_note(self, note: &str) -> Self {
+        Self {
+            message: format!("{}\n{note}\n", self.message.trim_end()),
+            ..self
+        }
+    }
+
     /// Blames the machine if the disk of the node's folder is full.
     #[doc(hidden)]
     #[must_use]

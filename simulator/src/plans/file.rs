@@ -9,6 +9,7 @@ use sibcheck_stores::{Store, StoreName};
 use super::{
     FILE_VERSION, NetworkKind, Plan, Setup, Step, TRANSACTIONS_VERSION, Time,
     error::PlanError,
+    machine::{Machine, REVISION},
     setup::WithoutSetup,
     validation::{MOST_KEYS, check},
     version_1, workload_of,
@@ -99,6 +100,16 @@ impl PlanFile {
         };
         plan.set_retries(setup.client_retries);
         plan.validated()?;
+        if let Some(Machine { revision, .. }) = setup.machine
+            && !(1..=REVISION).contains(&revision)
+        {
+            return Err(PlanError::Table {
+                place: "setup.machine.revision".to_owned(),
+                what: format!(
+                    "is {revision}, but this sibcheck knows 1 to {REVISION}: upgrade sibcheck"
+                ),
+            });
+        }
         if setup.network == NetworkKind::Namespaces && !allows_namespaces(&plan) {
             return Err(PlanError::Table {
                 place: "setup.network".to_owned(),

@@ -21,6 +21,7 @@ mod last_writes;
 mod leader_schedule;
 mod leaders;
 mod localhost_ports;
+mod machine;
 mod many_siblings;
 mod mutation;
 mod neighbours;
@@ -52,6 +53,8 @@ pub(crate) use generate::LONG_TIMEOUT;
 pub use generate::generate;
 pub use leader_schedule::schedule_leaders;
 pub use localhost_ports::{InvalidPorts, LocalhostPorts};
+#[doc(hidden)]
+pub use machine::{Date, Machine, Variables};
 pub use mutation::mutate;
 #[doc(hidden)]
 pub use neighbours::neighbours;

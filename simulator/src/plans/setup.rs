@@ -10,7 +10,7 @@ use serde::{
     },
 };
 
-use super::{LocalhostPorts, NetworkKind};
+use super::{LocalhostPorts, Machine, NetworkKind};
 use crate::simulation::FaultName;
 
 /// What a replay needs besides the [`Plan`](super::Plan).
@@ -35,6 +35,10 @@ pub struct Setup {
     /// Whether the seed preempts the threads of a program.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub preempts_threads: bool,
+    /// The machine of a program. A plan without one has the first revision of the rules.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub machine: Option<Machine>,
     /// The Rust test whose nodes the plan is for. The plan's store then only selects the workload.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub test: Option<String>,

@@ -97,6 +97,8 @@ enum Edit {
     ServerExcerpt(servers::Excerpt),
     /// Remove the faults that affected nothing.
     DropIdle,
+    /// Let the calls of a program take no time.
+    InstantWork,
     Operations(OperationEdit),
     Faults(FaultEdit),
     Latency(Nanos),
@@ -110,8 +112,9 @@ enum Edit {
 type Stage = fn(&Shrinker) -> Vec<Edit>;
 
 /// The stages for real servers. Other edits squeeze time, or need hundreds of tries.
-const SERVER_STAGES: [Stage; 3] = [
+const SERVER_STAGES: [Stage; 4] = [
     |shrinker| all(servers::excerpts(shrinker.best.time), Edit::ServerExcerpt),
+    |_| vec![Edit::InstantWork],
     |shrinker| all(faults::cuts(&shrinker.script), Edit::Faults),
     |shrinker| {
         if shrinker.best.operations() > FEW && shrinker.best.time == Time::Real {
@@ -139,7 +142,10 @@ const STAGES: [Stage; 13] = [
     },
     |shrinker| {
         let cuts = all(faults::cuts(&shrinker.script), Edit::Faults);
-        std::iter::once(Edit::DropIdle).chain(cuts).collect()
+        [Edit::DropIdle, Edit::InstantWork]
+            .into_iter()
+            .chain(cuts)
+            .collect()
     },
     |shrinker| {
         if shrinker.script.has_constant_latency() {
@@ -220,6 +226,7 @@ impl Edit {
                     !shrinker.sighting.idle.contains(&(position - 1))
                 });
             }
+            Self::InstantWork => edited.plan.network.seed = edited.plan.seed_for_instant_work()?,
             Self::Operations(edit) => edit.apply(&mut edited)?,
             Self::Faults(edit) => edit.apply(&mut edited)?,
             Self::Latency(ns) => edited.set_latency(ns),
@@ -472,6 +479,30 @@ mod tests {
         assert!(shrunk.plan.faults.is_empty());
         assert!(shrunk.plan.clients.len() <= 2);
         assert_eq!((shrunk.plan.nodes, shrunk.plan.keys.len()), (1, 1));
+    }
+
+    #[test]
+    fn work_takes_no_time_unless_the_failure_needs_that() {
+        let shape = Shape {
+            time: Time::Virtual,
+            ..Shape::of_program(crate::workloads::Dialect::LinKv, 1)
+        };
+        let mut plan = generate(&shape, &mut SeededChoices::new(5), String::new());
+        plan.network.seed = 0xe4 << 56;
+        let slowness = |plan: &Plan| crate::plans::Machine::default().slowness(plan);
+        for network in [NetworkKind::Simulated, NetworkKind::Namespaces] {
+            for needed in [[0; 3], [3, 2, 1]] {
+                let fails = |plan: &Plan| (slowness(plan) >= needed).then(ShrinkHints::default);
+                let shrunk = shrink_on(
+                    network,
+                    plan.clone(),
+                    &ShrinkHints::default(),
+                    fails,
+                    |_| true,
+                );
+                assert_eq!(slowness(&shrunk.plan), needed);
+            }
+        }
     }
 
     #[test]

@@ -1,0 +1,178 @@
+//! The machine on which the nodes of a program run: the revision of its rules, its date, and their environment.
+
+use std::{
+    collections::BTreeMap,
+    fmt,
+    str::FromStr,
+    time::{Duration, UNIX_EPOCH},
+};
+
+use serde::{Deserialize, Serialize};
+use sibcheck_base::{
+    names::as_text,
+    node_clock::{NodeClock, SECOND},
+};
+
+use super::{Plan, Time};
+
+/// The revision of plans that name none, and that of new plans.
+const FIRST_REVISION: u32 = 1;
+pub(super) const REVISION: u32 = 2;
+
+/// The last second of the year 2199. Clocks count nanoseconds in 63 bits.
+const MAX_DATE: u64 = 7_258_118_399;
+
+/// The highest bits of a plan's seed choose its speeds. Shrinking mostly changes low bits, and so keeps them.
+const SPEED_BITS: u32 = 6;
+
+/// What a program's nodes see of their machine, apart from the plan. The default is that of a new plan.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Machine {
+    /// The revision of the rules of virtual time.
+    pub(super) revision: u32,
+    /// Whether calls take no time, whatever the seed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub instant_work: bool,
+    /// The date at which a run in virtual time begins.
+    #[serde(default, with = "as_text")]
+    pub date: Date,
+    /// The variables of the nodes, if they do not inherit all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub env: Option<Variables>,
+}
+
+impl Default for Machine {
+    fn default() -> Self {
+        Self {
+            revision: REVISION,
+            instant_work: false,
+            date: Date::default(),
+            env: None,
+        }
+    }
+}
+
+impl Machine {
+    /// The machine of a saved plan that names none.
+    pub fn legacy() -> Self {
+        Self {
+            revision: FIRST_REVISION,
+            ..Self::default()
+        }
+    }
+
+    /// Whether it has the rules of such a plan.
+    pub const fn is_legacy(&self) -> bool {
+        self.revision == FIRST_REVISION
+    }
+
+    /// The clock of a node at the start of a run.
+    pub fn clock(&self, node: u32) -> NodeClock {
+        let mut clock = NodeClock::of_node(node);
+        clock.jump(
+            (self.date.0.cast_signed() - Date::default().0.cast_signed()) * SECOND.cast_signed(),
+        );
+        clock
+    }
+
+    /// How slow the syncs, the file writes and the local sends of a plan's run are, each from 0 to 3.
+    pub fn slowness(&self, plan: &Plan) -> [usize; 3] {
+        if self.is_legacy() || self.instant_work {
+            return [0; 3];
+        }
+        let bits = plan.network.seed >> (u64::BITS - SPEED_BITS);
+        [4, 2, 0].map(|shift| (bits >> shift & 3) as usize)
+    }
+}
+
+impl Plan {
+    /// A seed with which the work of its nodes takes no time, if it can take any.
+    pub(super) fn seed_for_instant_work(&self) -> Option<u64> {
+        (self.program.is_some() && self.time == Time::Virtual)
+            .then_some(self.network.seed & u64::MAX >> SPEED_BITS)
+    }
+}
+
+/// A second between the years 1970 and 2199.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Date(u64);
+
+impl Default for Date {
+    fn default() -> Self {
+        Self(NodeClock::default().wall(0) / SECOND)
+    }
+}
+
+impl FromStr for Date {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let time = humantime::parse_rfc3339_weak(text)
+            .or_else(|_| humantime::parse_rfc3339(&format!("{text}T00:00:00Z")));
+        let seconds = time
+            .ok()
+            .and_then(|time| time.duration_since(UNIX_EPOCH).ok())
+            .map(|time| time.as_secs());
+        seconds.filter(|seconds| *seconds <= MAX_DATE).map(Self).ok_or("expected a date in UTC from 1970 to 2199, as in 2030-01-31 or 2030-01-31T12:00:00Z")
+    }
+}
+
+impl fmt::Display for Date {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(self.0)).fmt(f)
+    }
+}
+
+/// Environment variables, each written as `NAME=VALUE`, or as `NAME` if its value is inherited.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "Vec<String>", into = "Vec<String>")]
+pub struct Variables(BTreeMap<String, Option<String>>);
+
+impl Variables {
+    /// The values by name.
+    pub const fn as_map(&self) -> &BTreeMap<String, Option<String>> {
+        &self.0
+    }
+}
+
+impl TryFrom<Vec<String>> for Variables {
+    type Error = &'static str;
+
+    fn try_from(items: Vec<String>) -> Result<Self, Self::Error> {
+        let mut variables = BTreeMap::new();
+        for item in &items {
+            let (name, value) = item
+                .split_once('=')
+                .map_or((item.as_str(), None), |(name, value)| (name, Some(value)));
+            let is_name = name.starts_with(|first: char| !first.is_ascii_digit())
+                && name
+                    .bytes()
+                    .all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+            if !is_name || item.contains(|letter: char| letter == ',' || letter.is_control()) {
+                return Err(
+                    "expected NAME or NAME=VALUE, as in JAVA_HOME,LANG=C; for a value with a comma or a line break, export the variable and give only its name",
+                );
+            }
+            variables.insert(name.to_owned(), value.map(str::to_owned));
+        }
+        Ok(Self(variables))
+    }
+}
+
+impl From<Variables> for Vec<String> {
+    fn from(variables: Variables) -> Self {
+        let item = |(name, value)| match value {
+            Some(value) => format!("{name}={value}"),
+            None => name,
+        };
+        variables.0.into_iter().map(item).collect()
+    }
+}
+
+impl fmt::Display for Variables {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&Vec::from(self.clone()).join(","))
+    }
+}
