@@ -22,11 +22,15 @@ use sibcheck::{
     nodes::process::{ExternalError, Idle, Launch, Leaks, Line, Process, Tracing},
     simulation::NodeClock,
 };
+use sibcheck_process::SpawnOptions;
 
 const MILLIS: u64 = 1_000_000;
 
 /// A wait ends this long after its deadline.
 const SLACK: Duration = Duration::from_micros(1);
+
+/// A read of the wall clock takes this long.
+const TICK: Duration = Duration::from_micros(1);
 
 /// A traced program, and the folder of its test.
 struct Traced {
@@ -62,7 +66,7 @@ impl Traced {
                 storage: true,
             }),
         };
-        let mut process = Process::spawn(&launch).expect("start");
+        let mut process = Process::spawn_with(&launch, &SpawnOptions::default()).expect("start");
         process.set_patience(Duration::from_secs(20));
         Self {
             process,
@@ -240,7 +244,16 @@ fn every_call_waits_exactly_as_long_as_it_should() {
             "by_futex_with_a_time_that_is_past" => 1,
             _ => u32::from(millis > 0),
         };
-        let ns = (Duration::from_nanos(millis * MILLIS) + SLACK * waits).as_nanos();
+        let wall_reads = match name {
+            "clocks_that_agree" => 2,
+            "by_futex_lock_pi"
+            | "by_pthread_cond_timedwait"
+            | "by_sem_timedwait"
+            | "condition_ended_by_signal" => 1,
+            _ => u32::from(name.ends_with("to_a_time_of_day")),
+        };
+        let ns =
+            (Duration::from_nanos(millis * MILLIS) + SLACK * waits + TICK * wall_reads).as_nanos();
         format!("{name} {ns} {result}")
     });
     assert_eq!(left.lines, expected);
@@ -519,7 +532,7 @@ fn a_jump_of_the_clock_moves_who_waits_for_a_time_of_day() {
     traced.process.set_clock(clock);
     assert_eq!(traced.process.due(), Some(Duration::from_secs(6) + SLACK));
     let left = traced.leave();
-    assert_eq!(left.lasted, Duration::from_secs(6) + SLACK);
+    assert_eq!(left.lasted, Duration::from_secs(6) + SLACK + TICK);
     let times = left.lines.iter().flat_map(|line| line.split(' '));
     let times: Vec<f64> = times.map(|time| time.parse().unwrap()).collect();
     let [wall, steady, later_wall, later_steady] = times[..] else {
@@ -539,7 +552,7 @@ fn a_clock_that_is_fast_is_there_early() {
     };
     traced.settle();
     traced.let_drift(1_000_000);
-    assert_eq!(traced.leave().lasted, Duration::from_secs(5) + SLACK);
+    assert_eq!(traced.leave().lasted, Duration::from_secs(5) + SLACK + TICK);
 }
 
 /// What a program does between two reads of its input, whether that counts as using its clock, and whether it

@@ -1,15 +1,68 @@
 //! Prepares the files and the command of a program before it starts.
 
 use std::{
-    fs,
+    collections::BTreeMap,
+    env, fs,
     os::unix::process::CommandExt,
     path::{self, Path, PathBuf},
     process::{Command, Stdio},
 };
 
 use super::{
-    DATA_DIR_VARIABLE, ExternalError, GUARD_COMMAND, Launch, files::open_for_append, tracer,
+    DATA_DIR_VARIABLE, ExternalError, GUARD_COMMAND, Launch, Role, Tap, WorkTimes,
+    files::open_for_append, tracer,
 };
+
+/// The variables that a program inherits even if its environment is restricted.
+const ALWAYS_INHERITED: [&str; 3] = ["HOME", "PATH", "TMPDIR"];
+
+/// The environment variable with the number of CPUs that a Go program uses.
+const GOMAXPROCS: &str = "GOMAXPROCS";
+
+/// How a program is started, besides what its [`Launch`] says.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct SpawnOptions {
+    /// What it is to the tracer.
+    pub role: Role,
+    /// Whether it is traced by the first revision of the rules, for a plan that was saved with them.
+    pub has_legacy_rules: bool,
+    /// How long its calls take.
+    pub work_times: WorkTimes,
+    /// Its variables, if it does not inherit all. Those without a value are inherited.
+    pub variables: Option<BTreeMap<String, Option<String>>>,
+    /// The far end of its link, if its packets are relayed.
+    pub tap: Option<Tap>,
+}
+
+impl SpawnOptions {
+    fn restrict_environment(&self, command: &mut Command) {
+        let Some(variables) = &self.variables else {
+            return;
+        };
+        command.env_clear();
+        let listed = variables
+            .iter()
+            .map(|(name, value)| (name.as_str(), value.as_ref()));
+        for (name, value) in ALWAYS_INHERITED
+            .map(|name| (name, None))
+            .into_iter()
+            .chain(listed)
+        {
+            if let Some(value) = value.map(Into::into).or_else(|| env::var_os(name)) {
+                command.env(name, value);
+            }
+        }
+    }
+
+    /// Whether the program gets a variable from the user.
+    fn has_variable(&self, name: &str) -> bool {
+        match self.variables.as_ref().map(|variables| variables.get(name)) {
+            None | Some(Some(None)) => env::var_os(name).is_some(),
+            Some(given) => given.is_some(),
+        }
+    }
+}
 
 impl Launch {
     /// Creates the program's folder and opens its stderr file. Returns the folder's absolute path and the file.
@@ -29,7 +82,7 @@ impl Launch {
     }
 
     /// Builds the command that starts a program under its tracer or guard, in its own process group.
-    pub(super) fn command(&self, program: &Path, folder: &Path) -> Command {
+    pub(super) fn command(&self, program: &Path, folder: &Path, options: &SpawnOptions) -> Command {
         let mut command = match &self.guard {
             // A traced program dies with its tracer anyway.
             _ if self.tracing.is_some() => tracer::command(program),
@@ -43,6 +96,11 @@ impl Launch {
                 command
             }
         };
+        options.restrict_environment(&mut command);
+        // On one CPU, Go programs repeat; its scheduler does not starve a task for that.
+        if self.tracing.is_some() && !options.has_variable(GOMAXPROCS) {
+            command.env(GOMAXPROCS, "1");
+        }
         command
             .current_dir(folder)
             .env(DATA_DIR_VARIABLE, folder)

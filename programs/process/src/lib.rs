@@ -26,6 +26,8 @@ mod lines;
 mod namespaces;
 mod running;
 mod shims;
+#[doc(hidden)]
+pub mod sparse;
 mod threads;
 mod tracer;
 mod wakeups;
@@ -45,7 +47,11 @@ pub use running::{Ended, Process, await_any, await_startup};
 pub use tracer::addresses_stay_random;
 pub use tracer::{Leaks, Tracing};
 #[doc(hidden)]
-pub use {namespaces::Tap, tracer::Role};
+pub use {
+    launch::SpawnOptions,
+    namespaces::Tap,
+    tracer::{Role, WorkTimes},
+};
 
 use std::{
     ffi::OsString,

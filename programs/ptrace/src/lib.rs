@@ -2,7 +2,7 @@
 //!
 //! The safe wrappers of ptrace support only signals with names, so they cannot pass on the real-time
 //! signals that thread libraries use. They also lack `PTRACE_LISTEN` and signals that carry a timer's
-//! data. This crate adds that, time slices, an alarm, shared memory and an allocator, and holds
+//! data. This crate adds that, time slices, socket statistics, an alarm, shared memory and an allocator, and holds
 //! all the `unsafe` code of this repository.
 #![cfg(target_os = "linux")]
 //!
@@ -12,7 +12,11 @@ mod alarm;
 mod allocator;
 mod shared;
 
-use std::{io, time::Duration};
+use std::{
+    io,
+    os::fd::{AsRawFd, BorrowedFd},
+    time::Duration,
+};
 
 pub use alarm::Alarm;
 pub use allocator::ExitingAllocator;
@@ -73,6 +77,28 @@ pub fn set_time_slice(thread: i32, nice: i32, slice: Duration) -> io::Result<()>
     let result =
         unsafe { libc::syscall(libc::SYS_sched_setattr, thread, &raw const attributes, 0) };
     check(result)
+}
+
+/// Returns how many packets a packet socket has dropped since the last call.
+///
+/// # Errors
+///
+/// When the descriptor is no packet socket.
+pub fn take_dropped_packets(socket: BorrowedFd<'_>) -> io::Result<u32> {
+    // `struct tpacket_stats`: the packets that have arrived, and those that were dropped.
+    let mut counts = [0_u32; 2];
+    let mut length: libc::socklen_t = 8;
+    // SAFETY: the kernel writes at most `length` bytes, which `counts` has, and any bits are valid there (packet(7)).
+    let result = unsafe {
+        libc::getsockopt(
+            socket.as_raw_fd(),
+            libc::SOL_PACKET,
+            libc::PACKET_STATISTICS,
+            counts.as_mut_ptr().cast(),
+            &raw mut length,
+        )
+    };
+    check(result.into()).map(|()| counts[1])
 }
 
 /// Turns the result of a syscall into its error, if it has one.

@@ -1,12 +1,14 @@
 //! Disk faults: a node's folder is lost, or restored from an old backup.
 
 use std::{
-    fs, io,
+    fs::{self, File},
+    io,
     os::unix::fs::symlink,
     path::{Path, PathBuf},
 };
 
 use sibcheck_base::files::remove_folder;
+use sibcheck_process::sparse;
 use sibcheck_simulator::workloads::Workload;
 
 use super::{External, FailureKind};
@@ -96,15 +98,17 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
     } else if kind.is_symlink() {
         symlink(fs::read_link(from)?, to)?;
     } else if kind.is_file() {
-        fs::copy(from, to)?;
+        let (mut from, mut to) = (File::open(from)?, File::create(to)?);
+        sparse::copy(&mut from, &mut to)?;
+        to.set_permissions(from.metadata()?.permissions())?;
     }
     Ok(())
 }
 
-/// The content of a regular file; `None` for anything else, such as a pipe, where reading might block forever.
-fn content(path: &Path) -> Option<Vec<u8>> {
+/// Opens a regular file; `None` for anything else, such as a pipe, where reading might block forever.
+fn open_regular(path: &Path) -> Option<File> {
     let is_file = fs::metadata(path).is_ok_and(|data| data.is_file());
-    is_file.then(|| fs::read(path).ok())?
+    is_file.then(|| File::open(path).ok())?
 }
 
 /// Counts the files of two folders that differ, or exist in only one of them.
@@ -119,8 +123,34 @@ fn count_changed(one: &Path, other: &Path) -> io::Result<u64> {
         if one.is_dir() || other.is_dir() {
             count += count_changed(&one, &other)?;
         } else {
-            count += u64::from(content(&one) != content(&other));
+            count += u64::from(match (open_regular(&one), open_regular(&other)) {
+                (Some(one), Some(other)) => !sparse::have_same_content(&one, &other)?,
+                (one, other) => one.is_some() != other.is_some(),
+            });
         }
     }
     Ok(count)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::{FileExt, MetadataExt};
+
+    use sibcheck_base::files::Temporary;
+
+    use super::*;
+
+    #[test]
+    fn a_backup_keeps_holes() {
+        let temporary = Temporary::of_process("backup");
+        let [folder, backup] = ["node", "backup"].map(|name| temporary.path().join(name));
+        fs::create_dir_all(&folder).unwrap();
+        let file = File::create(folder.join("arena")).unwrap();
+        file.write_all_at(b"a", 1 << 30).unwrap();
+        copy_all(&folder, &backup).unwrap();
+        assert!(fs::metadata(backup.join("arena")).unwrap().blocks() < 1 << 12);
+        assert_eq!(count_changed(&folder, &backup).unwrap(), 0);
+        file.write_all_at(b"b", 1 << 29).unwrap();
+        assert_eq!(count_changed(&folder, &backup).unwrap(), 1);
+    }
 }

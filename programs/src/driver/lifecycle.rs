@@ -261,15 +261,14 @@ impl<W: Workload> External<'_, W> {
         if let Some(namespaces) = self.transport.namespaces() {
             launch = namespaces.wrap(node as usize, launch)?;
         }
-        let role = match self.transport.relayed_mut() {
-            Some(sockets) => {
-                sockets.relay.set_down(node, false);
-                Role::Server
-            }
+        let mut options = self.spawn_options.clone();
+        options.tap = self.reconnect(node);
+        options.role = match options.tap {
+            Some(_) => Role::Server,
             None if self.preempts_threads => Role::PreemptibleNode,
             None => Role::Node,
         };
-        let mut process = Process::spawn_with(&launch, role)?;
+        let mut process = Process::spawn_with(&launch, &options)?;
         process.open_log(&launch.folder)?;
         self.members[node as usize].process = Some(process);
         self.push_time(node);
@@ -411,7 +410,7 @@ impl<W: Workload> External<'_, W> {
             Some(()) => process.stop(GRACE, &mut Vec::new()),
             None => process.kill(),
         };
-        self.disconnect(node);
+        self.disconnect(node, death);
         let rolled_back = match death {
             // Everything written to files survives.
             Death::Kill => Ok(None),

@@ -14,6 +14,7 @@ mod expectations;
 mod failures;
 mod framing;
 mod lifecycle;
+mod machine;
 mod member;
 mod message_class;
 mod names;
@@ -45,7 +46,7 @@ pub use sibcheck_campaign::{FailureKind, NodeFailure};
 #[doc(hidden)]
 pub use timers::why_no_virtual_time;
 pub use timers::{IsolatedBehaviour, PERIODS, probe_isolated};
-pub(crate) use timers::{MAX_IDLE_PERIOD, has_real_timers};
+pub(crate) use timers::{MAX_IDLE_PERIOD, has_real_timers, observe_isolated};
 use wire::Packet;
 pub use wire::Wire;
 
@@ -60,7 +61,7 @@ use serde_json::json;
 use sibcheck_base::{random::stable_hash, time::nanos};
 use sibcheck_campaign::{PREEMPTED_RUNS, SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS};
 use sibcheck_clocks::Actor;
-use sibcheck_process::{ExternalError, Leaks, Process, now};
+use sibcheck_process::{ExternalError, Leaks, Process, SpawnOptions, now};
 use sibcheck_simulator::{
     nodes::{Grace, Nodes, Output},
     plans::{Plan, Time},
@@ -136,6 +137,7 @@ pub struct External<'p, W: Workload> {
     began: Instant,
     timed_out: bool,
     time: TimeMode,
+    spawn_options: SpawnOptions,
     /// The nodes that crashed at a file operation since the last [`Nodes::take_fallen`], each with the number of its
     /// files that were rolled back.
     crashed: Vec<(u32, Option<u64>)>,
@@ -212,6 +214,7 @@ impl<'p, W: Workload> External<'p, W> {
             began: now(),
             timed_out: false,
             time: TimeMode::of(plan),
+            spawn_options: SpawnOptions::default(),
             crashed: Vec::new(),
             batched: plan.network.together_ns > Nanos::ZERO && plan.time != Time::Real,
             preempts_threads: false,

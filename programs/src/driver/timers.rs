@@ -11,16 +11,22 @@ use std::{fs, sync::OnceLock, time::Duration};
 use serde_json::{Map, Value as Json, json};
 use sibcheck_base::files::Temporary;
 use sibcheck_base::time::nanos;
-use sibcheck_process::{ExternalError, Idle, Launch, Line, Process, Tracing, now};
+use sibcheck_process::{ExternalError, Idle, Launch, Line, Process, now};
 use sibcheck_simulator::{
-    simulation::{Nanos, NodeClock},
+    plans::Machine,
+    simulation::Nanos,
     with_words,
     workloads::{Codec, Dialect, Request, Schema as _, Topology, Workload},
 };
 
 use crate::services::Services;
 
-use super::{INITIATOR, Program, envelope::MessageIds, parse};
+use super::{
+    INITIATOR, Program,
+    envelope::MessageIds,
+    machine::{probe_tracing, spawn_options},
+    parse,
+};
 
 /// The name of the writing client.
 const CLIENT: &str = "c1";
@@ -67,18 +73,27 @@ pub struct IsolatedBehaviour {
 ///
 /// When the program cannot run on a simulated clock, with the reason as a sentence.
 pub fn probe_isolated(program: &Program, nodes: u32) -> Result<IsolatedBehaviour, String> {
+    let found = observe_isolated(program, &Machine::default(), nodes)?;
+    Ok(IsolatedBehaviour {
+        period: found.period(),
+        answers: found.acknowledged,
+    })
+}
+
+/// Does the same on a machine, and returns all observations.
+pub(crate) fn observe_isolated(
+    program: &Program,
+    machine: &Machine,
+    nodes: u32,
+) -> Result<Observation, String> {
     let folder = program.folder.join("timers");
     let found = with_words!(program.dialect.words(), W, schema => {
-        observe::<W>(program, schema, nodes, &folder, true)
+        observe::<W>(program, machine, schema, nodes, &folder, true)
     });
     // The folder is useful only after a failure, and nothing here counts as one.
     let _ = fs::remove_dir_all(&folder);
     match found {
-        Ok(Some(observation)) => Ok(IsolatedBehaviour {
-            period: median_gap(&observation.timestamps),
-            answers: observation.acknowledged,
-        }),
-        Ok(None) => Err(NEVER_IDLE.to_owned()),
+        Ok(observation) => observation.ok_or_else(|| NEVER_IDLE.to_owned()),
         Err(ExternalError::System {
             action: Process::TRACE,
             source,
@@ -86,10 +101,7 @@ pub fn probe_isolated(program: &Program, nodes: u32) -> Result<IsolatedBehaviour
             ..
         }) => Err(format!("{source}; {remedy}")),
         // The real run will report this error.
-        Err(_) => Ok(IsolatedBehaviour {
-            period: None,
-            answers: true,
-        }),
+        Err(_) => Ok(Observation::NONE),
     }
 }
 
@@ -103,7 +115,7 @@ pub fn why_no_virtual_time() -> Option<&'static str> {
             Dialect::Vc,
             folder.path().to_owned(),
         );
-        match start(&shell, "n1", folder.path(), true) {
+        match start(&shell, &Machine::default(), "n1", folder.path(), true) {
             Err(ExternalError::System {
                 action: Process::TRACE,
                 source,
@@ -116,19 +128,34 @@ pub fn why_no_virtual_time() -> Option<&'static str> {
 }
 
 /// Whether an isolated node on the machine's clock writes something by itself, or may do so because it is never idle.
-pub(crate) fn has_real_timers(program: &Program, nodes: u32) -> bool {
+pub(crate) fn has_real_timers(program: &Program, machine: &Machine, nodes: u32) -> bool {
     let folder = program.folder.join("timers");
-    let found = with_words!(program.dialect.words(), W, schema => observe::<W>(program, schema, nodes, &folder, false));
+    let found = with_words!(program.dialect.words(), W, schema => observe::<W>(program, machine, schema, nodes, &folder, false));
     let _ = fs::remove_dir_all(&folder);
     found.is_ok_and(|found| found.is_none_or(|observation| observation.timestamps.len() > 1))
 }
 
 /// The observations of an isolated node.
-struct Observation {
+pub(crate) struct Observation {
     /// The start of the observation, then the times at which a timer made the node write something.
     timestamps: Vec<Duration>,
     /// Whether it acknowledged every write.
-    acknowledged: bool,
+    pub(crate) acknowledged: bool,
+    /// Whether it read the wall clock while it handled a write.
+    pub(crate) reads_wall_clock: bool,
+}
+
+impl Observation {
+    const NONE: Self = Self {
+        timestamps: Vec::new(),
+        acknowledged: true,
+        reads_wall_clock: false,
+    };
+
+    /// See [`IsolatedBehaviour::period`].
+    pub(crate) fn period(&self) -> Option<Nanos> {
+        median_gap(&self.timestamps)
+    }
 }
 
 /// A stub for the rest of the cluster.
@@ -140,21 +167,16 @@ struct Environment {
 /// Starts a node.
 fn start(
     program: &Program,
+    machine: &Machine,
     node: &str,
     folder: &std::path::Path,
     is_virtual: bool,
 ) -> Result<Process, ExternalError> {
     let launch = Launch {
-        tracing: is_virtual.then(|| Tracing {
-            seed: 0,
-            stream: 0,
-            clock: NodeClock::default(),
-            file_operations: false,
-            storage: false,
-        }),
+        tracing: is_virtual.then(|| probe_tracing(machine, 0)),
         ..program.launch(node, folder.join("data"), folder.join("stderr"))
     };
-    let mut process = Process::spawn(&launch)?;
+    let mut process = Process::spawn_with(&launch, &spawn_options(machine))?;
     process.set_patience(program.start_patience);
     Ok(process)
 }
@@ -200,6 +222,7 @@ fn exchange(
 /// Sends writes to a node, then observes its timers; `None` when the node did not become idle.
 fn observe<W: Workload>(
     program: &Program,
+    machine: &Machine,
     schema: &W::Words,
     nodes: u32,
     folder: &std::path::Path,
@@ -207,12 +230,9 @@ fn observe<W: Workload>(
 ) -> Result<Option<Observation>, ExternalError> {
     let names: Vec<_> = (0..nodes).map(|node| program.names.of(node)).collect();
     let Some(node) = names.first() else {
-        return Ok(Some(Observation {
-            timestamps: Vec::new(),
-            acknowledged: true,
-        }));
+        return Ok(Some(Observation::NONE));
     };
-    let mut process = start(program, node.as_str(), folder, is_virtual)?;
+    let mut process = start(program, machine, node.as_str(), folder, is_virtual)?;
     let values = [W::plain_value(0, true)];
     let mut codec = W::Speaker::new(schema, &names, 1, Some(&values));
     let mut pending = Vec::new();
@@ -254,7 +274,7 @@ fn observe<W: Workload>(
         }
         pending.is_empty()
     };
-    let mut acknowledged = false;
+    let (mut acknowledged, mut reads_wall_clock) = (false, false);
     for (client, body) in requests {
         let Some(lines) = exchange(
             &mut process,
@@ -266,6 +286,7 @@ fn observe<W: Workload>(
             return Ok(None);
         };
         acknowledged |= handle_responses(&lines);
+        reads_wall_clock |= process.clock_was_used() && client == CLIENT;
     }
     let timestamps = observe_timers(&mut process, &mut environment, node.as_str(), |lines| {
         acknowledged |= handle_responses(lines);
@@ -273,6 +294,7 @@ fn observe<W: Workload>(
     Ok(timestamps.map(|timestamps| Observation {
         timestamps,
         acknowledged,
+        reads_wall_clock,
     }))
 }
 

@@ -37,7 +37,7 @@ pub(super) struct VirtualTime {
     /// The number of starts of each node.
     incarnations: Vec<u64>,
     /// The clock of each node's machine.
-    clocks: Vec<NodeClock>,
+    pub(super) clocks: Vec<NodeClock>,
     leaks: Leaks,
     rounds: u32,
     unchanged_rounds: u32,

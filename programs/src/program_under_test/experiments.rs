@@ -69,7 +69,7 @@ impl Experiment {
     pub fn run(self, subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {
         let stop = |node| FaultKind::Stop { node };
         let probe = |probe: fn(&mut Prober) -> bool| {
-            let mut prober = Prober::new(&subject.program, shape.nodes);
+            let mut prober = Prober::on(&subject.program, &subject.machine, shape.nodes);
             let answer = probe(&mut prober);
             prober
                 .take_inconclusive()
@@ -144,7 +144,12 @@ const fn power_loss(node: u32) -> FaultKind {
 /// Runs a plan within a time limit, since nodes may start ever more threads.
 fn observe(subject: &ProgramUnderTest, plan: &Plan) -> Result<Observed, Inconclusive> {
     let program = &subject.program;
-    let attempt = || subject.attempt(plan, Purpose::Shrink, 0, &subject.known());
+    // A bug that needs a slow disk must not pass for a promise that the program does not make.
+    let known = super::Shown {
+        instant_work: true,
+        ..subject.known()
+    };
+    let attempt = || subject.attempt(plan, Purpose::Shrink, 0, &known);
     match program
         .interrupt
         .within(program.start_patience + TIME_LIMIT, attempt)

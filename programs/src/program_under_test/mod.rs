@@ -1,6 +1,7 @@
 //! An external program under test: single runs, each with new processes in their own folders; campaigns over fault
 //! levels; and the reproduction and shrinking of findings.
 
+mod command;
 mod directed;
 mod experiments;
 mod logging;
@@ -16,7 +17,7 @@ pub use sibcheck_campaign::{
     Effort, FaultLevel, FirstFailure, Observed, Purpose, Repeats, Reproduction, WantedFaults,
     fault_levels, had_no_effect, reproduce_and_shrink, single_level,
 };
-pub use time::{NeedsVirtualTime, may_follow_leader, settle_time};
+pub use time::{NeedsVirtualTime, may_follow_leader, settle_time, settle_time_on};
 
 use std::{
     any::Any,
@@ -41,7 +42,9 @@ use sibcheck_campaign::{
 use sibcheck_checkers_core::{Claim, Outcome, calls};
 use sibcheck_process::{self as process, CpuPin, Leaks};
 use sibcheck_simulator::{
-    plans::{LocalhostPorts, NetworkKind, Plan, PlanFile, Schedule, SeededChoices, Shape, Time},
+    plans::{
+        LocalhostPorts, Machine, NetworkKind, Plan, PlanFile, Schedule, SeededChoices, Shape, Time,
+    },
     runner::{self, Behaviours},
     simulation::Nanos,
     with_words,
@@ -76,6 +79,9 @@ pub struct ProgramUnderTest {
     /// The ports on localhost, in namespaces.
     #[doc(hidden)]
     pub localhost_ports: LocalhostPorts,
+    /// The machine of its nodes.
+    #[doc(hidden)]
+    pub machine: Machine,
     logging: Option<Logging>,
 }
 
@@ -100,6 +106,8 @@ pub struct Shown {
     real_time_because: Option<String>,
     /// The behaviours of the latest run, if they were asked for.
     behaviours: Option<Behaviours>,
+    /// Whether calls take no time in the next run, which is a probe.
+    instant_work: bool,
 }
 
 impl Shown {
@@ -108,6 +116,7 @@ impl Shown {
         Self {
             tolerated: self.tolerated.without_counts(),
             real_time_because: self.real_time_because.clone(),
+            instant_work: self.instant_work,
             ..Self::default()
         }
     }
@@ -156,6 +165,7 @@ impl ProgramUnderTest {
             }),
             schedule: Schedule::default(),
             localhost_ports: LocalhostPorts::default(),
+            machine: Machine::default(),
             logging: None,
         }
     }
@@ -176,41 +186,21 @@ impl ProgramUnderTest {
         (subject.schedule.network, subject.is_replay) = (file.setup.network, true);
         subject.localhost_ports = file.setup.localhost_ports.clone();
         subject.preempts_threads = file.setup.preempts_threads;
+        subject.machine = file.setup.machine.clone().unwrap_or_else(Machine::legacy);
         Ok(subject)
     }
 
     /// Sets how the plans of its campaigns are generated, and what is printed of their runs.
     pub fn configure(&mut self, schedule: Schedule, logging: Option<Logging>) {
         (self.schedule, self.logging) = (schedule, logging);
+        // A steady schedule measures latencies.
+        self.machine.instant_work = schedule.steady_for.is_some();
     }
 
     /// Leaves out the idle periods, for a program that has them in another dialect.
     #[doc(hidden)]
     pub fn skip_idle_periods(&mut self) {
         self.has_idle_periods = false;
-    }
-
-    /// Its command line.
-    pub fn command_line(&self) -> &str {
-        &self.command_line
-    }
-
-    /// The beginning of a command that checks the program, without seed and bounds.
-    pub fn command(&self) -> String {
-        let (bin, dialect) = (shell_words::quote(&self.command_line), &self.dialect_name);
-        format!("sibcheck check --bin {bin} --dialect {dialect}")
-    }
-
-    /// The flags for node names, strictness and the schedule, each after a space.
-    pub fn flags(&self) -> String {
-        let strict = if self.program.strict { " --strict" } else { "" };
-        let ports = &self.localhost_ports;
-        let ports = if ports.is_empty() {
-            String::new()
-        } else {
-            format!(" --localhost-ports {ports}")
-        };
-        self.program.names.flag() + strict + &ports + &self.schedule.flags()
     }
 
     /// Reads the statistics of all runs so far.
@@ -387,6 +377,7 @@ impl ProgramUnderTest {
                 .map_err(|error| RunError::Machine(error.to_string()))?;
         }
         nodes.quiet_period = quiet_period;
+        nodes.use_machine(&self.machine, plan, stats.instant_work);
         self.set_up(&mut nodes, plan, purpose);
         let pin = (plan.time == Time::Virtual).then(|| CpuPin::new(None));
         let (mut recorded, trace) = runner::drive_recorded(plan, &mut nodes);
@@ -417,9 +408,7 @@ impl ProgramUnderTest {
         if let Some(found) = nodes.leaks() {
             stats.leaks.add(found);
         }
-        let failure = nodes
-            .failure()
-            .map(|failure| failure.clone().unless_disk_is_full(&folder));
+        let failure = nodes.failure_on(&self.machine);
         recorded.run.machine_was_busy = failure
             .as_ref()
             .is_some_and(|failure| failure.kind() == FailureKind::BusyMachine);
@@ -512,6 +501,7 @@ impl Subject for ProgramUnderTest {
         file.setup.network = self.schedule.network;
         file.setup.localhost_ports = self.localhost_ports.clone();
         file.setup.preempts_threads = self.preempts_threads && file.plan.allows_preemption();
+        file.setup.machine = Some(self.machine.clone());
         file.setup.node_names = Some(self.program.names.to_string());
         file
     }

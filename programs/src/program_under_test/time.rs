@@ -4,15 +4,13 @@ use std::time::Duration;
 
 use sibcheck_checkers_core::Claim;
 use sibcheck_simulator::{
-    plans::{Shape, Time},
+    plans::{Machine, Shape, Time},
     simulation::{FaultName, Nanos},
     with_workload,
     workloads::{Dialect, Workload as _},
 };
 
-use crate::driver::{
-    Followers, IsolatedBehaviour, Prober, Program, has_real_timers, probe_isolated,
-};
+use crate::driver::{Followers, Prober, Program, has_real_timers, observe_isolated};
 
 /// The requested faults need virtual time, which is not available.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -40,20 +38,19 @@ pub fn may_follow_leader(dialect: &Dialect) -> bool {
 }
 
 /// Probes how the nodes of a cluster fail over, if they need consensus to respond.
-fn followers(program: &Program, nodes: u32) -> Option<Followers> {
+fn followers(program: &Program, machine: &Machine, nodes: u32) -> Option<Followers> {
     if nodes < 2 || !may_follow_leader(&program.dialect) {
         return None;
     }
-    let found = Prober::new(program, nodes).followers()?;
+    let found = Prober::on(program, machine, nodes).followers()?;
     // Stores of transactions may well have no leader.
     let has_failover = found.recovery.is_some() && !found.at_once;
     (has_failover || program.dialect.transactions().is_none()).then_some(found)
 }
 
-/// The period of timers that are too slow to fire while a cluster is probed.
-fn slow_period(program: &Program, nodes: u32) -> Option<Nanos> {
-    let period = probe_isolated(program, nodes).ok()?.period?;
-    (Duration::from_nanos(period.0) >= Followers::OBSERVATION_TIME).then_some(period)
+/// Whether timers of this period are too slow to fire while a cluster is probed.
+fn is_slow(period: Nanos) -> bool {
+    Duration::from_nanos(period.0) >= Followers::OBSERVATION_TIME
 }
 
 /// Chooses the time mode for the runs of a program, and detects the period of its timers unless the shape
@@ -65,6 +62,17 @@ fn slow_period(program: &Program, nodes: u32) -> Option<Nanos> {
 /// When the shape has faults that need virtual time, and it is not available.
 pub fn settle_time(
     program: &mut Program,
+    requested: Option<Time>,
+    shape: &mut Shape,
+) -> Result<Option<String>, NeedsVirtualTime> {
+    settle_time_on(program, &Machine::default(), requested, shape)
+}
+
+/// Does the same as [`settle_time`] for nodes on a machine.
+#[doc(hidden)]
+pub fn settle_time_on(
+    program: &mut Program,
+    machine: &Machine,
     requested: Option<Time>,
     shape: &mut Shape,
 ) -> Result<Option<String>, NeedsVirtualTime> {
@@ -88,11 +96,23 @@ pub fn settle_time(
     }
     // Nodes that may diverge temporarily need no leader.
     let is_leaderless = |found: &Followers| found.at_once && shape.claim != Claim::Linearizable;
-    if let Some(found) = followers(program, shape.nodes).filter(|found| !is_leaderless(found)) {
+    if let Some(found) =
+        followers(program, machine, shape.nodes).filter(|found| !is_leaderless(found))
+    {
         // Faults in virtual time need it even if nodes only react to messages.
-        shape.period = found.period.or_else(|| slow_period(program, shape.nodes));
+        let isolated = found
+            .period
+            .is_none()
+            .then(|| observe_isolated(program, machine, shape.nodes).ok())
+            .flatten();
+        shape.period = found.period.or_else(|| {
+            isolated
+                .as_ref()?
+                .period()
+                .filter(|period| is_slow(*period))
+        });
         shape.recovery = found.recovery;
-        if shape.period.is_some() {
+        if shape.period.is_some() || isolated.is_some_and(|found| found.reads_wall_clock) {
             shape.time = Time::Virtual;
         } else {
             program.timer_patience /= NO_TIMERS_DIVISOR;
@@ -102,16 +122,18 @@ pub fn settle_time(
     // These programs often have timeouts and backoffs that only contention or a lost message starts.
     let has_hidden_timers =
         program.dialect.is_maelstrom_workload() && program.dialect.has_shared_state();
-    match probe_isolated(program, shape.nodes) {
-        Ok(IsolatedBehaviour { period, answers }) => {
+    match observe_isolated(program, machine, shape.nodes) {
+        Ok(found) => {
+            let period = found.period();
             // Both settings are given together, or detected together.
-            shape.agrees_first |= shape.period.is_none() && !answers;
+            shape.agrees_first |= shape.period.is_none() && !found.acknowledged;
             let has_service_loss = shape.faults.contains(&FaultName::ServiceLoss);
             shape.period = shape
                 .period
                 .or(period)
                 .or(has_service_loss.then_some(SERVICE_RETRY_INTERVAL));
-            if period.is_some() || has_hidden_timers {
+            // A finding that depends on the machine's clock would not replay.
+            if period.is_some() || has_hidden_timers || found.reads_wall_clock {
                 shape.time = Time::Virtual;
             } else {
                 program.timer_patience /= NO_TIMERS_DIVISOR;
@@ -120,7 +142,9 @@ pub fn settle_time(
         }
         Err(why) if needs_virtual => Err(unavailable(why)),
         Err(why) => {
-            if requested.is_none() && (has_hidden_timers || has_real_timers(program, shape.nodes)) {
+            if requested.is_none()
+                && (has_hidden_timers || has_real_timers(program, machine, shape.nodes))
+            {
                 shape.time = Time::Real;
             }
             Ok(Some(why))

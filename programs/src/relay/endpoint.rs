@@ -20,6 +20,8 @@ enum State {
     Live,
     /// It gets a reset next.
     Aborted,
+    /// Its node has lost power, and its peer does not know.
+    Forgotten,
     Gone,
 }
 
@@ -66,6 +68,10 @@ impl Endpoint {
         self.state == State::Gone
     }
 
+    pub(super) fn is_forgotten(&self) -> bool {
+        self.state == State::Forgotten
+    }
+
     /// Whether a socket that had to stop sending can go on.
     pub(super) fn can_resume(&self) -> bool {
         self.is_throttled && !self.outgoing.is_full()
@@ -83,10 +89,27 @@ impl Endpoint {
 
     /// Resets this socket, and tells its peer.
     pub(super) fn abort(&mut self) {
-        if self.state == State::Live {
-            self.state = State::Aborted;
-            self.outgoing.enter(Phase::Reset);
-        }
+        self.state = match self.state {
+            State::Live => State::Aborted,
+            State::Forgotten => {
+                self.outgoing.drop_in_flight();
+                State::Gone
+            }
+            State::Aborted | State::Gone => return,
+        };
+        self.outgoing.enter(Phase::Reset);
+    }
+
+    /// Ends this socket without telling its peer, if it exists. Returns the segment that removes it from its kernel.
+    pub(super) fn forget(&mut self) -> Option<Segment> {
+        let ack = self.expected().filter(|_| self.state == State::Live)?;
+        self.state = State::Forgotten;
+        Some(Segment {
+            sequence: wrapped(self.offered),
+            ack: Some(ack),
+            reset: true,
+            ..Segment::default()
+        })
     }
 
     /// The sequence number that the socket uses next.
@@ -162,7 +185,7 @@ impl Endpoint {
             self.offered = end;
         }
         match (self.state, arrived.phase) {
-            (State::Gone, _) | (State::Live, Phase::New) => return None,
+            (State::Gone | State::Forgotten, _) | (State::Live, Phase::New) => return None,
             (State::Aborted, _) | (_, Phase::Reset) if segment.data.is_empty() => {
                 (self.state, segment.reset) = (State::Gone, true);
                 return self.initial_sequence.map(|_| segment);

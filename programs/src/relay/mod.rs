@@ -51,10 +51,23 @@ struct Retry {
     interval: Duration,
 }
 
+/// What the peers of a node can get from it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum HostState {
+    #[default]
+    Up,
+    /// Its processes are gone, but its kernel closes their connections, and refuses new ones.
+    Killed,
+    /// It has no power, and is silent.
+    Off,
+    /// It resets all connections, as any dead node does in the first revision of the rules.
+    Resetting,
+}
+
 /// The pending work for one node.
 #[derive(Debug, Default)]
 struct Host {
-    is_down: bool,
+    state: HostState,
     /// The ends that may have a packet for the node or a message for a peer.
     changed: BTreeSet<EndId>,
     /// The ends that wait for an arrival or an acknowledgement.
@@ -104,7 +117,14 @@ impl Relay {
     pub(crate) fn on_packet(&mut self, node: u32, peer: u32, packet: &[u8]) {
         // Broadcasts and multicasts have no single receiver.
         match packet::decode(node, peer, packet).filter(|_| (peer as usize) < self.hosts.len()) {
-            Some((flow, Content::Tcp(segment))) => self.on_segment(flow, &segment),
+            Some((flow, Content::Tcp(mut segment))) => {
+                // The real kernel closes the sockets of a node that has lost power.
+                let is_off = self.hosts[node as usize].state == HostState::Off;
+                segment.fin &= !is_off;
+                if !(is_off && segment.reset) {
+                    self.on_segment(flow, &segment);
+                }
+            }
             Some((flow, Content::Udp(data))) => self.hosts[node as usize]
                 .messages
                 .push(Message::datagram(flow, data)),
@@ -127,6 +147,7 @@ impl Relay {
         if let Some(&id) = self.by_flow.get(&flow)
             && let Some((end, other)) = self.connections.ends(id)
             && !end.is_gone()
+            && !end.is_forgotten()
         {
             end.on_segment(segment, &mut other.outgoing);
             host.changed.insert(id);
@@ -157,7 +178,10 @@ impl Relay {
                 self.abort(earlier);
             }
         }
-        if self.hosts[flow.peer as usize].is_down {
+        if matches!(
+            self.hosts[flow.peer as usize].state,
+            HostState::Killed | HostState::Resetting
+        ) {
             self.abort(client.other());
         }
     }
@@ -202,13 +226,16 @@ impl Relay {
                 ));
                 stream.sent = stream.written;
             }
-            if is_in_flight || end.is_stalled() {
+            if is_in_flight && !end.is_forgotten() || end.is_stalled() {
                 host.retries.entry(id).or_insert(Retry {
                     at: now + FIRST_RETRY,
                     interval: FIRST_RETRY,
                 });
             } else {
                 host.retries.remove(&id);
+            }
+            if end.is_forgotten() && other.is_gone() {
+                end.abort();
             }
             if end.is_gone() && self.by_flow.get(&end.flow) == Some(&id) {
                 self.by_flow.remove(&end.flow);
@@ -217,7 +244,16 @@ impl Relay {
                 self.connections.0.remove(&id.connection);
             }
         }
-        std::mem::take(&mut host.messages)
+        let messages = std::mem::take(&mut host.messages);
+        for message in &messages {
+            // The simulated network delivers nothing to a dead node, but its kernel has to respond.
+            if self.hosts[message.to as usize].state == HostState::Killed
+                && matches!(message.payload, Payload::Stream(..))
+            {
+                self.on_arrival(message, now);
+            }
+        }
+        messages
     }
 
     /// Takes a message that has reached its receiver.
@@ -228,11 +264,17 @@ impl Relay {
                 .packets
                 .extend(flow.encode(&Content::Udp(data.clone()))),
             Payload::Stream(id, position) => {
-                let Some((sender, _)) = self.connections.ends(*id) else {
+                let Some((sender, receiver)) = self.connections.ends(*id) else {
                     return;
                 };
+                if receiver.is_forgotten() && host.state != HostState::Off {
+                    receiver.abort();
+                }
                 host.changed.insert(id.other());
-                sender.outgoing.arrived = sender.outgoing.arrived.max(*position);
+                // A power loss may have taken its bytes back.
+                if position.bytes <= sender.outgoing.written.bytes {
+                    sender.outgoing.arrived = sender.outgoing.arrived.max(*position);
+                }
                 let retries = &mut self.hosts[sender.flow.node as usize].retries;
                 if sender.outgoing.arrived < sender.outgoing.written || sender.is_stalled() {
                     retries.insert(
@@ -257,16 +299,56 @@ impl Relay {
         }
     }
 
-    /// Notes that a node has ended or started. One that is down resets its connections, and refuses new ones.
-    pub(crate) fn set_down(&mut self, node: u32, is_down: bool) {
-        self.hosts[node as usize].is_down = is_down;
-        let own = self
-            .by_flow
-            .iter()
-            .filter(|(flow, _)| is_down && flow.node == node);
-        for id in own.map(|(_, id)| *id).collect::<Vec<_>>() {
-            self.abort(id);
+    /// Notes that a node has died, and takes the packets that it has sent last, each with its receiver.
+    pub(crate) fn set_down(
+        &mut self,
+        node: u32,
+        state: HostState,
+        last_packets: impl IntoIterator<Item = (u32, Vec<u8>)>,
+    ) {
+        self.hosts[node as usize].state = state;
+        for (peer, packet) in last_packets {
+            self.on_packet(node, peer, &packet);
         }
+        for (flow, id) in self.ends_of(node) {
+            if state == HostState::Resetting {
+                self.abort(id);
+            } else if state == HostState::Off
+                && let Some(reset) = self.connections.ends(id).and_then(|(end, _)| end.forget())
+            {
+                let host = &mut self.hosts[node as usize];
+                host.packets.extend(flow.encode(&Content::Tcp(reset)));
+                host.changed.insert(id);
+            }
+        }
+    }
+
+    /// Notes that a node starts. Each peer probes the connections that `keepalive_ports` returns for it, by local and remote port.
+    pub(crate) fn set_up(
+        &mut self,
+        node: u32,
+        keepalive_ports: impl Fn(u32) -> BTreeSet<(u16, u16)>,
+    ) {
+        self.hosts[node as usize].state = HostState::Up;
+        let mut probed = BTreeMap::new();
+        for (flow, id) in self.ends_of(node) {
+            if self
+                .connections
+                .ends(id)
+                .is_some_and(|(end, _)| end.is_forgotten())
+                && probed
+                    .entry(flow.peer)
+                    .or_insert_with(|| keepalive_ports(flow.peer))
+                    .contains(&(flow.remote.port(), flow.local.port()))
+            {
+                self.abort(id);
+            }
+        }
+    }
+
+    fn ends_of(&self, node: u32) -> Vec<(Flow, EndId)> {
+        let own = self.by_flow.iter().filter(|(flow, _)| flow.node == node);
+        own.map(|(flow, id)| (*flow, *id)).collect()
     }
 
     /// When there is work for a node next. A time in the past means now.
@@ -286,7 +368,9 @@ impl Relay {
             retry.interval = MAX_RETRY.min(retry.interval * 2);
             retry.at = now + retry.interval;
             host.changed.insert(*id);
-            if let Some((end, _)) = self.connections.ends(*id) {
+            if let Some((end, _)) = self.connections.ends(*id)
+                && !end.is_forgotten()
+            {
                 end.outgoing.sent = end.outgoing.arrived;
                 end.rewind();
             }

@@ -72,6 +72,12 @@ impl Stream {
         self.queue.drain(..bytes.saturating_sub(self.taken()));
     }
 
+    /// Takes back the bytes that have not arrived.
+    pub(super) fn drop_in_flight(&mut self) {
+        self.queue.truncate(self.arrived.bytes - self.taken());
+        (self.written.bytes, self.sent) = (self.arrived.bytes, self.arrived);
+    }
+
     pub(super) fn is_full(&self) -> bool {
         self.queue.len() >= CAPACITY
     }

@@ -44,6 +44,7 @@ enum Event {
     Cut(usize),
     Lose(usize),
     Crash(u32),
+    PowerLoss(u32),
     IgnorePacket(u32),
     Wait,
 }
@@ -171,7 +172,13 @@ impl Pair {
             }
             Event::Cut(at) if count > 0 => drop(self.in_flight.remove(at % count)),
             Event::Lose(at) if count > 0 => self.relay.on_loss(&self.in_flight.remove(at % count)),
-            Event::Crash(node) => self.relay.set_down(node, true),
+            Event::Crash(node) => self.relay.set_down(node, HostState::Resetting, []),
+            Event::PowerLoss(node) => {
+                self.relay.set_down(node, HostState::Off, []);
+                self.settle();
+                self.relay
+                    .set_up(node, |_| [(80, 40_000), (40_000, 80)].into());
+            }
             Event::IgnorePacket(node) => self.sockets[node as usize].ignores_next = true,
             Event::Wait => self.now += MAX_RETRY,
             _ => {}
@@ -203,6 +210,7 @@ fn event() -> impl Strategy<Value = Event> {
         15 => (0..9_usize).prop_map(Event::Cut),
         1 => (0..9_usize).prop_map(Event::Lose),
         1 => (0..2_u32).prop_map(Event::Crash),
+        1 => (0..2_u32).prop_map(Event::PowerLoss),
         5 => (0..2_u32).prop_map(Event::IgnorePacket),
         15 => Just(Event::Wait),
     ]
@@ -222,7 +230,7 @@ proptest! {
             pair.apply(&Event::Close(node));
         }
         pair.heal();
-        let may_reset = events.iter().any(|event| matches!(event, Event::Lose(_) | Event::Crash(_)));
+        let may_reset = events.iter().any(|event| matches!(event, Event::Lose(_) | Event::Crash(_) | Event::PowerLoss(_)));
         let [client, server] = &pair.sockets;
         for (sender, receiver) in [(client, server), (server, client)] {
             prop_assert!(sender.sent.starts_with(&receiver.received));
@@ -248,6 +256,23 @@ fn a_connection_stays_pending_across_a_partition() {
     );
     pair.heal();
     assert!(pair.sockets.iter().all(|socket| socket.is_open));
+}
+
+#[test]
+fn after_a_power_loss_the_peer_hears_nothing_until_it_sends() {
+    let mut pair = Pair::connecting();
+    pair.heal();
+    pair.apply(&Event::Write(1, 10));
+    pair.apply(&Event::Cut(0));
+    pair.relay.set_down(1, HostState::Off, []);
+    pair.heal();
+    pair.relay.set_up(1, |_| BTreeSet::new());
+    pair.heal();
+    assert!(pair.can_send(0) && !pair.sockets[0].got_end);
+    pair.apply(&Event::Write(0, 1));
+    pair.heal();
+    assert!(pair.sockets[0].got_reset && pair.sockets[0].received.is_empty());
+    assert!(pair.relay.connections.0.is_empty());
 }
 
 #[test]

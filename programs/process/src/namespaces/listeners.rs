@@ -1,4 +1,4 @@
-//! Lists the addresses at which the processes of a node accept connections.
+//! Lists the TCP sockets of a node: those that accept connections, and those that send keepalive probes.
 
 use std::{
     collections::BTreeSet,
@@ -9,6 +9,9 @@ use std::{
 /// The state of a listening socket in `/proc/net/tcp`.
 const LISTENING: &str = "0A";
 
+/// How the column of its timer begins for a socket with keepalive.
+const KEEPALIVE_TIMER: &str = "02:";
+
 /// The TCP listeners in the network namespace of a process; `None` if that is ours, or the process is gone.
 pub(crate) fn listeners(process: u32) -> Option<BTreeSet<SocketAddr>> {
     if fs::read_link(format!("/proc/{process}/ns/net")).ok()?
@@ -16,24 +19,34 @@ pub(crate) fn listeners(process: u32) -> Option<BTreeSet<SocketAddr>> {
     {
         return None;
     }
-    let tables =
-        ["tcp", "tcp6"].map(|table| fs::read_to_string(format!("/proc/{process}/net/{table}")));
-    Some(
-        tables
-            .iter()
-            .flatten()
-            .flat_map(|table| table.lines())
-            .filter_map(listener)
-            .collect(),
-    )
+    Some(sockets(process, |row| match row {
+        [_, local, _, LISTENING, ..] => address(local),
+        _ => None,
+    }))
 }
 
-/// Parses a row, whose address is printed as hexadecimal words in the machine's byte order.
-fn listener(row: &str) -> Option<SocketAddr> {
-    let [_, local, _, LISTENING, ..] = row.split_whitespace().collect::<Vec<_>>()[..] else {
-        return None;
-    };
-    let (words, port) = local.split_once(':')?;
+/// The local and remote port of each connection in the network namespace of a process whose keepalive timer runs.
+pub(crate) fn keepalive_ports(process: u32) -> BTreeSet<(u16, u16)> {
+    sockets(process, |row| match row {
+        [_, local, remote, _, _, timer, ..] if timer.starts_with(KEEPALIVE_TIMER) => {
+            Some((address(local)?.port(), address(remote)?.port()))
+        }
+        _ => None,
+    })
+}
+
+/// Collects what `select` returns for the columns of each socket.
+fn sockets<T: Ord>(process: u32, select: impl Fn(&[&str]) -> Option<T>) -> BTreeSet<T> {
+    let tables =
+        ["tcp", "tcp6"].map(|table| fs::read_to_string(format!("/proc/{process}/net/{table}")));
+    let rows = tables.iter().flatten().flat_map(|table| table.lines());
+    rows.filter_map(|row| select(&row.split_whitespace().collect::<Vec<_>>()))
+        .collect()
+}
+
+/// Parses an address that is printed as hexadecimal words in the machine's byte order.
+fn address(column: &str) -> Option<SocketAddr> {
+    let (words, port) = column.split_once(':')?;
     let mut bytes = Vec::new();
     for start in (0..words.len()).step_by(8) {
         bytes.extend(

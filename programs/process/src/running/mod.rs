@@ -25,6 +25,7 @@ use sibcheck_base::interrupt::Interrupt;
 
 use super::{
     DATA_DIR_VARIABLE, DEFAULT_IDLE_TIMEOUT, ExternalError, Idle, Launch, Limits, Line,
+    SpawnOptions,
     contention::Contention,
     descriptors,
     files::{locate, read_stderr_tail},
@@ -32,7 +33,7 @@ use super::{
     idle::{self, Activity, IdleDetector, PidBaseline},
     lines::{LineSplitter, Storm},
     namespaces, now,
-    tracer::{Role, Tracer},
+    tracer::Tracer,
 };
 pub use ending::Ended;
 use ending::open_pidfd;
@@ -125,12 +126,17 @@ impl Process {
     /// When the program does not exist or cannot be executed, or a file cannot be created. With a guard,
     /// errors that only `exec` detects (such as a script without `#!`) appear as the program's death instead.
     pub fn spawn(launch: &Launch) -> Result<Self, ExternalError> {
-        Self::spawn_with(launch, Role::Node)
+        // A launch names no revision, so its seed keeps its meaning.
+        let options = SpawnOptions {
+            has_legacy_rules: true,
+            ..SpawnOptions::default()
+        };
+        Self::spawn_with(launch, &options)
     }
 
-    /// Like [`Process::spawn`], with the role in which the program is traced.
+    /// Like [`Process::spawn`], with further options.
     #[doc(hidden)]
-    pub fn spawn_with(launch: &Launch, role: Role) -> Result<Self, ExternalError> {
+    pub fn spawn_with(launch: &Launch, options: &SpawnOptions) -> Result<Self, ExternalError> {
         let name = &launch.name;
         let (program, arguments) = launch
             .argv
@@ -138,7 +144,7 @@ impl Process {
             .ok_or_else(|| ExternalError::NoProgram { name: name.clone() })?;
         let executable = locate(name, program)?;
         let (folder, stderr) = launch.create_files()?;
-        let mut command = launch.command(&executable, &folder);
+        let mut command = launch.command(&executable, &folder, options);
         command.args(arguments).stderr(stderr);
         let guardian = launch.guard.as_deref().and_then(Guardian::of_this_process);
         if let Some(guardian) = guardian {
@@ -188,8 +194,8 @@ impl Process {
         };
         // From here on an error drops the process, which kills it.
         if let Some(tracing) = launch.tracing {
-            let path_prefix = launch.stderr_file.as_path();
-            let tracer = Tracer::seize(process.id(), tracing, role, path_prefix, &folder);
+            let tracer =
+                Tracer::seize(process.id(), tracing, options, &launch.stderr_file, &folder);
             let tracer = tracer.map_err(|source| process.system_error(Self::TRACE, source))?;
             process.tracer = Some(tracer);
         }
@@ -235,6 +241,12 @@ impl Process {
     #[doc(hidden)]
     pub fn listeners(&self) -> Option<BTreeSet<SocketAddr>> {
         namespaces::listeners(self.id())
+    }
+
+    /// The local and remote ports of the connections on which a node in namespaces sends keepalive probes.
+    #[doc(hidden)]
+    pub fn keepalive_ports(&self) -> BTreeSet<(u16, u16)> {
+        namespaces::keepalive_ports(self.id())
     }
 
     /// The node's name in messages.

@@ -22,6 +22,9 @@ const SHORT_WAIT: Duration = Duration::from_millis(20);
 /// How often the CPU time of a program is read while it makes no progress.
 const CPU_SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 
+/// How long a program may compute between reads of its clock, even beyond its idle timeout.
+const MAX_MEASURING_TIME: Duration = Duration::from_secs(30);
+
 /// The time since a program last made progress that the tracer can see.
 struct Stall {
     /// The value of [`Tracer::progress`].
@@ -62,7 +65,8 @@ impl Process {
     ) -> Result<Idle, ExternalError> {
         let lines_before = out.len();
         let mut stall = Stall::begin(self.progress());
-        let mut checked_at = stall.since + SHORT_WAIT;
+        let began = stall.since;
+        let mut checked_at = began + SHORT_WAIT;
         let mut deadline = None;
         loop {
             let unsettled = match self.run_traced()? {
@@ -83,7 +87,9 @@ impl Process {
             self.exchange(out)?;
             self.advance_for_cpu_time(&mut stall)?;
             let deadline = deadline.get_or_insert_with(|| self.begin_wait(until));
-            if self.time_left(deadline, stall.since > checked_at).is_none() {
+            if self.time_left(deadline, stall.since > checked_at).is_none()
+                && !self.may_be_measuring(began)
+            {
                 return Ok(Idle::Never(unsettled));
             }
             self.check_interrupt()?;
@@ -190,6 +196,12 @@ impl Process {
                 .map_err(|source| self.system_error("read /proc", source))?;
         }
         result.map_err(|source| self.system_error(Self::TRACE, source))
+    }
+
+    /// Whether a program that has been busy since `began` may yet reach the time that it reads its clock for.
+    fn may_be_measuring(&self, began: Instant) -> bool {
+        began.elapsed() < MAX_MEASURING_TIME
+            && self.tracer.as_ref().is_some_and(Tracer::may_be_measuring)
     }
 
     fn progress(&self) -> u64 {

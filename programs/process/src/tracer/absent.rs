@@ -4,7 +4,7 @@ use std::{io, path::Path, process::Command};
 
 use sibcheck_base::node_clock::NodeClock;
 
-use super::{Knowledge, Leaks, Role, Tracing};
+use super::{Knowledge, Leaks, Tracing};
 
 /// An uninhabited type, since no program can be traced here.
 #[derive(Debug)]
@@ -36,7 +36,13 @@ pub(crate) const fn cpu_time(_: u32) -> Option<std::time::Duration> {
 }
 
 impl Tracer {
-    pub(crate) fn seize(_: u32, _: Tracing, _: Role, _: &Path, _: &Path) -> io::Result<Self> {
+    pub(crate) fn seize(
+        _: u32,
+        _: Tracing,
+        _: &crate::SpawnOptions,
+        _: &Path,
+        _: &Path,
+    ) -> io::Result<Self> {
         Err(io::Error::new(
             io::ErrorKind::Unsupported,
             "virtual time needs Linux on x86-64 and the feature virtual-time",
@@ -67,7 +73,15 @@ impl Tracer {
         match *self {}
     }
 
+    pub(crate) fn end_work(&mut self) {
+        match *self {}
+    }
+
     pub(crate) fn schedule_preemption(&mut self) {
+        match *self {}
+    }
+
+    pub(crate) fn may_be_measuring(&self) -> bool {
         match *self {}
     }
 

@@ -34,16 +34,44 @@ pub use engine::addresses_stay_random;
 pub(super) use engine::{Tracer, awaits_event, blocks_indefinitely, command, cpu_time};
 
 /// What a traced program is, which decides where its threads stop.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Role {
     /// A node that uses only stdin and stdout.
+    #[default]
     Node,
     /// Such a node that is stopped at each write, so that its threads can be preempted.
     PreemptibleNode,
     /// The launcher of a node in namespaces.
     Server,
 }
+
+/// The longest virtual times that a program's calls take, in nanoseconds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct WorkTimes {
+    /// A sync, or a synchronous write.
+    pub sync: u64,
+    /// Any other write to a file.
+    pub write: u64,
+    /// A send to a socket of the same node.
+    pub send: u64,
+    /// All such calls in a row, until the program has caught up.
+    pub busy_period: u64,
+}
+
+/// The name in reports for packets that did not fit into a tap.
+const DROPPED_PACKETS: &str = "packets that the kernel dropped (raise net.core.rmem_max)";
+
+/// The leaks that make a program wait in real time, while virtual time jumps ahead.
+const REAL_TIME_WAITS: [&str; 6] = [
+    DROPPED_PACKETS,
+    "io_submit",
+    "mq_timedsend",
+    "mq_timedreceive",
+    "recvmmsg",
+    "semtimedop",
+];
 
 /// What the tracer knows of a program that it has run for a while.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -103,6 +131,14 @@ fn deserialize_static_names<'de, D: Deserializer<'de>>(
 }
 
 impl Leaks {
+    /// Something for which the program has waited in real time, so that its timeouts prove nothing.
+    #[doc(hidden)]
+    pub fn real_time_wait(&self) -> Option<&'static str> {
+        REAL_TIME_WAITS
+            .into_iter()
+            .find(|wait| self.calls.contains(wait))
+    }
+
     /// Merges in the leaks of another program.
     pub fn add(&mut self, other: &Self) {
         self.calls.extend(&other.calls);

@@ -16,17 +16,21 @@ use std::{
 use serde_json::{Map, Value as Json, json};
 use sibcheck_clocks::Actor;
 use sibcheck_process::{
-    ExternalError, Idle, Launch, Line, Namespaces, Process, Tracing, Unsettled, WaitOutcome,
-    await_any, await_startup, now,
+    ExternalError, Idle, Launch, Line, Namespaces, Process, Unsettled, WaitOutcome, await_any,
+    await_startup, now,
 };
-use sibcheck_simulator::simulation::{Leadership, NodeClock};
+use sibcheck_simulator::{plans::Machine, simulation::Leadership};
 
 use crate::driver::failures;
 use crate::{
     big_integers,
     driver::{
-        FailureKind, INITIATOR, NodeFailure, Program, deviations, envelope::MessageIds,
-        framing::Framer, parse, startup::GREETING_TIMEOUT,
+        FailureKind, INITIATOR, NodeFailure, Program, deviations,
+        envelope::MessageIds,
+        framing::Framer,
+        machine::{probe_tracing, spawn_options},
+        parse,
+        startup::GREETING_TIMEOUT,
     },
     services::Services,
 };
@@ -110,6 +114,7 @@ impl Cluster {
     /// Starts a cluster with its files below `folder`, and waits until every node has responded to its `init`.
     pub(in crate::driver) fn start(
         program: &Program,
+        machine: &Machine,
         nodes: u32,
         (folder, namespaces): (&Path, Option<Namespaces>),
         simulated: bool,
@@ -120,13 +125,7 @@ impl Cluster {
         let mut members = Vec::new();
         for (node, name) in (0_u32..).zip(&names) {
             let mut launch = Launch {
-                tracing: simulated.then(|| Tracing {
-                    seed: 0,
-                    stream: node.into(),
-                    clock: NodeClock::of_node(node),
-                    file_operations: false,
-                    storage: false,
-                }),
+                tracing: simulated.then(|| probe_tracing(machine, node)),
                 ..program.launch(name.as_str(), folder.join(name.as_str()), stderr_file(name))
             };
             if let Some(namespaces) = &namespaces {
@@ -134,7 +133,8 @@ impl Cluster {
                     .wrap(node as usize, launch)
                     .map_err(not_started)?;
             }
-            let mut process = Process::spawn(&launch).map_err(not_started)?;
+            let mut process =
+                Process::spawn_with(&launch, &spawn_options(machine)).map_err(not_started)?;
             process.set_patience(STARTUP_SLICE);
             members.push(Member {
                 process,

@@ -31,7 +31,7 @@ use std::{collections::BTreeSet, fs, time::Duration};
 
 use sibcheck_process::CpuPin;
 use sibcheck_simulator::{
-    plans::{LocalhostPorts, NetworkKind, Time},
+    plans::{LocalhostPorts, Machine, NetworkKind, Time},
     workloads::Dialect,
 };
 
@@ -59,6 +59,7 @@ pub struct Prober {
     /// The ports on localhost, in namespaces.
     #[doc(hidden)]
     pub localhost_ports: LocalhostPorts,
+    machine: Machine,
     /// Whether the program was observed never to become idle.
     never_idle: bool,
     /// Whether the program was observed to busy-poll for input.
@@ -82,6 +83,12 @@ pub struct Prober {
 impl Prober {
     /// Creates a prober for a program that will be checked on this many nodes. Nothing is started yet.
     pub fn new(program: &Program, nodes: u32) -> Self {
+        Self::on(program, &Machine::default(), nodes)
+    }
+
+    /// The same for nodes on a machine.
+    #[doc(hidden)]
+    pub fn on(program: &Program, machine: &Machine, nodes: u32) -> Self {
         let folder = program.folder.join("trials");
         Self {
             program: Program {
@@ -92,6 +99,7 @@ impl Prober {
             simulated: true,
             network: NetworkKind::Simulated,
             localhost_ports: LocalhostPorts::default(),
+            machine: machine.clone(),
             never_idle: false,
             is_busy_polling: false,
             misaddressed: false,
@@ -213,6 +221,7 @@ impl Prober {
             })?;
             Cluster::start(
                 &program,
+                &self.machine,
                 self.nodes,
                 (&folder, namespaces.map(|(namespaces, _)| namespaces)),
                 self.simulated,
@@ -233,7 +242,12 @@ impl Prober {
             with_ids.or(started)
         };
         let started = start();
-        program.retry_with_links(started, has_died, start)
+        match program.retry_with_links(started, has_died, start) {
+            Err(ProbeError::NotStarted(failure)) if self.simulated => Err(ProbeError::NotStarted(
+                super::machine::with_date(failure, self.machine.date),
+            )),
+            started => started,
+        }
     }
 
     /// The response timeout on the cluster's clock.

@@ -14,7 +14,7 @@ use sibcheck_simulator::{
 };
 
 use super::super::{External, FailureKind, Packet, Wire};
-use crate::relay::{Message, Relay};
+use crate::relay::{HostState, Message, Relay};
 
 /// How long final reads are repeated at least while they differ or fail. Anti-entropy may run only every few minutes.
 const MIN_CONVERGENCE_TIMEOUT: Nanos = Nanos::from_millis(360_000);
@@ -63,8 +63,8 @@ impl Relayed {
     }
 
     fn read_packets(&mut self, node: u32) -> io::Result<()> {
-        while let Some((peer, packet)) = self.taps[node as usize].read()? {
-            self.relay.on_packet(node, peer, packet);
+        for (peer, packet) in self.taps[node as usize].take_packets()? {
+            self.relay.on_packet(node, peer, &packet);
         }
         Ok(())
     }
@@ -186,14 +186,29 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    /// Resets the connections of a node whose processes have ended, and has their zombies reaped.
-    pub(in crate::driver) fn disconnect(&mut self, node: u32) {
+    /// Ends the connections of a node whose processes have ended, and has their zombies reaped.
+    pub(in crate::driver) fn disconnect(&mut self, node: u32, death: Death) {
+        let state = match death {
+            _ if self.spawn_options.has_legacy_rules => HostState::Resetting,
+            Death::PowerLoss { .. } => HostState::Off,
+            Death::Kill | Death::DiskLoss | Death::OldDisk => HostState::Killed,
+        };
         self.with_sockets(|sockets, _| {
             sockets.namespaces.kill(node)?;
-            sockets.read_packets(node)?;
-            sockets.relay.set_down(node, true);
+            let last_packets = sockets.taps[node as usize].take_packets()?;
+            sockets.relay.set_down(node, state, last_packets);
             Ok(())
         });
+    }
+
+    /// Lets a server that starts receive again, and returns its tap. Peers with keepalive learn of the connections that it has lost.
+    pub(in crate::driver) fn reconnect(&mut self, node: u32) -> Option<Tap> {
+        let sockets = self.transport.relayed_mut()?;
+        sockets.relay.set_up(node, |peer| {
+            let process = self.members[peer as usize].process.as_ref();
+            process.map(Process::keepalive_ports).unwrap_or_default()
+        });
+        Some(sockets.taps[node as usize].clone())
     }
 
     /// When the relay has work for a node next.

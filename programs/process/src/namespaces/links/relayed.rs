@@ -43,7 +43,7 @@ const PARAMETERS: [(&str, &str); 10] = [
     ("tcp_no_metrics_save", "1"),
 ];
 
-/// Room for all that a node sends before it is idle. The kernel lowers it to `net.core.rmem_max`.
+/// Room for all that a node sends in one call. The kernel lowers it to `net.core.rmem_max`.
 const TAP_BUFFER_BYTES: usize = 16 << 20;
 
 impl Host {
@@ -67,9 +67,9 @@ impl Host {
     pub(super) fn connect_to_relay(&self, relay: &Self, nodes: u8) -> io::Result<OwnedFd> {
         self.connect(relay)?;
         for (host, peer) in [(relay, self.position), (self, RELAY)] {
-            // No datagram has to be fragmented.
-            let mtu = link(device_index(peer), vec![LinkAttribute::Mtu(MTU.into())]);
-            host.call(Request::SetLink(mtu), 0)?;
+            // No datagram has to be fragmented, and those of one call with `UDP_SEGMENT` stay apart.
+            let sizes = vec![LinkAttribute::Mtu(MTU.into()), LinkAttribute::GsoMaxSegs(1)];
+            host.call(Request::SetLink(link(device_index(peer), sizes)), 0)?;
             host.enable_link(peer)?;
         }
         for peer in (0..nodes).filter(|peer| *peer != self.position) {

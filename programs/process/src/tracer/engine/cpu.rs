@@ -7,7 +7,7 @@ use nix::{
 use sibcheck_base::node_clock::ClockKind;
 
 use super::{
-    Tracer,
+    Tracer, cpuid,
     memory::{Borrowed, Memory},
     x86_64::{Registers, Syscall},
 };
@@ -54,16 +54,25 @@ impl Tracer {
         }
     }
 
-    /// Emulates an instruction that reads the time stamp counter, if that raised the thread's `SIGSEGV`. Returns whether it did.
-    pub(super) fn emulate_tsc_read(&mut self, tid: i32, before: Registers) -> nix::Result<bool> {
+    /// Emulates `rdtsc` or `cpuid`, if that raised the thread's `SIGSEGV`, and returns its name.
+    pub(super) fn emulate_instruction(
+        &mut self,
+        tid: i32,
+        before: Registers,
+    ) -> nix::Result<Option<&'static str>> {
         let memory = Memory(Pid::from_raw(tid));
         let mut code = [0; 3];
         // The last byte may lie on a page that is not mapped.
         memory.read_some(before.instruction_pointer(), &mut code)?;
         let mut registers = before;
-        if !registers.emulate_rdtsc(code, || self.read_clock(tid, &before, ClockKind::Steady)) {
-            return Ok(false);
-        }
+        let name =
+            if registers.emulate_rdtsc(code, || self.read_clock(tid, &before, ClockKind::Steady)) {
+                "rdtsc"
+            } else if registers.emulate_cpuid(code, cpuid::without_rdrand) {
+                "cpuid"
+            } else {
+                return Ok(None);
+            };
         registers.store(tid)?;
         let handler = self
             .threads
@@ -86,7 +95,7 @@ impl Tracer {
             );
             self.inject(tid, instruction, block)?;
         }
-        Ok(true)
+        Ok(Some(name))
     }
 }
 

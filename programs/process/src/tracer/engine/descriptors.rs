@@ -1,11 +1,14 @@
 //! What a program's file descriptors refer to.
 
-use std::{collections::BTreeMap, fs, io::Read, ops::RangeInclusive, sync::OnceLock};
+use std::{
+    collections::BTreeMap, fs, io::Read, ops::RangeInclusive, os::fd::OwnedFd, sync::OnceLock,
+};
 
 use nix::libc;
 use rustix::{
     fs::{FileType, stat},
     io::retry_on_intr,
+    process::{Pid, PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open},
 };
 
 use super::epoll::Epoll;
@@ -104,7 +107,7 @@ impl Descriptors {
             .filter(|_| !self.has_signalfd)?;
         entry
             .epoll
-            .get_or_init(|| Epoll::duplicate(process, number))
+            .get_or_init(|| Epoll::new(duplicate(process, number)?))
             .clone()
     }
 
@@ -140,6 +143,12 @@ impl Descriptors {
 /// The path by which we open a thread's descriptor.
 pub(super) fn path(tid: i32, number: u32) -> String {
     format!("/proc/{tid}/fd/{number}")
+}
+
+/// Our own duplicate of a descriptor of a process; `None` where `pidfd_getfd` is refused.
+pub(super) fn duplicate(process: i32, number: u32) -> Option<OwnedFd> {
+    let pidfd = pidfd_open(Pid::from_raw(process)?, PidfdFlags::empty()).ok()?;
+    pidfd_getfd(pidfd, number.cast_signed(), PidfdGetfdFlags::empty()).ok()
 }
 
 /// Returns the flags of an open file, or 0.

@@ -1,11 +1,14 @@
 //! Fetches the events of a program's epoll instance on its behalf, so that its waiter need not enter the kernel.
 
-use std::{fs, os::fd::OwnedFd, sync::Arc};
+use std::{
+    fs,
+    os::fd::{AsRawFd, OwnedFd},
+    sync::Arc,
+};
 
 use rustix::{
     buffer::spare_capacity,
     event::{Timespec, epoll},
-    process::{Pid, PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open},
 };
 
 use super::{
@@ -21,14 +24,10 @@ pub(super) const MAX_EVENTS: u32 = 1 << 16;
 pub(super) struct Epoll(Arc<OwnedFd>);
 
 impl Epoll {
-    /// `None` for another kind of descriptor, and where `pidfd_getfd` is refused.
-    pub(super) fn duplicate(process: i32, number: u32) -> Option<Self> {
-        fs::read_link(format!("/proc/{process}/fd/{number}"))
-            .ok()
-            .filter(|target| target == "anon_inode:[eventpoll]")?;
-        let pidfd = pidfd_open(Pid::from_raw(process)?, PidfdFlags::empty()).ok()?;
-        let duplicate = pidfd_getfd(pidfd, number.cast_signed(), PidfdGetfdFlags::empty()).ok()?;
-        Some(Self(Arc::new(duplicate)))
+    /// `None` for another kind of descriptor.
+    pub(super) fn new(duplicate: OwnedFd) -> Option<Self> {
+        let target = fs::read_link(format!("/proc/self/fd/{}", duplicate.as_raw_fd())).ok()?;
+        (target.as_os_str() == "anon_inode:[eventpoll]").then(|| Self(Arc::new(duplicate)))
     }
 
     pub(super) fn has_waiter(&self) -> bool {

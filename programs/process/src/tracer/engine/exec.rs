@@ -5,7 +5,7 @@ use std::sync::Arc;
 use nix::{errno::Errno, libc, unistd::Pid};
 
 use super::{
-    COMPAT_SYSCALLS, Tracer,
+    COMPAT_SYSCALLS, Tracer, cpuid,
     memory::Memory,
     vdso::{self, ClockPage},
     x86_64::{Registers, Syscall},
@@ -67,6 +67,9 @@ impl Tracer {
             return Ok(false);
         };
         self.complete_syscall(tid)?;
+        if self.rules.hides_rdrand && cpuid::is_used_by_executable(tid) {
+            self.hide_rdrand(tid, vdso + offsets.syscall)?;
+        }
         let mut call = |number, arguments| {
             self.inject(tid, vdso + offsets.syscall, Syscall { number, arguments })
         };
@@ -94,8 +97,8 @@ impl Tracer {
         let (Ok(page), Some(_)) = (page, shared) else {
             return Ok(false);
         };
-        page.update(&self.clock, self.now, vdso::READ_BUDGET);
+        page.update(&self.clock, self.now, self.rules.read_budget);
         self.pages.insert(tid, Arc::new(page));
-        Ok(vdso::install(tid, address, vdso, offsets, self.rules.wall_clock_ticks).is_ok())
+        Ok(vdso::install(tid, address, vdso, offsets, &self.rules).is_ok())
     }
 }

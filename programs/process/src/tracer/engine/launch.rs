@@ -5,8 +5,6 @@
 //! randomisation, make reads of the time stamp counter trap, disallow new privileges (which the kernel requires), and
 //! install the seccomp filter. All these settings are inherited, also across `exec`, so they need not be repeated for
 //! child processes. With a shell, users of this library need no code of their own in the child process.
-//!
-//! Go is configured to use one CPU, which makes its programs repeatable; its scheduler does not starve a task for that.
 
 use std::{ffi::OsStr, io, path::Path, process::Command};
 
@@ -37,9 +35,6 @@ const STOP_THEN_EXEC: &str = r#"kill -STOP "$$"; exec "$@""#;
 
 const SHELL: &str = "/bin/sh";
 
-/// The environment variable with the number of CPUs that a Go program uses.
-const GOMAXPROCS: &str = "GOMAXPROCS";
-
 /// The `personality` flag that disables address randomisation.
 const ADDR_NO_RANDOMIZE: u64 = 0x0004_0000;
 /// `PR_SET_TSC`, `PR_TSC_SIGSEGV`.
@@ -57,9 +52,6 @@ pub(crate) fn command(program: &Path) -> Command {
     command.args(arguments).arg(program);
     // A further variable could change the run that is being examined.
     command.env_remove(LOG_VARIABLE).env_remove(ORACLE_VARIABLE);
-    if std::env::var_os(GOMAXPROCS).is_none() {
-        command.env(GOMAXPROCS, "1");
-    }
     command
 }
 

@@ -139,7 +139,11 @@ pub(super) struct Borrowed {
 impl Borrowed {
     /// Borrows room for these bytes, and writes them there.
     pub(super) fn new(memory: Memory, registers: &Registers, bytes: &[u8]) -> Result<Self, Errno> {
-        let address = registers.scratch(bytes.len());
+        Self::at(memory, registers.scratch(bytes.len()), bytes)
+    }
+
+    /// Replaces the bytes at any address.
+    pub(super) fn at(memory: Memory, address: u64, bytes: &[u8]) -> Result<Self, Errno> {
         let mut saved = vec![0; bytes.len()];
         memory.read_some(address, &mut saved)?;
         let borrowed = Self {

@@ -5,6 +5,7 @@
 //! knows when all threads have blocked.
 
 mod cpu;
+mod cpuid;
 mod descriptors;
 mod device;
 mod epoll;
@@ -19,6 +20,7 @@ mod preemption;
 mod randomness;
 mod rules;
 mod scheduling;
+mod steps;
 mod stops;
 mod storage;
 mod syscalls;
@@ -28,6 +30,7 @@ mod timeout;
 mod timers;
 mod vdso;
 mod wakeups;
+mod work;
 mod x86_64;
 
 use std::{
@@ -42,7 +45,8 @@ use nix::{errno::Errno, unistd::Pid};
 use rustix::process::{Pid as ProcessId, Signal, kill_process};
 use sibcheck_base::node_clock::{NodeClock, Run};
 
-use super::{Leaks, Role, Tracing};
+use super::{Leaks, Tracing};
+use crate::SpawnOptions;
 pub(crate) use cpu::cpu_time;
 use cpu::{FaultHandler, VISIBLE_CPU_MASK};
 use descriptors::Descriptors;
@@ -64,6 +68,7 @@ use time::ClockReads;
 use timers::Timers;
 use vdso::ClockPage;
 use wakeups::Wakeups;
+use work::Work;
 
 /// The name for 32-bit syscalls in reports: none of them is simulated.
 const COMPAT_SYSCALLS: &str = "32-bit system calls";
@@ -93,6 +98,7 @@ pub(crate) struct Tracer {
     progress: u64,
     run_queue: RunQueue,
     preemptions: Preemptions,
+    work: Work,
     pollers: Pollers,
     wakeups: Wakeups,
     futexes: Futexes,
@@ -116,23 +122,23 @@ pub(crate) struct Tracer {
 }
 
 impl Tracer {
-    /// Seizes a program that was started by [`command`]; from now on only this thread may use the tracer. `path_prefix`
-    /// is for the tracer's own files; `folder` holds the program's files.
+    /// Seizes a program that was started by [`command`]; from now on only this thread may use the tracer. Its own files
+    /// are next to `stderr_file`; `folder` holds the program's files.
     pub(crate) fn seize(
         root: u32,
         tracing: Tracing,
-        role: Role,
-        path_prefix: &Path,
+        options: &SpawnOptions,
+        stderr_file: &Path,
         folder: &Path,
     ) -> io::Result<Self> {
         let root = i32::try_from(root).map_err(|_| io::ErrorKind::InvalidInput)?;
         let begin = || {
-            let mut copies = path_prefix.to_owned().into_os_string();
+            let mut copies = stderr_file.to_owned().into_os_string();
             copies.push(".synced");
             Storage::begin(folder, copies.into())
         };
         let storage = tracing.storage.then(begin).transpose()?;
-        let rules = Rules::new(tracing, role);
+        let rules = Rules::new(tracing, options);
         let cpu = launch::seize(Pid::from_raw(root), &syscalls::program_filter(&rules))?;
         let mut tracer = Self {
             root,
@@ -148,6 +154,7 @@ impl Tracer {
             progress: 0,
             run_queue: RunQueue::default(),
             preemptions: Preemptions::new(tracing),
+            work: Work::new(tracing, stderr_file)?,
             pollers: Pollers::default(),
             wakeups: Wakeups::new(rules.strict_turns),
             futexes: Futexes::default(),
@@ -160,7 +167,7 @@ impl Tracer {
             randomness: Randomness::new(tracing.seed, tracing.stream),
             random_devices: RandomDevices::default(),
             descriptors: Descriptors::default(),
-            sockets: Sockets::new(tracing.stream),
+            sockets: Sockets::new(tracing.stream, options.tap.clone()),
             storage,
             crash_point: CrashPoint::None,
             leaks: Leaks::default(),
@@ -227,7 +234,7 @@ impl Tracer {
 
     /// A number that changes whenever a thread stops, is started or makes time pass, but not while it only computes.
     pub(crate) fn progress(&self) -> u64 {
-        self.progress + self.clock_reads.ticks_so_far()
+        self.progress + self.clock_reads.ticks_so_far() + self.page_reads()
     }
 
     /// Whether a thread is kept in a ptrace-stop.
@@ -252,7 +259,11 @@ impl Tracer {
         let timeout_of = |tid| self.threads.get(&tid)?.timeout();
         self.pollers
             .on_idle(inputs, outputs, &self.clock, timeout_of);
-        self.reset_clock_reads();
+        self.reset_clock_reads(outputs > 0);
+        self.work.on_idle();
+        if self.sockets.has_dropped_packets() {
+            self.leaks.calls.insert(super::DROPPED_PACKETS);
+        }
     }
 
     /// Whether the root process is a launcher, whose child is the program.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sibcheck_base::random::mixed;
 
-use crate::{Role, Tracing};
+use crate::{Role, SpawnOptions, Tracing, WorkTimes};
 
 /// What the tracer does for a program besides simulating its clocks, timeouts and randomness.
 #[derive(Clone, Copy, Debug)]
@@ -16,12 +16,28 @@ pub(super) struct Rules {
     pub(super) woken_runs_first: bool,
     /// A write may hold its thread for some virtual time.
     pub(super) preempts_at_writes: bool,
+    /// How long calls take.
+    pub(super) work_times: WorkTimes,
+    /// The kernel is left no work that it would do by its own clock: no backlog fills, and asynchronous I/O ends at once.
+    pub(super) prevents_kernel_work: bool,
+    /// A read of a socket sends the acknowledgement that the kernel has delayed. The routes of servers delay none.
+    pub(super) acknowledges_at_reads: bool,
+    /// `msync` covers its range, and not the whole file.
+    pub(super) syncs_ranges: bool,
+    /// A thread that spins on the clock sees uneven steps that grow.
+    pub(super) growing_steps: bool,
+    /// How often the threads of a process may read the clock without a stop while time stands still.
+    pub(super) read_budget: u32,
+    /// The processor seems to have no generator of random numbers.
+    pub(super) hides_rdrand: bool,
     /// A crash point can be set before a change of a file.
     pub(super) file_operations: bool,
     /// Everything that makes data durable is recorded.
     pub(super) durability: bool,
     /// `SO_RCVTIMEO` and `SO_SNDTIMEO` expire in virtual time.
     pub(super) socket_timeouts: bool,
+    /// `getsockopt` returns these timeouts, and accepted sockets inherit them.
+    pub(super) inherits_timeouts: bool,
     /// Sockets get their ephemeral ports in turn.
     pub(super) fixed_ports: bool,
     /// The use of CPU and memory is reported as constant.
@@ -35,7 +51,8 @@ pub(super) struct Rules {
 }
 
 impl Rules {
-    pub(super) fn new(tracing: Tracing, role: Role) -> Self {
+    pub(super) fn new(tracing: Tracing, options: &SpawnOptions) -> Self {
+        let (role, is_current) = (options.role, !options.has_legacy_rules);
         let is_server = role == Role::Server;
         // Each start takes one bit of the seed. So probes, whose seed is 0, get the cheaper order.
         let bit = mixed(0, tracing.stream) % u64::from(u64::BITS);
@@ -43,12 +60,20 @@ impl Rules {
             strict_turns: is_server,
             woken_runs_first: !is_server && tracing.seed >> bit & 1 == 1,
             preempts_at_writes: role == Role::PreemptibleNode,
+            work_times: options.work_times,
+            prevents_kernel_work: is_current,
+            acknowledges_at_reads: is_current && !is_server,
+            syncs_ranges: is_current,
+            growing_steps: is_current,
+            read_budget: if is_current { 500 } else { 20_000 },
+            hides_rdrand: is_current,
             file_operations: tracing.file_operations || tracing.storage,
             durability: tracing.storage,
-            socket_timeouts: is_server,
+            socket_timeouts: is_current || is_server,
+            inherits_timeouts: is_current,
             fixed_ports: is_server,
             hides_usage: is_server,
-            wall_clock_ticks: is_server,
+            wall_clock_ticks: is_current || is_server,
             has_launcher: is_server,
             // Servers often compute for long when they start.
             max_computation: Duration::from_millis(if is_server { 1_000 } else { 50 }),

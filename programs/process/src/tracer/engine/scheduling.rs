@@ -23,7 +23,7 @@ use rustix::{
 use sibcheck_base::node_clock::Run;
 use sibcheck_ptrace::set_time_slice;
 
-use super::{Tracer, ignore_esrch, thread::State, time::BUSY_WAIT_STEP};
+use super::{Tracer, ignore_esrch, steps::BUSY_WAIT_STEP, thread::State};
 
 /// The shortest time slice that the kernel grants. On a busy machine, a woken thread with a short slice runs at once; otherwise
 /// each stop would wait for the slice of another process to end.

@@ -199,7 +199,10 @@ impl Tracer {
         }
         self.wakeups.forget(tid);
         // A thread that is only woken leaves the clock to the one that runs.
-        if self.run_queue.has_turn(tid) || !matches!(stop, Stop::Syscall | Stop::Interrupt) {
+        if !self.rules.strict_turns
+            || self.run_queue.has_turn(tid)
+            || !matches!(stop, Stop::Syscall | Stop::Interrupt)
+        {
             self.collect_ticks();
         }
         if stop != Stop::Seccomp {
@@ -260,8 +263,10 @@ impl Tracer {
     fn on_signal(&mut self, tid: i32, signal: i32) -> nix::Result<()> {
         let mut registers = Registers::of(tid)?;
         let before = self.now;
-        if signal == SIGSEGV && self.emulate_tsc_read(tid, registers).unwrap_or(false) {
-            self.log(tid, format_args!("rdtsc"));
+        if signal == SIGSEGV
+            && let Ok(Some(instruction)) = self.emulate_instruction(tid, registers)
+        {
+            self.log(tid, format_args!("{instruction}"));
             return self.go_on(
                 tid,
                 self.yields_after_clock_read(before)
@@ -333,6 +338,7 @@ impl Tracer {
     fn remove_thread(&mut self, tid: i32) {
         self.threads.remove(tid);
         self.pollers.remove(tid);
+        self.work.finish(tid);
         self.futexes.remove(tid);
         self.pending_stops.remove(&tid);
         self.wakeups.forget(tid);
@@ -344,6 +350,7 @@ impl Tracer {
         self.pages.remove(&tid);
         self.fault_handlers.remove(&tid);
         self.timers.on_exec(tid);
+        self.work.finish(tid);
         self.futexes.remove(tid);
         self.descriptors.forget(tid, 0..=u32::MAX);
         self.wakeups.on_output(Channel::Any);
@@ -376,6 +383,7 @@ impl Tracer {
         self.descriptors.forget(tid, 0..=u32::MAX);
         self.timers.remove_process(tid);
         self.random_devices.remove_process(tid);
+        self.sockets.remove_thread(tid);
         self.pages.remove(&tid);
         self.fault_handlers.remove(&tid);
         if tid == self.root {

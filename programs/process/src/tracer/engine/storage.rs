@@ -6,6 +6,7 @@
 //! other data survives is up to the disk. Here none does: of all states that a disk may be in, a power loss leaves the
 //! oldest one.
 //!
+//! - A sync covers what was written before it began, and only once it has ended. `msync` covers its range.
 //! - A file has the content of its last sync; one that was never synced is empty.
 //! - Names (files and folders that were created, renamed, linked or removed) are as they were when any
 //!   file or folder of the node was last synced, as in file systems whose journal keeps the order of
@@ -28,11 +29,12 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File, OpenOptions, Permissions},
     io::{self, Read, Seek, SeekFrom},
-    os::unix::fs::{FileExt, MetadataExt, PermissionsExt, symlink},
+    ops::Range,
+    os::unix::fs::{MetadataExt, PermissionsExt, symlink},
     path::{Path, PathBuf},
 };
 
-use rustix::fs::{SeekFrom as SparseSeek, seek};
+use crate::sparse::{copy, have_same_content};
 
 /// The target of a directory entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,6 +60,34 @@ struct SyncedFile {
     unlinked: bool,
 }
 
+/// A file, or a range of it, that a call syncs.
+#[derive(Debug)]
+pub(super) struct Extent {
+    pub(super) file: File,
+    pub(super) range: Option<Range<u64>>,
+}
+
+impl From<File> for Extent {
+    fn from(file: File) -> Self {
+        Self { file, range: None }
+    }
+}
+
+/// Identifies a sync. A later one is greater.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct SyncId(u64);
+
+/// The content that a file had when a sync began.
+#[derive(Debug)]
+struct Snapshot {
+    sync: SyncId,
+    inode: u64,
+    source: SyncedFile,
+    /// The copy, which has the file's length but only the bytes of the range.
+    path: PathBuf,
+    range: Option<Range<u64>>,
+}
+
 /// The storage of one incarnation of a node.
 #[derive(Debug)]
 pub(super) struct Storage {
@@ -69,6 +99,10 @@ pub(super) struct Storage {
     /// The names as of the last sync.
     names: Names,
     files: BTreeMap<u64, SyncedFile>,
+    last_sync: SyncId,
+    /// What the syncs in flight will make durable, oldest first.
+    pending_files: Vec<Snapshot>,
+    pending_names: BTreeMap<SyncId, Names>,
     /// Why the durable state is unknown, if it is.
     unknown: Option<String>,
 }
@@ -85,6 +119,9 @@ impl Storage {
             copies,
             names: Names::new(),
             files: BTreeMap::new(),
+            last_sync: SyncId::default(),
+            pending_files: Vec::new(),
+            pending_names: BTreeMap::new(),
             unknown: None,
         };
         storage.sync_all();
@@ -102,70 +139,144 @@ impl Storage {
         // Descriptors and copies are no longer needed.
         self.files.clear();
         self.names.clear();
+        self.pending_files.clear();
+        self.pending_names.clear();
         let _ = fs::remove_dir_all(&self.copies);
     }
 
-    /// Records a sync of a file or folder, which includes all names. O(file size + names in the folder).
+    /// Records a sync of a file or folder that takes no time.
     pub(super) fn sync(&mut self, file: File) {
-        let synced = self
-            .snapshot(file)
-            .and_then(|()| scan(&self.folder, self.device));
-        self.commit_names(synced);
+        let sync = self.begin_sync([file.into()]);
+        self.end_sync(sync);
     }
 
-    /// Records a sync of all files. O(total size + names in the folder).
-    pub(super) fn sync_all(&mut self) {
-        let names = scan(&self.folder, self.device);
-        let names = names.and_then(|names| {
+    /// The same for all files.
+    fn sync_all(&mut self) {
+        let sync = self.begin_sync_of_all();
+        self.end_sync(sync);
+    }
+
+    /// Begins a sync of files or folders, which includes all names. O(file sizes + names in the folder).
+    pub(super) fn begin_sync(&mut self, extents: impl IntoIterator<Item = Extent>) -> SyncId {
+        self.begin_with(|storage, _| {
+            extents
+                .into_iter()
+                .try_for_each(|extent| storage.snapshot(extent))
+        })
+    }
+
+    /// Begins a sync of all files. O(total size + names in the folder).
+    pub(super) fn begin_sync_of_all(&mut self) -> SyncId {
+        self.begin_with(|storage, names| {
             let mut seen = BTreeSet::new();
-            for (path, entry) in &names {
+            for (path, entry) in names {
                 if let Entry::File(inode) = entry
                     && seen.insert(*inode)
                 {
-                    match File::open(self.folder.join(path)) {
-                        Ok(file) => self.snapshot(file)?,
+                    match File::open(storage.folder.join(path)) {
+                        Ok(file) => storage.snapshot(file.into())?,
                         // Removed meanwhile.
                         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                         Err(error) => return Err(error),
                     }
                 }
             }
-            Ok(names)
-        });
-        self.commit_names(names);
+            Ok(())
+        })
     }
 
-    fn commit_names(&mut self, names: io::Result<Names>) {
-        if self.unknown.is_some() {
-            return;
+    fn begin_with(
+        &mut self,
+        take_snapshots: impl FnOnce(&mut Self, &Names) -> io::Result<()>,
+    ) -> SyncId {
+        self.last_sync.0 += 1;
+        self.track(|storage| {
+            let names = scan(&storage.folder, storage.device)?;
+            take_snapshots(storage, &names)?;
+            storage.pending_names.insert(storage.last_sync, names);
+            Ok(())
+        });
+        self.last_sync
+    }
+
+    /// Makes durable what a sync covers. Earlier syncs of its files end with it, so that old content never replaces new.
+    pub(super) fn end_sync(&mut self, sync: SyncId) {
+        let own = self
+            .pending_files
+            .iter()
+            .filter(|snapshot| snapshot.sync == sync);
+        let inodes: BTreeSet<u64> = own.map(|snapshot| snapshot.inode).collect();
+        let has_ended =
+            |snapshot: &mut Snapshot| snapshot.sync <= sync && inodes.contains(&snapshot.inode);
+        for snapshot in self
+            .pending_files
+            .extract_if(.., has_ended)
+            .collect::<Vec<_>>()
+        {
+            self.track(|storage| storage.commit(snapshot));
         }
-        match names {
-            Ok(names) => {
-                self.names = names;
-                self.forget_removed();
-            }
-            Err(error) => self.mark_unknown(format!("a file that was synced: {error}")),
+        if let Some(names) = self.pending_names.remove(&sync) {
+            self.pending_names.retain(|other, _| *other > sync);
+            self.names = names;
+            self.forget_removed();
+        }
+    }
+
+    /// Takes a step while the durable state is known. An error makes it unknown.
+    fn track(&mut self, step: impl FnOnce(&mut Self) -> io::Result<()>) {
+        if self.unknown.is_none()
+            && let Err(error) = step(self)
+        {
+            self.mark_unknown(format!("a file that was synced: {error}"));
         }
     }
 
     /// Saves a copy of the current content of a file. Anything but a regular file on this device is ignored.
-    fn snapshot(&mut self, mut file: File) -> io::Result<()> {
+    fn snapshot(&mut self, Extent { mut file, range }: Extent) -> io::Result<()> {
         let metadata = file.metadata()?;
-        if self.unknown.is_some() || !metadata.is_file() || metadata.dev() != self.device {
+        if !metadata.is_file() || metadata.dev() != self.device {
             return Ok(());
         }
-        let inode = metadata.ino();
-        let path = self.copy_path(inode);
-        // ext4 writes a file to the disk when it is closed after a truncation. A new one stays in memory.
-        let _ = fs::remove_file(&path);
-        copy(&mut file, &mut File::create(path)?)?;
-        let synced = SyncedFile {
+        let path = self
+            .copies
+            .join(format!("{}-{}", self.last_sync.0, self.pending_files.len()));
+        let mut target = File::create_new(&path)?;
+        // The copy of a whole file skips its holes.
+        let range = range.filter(|range| range.start > 0 || range.end < metadata.len());
+        match &range {
+            Some(range) => copy_range(&file, &target, range)?,
+            None => copy(&mut file, &mut target)?,
+        }
+        let source = SyncedFile {
             file,
             mode: metadata.mode(),
             unlinked: metadata.nlink() == 0,
         };
-        self.files.insert(inode, synced);
+        self.pending_files.push(Snapshot {
+            sync: self.last_sync,
+            inode: metadata.ino(),
+            source,
+            path,
+            range,
+        });
         Ok(())
+    }
+
+    /// Makes a snapshot the durable content of its file, or of its range.
+    fn commit(&mut self, snapshot: Snapshot) -> io::Result<()> {
+        let durable = self.copy_path(snapshot.inode);
+        let was_synced = self.files.insert(snapshot.inode, snapshot.source).is_some();
+        if let Some(range) = snapshot.range.filter(|_| was_synced) {
+            copy_range(
+                &File::open(&snapshot.path)?,
+                &OpenOptions::new().write(true).open(durable)?,
+                &range,
+            )?;
+            return fs::remove_file(snapshot.path);
+        }
+        // ext4 writes a file to the disk when it replaces another. A new one stays in memory.
+        let _ = fs::remove_file(&durable);
+        fs::rename(snapshot.path, durable)
     }
 
     /// Forgets files that are gone, which limits the number of open files.
@@ -254,10 +365,7 @@ impl Storage {
         let metadata = fs::metadata(&full_path)?;
         let unchanged = match &synced {
             None => metadata.len() == 0,
-            Some(synced) => {
-                synced.metadata()?.len() == metadata.len()
-                    && have_same_content(synced, &File::open(&full_path)?, metadata.len())?
-            }
+            Some(synced) => have_same_content(synced, &File::open(&full_path)?)?,
         };
         if unchanged {
             return Ok(false);
@@ -345,62 +453,18 @@ fn scan(folder: &Path, device: u64) -> io::Result<Names> {
 
 fn remove(path: &Path, entry: &Entry) -> io::Result<()> {
     match entry {
-        Entry::Folder => fs::remove_dir(path),
+        // It may still hold a socket.
+        Entry::Folder => fs::remove_dir_all(path),
         _ => fs::remove_file(path),
     }
 }
 
-/// Copies a whole file into an empty one, without its holes.
-fn copy(from: &mut File, to: &mut File) -> io::Result<()> {
-    let length = from.metadata()?.len();
-    to.set_len(length)?;
-    let mut offset = next_data(from, 0, length);
-    while offset < length {
-        let end = match seek(&*from, SparseSeek::Hole(offset)) {
-            Ok(end) => end.min(length),
-            Err(_) => length,
-        };
-        from.seek(SeekFrom::Start(offset))?;
-        to.seek(SeekFrom::Start(offset))?;
-        io::copy(&mut Read::take(&*from, end - offset), to)?;
-        offset = next_data(from, end, length);
-    }
-    Ok(())
-}
-
-/// Returns the offset of the first data at or after `offset` in a file of this length; the length if only a hole
-/// follows.
-fn next_data(file: &File, offset: u64, length: u64) -> u64 {
-    match seek(file, SparseSeek::Data(offset)) {
-        Ok(start) => start.min(length),
-        Err(rustix::io::Errno::NXIO) => length,
-        // The file system does not report holes.
-        Err(_) => offset,
-    }
-}
-
-/// Whether two files of this length have the same content. Ranges that are holes in both are not read.
-fn have_same_content(left: &File, right: &File, length: u64) -> io::Result<bool> {
-    const CHUNK_BYTES: usize = 64 << 10;
-    let (mut left_chunk, mut right_chunk) = (vec![0; CHUNK_BYTES], vec![0; CHUNK_BYTES]);
-    let mut offset = 0;
-    loop {
-        offset = next_data(left, offset, length).min(next_data(right, offset, length));
-        if offset >= length {
-            return Ok(true);
-        }
-        let remaining = usize::try_from(length - offset).unwrap_or(CHUNK_BYTES);
-        let (left_chunk, right_chunk) = (
-            &mut left_chunk[..remaining.min(CHUNK_BYTES)],
-            &mut right_chunk[..remaining.min(CHUNK_BYTES)],
-        );
-        left.read_exact_at(left_chunk, offset)?;
-        right.read_exact_at(right_chunk, offset)?;
-        if left_chunk != right_chunk {
-            return Ok(false);
-        }
-        offset += left_chunk.len() as u64;
-    }
+/// Copies the length of a file, and a range of its bytes.
+fn copy_range(mut from: &File, mut to: &File, range: &Range<u64>) -> io::Result<()> {
+    to.set_len(from.metadata()?.len())?;
+    from.seek(SeekFrom::Start(range.start))?;
+    to.seek(SeekFrom::Start(range.start))?;
+    io::copy(&mut from.take(range.end - range.start), &mut to).map(drop)
 }
 
 #[cfg(test)]

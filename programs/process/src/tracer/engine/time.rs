@@ -7,9 +7,11 @@ use sibcheck_base::node_clock::{ClockKind, NodeClock, Run};
 
 use super::{
     Tracer, ignore_esrch, preemption,
+    scheduling::Switch,
+    steps::{BUSY_WAIT_STEP, Steps},
     thread::{Channel, End, State, Thread},
     timers::TimerId,
-    vdso::{ClockPage, READ_BUDGET},
+    vdso::ClockPage,
     x86_64::Registers,
 };
 
@@ -17,11 +19,11 @@ use super::{
 /// time, so that a loop that polls the clock terminates.
 const MAX_CLOCK_READS: u32 = 1_000;
 
-/// The budget of reads through a clock page after each such advance of time.
-const VDSO_READ_REFILL: u32 = 20;
+/// The same while steps grow quickly: a program that measures one speed often measures others.
+const MAX_FURTHER_READS: u32 = 200;
 
-/// How far a clock read beyond these limits advances time, in nanoseconds.
-pub(super) const BUSY_WAIT_STEP: Run = 20_000;
+/// The further budgets of reads through a clock page, once the first is exhausted.
+const VDSO_READ_REFILL: u32 = 20;
 
 /// How long after its deadline a wait times out or a timer fires, in nanoseconds. A real clock has always passed the
 /// deadline by then, and some runtimes wait again until it has.
@@ -38,6 +40,7 @@ pub(super) struct ClockReads {
     was_used: bool,
     /// The highest count in `by_site`.
     most_at_one_site: u32,
+    steps: Steps,
     grant: Option<Grant>,
 }
 
@@ -57,10 +60,10 @@ impl ClockReads {
             .map_or(0, |grant| grant.page.ticks_taken(grant.ticks).into())
     }
 
-    /// Counts a read, and returns the number of those from its site.
-    fn count(&mut self, tid: i32, stack_pointer: u64) -> u32 {
+    /// Counts reads, and returns the number of all from their site.
+    fn count(&mut self, tid: i32, stack_pointer: u64, reads: u32) -> u32 {
         let count = self.by_site.entry((tid, stack_pointer)).or_default();
-        *count = count.saturating_add(1);
+        *count = count.saturating_add(reads);
         self.most_at_one_site = self.most_at_one_site.max(*count);
         *count
     }
@@ -82,7 +85,7 @@ impl Tracer {
     pub(crate) fn advance_to(&mut self, now: Run) {
         if now > self.now {
             self.now = now;
-            self.update_pages(READ_BUDGET);
+            self.update_pages(self.rules.read_budget);
         }
     }
 
@@ -103,7 +106,7 @@ impl Tracer {
     pub(crate) fn set_clock(&mut self, clock: NodeClock) {
         self.clock = clock;
         self.threads.on_clock_change(&clock);
-        self.update_pages(READ_BUDGET);
+        self.update_pages(self.rules.read_budget);
     }
 
     /// Whether the program has used its clock since the last call.
@@ -121,11 +124,12 @@ impl Tracer {
     }
 
     /// Lifts the limits on the clock reads of a program that has become idle.
-    pub(super) fn reset_clock_reads(&mut self) {
+    pub(super) fn reset_clock_reads(&mut self, has_written: bool) {
         self.clock_reads.by_site.clear();
         self.clock_reads.most_at_one_site = 0;
+        self.clock_reads.steps.on_idle(has_written);
         if std::mem::take(&mut self.clock_reads.has_exhausted_budget) {
-            self.update_pages(READ_BUDGET);
+            self.update_pages(self.rules.read_budget);
         }
     }
 
@@ -135,8 +139,8 @@ impl Tracer {
         if self.rules.wall_clock_ticks
             && !self.clock.drifts()
             && !self.preemptions.has_begun()
-            && self.run_queue.has_turn(tid)
-            && self.runs_alone(tid)
+            && (self.threads.len() == 1 && !self.rules.strict_turns
+                || self.run_queue.has_turn(tid) && self.runs_alone(tid))
             && let Some(thread) = self.threads.get(&tid)
             && let Some(page) = self.pages.get(&thread.process)
         {
@@ -157,7 +161,7 @@ impl Tracer {
         };
         let before = self.now;
         for stack_pointer in page.revoke_ticks(ticks) {
-            self.clock_reads.count(tid, stack_pointer);
+            self.clock_reads.count(tid, stack_pointer, 1);
             self.run_queue.count_stop();
             self.progress += 1;
             self.now += preemption::CLOCK_TICK;
@@ -174,7 +178,7 @@ impl Tracer {
             .values()
             .filter(|other| !Arc::ptr_eq(other, &page))
         {
-            other.update(&self.clock, self.now, READ_BUDGET);
+            other.update(&self.clock, self.now, self.rules.read_budget);
         }
     }
 
@@ -183,15 +187,31 @@ impl Tracer {
         self.record_clock_use(kind);
         let process = self.threads.get(&tid).map(|thread| thread.process);
         let page = process.and_then(|process| self.pages.get(&process));
+        let mut reads = 1;
         if self.preemptions.has_begun() {
             self.now += preemption::CLOCK_TICK;
         } else if kind == ClockKind::Wall && self.rules.wall_clock_ticks {
             // Requests that have waited in a pause would otherwise get equal timestamps.
             self.advance_to(self.now + preemption::CLOCK_TICK);
         } else if page.is_some_and(|page| page.is_budget_exhausted()) {
-            return self.on_vdso_budget_exhausted(kind);
+            if !self.rules.growing_steps {
+                return self.on_vdso_budget_exhausted(kind);
+            }
+            // This read is a sample of those that did not stop.
+            reads += VDSO_READ_REFILL;
+            self.update_pages(VDSO_READ_REFILL);
+            self.clock_reads.has_exhausted_budget = true;
         }
-        if self.clock_reads.count(tid, registers.stack_pointer()) > MAX_CLOCK_READS {
+        let limit = if self.clock_reads.steps.grow_quickly() {
+            MAX_FURTHER_READS
+        } else {
+            MAX_CLOCK_READS
+        };
+        if self
+            .clock_reads
+            .count(tid, registers.stack_pointer(), reads)
+            > limit
+        {
             self.advance_for_busy_wait();
         }
         self.clock.shows(kind, self.now)
@@ -200,14 +220,44 @@ impl Tracer {
     /// Advances the time for a thread that reads the clock in a loop.
     fn advance_for_busy_wait(&mut self) {
         self.wait_for_new_threads();
-        // The kernel decides at which of these steps any other thread runs, unless this one yields to a queued one.
-        if self.threads.len() > 1 && self.run_queue.is_empty() {
+        let step = if self.rules.growing_steps {
+            self.clock_reads.steps.draw(self.now)
+        } else {
+            BUSY_WAIT_STEP
+        };
+        // The kernel decides at which of these steps an untracked thread runs, unless this one yields to a queued one.
+        let may_wake =
+            !self.rules.strict_turns || self.due().is_some_and(|due| due <= self.now + step);
+        if may_wake
+            && !self.wakeups.are_known()
+            && self.threads.len() > 1
+            && self.run_queue.is_empty()
+        {
             self.leaks
                 .calls
                 .insert("the order of threads while one reads the clock in a loop");
         }
         // Errors only concern threads that are gone.
-        let _ = self.advance_and_fire(BUSY_WAIT_STEP);
+        let _ = self.advance_and_fire(step);
+        if self.rules.growing_steps {
+            // Each further read has to stop.
+            self.update_pages(0);
+            self.clock_reads.has_exhausted_budget = true;
+        }
+    }
+
+    /// The reads of the clock pages that bring a thread closer to its first growing step.
+    pub(super) fn page_reads(&self) -> u64 {
+        let pages = self.pages.values().filter(|_| self.rules.growing_steps);
+        pages.map(|page| page.reads()).sum()
+    }
+
+    /// Whether a thread has been reading the clock in a loop for a short virtual time, as one does to measure its speed.
+    pub(crate) fn may_be_measuring(&self) -> bool {
+        let reads = &self.clock_reads;
+        self.rules.growing_steps
+            && (reads.has_exhausted_budget || reads.most_at_one_site >= self.rules.read_budget)
+            && !reads.steps.are_many()
     }
 
     /// Handles a process that has exhausted its budget of vDSO reads, and returns the clock's value.
@@ -216,7 +266,7 @@ impl Tracer {
             self.advance_for_busy_wait();
             self.update_pages(VDSO_READ_REFILL);
         } else {
-            self.update_pages(READ_BUDGET);
+            self.update_pages(self.rules.read_budget);
         }
         self.clock.shows(kind, self.now)
     }
@@ -229,6 +279,7 @@ impl Tracer {
         if self.run_next_thread()? {
             return Ok(());
         }
+        self.work.on_long_computation();
         self.leaks.crept += by;
         self.advance_and_fire(by)
     }
@@ -244,7 +295,7 @@ impl Tracer {
             self.preemptions.end();
         }
         self.now += by;
-        self.update_pages(READ_BUDGET);
+        self.update_pages(self.rules.read_budget);
         while self.fire()? {}
         Ok(())
     }
@@ -298,6 +349,9 @@ impl Tracer {
     /// Ends the timed wait of a thread, or the time for which it is held.
     fn on_deadline(&mut self, tid: i32) -> nix::Result<()> {
         let Some(timeout) = self.threads.get(&tid).and_then(Thread::timeout) else {
+            if self.work.has_begun(tid) {
+                return self.go_on(tid, Some(Switch::Deferred));
+            }
             self.set_state(tid, State::Running);
             return self.on_syscall_entry(tid);
         };

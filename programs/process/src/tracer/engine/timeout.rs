@@ -146,6 +146,7 @@ pub(super) fn restart_unless_handled(registers: &mut Registers) -> bool {
             libc::SYS_epoll_wait
                 | libc::SYS_epoll_pwait
                 | libc::SYS_epoll_pwait2
+                | libc::SYS_io_getevents
                 | libc::SYS_rt_sigtimedwait
         );
     if is_interrupted {

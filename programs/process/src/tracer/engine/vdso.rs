@@ -33,10 +33,7 @@ use std::{
 use sibcheck_base::node_clock::{ClockKind, NodeClock, Run, SECOND};
 use sibcheck_ptrace::SharedWords;
 
-use super::preemption::CLOCK_TICK;
-
-/// How often the threads of a process may read the clock without a stop while time stands still.
-pub(super) const READ_BUDGET: u32 = 20_000;
+use super::{preemption::CLOCK_TICK, rules::Rules};
 
 /// The word with the number of ticks that are left, and the most that the words after it can record.
 const TICKS: usize = 8;
@@ -91,6 +88,11 @@ impl ClockPage {
         self.0[0].load(Relaxed).cast_signed() < 0
     }
 
+    /// How many reads were made since [`ClockPage::take_was_read`].
+    pub(super) fn reads(&self) -> u64 {
+        self.0[6].load(Relaxed) + self.0[7].load(Relaxed)
+    }
+
     /// Whether the wall clock was read since the last call, or with `steady` either clock.
     pub(super) fn take_was_read(&self, steady: bool) -> bool {
         let [wall_read, steady_read] = [6, 7].map(|word| self.0[word].swap(0, Relaxed) != 0);
@@ -139,23 +141,19 @@ impl ClockPage {
 }
 
 /// Writes the code and the jumps to it. `address` is that of the [`MAPPING_BYTES`], and `vdso` that of the vDSO.
-/// With `wall_clock_ticks`, each precise read of the wall clock is a tick, or else a syscall.
+/// If the wall clock ticks, each precise read of it is a tick, or else a syscall.
 pub(super) fn install(
     process: i32,
     address: u64,
     vdso: u64,
     offsets: Offsets,
-    wall_clock_ticks: bool,
+    rules: &Rules,
 ) -> io::Result<()> {
     let memory = OpenOptions::new()
         .write(true)
         .open(format!("/proc/{process}/mem"))?;
     let mut code_address = address + PAGE_BYTES;
-    for (function, code) in offsets
-        .functions
-        .into_iter()
-        .zip(code(address, wall_clock_ticks))
-    {
+    for (function, code) in offsets.functions.into_iter().zip(code(address, rules)) {
         memory.write_all_at(&code, code_address)?;
         memory.write_all_at(&jump_to(code_address), vdso + function)?;
         code_address += code.len() as u64;
@@ -179,7 +177,7 @@ const fn syscall(number: u8) -> [u8; 8] {
 const TICK_BYTES: u8 = 53;
 
 /// Code that takes a tick from the page in `rax`. If none is left, it makes this syscall and returns.
-fn tick(number: u8) -> Vec<u8> {
+fn tick(number: u8, read_budget: u32) -> Vec<u8> {
     const { assert!(CLOCK_TICK == 1_000, "the code adds one microsecond") };
     let nanoseconds = &CLOCK_TICK.to_le_bytes()[..4];
     [
@@ -195,13 +193,18 @@ fn tick(number: u8) -> Vec<u8> {
         nanoseconds,
         // inc qword [rax+40]; mov qword [rax], budget
         &[0x48, 0xff, 0x40, 40, 0x48, 0xc7, 0x00],
-        &READ_BUDGET.to_le_bytes(),
+        &read_budget.to_le_bytes(),
     ]
     .concat()
 }
 
 /// Returns the machine code of each function, for a page at this address.
-fn code(page: u64, wall_clock_ticks: bool) -> [Vec<u8>; 3] {
+fn code(page: u64, rules: &Rules) -> [Vec<u8>; 3] {
+    let Rules {
+        wall_clock_ticks,
+        read_budget,
+        ..
+    } = *rules;
     // mov rax, page; dec qword [rax]; js, whose offset follows
     let prologue = [
         &[0x48, 0xb8][..],
@@ -231,7 +234,7 @@ fn code(page: u64, wall_clock_ticks: bool) -> [Vec<u8>; 3] {
         &[0x48, 0x89, 0x0e, 0x48, 0x89, 0x56, 8, 0x31, 0xc0, 0xc3],
         &syscall(228),
         // tick: …; jmp wall
-        &tick(228),
+        &tick(228, read_budget),
         &[0xeb, 0_u8.wrapping_sub(TICK_BYTES + 32)],
     ]
     .concat();
@@ -256,7 +259,7 @@ fn code(page: u64, wall_clock_ticks: bool) -> [Vec<u8>; 3] {
         &syscall(96),
         // page: mov rax, page
         &prologue[..10],
-        &tick(96),
+        &tick(96, read_budget),
         // What follows the prologue and its offset.
         &gettimeofday[prologue.len() + 1..],
     ]

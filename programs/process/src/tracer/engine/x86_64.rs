@@ -139,6 +139,21 @@ impl Registers {
         true
     }
 
+    /// If the current instruction is `cpuid`, emulates it with a function of its leaf and subleaf. Returns false if it is not.
+    #[expect(
+        clippy::cast_possible_truncation,
+        reason = "the instruction ignores the upper halves"
+    )]
+    pub(super) fn emulate_cpuid(&mut self, code: [u8; 3], cpuid: fn(u32, u32) -> [u32; 4]) -> bool {
+        let is_cpuid = code.starts_with(&[0x0f, 0xa2]);
+        if is_cpuid {
+            let r = &mut self.0;
+            [r.rax, r.rbx, r.rcx, r.rdx] = cpuid(r.rax as u32, r.rcx as u32).map(u64::from);
+            r.rip += 2;
+        }
+        is_cpuid
+    }
+
     pub(super) fn instruction_pointer(&self) -> u64 {
         self.0.rip
     }

@@ -10,7 +10,7 @@ use std::{
 
 use sibcheck_base::random::{Purpose, Random};
 
-use super::Storage;
+use super::{Extent, Storage, SyncId};
 
 /// A folder with its own storage.
 struct Disk {
@@ -60,6 +60,11 @@ impl Disk {
         let file = File::open(self.path(name)).unwrap();
         self.storage().sync(file);
         assert_eq!(self.storage().unknown(), None);
+    }
+
+    fn begin_sync(&mut self, name: &str, range: Option<std::ops::Range<u64>>) -> SyncId {
+        let file = File::open(self.path(name)).unwrap();
+        self.storage().begin_sync([Extent { file, range }])
     }
 
     /// Simulates a power loss and a restart; returns the files found then.
@@ -383,4 +388,42 @@ fn storage_agrees_with_the_model() {
         }
     }
     assert!(lost > 100, "{lost}");
+}
+
+#[test]
+fn a_sync_covers_what_preceded_it_once_it_has_ended() {
+    for (ends, content, has_later_name) in [
+        (&[][..], "a", false),
+        (&[0], "ab", false),
+        (&[0, 1], "ab\0d", true),
+        (&[1, 0], "ab\0d", true),
+    ] {
+        let mut disk = Disk::new("overlap");
+        disk.append("log", "a");
+        disk.sync("log");
+        disk.append("log", "b");
+        let whole = disk.begin_sync("log", None);
+        disk.append("log", "cd");
+        disk.append("later", "");
+        let part = disk.begin_sync("log", Some(3..9));
+        disk.append("log", "e");
+        for end in ends {
+            disk.storage().end_sync([whole, part][*end]);
+        }
+        let files = disk.lose_power(false);
+        assert_eq!(
+            (&*files["log"], files.contains_key("later")),
+            (content, has_later_name),
+            "{ends:?}"
+        );
+    }
+}
+
+#[test]
+fn a_new_folder_is_lost_with_its_socket() {
+    let mut disk = Disk::new("socket");
+    fs::create_dir(disk.path("run")).unwrap();
+    std::os::unix::net::UnixListener::bind(disk.path("run/s")).unwrap();
+    disk.lose_power(false);
+    assert!(!disk.path("run").exists());
 }

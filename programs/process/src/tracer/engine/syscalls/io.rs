@@ -3,7 +3,7 @@
 use nix::libc;
 
 use super::{
-    super::{Tracer, descriptors::Descriptor, preemption, thread::Channel},
+    super::{Tracer, cpuid, descriptors::Descriptor, preemption, thread::Channel},
     Action, Call, Decision, files, machine, open_instead, random,
     row::Condition,
     signals, sockets, waits,
@@ -14,7 +14,7 @@ pub(super) const FIONBIO: u32 = 0x5421;
 pub(super) const FIOASYNC: u32 = 0x5452;
 
 /// No path that the tracer looks for is longer.
-const MAX_PATH_BYTES: usize = 32;
+const MAX_PATH_BYTES: usize = 256;
 
 pub(super) fn open(tracer: &mut Tracer, call: &Call) -> Decision {
     open_path(tracer, call, call.syscall.arguments[0])
@@ -36,6 +36,12 @@ fn open_path(tracer: &Tracer, call: &Call, address: u64) -> Decision {
         && let Some(copy) = machine::copy_statistics(call.tid, &path)
     {
         return open_instead(call, &copy, libc::O_CLOEXEC as u64, None);
+    }
+    if tracer.rules.hides_rdrand && cpuid::is_used_by_library(call.tid, &path) {
+        return Ok(Action::inspect(call, |tracer, call| {
+            tracer.hide_rdrand(call.tid, call.registers.syscall_address())?;
+            Ok(None)
+        }));
     }
     Ok(Action::Pass)
 }
@@ -127,6 +133,7 @@ pub(super) fn readv(tracer: &mut Tracer, call: &Call) -> Decision {
 pub(super) fn write(tracer: &mut Tracer, call: &Call) -> Decision {
     write_or(tracer, call, |tracer| {
         if sockets::is_scheduled_output(tracer, call) && tracer.descriptor(call) != Descriptor::File
+            || sockets::is_socket(tracer, call)
         {
             sockets::sendto(tracer, call)
         } else {
@@ -137,7 +144,9 @@ pub(super) fn write(tracer: &mut Tracer, call: &Call) -> Decision {
 
 pub(super) fn writev(tracer: &mut Tracer, call: &Call) -> Decision {
     write_or(tracer, call, |tracer| {
-        if tracer.rules.strict_turns && tracer.descriptor(call) != Descriptor::File {
+        if tracer.rules.strict_turns && tracer.descriptor(call) != Descriptor::File
+            || sockets::is_socket(tracer, call)
+        {
             sockets::send(tracer, call)
         } else {
             files::write(tracer, call, false)
@@ -162,7 +171,7 @@ fn write_or(
     call: &Call,
     otherwise: impl FnOnce(&mut Tracer) -> Decision,
 ) -> Decision {
-    if tracer.threads.len() > 1 && tracer.preemptions.is_due() {
+    if tracer.threads.len() > 1 && !tracer.work.has_begun(call.tid) && tracer.preemptions.is_due() {
         Ok(Action::Hold(tracer.now + preemption::DURATION))
     } else if Condition::NotStdio.holds(&call.syscall) {
         otherwise(tracer)

@@ -5,6 +5,7 @@
 
 #![expect(clippy::unnecessary_wraps, reason = "all handlers have one signature")]
 
+mod aio;
 mod clock;
 mod files;
 mod filter;
@@ -14,6 +15,7 @@ mod machine;
 mod random;
 mod row;
 mod signals;
+mod socket_options;
 mod sockets;
 mod table;
 mod timers;
@@ -39,10 +41,10 @@ use super::{
 pub(super) use files::CrashPoint;
 pub(super) use filter::Filter;
 pub(super) use random::RandomDevices;
-pub(super) use sockets::Sockets;
-use table::descriptor_filter;
+pub(super) use socket_options::Sockets;
 pub(super) use table::program_filter;
 pub(crate) use table::{awaits_event, blocks_indefinitely};
+use table::{descriptor_filter, socket_filter};
 
 /// The name in reports for what a program gets that cannot open our pipes.
 const NO_DEVICES: &str = "timerfd after a change of user or root folder";
@@ -102,6 +104,19 @@ impl Action {
     /// Lets the kernel execute the call, and calls `handler` at its exit.
     fn inspect(call: &Call, handler: impl AtExit) -> Self {
         Self::Inspect(call.syscall, ExitHandler(Box::new(handler)))
+    }
+
+    /// Lets the kernel execute `first`, whose arguments `room` holds. The thread then makes its own call again.
+    fn repeat_after(call: &Call, first: Syscall, room: Option<Borrowed>) -> Self {
+        let original = call.syscall;
+        let repeat = move |_: &mut Tracer, call: &Call| {
+            drop(room);
+            let mut registers = call.registers;
+            registers.inject(registers.syscall_address(), original);
+            registers.store(call.tid)?;
+            Ok(None)
+        };
+        Self::Inspect(first, ExitHandler(Box::new(repeat)))
     }
 }
 
@@ -205,6 +220,9 @@ impl Tracer {
     fn apply(&mut self, call: &Call, action: Action) -> nix::Result<()> {
         let tid = call.tid;
         self.log(tid, format_args!("{}: {action}", call.name));
+        if !matches!(action, Action::Hold(_) | Action::Defer) {
+            self.work.finish(tid);
+        }
         match action {
             Action::Pass => self.resume(tid, State::Running),
             Action::Return(result) => {
@@ -295,6 +313,13 @@ impl Tracer {
             earlier_deadline: interrupted.map(|wait| wait.deadline),
             descriptor: OnceCell::new(),
         })
+    }
+
+    /// Adds a filter to the process of a thread that is at the exit of a call. Returns whether that has worked.
+    fn add_filter(&mut self, call: &Call, filter: &Filter) -> nix::Result<bool> {
+        let room = Borrowed::new(call.memory, &call.registers, &vec![0; filter.size()])?;
+        let install = filter.write(call.memory, room.address)?;
+        Ok(self.inject(call.tid, call.registers.syscall_address(), install)? == Some(0))
     }
 
     /// What the first argument of a call refers to.

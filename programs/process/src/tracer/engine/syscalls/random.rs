@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use nix::libc;
 
 use super::{
-    super::{Tracer, descriptors::Descriptor, memory::Borrowed},
+    super::{Tracer, descriptors::Descriptor},
     Action, Call, Decision, descriptor_filter,
 };
 
@@ -62,13 +62,9 @@ pub(super) fn new_descriptor(call: &Call) -> Decision {
             .random_devices
             .filtered
             .insert((call.process, descriptor))
+            && !tracer.add_filter(call, &descriptor_filter(descriptor))?
         {
-            let filter = descriptor_filter(descriptor);
-            let room = Borrowed::new(call.memory, &call.registers, &vec![0; filter.size()])?;
-            let install = filter.write(call.memory, room.address)?;
-            if tracer.inject(call.tid, call.registers.syscall_address(), install)? != Some(0) {
-                tracer.leaks.calls.insert("open of /dev/urandom");
-            }
+            tracer.leaks.calls.insert("open of /dev/urandom");
         }
         Ok(None)
     }))

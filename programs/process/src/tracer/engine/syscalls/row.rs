@@ -48,11 +48,15 @@ pub(super) enum Scope {
     Preemption,
     FileOperations,
     Durability,
+    SlowDisk,
     SocketTimeouts,
-    FixedPorts,
+    InheritedTimeouts,
+    NoKernelWork,
     HiddenUsage,
     /// Those that have opened a random device, if that is the call's first argument.
     RandomDevice,
+    /// Those that have created a socket.
+    Sockets,
 }
 
 impl Scope {
@@ -67,9 +71,11 @@ impl Scope {
             Self::FileOperations => rules.file_operations,
             Self::Durability => rules.durability,
             Self::SocketTimeouts => rules.socket_timeouts,
-            Self::FixedPorts => rules.fixed_ports,
+            Self::SlowDisk => rules.work_times.write > 0 || rules.work_times.sync > 0,
+            Self::InheritedTimeouts => rules.inherits_timeouts,
+            Self::NoKernelWork => rules.prevents_kernel_work,
             Self::HiddenUsage => rules.hides_usage,
-            Self::RandomDevice => false,
+            Self::RandomDevice | Self::Sockets => false,
         }
     }
 }

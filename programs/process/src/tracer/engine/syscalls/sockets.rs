@@ -1,113 +1,37 @@
 //! Syscalls on sockets and pipes, through which threads wait for and wake each other.
 
-use std::{collections::BTreeMap, ops::Range};
-
 use nix::{errno::Errno, libc};
-use sibcheck_base::random::mixed;
 
 use super::{
     super::{
         Tracer,
         descriptors::Descriptor,
-        memory::{Borrowed, TimeValue},
         thread::{Channel, Wait, Waker},
         timeout::{Kind, Timeout},
-        x86_64::Syscall,
     },
-    Action, Call, Decision, waits,
+    Action, Call, Decision, socket_options, waits,
 };
-
-/// The ports that sockets get in turn. They are below those that gRPC servers usually listen on.
-const PORTS: Range<u64> = 32_768..49_152;
-
-/// The socket option `IP_LOCAL_PORT_RANGE` of Linux 6.3.
-const LOCAL_PORT_RANGE: u64 = 51;
 
 /// An event loop is woken by a write of at most this many bytes to its `eventfd`, pipe or socket.
 const MAX_WAKEUP_BYTES: u64 = 8;
 
-/// The ports and timeouts of a program's sockets.
-#[derive(Debug)]
-pub(in super::super) struct Sockets {
-    /// Chooses the first port. Peers may still have connections to the node's previous start.
-    port_seed: u64,
-    /// The number of internet sockets so far.
-    count: u64,
-    /// Timeouts in nanoseconds, by the inode of their socket and by `SO_RCVTIMEO` or `SO_SNDTIMEO`.
-    timeouts: BTreeMap<(u64, i32), u64>,
-}
-
-impl Sockets {
-    /// The sockets of the start of a node that has this random stream.
-    pub(in super::super) fn new(stream: u64) -> Self {
-        Self {
-            port_seed: mixed(0, stream),
-            count: 0,
-            timeouts: BTreeMap::new(),
-        }
-    }
-
-    /// The port for the next socket. Once all were used, the kernel has to find a free one.
-    fn next_port(&mut self) -> Option<u64> {
-        let ports = PORTS.end - PORTS.start;
-        self.count += 1;
-        (self.count <= ports).then(|| PORTS.start + (self.port_seed % ports + self.count) % ports)
-    }
-}
-
-/// Chooses the port that a new socket gets unless it is bound to another.
-pub(super) fn socket(tracer: &mut Tracer, call: &Call) -> Decision {
-    let is_internet = matches!(
-        call.syscall.int(0).cast_signed(),
-        libc::AF_INET | libc::AF_INET6
-    );
-    let Some(port) = is_internet.then(|| tracer.sockets.next_port()).flatten() else {
-        return Ok(Action::Pass);
-    };
-    Ok(Action::inspect(call, move |tracer, call| {
-        if let Ok(socket) = u64::try_from(call.registers.result())
-            && let Ok(range) = Borrowed::new(
-                call.memory,
-                &call.registers,
-                &(port << 16 | port).to_le_bytes(),
-            )
-        {
-            let arguments = [
-                socket,
-                libc::IPPROTO_IP as u64,
-                LOCAL_PORT_RANGE,
-                range.address,
-                4,
-            ];
-            tracer.inject(
-                call.tid,
-                call.registers.syscall_address(),
-                Syscall::new(libc::SYS_setsockopt, arguments),
-            )?;
-        }
-        Ok(None)
-    }))
-}
-
-/// Records a timeout in place of the kernel.
-pub(super) fn setsockopt(tracer: &mut Tracer, call: &Call) -> Decision {
-    let option = call.syscall.int(2).cast_signed();
-    if call.syscall.int(1).cast_signed() == libc::SOL_SOCKET
-        && matches!(option, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO)
-        && let Some(timeout) = TimeValue::timeval(call.syscall.arguments[3]).read(call.memory)
-        && let Descriptor::Socket(inode) = tracer.descriptor(call)
-    {
-        tracer.sockets.timeouts.insert((inode, option), timeout);
-        return Ok(Action::Return(0));
-    }
-    // Some options release data that was held back.
-    tracer.wakeups.on_io(Channel::Sockets);
-    Ok(Action::Pass)
-}
-
 /// A call that waits for input.
 pub(super) fn receive(tracer: &mut Tracer, call: &Call) -> Decision {
     input(tracer, call, 0)
+}
+
+pub(super) fn accept(tracer: &mut Tracer, call: &Call) -> Decision {
+    if tracer.rules.inherits_timeouts
+        && let Descriptor::Socket(listener) = tracer.descriptor(call)
+        && tracer.sockets.on_accept(call.tid, listener)
+    {
+        let timeout = timeout(tracer, call, libc::SO_RCVTIMEO, Errno::EAGAIN);
+        return Ok(Action::Block(
+            call.syscall,
+            Wait::new(Waker::Io(Channel::Sockets), timeout),
+        ));
+    }
+    receive(tracer, call)
 }
 
 pub(super) fn recvfrom(tracer: &mut Tracer, call: &Call) -> Decision {
@@ -129,7 +53,12 @@ pub(super) fn recvmmsg(tracer: &mut Tracer, call: &Call) -> Decision {
 
 fn input(tracer: &mut Tracer, call: &Call, flags: i32) -> Decision {
     if !tracer.rules.strict_turns {
-        return Ok(Action::Pass);
+        if is_socket(tracer, call)
+            && let Some(action) = socket_options::acknowledge(tracer, call)
+        {
+            return Ok(action);
+        }
+        return Ok(timed_wait(tracer, call, libc::SO_RCVTIMEO, Errno::EAGAIN));
     }
     if !tracer.descriptor(call).is_on_disk() {
         // It makes room.
@@ -153,19 +82,29 @@ pub(super) fn is_scheduled_output(tracer: &Tracer, call: &Call) -> bool {
     tracer.rules.strict_turns || tracer.rules.woken_runs_first && length <= MAX_WAKEUP_BYTES
 }
 
+/// Whether a call is on a socket, in a program that is stopped for those.
+pub(super) fn is_socket(tracer: &mut Tracer, call: &Call) -> bool {
+    tracer.sockets.are_filtered && matches!(tracer.descriptor(call), Descriptor::Socket(_))
+}
+
 /// A call that sends one buffer.
 pub(super) fn sendto(tracer: &mut Tracer, call: &Call) -> Decision {
-    if tracer.rules.strict_turns {
-        send(tracer, call)
-    } else if is_scheduled_output(tracer, call) {
-        waits::wake(tracer, call)
-    } else {
-        Ok(Action::Pass)
+    match send(tracer, call)? {
+        Action::Pass if is_scheduled_output(tracer, call) => waits::wake(tracer, call),
+        action => Ok(action),
     }
 }
 
 /// A call that wakes the other end, and may wait for it.
 pub(super) fn send(tracer: &mut Tracer, call: &Call) -> Decision {
+    let longest = tracer.rules.work_times.send;
+    if longest > 0
+        && let Descriptor::Socket(inode) = tracer.descriptor(call)
+        && tracer.sockets.is_local(call, inode)
+        && let Some(until) = tracer.begin_work(call.tid, longest, None)
+    {
+        return Ok(Action::Hold(until));
+    }
     output(tracer, call, Errno::EAGAIN)
 }
 
@@ -179,11 +118,17 @@ pub(super) fn notify(tracer: &mut Tracer, call: &Call) -> Decision {
         return Ok(Action::Defer);
     }
     let channel = Channel::of(tracer.descriptor(call));
+    if channel == Channel::Sockets {
+        tracer.sockets.before_output();
+    }
     tracer.wakeups.on_output(channel);
     Ok(Action::Pass)
 }
 
 fn output(tracer: &mut Tracer, call: &Call, at_timeout: Errno) -> Decision {
+    if !tracer.rules.strict_turns {
+        return Ok(timed_wait(tracer, call, libc::SO_SNDTIMEO, at_timeout));
+    }
     if matches!(notify(tracer, call)?, Action::Defer) {
         return Ok(Action::Defer);
     }
@@ -195,6 +140,14 @@ fn output(tracer: &mut Tracer, call: &Call, at_timeout: Errno) -> Decision {
     };
     let timeout = timeout(tracer, call, libc::SO_SNDTIMEO, at_timeout);
     Ok(Action::Block(call.syscall, Wait::new(waker, timeout)))
+}
+
+/// Without strict turns, a call is followed to its end only if it has a timeout.
+fn timed_wait(tracer: &mut Tracer, call: &Call, option: i32, error: Errno) -> Action {
+    match timeout(tracer, call, option, error) {
+        None => Action::Pass,
+        timeout => Action::Block(call.syscall, Wait::new(Waker::Unknown, timeout)),
+    }
 }
 
 /// Whether no call on the descriptor waits for another thread or node.
@@ -210,8 +163,8 @@ fn timeout(tracer: &mut Tracer, call: &Call, option: i32, error: Errno) -> Optio
     let Descriptor::Socket(inode) = tracer.descriptor(call) else {
         return None;
     };
-    let duration = *tracer.sockets.timeouts.get(&(inode, option))?;
-    (duration > 0).then(|| Timeout {
+    let duration = tracer.sockets.timeout(inode, option)?;
+    Some(Timeout {
         deadline: tracer.clock.after(tracer.now, duration),
         started: tracer.now,
         kind: Kind::Fails(error),

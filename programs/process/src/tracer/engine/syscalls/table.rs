@@ -6,14 +6,14 @@ use nix::libc;
 
 use super::{
     super::{rules::Rules, x86_64::Syscall},
-    clock, files,
+    aio, clock, files,
     filter::Filter,
     futex, io, machine, random,
     row::{
         Condition::{Always, Equals, Futex, Millis, NonNull, NotStdio, TimedFutexWait},
         FUTEX_WAITS, FUTEX_WAKES, Row, Scope, Sleep,
     },
-    signals, sockets, timers, waits,
+    signals, socket_options, sockets, timers, waits,
 };
 
 /// Builds rows from lines of the form `name number handler, [Scope: Condition, …], Sleep;`. The last column is optional.
@@ -34,15 +34,18 @@ macro_rules! rows {
 const SIGSEGV: u32 = libc::SIGSEGV.cast_unsigned();
 const SET_DUMPABLE: u32 = libc::PR_SET_DUMPABLE.cast_unsigned();
 const F_SETFL: u32 = libc::F_SETFL.cast_unsigned();
+const SO_RCVTIMEO: u32 = libc::SO_RCVTIMEO.cast_unsigned();
+const SO_SNDTIMEO: u32 = libc::SO_SNDTIMEO.cast_unsigned();
 const ITIMER_REAL: u32 = libc::ITIMER_REAL.cast_unsigned();
 
 /// Frequent calls come first, as the filter checks them one by one.
 static TABLE: &[Row] = rows! {
     futex             202 futex::futex,           [All: TimedFutexWait, WakerFirst: Futex(FUTEX_WAITS),
                                                    WokenFirst: Futex(FUTEX_WAKES), Watch: Always], Event;
-    read                0 io::read,               [StrictTurns: Always, RandomDevice: Always], Read;
+    read                0 io::read,               [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio], Read;
     write               1 io::write,              [Preemption: Always, StrictTurns: NotStdio, WokenFirst: NotStdio,
-                                                   FileOperations: NotStdio, Watch: Always];
+                                                   FileOperations: NotStdio, Watch: Always, SlowDisk: NotStdio,
+                                                   Sockets: NotStdio];
 
     // Waits.
     epoll_wait        232 waits::epoll_wait,      [All: Millis(3), StrictTurns: Always], Event;
@@ -69,8 +72,6 @@ static TABLE: &[Row] = rows! {
     mq_timedsend      242 waits::in_real_time,    [All: NonNull(4)];
     mq_timedreceive   243 waits::in_real_time,    [All: NonNull(4)];
     semtimedop        220 waits::in_real_time,    [All: NonNull(3)];
-    io_getevents      208 waits::in_real_time,    [All: NonNull(4)];
-    io_pgetevents     333 waits::in_real_time,    [All: NonNull(4)];
 
     // Clocks.
     clock_gettime     228 clock::clock_gettime,   [All: Always];
@@ -80,19 +81,23 @@ static TABLE: &[Row] = rows! {
     sysinfo            99 clock::sysinfo,         [All: Always];
 
     // Sockets.
-    recvfrom           45 sockets::recvfrom,      [StrictTurns: Always], External;
-    recvmsg            47 sockets::recvmsg,       [StrictTurns: Always], External;
-    recvmmsg          299 sockets::recvmmsg,      [All: NonNull(4), StrictTurns: Always], External;
-    accept             43 sockets::receive,       [StrictTurns: Always], External;
-    accept4           288 sockets::receive,       [StrictTurns: Always], External;
-    sendto             44 sockets::sendto,        [StrictTurns: Always, WokenFirst: Always];
-    sendmsg            46 sockets::send,          [StrictTurns: Always];
-    sendmmsg          307 sockets::send,          [StrictTurns: Always];
-    connect            42 sockets::connect,       [StrictTurns: Always];
-    socket             41 sockets::socket,        [FixedPorts: Always];
-    setsockopt         54 sockets::setsockopt,    [SocketTimeouts: Always];
+    recvfrom           45 sockets::recvfrom,      [StrictTurns: Always, Sockets: Always], External;
+    recvmsg            47 sockets::recvmsg,       [StrictTurns: Always, Sockets: Always], External;
+    recvmmsg          299 sockets::recvmmsg,      [All: NonNull(4), StrictTurns: Always, Sockets: Always], External;
+    accept             43 sockets::accept,        [StrictTurns: Always, Sockets: Always], External;
+    accept4           288 sockets::accept,        [StrictTurns: Always, Sockets: Always], External;
+    sendto             44 sockets::sendto,        [StrictTurns: Always, WokenFirst: Always, Sockets: Always];
+    sendmsg            46 sockets::send,          [StrictTurns: Always, Sockets: Always];
+    sendmmsg          307 sockets::send,          [StrictTurns: Always, Sockets: Always];
+    connect            42 sockets::connect,       [StrictTurns: Always, Sockets: Always];
     shutdown           48 sockets::notify,        [StrictTurns: Always];
     epoll_ctl         233 sockets::notify,        [StrictTurns: Always];
+    socket             41 socket_options::socket, [SocketTimeouts: Always];
+    socketpair         53 socket_options::socket, [InheritedTimeouts: Always];
+    listen             50 socket_options::listen, [NoKernelWork: Always];
+    setsockopt         54 socket_options::set,    [SocketTimeouts: Always];
+    getsockopt         55 socket_options::get,    [InheritedTimeouts: Equals(2, SO_RCVTIMEO),
+                                                   InheritedTimeouts: Equals(2, SO_SNDTIMEO)];
 
     // Signals, and other events that the kernel sends.
     kill               62 signals::kill,          [StrictTurns: Always];
@@ -112,11 +117,13 @@ static TABLE: &[Row] = rows! {
     open                2 io::open,               [All: Always];
     openat            257 io::openat,             [All: Always];
     close               3 io::close,              [StrictTurns: Always];
-    readv              19 io::readv,              [StrictTurns: Always, RandomDevice: Always], Read;
-    writev             20 io::writev,             [Preemption: Always, StrictTurns: Always, FileOperations: NotStdio];
-    pwrite64           18 io::pwrite,             [Preemption: Always, FileOperations: NotStdio];
-    pwritev           296 io::pwrite,             [Preemption: Always, FileOperations: NotStdio];
-    pwritev2          328 io::pwritev2,           [Preemption: Always, FileOperations: NotStdio, Watch: Always];
+    readv              19 io::readv,              [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio], Read;
+    writev             20 io::writev,             [Preemption: Always, StrictTurns: Always, FileOperations: NotStdio,
+                                                   SlowDisk: NotStdio, Sockets: NotStdio];
+    pwrite64           18 io::pwrite,             [Preemption: Always, FileOperations: NotStdio, SlowDisk: NotStdio];
+    pwritev           296 io::pwrite,             [Preemption: Always, FileOperations: NotStdio, SlowDisk: NotStdio];
+    pwritev2          328 io::pwritev2,           [Preemption: Always, FileOperations: NotStdio, Watch: Always,
+                                                   SlowDisk: NotStdio];
     sendfile           40 io::sendfile,           [StrictTurns: Always, Durability: Always];
     splice            275 io::splice,             [Durability: Always, Watch: Always];
     dup2               33 io::dup2,               [RandomDevice: Always, Watch: Always];
@@ -132,18 +139,22 @@ static TABLE: &[Row] = rows! {
     fsync              74 files::fsync,           [All: Always];
     fdatasync          75 files::fsync,           [All: Always];
     sync              162 files::sync,            [All: Always];
-    syncfs            306 files::syncfs,          [Durability: Always];
-    msync              26 files::msync,           [FileOperations: Always];
+    syncfs            306 files::syncfs,          [Durability: Always, NoKernelWork: Always];
+    msync              26 files::msync,           [FileOperations: Always, SlowDisk: Always];
     ftruncate          77 files::ftruncate,       [FileOperations: Always];
-    rename             82 files::change_name,     [FileOperations: Always];
-    renameat          264 files::change_name,     [FileOperations: Always];
-    renameat2         316 files::change_name,     [FileOperations: Always];
-    link               86 files::change_name,     [FileOperations: Always];
-    unlink             87 files::change_name,     [FileOperations: Always];
-    unlinkat          263 files::change_name,     [FileOperations: Always];
+    rename             82 files::crash_point,     [FileOperations: Always];
+    renameat          264 files::crash_point,     [FileOperations: Always];
+    renameat2         316 files::crash_point,     [FileOperations: Always];
+    link               86 files::crash_point,     [FileOperations: Always];
+    unlink             87 files::crash_point,     [FileOperations: Always];
+    unlinkat          263 files::crash_point,     [FileOperations: Always];
     fallocate         285 files::change,          [Durability: Always];
     copy_file_range   326 files::copy,            [Durability: Always];
-    io_submit         209 files::io_submit,       [Durability: Always];
+
+    // Asynchronous I/O.
+    io_submit         209 aio::submit,            [Durability: Always, NoKernelWork: Always];
+    io_getevents      208 aio::get_events,        [All: NonNull(4), NoKernelWork: Always];
+    io_pgetevents     333 aio::get_events,        [All: NonNull(4), NoKernelWork: Always];
 
     // Randomness.
     getrandom         318 random::getrandom,      [All: Always];
@@ -200,6 +211,13 @@ pub(super) fn descriptor_filter(descriptor: u32) -> Filter {
     })
 }
 
+/// A further filter, which stops a program at the calls that may use a socket.
+pub(super) fn socket_filter() -> Filter {
+    Filter::new(TABLE, |scope, condition| {
+        (scope == Scope::Sockets).then_some(condition)
+    })
+}
+
 /// Whether a thread that is blocked in this syscall is woken only by input, children or other threads.
 pub(crate) fn blocks_indefinitely(number: u32, arguments: [u64; 6]) -> bool {
     let syscall = Syscall::new(number.into(), arguments);
@@ -227,7 +245,7 @@ mod tests {
     use sibcheck_base::{node_clock::NodeClock, random::mixed};
 
     use super::*;
-    use crate::{Role, Tracing};
+    use crate::{Role, SpawnOptions, Tracing};
 
     fn rules(role: Role, seed: u64, storage: bool) -> Rules {
         let tracing = Tracing {
@@ -237,7 +255,13 @@ mod tests {
             file_operations: false,
             storage,
         };
-        Rules::new(tracing, role)
+        Rules::new(
+            tracing,
+            &SpawnOptions {
+                role,
+                ..SpawnOptions::default()
+            },
+        )
     }
 
     #[test]

@@ -295,6 +295,7 @@ impl Tracer {
     /// Handles a thread at the exit of a syscall that may have blocked.
     pub(super) fn finish_wait(&mut self, tid: i32, wait: &Wait) -> nix::Result<()> {
         self.futexes.remove(tid);
+        self.sockets.on_wait_end(tid)?;
         let timed_out = wait.end == Some(End::TimesOut);
         if wait.timeout.as_ref().is_some_and(|timeout| timeout.is_poll) {
             self.pollers.of(tid).on_poll_end(timed_out);

@@ -1,0 +1,142 @@
+//! The kernel's asynchronous I/O, which is made to end within `io_submit`. Virtual time would otherwise jump while a disk works.
+//!
+//! The kernel defers two kinds of request on files: those with `O_DIRECT`, and syncs. So the file loses that flag, and a
+//! sync becomes a write of no bytes.
+
+use nix::libc;
+
+use super::{
+    super::{
+        Tracer, descriptors,
+        memory::{Borrowed, Memory, TimeValue},
+        thread::Waker,
+        timeout::Kind,
+        x86_64::Syscall,
+    },
+    Action, Call, Decision, files,
+    waits::{self, Limit, Request},
+};
+
+/// The operations `IOCB_CMD_PWRITE` and `PWRITEV`, and `FSYNC` and `FDSYNC`.
+const WRITES: [u16; 2] = [1, 8];
+const SYNCS: [u16; 2] = [2, 3];
+
+/// Offsets in `struct iocb`.
+const FLAGS_OFFSET: u64 = 12;
+const OPERATION_OFFSET: u64 = 16;
+const DESCRIPTOR_OFFSET: u64 = 20;
+
+/// The kernel's default limit of requests in flight.
+const MAX_REQUESTS: u64 = 1 << 16;
+
+/// A `struct iocb` of the program.
+struct ControlBlock {
+    address: u64,
+    flags: i32,
+    operation: u16,
+    descriptor: u32,
+}
+
+impl ControlBlock {
+    /// Reads the block to which the pointer at this address leads.
+    fn read(memory: Memory, pointer: u64) -> nix::Result<Self> {
+        let address = u64::from_le_bytes(memory.read(pointer)?);
+        Ok(Self {
+            address,
+            flags: i32::from_le_bytes(memory.read(address.saturating_add(FLAGS_OFFSET))?),
+            operation: u16::from_le_bytes(memory.read(address + OPERATION_OFFSET)?),
+            descriptor: u32::from_le_bytes(memory.read(address + DESCRIPTOR_OFFSET)?),
+        })
+    }
+
+    fn writes(&self) -> bool {
+        WRITES.contains(&self.operation)
+    }
+
+    fn syncs(&self, tid: i32) -> bool {
+        SYNCS.contains(&self.operation)
+            || self.writes()
+                && (self.flags & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0
+                    || files::is_synchronous(tid, self.descriptor))
+    }
+}
+
+pub(super) fn submit(tracer: &mut Tracer, call: &Call) -> Decision {
+    if !tracer.rules.prevents_kernel_work {
+        tracer.with_storage(|storage| {
+            storage.mark_unknown("io_submit, whose completion is not observed".to_owned());
+        });
+        return Ok(Action::Pass);
+    }
+    let [_, count, list, ..] = call.syscall.arguments;
+    let read = |index| ControlBlock::read(call.memory, list + 8 * index).ok();
+    let blocks: Vec<_> = (0..count.min(MAX_REQUESTS)).map_while(read).collect();
+    for block in &blocks {
+        let flags = descriptors::flags(call.tid, block.descriptor);
+        if flags & libc::O_DIRECT != 0 {
+            let buffered = (flags & !libc::O_DIRECT).cast_unsigned();
+            let arguments = [
+                block.descriptor.into(),
+                libc::F_SETFL as u64,
+                buffered.into(),
+            ];
+            return Ok(Action::repeat_after(
+                call,
+                Syscall::new(libc::SYS_fcntl, arguments),
+                None,
+            ));
+        }
+    }
+    let syncs = blocks.iter().any(|block| block.syncs(call.tid));
+    if syncs || blocks.iter().any(ControlBlock::writes) {
+        let times = tracer.rules.work_times;
+        if let Some(until) =
+            tracer.begin_work(call.tid, if syncs { times.sync } else { times.write }, None)
+        {
+            return Ok(Action::Hold(until));
+        }
+        if tracer.crash_point.is_reached() {
+            return Ok(Action::Crash);
+        }
+    }
+    if !tracer.run_queue.admit_output() {
+        return Ok(Action::Defer);
+    }
+    let mut changes = Vec::new();
+    for block in blocks
+        .iter()
+        .filter(|block| SYNCS.contains(&block.operation))
+    {
+        if descriptors::flags(call.tid, block.descriptor) & libc::O_ACCMODE == libc::O_RDONLY {
+            tracer.leaks.calls.insert(call.name);
+        } else {
+            changes.extend(Borrowed::at(
+                call.memory,
+                block.address + OPERATION_OFFSET,
+                &WRITES[0].to_le_bytes(),
+            ));
+        }
+    }
+    Ok(Action::inspect(call, move |tracer, call| {
+        drop(changes);
+        let submitted = blocks
+            .iter()
+            .take(usize::try_from(call.registers.result()).unwrap_or(0));
+        tracer.with_storage(|storage| {
+            for block in submitted.filter(|block| block.syncs(call.tid)) {
+                if let Some(file) = files::open(storage, call.tid, block.descriptor) {
+                    storage.sync(file);
+                }
+            }
+        });
+        Ok(None)
+    }))
+}
+
+pub(super) fn get_events(tracer: &mut Tracer, call: &Call) -> Decision {
+    if !tracer.rules.prevents_kernel_work {
+        return waits::in_real_time(tracer, call);
+    }
+    let limit = Limit::after(call, TimeValue::timespec(call.syscall.arguments[4]));
+    Request::new(call, 4, limit, Kind::Poll(None)).block(tracer, Waker::Unknown)
+}

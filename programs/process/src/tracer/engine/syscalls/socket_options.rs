@@ -1,0 +1,278 @@
+//! Syscalls that create and configure sockets, and what the tracer keeps of them.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::SocketAddr,
+    ops::Range,
+    os::fd::AsFd,
+};
+
+use nix::libc;
+use rustix::net::{AddressFamily, getpeername, getsockname};
+use sibcheck_base::{node_clock::SECOND, random::mixed};
+use sibcheck_ptrace::take_dropped_packets;
+
+use super::{
+    super::{
+        Tracer,
+        descriptors::{self, Descriptor},
+        memory::{Borrowed, TimeValue},
+        thread::Channel,
+        x86_64::{Registers, Syscall},
+    },
+    Action, Call, Decision, ExitHandler, socket_filter,
+};
+use crate::Tap;
+
+const TIMEOUT_OPTIONS: [i32; 2] = [libc::SO_RCVTIMEO, libc::SO_SNDTIMEO];
+
+/// The ports that sockets get in turn. They are below those that gRPC servers usually listen on.
+const PORTS: Range<u64> = 32_768..49_152;
+
+/// The socket option `IP_LOCAL_PORT_RANGE` of Linux 6.3.
+const LOCAL_PORT_RANGE: u64 = 51;
+
+/// The state of a program's sockets.
+#[derive(Debug)]
+pub(in super::super) struct Sockets {
+    /// Chooses the first port. Peers may still have connections to the node's previous start.
+    port_seed: u64,
+    /// The number of internet sockets so far.
+    count: u64,
+    /// Timeouts in nanoseconds, by the inode of their socket and by `SO_RCVTIMEO` or `SO_SNDTIMEO`.
+    timeouts: BTreeMap<(u64, i32), u64>,
+    /// The threads that wait for a connection on a socket with a timeout, and the inode of that socket.
+    accepting: BTreeMap<i32, u64>,
+    /// The threads that have sent an acknowledgement, and repeat their read next.
+    acknowledged: BTreeSet<i32>,
+    /// Whether a connected socket leads to the same node, by its inode.
+    is_local: BTreeMap<u64, bool>,
+    /// The processes that have installed the filter for sockets.
+    filtered: BTreeSet<i32>,
+    /// Whether any process ever has.
+    pub(super) are_filtered: bool,
+    tap: Option<Tap>,
+    /// The program has written to a socket since it was last idle.
+    has_sent: bool,
+}
+
+impl Sockets {
+    /// The sockets of the start of a node that has this random stream.
+    pub(in super::super) fn new(stream: u64, tap: Option<Tap>) -> Self {
+        Self {
+            port_seed: mixed(0, stream),
+            count: 0,
+            timeouts: BTreeMap::new(),
+            accepting: BTreeMap::new(),
+            acknowledged: BTreeSet::new(),
+            is_local: BTreeMap::new(),
+            filtered: BTreeSet::new(),
+            are_filtered: false,
+            tap,
+            has_sent: false,
+        }
+    }
+
+    pub(in super::super) fn remove_thread(&mut self, tid: i32) {
+        self.accepting.remove(&tid);
+        self.acknowledged.remove(&tid);
+        self.filtered.remove(&tid);
+    }
+
+    /// Makes room in the tap for the packets of the next call.
+    pub(super) fn before_output(&mut self) {
+        if let Some(tap) = &self.tap
+            && std::mem::replace(&mut self.has_sent, true)
+        {
+            // The driver reports a link that is gone.
+            let _ = tap.drain();
+        }
+    }
+
+    /// Whether the tap has overflowed since the program was last idle.
+    pub(in super::super) fn has_dropped_packets(&mut self) -> bool {
+        std::mem::take(&mut self.has_sent)
+            && self
+                .tap
+                .as_ref()
+                .is_some_and(|tap| take_dropped_packets(tap.as_fd()).is_ok_and(|count| count > 0))
+    }
+
+    /// The timeout that an option gives a socket, in nanoseconds.
+    pub(super) fn timeout(&self, inode: u64, option: i32) -> Option<u64> {
+        self.timeouts
+            .get(&(inode, option))
+            .copied()
+            .filter(|timeout| *timeout > 0)
+    }
+
+    /// Notes that a thread accepts a connection. Returns whether that will inherit a timeout.
+    pub(super) fn on_accept(&mut self, tid: i32, listener: u64) -> bool {
+        let inherits = TIMEOUT_OPTIONS
+            .iter()
+            .any(|option| self.timeout(listener, *option).is_some());
+        if inherits {
+            self.accepting.insert(tid, listener);
+        }
+        inherits
+    }
+
+    /// Passes the timeouts on, if the wait of a thread has ended with such a connection.
+    pub(super) fn on_wait_end(&mut self, tid: i32) -> nix::Result<()> {
+        if let Some(listener) = self.accepting.remove(&tid)
+            && let Ok(number) = u32::try_from(Registers::of(tid)?.result())
+            && let Descriptor::Socket(accepted) = Descriptor::of(tid, number)
+        {
+            for option in TIMEOUT_OPTIONS {
+                self.timeouts.insert(
+                    (accepted, option),
+                    self.timeout(listener, option).unwrap_or(0),
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the socket of a call leads to the same node. Without a tap, all do.
+    pub(super) fn is_local(&mut self, call: &Call, inode: u64) -> bool {
+        let ask = || {
+            let socket = descriptors::duplicate(call.process, call.syscall.int(0))?;
+            let (own, peer) = (getsockname(&socket).ok()?, getpeername(&socket).ok()??);
+            Some(
+                own.address_family() == AddressFamily::UNIX
+                    || SocketAddr::try_from(own).ok()?.ip()
+                        == SocketAddr::try_from(peer).ok()?.ip(),
+            )
+        };
+        self.tap.is_none()
+            || *self
+                .is_local
+                .entry(inode)
+                .or_insert_with(|| ask().unwrap_or(false))
+    }
+
+    /// The port for the next socket. Once all were used, the kernel has to find a free one.
+    fn next_port(&mut self) -> Option<u64> {
+        let ports = PORTS.end - PORTS.start;
+        self.count += 1;
+        (self.count <= ports).then(|| PORTS.start + (self.port_seed % ports + self.count) % ports)
+    }
+}
+
+/// Makes sure that the calls on a new socket are traced, and chooses the port that it gets unless it is bound to another.
+pub(super) fn socket(tracer: &mut Tracer, call: &Call) -> Decision {
+    let is_internet = matches!(
+        call.syscall.int(0).cast_signed(),
+        libc::AF_INET | libc::AF_INET6
+    );
+    let port = is_internet.then(|| tracer.sockets.next_port()).flatten();
+    if !tracer.rules.strict_turns && tracer.sockets.filtered.insert(call.process) {
+        tracer.sockets.are_filtered = true;
+        return Ok(Action::inspect(call, |tracer, call| {
+            if !tracer.add_filter(call, &socket_filter())? {
+                tracer.leaks.calls.insert("sockets");
+            }
+            Ok(None)
+        }));
+    }
+    let Some(port) = port.filter(|_| tracer.rules.fixed_ports) else {
+        return Ok(Action::Pass);
+    };
+    Ok(Action::inspect(call, move |tracer, call| {
+        if let Ok(socket) = u64::try_from(call.registers.result())
+            && let Ok(range) = Borrowed::new(
+                call.memory,
+                &call.registers,
+                &(port << 16 | port).to_le_bytes(),
+            )
+        {
+            let arguments = [
+                socket,
+                libc::IPPROTO_IP as u64,
+                LOCAL_PORT_RANGE,
+                range.address,
+                4,
+            ];
+            tracer.inject(
+                call.tid,
+                call.registers.syscall_address(),
+                Syscall::new(libc::SYS_setsockopt, arguments),
+            )?;
+        }
+        Ok(None)
+    }))
+}
+
+/// Records a timeout in place of the kernel.
+pub(super) fn set(tracer: &mut Tracer, call: &Call) -> Decision {
+    let option = call.syscall.int(2).cast_signed();
+    if call.syscall.int(1).cast_signed() == libc::SOL_SOCKET
+        && TIMEOUT_OPTIONS.contains(&option)
+        && let Some(timeout) = TimeValue::timeval(call.syscall.arguments[3]).read(call.memory)
+        && let Descriptor::Socket(inode) = tracer.descriptor(call)
+    {
+        tracer.sockets.timeouts.insert((inode, option), timeout);
+        return Ok(Action::Return(0));
+    }
+    // Some options release data that was held back.
+    tracer.wakeups.on_io(Channel::Sockets);
+    Ok(Action::Pass)
+}
+
+/// Returns a timeout that was recorded.
+pub(super) fn get(tracer: &mut Tracer, call: &Call) -> Decision {
+    let [.., value, length, _] = call.syscall.arguments;
+    let size = call.memory.read(length).map_or(0, u32::from_le_bytes) as usize;
+    if call.syscall.int(1).cast_signed() == libc::SOL_SOCKET
+        && size >= size_of::<libc::timeval>()
+        && let Descriptor::Socket(inode) = tracer.descriptor(call)
+        && let Some(timeout) = tracer
+            .sockets
+            .timeout(inode, call.syscall.int(2).cast_signed())
+    {
+        return Ok(Action::inspect(call, move |_, call| {
+            if call.registers.result() == 0 {
+                call.memory
+                    .write_words(value, &[timeout / SECOND, timeout % SECOND / 1_000])?;
+            }
+            Ok(None)
+        }));
+    }
+    Ok(Action::Pass)
+}
+
+/// Asks for the longest backlog. The kernel would repeat the handshake for a full one by its own clock.
+pub(super) fn listen(_: &mut Tracer, call: &Call) -> Decision {
+    let original = call.syscall;
+    let restore = move |_: &mut Tracer, call: &Call| call.replace(original).map(|()| None);
+    Ok(Action::Inspect(
+        original.with_argument(1, i32::MAX as u64),
+        ExitHandler(Box::new(restore)),
+    ))
+}
+
+/// Lets a thread send a delayed acknowledgement before it reads a socket, since the peer may hold data back until then.
+/// `None` if it has just done so, or need not.
+pub(super) fn acknowledge(tracer: &mut Tracer, call: &Call) -> Option<Action> {
+    let sockets = &mut tracer.sockets;
+    if !tracer.rules.acknowledges_at_reads
+        || sockets.count == 0
+        || sockets.acknowledged.remove(&call.tid)
+    {
+        return None;
+    }
+    let on = Borrowed::new(call.memory, &call.registers, &1_i32.to_le_bytes()).ok()?;
+    let arguments = [
+        call.syscall.arguments[0],
+        libc::IPPROTO_TCP as u64,
+        libc::TCP_QUICKACK as u64,
+        on.address,
+        4,
+    ];
+    sockets.acknowledged.insert(call.tid);
+    Some(Action::repeat_after(
+        call,
+        Syscall::new(libc::SYS_setsockopt, arguments),
+        Some(on),
+    ))
+}

@@ -1,0 +1,101 @@
+//! Applies the [`Machine`] of a plan to the processes of its nodes.
+
+use sibcheck_process::{Leaks, SpawnOptions, Tracing, WorkTimes};
+use sibcheck_simulator::{
+    plans::{Date, Machine, Plan},
+    simulation::Nanos,
+    workloads::Workload,
+};
+
+use super::{External, FailureKind, NodeFailure};
+
+/// The longest busy period of a node, and how many fit into a client's timeout and into the time to settle.
+const MAX_BUSY_PERIOD: Nanos = Nanos::from_millis(50);
+const BUSY_PERIODS_PER_TIMEOUT: u64 = 8;
+const BUSY_PERIODS_TO_SETTLE: u64 = 16;
+
+/// The longest time of a call at each degree of slowness, in percent of the busy period.
+const SYNC_PERCENTS: [u64; 4] = [0, 15, 50, 100];
+const WRITE_PERCENTS: [u64; 4] = [0, 2, 15, 60];
+const SEND_PERCENTS: [u64; 4] = [0, 1, 3, 10];
+
+impl<W: Workload> External<'_, W> {
+    /// Makes the nodes of a plan start on this machine. With `instant_work`, no call takes time.
+    pub(crate) fn use_machine(&mut self, machine: &Machine, plan: &Plan, instant_work: bool) {
+        self.spawn_options = spawn_options(machine);
+        if !instant_work {
+            self.spawn_options.work_times = work_times(machine, plan);
+        }
+        if let Some(time) = self.time.simulated_mut() {
+            time.clocks = (0..plan.nodes).map(|node| machine.clock(node)).collect();
+        }
+    }
+
+    /// The first failure of a node, with what the machine may have done to cause it.
+    pub(crate) fn failure_on(&self, machine: &Machine) -> Option<NodeFailure> {
+        let mut failure = self.failure.clone()?.unless_disk_is_full(&self.folder);
+        if let Some(leaks) = self.leaks() {
+            failure = unless_waiting_in_real_time(failure, leaks);
+            if self.requests.is_empty() {
+                failure = with_date(failure, machine.date);
+            }
+        }
+        Some(failure)
+    }
+}
+
+/// The options for a node whose work takes no time.
+pub(super) fn spawn_options(machine: &Machine) -> SpawnOptions {
+    let mut options = SpawnOptions::default();
+    options.has_legacy_rules = machine.is_legacy();
+    options.variables = machine.env.as_ref().map(|env| env.as_map().clone());
+    options
+}
+
+/// How long calls take in the run of a plan.
+fn work_times(machine: &Machine, plan: &Plan) -> WorkTimes {
+    let [sync, write, send] = machine.slowness(plan);
+    let mut times = WorkTimes::default();
+    times.busy_period = MAX_BUSY_PERIOD
+        .0
+        .min(plan.timeout_ns.0 / BUSY_PERIODS_PER_TIMEOUT)
+        .min(plan.settle_ns.0 / BUSY_PERIODS_TO_SETTLE);
+    times.sync = times.busy_period * SYNC_PERCENTS[sync] / 100;
+    times.write = times.busy_period * WRITE_PERCENTS[write] / 100;
+    times.send = times.busy_period * SEND_PERCENTS[send] / 100;
+    times
+}
+
+/// The time and randomness of a node in a probe.
+pub(super) fn probe_tracing(machine: &Machine, node: u32) -> Tracing {
+    Tracing {
+        seed: 0,
+        stream: node.into(),
+        clock: machine.clock(node),
+        file_operations: false,
+        storage: false,
+    }
+}
+
+/// Names the date in the failure of a node that did not start in virtual time.
+pub(super) fn with_date(failure: NodeFailure, date: Date) -> NodeFailure {
+    if !matches!(
+        failure.kind(),
+        FailureKind::Death | FailureKind::Silence | FailureKind::Mute
+    ) {
+        return failure;
+    }
+    failure.with_note(&format!("its clock started at {date}; if it needs another date, as for a new certificate, pass --date now"))
+}
+
+/// Blames the machine for the silence of nodes that have waited for something in real time.
+fn unless_waiting_in_real_time(failure: NodeFailure, leaks: &Leaks) -> NodeFailure {
+    match (failure.kind(), leaks.real_time_wait()) {
+        (FailureKind::Silence | FailureKind::Mute, Some(wait)) => failure
+            .with_note(&format!(
+                "this is no finding, since virtual time does not wait for {wait}; use --time real"
+            ))
+            .of_machine(),
+        _ => failure,
+    }
+}
