@@ -5,14 +5,14 @@ use std::time::Duration;
 use clap::{Args, ValueHint};
 use sibcheck_programs::driver::NodeNames;
 use sibcheck_simulator::{
-    plans::{Kinds, LocalhostPorts, NetworkKind},
+    plans::{Kinds, LocalhostPorts, NetworkKind, Variables},
     workloads::calls::MAX_TXN_LENGTH,
 };
 
 use super::{Failure, lists};
 use crate::{
     profile::values::{self, MAX_OPERATIONS},
-    settings::{Claimed, NamedDialect, Options, Period, TimeMode},
+    settings::{Claimed, NamedDialect, Options, Period, StartDate, TimeMode},
 };
 
 /// What a store or program is and promises.
@@ -143,6 +143,40 @@ pub(super) struct NetworkFlags {
     /// How long a node may take to respond to init, as in 30s [default: 10s, or 60s in namespaces]
     #[arg(long = "startup-timeout", alias = "start-patience", value_name = "TIME", value_parser = values::duration)]
     pub(super) start_patience: Option<Duration>,
+
+    /// The date at which runs in virtual time begin, in UTC, as in 2030-01-31 or 2030-01-31T12:00:00Z, or now [default:
+    /// 2023-11-14T22:13:20Z, or that of a saved plan]
+    #[arg(long, value_name = "DATE", hide_short_help = true)]
+    date: Option<StartDate>,
+
+    /// Give nodes only these variables, besides PATH, HOME, TMPDIR and those that sibcheck sets. Separate them by commas. A name
+    /// without a value is inherited [default: all are inherited, or as in a saved plan]
+    #[arg(
+        long,
+        value_name = "NAME[=VALUE]",
+        value_delimiter = ',',
+        hide_short_help = true
+    )]
+    env: Option<Vec<String>>,
+}
+
+impl NetworkFlags {
+    pub(super) fn options(&self) -> Result<Options, Failure> {
+        let variables = self.env.clone().map(|mut items| {
+            items.retain(|item| !item.is_empty());
+            Variables::try_from(items)
+        });
+        Ok(Options {
+            network: self.network,
+            localhost_ports: self.localhost_ports.clone(),
+            start_patience: self.start_patience,
+            date: self.date,
+            only_env: variables
+                .transpose()
+                .map_err(|error| Failure::usage(format!("--env: {error}")))?,
+            ..Options::default()
+        })
+    }
 }
 
 impl ProfileFlags {
@@ -166,11 +200,9 @@ impl ProfileFlags {
             leave_out: self.leave_out,
             max_txn_length: self.max_txn_length,
             node_names: self.node_names.clone(),
-            network: self.network.network,
-            localhost_ports: self.network.localhost_ports.clone(),
-            start_patience: self.network.start_patience,
+
             faults: faults.transpose().map_err(Failure::usage)?,
-            ..Options::default()
+            ..self.network.options()?
         })
     }
 }

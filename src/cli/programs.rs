@@ -9,7 +9,7 @@ use sibcheck_base::files;
 use sibcheck_campaign::kept::KeptPlan;
 use sibcheck_checkers::{Claim, outside};
 use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
-use sibcheck_simulator::plans::{Guarantee, PlanFile, Time};
+use sibcheck_simulator::plans::{Guarantee, Machine, PlanFile, Time};
 
 use super::{
     Failure,
@@ -42,6 +42,9 @@ impl Replayer {
         setup.network = flags.network.unwrap_or(setup.network);
         if let Some(ports) = &flags.localhost_ports {
             setup.localhost_ports = ports.clone();
+        }
+        if flags.date.is_some() || flags.only_env.is_some() {
+            flags.configure_machine(setup.machine.get_or_insert_with(Machine::legacy));
         }
         setup.node_names = flags
             .node_names

@@ -14,6 +14,7 @@ use super::{
     runs::{Budget, fresh_seed},
     signals::{Listening, listen},
 };
+use crate::profile::values::NOW;
 
 /// The flags that a job has as fields, or that change no result.
 const NO_OPTIONS: [&str; 8] = [
@@ -130,6 +131,7 @@ impl<'a> Session<'a> {
 }
 
 /// The flags on this process's command line, each after a space, without those that are `omitted`.
+/// The date `now` is written out.
 fn typed_flags(omitted: &[&str]) -> String {
     let (mut flags, mut is_kept) = (String::new(), false);
     for word in super::command_line() {
@@ -139,6 +141,11 @@ fn typed_flags(omitted: &[&str]) -> String {
         {
             is_kept = !omitted.contains(&name);
         }
+        let word = match word.as_str() {
+            "now" if flags.ends_with(" --date") => NOW.clone(),
+            "--date=now" => format!("--date={}", *NOW),
+            _ => word,
+        };
         if is_kept {
             flags = format!("{flags} {}", shell_words::quote(&word));
         }

@@ -4,7 +4,7 @@ use std::{fmt::Display, str::FromStr};
 
 use sibcheck_campaign::WantedFaults;
 use sibcheck_checkers::outside;
-use sibcheck_simulator::plans::LocalhostPorts;
+use sibcheck_simulator::plans::{LocalhostPorts, Variables};
 use sibcheck_simulator::workloads::calls::MAX_TXN_LENGTH;
 use toml::de::DeValue;
 
@@ -35,6 +35,8 @@ pub(super) const KEYS: &[Key] = keys! {
     "node-names" => node_names, parsed, quoted;
     "network" => network, parsed, quoted;
     "localhost-ports" => localhost_ports, ports, |ports| format!("{:?}", ports.as_slice());
+    "only-env" => only_env, variables, |env| list(env.to_string().split_terminator(','));
+    "date" => date, parsed, |start| if start.is_now { quoted(&"now") } else { quoted(&start.date) };
     "startup-timeout" => start_patience, duration, |time| quoted(&humantime::format_duration(*time));
     "response-timeout-ms" => patience_ms, count(600_000), u32::to_string;
     "strict" => strict, boolean, bool::to_string;
@@ -148,6 +150,10 @@ fn ports(value: &DeValue<'_>) -> Result<LocalhostPorts, String> {
         .map(|item| count(u16::MAX)(item.get_ref()))
         .collect();
     LocalhostPorts::try_from(ports?).map_err(|error| error.to_string())
+}
+
+fn variables(value: &DeValue<'_>) -> Result<Variables, String> {
+    Ok(texts(value)?.try_into()?)
 }
 
 fn faults(value: &DeValue<'_>) -> Result<WantedFaults, String> {

@@ -1,6 +1,12 @@
 //! The text forms of option values, which flags and profiles share.
 
-use std::{fmt, path::Path, str::FromStr, time::Duration};
+use std::{
+    fmt,
+    path::Path,
+    str::FromStr,
+    sync::LazyLock,
+    time::{Duration, SystemTime},
+};
 
 use sibcheck_base::{files, time::nanos};
 use sibcheck_campaign::WantedFaults;
@@ -12,7 +18,7 @@ use sibcheck_simulator::{
     workloads::Dialect,
 };
 
-use crate::settings::{NamedDialect, Period, TimeMode};
+use crate::settings::{NamedDialect, Period, StartDate, TimeMode};
 
 /// The most operations in a run.
 pub(crate) const MAX_OPERATIONS: u32 = 100_000;
@@ -23,6 +29,25 @@ const AUTO: &str = "auto";
 impl fmt::Display for TimeMode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.0.map_or(AUTO, Time::name))
+    }
+}
+
+/// The date `now`, which is the same for all of a command.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the user asks for it, and plans record it"
+)]
+pub(crate) static NOW: LazyLock<String> =
+    LazyLock::new(|| humantime::format_rfc3339_seconds(SystemTime::now()).to_string());
+
+impl FromStr for StartDate {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let is_now = text == "now";
+        let date = if is_now { &NOW } else { text }.parse();
+        date.map(|date| Self { date, is_now })
+            .map_err(|error| format!("{error}, or now"))
     }
 }
 

@@ -21,7 +21,7 @@ mod validation;
 pub(crate) use {
     bounds::store_bounds,
     facts::{Fact, Topic},
-    options::{NamedDialect, Options, Period, Profile, TimeMode, promise_alike},
+    options::{NamedDialect, Options, Period, Profile, StartDate, TimeMode, promise_alike},
     probes::{Prepared, Probes},
     resolved::Settings,
     rules::{Depth, Rule},

@@ -5,7 +5,10 @@ use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 use sibcheck_campaign::WantedFaults;
 use sibcheck_programs::driver::{NodeNames, Program};
 use sibcheck_simulator::{
-    plans::{Conditions, Kinds, LocalhostPorts, NetworkKind, Schedule, Shape, Time},
+    plans::{
+        Conditions, Date, Kinds, LocalhostPorts, Machine, NetworkKind, Schedule, Shape, Time,
+        Variables,
+    },
     simulation::{FaultName, Nanos},
     workloads::{Dialect, calls::TransactionOptions},
 };
@@ -19,6 +22,14 @@ pub(crate) struct TimeMode(pub(crate) Option<Time>);
 /// The value of `period` or `recovery`; `None` for a program without timers or without a leader.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Period(pub(crate) Option<Nanos>);
+
+/// The value of `date`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct StartDate {
+    pub(crate) date: Date,
+    /// Whether it was given as `now`.
+    pub(crate) is_now: bool,
+}
 
 /// A dialect with the name or path by which it was given.
 #[derive(Clone, Debug)]
@@ -43,6 +54,9 @@ pub(crate) struct Options {
     pub(crate) node_names: Option<NodeNames>,
     pub(crate) network: Option<NetworkKind>,
     pub(crate) localhost_ports: Option<LocalhostPorts>,
+    pub(crate) date: Option<StartDate>,
+    /// The flag `--env`.
+    pub(crate) only_env: Option<Variables>,
     pub(crate) time: Option<TimeMode>,
     pub(crate) period: Option<Period>,
     pub(crate) recovery: Option<Period>,
@@ -78,7 +92,7 @@ impl Options {
             };
         }
         merged!(
-            nodes node_names network time period recovery agrees_first ops clients keys groups leave_out
+            nodes node_names network time period recovery agrees_first ops clients keys groups leave_out date only_env
             max_txn_length claim replica_monotonic survives replace_disks strict patience_ms start_patience localhost_ports
         )
     }
@@ -122,6 +136,19 @@ impl Options {
             Some(WantedFaults::Named(faults)) => faults,
             _ => &[],
         }
+    }
+
+    /// The machine for new plans.
+    pub(crate) fn machine(&self) -> Machine {
+        let mut machine = Machine::default();
+        self.configure_machine(&mut machine);
+        machine
+    }
+
+    /// Applies the date and the environment, if they are given.
+    pub(crate) fn configure_machine(&self, machine: &mut Machine) {
+        machine.date = self.date.map_or(machine.date, |given| given.date);
+        machine.env = self.only_env.clone().or(machine.env.take());
     }
 
     /// Applies the node names, the strictness and the timeouts to a program.

@@ -6,7 +6,7 @@ use sibcheck_checkers::Claim;
 use sibcheck_programs::{
     driver::{Inconclusive, NodeNames, Prober, Program, Undetected, Vocabulary},
     program_under_test::{
-        Experiment, Logging, ProgramUnderTest, may_follow_leader, settle_time, size_runs,
+        Experiment, Logging, ProgramUnderTest, may_follow_leader, settle_time_on, size_runs,
     },
 };
 use sibcheck_simulator::{
@@ -105,7 +105,7 @@ impl Probes {
         let mut probes = Self {
             profile: profile.clone(),
             depth,
-            prober: Prober::new(&program, nodes),
+            prober: Prober::on(&program, &options.machine(), nodes),
             program,
             spoken: profile
                 .only_dialect
@@ -250,7 +250,8 @@ impl Probes {
             && draft.declared.nodes.is_none()
             && draft.shape.nodes == 1
             && dialect.has_shared_state()
-            && Prober::new(&draft.program, Shape::NODES).talk_to_each_other();
+            && Prober::on(&draft.program, &draft.declared.machine(), Shape::NODES)
+                .talk_to_each_other();
         let command = self.profile.command_line().to_owned();
         let mut subject = ProgramUnderTest::named(
             draft.program.clone(),
@@ -259,6 +260,7 @@ impl Probes {
         );
         let mut schedule = draft.declared.schedule;
         schedule.network = draft.declared.network();
+        subject.machine = draft.declared.machine();
         subject.configure(schedule, logging);
         subject.localhost_ports = draft.declared.localhost_ports.clone().unwrap_or_default();
         if draft.is_restless {
@@ -409,18 +411,19 @@ impl Probes {
             draft.is_restless = true;
             return Ok(Some("the nodes never became idle".to_owned()));
         } else {
-            draft.clock_refused = settle_time(program, requested, shape).map_err(|needed| {
-                let faults: Vec<_> = needed.faults.iter().map(|fault| fault.name()).collect();
-                SettingsError::Usage(format!(
-                    "{needed}; leave {} out of --faults",
-                    faults.join(" and ")
-                ))
-            })?;
+            draft.clock_refused = settle_time_on(program, &declared.machine(), requested, shape)
+                .map_err(|needed| {
+                    let faults: Vec<_> = needed.faults.iter().map(|fault| fault.name()).collect();
+                    SettingsError::Usage(format!(
+                        "{needed}; leave {} out of --faults",
+                        faults.join(" and ")
+                    ))
+                })?;
             // On the machine's clock a polling program is never idle. And a runtime that sleeps briefly before it starts a
             // handler, as Go's does, looks idle too early: with one client for each node that is a timeout.
             let is_steady =
                 declared.schedule.steady_for.is_some() && program.dialect.is_maelstrom_workload();
-            if (self.prober.is_busy_polling || is_steady)
+            if (self.prober.is_busy_polling || is_steady || declared.date.is_some())
                 && requested.is_none()
                 && draft.clock_refused.is_none()
             {
@@ -456,10 +459,10 @@ impl Probes {
             .same_leader(draft)
             .is_none_or(|earlier| earlier.groups > 1)
         {
-            size_runs(
-                &ProgramUnderTest::new(draft.program.clone()),
-                &mut draft.shape,
-            );
+            let mut subject = ProgramUnderTest::new(draft.program.clone());
+            subject.machine = draft.declared.machine();
+            subject.machine.instant_work = true;
+            size_runs(&subject, &mut draft.shape);
         }
         Ok(Some("in proportion to the program's start time".to_owned()))
     }

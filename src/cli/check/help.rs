@@ -52,6 +52,8 @@ const GROUPS: [(&str, &[&str]); 7] = [
             "patience_ms",
             "localhost_ports",
             "start_patience",
+            "date",
+            "env",
             "node_names",
             "call_timeout",
         ],
@@ -61,7 +63,13 @@ const GROUPS: [(&str, &[&str]); 7] = [
 
 /// Sorts the options of a command that has those of `check`.
 pub(in crate::cli) fn arrange(mut command: Command) -> Command {
-    for id in ["network", "localhost_ports", "start_patience"] {
+    for id in [
+        "network",
+        "localhost_ports",
+        "start_patience",
+        "date",
+        "env",
+    ] {
         command = command.mut_arg(id, |arg| arg.group("program"));
     }
     for (heading, ids) in GROUPS {

@@ -16,7 +16,10 @@ use crate::{
 
 /// The job for one dialect of the program that these flags select in a profile.
 pub(super) fn with_profile(job: &Job, selection: &str, dialect: &str, prepared: &Prepared) -> Job {
-    let mut options = Session::options_without(&["dialect", "limits"]);
+    let mut options = Session::options_without(&["dialect", "limits", "date"]);
+    if let Some(start) = prepared.details.declared.date {
+        options += &flag("date", &start.date.to_string());
+    }
     if prepared.facts.topics[&Topic::Size] != Fact::Declared {
         let Shape {
             operations,

@@ -157,10 +157,7 @@ impl Arguments {
         let overrides = Options {
             node_names: self.node_names.clone(),
             time: self.time,
-            network: self.setup.network,
-            localhost_ports: self.setup.localhost_ports.clone(),
-            start_patience: self.setup.start_patience,
-            ..Options::default()
+            ..self.setup.options()?
         };
         let Subjects {
             programs: selected,
