@@ -21,6 +21,7 @@ mod guide;
 mod join;
 mod layouts;
 mod libraries;
+mod machine;
 mod map;
 mod mixed;
 mod model_conventions;

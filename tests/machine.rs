@@ -1,0 +1,356 @@
+//! In virtual time, work takes time, and nodes and servers see a machine that behaves like Linux.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::{
+    collections::BTreeSet,
+    fs,
+    path::{Path, PathBuf},
+};
+
+use sibcheck_programs::{
+    driver::Program,
+    program_under_test::{ProgramUnderTest, Purpose},
+};
+use sibcheck_simulator::plans::PlanFile;
+
+use crate::support::{Said, compiled, empty_folder, have, shell};
+
+const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+const CHECK: &str = "sibcheck check --seed 1 --shrink-for 0s --all-faults-at-once";
+const NODE: &str = "--time virtual";
+const SERVER: &str = "--time virtual --network namespaces";
+const ECHO: &str = "--dialect echo --nodes 1 --faults none --ops 2 --runs 1";
+
+fn folder(name: &str) -> Option<PathBuf> {
+    crate::namespaces::cluster().filter(|_| have("python3"))?;
+    let folder = empty_folder(&format!("machine-{name}"));
+    fs::copy(
+        format!("{ROOT}/tests/nodes/machine.py"),
+        folder.join("node.py"),
+    )
+    .unwrap();
+    Some(folder)
+}
+
+fn run(folder: &Path, script: &str) -> Said {
+    Said::by(&mut shell(folder, script))
+}
+
+fn bin(arguments: &str) -> String {
+    format!("--bin 'python3 -S node.py {arguments}'")
+}
+
+fn saved(folder: &Path, results: &str, file: &str) -> String {
+    run(folder, &format!("cat {results}/program-*/{file}"))
+        .expect(0, &[])
+        .stdout
+}
+
+#[test]
+fn small_programs_agree_natively_as_nodes_and_as_servers() {
+    let Some(folder) = folder("table") else {
+        return;
+    };
+    let (source, node) = (format!("{ROOT}/tests/nodes/machine.c"), folder.join("node"));
+    if !compiled(
+        "cc",
+        &[
+            &source,
+            "-Wall",
+            "-Wextra",
+            "-Werror",
+            "-pthread",
+            "-o",
+            node.to_str().unwrap(),
+        ],
+    ) {
+        return;
+    }
+    let init = r#"{"src":"c0","dest":"n1","body":{"type":"init","msg_id":1}}"#;
+    for name in run(&folder, "./node")
+        .expect(0, &["killed_peer"])
+        .stdout
+        .lines()
+    {
+        run(&folder, &format!("./node {name} <<<'{init}'")).expect(0, &["init_ok"]);
+        for role in [NODE, SERVER] {
+            let check = format!(
+                "{CHECK} {role} --dialect echo --nodes 1 --faults none --ops 2 --runs 3 --bin './node {name}' --verbose"
+            );
+            let said = run(&folder, &format!("SIBCHECK_TRACER_ORACLE=1 {check}"))
+                .expect(0, &["VALID", "--time virtual"]);
+            assert!(!said.stdout.contains("not virtualized"), "{}", said.stdout);
+        }
+    }
+}
+
+fn only_the_broken_node_fails(name: &str, options: &str) {
+    let Some(folder) = folder(name) else { return };
+    let check = format!("{CHECK} --dialect unique-ids --nodes 1 --ops 60 {options}");
+    let broken = bin(&format!("{name} broken"));
+    run(&folder, &format!("{check} {}", bin(name))).expect(0, &["VALID"]);
+    run(&folder, &format!("{check} {broken}")).expect(1, &["Duplicate id"]);
+    assert!(saved(&folder, "sibcheck-results", "plan.json").contains(r#""time": "virtual""#));
+    run(
+        &folder,
+        &format!("sibcheck replay {broken} sibcheck-results/*/plan.json"),
+    )
+    .expect(1, &["Duplicate id"]);
+}
+
+#[test]
+fn a_sync_does_not_cover_what_is_written_while_it_runs() {
+    only_the_broken_node_fails("GroupCommit", "--faults power-loss --runs 40");
+}
+
+#[test]
+fn requests_overlap_inside_a_server() {
+    only_the_broken_node_fails("Counter", &format!("{SERVER} --faults none --runs 4"));
+}
+
+#[test]
+fn msync_covers_only_its_pages() {
+    only_the_broken_node_fails("Mapped", "--faults power-loss --runs 6");
+}
+
+#[test]
+fn a_node_that_reads_the_wall_clock_gets_virtual_time() {
+    only_the_broken_node_fails("Stamps", "--faults none --runs 2");
+}
+
+#[test]
+fn the_configuration_of_a_shim_survives_a_power_loss() {
+    let Some(folder) = folder("configured") else {
+        return;
+    };
+    let check =
+        format!("{CHECK} {SERVER} --dialect echo --nodes 1 --ops 20 --runs 2 --faults power-loss");
+    run(
+        &folder,
+        &format!(
+            "sibcheck init --shim unused.py && {check} {}",
+            bin("Configured")
+        ),
+    )
+    .expect(0, &["VALID"]);
+}
+
+#[test]
+fn prints_take_no_time() {
+    let Some(folder) = folder("prints") else {
+        return;
+    };
+    for seed in 1..4 {
+        let [quiet, printing] = ["quiet", "prints"].map(|mode| {
+            let (node, results) = (bin(&format!("GroupCommit {mode}")), format!("{mode}{seed}"));
+            run(&folder, &format!("sibcheck check {SERVER} --dialect unique-ids --nodes 1 --faults none --ops 20 --runs 1 --seed {seed} {node} --save-first --results {results}")).expect(0, &[]);
+            saved(&folder, &results, "trace.jsonl")
+        });
+        assert!(quiet.contains("generate_ok"));
+        assert_eq!(quiet, printing);
+    }
+}
+
+#[test]
+fn peers_see_a_crash_at_once_and_a_power_loss_when_they_send() {
+    let Some(folder) = folder("peers") else {
+        return;
+    };
+    for (fault, ends) in [
+        (
+            "crash",
+            &[
+                "idle closed",
+                "keepalive closed",
+                "sending reset",
+                "unread reset",
+            ][..],
+        ),
+        ("power-loss", &["keepalive reset", "sending reset"]),
+    ] {
+        run(&folder, &format!("{CHECK} {SERVER} --dialect echo --nodes 2 --runs 1 --ops 20 --recovery 8s --faults {fault} {} --save-first --results {fault}", bin("Peers"))).expect(0, &[]);
+        let logs = saved(&folder, fault, "*.stderr");
+        assert_eq!(
+            logs.lines().collect::<BTreeSet<_>>(),
+            ends.iter().copied().collect()
+        );
+    }
+}
+
+#[test]
+fn a_flood_of_datagrams_arrives_whole() {
+    let Some(folder) = folder("flood") else {
+        return;
+    };
+    run(
+        &folder,
+        &format!(
+            "{CHECK} {SERVER} --dialect echo --nodes 2 --runs 1 --ops 2 --faults none {}",
+            bin("Flood")
+        ),
+    )
+    .expect(0, &["VALID"]);
+}
+
+#[test]
+fn a_timeout_during_a_wait_in_real_time_is_no_finding() {
+    let Some(folder) = folder("semaphore") else {
+        return;
+    };
+    run(
+        &folder,
+        &format!("{CHECK} {SERVER} {ECHO} {}", bin("Semaphore")),
+    )
+    .expect(5, &["semtimedop", "--time real"]);
+}
+
+#[test]
+fn the_date_is_fixed_unless_it_is_given_and_plans_record_it() {
+    let Some(folder) = folder("date") else { return };
+    fs::write(
+        folder.join("recent"),
+        "test $(date -u +%Y) -gt 2023 && date -u +%F",
+    )
+    .unwrap();
+    let node = bin("Command sh recent");
+    for (role, code) in [(NODE, 4), (SERVER, 5)] {
+        let check = format!("rm -rf out; {CHECK} {role} {ECHO} {node} --save-first --results out");
+        run(&folder, &check).expect(code, &["2023-11-14", "--date"]);
+        let said = run(&folder, &format!("{check} --date now")).expect(0, &["--date 2"]);
+        assert!(!said.stdout.contains("--date now"));
+        run(&folder, &format!("{check} --date 2031-02-03"))
+            .expect(0, &["--date 2031-02-03T00:00:00Z"]);
+        assert!(saved(&folder, "out", "trace.jsonl").contains("2031-02-03"));
+        let replay = format!("sibcheck replay {node} out/*/plan.json");
+        run(&folder, &replay).expect(0, &[]);
+        run(&folder, &format!("{replay} --date 1999-12-31")).expect(code, &["1999-12-31"]);
+    }
+    for date in ["tomorrow", "2031-02-30", "1969-12-31", "2200-01-01"] {
+        run(&folder, &format!("{CHECK} {node} --date {date}")).expect(2, &["1970 to 2199"]);
+    }
+    run(&folder, &format!(r#"sed 's/"revision": 2/"revision": 9/' out/*/plan.json >plan.json; sibcheck replay {node} plan.json"#)).expect(2, &["revision is 9", "upgrade"]);
+}
+
+#[test]
+fn env_restricts_the_variables_and_no_inherited_value_is_saved() {
+    let Some(folder) = folder("env") else { return };
+    fs::write(
+        folder.join("expects"),
+        r#"test "$TOKEN,$MODE,$OTHER" = "hunter2,a b,""#,
+    )
+    .unwrap();
+    let (node, outer) = (
+        bin("Command sh expects"),
+        "export TOKEN=hunter2 MODE=outer OTHER=1",
+    );
+    for role in [
+        "--time lockstep",
+        "--time real --network namespaces",
+        NODE,
+        SERVER,
+    ] {
+        let check =
+            format!("{outer}; rm -rf out; {CHECK} {role} {ECHO} {node} --save-first --results out");
+        run(&folder, &check).expect(4, &[]);
+        let said = run(&folder, &format!("{check} --env 'TOKEN,MODE=a b'"))
+            .expect(0, &["--env 'MODE=a b,TOKEN'"]);
+        assert!(!(said.stdout + &saved(&folder, "out", "*")).contains("hunter2"));
+        run(
+            &folder,
+            &format!("{outer}; sibcheck replay {node} out/*/plan.json"),
+        )
+        .expect(0, &[]);
+    }
+    run(&folder, &format!("{CHECK} {node} --env =1")).expect(2, &["NAME=VALUE"]);
+    let init = format!("sibcheck init {node} --dialect echo --env 'TOKEN,MODE=a b' --date now");
+    run(
+        &folder,
+        &format!("{outer}; {init} && cat sibcheck.toml && sibcheck check --runs 1"),
+    )
+    .expect(
+        0,
+        &[r#"only-env = ["MODE=a b", "TOKEN"]"#, r#"date = "now""#],
+    );
+}
+
+#[test]
+fn random_device_repeats_or_the_report_says_otherwise() {
+    let Some(folder) = folder("random").filter(|_| have("c++")) else {
+        return;
+    };
+    let source = "#include <cstdio>\n#include <random>\nint main() { std::printf(\"drawn %u\", std::random_device()()); }";
+    fs::write(folder.join("draw.cpp"), source).unwrap();
+    let build = r#"c++ -c -fPIC draw.cpp && c++ draw.o -o plain && c++ -s -static-libstdc++ draw.o -o stripped &&
+        c++ -shared draw.o -o libdraw.so && c++ "$PWD/libdraw.so" -o linked"#;
+    run(&folder, build).expect(0, &[]);
+    for program in ["plain", "stripped", "linked"] {
+        let check = format!(
+            "rm -rf out; {CHECK} {NODE} {ECHO} {} --save-first --results out",
+            bin(&format!("Command {program}"))
+        );
+        let [first, second] = [(); 2].map(|()| {
+            let is_reported = run(&folder, &check)
+                .expect(0, &[])
+                .stdout
+                .contains("std::random_device");
+            let trace = saved(&folder, "out", "trace.jsonl");
+            assert!(trace.contains("drawn"));
+            (!is_reported).then_some(trace)
+        });
+        assert_eq!(first, second, "{program}");
+    }
+}
+
+#[test]
+fn as_process_one_sibcheck_reaps_orphans_and_keeps_its_exit_code() {
+    let Some(folder) = folder("init").filter(|_| have("unshare")) else {
+        return;
+    };
+    // A zombie can still be signalled.
+    let script = "orphan=$(sleep 0.1 & echo $!); while kill -0 $orphan; do sleep 0.01; done";
+    fs::write(folder.join("orphan"), script).unwrap();
+    let check = format!("unshare -rpf --mount-proc {CHECK} --time real {ECHO}");
+    run(&folder, &format!("{check} {}", bin("Command sh orphan"))).expect(0, &["VALID"]);
+    run(&folder, &format!("{check} {}", bin("Command false"))).expect(4, &[]);
+}
+
+#[test]
+fn plans_of_the_first_revision_keep_their_traces() {
+    let Some(folder) = folder("legacy") else {
+        return;
+    };
+    for name in ["Stamps", "GroupCommit", "Peers"] {
+        let read = |file| {
+            fs::read_to_string(format!(
+                "{ROOT}/tests/released/as_of_46f726c/traces/{name}.{file}"
+            ))
+            .unwrap()
+        };
+        let file = PlanFile::read(&read("json")).unwrap();
+        let argv = [
+            "python3",
+            "-S",
+            folder.join("node.py").to_str().unwrap(),
+            name,
+        ]
+        .map(String::from);
+        let mut program = Program::new(
+            argv.into(),
+            file.plan.program.clone().unwrap(),
+            folder.join("nodes"),
+        );
+        program.guard = Some(env!("CARGO_BIN_EXE_sibcheck").into());
+        let mut subject = ProgramUnderTest::for_replay(program, &file).unwrap();
+        assert_eq!(
+            subject.run(&file.plan, Purpose::Repeat).unwrap().trace,
+            read("jsonl")
+        );
+        subject.machine = sibcheck_simulator::plans::Machine::default();
+        assert_ne!(
+            subject.run(&file.plan, Purpose::Repeat).unwrap().trace,
+            read("jsonl")
+        );
+    }
+}

@@ -1,0 +1,191 @@
+"""Nodes whose verdict depends on their machine. The first argument names a class, and `broken` plants its bug."""
+
+import contextlib
+import ctypes
+import json
+import mmap
+import os
+import socket
+import subprocess
+import sys
+import threading
+import time
+
+BROKEN = "broken" in sys.argv
+
+
+def background(function, *arguments):
+    threading.Thread(target=function, args=arguments, daemon=True).start()
+
+
+class Node:
+    def init(self, body):
+        pass
+
+    def echo(self, body):
+        return {"echo": body["echo"]}
+
+    def run(self):
+        output = threading.Lock()
+
+        def serve(message):
+            body = message["body"]
+            fields = getattr(self, body["type"])(body) or {}
+            body = {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"], **fields}
+            with output:
+                print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
+
+        threading.excepthook = lambda failure: (sys.__excepthook__(*failure[:3]), os._exit(1))
+        for line in sys.stdin:
+            background(serve, json.loads(line))
+
+
+class GroupCommit(Node):
+    """Ids are positions in a log. If it is broken, a sync also counts for what was appended while it ran."""
+
+    def init(self, body):
+        self.log = os.open("log", os.O_CREAT | os.O_WRONLY | os.O_APPEND)
+        self.written = self.synced = os.fstat(self.log).st_size
+        self.appending, self.syncing = threading.Lock(), threading.Lock()
+        self.stderr = os.dup(2)
+
+    def generate(self, body):
+        if "prints" in sys.argv:
+            os.write(2, b"one\n")
+            os.write(self.stderr, b"two\n")
+        with self.appending:
+            self.written = position = self.written + os.write(self.log, b"+")
+        with self.syncing:
+            if self.synced < position:
+                covered = self.written
+                os.fsync(self.log)
+                self.synced = self.written if BROKEN else covered
+        return {"id": position}
+
+
+class Counter(Node):
+    """Reads and writes a counter in two round trips to its own server. If it is broken, it takes no lock."""
+
+    def init(self, body):
+        self.lock = contextlib.nullcontext() if BROKEN else threading.Lock()
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        background(self.store)
+
+    def store(self):
+        value = 0
+        while True:
+            with self.listener.accept()[0] as connection:
+                value = max(value, int(connection.recv(20)))
+                connection.sendall(b"%d" % value)
+
+    def raise_to(self, value):
+        with socket.create_connection(self.listener.getsockname()) as connection:
+            connection.sendall(b"%d" % value)
+            return int(connection.recv(20))
+
+    def generate(self, body):
+        with self.lock:
+            return {"id": self.raise_to(self.raise_to(0) + 1)}
+
+
+class Mapped(Node):
+    """Keeps a counter in the third page of a file. If it is broken, it syncs the second."""
+
+    def init(self, body):
+        file = os.open("pages", os.O_CREAT | os.O_RDWR)
+        os.ftruncate(file, 3 * 4096)
+        os.fsync(file)
+        self.pages, self.lock = mmap.mmap(file, 2 * 4096, offset=4096), threading.Lock()
+
+    def generate(self, body):
+        with self.lock:
+            self.pages[4100] += 1
+            self.pages.flush(0 if BROKEN else 4096, 1)
+            return {"id": self.pages[4100]}
+
+
+class Stamps(Node):
+    """Takes ids from the wall clock. If it is broken, they are whole seconds."""
+
+    def generate(self, body):
+        return {"id": time.time_ns() // (10**9 if BROKEN else 1)}
+
+
+class Configured(Node):
+    """Reads a configuration that the module for shims has written."""
+
+    def init(self, body):
+        import shim
+
+        shim.write_once("settings.json", "{}")
+        os.fsync(os.open(".", os.O_RDONLY))
+        with open("settings.json") as file:
+            json.load(file)
+
+
+class Command(Node):
+    """Runs its other arguments as a command, and adds the output to its responses."""
+
+    def init(self, body):
+        self.output = subprocess.check_output(sys.argv[2:], stdin=subprocess.DEVNULL, text=True)
+
+    def echo(self, body):
+        return {"echo": body["echo"], "output": self.output}
+
+
+class Semaphore(Node):
+    """Sleeps for an hour in a call whose timeout is not simulated."""
+
+    def init(self, body):
+        libc = ctypes.CDLL(None)
+        semaphore = libc.semget(0, 1, 0o600)
+        libc.semtimedop(semaphore, (ctypes.c_short * 3)(0, -1, 0), 1, (ctypes.c_long * 2)(3600, 0))
+
+
+class Peers(Node):
+    """Keeps connections of several kinds to the other node, and logs how each ends."""
+
+    def init(self, body):
+        (self.peer,) = (address for name, address in body["addresses"].items() if name != body["node_id"])
+        background(self.accept, socket.create_server(("", 7000)))
+        for kind in ("idle", "unread", "keepalive", "sending"):
+            background(self.follow, kind)
+
+    def accept(self, listener):
+        connections = []
+        while True:
+            connections.append(listener.accept()[0])
+
+    def follow(self, kind):
+        time.sleep(0.1)
+        connection = socket.create_connection((self.peer, 7000))
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, kind == "keepalive")
+        try:
+            while kind == "sending":
+                connection.send(b"a")
+                time.sleep(0.1)
+            connection.send(b"a" * (kind == "unread"))
+            connection.recv(1)
+            end = "closed"
+        except ConnectionError:
+            end = "reset"
+        os.write(2, f"{kind} {end}\n".encode())
+
+
+class Flood(Node):
+    """The first node sends more datagrams at once than any tap holds, three in each call. The second counts them."""
+
+    def init(self, body):
+        udp = socket.socket(type=socket.SOCK_DGRAM)
+        udp.bind(("", 7000))
+        first, second = body["node_ids"]
+        if body["node_id"] == first:
+            time.sleep(1)
+            udp.setsockopt(socket.IPPROTO_UDP, 103, 20_000)  # UDP_SEGMENT
+            for _ in range(600):
+                udp.sendto(bytes(60_000), (body["addresses"][second], 7000))
+        else:
+            assert all(len(udp.recv(65_535)) == 20_000 for _ in range(1_800))
+
+
+globals()[sys.argv[1]]().run()
