@@ -41,6 +41,10 @@ impl Steps {
         step
     }
 
+    pub(super) const fn have_begun(&self) -> bool {
+        self.count > 0
+    }
+
     /// Whether a starting program has taken steps, and may take more quick ones.
     pub(super) fn grow_quickly(&self) -> bool {
         !self.has_started && (1..MAX_QUICK_TIME).contains(&self.total)

@@ -94,6 +94,8 @@ impl Tracer {
         // Only a read that stops the thread can advance the time.
         let read_budget = if self.preemptions.has_begun() {
             0
+        } else if self.clock_reads.steps.have_begun() {
+            read_budget.min(VDSO_READ_REFILL)
         } else {
             read_budget
         };
