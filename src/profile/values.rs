@@ -1,12 +1,6 @@
 //! The text forms of option values, which flags and profiles share.
 
-use std::{
-    fmt,
-    path::Path,
-    str::FromStr,
-    sync::LazyLock,
-    time::{Duration, SystemTime},
-};
+use std::{fmt, path::Path, str::FromStr, sync::LazyLock, time::Duration};
 
 use sibcheck_base::{files, time::nanos};
 use sibcheck_campaign::WantedFaults;
@@ -34,11 +28,11 @@ impl fmt::Display for TimeMode {
 
 /// The date `now`, which is the same for all of a command.
 #[expect(
-    clippy::disallowed_methods,
+    clippy::disallowed_types,
     reason = "the user asks for it, and plans record it"
 )]
 pub(crate) static NOW: LazyLock<String> =
-    LazyLock::new(|| humantime::format_rfc3339_seconds(SystemTime::now()).to_string());
+    LazyLock::new(|| humantime::format_rfc3339_seconds(std::time::SystemTime::now()).to_string());
 
 impl FromStr for StartDate {
     type Err = String;

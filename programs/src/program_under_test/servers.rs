@@ -55,7 +55,7 @@ impl ProgramUnderTest {
         };
         if needs_real_time {
             return Err(RunError::Machine(format!(
-                "this cluster does not work in virtual time; check it with --time real. In virtual time:\n{failure}"
+                "this cluster does not work in virtual time; check it with --time real, or with --date now if it has new certificates. In virtual time:\n{failure}"
             )));
         }
         Ok(observed)
