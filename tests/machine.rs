@@ -138,6 +138,41 @@ fn the_configuration_of_a_shim_survives_a_power_loss() {
 }
 
 #[test]
+fn a_generator_that_is_seeded_from_the_clock_draws_anew_in_each_run() {
+    let Some(folder) = folder("seeded") else {
+        return;
+    };
+    let check = format!(
+        "sibcheck check {NODE} --dialect unique-ids --nodes 2 --faults none --ops 20 --runs 1 --shrink-for 0s"
+    );
+    for (node, codes) in [("Seeded", "0\n"), ("Seeded broken", "0\n1\n")] {
+        let script = format!(
+            "for seed in $(seq 10); do {check} --seed $seed {} >report && echo 0 || echo $?; done | sort -u",
+            bin(node)
+        );
+        assert_eq!(run(&folder, &script).stdout, codes);
+    }
+}
+
+#[test]
+fn writes_without_contexts_are_observed_on_a_slow_disk() {
+    let Some(folder) = folder("observed") else {
+        return;
+    };
+    let dialect = fs::read_to_string(format!("{ROOT}/examples/dialects/register.toml")).unwrap();
+    fs::write(
+        folder.join("siblings.toml"),
+        dialect.replace("[read]", "siblings = true\n[read]"),
+    )
+    .unwrap();
+    let check = format!(
+        "{CHECK} {NODE} --dialect siblings.toml --claim eventual --nodes 1 --leave-out all --faults none --ops 100 --runs 4"
+    );
+    run(&folder, &format!("{check} {}", bin("Siblings"))).expect(0, &["VALID"]);
+    run(&folder, &format!("{check} {}", bin("Siblings broken"))).expect(1, &["dominance"]);
+}
+
+#[test]
 fn prints_take_no_time() {
     let Some(folder) = folder("prints") else {
         return;

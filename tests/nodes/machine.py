@@ -2,9 +2,11 @@
 
 import contextlib
 import ctypes
+import itertools
 import json
 import mmap
 import os
+import random
 import socket
 import subprocess
 import sys
@@ -109,6 +111,31 @@ class Stamps(Node):
 
     def generate(self, body):
         return {"id": time.time_ns() // (10**9 if BROKEN else 1)}
+
+
+class Seeded(Node):
+    """Prefixes ids with its name. If it is broken, with one of four numbers from a generator that the clock has seeded."""
+
+    def init(self, body):
+        self.prefix = random.Random(time.time_ns()).randrange(4) if BROKEN else body["node_id"]
+        self.counter = itertools.count()
+
+    def generate(self, body):
+        return {"id": f"{self.prefix}-{next(self.counter)}"}
+
+
+class Siblings(Node):
+    """Syncs each write, which has no context. If it is broken, a write supersedes nothing."""
+
+    def init(self, body):
+        self.values, self.folder = {}, os.open(".", os.O_RDONLY)
+
+    def get(self, body):
+        return {"values": self.values.get(body["key"], [])}
+
+    def put(self, body):
+        os.fsync(self.folder)
+        self.values[body["key"]] = self.get(body)["values"] * BROKEN + [body["value"]]
 
 
 class Configured(Node):

@@ -2,12 +2,13 @@
 
 use sibcheck_process::{Leaks, SpawnOptions, Tracing, WorkTimes};
 use sibcheck_simulator::{
+    nodes::Output,
     plans::{Date, Machine, Plan},
     simulation::Nanos,
     workloads::Workload,
 };
 
-use super::{External, FailureKind, NodeFailure};
+use super::{External, FailureKind, NodeFailure, Packet};
 
 /// The longest busy period of a node, and how many fit into a client's timeout and into the time to settle.
 const MAX_BUSY_PERIOD: Nanos = Nanos::from_millis(50);
@@ -28,7 +29,27 @@ impl<W: Workload> External<'_, W> {
         }
         if let Some(time) = self.time.simulated_mut() {
             time.clocks = (0..plan.nodes).map(|node| machine.clock(node)).collect();
+            time.now = machine.start_time(plan);
         }
+    }
+
+    /// Sets whether the calls of a node take no time, and lets it finish those that this ends. Returns whether there were any.
+    pub(super) fn switch_work(
+        &mut self,
+        node: u32,
+        is_instant: bool,
+        out: &mut Vec<Output<Packet>>,
+    ) -> bool {
+        let member = &mut self.members[node as usize];
+        let has_work = member
+            .process
+            .as_mut()
+            .is_some_and(|process| process.set_instant_work(is_instant));
+        if has_work {
+            member.needs_settling = true;
+            self.end_burst(node, out);
+        }
+        has_work
     }
 
     /// The first failure of a node, with what the machine may have done to cause it.

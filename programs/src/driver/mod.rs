@@ -568,6 +568,15 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         }
     }
 
+    fn set_instant_work(
+        &mut self,
+        node: u32,
+        is_instant: bool,
+        out: &mut Vec<Output<Packet>>,
+    ) -> bool {
+        self.switch_work(node, is_instant, out)
+    }
+
     fn failed(&self) -> bool {
         self.failure.is_some()
     }

@@ -324,6 +324,17 @@ pub trait Nodes<W: Workload = Siblings> {
     #[doc(hidden)]
     fn on_loss(&mut self, _message: &Self::Message) {}
 
+    /// Sets whether the calls of a node take no time, which also ends those in flight. Returns whether the node has run.
+    #[doc(hidden)]
+    fn set_instant_work(
+        &mut self,
+        _node: u32,
+        _is_instant: bool,
+        _out: &mut Vec<Output<Self::Message>>,
+    ) -> bool {
+        false
+    }
+
     /// The time after which clients begin no further step of the plan, if there is one.
     fn time_limit(&self) -> Option<Nanos> {
         None

@@ -24,6 +24,7 @@ const MAX_DATE: u64 = 7_258_118_399;
 
 /// The highest bits of a plan's seed choose its speeds. Shrinking mostly changes low bits, and so keeps them.
 const SPEED_BITS: u32 = 6;
+const OTHER_BITS: u64 = u64::MAX >> SPEED_BITS;
 
 /// What a program's nodes see of their machine, apart from the plan. The default is that of a new plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,6 +78,14 @@ impl Machine {
         clock
     }
 
+    /// How long after the date the nodes of a plan start. Programs that seed a generator from a clock draw anew in each run.
+    pub fn start_time(&self, plan: &Plan) -> Duration {
+        if self.is_legacy() {
+            return Duration::ZERO;
+        }
+        Duration::from_nanos((plan.network.seed & OTHER_BITS) % SECOND)
+    }
+
     /// How slow the syncs, the file writes and the local sends of a plan's run are, each from 0 to 3.
     pub fn slowness(&self, plan: &Plan) -> [usize; 3] {
         if self.is_legacy() || self.instant_work {
@@ -91,7 +100,7 @@ impl Plan {
     /// A seed with which the work of its nodes takes no time, if it can take any.
     pub(super) fn seed_for_instant_work(&self) -> Option<u64> {
         (self.program.is_some() && self.time == Time::Virtual)
-            .then_some(self.network.seed & u64::MAX >> SPEED_BITS)
+            .then_some(self.network.seed & OTHER_BITS)
     }
 }
 

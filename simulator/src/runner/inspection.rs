@@ -2,7 +2,8 @@
 //!
 //! Each node gets a client of its own, the inspector, which reads the key directly before and after a write. These
 //! three requests bypass the network, so that no other message or timer comes between them. If the node does not
-//! respond to the first read at once, that read and the write continue as ordinary operations.
+//! respond to the first read at once, that read and the write continue as ordinary operations. The node's own
+//! work takes no time meanwhile, or no store that writes a file would respond at once.
 
 use sibcheck_checkers_core::history::{OpId, Status};
 
@@ -46,24 +47,36 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
                 return true;
             }
         };
-        let before = self.read_directly(inspector, step, read);
-        let Some(before) = before.filter(|_| self.simulation.is_running(step.node)) else {
-            return false;
-        };
-        self.clients[client].work = Work::Plan {
-            client: steps,
-            next: next + 1,
-        };
-        let (write, response) = self.invoke_directly(client, step, act);
-        self.flush(step.node);
-        self.sync_with_nodes();
-        let inspection = Inspection {
-            before,
-            after: self.read_directly(inspector, step, read),
-            responded_at_once: response.is_some(),
-        };
-        self.client_state.on_inspection(write, inspection);
-        true
+        self.set_instant_work(step.node, true);
+        let before = self
+            .read_directly(inspector, step, read)
+            .filter(|_| self.simulation.is_running(step.node));
+        if let Some(before) = before {
+            self.clients[client].work = Work::Plan {
+                client: steps,
+                next: next + 1,
+            };
+            let (write, response) = self.invoke_directly(client, step, act);
+            self.flush(step.node);
+            self.sync_with_nodes();
+            let inspection = Inspection {
+                before,
+                after: self.read_directly(inspector, step, read),
+                responded_at_once: response.is_some(),
+            };
+            self.client_state.on_inspection(write, inspection);
+        }
+        self.set_instant_work(step.node, false);
+        before.is_some()
+    }
+
+    fn set_instant_work(&mut self, node: u32, is_instant: bool) {
+        if self.simulation.is_running(node)
+            && self.nodes.set_instant_work(node, is_instant, &mut self.out)
+        {
+            self.flush(node);
+            self.sync_with_nodes();
+        }
     }
 
     /// Assigns a step to the inspector of a node, and returns that client, or else the time at which to try again.

@@ -104,6 +104,14 @@ impl Process {
         }
     }
 
+    /// Sets whether the calls of a traced program take no time. Returns whether that has ended any, so that it has to settle.
+    #[doc(hidden)]
+    pub fn set_instant_work(&mut self, is_instant: bool) -> bool {
+        self.tracer
+            .as_mut()
+            .is_some_and(|tracer| tracer.set_instant_work(is_instant))
+    }
+
     /// Whether the program busy-polls for input, so that only a simulated clock lets it become idle.
     pub fn is_busy_polling(&self) -> bool {
         self.tracer.as_ref().is_some_and(Tracer::is_busy_polling)

@@ -53,7 +53,7 @@ impl Process {
         let deadline = now() + grace;
         self.close_input();
         // The run's time stands still meanwhile, so queued requests would be served in its future.
-        self.tracer.iter_mut().for_each(Tracer::end_work);
+        self.set_instant_work(true);
         let exit_deadline = self.time().unwrap_or_default() + VIRTUAL_EXIT_TIMEOUT;
         while !self.has_exited() && now() < deadline && !self.interrupt.is_raised() {
             if self.is_traced() {

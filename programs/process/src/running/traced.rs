@@ -22,8 +22,9 @@ const SHORT_WAIT: Duration = Duration::from_millis(20);
 /// How often the CPU time of a program is read while it makes no progress.
 const CPU_SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How long a program may compute between reads of its clock, even beyond its idle timeout.
+/// How long a program that keeps reading its clock may be busy, even beyond its idle timeout.
 const MAX_MEASURING_TIME: Duration = Duration::from_secs(30);
+const MAX_TIME_BETWEEN_READS: Duration = Duration::from_millis(500);
 
 /// The time since a program last made progress that the tracer can see.
 struct Stall {
@@ -68,6 +69,7 @@ impl Process {
         let began = stall.since;
         let mut checked_at = began + SHORT_WAIT;
         let mut deadline = None;
+        let (mut reads, mut read_at) = (0, None);
         loop {
             let unsettled = match self.run_traced()? {
                 None => return Ok(Idle::Never(Unsettled::Unobservable)),
@@ -86,10 +88,17 @@ impl Process {
             }
             self.exchange(out)?;
             self.advance_for_cpu_time(&mut stall)?;
+            let count = self
+                .tracer
+                .as_ref()
+                .map_or(0, Tracer::reads_towards_deadline);
+            if count > reads {
+                (reads, read_at) = (count, Some(now()));
+            }
+            let is_measuring = read_at.is_some_and(|at| at.elapsed() < MAX_TIME_BETWEEN_READS)
+                && began.elapsed() < MAX_MEASURING_TIME;
             let deadline = deadline.get_or_insert_with(|| self.begin_wait(until));
-            if self.time_left(deadline, stall.since > checked_at).is_none()
-                && !self.may_be_measuring(began)
-            {
+            if self.time_left(deadline, stall.since > checked_at).is_none() && !is_measuring {
                 return Ok(Idle::Never(unsettled));
             }
             self.check_interrupt()?;
@@ -196,12 +205,6 @@ impl Process {
                 .map_err(|source| self.system_error("read /proc", source))?;
         }
         result.map_err(|source| self.system_error(Self::TRACE, source))
-    }
-
-    /// Whether a program that has been busy since `began` may yet reach the time that it reads its clock for.
-    fn may_be_measuring(&self, began: Instant) -> bool {
-        began.elapsed() < MAX_MEASURING_TIME
-            && self.tracer.as_ref().is_some_and(Tracer::may_be_measuring)
     }
 
     fn progress(&self) -> u64 {

@@ -73,7 +73,7 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn end_work(&mut self) {
+    pub(crate) fn set_instant_work(&mut self, _: bool) -> bool {
         match *self {}
     }
 
@@ -81,7 +81,7 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn may_be_measuring(&self) -> bool {
+    pub(crate) fn reads_towards_deadline(&self) -> u64 {
         match *self {}
     }
 

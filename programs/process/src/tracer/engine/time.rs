@@ -254,12 +254,19 @@ impl Tracer {
         pages.map(|page| page.reads()).sum()
     }
 
-    /// Whether a thread has been reading the clock in a loop for a short virtual time, as one does to measure its speed.
-    pub(crate) fn may_be_measuring(&self) -> bool {
+    /// A count that grows while a thread works towards a time that it will soon read, as one does to measure its speed.
+    pub(crate) fn reads_towards_deadline(&self) -> u64 {
         let reads = &self.clock_reads;
-        self.rules.growing_steps
-            && (reads.has_exhausted_budget || reads.most_at_one_site >= self.rules.read_budget)
-            && !reads.steps.are_many()
+        if !self.rules.growing_steps || reads.steps.are_many() || self.leaks.crept > 0 {
+            return 0;
+        }
+        self.page_reads()
+            + reads.ticks_so_far()
+            + reads
+                .by_site
+                .values()
+                .map(|count| u64::from(*count))
+                .sum::<u64>()
     }
 
     /// Handles a process that has exhausted its budget of vDSO reads, and returns the clock's value.

@@ -10,7 +10,7 @@ use std::{collections::BTreeMap, fs, io, os::unix::fs::MetadataExt, path::Path};
 
 use sibcheck_base::{node_clock::Run, random::mixed};
 
-use super::{Tracer, descriptors, storage::SyncId, thread::State};
+use super::{Tracer, descriptors, scheduling::Switch, storage::SyncId, thread::State};
 use crate::Tracing;
 
 /// The calls of one program that take time.
@@ -23,6 +23,8 @@ pub(super) struct Work {
     busy_until: Option<Run>,
     /// No call takes time any more.
     has_ended: bool,
+    /// No call takes time for the moment.
+    is_instant: bool,
     /// The device and inode of the program's stderr.
     stderr: (u64, u64),
 }
@@ -34,6 +36,7 @@ impl Work {
             in_flight: BTreeMap::new(),
             busy_until: None,
             has_ended: false,
+            is_instant: false,
             stderr: identity(stderr_file)?,
         })
     }
@@ -70,17 +73,16 @@ fn identity(file: &Path) -> io::Result<(u64, u64)> {
 }
 
 impl Tracer {
-    /// Lets no call take time any more, also those in flight.
-    pub(crate) fn end_work(&mut self) {
-        self.work.has_ended = true;
-        for tid in self
-            .threads
-            .ids(|thread| matches!(thread.state(), State::Held(_)))
-        {
-            if self.work.has_begun(tid) {
-                self.set_state(tid, State::Held(self.now));
-            }
+    /// Sets whether calls take no time. Returns whether that has ended any, whose threads are then ready to run.
+    pub(crate) fn set_instant_work(&mut self, is_instant: bool) -> bool {
+        self.work.is_instant = is_instant;
+        let mut held: Vec<i32> = self.work.in_flight.keys().copied().collect();
+        held.retain(|tid| is_instant && matches!(self.threads.state(*tid), Some(State::Held(_))));
+        for tid in &held {
+            // It only joins the run queue, which cannot fail.
+            let _ = self.go_on(*tid, Some(Switch::Deferred));
         }
+        !held.is_empty()
     }
 
     /// Draws a duration up to `longest` for the call of a thread, unless it has drawn one. Returns until when to hold it.
@@ -95,7 +97,7 @@ impl Tracer {
             return None;
         }
         work.in_flight.insert(tid, sync);
-        if longest == 0 || work.has_ended {
+        if longest == 0 || work.has_ended || work.is_instant {
             return None;
         }
         work.random = mixed(work.random, 1);
