@@ -320,7 +320,7 @@ fn crashes_in_turn(nodes: u32, shape: &Shape, choices: &mut impl Choices) -> u64
 const MOST_STARTS_IN_TURN: u64 = 6;
 
 /// The most file changes that a crash waits for.
-const MOST_FILE_OPERATIONS: u64 = 5;
+pub(super) const MOST_FILE_OPERATIONS: u64 = 5;
 
 /// The most that a clock drifts, in parts per million. Several drifts may add up.
 const MOST_DRIFT_PPM: u64 = 200_000;

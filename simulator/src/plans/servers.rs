@@ -188,14 +188,51 @@ fn draw_faults(
             Some(aimed) if round % 2 == 0 && shape.nodes > 1 => FaultKind::Leader(*aimed),
             _ => faults::fault(kind, (shape.nodes, recovery.times(2)), shape, choices),
         };
-        drawn.push(Fault {
+        let mut fault = Fault {
             what,
             begin_ns,
             end_ns,
-        });
-        at = end_ns;
+        };
+        drawn.extend(await_file_operation(
+            &mut fault,
+            Nanos(recovery.0 / 2),
+            choices,
+        ));
+        at = fault.end_ns;
+        drawn.push(fault);
     }
     drawn
+}
+
+/// Postpones a power loss by `wait`, and returns one that strikes at a file operation meanwhile. Servers are mostly idle, and
+/// then have no write in flight.
+fn await_file_operation(
+    fault: &mut Fault,
+    wait: Nanos,
+    choices: &mut impl Choices,
+) -> Option<Fault> {
+    let FaultKind::PowerLoss {
+        node, keeps_names, ..
+    } = fault.what
+    else {
+        return None;
+    };
+    let nth = Some(narrow(choices.between(
+        Purpose::Faults,
+        1,
+        faults::MOST_FILE_OPERATIONS,
+    )));
+    let begin_ns = fault.begin_ns;
+    (fault.begin_ns, fault.end_ns) = (begin_ns + wait, fault.end_ns + wait);
+    Some(Fault {
+        what: FaultKind::PowerLoss {
+            node,
+            nth,
+            keeps_names,
+        },
+        begin_ns,
+        end_ns: fault.end_ns,
+    })
 }
 
 /// Draws pauses that fill `length`. Half of the requests follow the previous response at once, which is when a replica is
@@ -255,6 +292,29 @@ mod tests {
                 assert_eq!(read, file);
             }
         }
+    }
+
+    #[test]
+    fn a_power_loss_waits_for_a_file_operation_but_happens_without_one() {
+        let shape = Shape {
+            faults: vec![FaultName::PowerLoss],
+            time: Time::Virtual,
+            ..Shape::of_program(Dialect::LinKv, 3)
+        };
+        let faults = draw_faults(
+            &shape,
+            (NetworkKind::RECOVERY, Nanos::ZERO),
+            &mut SeededChoices::new(1),
+        );
+        let [early, late] = &faults[..] else {
+            panic!("{faults:?}")
+        };
+        assert!(matches!(
+            early.what,
+            FaultKind::PowerLoss { nth: Some(_), .. }
+        ));
+        assert!(matches!(late.what, FaultKind::PowerLoss { nth: None, .. }));
+        assert!(early.begin_ns < late.begin_ns && early.end_ns == late.end_ns);
     }
 
     #[test]
