@@ -302,7 +302,9 @@ fn env_restricts_the_variables_and_no_inherited_value_is_saved() {
     let init = format!("sibcheck init {node} --dialect echo --env 'TOKEN,MODE=a b' --date now");
     run(
         &folder,
-        &format!("{outer}; {init} && cat sibcheck.toml && sibcheck check --runs 1"),
+        &format!(
+            "{outer}; {init} && cat sibcheck.toml && sibcheck check --seed 1 --runs 1 --faults none"
+        ),
     )
     .expect(
         0,

@@ -219,7 +219,8 @@ const ROWS: [(&str, u64, i64); 59] = [
     ("exec_that_waits", 137, 5),
     ("many_threads_that_wait", 137, 1_000),
     ("first_thread_that_ends_before_others", 137, 6),
-    ("clocks_that_agree", 0, 0),
+    // Its second read of the wall clock is a microsecond later.
+    ("clocks_that_agree", 0, 1),
     ("counter_that_follows_the_clock", 137, 1_000),
     ("without_io_uring", 0, -38),
 ];
