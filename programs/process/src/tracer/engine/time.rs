@@ -288,7 +288,6 @@ impl Tracer {
         if self.run_next_thread()? {
             return Ok(());
         }
-        self.work.on_long_computation();
         self.leaks.crept += by;
         self.advance_and_fire(by)
     }

@@ -21,8 +21,6 @@ pub(super) struct Work {
     in_flight: BTreeMap<i32, Option<SyncId>>,
     /// The latest end of the current busy period.
     busy_until: Option<Run>,
-    /// No call takes time any more.
-    has_ended: bool,
     /// No call takes time for the moment.
     is_instant: bool,
     /// The device and inode of the program's stderr.
@@ -35,7 +33,6 @@ impl Work {
             random: mixed(!tracing.seed, tracing.stream),
             in_flight: BTreeMap::new(),
             busy_until: None,
-            has_ended: false,
             is_instant: false,
             stderr: identity(stderr_file)?,
         })
@@ -60,11 +57,6 @@ impl Work {
         if self.in_flight.is_empty() {
             self.busy_until = None;
         }
-    }
-
-    /// Notes that a thread computes for long. If it spins on a lock of a held thread, each further hold would cost as much.
-    pub(super) fn on_long_computation(&mut self) {
-        self.has_ended |= !self.in_flight.is_empty();
     }
 }
 
@@ -97,7 +89,7 @@ impl Tracer {
             return None;
         }
         work.in_flight.insert(tid, sync);
-        if longest == 0 || work.has_ended || work.is_instant {
+        if longest == 0 || work.is_instant {
             return None;
         }
         work.random = mixed(work.random, 1);
