@@ -88,19 +88,17 @@ pub(super) fn submit(tracer: &mut Tracer, call: &Call) -> Decision {
         }
     }
     let syncs = blocks.iter().any(|block| block.syncs(call.tid));
-    if syncs || blocks.iter().any(ControlBlock::writes) {
-        let times = tracer.rules.work_times;
-        if let Some(until) =
-            tracer.begin_work(call.tid, if syncs { times.sync } else { times.write }, None)
-        {
-            return Ok(Action::Hold(until));
-        }
-        if tracer.crash_point.is_reached() {
-            return Ok(Action::Crash);
-        }
+    let changes_files = syncs || blocks.iter().any(ControlBlock::writes);
+    let times = tracer.rules.work_times;
+    let longest = if syncs { times.sync } else { times.write };
+    if changes_files && let Some(until) = tracer.begin_work(call.tid, longest, None) {
+        return Ok(Action::Hold(until));
     }
     if !tracer.run_queue.admit_output() {
         return Ok(Action::Defer);
+    }
+    if changes_files && tracer.crash_point.is_reached() {
+        return Ok(Action::Crash);
     }
     let mut changes = Vec::new();
     for block in blocks
