@@ -200,7 +200,6 @@ impl ProfileFlags {
             leave_out: self.leave_out,
             max_txn_length: self.max_txn_length,
             node_names: self.node_names.clone(),
-
             faults: faults.transpose().map_err(Failure::usage)?,
             ..self.network.options()?
         })

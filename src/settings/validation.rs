@@ -47,7 +47,6 @@ pub(super) fn validate(options: &Options, shape: &Shape) -> Result<(), SettingsE
         options.localhost_ports.is_some() && !options.has_namespaces(),
         "--localhost-ports needs --network namespaces"
     );
-
     if options.has_namespaces() {
         validate_namespaces(options, shape)?;
     }

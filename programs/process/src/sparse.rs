@@ -3,6 +3,7 @@
 use std::{
     fs::File,
     io::{self, Read, Seek, SeekFrom},
+    ops::Range,
     os::unix::fs::FileExt,
 };
 
@@ -22,12 +23,17 @@ pub fn copy(from: &mut File, to: &mut File) -> io::Result<()> {
             Ok(end) => end.min(length),
             Err(_) => length,
         };
-        from.seek(SeekFrom::Start(offset))?;
-        to.seek(SeekFrom::Start(offset))?;
-        io::copy(&mut Read::take(&*from, end - offset), to)?;
+        copy_bytes(from, to, &(offset..end))?;
         offset = next_data(from, end, length);
     }
     Ok(())
+}
+
+/// Copies a range of a file to the same place in another.
+pub(crate) fn copy_bytes(mut from: &File, mut to: &File, range: &Range<u64>) -> io::Result<()> {
+    from.seek(SeekFrom::Start(range.start))?;
+    to.seek(SeekFrom::Start(range.start))?;
+    io::copy(&mut from.take(range.end - range.start), &mut to).map(drop)
 }
 
 /// Returns the offset of the first data at or after `offset` in a file of this length; the length if only a hole

@@ -28,13 +28,13 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File, OpenOptions, Permissions},
-    io::{self, Read, Seek, SeekFrom},
+    io,
     ops::Range,
     os::unix::fs::{MetadataExt, PermissionsExt, symlink},
     path::{Path, PathBuf},
 };
 
-use crate::sparse::{copy, have_same_content};
+use crate::sparse::{copy, copy_bytes, have_same_content};
 
 /// The target of a directory entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -460,11 +460,9 @@ fn remove(path: &Path, entry: &Entry) -> io::Result<()> {
 }
 
 /// Copies the length of a file, and a range of its bytes.
-fn copy_range(mut from: &File, mut to: &File, range: &Range<u64>) -> io::Result<()> {
+fn copy_range(from: &File, to: &File, range: &Range<u64>) -> io::Result<()> {
     to.set_len(from.metadata()?.len())?;
-    from.seek(SeekFrom::Start(range.start))?;
-    to.seek(SeekFrom::Start(range.start))?;
-    io::copy(&mut from.take(range.end - range.start), &mut to).map(drop)
+    copy_bytes(from, to, range)
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use std::{
 
 use nix::libc;
 use rustix::net::{AddressFamily, getpeername, getsockname};
-use sibcheck_base::{node_clock::SECOND, random::mixed};
+use sibcheck_base::random::mixed;
 use sibcheck_ptrace::take_dropped_packets;
 
 use super::{
@@ -232,8 +232,7 @@ pub(super) fn get(tracer: &mut Tracer, call: &Call) -> Decision {
     {
         return Ok(Action::inspect(call, move |_, call| {
             if call.registers.result() == 0 {
-                call.memory
-                    .write_words(value, &[timeout / SECOND, timeout % SECOND / 1_000])?;
+                TimeValue::timeval(value).write(call.memory, timeout);
             }
             Ok(None)
         }));
