@@ -27,6 +27,10 @@ pub struct SpawnOptions {
     pub role: Role,
     /// Whether it is traced by the first revision of the rules, for a plan that was saved with them.
     pub has_legacy_rules: bool,
+    /// Whether a power loss can leave a part of an unsynced write.
+    pub tears_writes: bool,
+    /// Whether the sites of its file operations are recorded.
+    pub records_sites: bool,
     /// How long its calls take.
     pub work_times: WorkTimes,
     /// Its variables, if it does not inherit all. Those without a value are inherited.

@@ -4,10 +4,15 @@ use std::{
     fs::File,
     io::{self, Read, Seek, SeekFrom},
     ops::Range,
-    os::unix::fs::FileExt,
 };
 
 use rustix::fs::{SeekFrom as SparseSeek, seek};
+
+/// The number of bytes that a disk writes atomically.
+pub(crate) const SECTOR_BYTES: u64 = 512;
+
+/// The number of bytes that are compared at a time.
+const CHUNK_BYTES: usize = 64 << 10;
 
 /// Copies a whole file into an empty one, without its holes.
 ///
@@ -15,11 +20,16 @@ use rustix::fs::{SeekFrom as SparseSeek, seek};
 ///
 /// When a file cannot be read or written.
 pub fn copy(from: &mut File, to: &mut File) -> io::Result<()> {
+    copy_from(from, to, 0)
+}
+
+/// Gives a file that ends at `start` the rest of another, without its holes.
+pub(crate) fn copy_from(from: &File, to: &File, start: u64) -> io::Result<()> {
     let length = from.metadata()?.len();
-    to.set_len(length)?;
-    let mut offset = next_data(from, 0, length);
+    to.set_len(length.max(start))?;
+    let mut offset = next_data(from, start, length);
     while offset < length {
-        let end = match seek(&*from, SparseSeek::Hole(offset)) {
+        let end = match seek(from, SparseSeek::Hole(offset)) {
             Ok(end) => end.min(length),
             Err(_) => length,
         };
@@ -53,28 +63,40 @@ fn next_data(file: &File, offset: u64, length: u64) -> u64 {
 ///
 /// When a file cannot be read.
 pub fn have_same_content(left: &File, right: &File) -> io::Result<bool> {
-    const CHUNK_BYTES: usize = 64 << 10;
-    let length = left.metadata()?.len();
-    if length != right.metadata()?.len() {
-        return Ok(false);
-    }
-    let (mut left_chunk, mut right_chunk) = (vec![0; CHUNK_BYTES], vec![0; CHUNK_BYTES]);
-    let mut offset = 0;
+    Ok(left.metadata()?.len() == right.metadata()?.len()
+        && differing_sectors(left, Some(right))?.is_none())
+}
+
+/// The first and the last sector of a file that differ from `other`, whose missing bytes count as zeros.
+pub(crate) fn differing_sectors(
+    file: &File,
+    other: Option<&File>,
+) -> io::Result<Option<(u64, u64)>> {
+    let length = file.metadata()?.len();
+    let (mut offset, mut found) = (0, None);
     loop {
-        offset = next_data(left, offset, length).min(next_data(right, offset, length));
+        let in_other = other.map_or(length, |other| next_data(other, offset, length));
+        offset = next_data(file, offset, length).min(in_other);
         if offset >= length {
-            return Ok(true);
+            return Ok(found);
         }
-        let remaining = usize::try_from(length - offset).unwrap_or(CHUNK_BYTES);
-        let (left_chunk, right_chunk) = (
-            &mut left_chunk[..remaining.min(CHUNK_BYTES)],
-            &mut right_chunk[..remaining.min(CHUNK_BYTES)],
-        );
-        left.read_exact_at(left_chunk, offset)?;
-        right.read_exact_at(right_chunk, offset)?;
-        if left_chunk != right_chunk {
-            return Ok(false);
+        let ours = read_chunk(file, offset)?;
+        let mut theirs = other.map_or(Ok(Vec::new()), |other| read_chunk(other, offset))?;
+        theirs.resize(ours.len(), 0);
+        if ours != theirs {
+            for index in (0..ours.len()).filter(|index| ours[*index] != theirs[*index]) {
+                let sector = (offset + index as u64) / SECTOR_BYTES;
+                found.get_or_insert((sector, sector)).1 = sector;
+            }
         }
-        offset += left_chunk.len() as u64;
+        offset += CHUNK_BYTES as u64;
     }
+}
+
+/// Reads a chunk, or what the file has of it.
+fn read_chunk(mut file: &File, offset: u64) -> io::Result<Vec<u8>> {
+    let mut chunk = Vec::with_capacity(CHUNK_BYTES);
+    file.seek(SeekFrom::Start(offset))?;
+    file.take(CHUNK_BYTES as u64).read_to_end(&mut chunk)?;
+    Ok(chunk)
 }

@@ -96,6 +96,16 @@ impl Process {
         }
     }
 
+    /// Takes the number of traced syscalls since the last call, and the sites of the file operations among them. A *site* is
+    /// a number that is equal for operations of one kind.
+    #[doc(hidden)]
+    pub fn take_calls(&mut self) -> (u64, Vec<u64>) {
+        self.tracer
+            .as_mut()
+            .map(Tracer::take_calls)
+            .unwrap_or_default()
+    }
+
     /// Lets one of the next few writes of a preemptible program stop its thread for some virtual time.
     #[doc(hidden)]
     pub fn schedule_preemption(&mut self) {

@@ -77,6 +77,10 @@ impl Tracer {
         match *self {}
     }
 
+    pub(crate) fn take_calls(&mut self) -> (u64, Vec<u64>) {
+        match *self {}
+    }
+
     pub(crate) fn schedule_preemption(&mut self) {
         match *self {}
     }

@@ -43,7 +43,10 @@ use std::{
 
 use nix::{errno::Errno, unistd::Pid};
 use rustix::process::{Pid as ProcessId, Signal, kill_process};
-use sibcheck_base::node_clock::{NodeClock, Run};
+use sibcheck_base::{
+    node_clock::{NodeClock, Run},
+    random::mixed,
+};
 
 use super::{Leaks, Tracing};
 use crate::SpawnOptions;
@@ -61,7 +64,7 @@ use rules::Rules;
 use scheduling::RunQueue;
 use stops::Stop;
 use storage::Storage;
-use syscalls::{CrashPoint, ExitHandler, Filter, RandomDevices, Sockets};
+use syscalls::{CrashPoint, ExitHandler, Filter, RandomDevices, Sites, Sockets};
 pub(crate) use syscalls::{awaits_event, blocks_indefinitely};
 use thread::{State, Thread, Threads};
 use time::ClockReads;
@@ -96,6 +99,8 @@ pub(crate) struct Tracer {
 
     /// The number of stops and turns so far.
     progress: u64,
+    /// The number of syscalls that stopped since [`Tracer::take_calls`].
+    traced_calls: u64,
     run_queue: RunQueue,
     preemptions: Preemptions,
     work: Work,
@@ -118,6 +123,7 @@ pub(crate) struct Tracer {
     /// The durable state of its files, if its machine can lose power.
     storage: Option<Storage>,
     crash_point: CrashPoint,
+    sites: Sites,
     leaks: Leaks,
 }
 
@@ -135,7 +141,11 @@ impl Tracer {
         let begin = || {
             let mut copies = stderr_file.to_owned().into_os_string();
             copies.push(".synced");
-            Storage::begin(folder, copies.into())
+            let mut storage = Storage::begin(folder, copies.into())?;
+            storage.tear_seed = options
+                .tears_writes
+                .then(|| mixed(tracing.seed, tracing.stream));
+            io::Result::Ok(storage)
         };
         let storage = tracing.storage.then(begin).transpose()?;
         let rules = Rules::new(tracing, options);
@@ -152,6 +162,7 @@ impl Tracer {
             has_other_groups: false,
             status: None,
             progress: 0,
+            traced_calls: 0,
             run_queue: RunQueue::default(),
             preemptions: Preemptions::new(tracing),
             work: Work::new(tracing, stderr_file)?,
@@ -170,6 +181,7 @@ impl Tracer {
             sockets: Sockets::new(tracing.stream, options.tap.clone()),
             storage,
             crash_point: CrashPoint::None,
+            sites: Sites::default(),
             leaks: Leaks::default(),
         };
         tracer.add_thread(root, Thread::new(root, root, VISIBLE_CPU_MASK));
@@ -191,6 +203,14 @@ impl Tracer {
     /// Sets the crash point just before the program's n-th file operation from now; `None` clears it.
     pub(crate) fn crash_at_file_operation(&mut self, nth: Option<u32>) {
         self.crash_point = nth.map_or(CrashPoint::None, CrashPoint::AtFileOperation);
+    }
+
+    /// Takes the number of traced syscalls since the last call, and the sites of the file operations among them.
+    pub(crate) fn take_calls(&mut self) -> (u64, Vec<u64>) {
+        (
+            std::mem::take(&mut self.traced_calls),
+            std::mem::take(&mut self.sites.recorded),
+        )
     }
 
     /// Lets one of the next few writes preempt its thread.

@@ -32,6 +32,8 @@ pub(super) struct Rules {
     pub(super) hides_rdrand: bool,
     /// A crash point can be set before a change of a file.
     pub(super) file_operations: bool,
+    /// The sites of these changes are recorded.
+    pub(super) records_sites: bool,
     /// Everything that makes data durable is recorded.
     pub(super) durability: bool,
     /// `SO_RCVTIMEO` and `SO_SNDTIMEO` expire in virtual time.
@@ -68,6 +70,7 @@ impl Rules {
             read_budget: if is_current { 500 } else { 20_000 },
             hides_rdrand: is_current,
             file_operations: tracing.file_operations || tracing.storage,
+            records_sites: options.records_sites && tracing.file_operations,
             durability: tracing.storage,
             socket_timeouts: is_current || is_server,
             inherits_timeouts: is_current,

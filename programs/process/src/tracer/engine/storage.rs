@@ -3,8 +3,8 @@
 //! # The model
 //!
 //! *Whatever a completed syscall has synced survives a power loss, as it was then or as a later write left it.* Whether
-//! other data survives is up to the disk. Here none does: of all states that a disk may be in, a power loss leaves the
-//! oldest one.
+//! other data survives is up to the disk. A power loss leaves the oldest state that a disk may be in, or one with a part of
+//! the later changes.
 //!
 //! - A sync covers what was written before it began, and only once it has ended. `msync` covers its range.
 //! - A file has the content of its last sync; one that was never synced is empty.
@@ -12,7 +12,7 @@
 //!   file or folder of the node was last synced, as in file systems whose journal keeps the order of
 //!   changes (ext4, XFS). POSIX would allow more loss: of the name of a file that was synced, but whose
 //!   folder was not. Alternatively, as a journal may have been written just before, all names survive
-//!   and only contents are lost.
+//!   and only contents are lost. A file may then keep its unsynced content up to some sector.
 //! - Everything that a program finds when it starts counts as synced: writeback has completed by then.
 //!
 //! So only syscalls that sync matter, not how a file was written: by a syscall, through a mapping, or by the kernel on
@@ -25,6 +25,8 @@
 //! power loss cost O(total size + names in the folder). Tracked files are kept open, so that their inode numbers are
 //! not reused.
 
+mod tear;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File, OpenOptions, Permissions},
@@ -34,7 +36,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::sparse::{copy, copy_bytes, have_same_content};
+use sibcheck_base::random::{mixed, stable_hash};
+
+use crate::sparse::{copy, copy_bytes, copy_from, have_same_content};
 
 /// The target of a directory entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -105,6 +109,8 @@ pub(super) struct Storage {
     pending_names: BTreeMap<SyncId, Names>,
     /// Why the durable state is unknown, if it is.
     unknown: Option<String>,
+    /// The seed that chooses which unsynced content survives with the names. Without one, none does.
+    pub(super) tear_seed: Option<u64>,
 }
 
 impl Storage {
@@ -123,6 +129,7 @@ impl Storage {
             pending_files: Vec::new(),
             pending_names: BTreeMap::new(),
             unknown: None,
+            tear_seed: None,
         };
         storage.sync_all();
         Ok(storage)
@@ -331,7 +338,7 @@ impl Storage {
         // The paths at which files exist at this point.
         let mut paths: BTreeMap<u64, PathBuf> = present.iter().filter_map(unchanged).collect();
         for (inode, path) in &paths {
-            if self.restore(*inode, path)? {
+            if self.restore(*inode, path, self.tear_seed.filter(|_| keeps_names))? {
                 reverted.insert(path.clone());
             }
         }
@@ -358,10 +365,10 @@ impl Storage {
         Ok(Some(reverted.len() as u64))
     }
 
-    /// Reverts a file to its durable content. Returns false if it has that already.
-    fn restore(&self, inode: u64, path: &Path) -> io::Result<bool> {
+    /// Reverts a file to its durable content, apart from a prefix that a seed chooses. Returns false if it loses nothing.
+    fn restore(&self, inode: u64, path: &Path, tear_seed: Option<u64>) -> io::Result<bool> {
         let full_path = self.folder.join(path);
-        let mut synced = self.synced_content(inode)?;
+        let synced = self.synced_content(inode)?;
         let metadata = fs::metadata(&full_path)?;
         let unchanged = match &synced {
             None => metadata.len() == 0,
@@ -372,15 +379,24 @@ impl Storage {
         }
         // A read-only file is made writable temporarily.
         fs::set_permissions(&full_path, Permissions::from_mode(metadata.mode() | 0o600))?;
-        let mut file = OpenOptions::new()
-            .write(true)
-            .truncate(true)
-            .open(&full_path)?;
-        if let Some(synced) = &mut synced {
-            copy(synced, &mut file)?;
+        let file = OpenOptions::new().read(true).write(true).open(&full_path)?;
+        let kept = match tear_seed {
+            Some(seed) => tear::surviving_prefix(
+                &file,
+                synced.as_ref(),
+                mixed(seed, stable_hash(&path.to_string_lossy())),
+            )?,
+            None => 0,
+        };
+        let is_reverted = kept == 0 || kept < metadata.len();
+        if is_reverted {
+            file.set_len(kept)?;
+            if let Some(synced) = &synced {
+                copy_from(synced, &file, kept)?;
+            }
         }
         fs::set_permissions(&full_path, metadata.permissions())?;
-        Ok(true)
+        Ok(is_reverted)
     }
 
     /// Recreates a file that no longer has a name.

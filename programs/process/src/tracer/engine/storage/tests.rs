@@ -427,3 +427,32 @@ fn a_new_folder_is_lost_with_its_socket() {
     disk.lose_power(false);
     assert!(!disk.path("run").exists());
 }
+
+#[test]
+fn unsynced_content_survives_up_to_a_sector() {
+    use std::{collections::BTreeSet, os::unix::fs::FileExt};
+    let (mut appended, mut overwritten) = (BTreeSet::new(), BTreeSet::new());
+    for seed in 0..80 {
+        let mut disk = Disk::new("torn");
+        disk.append("log", &"s".repeat(600));
+        disk.append("pages", &"s".repeat(3_000));
+        disk.start();
+        disk.storage().tear_seed = Some(seed);
+        disk.append("log", &"u".repeat(1_000));
+        let pages = OpenOptions::new().write(true).open(disk.path("pages"));
+        pages.unwrap().write_all_at(&[b'u'; 1_000], 600).unwrap();
+        let keeps_names = seed % 8 > 0;
+        let files = disk.lose_power(keeps_names);
+        let [log, pages] = ["log", "pages"].map(|name| files[name].matches('u').count());
+        assert_eq!(files["log"], "s".repeat(600) + &"u".repeat(log));
+        assert_eq!(
+            files["pages"],
+            "s".repeat(600) + &"u".repeat(pages) + &"s".repeat(2_400 - pages)
+        );
+        assert!(keeps_names || log + pages == 0);
+        appended.insert(600 + log);
+        overwritten.insert(600 + pages);
+    }
+    assert_eq!(appended, [600, 1_024, 1_536, 1_600].into());
+    assert_eq!(overwritten, appended);
+}

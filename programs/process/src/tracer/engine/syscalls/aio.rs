@@ -97,7 +97,7 @@ pub(super) fn submit(tracer: &mut Tracer, call: &Call) -> Decision {
     if !tracer.run_queue.admit_output() {
         return Ok(Action::Defer);
     }
-    if changes_files && tracer.crash_point.is_reached() {
+    if changes_files && tracer.crashes_before(call) {
         return Ok(Action::Crash);
     }
     let mut changes = Vec::new();

@@ -33,7 +33,7 @@ pub(in super::super) enum CrashPoint {
 
 impl CrashPoint {
     /// Counts a file operation, and returns whether the program crashes before it.
-    pub(super) fn is_reached(&mut self) -> bool {
+    fn is_reached(&mut self) -> bool {
         let Self::AtFileOperation(remaining) = *self else {
             return false;
         };
@@ -47,6 +47,14 @@ impl CrashPoint {
 }
 
 impl Tracer {
+    /// Records a file operation, and returns whether it is the crash point.
+    pub(super) fn crashes_before(&mut self, call: &Call) -> bool {
+        if self.rules.records_sites && !self.has_crashed() {
+            self.sites.record(call, self.rules.durability);
+        }
+        self.crash_point.is_reached()
+    }
+
     /// Calls `action` with the storage, if its durable state is tracked and known, and records a leak when that becomes
     /// unknown.
     pub(super) fn with_storage<T>(&mut self, action: impl FnOnce(&mut Storage) -> T) -> Option<T> {
@@ -81,9 +89,8 @@ pub(super) fn write(tracer: &mut Tracer, call: &Call, syncs: bool) -> Decision {
         }
     }
     if tracer.rules.file_operations
-        && matches!(tracer.crash_point, CrashPoint::AtFileOperation(_))
         && tracer.descriptor(call) == Descriptor::File
-        && tracer.crash_point.is_reached()
+        && tracer.crashes_before(call)
     {
         return Ok(Action::Crash);
     }
@@ -91,7 +98,7 @@ pub(super) fn write(tracer: &mut Tracer, call: &Call, syncs: bool) -> Decision {
 }
 
 pub(super) fn ftruncate(tracer: &mut Tracer, call: &Call) -> Decision {
-    if tracer.crash_point.is_reached() {
+    if tracer.crashes_before(call) {
         return Ok(Action::Crash);
     }
     change(tracer, call)
@@ -108,8 +115,8 @@ pub(super) fn copy(tracer: &mut Tracer, call: &Call) -> Decision {
 }
 
 /// A call that matters only as a crash point.
-pub(super) fn crash_point(tracer: &mut Tracer, _: &Call) -> Decision {
-    Ok(if tracer.crash_point.is_reached() {
+pub(super) fn crash_point(tracer: &mut Tracer, call: &Call) -> Decision {
+    Ok(if tracer.crashes_before(call) {
         Action::Crash
     } else {
         Action::Pass
@@ -127,7 +134,7 @@ pub(super) fn fsync(tracer: &mut Tracer, call: &Call) -> Decision {
     };
     Ok(match begin_sync(tracer, call, begin) {
         Some(hold) => hold,
-        None if tracer.crash_point.is_reached() => Action::Crash,
+        None if tracer.crashes_before(call) => Action::Crash,
         None => end_sync(tracer, call, Action::Return(0)),
     })
 }
@@ -163,7 +170,7 @@ pub(super) fn msync(tracer: &mut Tracer, call: &Call) -> Decision {
     };
     Ok(match begin_sync(tracer, call, begin) {
         Some(hold) => hold,
-        None if tracer.crash_point.is_reached() => Action::Crash,
+        None if tracer.crashes_before(call) => Action::Crash,
         None => end_sync(tracer, call, Action::Pass),
     })
 }

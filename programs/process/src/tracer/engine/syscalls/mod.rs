@@ -15,6 +15,7 @@ mod machine;
 mod random;
 mod row;
 mod signals;
+mod sites;
 mod socket_options;
 mod sockets;
 mod table;
@@ -41,6 +42,7 @@ use super::{
 pub(super) use files::CrashPoint;
 pub(super) use filter::Filter;
 pub(super) use random::RandomDevices;
+pub(super) use sites::Sites;
 pub(super) use socket_options::Sockets;
 pub(super) use table::program_filter;
 pub(crate) use table::{awaits_event, blocks_indefinitely};
@@ -184,6 +186,7 @@ impl fmt::Debug for ExitHandler {
 impl Tracer {
     /// Handles a thread that is about to make a syscall that the filter selects.
     pub(super) fn on_seccomp_stop(&mut self, tid: i32) -> nix::Result<()> {
+        self.traced_calls += 1;
         let call = self.current_call(tid)?;
         if !table::find(call.syscall.number)
             .is_some_and(|row| row.is_only_watched(&call.syscall, &self.rules))
