@@ -31,7 +31,7 @@ use crate::{
     plans::{LONG_TIMEOUT, Plan, Time},
     simulation::{
         self, Address, Death, Event, Fault, FaultKind, FaultName, FaultRecord, Nanos, Purpose,
-        Random, Simulation, Traffic,
+        Random, Simulation, Traffic, Transition,
     },
     workloads::{
         Act, Call, Clients, Heard, Invocation, Request, RetryTarget, RunSetup, Workload, calls,
@@ -49,6 +49,10 @@ const FIRST_EARLY_CHECK: u32 = 32;
 
 /// The situation of a write that a client retried after a timeout. It is listed only if it arose.
 pub const RETRIED_WRITES: &str = "writes sent again after a timeout";
+
+/// The situation of a program with several nodes down at once. It is listed only if it arose.
+#[doc(hidden)]
+pub const SEVERAL_DOWN: &str = "runs with several nodes down at once";
 
 /// The result of one run. The object is siblings, unless another one is named.
 #[derive(Clone, Debug, PartialEq)]
@@ -378,6 +382,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             if self.cost() >= self.max_events || self.reached_stop_time() {
                 return;
             }
+            self.extend_starts();
             let next = self.peek_next();
             if let Some(progress) = self.nodes.go_on(next) {
                 let event_is_due = progress.event_is_due;
@@ -412,6 +417,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     /// of a partition, for one, is no event for the runner, and neither is a lost message.
     fn next_scheduled_event(&mut self) -> Option<Event<N::Message>> {
         let simulation = &mut self.simulation;
+        for node in 0..self.plan.nodes {
+            simulation.set_transition(node, self.nodes.transition(node));
+        }
         for packets in self.nodes.take_packets(simulation.is_fault_next()) {
             simulation.note_packets(packets);
         }
@@ -419,6 +427,18 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         self.nodes
             .cut_links(&|from, to| simulation.is_cut(from, to));
         event
+    }
+
+    /// Keeps the time of faults from counting against the nodes that are starting.
+    fn extend_starts(&mut self) {
+        for node in 0..self.plan.nodes {
+            if self.nodes.transition(node) == Some(Transition::Starting)
+                && self.simulation.has_active_faults()
+            {
+                let until = self.simulation.next_time().unwrap_or_default();
+                self.nodes.extend_start(node, until);
+            }
+        }
     }
 
     /// The cost of the run so far, in events. Bytes between nodes count too, since a faulty store may send ever larger
@@ -477,6 +497,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
     fn start(&mut self) {
         self.simulation.carries_packets = self.nodes.have_relayed_sockets();
+        self.simulation.set_rules(self.nodes.fault_rules());
         for node in 0..self.plan.nodes {
             self.nodes.start(node, &mut self.out);
             self.flush(node);
@@ -511,6 +532,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         let mut situations = [self.client_state.situations(), self.nodes.situations()].concat();
         situations
             .extend((self.retried_writes > 0).then_some((RETRIED_WRITES, self.retried_writes)));
+        if self.simulation.had_several_down && self.nodes.live_in_real_time() {
+            situations.push((SEVERAL_DOWN, 1));
+        }
         let run = Run {
             planned: self.planned,
             first_final_read: self.first_final_read,

@@ -22,7 +22,7 @@ use sibcheck_clocks::Actor;
 use sibcheck_stores::{Change, Load};
 
 use crate::{
-    simulation::{Address, Death, Nanos, Packets},
+    simulation::{Address, Death, FaultRules, Nanos, Packets, Transition},
     workloads::{Request, Siblings, Workload},
 };
 
@@ -319,6 +319,22 @@ pub trait Nodes<W: Workload = Siblings> {
     fn have_relayed_sockets(&self) -> bool {
         false
     }
+
+    /// How faults apply to these nodes.
+    #[doc(hidden)]
+    fn fault_rules(&self) -> FaultRules {
+        FaultRules::default()
+    }
+
+    /// Whether a node is still stopping or starting.
+    #[doc(hidden)]
+    fn transition(&self, _node: u32) -> Option<Transition> {
+        None
+    }
+
+    /// Gives a starting node its whole time from `from` on, since a fault may keep it from its peers until then.
+    #[doc(hidden)]
+    fn extend_start(&mut self, _node: u32, _from: Nanos) {}
 
     /// Called when a node's message was lost at random.
     #[doc(hidden)]

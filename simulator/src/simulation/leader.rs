@@ -16,7 +16,7 @@ const WINDOW_PER_NODE: usize = 2;
 /// A message that a node sends within this time of receiving one counts as its reaction.
 const MAX_REACTION_TIME: Nanos = Nanos::from_millis(5);
 
-/// The size of the sliding window of packets. It spans several heartbeats of most servers.
+/// The largest sliding window of packets. It spans several heartbeats of most servers.
 const PACKET_WINDOW: Nanos = Nanos::from_millis(1_000);
 
 /// The messages that a node has sent since it last received one from another node.
@@ -35,6 +35,8 @@ pub struct Leadership {
     window: VecDeque<(u32, u32)>,
     /// The time, link and number of packets that nodes sent over their own sockets, oldest first.
     packets: VecDeque<(Nanos, (u32, u32), u64)>,
+    /// For how long packets are counted.
+    packet_window: Nanos,
     /// The number of those messages and packets that each node sent or received.
     message_counts: Vec<u64>,
     /// The current reaction of each node.
@@ -49,6 +51,7 @@ impl Leadership {
         Self {
             window: VecDeque::new(),
             packets: VecDeque::new(),
+            packet_window: PACKET_WINDOW,
             message_counts: vec![0; nodes as usize],
             reactions: vec![Reaction::default(); nodes as usize],
             last_takeover: None,
@@ -58,6 +61,16 @@ impl Leadership {
     /// Notes that a message from one node has arrived at another at this time. O(1).
     pub fn arrive(&mut self, from: u32, to: u32, now: Nanos) {
         self.note(from, to);
+        self.await_reaction(to, now);
+    }
+
+    /// Counts packets for no longer than this.
+    pub(super) fn limit_packet_window(&mut self, window: Nanos) {
+        self.packet_window = window.min(PACKET_WINDOW);
+    }
+
+    /// Takes the next messages of a node as its reaction to one that has arrived now.
+    pub(super) fn await_reaction(&mut self, to: u32, now: Nanos) {
         let reaction = &mut self.reactions[to as usize];
         reaction.at = Some(now);
         reaction.recipients.clear();
@@ -98,7 +111,7 @@ impl Leadership {
 
     /// Notes that packets from one node have arrived at another since the last count. Amortized O(1).
     pub(super) fn note_packets(&mut self, (from, to): (u32, u32), count: u64, now: Nanos) {
-        let is_old = |(at, ..): &mut (Nanos, _, _)| now.since(*at) > PACKET_WINDOW;
+        let is_old = |(at, ..): &mut (Nanos, _, _)| now.since(*at) > self.packet_window;
         while let Some((_, (from, to), count)) = self.packets.pop_front_if(is_old) {
             self.message_counts[from as usize] -= count;
             self.message_counts[to as usize] -= count;

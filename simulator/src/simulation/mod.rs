@@ -5,6 +5,7 @@
 //! A run is a function of its plan: time is a counter, events at the same time come in the order in which they were
 //! scheduled, and randomness is seeded by purpose.
 
+mod downtime;
 mod faults;
 mod knowledge;
 mod latency;
@@ -18,6 +19,8 @@ mod trace;
 
 use std::collections::VecDeque;
 
+#[doc(hidden)]
+pub use downtime::{FaultRules, Transition};
 pub use faults::{Death, Fault, FaultKind, LeaderFault, Moment, PartitionShape};
 pub use latency::{Distribution, Latency, UnknownDistribution};
 pub use leader::Leadership;
@@ -157,6 +160,9 @@ struct NodeState<M> {
     crashed: u32,
     /// Whether it went down by a request to shut down.
     was_stopped: bool,
+    /// When it last went down or resumed, from which its time to shut down is counted.
+    grace_began: Nanos,
+    transition: Option<Transition>,
     paused: u32,
     /// The fault that will kill it at one of its next file operations.
     pending_crash: Option<usize>,
@@ -177,6 +183,8 @@ impl<M> Default for NodeState<M> {
             incarnation: 0,
             crashed: 0,
             was_stopped: false,
+            grace_began: Nanos::ZERO,
+            transition: None,
             paused: 0,
             pending_crash: None,
             crashed_by: None,
@@ -205,6 +213,9 @@ pub struct Simulation<M> {
     countdown: Option<(u32, Option<u32>)>,
     nodes: Vec<NodeState<M>>,
     nemesis: Nemesis,
+    rules: FaultRules,
+    /// Whether several nodes have been down at once.
+    pub(crate) had_several_down: bool,
     /// Set by [`Simulation::heal`]: no more faults begin.
     healed: bool,
     /// The message trace, if it is being recorded.
@@ -241,6 +252,8 @@ impl<M: Clone> Simulation<M> {
             countdown: None,
             nodes: (0..nodes).map(|_| NodeState::default()).collect(),
             nemesis: Nemesis::new(faults),
+            rules: FaultRules::default(),
+            had_several_down: false,
             healed: false,
             trace: None,
         }
@@ -505,6 +518,7 @@ impl<M: Clone> Simulation<M> {
             Scheduled::Alarm(token) => Some(Event::Alarm(token)),
             Scheduled::BackUp(node) => Some(Event::BackUp(node)),
             Scheduled::FaultBegins(index) => self.switch_fault(index, true),
+            Scheduled::FaultEnds(index) if self.postpones_restart(index) => None,
             Scheduled::FaultEnds(index) => self.switch_fault(index, false),
             Scheduled::Join(node) => {
                 let event = self.join(node);
@@ -607,6 +621,9 @@ impl<M: Clone> Simulation<M> {
             self.nemesis
                 .resolve_leader_fault(index, fault.of(leader, self.node_count()));
         }
+        if begins && self.exceeds_max_down(index) {
+            return None;
+        }
         let fault = self.nemesis.switch(index, begins, self.now)?;
         self.network.apply(fault, begins);
         let event = match *fault {
@@ -665,7 +682,9 @@ impl<M: Clone> Simulation<M> {
     ) -> Option<Event<M>> {
         let state = self.nodes.get_mut(node as usize)?;
         if begins {
-            if state.pending_crash.is_some() || state.crashed_by.is_some() {
+            if state.pending_crash.is_some()
+                || state.crashed_by.is_some() && !self.rules.crashes_starts
+            {
                 self.nemesis.mark_not_triggered(index);
                 return None;
             }
@@ -711,6 +730,7 @@ impl<M: Clone> Simulation<M> {
             state.crashed += 1;
             let first = state.crashed == 1;
             state.was_stopped = first && death.is_none();
+            state.grace_began = self.now;
             state.incarnation += u32::from(first);
             for held in std::mem::take(&mut state.backlog) {
                 if let Scheduled::Message {
@@ -725,6 +745,7 @@ impl<M: Clone> Simulation<M> {
                     self.drop_at_dead_node((from, to), tag, &message);
                 }
             }
+            self.note_down();
             first.then_some(death.map_or(Event::Stop(node), |death| Event::Die { node, death }))
         } else {
             state.crashed = state.crashed.saturating_sub(1);
@@ -825,6 +846,7 @@ impl<M: Clone> Simulation<M> {
             return (state.paused == 1).then_some(Event::Pause(node));
         }
         state.paused = state.paused.saturating_sub(1);
+        state.grace_began = self.now;
         (state.paused == 0).then(|| {
             // Held back messages go before those that arrive now: a pause must not reorder messages.
             for held in state.backlog.drain(..) {

@@ -131,6 +131,11 @@ impl Nemesis {
         }
     }
 
+    /// What a fault does. O(1).
+    pub(super) fn kind(&self, index: usize) -> &FaultKind {
+        &self.faults[index].fault.what
+    }
+
     /// The planned duration of a fault. O(1).
     pub(super) fn duration(&self, index: usize) -> Nanos {
         let Fault {

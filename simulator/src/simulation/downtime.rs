@@ -1,0 +1,97 @@
+//! Tracks the nodes that are down, which includes the time that programs take to stop and to start.
+
+use std::num::NonZeroU32;
+
+use super::{Address, FaultKind, Nanos, NodeState, Scheduled, Simulation};
+
+/// How long a server may take to shut down before it is restarted all the same.
+const STOP_GRACE: Nanos = Nanos::from_millis(5_000);
+
+/// The time between two looks at such a server.
+const STOP_POLL_INTERVAL: Nanos = Nanos::from_millis(20);
+
+/// How the faults of a run apply to its nodes.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct FaultRules {
+    /// The most nodes that are down at once. A fault that would exceed it does not happen.
+    pub max_down: Option<NonZeroU32>,
+    /// Whether a crash point of a node that is down applies to its next start.
+    pub crashes_starts: bool,
+    /// Whether a server gets time to shut down, however short its fault is.
+    pub awaits_stops: bool,
+    /// If packets are searched for takeovers, the time in which the busiest server counts as the leader.
+    pub packet_window: Option<Nanos>,
+}
+
+/// What a node does between two incarnations, while the run goes on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Transition {
+    /// It was asked to shut down, and has not exited.
+    Stopping,
+    /// It was restarted, and has not responded to `init`.
+    Starting,
+}
+
+impl<M> NodeState<M> {
+    fn is_down(&self) -> bool {
+        self.crashed > 0 || self.transition.is_some()
+    }
+}
+
+impl<M: Clone> Simulation<M> {
+    /// Sets the rules for faults, before the first event.
+    pub(crate) fn set_rules(&mut self, rules: FaultRules) {
+        self.rules = rules;
+        if let Some(window) = rules.packet_window {
+            self.leadership.limit_packet_window(window);
+        }
+    }
+
+    /// Notes whether a node is stopping or starting.
+    pub(crate) fn set_transition(&mut self, node: u32, transition: Option<Transition>) {
+        self.nodes[node as usize].transition = transition;
+    }
+
+    /// Whether any fault is active. O(faults).
+    pub(crate) fn has_active_faults(&self) -> bool {
+        self.nemesis.active().next().is_some()
+    }
+
+    /// Notes that a node has gone down. O(nodes).
+    pub(super) fn note_down(&mut self) {
+        self.had_several_down |= self.nodes.iter().filter(|state| state.is_down()).count() > 1;
+    }
+
+    /// Whether a fault would take more nodes down than are allowed. A node with a crash point counts as down.
+    pub(super) fn exceeds_max_down(&self, index: usize) -> bool {
+        self.rules.max_down.is_some_and(|max| {
+            let fault = self.nemesis.kind(index);
+            let down = (0..).zip(&self.nodes).filter(|(node, state)| {
+                state.is_down()
+                    || state.pending_crash.is_some()
+                    || fault.takes_down(Address::Node(*node))
+            });
+            down.count() > max.get() as usize
+        })
+    }
+
+    /// Postpones the end of a fault whose server is still shutting down, and returns whether it did. A restart would kill it.
+    pub(super) fn postpones_restart(&mut self, index: usize) -> bool {
+        let FaultKind::Stop { node } = *self.nemesis.kind(index) else {
+            return false;
+        };
+        let Some(state) = self.nodes.get_mut(node as usize) else {
+            return false;
+        };
+        let waits = self.rules.awaits_stops
+            && state.transition == Some(Transition::Stopping)
+            && (state.paused > 0 || self.now < state.grace_began + STOP_GRACE);
+        if waits {
+            self.queue
+                .push(self.now + STOP_POLL_INTERVAL, Scheduled::FaultEnds(index));
+        }
+        waits
+    }
+}
