@@ -13,7 +13,10 @@ use sibcheck_programs::{
     driver::Program,
     program_under_test::{ProgramUnderTest, Purpose},
 };
-use sibcheck_simulator::plans::PlanFile;
+use sibcheck_simulator::{
+    plans::{Machine, PlanFile},
+    simulation::{Fault, FaultKind, Nanos},
+};
 
 use crate::support::{Said, compiled, empty_folder, have, shell};
 
@@ -40,6 +43,23 @@ fn run(folder: &Path, script: &str) -> Said {
 
 fn bin(arguments: &str) -> String {
     format!("--bin 'python3 -S node.py {arguments}'")
+}
+
+fn subject_for(folder: &Path, name: &str, file: &PlanFile) -> ProgramUnderTest {
+    let argv = [
+        "python3",
+        "-S",
+        folder.join("node.py").to_str().unwrap(),
+        name,
+    ]
+    .map(String::from);
+    let mut program = Program::new(
+        argv.into(),
+        file.plan.program.clone().unwrap(),
+        folder.join("nodes"),
+    );
+    program.guard = Some(env!("CARGO_BIN_EXE_sibcheck").into());
+    ProgramUnderTest::for_replay(program, file).unwrap()
 }
 
 fn saved(folder: &Path, results: &str, file: &str) -> String {
@@ -193,9 +213,14 @@ fn peers_see_a_crash_at_once_and_a_power_loss_when_they_send() {
     let Some(folder) = folder("peers") else {
         return;
     };
-    for (fault, ends) in [
+    let text = fs::read_to_string(format!(
+        "{ROOT}/tests/released/as_of_46f726c/traces/Peers.json"
+    ));
+    let mut file = PlanFile::read(&text.unwrap()).unwrap();
+    file.setup.machine = Some(Machine::default());
+    for (what, ends) in [
         (
-            "crash",
+            FaultKind::Crash { node: 0 },
             &[
                 "idle closed",
                 "keepalive closed",
@@ -203,10 +228,29 @@ fn peers_see_a_crash_at_once_and_a_power_loss_when_they_send() {
                 "unread reset",
             ][..],
         ),
-        ("power-loss", &["keepalive reset", "sending reset"]),
+        (
+            FaultKind::PowerLoss {
+                node: 0,
+                nth: None,
+                keeps_names: false,
+            },
+            &["keepalive reset", "sending reset"],
+        ),
     ] {
-        run(&folder, &format!("{CHECK} {SERVER} --dialect echo --nodes 2 --runs 1 --ops 20 --recovery 8s --faults {fault} {} --save-first --results {fault}", bin("Peers"))).expect(0, &[]);
-        let logs = saved(&folder, fault, "*.stderr");
+        file.plan.faults = vec![Fault {
+            what,
+            begin_ns: Nanos::from_millis(1_000),
+            end_ns: Nanos::from_millis(3_000),
+        }];
+        file.plan.settle_ns = Nanos::from_millis(4_000);
+        let observed = subject_for(&folder, "Peers", &file)
+            .run(&file.plan, Purpose::Repeat)
+            .unwrap();
+        let logs: String = observed
+            .logs
+            .iter()
+            .map(|(_, log)| String::from_utf8_lossy(log))
+            .collect();
         assert_eq!(
             logs.lines().collect::<BTreeSet<_>>(),
             ends.iter().copied().collect()
@@ -265,7 +309,7 @@ fn the_date_is_fixed_unless_it_is_given_and_plans_record_it() {
     for date in ["tomorrow", "2031-02-30", "1969-12-31", "2200-01-01"] {
         run(&folder, &format!("{CHECK} {node} --date {date}")).expect(2, &["1970 to 2199"]);
     }
-    run(&folder, &format!(r#"sed 's/"revision": 2/"revision": 9/' out/*/plan.json >plan.json; sibcheck replay {node} plan.json"#)).expect(2, &["revision is 9", "upgrade"]);
+    run(&folder, &format!(r#"sed 's/"revision": 3/"revision": 9/' out/*/plan.json >plan.json; sibcheck replay {node} plan.json"#)).expect(2, &["revision is 9", "upgrade"]);
 }
 
 #[test]
@@ -366,25 +410,12 @@ fn plans_of_the_first_revision_keep_their_traces() {
             .unwrap()
         };
         let file = PlanFile::read(&read("json")).unwrap();
-        let argv = [
-            "python3",
-            "-S",
-            folder.join("node.py").to_str().unwrap(),
-            name,
-        ]
-        .map(String::from);
-        let mut program = Program::new(
-            argv.into(),
-            file.plan.program.clone().unwrap(),
-            folder.join("nodes"),
-        );
-        program.guard = Some(env!("CARGO_BIN_EXE_sibcheck").into());
-        let mut subject = ProgramUnderTest::for_replay(program, &file).unwrap();
+        let mut subject = subject_for(&folder, name, &file);
         assert_eq!(
             subject.run(&file.plan, Purpose::Repeat).unwrap().trace,
             read("jsonl")
         );
-        subject.machine = sibcheck_simulator::plans::Machine::default();
+        subject.machine = Machine::default();
         assert_ne!(
             subject.run(&file.plan, Purpose::Repeat).unwrap().trace,
             read("jsonl")

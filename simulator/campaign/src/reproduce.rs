@@ -8,8 +8,8 @@ use std::{borrow::Cow, cell::Cell, collections::BTreeSet, time::Duration};
 use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
 use sibcheck_checkers_core::{Invariant, history::FaultKind as Recorded};
 use sibcheck_simulator::{
-    plans::{self, NetworkKind, Plan, Position, ShrinkHints, Shrunk, Time},
-    simulation::{FaultKind, Nanos},
+    plans::{self, Plan, Position, ShrinkHints, Shrunk, Time},
+    simulation::{FaultKind, FaultName, Nanos},
 };
 
 use super::{
@@ -160,7 +160,7 @@ pub fn reproduce_and_shrink<S: Subject>(
             ..Reproduction::default()
         };
     }
-    if subject.network() == NetworkKind::Namespaces {
+    if subject.has_long_runs() {
         let usual = if plan.time == Time::Virtual {
             VIRTUAL_SERVER_TIME
         } else {
@@ -388,11 +388,20 @@ pub(super) fn shrink<S: Subject>(
 ) -> (Shrunk, Option<(Plan, Observed)>) {
     let min_operations = Cell::new(plan.operations());
     let mut smallest: Option<(Plan, Observed)> = None;
+    let nodes = plan.nodes;
     let shrunk = plans::shrink_on(
         subject.network(),
         plan,
         first,
         |smaller| {
+            // A smaller cluster has not promised to survive as many crashes.
+            let has_outage = smaller.faults.iter().any(|fault| {
+                fault.what.death().is_some()
+                    || matches!(fault.what.name(), FaultName::Crash | FaultName::Stop)
+            });
+            if smaller.nodes < nodes && has_outage && subject.max_down().is_some() {
+                return None;
+            }
             // A slow run need not wait for what this invariant does not depend on.
             let mut attempt = Cow::Borrowed(smaller);
             if let Finding::Violation(invariant) = finding

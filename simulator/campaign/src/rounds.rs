@@ -200,7 +200,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
                 }
                 tasks = self.next_tasks(&mut scheduled, next);
             }
-            if tasks.is_empty() && self.effort == Effort::Usual && !self.subject.has_long_runs() {
+            if tasks.is_empty() && self.effort == Effort::Usual && self.can_afford_extra_runs() {
                 is_closing_gaps = true;
                 self.plan_runs_for_gaps();
                 tasks = self.next_tasks(&mut scheduled, u64::MAX);
@@ -279,6 +279,11 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
         }
     }
 
+    /// Whether runs beyond the planned ones are affordable: they are short, or can execute in parallel.
+    fn can_afford_extra_runs(&self) -> bool {
+        !self.subject.has_long_runs() || self.shape.time != Time::Real
+    }
+
     /// Plans one more run for each level that was not exercised, however long the runs have taken.
     fn plan_runs_for_gaps(&mut self) {
         for position in 0..self.rungs.len() {
@@ -302,10 +307,9 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
     /// The maximum number of rounds in the next batch.
     fn max_rounds_per_batch(&self, round: u64) -> u64 {
         let min_rounds = fewest_runs(self.shape.groups);
-        // Later rounds rely on what the first one learns about the subject. Runs of servers rely on nothing.
+        // Later rounds rely on what the first one learns about the subject. Runs in real time go one by one.
         let max = match round {
-            0 if !self.subject.has_long_runs() => 1,
-            _ if self.subject.has_long_runs() && self.shape.time == Time::Real => 1,
+            _ if round == 0 || self.shape.time == Time::Real => 1,
             _ if S::IN_A_ROW > 1 => S::IN_A_ROW * self.jobs.max(1) as u64,
             _ => BATCH_SIZE.div_ceil(self.rungs.len().max(1)) as u64,
         };

@@ -2,15 +2,15 @@
 
 use sibcheck_simulator::{
     plans::{
-        Plan, Shape, condense, delay_retries, hold_messages, replace_disk, schedule_leaders,
-        stall_commits,
+        Plan, Shape, condense, delay_retries, hold_messages, race_for_new_keys, replace_disk,
+        restarts::restart_quickly, schedule_leaders, stall_commits,
     },
     simulation::{FaultName, Random},
 };
 
 use Scenario::{
-    Contention, HeldMessages, LateRetries, Leaders, LostDisk, RandomFaults, ReplacedDisk,
-    StalledCommits,
+    Contention, HeldMessages, LateRetries, Leaders, LostDisk, NewKeys, QuickRestart, RandomFaults,
+    ReplacedDisk, StalledCommits,
 };
 
 use super::Subject;
@@ -20,10 +20,12 @@ use super::Subject;
 enum Scenario {
     RandomFaults,
     Contention,
+    NewKeys,
     StalledCommits,
     HeldMessages,
     Leaders,
     LateRetries,
+    QuickRestart,
     LostDisk,
     ReplacedDisk,
 }
@@ -39,15 +41,25 @@ impl Scheduler {
         let last = if replaces_disks && bounds.has_leader() {
             LostDisk
         } else {
-            RandomFaults
+            QuickRestart
         };
-        Self(if bounds.has_transactions() {
+        Self(if bounds.has_transactions() && !bounds.has_leader() {
+            [
+                NewKeys,
+                RandomFaults,
+                NewKeys,
+                RandomFaults,
+                NewKeys,
+                RandomFaults,
+                last,
+            ]
+        } else if bounds.has_transactions() {
             [
                 HeldMessages,
                 Contention,
                 RandomFaults,
                 StalledCommits,
-                Contention,
+                NewKeys,
                 StalledCommits,
                 last,
             ]
@@ -115,12 +127,15 @@ impl Scheduler {
         match scenario {
             RandomFaults | LostDisk => {}
             Contention => condense(&mut plan, bounds),
+            NewKeys => {
+                condense(&mut plan, bounds);
+                race_for_new_keys(&mut plan, bounds, random);
+            }
             StalledCommits => stall_commits(&mut plan, bounds, random),
             HeldMessages => hold_messages(&mut plan, bounds, random),
-            // The packets of servers do not show the moment of an election.
-            Leaders if subject.has_long_runs() => {}
             Leaders => schedule_leaders(&mut plan, bounds, turn, random),
             LateRetries => delay_retries(&mut plan, bounds, random),
+            QuickRestart => restart_quickly(&mut plan, bounds, random),
             ReplacedDisk => replace_disk(&mut plan, random),
         }
         plan

@@ -31,8 +31,14 @@ const CONTESTANTS: usize = 6;
 /// Afterwards, `--mutate` applies to a quarter of the runs.
 const WARM_UP_RUNS: u64 = 256;
 
+/// One in so many runs aims a crash at a file operation, while any is left.
+const AIMED_RUNS: u64 = 3;
+
 /// The fewest plans that are drawn ahead of the evaluation.
 const MIN_WINDOW: usize = 16;
+
+/// The same for long runs, which are too few to wait that long for what earlier ones have shown.
+const MIN_WINDOW_OF_LONG_RUNS: usize = 4;
 
 /// A search on one subject.
 pub struct Search<'a, S: Subject> {
@@ -159,19 +165,13 @@ impl<'a, S: Subject> Search<'a, S> {
 
     /// The number of plans that are drawn ahead of the evaluation.
     fn window(&self) -> usize {
-        let CampaignOn {
-            subject,
-            shape,
-            jobs,
-            ..
-        } = &self.campaign;
+        let CampaignOn { shape, jobs, .. } = &self.campaign;
         match self.runs {
             _ if S::IS_DETERMINISTIC => usize::try_from(S::IN_A_ROW).unwrap_or(MIN_WINDOW),
-            _ if subject.has_long_runs() && shape.time == Time::Virtual => (*jobs).max(1),
-            _ if subject.has_long_runs() => 1,
             // Later runs rely on what the first one learns about a program, mostly about waiting for it in real time.
             0 if shape.time == Time::Virtual => (*jobs).max(1),
             0 => 1,
+            _ if self.campaign.subject.has_long_runs() => MIN_WINDOW_OF_LONG_RUNS.max(2 * jobs),
             _ => MIN_WINDOW.max(4 * jobs),
         }
     }
@@ -206,6 +206,11 @@ impl<'a, S: Subject> Search<'a, S> {
             return plan;
         }
         let bounds = self.campaign.level_shape(self.level());
+        if run % AIMED_RUNS == AIMED_RUNS - 1
+            && let Some(plan) = self.campaign.subject.next_aimed_plan(&bounds)
+        {
+            return plan;
+        }
         Scheduler::new(&bounds, self.replaces_disks).draw(
             self.campaign.subject,
             &bounds,
@@ -246,7 +251,7 @@ impl<'a, S: Subject> Search<'a, S> {
             self.campaign.rungs[level].failed = true;
             if self.campaign.shape.time == Time::Real {
                 plan = plan.in_real_time();
-            } else if self.campaign.subject.has_long_runs() && observed.failure.is_none() {
+            } else if observed.failure.is_none() && observed.judged.run.cut_short.is_none() {
                 drop_unreached_steps(&mut plan, &observed.judged.run.steps);
             }
             let command = String::new();

@@ -1,5 +1,7 @@
 //! The system under test of a campaign: an in-process store, or an external program.
 
+use std::num::NonZeroU32;
+
 use sibcheck_checkers_core::Outcome;
 use sibcheck_simulator::{
     plans::{NetworkKind, Plan, PlanFile, SeededChoices, Shape, generate},
@@ -51,7 +53,7 @@ pub trait Subject: Sync {
         NetworkKind::Simulated
     }
 
-    /// Whether each run takes many seconds, as for real servers.
+    /// Whether each run takes many seconds, as for real servers. It decides how time is spent, and never what a plan has.
     fn has_long_runs(&self) -> bool {
         self.network() == NetworkKind::Namespaces
     }
@@ -105,6 +107,18 @@ pub trait Subject: Sync {
     #[doc(hidden)]
     fn run_directed(&self, _seed: u64, _shape: &Shape) -> Result<Option<FirstFailure>, RunError> {
         Ok(None)
+    }
+
+    /// The next plan that crashes a node at a file operation of an earlier run, within these bounds.
+    #[doc(hidden)]
+    fn next_aimed_plan(&self, _shape: &Shape) -> Option<Plan> {
+        None
+    }
+
+    /// The most nodes that may be down at once, if that was declared.
+    #[doc(hidden)]
+    fn max_down(&self) -> Option<NonZeroU32> {
+        None
     }
 
     /// Whether the run that learned these facts took place in real time, regardless of its plan.

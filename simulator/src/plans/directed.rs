@@ -6,6 +6,7 @@ use super::{
     Conditions, Kind, Kinds, Plan, SeededChoices, Shape, Step, Table, Time,
     generate::{LOCAL, generate_mix},
     leaders::RECOVERIES_TO_START,
+    restarts::{Ending, Outage},
 };
 use crate::{
     choices::narrow,
@@ -25,6 +26,13 @@ const WRITE_DELAYS: [u64; 3] = [4, 4, 1];
 
 /// The most nodes that a round isolates, and that get writes meanwhile.
 const MAX_NODES_PER_ROUND: u32 = 7;
+
+/// The steps of each client before a short plan's restart, and those that a long plan keeps for the writes around it.
+const STEPS_BEFORE_RESTART: usize = 4;
+const SPARE_STEPS: usize = 12;
+
+/// The fewest operations of that long plan, unless runs are small. Rare file operations need many writes.
+const OPERATIONS_BEFORE_RESTART: u32 = 3 * Shape::OPERATIONS;
 
 /// A plan on one key, with plain values, a fast network and no faults.
 fn plain_plan(shape: &Shape, seed: u64, operations: u32) -> Plan {
@@ -120,6 +128,53 @@ pub fn bursts(shape: &Shape, seed: u64) -> Option<Plan> {
         }
     }
     Some(plan)
+}
+
+/// Plans that end with a quick restart: a short one for one node, and one for all nodes with each outage that the bounds
+/// allow. The first of these is long.
+pub fn restarts(shape: &Shape, seed: u64) -> Vec<Plan> {
+    let outages = Outage::allowed(shape);
+    let Some(&first) = outages.first() else {
+        return Vec::new();
+    };
+    let operations = (3 * shape.operations)
+        .min(OPERATIONS_BEFORE_RESTART)
+        .max(shape.operations);
+    let bounds = Shape {
+        keys: shape.keys.min(Shape::KEYS),
+        ..plain_bounds(shape, operations)
+    };
+    let mut calm = on_fast_network(&bounds, seed);
+    calm.network.seed = calm.seed_for_instant_work().unwrap_or(calm.network.seed);
+    if let Some(recovery) = shape.recovery {
+        // Heartbeats make waits expensive.
+        calm.timeout_ns = recovery;
+        for step in calm
+            .clients
+            .iter_mut()
+            .flat_map(|steps| steps.iter_mut().skip(1))
+        {
+            step.think_ns = step.think_ns.min(Nanos(recovery.0 / 30));
+        }
+    }
+    let all_steps = calm.clients.first().map_or(0, Vec::len);
+    let end = |outage, hits_all: bool| {
+        let steps = if hits_all && outage == first {
+            all_steps.saturating_sub(SPARE_STEPS)
+        } else {
+            0
+        };
+        let (mut plan, node) = (calm.clone(), narrow(seed % u64::from(calm.nodes)));
+        Ending {
+            outage,
+            hits_all,
+            is_repeated: !hits_all,
+        }
+        .after_steps(&mut plan, shape, node, steps.max(STEPS_BEFORE_RESTART));
+        plan
+    };
+    let of_all = outages.iter().map(|outage| end(*outage, true));
+    std::iter::once(end(first, false)).chain(of_all).collect()
 }
 
 /// A plan that writes each unusual value to a key of its own, so that the final reads show which are lost. `None` if the

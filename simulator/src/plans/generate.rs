@@ -250,7 +250,7 @@ fn generate_of<W: Workload>(
         .is_some_and(TransactionOptions::rotates_keys)
     {
         let limit = choices.pick(Purpose::Shape, &WRITES_PER_KEY).copied();
-        rotation::rotate_keys(&mut plan, (keys, limit.unwrap_or(u32::MAX)), |key| key);
+        rotation::rotate_each_key(&mut plan, limit.unwrap_or(u32::MAX));
     }
     plan.wait_for(shape);
     plan.timeout_ns = plan.timeout_ns + patience;

@@ -261,6 +261,11 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, turn: u64, random: &mut 
     let Some(recovery) = shape.recovery.filter(|_| is_possible) else {
         return;
     };
+    // Requests get new times, so keys that replace each other would seldom be read after they were written.
+    plan.keys.truncate(shape.keys.max(1) as usize);
+    for step in plan.clients.iter_mut().flatten() {
+        step.key %= shape.keys.max(1);
+    }
     let mut script = Script {
         nodes: plan.nodes,
         recovery,

@@ -17,7 +17,10 @@ use super::{Plan, Time};
 
 /// The revision of plans that name none, and that of new plans.
 const FIRST_REVISION: u32 = 1;
-pub(super) const REVISION: u32 = 2;
+pub(super) const REVISION: u32 = 3;
+
+/// The first revision with today's rules for faults.
+const FAULTS_REVISION: u32 = 3;
 
 /// The last second of the year 2199. Clocks count nanoseconds in 63 bits.
 const MAX_DATE: u64 = 7_258_118_399;
@@ -69,6 +72,12 @@ impl Machine {
         self.revision == FIRST_REVISION
     }
 
+    /// Whether it has the earlier rules for faults: no write is torn, no crash strikes a start, and those of servers are
+    /// made for one fault at a time.
+    pub const fn has_legacy_faults(&self) -> bool {
+        self.revision < FAULTS_REVISION
+    }
+
     /// The clock of a node at the start of a run.
     pub fn clock(&self, node: u32) -> NodeClock {
         let mut clock = NodeClock::of_node(node);
@@ -97,6 +106,12 @@ impl Machine {
 }
 
 impl Plan {
+    /// Lets only the sends within its nodes take time, and so little that many fit into a busy period.
+    pub(super) const fn slow_only_sends(&mut self) {
+        const SLOWNESS: u64 = 2;
+        self.network.seed = self.network.seed & OTHER_BITS | SLOWNESS << (u64::BITS - SPEED_BITS);
+    }
+
     /// A seed with which the work of its nodes takes no time, if it can take any.
     pub(super) fn seed_for_instant_work(&self) -> Option<u64> {
         (self.program.is_some() && self.time == Time::Virtual)

@@ -25,6 +25,8 @@ mod machine;
 mod many_siblings;
 mod mutation;
 mod neighbours;
+#[doc(hidden)]
+pub mod restarts;
 mod rotation;
 mod scenarios;
 mod schedule;
@@ -39,6 +41,7 @@ mod tables;
 mod validation;
 mod variants;
 mod version_1;
+mod virtual_servers;
 mod vocabulary;
 
 #[cfg(feature = "fuzzing")]
@@ -58,7 +61,9 @@ pub use machine::{Date, Machine, Variables};
 pub use mutation::mutate;
 #[doc(hidden)]
 pub use neighbours::neighbours;
-pub use scenarios::{condense, delay_retries, hold_messages, replace_disk, stall_commits};
+pub use scenarios::{
+    condense, delay_retries, hold_messages, race_for_new_keys, replace_disk, stall_commits,
+};
 pub use schedule::Schedule;
 pub use servers::{NetworkKind, UnknownNetwork};
 pub use setup::{Guarantee, Setup};
@@ -227,6 +232,15 @@ impl Plan {
     #[doc(hidden)]
     pub fn allows_preemption(&self) -> bool {
         self.time == Time::Virtual && self.network.together_ns > Nanos::ZERO
+    }
+
+    /// The time that the slowest client spends in its pauses.
+    fn planned_length(&self) -> Nanos {
+        let pauses = self
+            .clients
+            .iter()
+            .map(|steps| steps.iter().map(|step| step.think_ns.0).sum());
+        Nanos(pauses.max().unwrap_or(0))
     }
 
     /// The size that shrinking reduces: operations first, then faults.

@@ -4,12 +4,32 @@
 use sibcheck_base::sorting::Order;
 
 use super::{Plan, Step, validation::MOST_KEYS};
-use crate::simulation::Nanos;
+use crate::{choices::narrow, simulation::Nanos};
 
-/// Keeps `in_use` keys in use, and replaces each after `limit` writes. `slot` tells which of them takes the place of a key.
+/// The number of keys that may last for very few writes, and the fewest writes of later ones. By then the clients have drifted
+/// apart, and each key costs final reads.
+const MAX_BRIEF_KEYS: u32 = 64;
+const MIN_LATER_WRITES: u32 = 8;
+
+/// Replaces each of a plan's keys after `limit` writes, or after more once there are many.
+pub(super) fn rotate_each_key(plan: &mut Plan, limit: u32) {
+    let in_use = narrow(plan.keys.len() as u64);
+    let limit = |keys| {
+        if keys < in_use + MAX_BRIEF_KEYS {
+            limit
+        } else {
+            limit.max(MIN_LATER_WRITES)
+        }
+    };
+    rotate_keys(plan, in_use, limit, |key| key);
+}
+
+/// Keeps `in_use` keys in use, and replaces each after the `limit` of writes for the number of keys so far. `slot` tells which
+/// of them takes the place of a key.
 pub(super) fn rotate_keys(
     plan: &mut Plan,
-    (in_use, limit): (u32, u32),
+    in_use: u32,
+    limit: impl Fn(u32) -> u32,
     mut slot: impl FnMut(u32) -> u32,
 ) {
     let mut keys = in_use;
@@ -19,7 +39,7 @@ pub(super) fn rotate_keys(
         step.map_keys(|old, is_write| {
             let (key, writes) = &mut active[slot(old) as usize];
             if is_write {
-                if *writes >= limit && keys < MOST_KEYS {
+                if *writes >= limit(keys) && keys < MOST_KEYS {
                     (*key, *writes) = (keys, 0);
                     keys += 1;
                 }

@@ -3,13 +3,14 @@
 //! Each scenario has only faults that the bounds allow, or that its caller has inferred.
 
 use super::{
-    Plan, Shape, Step, Time,
+    LONG_TIMEOUT, Plan, Shape, Step, Time,
     leaders::{RECOVERIES_TO_START, hold},
+    validation::MOST_KEYS,
 };
 use crate::{
     choices::narrow,
     simulation::{Fault, FaultKind, FaultName, LeaderFault, Nanos, Random},
-    workloads::{Dialect, registers},
+    workloads::{Dialect, calls::TransactionOptions, registers},
 };
 
 /// The number of pauses that stall commits. Those after the last operation do not happen.
@@ -28,17 +29,16 @@ const LOSSES_PER_KEY: u64 = 3;
 /// The factor by which the pauses of a condensed plan are shorter.
 const CONDENSATION: u64 = 16;
 
+/// The most transactions that race for new keys at a time, and the number of these keys.
+const RACERS: u32 = 6;
+const RACED_KEYS: u32 = 2;
+
+/// The time within which they begin, and the time from one race to the next.
+const RACE_SPREAD: Nanos = Nanos::from_millis(6);
+const RACE_INTERVAL: Nanos = Nanos::from_millis(60);
+
 fn pick<'a, T>(items: &'a [T], random: &mut Random) -> Option<&'a T> {
     items.get(usize::try_from(random.below(items.len() as u64)).ok()?)
-}
-
-/// The time that the slowest client spends in its pauses.
-fn length(plan: &Plan) -> Nanos {
-    let pauses = plan
-        .clients
-        .iter()
-        .map(|steps| steps.iter().map(|step| step.think_ns.0).sum());
-    Nanos(pauses.max().unwrap_or(0))
 }
 
 /// Holds a few messages between nodes back across several elections, as in PCT (Burckhardt et al. 2010). Does nothing
@@ -60,7 +60,7 @@ pub fn hold_messages(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     plan.faults.push(Fault {
         what: FaultKind::Reorder,
         begin_ns: Nanos::ZERO,
-        end_ns: length(plan).times(2),
+        end_ns: plan.planned_length().times(2),
     });
 }
 
@@ -100,6 +100,69 @@ pub fn stall_commits(plan: &mut Plan, shape: &Shape, random: &mut Random) {
             end_ns,
         });
     }
+}
+
+/// Keeps only the transactions of a plan that read and write, and lets a few at a time race for new keys, without faults.
+/// Each gets a client of its own, since clients drift apart and would miss keys that last so briefly. Does nothing unless
+/// the plan is for a program whose keys are replaced as they are written.
+#[doc(hidden)]
+pub fn race_for_new_keys(plan: &mut Plan, shape: &Shape, random: &mut Random) {
+    if !plan
+        .transactions()
+        .is_some_and(TransactionOptions::rotates_keys)
+        || shape.store.is_some()
+        || shape.conditions.rate.is_some()
+    {
+        return;
+    }
+    let mut steps = plan.clients.concat();
+    steps.retain_mut(reads_and_writes);
+    if steps.is_empty() {
+        return;
+    }
+    plan.clients.clear();
+    plan.faults.clear();
+    plan.timeout_ns = plan.timeout_ns.max(LONG_TIMEOUT);
+    plan.slow_only_sends();
+    let (mut start, mut keys) = (
+        shape
+            .recovery
+            .unwrap_or_default()
+            .times(RECOVERIES_TO_START),
+        0,
+    );
+    for race in steps
+        .chunks_mut(shape.clients.clamp(1, RACERS) as usize)
+        .take((MOST_KEYS / RACED_KEYS) as usize)
+    {
+        // Most races invite write skew: each transaction writes one key, and reads the other.
+        let is_crosswise = random.below(4) > 0;
+        for step in race {
+            let read = narrow(random.below(RACED_KEYS.into()));
+            step.think_ns = start + Nanos(random.below(RACE_SPREAD.0));
+            step.map_keys(|_, is_write| {
+                let is_other = if is_crosswise {
+                    is_write
+                } else {
+                    random.below(2) == 0
+                };
+                keys + (read + u32::from(is_other)) % RACED_KEYS
+            });
+            plan.clients.push(vec![step.clone()]);
+        }
+        (start, keys) = (start + RACE_INTERVAL, keys + RACED_KEYS);
+    }
+    plan.keys = (0..keys as usize).map(|at| plan.plain_key(at)).collect();
+}
+
+fn reads_and_writes(step: &mut Step) -> bool {
+    let (mut reads, mut writes) = (false, false);
+    step.map_keys(|key, is_write| {
+        reads |= !is_write;
+        writes |= is_write;
+        key
+    });
+    reads && writes
 }
 
 /// Lets clients retry their writes only after many other writes and a restart of all nodes, or else a change of the leader.
@@ -166,9 +229,9 @@ pub fn replace_disk(plan: &mut Plan, random: &mut Random) {
     plan.clients.retain(|steps| !steps.is_empty());
     let operations = |steps: &Vec<Step>| steps.iter().map(|step| step.act.operations()).sum();
     let operations: u32 = plan.clients.iter().map(operations).max().unwrap_or(0);
-    let lost = length(plan) + plan.timeout_ns.times(operations.into()) + plan.settle_ns;
+    let lost = plan.planned_length() + plan.timeout_ns.times(operations.into()) + plan.settle_ns;
     let node = narrow(random.below(plan.nodes.into()));
-    let age_ns = lost.since(Nanos(random.below(length(plan).0)));
+    let age_ns = lost.since(Nanos(random.below(plan.planned_length().0)));
     for fault in &mut plan.faults {
         (fault.begin_ns, fault.end_ns) = (fault.begin_ns + lost, fault.end_ns + lost);
     }

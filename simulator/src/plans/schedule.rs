@@ -3,15 +3,15 @@
 //! A steady schedule is that of Maelstrom: each client stays at one node, requests come at an even rate, partitions
 //! alternate with a healthy network, and the final reads follow ten seconds after the last request.
 
-use std::time::Duration;
+use std::{num::NonZeroU32, time::Duration};
 
 use super::{
     NetworkKind, Plan, Shape, Time, faults,
     generate::{self, LOCAL},
-    many_siblings, rotation, servers,
+    many_siblings, rotation, servers, virtual_servers,
 };
 use crate::{
-    choices::Choices,
+    choices::{Choices, narrow},
     simulation::{Fault, FaultKind, FaultName, Link, Nanos, PartitionShape, Purpose},
     workloads::{Schema as _, WorkloadName, with_words},
 };
@@ -21,6 +21,9 @@ const FAILOVER_TIME: Nanos = Nanos::from_millis(10_000);
 
 /// How long clients of registers wait at least, and for how many latencies.
 const REGISTER_TIMEOUT: (Nanos, u64) = (Nanos::from_millis(1_000), 10);
+
+/// After how many writes the keys of servers are replaced, for consecutive seeds. Some races need a new key.
+const SERVER_WRITES_PER_KEY: [u32; 5] = [2, 16, 4, 16, 1];
 
 /// How requests and faults are spread over a run. The default leaves all of it to chance.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -34,8 +37,10 @@ pub struct Schedule {
     pub fault_interval: Option<Nanos>,
     /// In a steady schedule, the number of writes after which a key is replaced by a new one.
     pub writes_per_key: Option<u32>,
-    /// The network. Namespaces get the long plans of real servers, and no steady ones.
+    /// The network. Namespaces get no steady plans.
     pub network: NetworkKind,
+    /// The most nodes that are down at once. A fault that would exceed it does not happen.
+    pub max_down: Option<NonZeroU32>,
 }
 
 impl Schedule {
@@ -47,19 +52,64 @@ impl Schedule {
 
     /// Draws a plan. A steady one has no faults but partitions and reordering.
     pub fn generate(&self, shape: &Shape, choices: &mut impl Choices, origin: String) -> Plan {
-        if self.network == NetworkKind::Namespaces {
-            let plan = servers::draw(
-                shape,
-                (self.balanced, Self::WRITES_PER_KEY),
-                choices,
-                origin,
-            );
-            return many_siblings::add(shape, choices.seed(), plan);
-        }
-        let Some(duration) = self.steady_for else {
-            let plan = generate::generate_mix(shape, self.balanced, choices, origin);
-            return many_siblings::add(shape, choices.seed(), plan);
+        let mut plan = match (self.network, self.steady_for) {
+            (NetworkKind::Namespaces, _) => self.generate_for_servers(shape, choices, origin),
+            (NetworkKind::Simulated, None) => {
+                generate::generate_mix(shape, self.balanced, choices, origin)
+            }
+            (NetworkKind::Simulated, Some(duration)) => {
+                return self.generate_steady(shape, duration, choices, origin);
+            }
         };
+        if self.max_down.is_some() {
+            // Of the faults that begin together, only the first ones happen.
+            let order = faults::shuffled(narrow(plan.faults.len() as u64), choices);
+            plan.faults = order
+                .into_iter()
+                .map(|at| plan.faults[at as usize].clone())
+                .collect();
+        }
+        many_siblings::add(shape, choices.seed(), plan)
+    }
+
+    /// Fits the waits of a directed plan to the network.
+    #[doc(hidden)]
+    pub fn fit(&self, plan: &mut Plan, shape: &Shape) {
+        if self.network == NetworkKind::Namespaces {
+            virtual_servers::set_waits(plan, shape);
+        }
+    }
+
+    fn generate_for_servers(
+        &self,
+        shape: &Shape,
+        choices: &mut impl Choices,
+        origin: String,
+    ) -> Plan {
+        let mut plan = match shape.time {
+            Time::Virtual => virtual_servers::draw(shape, self.balanced, choices, origin),
+            Time::Lockstep | Time::Real => servers::draw(shape, self.balanced, choices, origin),
+        };
+        if has_keys(&plan) {
+            let turn = narrow(choices.seed().unwrap_or(0) % SERVER_WRITES_PER_KEY.len() as u64);
+            // It takes two writes to make siblings.
+            let least = if plan.workload() == WorkloadName::Siblings {
+                2
+            } else {
+                1
+            };
+            rotation::rotate_each_key(&mut plan, SERVER_WRITES_PER_KEY[turn as usize].max(least));
+        }
+        plan
+    }
+
+    fn generate_steady(
+        &self,
+        shape: &Shape,
+        duration: Nanos,
+        choices: &mut impl Choices,
+        origin: String,
+    ) -> Plan {
         let calm = Shape {
             faults: Vec::new(),
             time: Time::Lockstep,
@@ -91,8 +141,10 @@ impl Schedule {
     /// The time after which the clients of a new plan begin no further step, however much timeouts have delayed them.
     pub fn time_limit(&self, plan: &Plan) -> Option<Nanos> {
         match self.network {
-            NetworkKind::Namespaces => Some(plan.end_of_faults()? + plan.settle_ns),
-            NetworkKind::Simulated => self.steady_for,
+            NetworkKind::Namespaces if plan.time == Time::Real => {
+                Some(plan.end_of_faults()? + plan.settle_ns)
+            }
+            _ => self.steady_for,
         }
     }
 
@@ -108,6 +160,7 @@ impl Schedule {
             time("fault-interval", self.fault_interval),
             self.writes_per_key
                 .map(|writes| format!(" --writes-per-key {writes}")),
+            self.max_down.map(|nodes| format!(" --max-down {nodes}")),
             (self.network == NetworkKind::Namespaces).then(|| servers::FLAG.to_owned()),
         ];
         flags.into_iter().flatten().collect()
@@ -115,20 +168,22 @@ impl Schedule {
 
     /// Keeps this many keys in use, the first ones most, and replaces each after some writes.
     fn rotate_keys(&self, plan: &mut Plan, in_use: u32, choices: &mut impl Choices) {
-        let dialect = plan.program.as_ref();
-        if dialect
-            .is_some_and(|dialect| with_words!(dialect.words(), W, words => !words.has_keys()))
-        {
+        if !has_keys(plan) {
             return;
         }
         let limit = self.writes_per_key.unwrap_or(Self::WRITES_PER_KEY);
-        rotation::rotate_keys(plan, (in_use, limit), |_| {
-            let mut slot = 0;
-            while slot + 1 < in_use && choices.percent(Purpose::Operations, 50) {
-                slot += 1;
-            }
-            slot
-        });
+        rotation::rotate_keys(
+            plan,
+            in_use,
+            |_| limit,
+            |_| {
+                let mut slot = 0;
+                while slot + 1 < in_use && choices.percent(Purpose::Operations, 50) {
+                    slot += 1;
+                }
+                slot
+            },
+        );
     }
 
     /// Starts a partition at once, and then ends and starts one in turn.
@@ -146,6 +201,12 @@ impl Schedule {
             at = at + cut + healthy;
         }
     }
+}
+
+fn has_keys(plan: &Plan) -> bool {
+    plan.program
+        .as_ref()
+        .is_none_or(|dialect| with_words!(dialect.words(), W, words => words.has_keys()))
 }
 
 /// Binds each client to one node, and draws pauses that fill `duration` if nodes respond at once.

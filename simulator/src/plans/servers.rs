@@ -1,7 +1,7 @@
-//! Plans for real servers, which talk over a network of namespaces.
+//! Plans in real time for servers, which talk over a network of namespaces.
 //!
-//! A cluster takes seconds to start and to fail over. So a run is long, its keys are replaced as they are written, and its
-//! faults come one after the other, each long enough for a failover.
+//! A cluster takes seconds to start and to fail over. So a run is long, and its faults come one after the other, each
+//! long enough for a failover.
 
 use std::{fmt, str::FromStr};
 
@@ -11,12 +11,10 @@ use strum::VariantArray;
 use super::{
     Plan, Shape, Time, faults,
     generate::{self, LOCAL},
-    rotation,
 };
 use crate::{
     choices::{Choices, narrow},
-    simulation::{Fault, FaultKind, FaultName, Latency, LeaderFault, Nanos, Purpose},
-    workloads::{Dialect, Schema as _, calls::TransactionOptions, with_words},
+    simulation::{Fault, FaultKind, FaultName, LeaderFault, Nanos, Purpose},
 };
 
 /// How the messages between nodes travel.
@@ -39,11 +37,6 @@ const TIMEOUT: Nanos = Nanos::from_millis(1_000);
 
 /// The mean pause of a client while faults occur, as a fraction of the failover time.
 const STEPS_PER_RECOVERY: u64 = 8;
-
-/// Latencies with which connections overtake each other, well below the timeouts of servers.
-const OVERTAKING: Latency = Latency::Exponential {
-    mean_ns: Nanos::from_millis(2),
-};
 
 impl NetworkKind {
     /// The failover time that is assumed of servers, unless one is given.
@@ -92,7 +85,7 @@ impl Plan {
 /// Draws a plan. Without faults, clients send requests as fast as in any plan, which makes them contend.
 pub(super) fn draw(
     shape: &Shape,
-    (balanced, writes_per_key): (bool, u32),
+    balanced: bool,
     choices: &mut impl Choices,
     origin: String,
 ) -> Plan {
@@ -105,15 +98,8 @@ pub(super) fn draw(
     };
     let mut plan = generate::generate_mix(&calm, balanced, choices, origin);
     plan.network.client_latency = LOCAL;
-    if shape.time == Time::Virtual {
-        plan.time = Time::Virtual;
-        if shape.faults.contains(&FaultName::Reorder) && shape.conditions.latency.is_none() {
-            plan.network.node_latency = OVERTAKING;
-        }
-    } else {
-        plan.network.node_latency = LOCAL;
-        plan.network.links.clear();
-    }
+    plan.network.node_latency = LOCAL;
+    plan.network.links.clear();
     let recovery = shape.recovery.unwrap_or(NetworkKind::RECOVERY);
     let steps = plan.clients.iter().map(Vec::len).max().unwrap_or(0) as u64;
     let length = match shape.conditions.rate {
@@ -131,37 +117,18 @@ pub(super) fn draw(
             );
         }
     }
-    if plan.time == Time::Virtual && shape.faults.contains(&FaultName::Reorder) {
-        // It causes no failover, so it needs no turn of its own.
-        plan.faults.push(Fault {
-            what: FaultKind::Reorder,
-            begin_ns: Nanos::ZERO,
-            end_ns: plan.end_of_faults().unwrap_or(length),
-        });
-    }
-    let has_keys = |dialect: &Dialect| with_words!(dialect.words(), W, words => words.has_keys());
-    let is_rotated = plan
-        .transactions()
-        .is_some_and(TransactionOptions::rotates_keys);
-    if plan.program.as_ref().is_some_and(has_keys) && !is_rotated {
-        let in_use = narrow(plan.keys.len() as u64);
-        rotation::rotate_keys(&mut plan, (in_use, writes_per_key), |key| key);
-    }
     plan
 }
 
 /// Draws faults for at least `length`, and until each kind has occurred. There are too few to leave their targets to chance:
-/// each kind hits the leader first, and any nodes the next time.
+/// each kind hits the leader first, and other nodes the next time. Consecutive seeds go through all nodes.
 fn draw_faults(
     shape: &Shape,
     (recovery, length): (Nanos, Nanos),
     choices: &mut impl Choices,
 ) -> Vec<Fault> {
     let mut kinds = shape.faults.clone();
-    kinds.retain(|kind| {
-        NetworkKind::Namespaces.supports(*kind)
-            || shape.time == Time::Virtual && *kind != FaultName::Reorder
-    });
+    kinds.retain(|kind| NetworkKind::Namespaces.supports(*kind));
     kinds.retain(|kind| shape.nodes > 1 || !kind.needs_peers());
     let order = faults::shuffled(narrow(kinds.len() as u64), choices);
     let mut drawn: Vec<Fault> = Vec::new();
@@ -186,53 +153,20 @@ fn draw_faults(
         let mut aimed = LeaderFault::VARIANTS.iter();
         let what = match aimed.find(|aimed| aimed.name() == kind) {
             Some(aimed) if round % 2 == 0 && shape.nodes > 1 => FaultKind::Leader(*aimed),
+            Some(aimed) if round == 1 && shape.nodes > 1 => aimed.of(
+                narrow(choices.seed().unwrap_or(0) % u64::from(shape.nodes)),
+                shape.nodes,
+            ),
             _ => faults::fault(kind, (shape.nodes, recovery.times(2)), shape, choices),
         };
-        let mut fault = Fault {
+        drawn.push(Fault {
             what,
             begin_ns,
             end_ns,
-        };
-        drawn.extend(await_file_operation(
-            &mut fault,
-            Nanos(recovery.0 / 2),
-            choices,
-        ));
-        at = fault.end_ns;
-        drawn.push(fault);
+        });
+        at = end_ns;
     }
     drawn
-}
-
-/// Postpones a power loss by `wait`, and returns one that strikes at a file operation meanwhile. Servers are mostly idle, and
-/// then have no write in flight.
-fn await_file_operation(
-    fault: &mut Fault,
-    wait: Nanos,
-    choices: &mut impl Choices,
-) -> Option<Fault> {
-    let FaultKind::PowerLoss {
-        node, keeps_names, ..
-    } = fault.what
-    else {
-        return None;
-    };
-    let nth = Some(narrow(choices.between(
-        Purpose::Faults,
-        1,
-        faults::MOST_FILE_OPERATIONS,
-    )));
-    let begin_ns = fault.begin_ns;
-    (fault.begin_ns, fault.end_ns) = (begin_ns + wait, fault.end_ns + wait);
-    Some(Fault {
-        what: FaultKind::PowerLoss {
-            node,
-            nth,
-            keeps_names,
-        },
-        begin_ns,
-        end_ns: fault.end_ns,
-    })
 }
 
 /// Draws pauses that fill `length`. Half of the requests follow the previous response at once, which is when a replica is
@@ -262,7 +196,10 @@ fn spread(plan: &mut Plan, (length, groups): (Nanos, u32), choices: &mut impl Ch
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plans::{PlanFile, SeededChoices};
+    use crate::{
+        plans::{PlanFile, SeededChoices},
+        workloads::Dialect,
+    };
 
     fn plan(dialect: &Dialect, faults: &[FaultName], seed: u64) -> Plan {
         let shape = Shape {
@@ -270,12 +207,7 @@ mod tests {
             operations: 200,
             ..Shape::of_program(dialect.clone(), 3)
         };
-        draw(
-            &shape,
-            (false, 16),
-            &mut SeededChoices::new(seed),
-            String::new(),
-        )
+        draw(&shape, false, &mut SeededChoices::new(seed), String::new())
     }
 
     #[test]
@@ -292,29 +224,6 @@ mod tests {
                 assert_eq!(read, file);
             }
         }
-    }
-
-    #[test]
-    fn a_power_loss_waits_for_a_file_operation_but_happens_without_one() {
-        let shape = Shape {
-            faults: vec![FaultName::PowerLoss],
-            time: Time::Virtual,
-            ..Shape::of_program(Dialect::LinKv, 3)
-        };
-        let faults = draw_faults(
-            &shape,
-            (NetworkKind::RECOVERY, Nanos::ZERO),
-            &mut SeededChoices::new(1),
-        );
-        let [early, late] = &faults[..] else {
-            panic!("{faults:?}")
-        };
-        assert!(matches!(
-            early.what,
-            FaultKind::PowerLoss { nth: Some(_), .. }
-        ));
-        assert!(matches!(late.what, FaultKind::PowerLoss { nth: None, .. }));
-        assert!(early.begin_ns < late.begin_ns && early.end_ns == late.end_ns);
     }
 
     #[test]

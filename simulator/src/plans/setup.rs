@@ -1,6 +1,6 @@
 //! The part of a saved plan that says how its nodes and clients are set up.
 
-use std::{fmt, marker::PhantomData};
+use std::{fmt, marker::PhantomData, num::NonZeroU32};
 
 use serde::{
     Deserialize, Deserializer, Serialize,
@@ -35,6 +35,9 @@ pub struct Setup {
     /// Whether the seed preempts the threads of a program.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub preempts_threads: bool,
+    /// The most nodes of a program that are down at once, as for `--max-down`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_down: Option<NonZeroU32>,
     /// The machine of a program. A plan without one has the first revision of the rules.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -114,7 +114,7 @@ type Stage = fn(&Shrinker) -> Vec<Edit>;
 /// The stages for real servers. Other edits squeeze time, or need hundreds of tries.
 const SERVER_STAGES: [Stage; 4] = [
     |shrinker| all(servers::excerpts(shrinker.best.time), Edit::ServerExcerpt),
-    |_| vec![Edit::InstantWork],
+    |_| vec![Edit::DropIdle, Edit::InstantWork],
     |shrinker| all(faults::cuts(&shrinker.script), Edit::Faults),
     |shrinker| {
         if shrinker.best.operations() > FEW && shrinker.best.time == Time::Real {

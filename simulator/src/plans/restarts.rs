@@ -1,0 +1,291 @@
+//! Plans that end with a crash, a quick restart, and a write at once.
+//!
+//! A node that has forgotten a version uses it again only if it takes a write before it hears from its peers. The loss shows
+//! only if no later write hides it. And a log that was repaired badly shows only at the start after the next.
+
+use std::collections::VecDeque;
+
+use super::{LONG_TIMEOUT, Plan, Position, Shape, Step, Time, leaders::RECOVERIES_TO_START};
+use crate::{
+    choices::narrow,
+    simulation::{Fault, FaultKind, FaultName, Nanos, Random},
+    workloads::WorkloadName,
+};
+
+/// How long a node is down.
+const DOWNTIME: Nanos = Nanos::from_millis(1);
+
+/// The most keys that are written after a restart.
+const MAX_KEYS: usize = 3;
+
+/// The most steps that each client takes before the crash of a scenario.
+const MAX_STEPS: u64 = 12;
+
+/// A file operation of a run, as a fault can name it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CrashPoint {
+    /// The position of its node.
+    pub node: u32,
+    /// A time shortly before it, at which the node was not changing files.
+    pub since: Nanos,
+    /// Which operation it is since then, counted from 1.
+    pub nth: u32,
+    /// A time by which it was reached.
+    pub at: Nanos,
+    /// Whether the node had not responded to `init` yet.
+    pub is_of_start: bool,
+}
+
+/// How a node goes down.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outage {
+    /// A power loss that keeps the names of files, and may tear their content.
+    Torn,
+    /// A crash.
+    Crash,
+    /// A power loss that leaves only what was synced.
+    PowerLoss,
+    /// A clean shutdown.
+    Stop,
+}
+
+impl Outage {
+    /// Those that some bounds allow.
+    pub fn allowed(shape: &Shape) -> Vec<Self> {
+        let mut all = vec![Self::Torn, Self::Crash, Self::PowerLoss, Self::Stop];
+        all.retain(|outage| shape.time == Time::Virtual && shape.faults.contains(&outage.name()));
+        all
+    }
+
+    fn name(self) -> FaultName {
+        self.of(0, None).name()
+    }
+
+    /// The fault of a node, at its n-th file operation or at once.
+    const fn of(self, node: u32, nth: Option<u32>) -> FaultKind {
+        match (self, nth) {
+            (Self::Stop, _) => FaultKind::Stop { node },
+            (Self::Crash, None) => FaultKind::Crash { node },
+            (Self::Crash, Some(nth)) => FaultKind::CrashAtFileOperation { node, nth },
+            (Self::Torn | Self::PowerLoss, _) => FaultKind::PowerLoss {
+                node,
+                nth,
+                keeps_names: matches!(self, Self::Torn),
+            },
+        }
+    }
+}
+
+/// The end of such a plan.
+#[derive(Clone, Copy, Debug)]
+pub struct Ending {
+    /// How the node goes down.
+    pub outage: Outage,
+    /// Whether the other nodes go down with it.
+    pub hits_all: bool,
+    /// Whether it goes down again after its writes.
+    pub is_repeated: bool,
+}
+
+impl Ending {
+    /// Ends the plan of a run at one of its file operations. `begun` has the time and the step of each client operation.
+    pub fn at_crash_point(
+        self,
+        plan: &Plan,
+        begun: &[(Nanos, Position)],
+        point: CrashPoint,
+    ) -> Plan {
+        let mut plan = plan.clone();
+        plan.faults.retain(|fault| fault.begin_ns <= point.at);
+        let mut reached = vec![0; plan.clients.len()];
+        let mut earlier = Vec::new();
+        for &(_, (client, step)) in begun.iter().filter(|(at, _)| *at <= point.at) {
+            reached[client] = reached[client].max(step + 1);
+            earlier.push(plan.clients[client][step].clone());
+        }
+        let keys = latest_keys(&earlier, point.node);
+        let mut spare = Spare::split_off(&mut plan, |client| reached[client]);
+        let first = plan.faults.len();
+        self.add(
+            &mut plan,
+            point.node,
+            point.at + Nanos(1),
+            &keys,
+            &mut spare,
+        );
+        plan.faults[first].what = self.outage.of(point.node, Some(point.nth));
+        plan.faults[first].begin_ns = point.since;
+        plan
+    }
+
+    /// Replaces the faults of a plan. Each client takes some steps, a node gets two more writes of each key, and it goes down.
+    pub(super) fn after_steps(self, plan: &mut Plan, shape: &Shape, node: u32, steps: usize) {
+        plan.faults.clear();
+        let keys = narrow(plan.keys.len().min(MAX_KEYS) as u64);
+        let keys: Vec<u32> = (0..keys).collect();
+        let mut spare = Spare::split_off(plan, |_| steps);
+        // A write at once has to outlast the start and an election.
+        plan.timeout_ns = plan.timeout_ns.max(
+            shape
+                .recovery
+                .map_or(LONG_TIMEOUT, |time| time.times(RECOVERIES_TO_START)),
+        );
+        let margin = Nanos(plan.timeout_ns.0 / 8);
+        let at = plan.planned_length() + margin;
+        for &key in &keys {
+            let writes = [spare.writes.pop_front(), spare.writes.pop_front()];
+            add_client(plan, writes, node, key, at);
+        }
+        self.add(plan, node, at + margin, &keys, &mut spare);
+        plan.drop_unused_keys();
+    }
+
+    /// Adds the outages from a time on, and the requests that follow each.
+    fn add(self, plan: &mut Plan, node: u32, mut begin_ns: Nanos, keys: &[u32], spare: &mut Spare) {
+        // A read shows what a write would replace. But it may also repair a forgotten version, so some plans have none.
+        let reads_first = plan.workload() != WorkloadName::Siblings || !self.is_repeated;
+        for _ in 0..=u32::from(self.is_repeated) {
+            let end_ns = begin_ns + DOWNTIME;
+            for offset in 0..if self.hits_all { plan.nodes } else { 1 } {
+                let what = self.outage.of((node + offset) % plan.nodes, None);
+                plan.faults.push(Fault {
+                    what,
+                    begin_ns,
+                    end_ns,
+                });
+            }
+            for &key in keys {
+                let write = spare.writes.pop_front();
+                let read = spare
+                    .read
+                    .clone()
+                    .filter(|_| reads_first || write.is_none());
+                add_client(plan, [read, write], node, key, end_ns + Nanos(1));
+            }
+            begin_ns = end_ns + plan.timeout_ns;
+        }
+    }
+}
+
+/// Requests that a plan's dialect can express, with values that it does not write.
+struct Spare {
+    read: Option<Step>,
+    writes: VecDeque<Step>,
+}
+
+impl Spare {
+    /// Takes the steps of each client beyond the number that it `keeps`.
+    fn split_off(plan: &mut Plan, keeps: impl Fn(usize) -> usize) -> Self {
+        let read = plan
+            .clients
+            .iter()
+            .flatten()
+            .find(|step| step.act.alone().is_none())
+            .cloned();
+        let mut writes = VecDeque::new();
+        for (client, steps) in plan.clients.iter_mut().enumerate() {
+            let later = steps.drain(keeps(client).min(steps.len())..);
+            writes.extend(later.filter_map(|step| {
+                Some(Step {
+                    act: step.act.alone()?,
+                    ..step
+                })
+            }));
+        }
+        writes.retain(|step| {
+            plan.program
+                .iter()
+                .all(|dialect| dialect.lacks(step.act).is_none())
+        });
+        // Deletes come last.
+        writes
+            .make_contiguous()
+            .sort_by_key(|step| step.act.values().is_empty());
+        Self { read, writes }
+    }
+}
+
+/// The keys that these steps have written last, first those at one node.
+fn latest_keys(steps: &[Step], node: u32) -> Vec<u32> {
+    let writes = steps.iter().rev().filter(|step| step.act.alone().is_some());
+    let mut keys = Vec::new();
+    for key in writes
+        .clone()
+        .filter(|step| step.node == node)
+        .chain(writes)
+        .map(|step| step.key)
+        .chain([0])
+    {
+        if keys.len() < MAX_KEYS && !keys.contains(&key) {
+            keys.push(key);
+        }
+    }
+    keys
+}
+
+/// Adds a client that takes steps on one key from a time on, without a pause.
+fn add_client(plan: &mut Plan, steps: [Option<Step>; 2], node: u32, key: u32, mut at: Nanos) {
+    let mut steps: Vec<Step> = steps.into_iter().flatten().collect();
+    for step in &mut steps {
+        (step.think_ns, step.node) = (std::mem::take(&mut at), node);
+        step.map_keys(|_, _| key);
+    }
+    plan.clients.extend((!steps.is_empty()).then_some(steps));
+}
+
+/// The scenario of a search: a random ending after a few steps. Does nothing unless nodes may go down, in virtual time.
+pub fn restart_quickly(plan: &mut Plan, shape: &Shape, random: &mut Random) {
+    let outages = Outage::allowed(shape);
+    let Some(&outage) = outages.get(narrow(random.below(outages.len().max(1) as u64)) as usize)
+    else {
+        return;
+    };
+    let ending = Ending {
+        outage,
+        hits_all: random.below(3) == 0,
+        is_repeated: random.below(2) == 0,
+    };
+    let (node, steps) = (
+        narrow(random.below(plan.nodes.into())),
+        1 + narrow(random.below(MAX_STEPS)),
+    );
+    ending.after_steps(plan, shape, node, steps as usize);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        plans::{SeededChoices, generate},
+        simulation::Purpose,
+        workloads::Dialect,
+    };
+
+    #[test]
+    fn only_the_restarted_node_gets_requests_after_an_allowed_outage() {
+        let kinds = [FaultName::Crash, FaultName::PowerLoss, FaultName::Stop];
+        let mut repeated = 0;
+        for dialect in Dialect::all() {
+            for (seed, kind) in (0..9).zip(kinds.into_iter().cycle()) {
+                let shape = Shape {
+                    faults: vec![kind],
+                    time: Time::Virtual,
+                    ..Shape::of_program(dialect.clone(), 3)
+                };
+                let mut plan = generate(&shape, &mut SeededChoices::new(seed), String::new());
+                restart_quickly(&mut plan, &shape, &mut Random::new(seed, Purpose::Faults));
+                plan.validated().unwrap();
+                assert!(plan.faults.iter().all(|fault| fault.what.name() == kind));
+                let first = &plan.faults[0];
+                let is_late = |steps: &&Vec<Step>| {
+                    steps.iter().map(|step| step.think_ns.0).sum::<u64>() > first.begin_ns.0
+                };
+                let late: Vec<_> = plan.clients.iter().filter(is_late).flatten().collect();
+                assert_eq!(late[0].think_ns, first.end_ns + Nanos(1), "{dialect}");
+                assert!(late.iter().all(|step| first.what.nodes() == [step.node]));
+                repeated += usize::from(plan.end_of_faults() > Some(first.end_ns));
+            }
+        }
+        assert!(repeated > 0);
+    }
+}
