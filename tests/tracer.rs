@@ -73,7 +73,8 @@ fn one_plan_gives_one_log() {
     };
     let [first, second] = ["a", "a-longer-path"].map(|logs| {
         check(logs).expect(0, &["VALID"]);
-        assert_eq!(fs::read_dir(folder.join(logs)).unwrap().count(), 1);
+        // The random run, the one with bursts, and two idle periods.
+        assert_eq!(fs::read_dir(folder.join(logs)).unwrap().count(), 4);
         fs::read_to_string(folder.join(logs).join("run-1/n1.log")).unwrap()
     });
     assert_eq!(first, second);

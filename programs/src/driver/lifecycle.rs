@@ -189,13 +189,7 @@ impl<W: Workload> External<'_, W> {
         self.pull_time(node);
         self.route_output(node, lines, result.is_err(), out);
         let result = self.exchange_packets(node, result, out);
-        let crashed = self.members[node as usize]
-            .process
-            .as_ref()
-            .is_some_and(Process::fell);
-        if result.is_err() && crashed {
-            let rolled_back = self.kill(node, self.members[node as usize].death);
-            self.crashed.push((node, rolled_back));
+        if result.is_err() && self.reap_crashed(node) {
             return;
         }
         match result {
@@ -208,6 +202,23 @@ impl<W: Workload> External<'_, W> {
             Err(error) => self.fail_process(&error),
         }
         self.continue_restart(node, out);
+    }
+
+    /// Ends a node that has reached its crash point, and returns whether it has.
+    pub(super) fn reap_crashed(&mut self, node: u32) -> bool {
+        if !self.members[node as usize]
+            .process
+            .as_ref()
+            .is_some_and(Process::fell)
+        {
+            return false;
+        }
+        self.pull_time(node);
+        self.file_operations.on_crash(node);
+        self.members[node as usize].crash_point = None;
+        let rolled_back = self.kill(node, self.members[node as usize].death);
+        self.crashed.push((node, rolled_back));
+        true
     }
 
     /// How long a node may be busy at a time. A shim starts its server while it handles `init`.
@@ -270,6 +281,8 @@ impl<W: Workload> External<'_, W> {
         };
         let mut process = Process::spawn_with(&launch, &options)?;
         process.open_log(&launch.folder)?;
+        process.doom(self.members[node as usize].crash_point);
+        self.file_operations.on_spawn(node);
         self.members[node as usize].process = Some(process);
         self.push_time(node);
         Ok(())
@@ -284,13 +297,19 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    /// Advances the run's time to that of a node, which may be ahead.
+    /// Advances the run's time to that of a node, which may be ahead, and takes what its tracer has recorded.
     pub(super) fn pull_time(&mut self, node: u32) {
+        let member = &mut self.members[node as usize];
         if let Some(time) = self.time.simulated_mut()
-            && let Some(process) = &self.members[node as usize].process
+            && let Some(process) = &mut member.process
         {
             time.now = time.now.max(process.time().unwrap_or_default());
             time.add_leaks(process.leaks());
+            let (calls, sites) = process.take_calls();
+            self.traced_calls += calls;
+            for site in sites {
+                self.file_operations.record(node, member, site, time.get());
+            }
         }
     }
 
@@ -391,12 +410,15 @@ impl<W: Workload> External<'_, W> {
     /// Sets a crash point: the node dies in this way just before its n-th file operation; `None` clears it. Returns
     /// false where this is not supported.
     pub(super) fn set_crash_point(&mut self, node: u32, at: Option<(u32, Death)>) -> bool {
+        let (member, nth) = (&mut self.members[node as usize], at.map(|(nth, _)| nth));
         if let Some((_, death)) = at {
-            self.members[node as usize].death = death;
+            member.death = death;
         }
-        let process = self.members[node as usize].process.as_mut();
-        // A node that is already down does no file operations.
-        process.is_none_or(|process| process.doom(at.map(|(nth, _)| nth)))
+        member.crash_point = nth.filter(|_| self.fault_rules.crashes_starts);
+        member
+            .process
+            .as_mut()
+            .is_none_or(|process| process.doom(nth))
     }
 
     /// Kills a node, if it is not dead yet, and removes the data that this kind of death loses. Returns the number of

@@ -4,7 +4,7 @@ use sibcheck_process::{Leaks, SpawnOptions, Tracing, WorkTimes};
 use sibcheck_simulator::{
     nodes::Output,
     plans::{Date, Machine, Plan},
-    simulation::Nanos,
+    simulation::{FaultName, Nanos},
     workloads::Workload,
 };
 
@@ -21,13 +21,27 @@ const WRITE_PERCENTS: [u64; 4] = [0, 2, 15, 60];
 const SEND_PERCENTS: [u64; 4] = [0, 1, 3, 10];
 
 impl<W: Workload> External<'_, W> {
-    /// Makes the nodes of a plan start on this machine. With `instant_work`, no call takes time.
-    pub(crate) fn use_machine(&mut self, machine: &Machine, plan: &Plan, instant_work: bool) {
+    /// Makes the nodes of a plan start on this machine. In a probe, no call takes time and no write is torn.
+    pub(crate) fn use_machine(&mut self, machine: &Machine, plan: &Plan, is_probe: bool) {
+        let is_current = !machine.has_legacy_faults();
         self.spawn_options = spawn_options(machine);
-        if !instant_work {
+        if !is_probe {
             self.spawn_options.work_times = work_times(machine, plan);
+            self.spawn_options.tears_writes = is_current;
+            self.spawn_options.records_sites = is_current;
         }
         if let Some(time) = self.time.simulated_mut() {
+            self.fault_rules.crashes_starts = is_current;
+            self.fault_rules.awaits_stops = is_current;
+            // For servers, this is half of their failover time.
+            self.fault_rules.packet_window = is_current.then_some(plan.settle_ns);
+            let mut names = plan.faults.iter().map(|fault| fault.what.name());
+            if is_current
+                && names.any(|name| matches!(name, FaultName::Crash | FaultName::PowerLoss))
+            {
+                time.crash_points = (0..plan.nodes).collect();
+            }
+
             time.clocks = (0..plan.nodes).map(|node| machine.clock(node)).collect();
             time.now = machine.start_time(plan);
         }

@@ -3,7 +3,10 @@
 use std::{sync::Arc, time::Duration};
 
 use sibcheck_process::Process;
-use sibcheck_simulator::{nodes::Output, simulation::Death};
+use sibcheck_simulator::{
+    nodes::Output,
+    simulation::{Death, Transition},
+};
 
 use super::{framing::Framer, wire::Packet};
 
@@ -30,6 +33,10 @@ pub(super) struct Member {
     pub(super) service_requests: u32,
     /// Whether it has written to a peer since it last got a request.
     pub(super) sent_to_peer: bool,
+    /// Whether its latest input was a client's request.
+    pub(super) got_request_last: bool,
+    /// Its crash point, which each new process gets until one reaches it.
+    pub(super) crash_point: Option<u32>,
     /// How it dies at a crash point.
     pub(super) death: Death,
     pub(super) paused: bool,
@@ -54,6 +61,8 @@ impl Default for Member {
             unanswered: 0,
             service_requests: 0,
             sent_to_peer: false,
+            got_request_last: false,
+            crash_point: None,
             death: Death::Kill,
             paused: false,
             is_stopping: false,
@@ -64,6 +73,15 @@ impl Default for Member {
 }
 
 impl Member {
+    /// Whether it is still stopping or starting.
+    pub(super) fn transition(&self) -> Option<Transition> {
+        self.process.as_ref()?;
+        if self.is_stopping {
+            return Some(Transition::Stopping);
+        }
+        (!self.initialised).then_some(Transition::Starting)
+    }
+
     /// Whether it has responded to its `init` and its greeting.
     pub(super) const fn is_ready(&self) -> bool {
         self.initialised && !self.greeting_pending
@@ -75,12 +93,14 @@ pub(super) fn processes(members: &[Member]) -> impl Iterator<Item = &Process> {
     members.iter().flat_map(|member| &member.process)
 }
 
-/// A node that was restarted while the others go on: in real time, or if it is a server.
+/// A node that was restarted while the others go on: in real time, if it is a server, or if it may wait for them.
 pub(super) struct Starting {
     /// The deadline for its response to `init`, and then to the greeting, on the run's clock.
     pub(super) deadline: Duration,
     /// Whether it was sent its greeting.
     pub(super) greeted: bool,
+    /// Whether it gets the messages of its peers meanwhile.
+    pub(super) hears_peers: bool,
     /// The messages that it gets once it is ready.
     pub(super) held: Vec<Arc<str>>,
 }

@@ -6,12 +6,14 @@
 //! A run has a `TimeMode` and a `Transport`. `ARCHITECTURE.md` has the table of the modes that they make.
 
 mod bursts;
+mod clients;
 mod conversation;
 mod deviations;
 mod disk;
 mod envelope;
 mod expectations;
 mod failures;
+mod file_operations;
 mod framing;
 mod lifecycle;
 mod machine;
@@ -36,6 +38,7 @@ mod wire;
 
 pub use conversation::converse;
 pub use deviations::{Deviation, Tolerated};
+pub(crate) use file_operations::FileOperations;
 pub use names::{BadNames, NodeNames};
 pub use probes::{
     Followers, Inconclusive, Prober, Survey, Uncheckable, Undetected, UnknownRequest,
@@ -65,12 +68,12 @@ use sibcheck_process::{ExternalError, Leaks, Process, SpawnOptions, now};
 use sibcheck_simulator::{
     nodes::{Grace, Nodes, Output},
     plans::{Plan, Time},
-    simulation::{Address, Death, Nanos, Packets},
+    simulation::{Address, Death, FaultRules, Nanos, Packets, Transition},
     workloads::{Codec, Request, Schema as _, Topology, Workload},
 };
 use sibcheck_stores::Change;
 
-use crate::{big_integers::to_text, services::Services};
+use crate::services::Services;
 
 use envelope::MessageIds;
 use expectations::Expectations;
@@ -138,6 +141,10 @@ pub struct External<'p, W: Workload> {
     timed_out: bool,
     time: TimeMode,
     spawn_options: SpawnOptions,
+    pub(crate) fault_rules: FaultRules,
+    pub(crate) file_operations: FileOperations,
+    /// The number of syscalls that were traced, as a measure of cost that does not depend on the machine.
+    pub(crate) traced_calls: u64,
     /// The nodes that crashed at a file operation since the last [`Nodes::take_fallen`], each with the number of its
     /// files that were rolled back.
     crashed: Vec<(u32, Option<u64>)>,
@@ -215,6 +222,9 @@ impl<'p, W: Workload> External<'p, W> {
             timed_out: false,
             time: TimeMode::of(plan),
             spawn_options: SpawnOptions::default(),
+            fault_rules: FaultRules::default(),
+            file_operations: FileOperations::default(),
+            traced_calls: 0,
             crashed: Vec::new(),
             batched: plan.network.together_ns > Nanos::ZERO && plan.time != Time::Real,
             preempts_threads: false,
@@ -286,6 +296,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         if self.members[node as usize].process.is_none()
             && self.failure.is_none()
             && let Err(error) = self.launch(&nodes, first == 0)
+            && !self.reap_crashed(node)
         {
             self.fail_process(&error);
         }
@@ -294,30 +305,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
 
     fn request(&mut self, request: Request<W>) -> Packet {
         self.stop_if_too_slow();
-        let (mut body, context) = self.codec.ask(&request);
-        let client = request.identity;
-        let by_msg_id = self.by_msg_id.entry(client).or_default();
-        by_msg_id.push(request.id);
-        let msg_id = by_msg_id.len() as u64;
-        body.insert("msg_id".into(), msg_id.into());
-        self.clients.insert(request.client.as_str().into(), client);
-        let sent = SentRequest {
-            client,
-            msg_id,
-            context,
-            node: None,
-            answered: false,
-            abandoned: false,
-            is_retry: self.requests.contains_key(&request.id),
-        };
-        self.requests.insert(request.id, sent);
-        let to = &self.names[request.node as usize];
-        let message = json!({"src": request.client, "dest": to, "body": body});
-        Wire::Request {
-            request: request.id,
-            line: to_text(&message).into(),
-        }
-        .into()
+        self.encode_request(&request)
     }
 
     fn request_id(&self, message: &Packet) -> Option<u32> {
@@ -328,26 +316,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn reply(&mut self, client: u32, message: Packet) -> Option<(u32, W::Reply)> {
-        let Wire::Answer {
-            node,
-            request,
-            body,
-        } = message.wire
-        else {
-            return None;
-        };
-        // The requests of one operation share an id, so a duplicate would pass for the response to the next one.
-        if parse::id(&body, "in_reply_to").is_some_and(|id| !self.completed.insert((client, id))) {
-            return None;
-        }
-        let context = &self.requests.get(&request)?.context;
-        match self.codec.understand(context, &body) {
-            Ok(reply) => Some((request, reply)),
-            Err(why) => {
-                self.fail_response(node, request, &body, &why);
-                None
-            }
-        }
+        self.decode_response(client, message)
     }
 
     fn deliver(
@@ -357,6 +326,8 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         message: Packet,
         out: &mut Vec<Output<Packet>>,
     ) {
+        let is_request = matches!(message.wire, Wire::Request { .. });
+        self.members[node as usize].got_request_last = is_request;
         if let Some(relayed) = &message.relayed {
             return self.deliver_relayed(node, relayed, out);
         }
@@ -388,7 +359,9 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
             }
             Wire::Answer { .. } => return,
         };
-        if let Some(starting) = &mut self.members[node as usize].starting {
+        if let Some(starting) = &mut self.members[node as usize].starting
+            && (is_request || !starting.hears_peers)
+        {
             starting.held.push(line);
             return;
         }
@@ -488,6 +461,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
 
     fn set_time(&mut self, now: Nanos) {
         self.storm.set_time(now);
+        self.file_operations.on_event(now);
         if let Some(time) = self.time.simulated_mut() {
             time.set(now);
         }
@@ -560,6 +534,18 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
 
     fn have_relayed_sockets(&self) -> bool {
         self.transport.is_relayed()
+    }
+
+    fn fault_rules(&self) -> FaultRules {
+        self.fault_rules
+    }
+
+    fn transition(&self, node: u32) -> Option<Transition> {
+        self.members[node as usize].transition()
+    }
+
+    fn extend_start(&mut self, node: u32, from: Nanos) {
+        self.postpone_init_timeout(node, from);
     }
 
     fn on_loss(&mut self, message: &Packet) {

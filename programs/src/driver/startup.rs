@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 use sibcheck_process::{ExternalError, WaitOutcome, await_startup};
 use sibcheck_simulator::{
     nodes::{Nodes as _, Output},
-    simulation::Address,
+    simulation::{Address, Nanos},
     workloads::{Schema as _, Workload},
 };
 
@@ -24,6 +24,9 @@ pub(super) const INIT_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The timeout for the response to the greeting, in virtual time. A node that never responds is still checked.
 pub(super) const GREETING_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// After this much virtual time without a response to `init`, a restarted node is taken to wait for its peers.
+const SOLITARY_START: Duration = Duration::from_millis(100);
 
 /// The maximum number of rounds of direct delivery. A program may repeat a message forever.
 const MAX_RELAYS: u32 = 10_000;
@@ -48,26 +51,21 @@ impl<W: Workload> External<'_, W> {
         for node in nodes.clone() {
             self.send_init(node)?;
         }
+        let node = nodes.start;
         if is_restart && (self.time.is_real() || self.transport.is_relayed()) {
-            for node in nodes.clone() {
-                self.members[node as usize].starting = Some(Starting {
-                    deadline: self.time.now() + self.program.start_patience,
-                    greeted: false,
-                    held: Vec::new(),
-                });
-                self.with_outbox(node, |this, out| this.rest(node, out));
-                if traced && self.members[node as usize].paused {
-                    self.set_paused(node, true);
-                }
-            }
+            self.start_in_background(node, false);
             return Ok(());
         }
-        let timeout = if traced && !self.transport.is_relayed() {
-            INIT_TIMEOUT
-        } else {
-            self.program.start_patience
-        };
-        if let Some(silent) = self.await_ready(nodes, timeout) {
+        // Only a limit promises a node that any peer is up.
+        if is_restart
+            && traced
+            && self.fault_rules.max_down.is_some()
+            && self.await_ready(nodes, SOLITARY_START).is_some()
+        {
+            self.start_in_background(node, true);
+            return Ok(());
+        }
+        if let Some(silent) = self.await_ready(nodes, self.init_timeout()) {
             self.fail_init_timeout(silent);
         }
         for node in nodes.clone() {
@@ -96,6 +94,39 @@ impl<W: Workload> External<'_, W> {
             }
         }
         Ok(())
+    }
+
+    /// How long a node may take to respond to `init`, on the run's clock.
+    fn init_timeout(&self) -> Duration {
+        if self.time.simulated().is_some() && !self.transport.is_relayed() {
+            INIT_TIMEOUT
+        } else {
+            self.program.start_patience
+        }
+    }
+
+    /// Lets the run go on while a restarted node handles its `init`.
+    fn start_in_background(&mut self, node: u32, hears_peers: bool) {
+        self.members[node as usize].starting = Some(Starting {
+            deadline: self.time.now() + self.init_timeout(),
+            greeted: false,
+            hears_peers,
+            held: Vec::new(),
+        });
+        self.with_outbox(node, |this, out| this.rest(node, out));
+        if self.time.simulated().is_some() && self.members[node as usize].paused {
+            self.set_paused(node, true);
+        }
+    }
+
+    /// Lets the timeout of such a node begin at a time of the simulation. In real time, no faults overlap.
+    pub(super) fn postpone_init_timeout(&mut self, node: u32, from: Nanos) {
+        let timeout = self.init_timeout();
+        if let Some(time) = self.time.simulated()
+            && let Some(starting) = &mut self.members[node as usize].starting
+        {
+            starting.deadline = time.now + Duration::from_nanos(from.since(time.get()).0) + timeout;
+        }
     }
 
     fn send_init(&mut self, node: u32) -> Result<(), ExternalError> {
@@ -152,9 +183,10 @@ impl<W: Workload> External<'_, W> {
             for node in nodes.clone() {
                 self.with_outbox(node, |this, out| this.rest(node, out));
             }
-            let mut pending = nodes
-                .clone()
-                .filter(|node| !self.members[*node as usize].is_ready());
+            let mut pending = nodes.clone().filter(|node| {
+                let member = &self.members[*node as usize];
+                member.process.is_some() && !member.is_ready()
+            });
             let node = pending.next().filter(|_| self.failure.is_none())?;
             if std::mem::replace(&mut awaited, node) != node {
                 left = timeout;

@@ -30,8 +30,8 @@ pub(super) struct VirtualTime {
     /// When the clients began.
     began: Duration,
     seed: u64,
-    /// The nodes that crash at a file operation. Tracing these operations is slow.
-    crash_points: Vec<u32>,
+    /// The nodes whose file operations are traced, which is slow.
+    pub(super) crash_points: Vec<u32>,
     /// The nodes that lose power. Each of their syncs costs a copy of the file.
     power_losses: Vec<u32>,
     /// The number of starts of each node.

@@ -6,7 +6,7 @@ use sibcheck_simulator::{
     simulation::Nanos,
 };
 
-use super::ProgramUnderTest;
+use super::{ProgramUnderTest, Shown, crash_sites::CrashSites};
 use crate::driver::{MAX_IDLE_PERIOD, why_no_virtual_time};
 
 /// The length of the first idle period, which also shows what a longer one costs.
@@ -17,6 +17,12 @@ const IDLE_EVENTS: u64 = 1_000;
 
 /// The same for [`directed::LONG_IDLE_SEEDS`]. It would be most of the cost of a check of one or two runs.
 const LONG_IDLE_EVENTS: u64 = 10_000;
+
+/// The most runs that crash at a file operation, and the number of traced syscalls after which none begins.
+const SWEEP: (usize, u64) = (4, 30_000);
+
+/// The same for [`directed::LONG_IDLE_SEEDS`].
+const LONG_SWEEP: (usize, u64) = (48, 300_000);
 
 /// The directed runs of one campaign.
 pub(super) struct DirectedRuns<'a> {
@@ -42,10 +48,12 @@ impl<'a> DirectedRuns<'a> {
         self.run(directed::unusual_values(shape, seed))?;
         self.run(directed::isolated_reads(shape, seed))?;
         self.run_bursts()?;
+        self.run_restarts()?;
         if !self.subject.has_idle_periods {
             return Ok(self.failure);
         }
-        let events = self.run(directed::idle_period(shape, seed, MIN_IDLE_PERIOD))?;
+        let idle = self.run(directed::idle_period(shape, seed, MIN_IDLE_PERIOD))?;
+        let events = idle.delivered + idle.timers_fired;
         let budget = if seed.is_multiple_of(directed::LONG_IDLE_SEEDS) {
             LONG_IDLE_EVENTS
         } else {
@@ -56,6 +64,33 @@ impl<'a> DirectedRuns<'a> {
             self.run(directed::idle_period(shape, seed, length))?;
         }
         Ok(self.failure)
+    }
+
+    /// Restarts nodes quickly, and then crashes them at the file operations of these runs. Those of the random runs are left
+    /// out, so that the seed alone repeats a failure.
+    fn run_restarts(&mut self) -> Result<(), RunError> {
+        let mut crash_sites = CrashSites::default();
+        for plan in directed::restarts(self.shape, self.seed) {
+            crash_sites.merge(self.run(Some(plan))?.crash_sites);
+        }
+        let (runs, mut calls) = if self.seed.is_multiple_of(directed::LONG_IDLE_SEEDS) {
+            LONG_SWEEP
+        } else {
+            SWEEP
+        };
+        for _ in 0..runs {
+            let Some(plan) = crash_sites.next_plan(self.shape).filter(|_| calls > 0) else {
+                break;
+            };
+            let stats = self.run(Some(plan))?;
+            calls = calls.saturating_sub(stats.traced_calls);
+            crash_sites.merge(stats.crash_sites);
+        }
+        self.subject.learn(Shown {
+            crash_sites,
+            ..Shown::default()
+        });
+        Ok(())
     }
 
     /// Lets the handlers of a program with several threads overlap.
@@ -79,8 +114,8 @@ impl<'a> DirectedRuns<'a> {
         Ok(())
     }
 
-    /// Runs a plan unless an earlier one has failed. Returns the number of timers and messages that the nodes handled.
-    fn run(&mut self, plan: Option<Plan>) -> Result<u64, RunError> {
+    /// Runs a plan unless an earlier one has failed. Returns what the run has shown.
+    fn run(&mut self, plan: Option<Plan>) -> Result<Shown, RunError> {
         let Self {
             subject,
             seed,
@@ -88,10 +123,11 @@ impl<'a> DirectedRuns<'a> {
             ..
         } = *self;
         let Some(mut plan) = plan.filter(|_| self.failure.is_none()) else {
-            return Ok(0);
+            return Ok(Shown::default());
         };
         let command = subject.command_of_run(seed, shape);
         plan.origin.clone_from(&command);
+        subject.schedule.fit(&mut plan, shape);
         let mut stats = subject.known();
         let observed = subject.run_once(&plan, Purpose::Search, subject.next_run(), &mut stats)?;
         // Such a run is not repeated in real time, where its waits would take minutes.
@@ -107,6 +143,6 @@ impl<'a> DirectedRuns<'a> {
                 observed,
             });
         }
-        Ok(stats.delivered + stats.timers_fired)
+        Ok(stats)
     }
 }

@@ -5,13 +5,13 @@ use std::time::Duration;
 use sibcheck_campaign::{CheckedRun, Observed, RunError, Subject};
 use sibcheck_checkers_core::{Claim, Outcome, history::Status};
 use sibcheck_simulator::{
-    plans::{Conditions, Kinds, Plan, SeededChoices, Shape, Step, generate},
+    plans::{Conditions, Kinds, Plan, SeededChoices, Shape, Step, Time, generate},
     simulation::{Fault, FaultKind, Latency, Nanos, PartitionShape},
     workloads::{Act, registers, siblings},
 };
 
 use super::{ProgramUnderTest, Purpose};
-use crate::driver::{Inconclusive, Prober};
+use crate::driver::{Inconclusive, Prober, why_no_virtual_time};
 
 /// A question about a program that a few requests answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -105,6 +105,33 @@ impl Experiment {
     }
 }
 
+/// Whether a program that runs in lockstep serves requests in virtual time, too. One that waits for something outside does not.
+pub fn works_in_virtual_time(subject: &ProgramUnderTest, shape: &Shape) -> bool {
+    const WRITES: usize = 8;
+    let shape = Shape {
+        time: Time::Virtual,
+        ..shape.clone()
+    };
+    let is_answered = |plan: Plan| {
+        let stats = &mut super::Shown {
+            is_probe: true,
+            ..subject.known()
+        };
+        subject
+            .run_once(&plan, Purpose::Shrink, 0, stats)
+            .is_ok_and(|observed| {
+                let has = |status| {
+                    observed
+                        .judged
+                        .operations()
+                        .any(|operation| operation.status == status)
+                };
+                observed.failure.is_none() && has(Status::Ok) && !has(Status::Info)
+            })
+    };
+    why_no_virtual_time().is_none() && writing_plan(&shape, WRITES).is_ok_and(is_answered)
+}
+
 /// The length of a fault that only has to happen.
 const BRIEF: Nanos = Nanos::from_millis(1);
 
@@ -146,7 +173,7 @@ fn observe(subject: &ProgramUnderTest, plan: &Plan) -> Result<Observed, Inconclu
     let program = &subject.program;
     // A bug that needs a slow disk must not pass for a promise that the program does not make.
     let known = super::Shown {
-        instant_work: true,
+        is_probe: true,
         ..subject.known()
     };
     let attempt = || subject.attempt(plan, Purpose::Shrink, 0, &known);

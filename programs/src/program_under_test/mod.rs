@@ -2,17 +2,22 @@
 //! levels; and the reproduction and shrinking of findings.
 
 mod command;
+mod crash_sites;
 mod directed;
 mod experiments;
 mod logging;
 mod quiet_reads;
 mod run_size;
 mod servers;
+mod shown;
 mod time;
 
 pub use experiments::Experiment;
+#[doc(hidden)]
+pub use experiments::works_in_virtual_time;
 pub use logging::Logging;
 pub use run_size::size_runs;
+pub use shown::Shown;
 pub use sibcheck_campaign::{
     Effort, FaultLevel, FirstFailure, Observed, Purpose, Repeats, Reproduction, WantedFaults,
     fault_levels, had_no_effect, reproduce_and_shrink, single_level,
@@ -23,6 +28,7 @@ use std::{
     any::Any,
     collections::BTreeMap,
     fs, io,
+    num::NonZeroU32,
     path::{Path, PathBuf},
     sync::{
         Mutex, PoisonError,
@@ -51,9 +57,7 @@ use sibcheck_simulator::{
     workloads::{Dialect, Schema as _, Workload},
 };
 
-use crate::driver::{
-    BadNames, Deviation, External, FailureKind, NodeFailure, NodeNames, Program, Tolerated,
-};
+use crate::driver::{BadNames, Deviation, External, FailureKind, NodeFailure, NodeNames, Program};
 
 /// How much later than a node this process may get the signal that ends their job.
 const MAX_SIGNAL_DELAY: Duration = Duration::from_millis(100);
@@ -83,56 +87,6 @@ pub struct ProgramUnderTest {
     #[doc(hidden)]
     pub machine: Machine,
     logging: Option<Logging>,
-}
-
-/// The observations and statistics from runs of a program, apart from their verdicts.
-#[derive(Debug, Default)]
-pub struct Shown {
-    tolerated: Tolerated,
-    /// The number of messages that were delivered to nodes.
-    delivered: u64,
-    /// The number of timers that fired in virtual time.
-    timers_fired: u64,
-    /// How many messages of each type nodes have sent to each other.
-    sent: BTreeMap<String, u64>,
-    saw_opaque_clock: bool,
-    /// Whether a node has had more than one thread.
-    has_threads: bool,
-    /// The first error that a client got.
-    first_error: Option<String>,
-    /// The behaviour that could not be bound to virtual time.
-    leaks: Leaks,
-    /// Why plans are run in real time.
-    real_time_because: Option<String>,
-    /// The behaviours of the latest run, if they were asked for.
-    behaviours: Option<Behaviours>,
-    /// Whether calls take no time in the next run, which is a probe.
-    instant_work: bool,
-}
-
-impl Shown {
-    /// The part that the next runs may rely on.
-    fn carry_over(&self) -> Self {
-        Self {
-            tolerated: self.tolerated.without_counts(),
-            real_time_because: self.real_time_because.clone(),
-            instant_work: self.instant_work,
-            ..Self::default()
-        }
-    }
-
-    /// Adds the observations of another run.
-    fn merge(&mut self, run: Self) {
-        self.tolerated.merge(&run.tolerated);
-        self.delivered += run.delivered;
-        self.timers_fired += run.timers_fired;
-        add_counts(&mut self.sent, &run.sent);
-        self.saw_opaque_clock |= run.saw_opaque_clock;
-        self.has_threads |= run.has_threads;
-        self.first_error = self.first_error.take().or(run.first_error);
-        self.leaks.add(&run.leaks);
-        self.real_time_because = self.real_time_because.take().or(run.real_time_because);
-    }
 }
 
 /// Many runs of a program.
@@ -184,6 +138,7 @@ impl ProgramUnderTest {
         program.dialect = file.plan.program.clone().unwrap_or(program.dialect);
         let mut subject = Self::new(program);
         (subject.schedule.network, subject.is_replay) = (file.setup.network, true);
+        subject.schedule.max_down = file.setup.max_down;
         subject.localhost_ports = file.setup.localhost_ports.clone();
         subject.preempts_threads = file.setup.preempts_threads;
         subject.machine = file.setup.machine.clone().unwrap_or_else(Machine::legacy);
@@ -252,6 +207,12 @@ impl ProgramUnderTest {
     /// The number of messages that were delivered to nodes in all runs.
     pub fn delivered(&self) -> u64 {
         self.with_stats(|stats| stats.delivered)
+    }
+
+    /// The distinct file operations of all runs, each with whether a node has crashed at it.
+    #[doc(hidden)]
+    pub fn crash_sites(&self) -> BTreeMap<u64, bool> {
+        self.with_stats(|stats| stats.crash_sites.hits())
     }
 
     /// The first error that a client got in any run.
@@ -377,7 +338,8 @@ impl ProgramUnderTest {
                 .map_err(|error| RunError::Machine(error.to_string()))?;
         }
         nodes.quiet_period = quiet_period;
-        nodes.use_machine(&self.machine, plan, stats.instant_work);
+        nodes.use_machine(&self.machine, plan, stats.is_probe);
+        nodes.fault_rules.max_down = self.schedule.max_down.filter(|_| !stats.is_probe);
         self.set_up(&mut nodes, plan, purpose);
         let pin = (plan.time == Time::Virtual).then(|| CpuPin::new(None));
         let (mut recorded, trace) = runner::drive_recorded(plan, &mut nodes);
@@ -402,6 +364,7 @@ impl ProgramUnderTest {
         }
         stats.delivered += nodes.delivered;
         stats.timers_fired += nodes.timers_fired;
+        stats.traced_calls = nodes.traced_calls;
         add_counts(&mut stats.sent, &nodes.sent);
         stats.saw_opaque_clock |= nodes.heard_opaque();
         stats.first_error = stats.first_error.take().or(nodes.first_error.take());
@@ -420,6 +383,11 @@ impl ProgramUnderTest {
             recorded.history.nodes.clone(),
         );
         let checked = check_run::<W>(plan, recorded)?;
+        if purpose == Purpose::Search {
+            stats
+                .crash_sites
+                .add_run(plan, &checked, &nodes.file_operations);
+        }
         let (of_machine, failure) = match failure {
             Some(failure) if failure.is_of_machine() => (Some(failure.without_place()), None),
             failure => (None, failure),
@@ -499,6 +467,7 @@ impl Subject for ProgramUnderTest {
     fn plan_file(&self, plan: Plan) -> PlanFile {
         let mut file = PlanFile::new(plan, None);
         file.setup.network = self.schedule.network;
+        file.setup.max_down = self.schedule.max_down;
         file.setup.localhost_ports = self.localhost_ports.clone();
         file.setup.preempts_threads = self.preempts_threads && file.plan.allows_preemption();
         file.setup.machine = Some(self.machine.clone());
@@ -550,12 +519,21 @@ impl Subject for ProgramUnderTest {
         Ok((observed, stats, behaviours))
     }
 
-    /// A steady schedule does only what Maelstrom does, and a cluster of real servers takes long to start.
+    /// A steady schedule does only what Maelstrom does, and directed plans do not wait for servers in real time.
     fn run_directed(&self, seed: u64, shape: &Shape) -> Result<Option<FirstFailure>, RunError> {
-        if self.schedule.steady_for.is_some() || self.has_long_runs() {
+        if self.schedule.steady_for.is_some() || self.has_long_runs() && shape.time == Time::Real {
             return Ok(None);
         }
         directed::DirectedRuns::new(self, seed, shape).first_failure()
+    }
+
+    fn next_aimed_plan(&self, shape: &Shape) -> Option<Plan> {
+        let mut stats = self.stats.lock().unwrap_or_else(PoisonError::into_inner);
+        stats.crash_sites.next_plan(shape)
+    }
+
+    fn max_down(&self) -> Option<NonZeroU32> {
+        self.schedule.max_down
     }
 
     fn was_in_real_time(stats: &Shown) -> bool {

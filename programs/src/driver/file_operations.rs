@@ -1,0 +1,77 @@
+//! Records where a crash could have struck in a run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sibcheck_base::random::mixed;
+use sibcheck_simulator::{plans::restarts::CrashPoint, simulation::Nanos};
+
+use super::member::Member;
+
+/// How long before an event a crash point is set for it. Events happen a little late when nodes use time.
+const LEAD_TIME: Nanos = Nanos::from_micros(200);
+
+/// The most file operations that are recorded in a run.
+const MAX_RECORDED: usize = 100_000;
+
+/// The file operations of a run, apart from those of its first start.
+#[derive(Debug, Default)]
+pub(crate) struct FileOperations {
+    /// The operations of each site, oldest first.
+    pub(crate) by_site: BTreeMap<u64, Vec<CrashPoint>>,
+    /// The sites at which a node crashed.
+    pub(crate) hit: BTreeSet<u64>,
+    recorded: usize,
+    /// The time of the current event, once the run has begun.
+    event: Option<Nanos>,
+    /// The latest operation of each running node, with its site.
+    latest: BTreeMap<u32, (u64, CrashPoint)>,
+}
+
+impl FileOperations {
+    pub(super) const fn on_event(&mut self, now: Nanos) {
+        self.event = Some(now);
+    }
+
+    /// Records an operation that a node has reached by `now`. The tracer's site is refined by what the node is handling.
+    pub(super) fn record(&mut self, node: u32, member: &Member, site: u64, now: Nanos) {
+        let Some(event) = self.event else { return };
+        let is_of_start = !member.initialised;
+        let site = mixed(
+            site,
+            if is_of_start {
+                2
+            } else {
+                member.got_request_last.into()
+            },
+        );
+        let (since, nth) = match self.latest.get(&node) {
+            Some((_, latest)) if latest.at + LEAD_TIME >= event => {
+                (latest.since, latest.nth.saturating_add(1))
+            }
+            _ => (event.since(LEAD_TIME), 1),
+        };
+        let point = CrashPoint {
+            node,
+            since,
+            nth,
+            at: now,
+            is_of_start,
+        };
+        self.latest.insert(node, (site, point));
+        if self.recorded < MAX_RECORDED {
+            self.recorded += 1;
+            self.by_site.entry(site).or_default().push(point);
+        }
+    }
+
+    /// Notes that a node's next operation is the first of a new process.
+    pub(super) fn on_spawn(&mut self, node: u32) {
+        self.latest.remove(&node);
+    }
+
+    /// Notes that a node has crashed at its latest operation.
+    pub(super) fn on_crash(&mut self, node: u32) {
+        self.hit
+            .extend(self.latest.get(&node).map(|(site, _)| *site));
+    }
+}

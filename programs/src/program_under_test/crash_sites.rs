@@ -1,0 +1,151 @@
+//! Aims crashes at the distinct file operations of a program, after ALICE (Pillai et al. 2014).
+//!
+//! A run is a function of its plan. So the plan of a run that reached a file operation, with one more fault, crashes there.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use sibcheck_campaign::CheckedRun;
+use sibcheck_simulator::{
+    plans::{
+        Plan, Position, Shape,
+        restarts::{CrashPoint, Ending, Outage},
+    },
+    simulation::Nanos,
+};
+
+use crate::driver::FileOperations;
+
+/// The most sites that are remembered.
+const MAX_SITES: usize = 1_000;
+
+/// The number of operations that are remembered of a site.
+const POINTS_PER_SITE: usize = 4;
+
+/// One in so many plans prefers the sites of starts. They are many and rare, and would crowd the others out.
+const START_PLANS: usize = 3;
+
+/// A run in which a site was reached.
+#[derive(Debug)]
+struct Source {
+    plan: Plan,
+    /// The time and the step of each client operation.
+    begun: Vec<(Nanos, Position)>,
+}
+
+/// A distinct file operation.
+#[derive(Debug)]
+struct Site {
+    source: Arc<Source>,
+    /// Some of its occurrences in that run, spread over it.
+    points: [CrashPoint; POINTS_PER_SITE],
+    /// The number of its occurrences in all runs.
+    count: usize,
+    /// The number of plans that were aimed at it.
+    tries: usize,
+    is_hit: bool,
+}
+
+/// The sites that runs have reached, by their hashes.
+#[derive(Debug, Default)]
+pub(super) struct CrashSites {
+    sites: BTreeMap<u64, Site>,
+    /// The number of aimed plans so far.
+    plans: usize,
+}
+
+impl CrashSites {
+    /// Adds the file operations of a run.
+    pub(super) fn add_run(
+        &mut self,
+        plan: &Plan,
+        checked: &CheckedRun,
+        operations: &FileOperations,
+    ) {
+        if operations.by_site.is_empty() {
+            return;
+        }
+        let times = checked
+            .operations()
+            .map(|operation| Nanos(operation.invoked));
+        let source = Arc::new(Source {
+            plan: plan.clone(),
+            begun: times.zip(checked.run.steps.iter().copied()).collect(),
+        });
+        for (hash, points) in &operations.by_site {
+            // At the first occurrence there is little to lose.
+            let point = |index| points[points.len() * (index + 1) / (POINTS_PER_SITE + 1)];
+            let site = Site {
+                source: Arc::clone(&source),
+                points: std::array::from_fn(point),
+                count: points.len(),
+                tries: 0,
+                is_hit: operations.hit.contains(hash),
+            };
+            self.add(*hash, site);
+        }
+    }
+
+    /// Adds the sites of other runs.
+    pub(super) fn merge(&mut self, other: Self) {
+        for (hash, site) in other.sites {
+            self.add(hash, site);
+        }
+    }
+
+    fn add(&mut self, hash: u64, site: Site) {
+        if let Some(known) = self.sites.get_mut(&hash) {
+            known.count += site.count;
+            known.is_hit |= site.is_hit;
+        } else if self.sites.len() < MAX_SITES {
+            self.sites.insert(hash, site);
+        }
+    }
+
+    /// Whether a node has crashed at each site.
+    pub(super) fn hits(&self) -> BTreeMap<u64, bool> {
+        self.sites
+            .iter()
+            .map(|(hash, site)| (*hash, site.is_hit))
+            .collect()
+    }
+
+    /// The next plan that crashes at a site. Each site gets one for each allowed outage, and a last one in which all nodes go
+    /// down. The sites take turns: first those that were not hit, and of these the rarest.
+    pub(super) fn next_plan(&mut self, shape: &Shape) -> Option<Plan> {
+        let mut outages = Outage::allowed(shape);
+        outages.retain(|outage| *outage != Outage::Stop);
+        let first = *outages.first()?;
+        self.plans += 1;
+        let prefers_starts = self.plans.is_multiple_of(START_PLANS);
+        let open = self
+            .sites
+            .values_mut()
+            .filter(|site| site.tries <= outages.len() && is_within(&site.source.plan, shape));
+        let site = open.min_by_key(|site| {
+            (
+                site.points[0].is_of_start != prefers_starts,
+                site.tries,
+                site.is_hit,
+                site.count,
+            )
+        })?;
+        let hits_all = site.tries == outages.len();
+        let ending = Ending {
+            outage: outages.get(site.tries).copied().unwrap_or(first),
+            hits_all,
+            is_repeated: !hits_all,
+        };
+        let point = site.points[site.tries % POINTS_PER_SITE];
+        site.tries += 1;
+        Some(ending.at_crash_point(&site.source.plan, &site.source.begun, point))
+    }
+}
+
+/// Whether a plan demands no more than some bounds do. A search withdraws the guesses that it has refuted.
+fn is_within(plan: &Plan, shape: &Shape) -> bool {
+    plan.claim == shape.claim
+        && plan
+            .faults
+            .iter()
+            .all(|fault| shape.faults.contains(&fault.what.name()))
+}

@@ -1,0 +1,64 @@
+//! What the runs of a program have shown.
+
+use std::collections::BTreeMap;
+
+use sibcheck_campaign::add_counts;
+use sibcheck_process::Leaks;
+use sibcheck_simulator::runner::Behaviours;
+
+use super::crash_sites::CrashSites;
+use crate::driver::Tolerated;
+
+/// The observations and statistics from runs of a program, apart from their verdicts.
+#[derive(Debug, Default)]
+pub struct Shown {
+    pub(super) tolerated: Tolerated,
+    /// The number of messages that were delivered to nodes.
+    pub(super) delivered: u64,
+    /// The number of timers that fired in virtual time.
+    pub(super) timers_fired: u64,
+    /// How many messages of each type nodes have sent to each other.
+    pub(super) sent: BTreeMap<String, u64>,
+    pub(super) saw_opaque_clock: bool,
+    /// Whether a node has had more than one thread.
+    pub(super) has_threads: bool,
+    /// The first error that a client got.
+    pub(super) first_error: Option<String>,
+    /// The behaviour that could not be bound to virtual time.
+    pub(super) leaks: Leaks,
+    /// Why plans are run in real time.
+    pub(super) real_time_because: Option<String>,
+    /// The behaviours of the latest run, if they were asked for.
+    pub(super) behaviours: Option<Behaviours>,
+    /// The number of syscalls that were traced in the latest run.
+    pub(super) traced_calls: u64,
+    pub(super) crash_sites: CrashSites,
+    /// Whether the next run is a probe.
+    pub(super) is_probe: bool,
+}
+
+impl Shown {
+    /// The part that the next runs may rely on.
+    pub(super) fn carry_over(&self) -> Self {
+        Self {
+            tolerated: self.tolerated.without_counts(),
+            real_time_because: self.real_time_because.clone(),
+            is_probe: self.is_probe,
+            ..Self::default()
+        }
+    }
+
+    /// Adds the observations of another run.
+    pub(super) fn merge(&mut self, run: Self) {
+        self.tolerated.merge(&run.tolerated);
+        self.delivered += run.delivered;
+        self.timers_fired += run.timers_fired;
+        add_counts(&mut self.sent, &run.sent);
+        self.saw_opaque_clock |= run.saw_opaque_clock;
+        self.has_threads |= run.has_threads;
+        self.first_error = self.first_error.take().or(run.first_error);
+        self.leaks.add(&run.leaks);
+        self.crash_sites.merge(run.crash_sites);
+        self.real_time_because = self.real_time_because.take().or(run.real_time_because);
+    }
+}
