@@ -1,5 +1,7 @@
 //! What the result of a check rests on, besides its runs.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use sibcheck_simulator::simulation::FaultName;
 
@@ -20,6 +22,9 @@ pub struct Basis {
     /// Whether the finding is the failure of a kept plan.
     #[serde(default)]
     pub is_of_kept_plan: bool,
+    /// The hashes of a program's distinct file operations, each with whether a node crashed at it.
+    #[serde(default)]
+    pub crash_sites: BTreeMap<u64, bool>,
 }
 
 /// An undeclared promise that a finding needs.
@@ -47,6 +52,22 @@ pub struct Setting {
 impl Basis {
     /// The label of the row that explains a condition.
     pub(super) const UNDECLARED: &str = "undeclared";
+
+    /// The number of distinct file operations at which a node crashed.
+    pub(super) fn crash_sites_hit(&self) -> usize {
+        self.crash_sites.values().filter(|is_hit| **is_hit).count()
+    }
+
+    /// A phrase on these, if any file operation was recorded.
+    pub(super) fn crash_coverage(&self) -> Option<String> {
+        let (hit, all) = (self.crash_sites_hit(), self.crash_sites.len());
+        (all > 0).then(|| {
+            format!(
+                "hit {hit} of {}",
+                crate::words::count(all as u64, "distinct file operation")
+            )
+        })
+    }
 
     /// Whether the finding needs an undeclared promise.
     pub const fn is_conditional(&self) -> bool {

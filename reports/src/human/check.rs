@@ -211,6 +211,9 @@ fn write_program(
     for rung in &program.rungs {
         writeln!(out, "    {:<22}{}", rung.name, rung_result(rung))?;
     }
+    if let Some(text) = checked.basis.crash_coverage() {
+        writeln!(out, "{}", row("crashes", &text, width))?;
+    }
     let coverage = checked.coverage();
     if checked.proof.is_none()
         && coverage.needs_no_messages()

@@ -48,6 +48,9 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
         if !checked.limits.are_none() || checked.shape.conditions.rate.is_some() {
             write_efficiency(checked, &mut add)?;
         }
+        if let Some(coverage) = checked.basis.crash_coverage() {
+            writeln!(text, "{}", row("crashes", &coverage, width))?;
+        }
         let mut warnings: Vec<_> = checked.program.iter().flat_map(program_warnings).collect();
         if levels.is_some() {
             warnings.insert(

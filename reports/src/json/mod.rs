@@ -383,6 +383,8 @@ fn program(program: &ProgramFigures, checked: &Checked) -> objects::Program {
         },
         nodes_because: program.nodes_because.clone(),
         rungs: levels.collect(),
+        file_operations: checked.basis.crash_sites.len(),
+        file_operations_hit: checked.basis.crash_sites_hit(),
         messages: program.messages,
         messages_between_nodes: program.sent.clone(),
         not_taken: program

@@ -261,6 +261,10 @@ pub(crate) struct Program {
     pub(crate) nodes_because: Option<String>,
     /// The fault levels.
     pub(crate) rungs: Vec<FaultLevel>,
+    /// The number of its distinct file operations in runs with crashes or power losses.
+    pub(crate) file_operations: usize,
+    /// How many of them a crash or a power loss hit.
+    pub(crate) file_operations_hit: usize,
     /// The number of messages that it got.
     pub(crate) messages: u64,
     /// The number of messages of each type between its nodes.
