@@ -8,6 +8,7 @@ mod ci;
 mod cli;
 mod controls;
 mod corpora;
+mod crashes;
 mod demo;
 mod described_files;
 mod determinism;

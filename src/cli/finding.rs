@@ -5,7 +5,7 @@ use std::{path::Path, time::Duration};
 use sibcheck_campaign::{Assumptions, CheckedRun, FirstFailure, Subject, target::ShrunkFailure};
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_reports::{Proof, causes, kept_by_both};
-use sibcheck_simulator::plans::Shrunk;
+use sibcheck_simulator::{plans::Shrunk, runner::SEVERAL_DOWN};
 
 use super::{
     output,
@@ -74,6 +74,11 @@ impl Handling<'_> {
         let mut notes = reproduction.notes;
         if observed.is_violation() {
             notes.extend(causes(&observed.judged.run));
+        }
+        if subject.max_down().is_none()
+            && observed.judged.run.situations.contains(&(SEVERAL_DOWN, 1))
+        {
+            notes.push("several nodes were down at once; if the cluster promises to survive only one crash at a time, declare --max-down 1".to_owned());
         }
         notes.extend(kept_by_both(
             &*first.observed.judged.told,

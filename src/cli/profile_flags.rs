@@ -1,6 +1,6 @@
 //! The flags that are also keys of a profile.
 
-use std::time::Duration;
+use std::{num::NonZeroU32, time::Duration};
 
 use clap::{Args, ValueHint};
 use sibcheck_programs::driver::NodeNames;
@@ -140,6 +140,11 @@ pub(super) struct NetworkFlags {
     #[arg(long, value_name = "PORTS")]
     pub(super) localhost_ports: Option<LocalhostPorts>,
 
+    /// Declare that the cluster survives only this many nodes down at once. A node is down until it has responded to init
+    /// [default: all, or as in a saved plan]
+    #[arg(long, value_name = "N", hide_short_help = true, value_parser = clap::value_parser!(u32).range(1..=100))]
+    max_down: Option<u32>,
+
     /// How long a node may take to respond to init, as in 30s [default: 10s, or 60s in namespaces]
     #[arg(long = "startup-timeout", alias = "start-patience", value_name = "TIME", value_parser = values::duration)]
     pub(super) start_patience: Option<Duration>,
@@ -171,6 +176,7 @@ impl NetworkFlags {
             localhost_ports: self.localhost_ports.clone(),
             start_patience: self.start_patience,
             date: self.date,
+            max_down: self.max_down.and_then(NonZeroU32::new),
             only_env: variables
                 .transpose()
                 .map_err(|error| Failure::usage(format!("--env: {error}")))?,

@@ -56,6 +56,7 @@ impl Replayer {
             node_names: None,
             ..self.profile.options(plan.program.as_ref())
         };
+        setup.max_down = options.max_down.or(setup.max_down);
         let falls_back = plan.time == Time::Virtual && falls_back(flags);
         match flags.time() {
             None if falls_back || options.has_namespaces() && changes_network => {

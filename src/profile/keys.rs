@@ -1,6 +1,6 @@
 //! The keys of a profile that set options, with how each is read and written.
 
-use std::{fmt::Display, str::FromStr};
+use std::{fmt::Display, num::NonZeroU32, str::FromStr};
 
 use sibcheck_campaign::WantedFaults;
 use sibcheck_checkers::outside;
@@ -10,6 +10,9 @@ use toml::de::DeValue;
 
 use super::values::{self, MAX_OPERATIONS};
 use crate::settings::{Options, Profile};
+
+/// The largest value of `max-down`.
+const MAX_DOWN: NonZeroU32 = NonZeroU32::new(100).unwrap();
 
 /// A key that sets an option.
 pub(super) struct Key {
@@ -56,6 +59,7 @@ pub(super) const KEYS: &[Key] = keys! {
         WantedFaults::Named(faults) => list(values::fault_names(faults)),
         WantedFaults::All | WantedFaults::Usual => quoted(&"all"),
     };
+    "max-down" => max_down, count(MAX_DOWN), NonZeroU32::to_string;
     "replace-disks" => replace_disks, boolean, bool::to_string;
 };
 

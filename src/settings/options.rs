@@ -1,6 +1,6 @@
 //! What a user can declare about a store or program, by flags, in `sibcheck.toml` or in a Rust test.
 
-use std::{collections::BTreeMap, path::PathBuf, time::Duration};
+use std::{collections::BTreeMap, num::NonZeroU32, path::PathBuf, time::Duration};
 
 use sibcheck_campaign::WantedFaults;
 use sibcheck_programs::driver::{NodeNames, Program};
@@ -72,6 +72,7 @@ pub(crate) struct Options {
     /// The faults that a profile declares. Unlike `faults`, they are injected only where they can occur.
     pub(crate) survives: Option<WantedFaults>,
     pub(crate) replace_disks: Option<bool>,
+    pub(crate) max_down: Option<NonZeroU32>,
     pub(crate) strict: Option<bool>,
     pub(crate) patience_ms: Option<u32>,
     pub(crate) start_patience: Option<Duration>,
@@ -92,7 +93,7 @@ impl Options {
             };
         }
         merged!(
-            nodes node_names network time period recovery agrees_first ops clients keys groups leave_out date only_env
+            nodes node_names network time period recovery agrees_first ops clients keys groups leave_out date only_env max_down
             max_txn_length claim replica_monotonic survives replace_disks strict patience_ms start_patience localhost_ports
         )
     }

@@ -7,10 +7,12 @@ use sibcheck_programs::{
     driver::{Inconclusive, NodeNames, Prober, Program, Undetected, Vocabulary},
     program_under_test::{
         Experiment, Logging, ProgramUnderTest, may_follow_leader, settle_time_on, size_runs,
+        works_in_virtual_time,
     },
 };
 use sibcheck_simulator::{
     plans::{Shape, Time},
+    simulation::FaultName,
     workloads::{Dialect, WorkloadName},
 };
 
@@ -260,6 +262,7 @@ impl Probes {
         );
         let mut schedule = draft.declared.schedule;
         schedule.network = draft.declared.network();
+        schedule.max_down = draft.declared.max_down;
         subject.machine = draft.declared.machine();
         subject.configure(schedule, logging);
         subject.localhost_ports = draft.declared.localhost_ports.clone().unwrap_or_default();
@@ -269,19 +272,34 @@ impl Probes {
         if self.has_idle_periods {
             subject.skip_idle_periods();
         }
-        self.has_idle_periods |= draft.shape.time == Time::Virtual;
+
         let mut options = draft.options();
         let own = self.profile.by_dialect.get(dialect.name());
         options.replace_disks = self
             .replaces_disks
             .then(|| own.is_some_and(|own| own.replace_disks == Some(true)))
             .or(options.replace_disks);
-        let facts = Facts {
-            experiments: self.experiments(&subject, &options, &draft.shape),
+        let mut facts = Facts {
+            experiments: self.storage.clone(),
             options,
             topics,
         };
-        let settings = Settings::new(&facts, dialect, self.depth)?;
+        // Only dialects that share a leader's log are known to be equally durable.
+        facts
+            .experiments
+            .retain(|experiment, _| *experiment != Experiment::Kill || draft.shape.has_leader());
+        let mut settings = self.infer(&subject, &mut facts, &draft.shape)?;
+        // In lockstep, a node would crash only when it is idle.
+        if settings.faults.contains(&FaultName::Crash)
+            && draft.may_leave_lockstep()
+            && works_in_virtual_time(&subject, &draft.shape)
+        {
+            draft.shape.time = Time::Virtual;
+            facts.options.time = Some(TimeMode(Some(Time::Virtual)));
+
+            settings = self.infer(&subject, &mut facts, &draft.shape)?;
+        }
+        self.has_idle_periods |= draft.shape.time == Time::Virtual;
         self.replaces_disks |= settings.replaces_disks;
         Ok(Prepared {
             subject,
@@ -467,20 +485,18 @@ impl Probes {
         Ok(Some("in proportion to the program's start time".to_owned()))
     }
 
-    /// Runs the experiments that the rules ask for.
-    fn experiments(
+    /// Runs the experiments that the rules ask for, and returns the settings that follow.
+    fn infer(
         &mut self,
         subject: &ProgramUnderTest,
-        options: &Options,
+        facts: &mut Facts,
         shape: &Shape,
-    ) -> BTreeMap<Experiment, Result<bool, Inconclusive>> {
+    ) -> Result<Settings, SettingsError> {
         let is_affordable = self.depth >= Depth::Check
             && subject.real_time_because().is_none()
             && shape.time != Time::Real
             && shape.workload() != WorkloadName::Calls;
-        let mut results = self.storage.clone();
-        // Only dialects that share a leader's log are known to be equally durable.
-        results.retain(|experiment, _| *experiment != Experiment::Kill || shape.has_leader());
+        let (options, results) = (&facts.options, &mut facts.experiments);
         let experiment = &mut |experiment| {
             if (is_affordable || experiment == Experiment::Kill) && !options.has_namespaces() {
                 results
@@ -501,11 +517,19 @@ impl Probes {
                 .iter()
                 .filter(|(experiment, _)| experiment.is_about_storage()),
         );
-        results
+        Settings::new(facts, subject.dialect(), self.depth)
     }
 }
 
 impl Draft {
+    /// Whether the program runs in lockstep only because it has shown no need for virtual time.
+    fn may_leave_lockstep(&self) -> bool {
+        self.shape.time == Time::Lockstep
+            && self.declared.time().is_none()
+            && self.clock_refused.is_none()
+            && !self.is_restless
+    }
+
     /// The declared options with all capabilities.
     fn options(&self) -> Options {
         let shape = &self.shape;

@@ -104,14 +104,21 @@ fn validate_fault(fault: FaultName, options: &Options, shape: &Shape) -> Result<
 fn validate_namespaces(options: &Options, shape: &Shape) -> Result<(), SettingsError> {
     for (flag, is_given) in [
         ("--time lockstep", options.time() == Some(Time::Lockstep)),
-        ("--period", shape.period.is_some()),
-        ("--bursts", options.bursts),
         ("--steady-for", options.schedule.steady_for.is_some()),
         ("--replace-disks", options.replace_disks == Some(true)),
     ] {
         refuse!(
             is_given,
             "{flag} cannot be combined with --network namespaces; leave {flag} out"
+        );
+    }
+    for (flag, is_given) in [
+        ("--period", shape.period.is_some()),
+        ("--bursts", options.bursts),
+    ] {
+        refuse!(
+            is_given && options.time() != Some(Time::Virtual),
+            "{flag} cannot be combined with --network namespaces in real time; add --time virtual, or leave {flag} out"
         );
     }
     refuse!(

@@ -33,6 +33,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
             "latency_dist",
             "topology",
             "fault_interval",
+            "max_down",
             "replace_disks",
             "bursts",
             "no_ladder",
@@ -64,6 +65,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
 /// Sorts the options of a command that has those of `check`.
 pub(in crate::cli) fn arrange(mut command: Command) -> Command {
     for id in [
+        "max_down",
         "network",
         "localhost_ports",
         "start_patience",

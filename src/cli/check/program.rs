@@ -308,6 +308,16 @@ pub(in crate::cli) fn add_figures<'c>(
         let why = "no packet went from one node to another; if they look for their peers on localhost, give --localhost-ports";
         checked.basis.warnings.push(why.to_owned());
     }
+    if campaign.shape.time == Time::Lockstep
+        && prepared.settings.faults.contains(&FaultName::Crash)
+        && checked.proof.is_none()
+    {
+        checked
+            .basis
+            .warnings
+            .push("without --time virtual, nodes crash only when they are idle".to_owned());
+    }
+    checked.basis.crash_sites = subject.crash_sites();
     checked.basis.inferred_faults = prepared.settings.inferred_faults();
     checked.basis.has_random_addresses =
         campaign.shape.time == Time::Virtual && sibcheck_process::addresses_stay_random();
