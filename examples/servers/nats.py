@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The key-value store of NATS JetStream as registers.
+"""The key-value store of NATS JetStream as registers, or with --set as the set of its keys.
 
 A deposed leader may serve a get (nats-server#7146). So a read counts only once it has written its value back, on the
 condition that the key has not changed.
@@ -7,15 +7,17 @@ condition that the key has not changed.
 
 import base64
 import json
+import sys
 import uuid
 
 import shim
 
+PREFIX = "$KV.b.k"
 ERRORS = {10037: shim.ABSENT, 10071: shim.ABORTED}  # no message, wrong last sequence
 
 
 def subject(key):
-    return "$KV.b.k" + json.dumps(key).encode().hex()
+    return PREFIX + json.dumps(key).encode().hex()
 
 
 class Nats(shim.Shim):
@@ -70,4 +72,19 @@ class Nats(shim.Shim):
             raise shim.Error(shim.MISMATCH)
 
 
-Nats().run()
+class NatsSet(Nats):
+    """A grow-only set. It makes no conditional write, so it shows lost writes on their own."""
+
+    on_write = on_cas = None
+
+    def on_add(self, body):
+        self.call(subject(body["element"]), 0)
+
+    def on_read(self, body):
+        if "key" in body:
+            raise shim.Error(shim.NOT_SUPPORTED, "a set has no keys")
+        found = self.call("$JS.API.STREAM.INFO.KV_b", {"subjects_filter": "$KV.b.>"})["state"].get("subjects", {})
+        return {"value": [json.loads(bytes.fromhex(name[len(PREFIX) :])) for name in found if name.startswith(PREFIX)]}
+
+
+(NatsSet if "--set" in sys.argv else Nats)().run()
