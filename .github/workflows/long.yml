@@ -39,10 +39,12 @@ jobs:
       - run: rustup toolchain install 1.95.0 && rustup default 1.95.0
       - name: Allow user namespaces
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - if: matrix.slice == 'server-bugs'
+        uses: mamba-org/setup-micromamba@v2
       - run: .ci/long --build "$SLICE"
         timeout-minutes: 30
       - run: .ci/long "$SLICE"
-        timeout-minutes: ${{ inputs.size && 300 || 30 }}
+        timeout-minutes: ${{ inputs.size && 300 || 60 }}
       - if: always()
         uses: actions/upload-artifact@v4
         with:
