@@ -78,7 +78,9 @@ impl Handling<'_> {
         if subject.max_down().is_none()
             && observed.judged.run.situations.contains(&(SEVERAL_DOWN, 1))
         {
-            notes.push("several nodes were down at once; if the cluster promises to survive only one crash at a time, declare --max-down 1".to_owned());
+            let note = "several nodes were down at once; if the cluster promises to survive only one crash at a time, \
+                        declare --max-down 1";
+            notes.push(note.to_owned());
         }
         notes.extend(kept_by_both(
             &*first.observed.judged.told,

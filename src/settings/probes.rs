@@ -296,7 +296,6 @@ impl Probes {
         {
             draft.shape.time = Time::Virtual;
             facts.options.time = Some(TimeMode(Some(Time::Virtual)));
-
             settings = self.infer(&subject, &mut facts, &draft.shape)?;
         }
         self.has_idle_periods |= draft.shape.time == Time::Virtual;

@@ -19,10 +19,10 @@ const IDLE_EVENTS: u64 = 1_000;
 const LONG_IDLE_EVENTS: u64 = 10_000;
 
 /// The most runs that crash at a file operation, and the number of traced syscalls after which none begins.
-const SWEEP: (usize, u64) = (4, 30_000);
+const SWEEP: (usize, u64) = (4, 15_000);
 
 /// The same for [`directed::LONG_IDLE_SEEDS`].
-const LONG_SWEEP: (usize, u64) = (48, 300_000);
+const LONG_SWEEP: (usize, u64) = (48, 150_000);
 
 /// The directed runs of one campaign.
 pub(super) struct DirectedRuns<'a> {

@@ -304,8 +304,16 @@ impl ProgramUnderTest {
         })
     }
 
-    /// Sets how the nodes of a run are scheduled, and for how long.
-    fn set_up<W: Workload>(&self, nodes: &mut External<'_, W>, plan: &Plan, purpose: Purpose) {
+    /// Sets the machine of a run's nodes, how they are scheduled, and for how long.
+    fn set_up<W: Workload>(
+        &self,
+        nodes: &mut External<'_, W>,
+        plan: &Plan,
+        purpose: Purpose,
+        is_probe: bool,
+    ) {
+        nodes.use_machine(&self.machine, plan, is_probe);
+        nodes.fault_rules.max_down = self.schedule.max_down.filter(|_| !is_probe);
         nodes.preempts_threads = self.preempts_threads && plan.allows_preemption();
         match purpose {
             Purpose::Search if !self.is_replay => nodes.time_limit = self.schedule.time_limit(plan),
@@ -338,9 +346,7 @@ impl ProgramUnderTest {
                 .map_err(|error| RunError::Machine(error.to_string()))?;
         }
         nodes.quiet_period = quiet_period;
-        nodes.use_machine(&self.machine, plan, stats.is_probe);
-        nodes.fault_rules.max_down = self.schedule.max_down.filter(|_| !stats.is_probe);
-        self.set_up(&mut nodes, plan, purpose);
+        self.set_up(&mut nodes, plan, purpose, stats.is_probe);
         let pin = (plan.time == Time::Virtual).then(|| CpuPin::new(None));
         let (mut recorded, trace) = runner::drive_recorded(plan, &mut nodes);
         let history = &recorded.history;
@@ -384,9 +390,8 @@ impl ProgramUnderTest {
         );
         let checked = check_run::<W>(plan, recorded)?;
         if purpose == Purpose::Search {
-            stats
-                .crash_sites
-                .add_run(plan, &checked, &nodes.file_operations);
+            let sites = &mut stats.crash_sites;
+            sites.add_run(plan, &checked, &nodes.file_operations);
         }
         let (of_machine, failure) = match failure {
             Some(failure) if failure.is_of_machine() => (Some(failure.without_place()), None),

@@ -211,9 +211,7 @@ fn write_program(
     for rung in &program.rungs {
         writeln!(out, "    {:<22}{}", rung.name, rung_result(rung))?;
     }
-    if let Some(text) = checked.basis.crash_coverage() {
-        writeln!(out, "{}", row("crashes", &text, width))?;
-    }
+
     let coverage = checked.coverage();
     if checked.proof.is_none()
         && coverage.needs_no_messages()
@@ -236,6 +234,9 @@ fn write_program(
     {
         let text = "the nodes sent no messages to each other; if the program is meant for one node, use --nodes 1";
         writeln!(out, "{}", wrapped(text, "    ", "      ", width))?;
+    }
+    if let Some(text) = checked.basis.crash_coverage() {
+        writeln!(out, "{}", row("crashes", &text, width))?;
     }
     for situation in [THROTTLED_RUNS, SLOW_RUNS] {
         if let runs @ 1.. = checked.tally.situations.count(situation) {

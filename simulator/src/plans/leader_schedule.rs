@@ -9,6 +9,7 @@ use super::{
     Plan, Shape, Step, Time,
     faults::shuffled,
     leaders::{RECOVERIES_TO_START, hold},
+    rotation,
 };
 use crate::{
     choices::{Choices, SeededChoices, narrow},
@@ -262,10 +263,7 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, turn: u64, random: &mut 
         return;
     };
     // Requests get new times, so keys that replace each other would seldom be read after they were written.
-    plan.keys.truncate(shape.keys.max(1) as usize);
-    for step in plan.clients.iter_mut().flatten() {
-        step.key %= shape.keys.max(1);
-    }
+    rotation::fold_keys(plan, shape.keys.max(1));
     let mut script = Script {
         nodes: plan.nodes,
         recovery,

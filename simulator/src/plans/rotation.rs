@@ -51,6 +51,14 @@ pub(super) fn rotate_keys(
     plan.keys = (0..keys as usize).map(|at| plan.plain_key(at)).collect();
 }
 
+/// Moves all steps to the first `count` keys.
+pub(super) fn fold_keys(plan: &mut Plan, count: u32) {
+    plan.keys.truncate(count as usize);
+    for step in plan.clients.iter_mut().flatten() {
+        step.map_keys(|key, _| key % count);
+    }
+}
+
 /// All steps, in the order in which they begin if responses take no time.
 fn in_order_of_time(clients: &mut [Vec<Step>]) -> impl Iterator<Item = &mut Step> {
     let mut timed = Vec::new();

@@ -92,11 +92,11 @@ impl Schedule {
         };
         if has_keys(&plan) {
             let turn = narrow(choices.seed().unwrap_or(0) % SERVER_WRITES_PER_KEY.len() as u64);
-            // It takes two writes to make siblings.
-            let least = if plan.workload() == WorkloadName::Siblings {
-                2
-            } else {
-                1
+            let least = match plan.workload() {
+                // What a failover has lost shows only if its key is still read afterwards.
+                _ if plan.faults.iter().any(Fault::hits_leader) => Self::WRITES_PER_KEY,
+                WorkloadName::Siblings => 2,
+                WorkloadName::Registers | WorkloadName::Calls => 1,
             };
             rotation::rotate_each_key(&mut plan, SERVER_WRITES_PER_KEY[turn as usize].max(least));
         }

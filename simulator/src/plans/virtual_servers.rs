@@ -38,6 +38,13 @@ pub(super) fn draw(
 ) -> Plan {
     let seed = choices.seed().unwrap_or(0);
     let mut plan = generate_mix(&bounds(shape, seed), balanced, choices, origin);
+    if let Latency::SeldomLate { max_ns, .. } = plan.network.node_latency {
+        // These delays never end, and are sized by a failover time that may be far above the election timeout.
+        plan.network.node_latency = Latency::Uniform {
+            min_ns: Nanos::ZERO,
+            max_ns,
+        };
+    }
     if shape.conditions.rate.is_none() && shape.has_leader() {
         shorten(&mut plan, recovery(shape).times(MAX_RECOVERIES));
     }
@@ -218,6 +225,7 @@ mod tests {
             for seed in 0..12 {
                 let plan = plan(dialect, &kinds, seed);
                 plan.validated().unwrap();
+                assert!(plan.network.node_latency.longest() < Nanos::from_millis(100));
                 let names = plan.faults.iter().map(|fault| fault.what.name());
                 assert_eq!(names.clone().filter(|name| name.loses_disks()).count(), 1);
                 assert_eq!(names.collect::<BTreeSet<_>>(), kinds.into());
