@@ -18,7 +18,8 @@ const PERIOD: Nanos = Nanos::from_millis(20);
 /// The number of periods in a failover time, for plans that assume no leader.
 const PERIODS_PER_RECOVERY: u64 = 8;
 
-/// The most failover times for which the clients of a plan pause, unless a rate is given.
+/// The most failover times for which the clients of a plan pause, unless a rate is given. A cluster that fails over
+/// faster than is assumed gets the same time, and so more failovers.
 const MAX_RECOVERIES: u64 = 12;
 
 /// One in so many seeds aims its faults at each node in turn.
@@ -46,7 +47,12 @@ pub(super) fn draw(
         };
     }
     if shape.conditions.rate.is_none() && shape.has_leader() {
-        shorten(&mut plan, recovery(shape).times(MAX_RECOVERIES));
+        shorten(
+            &mut plan,
+            recovery(shape)
+                .max(NetworkKind::RECOVERY)
+                .times(MAX_RECOVERIES),
+        );
     }
     if seed % IN_TURN_SEEDS == IN_TURN_SEEDS - 1 {
         aim_in_turn(&mut plan, seed / IN_TURN_SEEDS, recovery(shape).times(2));
