@@ -190,8 +190,9 @@ def store(kind, body, ok):
     if kind == "write":
         registers[path] = body["value"]
         if "files" in TRAITS:
-            with open(path, "w") as file:
+            with open(f"{path}.{me}", "w") as file:
                 json.dump(body["value"], file)
+            os.rename(f"{path}.{me}", path)
         return ok()
     if "files" in TRAITS and os.path.exists(path):
         with open(path) as file:

@@ -29,7 +29,7 @@ func main() {
 	if err != nil {
 		panic(err)
 	}
-	lines := bufio.NewReader(log)
+	lines, whole := bufio.NewReader(log), 0
 	for {
 		line, err := lines.ReadBytes('\n')
 		var read change
@@ -38,6 +38,10 @@ func main() {
 			break
 		}
 		values[read.Key] = read.Value
+		whole += len(line)
+	}
+	if err := log.Truncate(int64(whole)); err != nil {
+		panic(err)
 	}
 	keep := func(key string, value json.RawMessage) {
 		values[key] = value

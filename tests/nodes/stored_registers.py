@@ -33,6 +33,8 @@ class Log:
                     # What was cut off was never acknowledged.
                     if line.endswith("\n"):
                         self.values.update(json.loads(line))
+                    else:
+                        os.truncate(path, os.path.getsize(path) - len(line))
         flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND
         flags |= os.O_DSYNC if way == "log-dsync" else 0
         self.file = os.open(path, flags, 0o644)
