@@ -50,8 +50,8 @@ impl Process {
             // An error means that it has exited already.
             let _ = self.resume();
         }
-        let deadline = now() + grace;
         self.close_input();
+        let deadline = now() + grace;
         // The run's time stands still meanwhile, so queued requests would be served in its future.
         self.set_instant_work(true);
         let exit_deadline = self.time().unwrap_or_default() + VIRTUAL_EXIT_TIMEOUT;

@@ -1,13 +1,16 @@
 //! Writes to a program's stdin and reads its stdout, without ever blocking.
 
 use std::{
+    fs::File,
     io::{self, Read, Write},
+    os::fd::AsRawFd as _,
+    process::ChildStdin,
     time::Duration,
 };
 
 use rustix::{
     event::{PollFd, PollFlags, Timespec, poll},
-    io::ioctl_fionread,
+    io::{ioctl_fionread, retry_on_intr},
 };
 
 use super::{ExternalError, Line, MAX_SLEEP, MAX_TRACED_SLEEP, Process};
@@ -25,6 +28,26 @@ const FEW_LINES: usize = 16;
 pub(super) struct Unsent {
     bytes: Vec<u8>,
     written: usize,
+}
+
+/// Closes a pipe, and waits until its reader can see the end. A child that another thread is starting holds a copy of it until
+/// it executes its program. Meanwhile the reader would look idle, as if it ignored the end of its input.
+fn close_completely(stdin: ChildStdin) {
+    const TIMEOUT: Timespec = Timespec {
+        tv_sec: 2,
+        tv_nsec: 0,
+    };
+    let reader = File::open(format!("/proc/self/fd/{}", stdin.as_raw_fd()));
+    drop(stdin);
+    if let Ok(reader) = reader {
+        // Only a hang-up ends this wait.
+        let _ = retry_on_intr(|| {
+            poll(
+                &mut [PollFd::new(&reader, PollFlags::empty())],
+                Some(&TIMEOUT),
+            )
+        });
+    }
 }
 
 impl Process {
@@ -80,7 +103,11 @@ impl Process {
     pub fn close_input(&mut self) {
         // Unsent input is dropped: waiting for it would keep stdin open for ever.
         self.unsent.clear();
-        self.stdin = None;
+        if let Some(stdin) = self.stdin.take()
+            && self.is_traced()
+        {
+            close_completely(stdin);
+        }
         self.on_input();
     }
 
