@@ -43,6 +43,9 @@ pub(super) const LOCAL: Latency = Latency::Uniform {
     max_ns: Nanos::from_micros(500),
 };
 
+/// The longest latency between the nodes of a program without faults. A longer one may exceed their timeouts, which is a fault.
+pub(super) const MAX_HEALTHY_LATENCY: Nanos = Nanos::from_millis(25);
+
 /// The time between two deliveries if nodes get several messages at once. It is longer than most latencies,
 /// so most clients and peers have a message under way.
 const BURSTS: Nanos = Nanos::from_millis(2);
@@ -95,6 +98,18 @@ fn network_for<W: Workload>(
         && choices.percent(Purpose::Shape, 40)
     {
         network.node_latency = overtaking::<W>(shape, period);
+    }
+    if shape.store.is_none()
+        && shape.faults.is_empty()
+        && network.node_latency.longest() > MAX_HEALTHY_LATENCY
+    {
+        network.node_latency = Latency::Uniform {
+            min_ns: Nanos::ZERO,
+            max_ns: network
+                .node_latency
+                .usually_longest()
+                .min(MAX_HEALTHY_LATENCY),
+        };
     }
     if shape.bursts {
         network.together_ns = BURSTS;
