@@ -4,13 +4,13 @@ use sibcheck_checkers_core::{Claim, calls::Call};
 
 use super::{
     Conditions, Kind, Kinds, Plan, SeededChoices, Shape, Step, Table, Time,
-    generate::{LOCAL, generate_mix},
+    generate::{LOCAL, MAX_HEALTHY_LATENCY, generate_mix},
     leaders::RECOVERIES_TO_START,
     restarts::{Ending, Outage},
 };
 use crate::{
     choices::narrow,
-    simulation::{Fault, FaultName, LeaderFault, Nanos},
+    simulation::{Fault, FaultName, Latency, LeaderFault, Link, Nanos},
     workloads::{Act, Schema as _, WorkloadName, calls, registers, siblings, with_words},
 };
 
@@ -33,6 +33,20 @@ const SPARE_STEPS: usize = 12;
 
 /// The fewest operations of that long plan, unless runs are small. Rare file operations need many writes.
 const OPERATIONS_BEFORE_RESTART: u32 = 3 * Shape::OPERATIONS;
+
+/// A plan with a slow writer has so many times the operations of a run, up to this number.
+const SLOW_WRITER_OPERATIONS: (u32, u32) = (6, 300);
+
+/// The latency of its fast messages, and that of a link on which one message in six stalls.
+const FAST: Nanos = Nanos::from_micros(100);
+const STALLING: Latency = Latency::SeldomLate {
+    max_ns: FAST,
+    late_ns: MAX_HEALTHY_LATENCY,
+    late_ppm: 166_000,
+};
+
+/// The pause of the other clients. They complete a few operations during a stall.
+const PAUSE_BESIDE_STALLS: Nanos = Nanos::from_millis(6);
 
 /// A plan on one key, with plain values, a fast network and no faults.
 fn plain_plan(shape: &Shape, seed: u64, operations: u32) -> Plan {
@@ -125,6 +139,46 @@ pub fn bursts(shape: &Shape, seed: u64) -> Option<Plan> {
             } else {
                 Nanos::ZERO
             };
+        }
+    }
+    Some(plan)
+}
+
+/// A plan in which one node only writes, and stalls between its requests to the services. Meanwhile the others use the same key,
+/// and so meet its writes half done. `None` if the bounds allow no such load.
+#[doc(hidden)]
+pub fn slow_writer(shape: &Shape, seed: u64) -> Option<Plan> {
+    let Conditions { rate, latency, .. } = shape.conditions;
+    if shape.nodes < 2 || shape.clients < 2 || rate.is_some() || latency.is_some() {
+        return None;
+    }
+    let (factor, most) = SLOW_WRITER_OPERATIONS;
+    // Each client keeps about half of its steps.
+    let mut plan = plain_plan(
+        shape,
+        seed,
+        2 * shape.operations.saturating_mul(factor).min(most),
+    );
+    let slow = narrow(seed % u64::from(plan.nodes));
+    plan.network.client_latency = Latency::Constant { ns: FAST };
+    plan.network.links = vec![Link {
+        from: slow,
+        to: slow,
+        latency: STALLING,
+    }];
+    plan.settle_ns = plan.settle_ns + MAX_HEALTHY_LATENCY.times(4);
+    for (client, steps) in (0..).zip(&mut plan.clients) {
+        let node = (slow + client.min(plan.nodes - 1)) % plan.nodes;
+        let pause = if node == slow {
+            steps.retain(|step| step.act.alone().is_some());
+            Nanos::ZERO
+        } else {
+            steps.truncate(steps.len() / 2);
+            PAUSE_BESIDE_STALLS
+        };
+        let mut start = start_time(shape);
+        for step in steps {
+            (step.node, step.think_ns) = (node, std::mem::take(&mut start) + pause);
         }
     }
     Some(plan)

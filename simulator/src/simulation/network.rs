@@ -24,8 +24,8 @@ pub struct NetworkPlan {
     /// Latency between two nodes, one way, unless `links` says otherwise.
     pub node_latency: Latency,
     /// Links between nodes that have their own latency, by sender and receiver (positions, from 0). A node's link to
-    /// itself leads to the services, and otherwise has the latency of clients. A link that is [seldom
-    /// late](Latency::SeldomLate) holds single messages back while reordering is on, and later messages pass them.
+    /// itself leads to the services, and otherwise has the latency of clients. A link to a peer that is
+    /// [seldom late](Latency::SeldomLate) holds single messages back while reordering is on, and later messages pass them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub links: Vec<Link>,
     /// If not zero, messages reach nodes only at multiples of this time, so that several arrive at once:
@@ -223,7 +223,8 @@ impl Network {
             let (from, to) = (link.from as usize, link.to as usize);
             if from < nodes && to < nodes {
                 node_latency[from * nodes + to] = link.latency;
-                holds[from * nodes + to] = matches!(link.latency, Latency::SeldomLate { .. });
+                holds[from * nodes + to] =
+                    from != to && matches!(link.latency, Latency::SeldomLate { .. });
             }
         }
         Self {
