@@ -6,10 +6,10 @@ use sibcheck_base::stopwatch::Stopwatch;
 
 use super::MAX_SHRINK_TIME;
 
-/// The deadline for runs beyond the minimum, from the start of a check. The time of probes is included.
+/// The deadline for runs beyond the minimum, from the start of the first campaign. The time of later probes is included.
 const RUNS_DEADLINE: Duration = Duration::from_secs(45);
 
-/// The deadline for shrinking, from the start of a check. The smallest plan is replayed afterwards.
+/// The deadline for shrinking, from the same start. The smallest plan is replayed afterwards.
 const SHRINK_DEADLINE: Duration = Duration::from_secs(48);
 
 /// The minimum time for shrinking, however late it begins.

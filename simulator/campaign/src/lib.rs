@@ -23,6 +23,7 @@ mod levels;
 mod load_meter;
 #[cfg(feature = "stores")]
 mod of_store;
+mod pacing;
 mod reproduce;
 mod rounds;
 mod scheduler;
@@ -45,6 +46,8 @@ pub use efficiency::{Delays, Efficiency, Limits, NoLimit};
 pub use evidence::Evidence;
 pub use failure::{FailureKind, NodeFailure};
 pub use levels::{FaultLevel, WantedFaults, fault_levels, had_no_effect, single_level};
+#[doc(hidden)]
+pub use pacing::{Pacing, Turn};
 pub use reproduce::{Repeats, Reproduction, reproduce_and_shrink};
 pub use rounds::{CampaignOn, Effort};
 pub use search::{Batch, Search};
