@@ -27,12 +27,16 @@ class Store(shim.Shim):
         if response.status == 404:
             return {"values": [], "context": None}
         found = response.expect(200)
+        # Pass each value's vector clock, as in {"n1": 2, "n2": 1}, or None if the store shows none.
+        values = [{"value": sibling["value"], "clock": sibling.get("clock")} for sibling in found["siblings"]]
         # A context in a header is response.headers["X-Context"].
-        return {"values": [sibling["value"] for sibling in found["siblings"]], "context": found["context"]}
+        return {"values": values, "context": found.get("context")}
 
     def on_put(self, request):
-        body = {"value": request["value"], "context": request["context"]}
-        self.call("PUT", request["key"], body).expect(200, 201, 204)
+        body = {"value": request["value"], "context": request.get("context")}
+        written = self.call("PUT", request["key"], body).expect(200, 201, 204)
+        # Pass the clock of the new value, if the response has it.
+        return {"clock": written.get("clock") if isinstance(written, dict) else None}
 
 
 Store().run()

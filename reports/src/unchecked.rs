@@ -94,6 +94,9 @@ pub(super) fn sibling_remedy(checked: &Checked) -> Option<&'static str> {
     };
     let arose = |situation: Situation| checked.tally.situations.count(situation.name()) > 0;
     let has_siblings = arose(Situation::TwoSiblings) || arose(Situation::ManySiblings);
+    let has_clocks = checked
+        .tested()
+        .any(|(invariant, times)| invariant.is_of_clocks() && times > 0);
     (schema.contexts() == Contexts::Absent).then_some(match schema.keeps_siblings() {
         Some(false) => "the dialect says siblings = false",
         None if !has_siblings && checked.shape.nodes == 1 => {
@@ -101,6 +104,7 @@ pub(super) fn sibling_remedy(checked: &Checked) -> Option<&'static str> {
         }
         None if !has_siblings => "require it with siblings = true in a dialect file",
         _ if checked.shape.nodes == 1 => "it needs --nodes 3",
-        _ => "no two writes were known to be concurrent",
+        _ if has_clocks => "no two writes were known to be concurrent",
+_ => "no two writes were known to be concurrent; return each value's vector clock, and name it as `clock` in the dialect",
     })
 }

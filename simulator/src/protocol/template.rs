@@ -14,7 +14,7 @@ use super::{message_type, object};
 pub struct Pointer {
     text: String,
     tokens: Vec<String>,
-    /// Whether responses may omit the field.
+    /// Whether responses may omit the field. A file says so with a `?` before the pointer.
     is_optional: bool,
     /// For the list of values of a read: whether it holds all concurrent writes, if the dialect says so.
     pub(crate) has_siblings: Option<bool>,
@@ -24,6 +24,14 @@ impl TryFrom<String> for Pointer {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
+        if text.starts_with("?/") {
+            let pointer = Self::try_from(text[1..].to_owned())?;
+            return Ok(Self {
+                text,
+                is_optional: true,
+                ..pointer
+            });
+        }
         if !text.is_empty() && !text.starts_with('/') {
             return Err(format!(
                 "a JSON pointer begins with \"/\" (or is empty, for the whole): write \"/{text}\" for {text:?}"

@@ -112,6 +112,19 @@ impl Decoder<'_> {
             self.observed.opaque = true;
             return Ok(Context::Opaque(json.clone()));
         }
+        self.decode_clock(pointer, json)
+    }
+
+    /// Parses the clock of a value. An optional one is there only to be checked, so it is parsed in an opaque dialect too.
+    fn decode_version(&mut self, pointer: &Pointer, json: &Json) -> Result<Context, String> {
+        if pointer.is_optional() && !json.is_string() {
+            self.decode_clock(pointer, json)
+        } else {
+            self.decode_context(pointer, json)
+        }
+    }
+
+    fn decode_clock(&mut self, pointer: &Pointer, json: &Json) -> Result<Context, String> {
         let clock = VectorClock::from_json(json, self.slots)
             .map_err(|error| format!("its {pointer}: {error}"))?;
         self.observed.form = self.observed.form.or_else(|| ClockForm::of(json));
@@ -144,9 +157,9 @@ impl Decoder<'_> {
             && !is_omitted(pointer, pointer.of(body))
         {
             let json = pointer.require(body)?;
-            let clock = self.decode_context(pointer, json)?;
+            let clock = self.decode_version(pointer, json)?;
             version = version_of(&clock);
-            context = Some(clock);
+            context = Some(clock).filter(|_| !(pointer.is_optional() && self.schema.is_opaque()));
         } else if let Some(pointer) = &write.dot {
             let json = pointer.require(body)?;
             let dot = self.decode_dot(pointer, json)?;
@@ -219,6 +232,17 @@ impl Decoder<'_> {
         clocks: &mut Vec<Context>,
     ) -> Result<Option<Sibling>, String> {
         let read_schema = &self.schema.read;
+        if read_schema.value.is_optional() && read_schema.value.within(item).is_none() {
+            let value = Value {
+                tag: None,
+                data: item.clone().into(),
+            };
+            return Ok(Some(Sibling {
+                value,
+                tombstone: false,
+                version: None,
+            }));
+        }
         if read_schema.value.is_field() && !item.is_object() {
             return Err(format!("it is {}, not an object", kind(item)));
         }
@@ -231,7 +255,7 @@ impl Decoder<'_> {
         if let Some(pointer) = &read_schema.clock
             && !is_omitted(pointer, pointer.within(item))
         {
-            let clock = self.decode_context(pointer, pointer.require_within(item)?)?;
+            let clock = self.decode_version(pointer, pointer.require_within(item)?)?;
             version = version_of(&clock);
             clocks.push(clock);
         } else if let Some(pointer) = &read_schema.dot {

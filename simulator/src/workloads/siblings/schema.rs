@@ -169,8 +169,10 @@ impl Schema {
 
     /// Whether responses to reads and writes give the version of each value, which then tells equal values apart.
     pub(crate) fn reports_versions(&self) -> bool {
-        let is_read = self.read.clock.is_some() || self.read.dot.is_some();
-        let is_written = self.write.clock.is_some() || self.write.dot.is_some();
+        let is_required = |clock: &Pointer| !clock.is_optional();
+        let is_read = self.read.clock.as_ref().is_some_and(is_required) || self.read.dot.is_some();
+        let is_written =
+            self.write.clock.as_ref().is_some_and(is_required) || self.write.dot.is_some();
         is_read && is_written && !self.is_opaque() && self.contexts() == Contexts::Carried
     }
 
@@ -186,6 +188,23 @@ impl Schema {
     /// Whether a tombstone identifies the delete that wrote it.
     pub(super) fn tombstone_identifies(&self, delete: &WriteSchema) -> bool {
         self.read.tombstone.is_some() && delete.request.has(Placeholder::Value)
+    }
+
+    /// Whether a field of a response has a list or a clock that should not be null.
+    #[doc(hidden)]
+    pub fn forbids_null(&self, field: &str) -> bool {
+        let writes = [&self.write]
+            .into_iter()
+            .chain(&self.resolve)
+            .chain(&self.delete);
+        let clocks = writes
+            .flat_map(|write| [&write.clock, &write.past, &write.context])
+            .chain([&self.read.context])
+            .flatten();
+        let required = clocks.filter(|clock| !self.is_opaque() && !clock.is_optional());
+        required
+            .chain([&self.read.values])
+            .any(|pointer| pointer.first() == Some(field))
     }
 
     /// Whether a response has a sibling whose required clock is null. Nulls within values are the client's own.

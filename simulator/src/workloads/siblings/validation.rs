@@ -4,7 +4,10 @@
 //! name its line. This module checks that the keys are consistent with each other.
 
 use super::{Contexts, ReadSchema, Schema, WriteSchema};
-use crate::{protocol::Placeholder, workloads::DialectError};
+use crate::{
+    protocol::{Placeholder, Pointer},
+    workloads::DialectError,
+};
 
 fn invalid(place: &str, what: impl Into<String>) -> DialectError {
     DialectError::meaning(place, what)
@@ -39,8 +42,9 @@ pub(super) fn validate(schema: &Schema) -> Result<(), DialectError> {
 
 fn check_contexts(schema: &Schema) -> Result<(), DialectError> {
     let read = &schema.read;
+    let lacks_clocks = read.clock.as_ref().is_none_or(Pointer::is_optional);
     match schema.contexts() {
-        Contexts::Carried if read.context.is_none() && read.clock.is_none() => Err(invalid(
+        Contexts::Carried if read.context.is_none() && lacks_clocks => Err(invalid(
             "read",
             "writes carry a ${context}, so say where a response has it: as context (of the key), or as clock (of each value; dots alone make no context)",
         )),
@@ -48,7 +52,7 @@ fn check_contexts(schema: &Schema) -> Result<(), DialectError> {
             "clocks",
             "writes carry a ${clock} that clients make, so it cannot be opaque",
         )),
-        Contexts::Made if read.clock.is_none() => Err(invalid(
+        Contexts::Made if lacks_clocks => Err(invalid(
             "read.clock",
             "writes carry a ${clock} that clients make of what they read, so say where a value has its clock",
         )),
