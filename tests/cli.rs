@@ -76,7 +76,7 @@ fn short_help_fits_a_screen_and_long_help_has_headings() {
     };
     let (short, long) = (help("-h"), help("--help"));
     assert!(short.lines().count() <= 24, "{short}");
-    assert_eq!(short.matches("\n      --").count(), 12, "{short}");
+    assert_eq!(short.matches("\n      --").count(), 13, "{short}");
     let (common, others) = long.split_once("\nRuns:\n").unwrap();
     assert!(
         common.contains("--nodes <") && others.contains("\nWorkload:\n"),

@@ -171,6 +171,43 @@ fn a_stale_read_shrinks_and_replays_in_virtual_time() {
 }
 
 #[test]
+fn the_shim_of_init_passes_clocks() {
+    let Some(folder) = folder("clocks") else {
+        return;
+    };
+    fs::write(
+        folder.join("server.py"),
+        include_str!("nodes/clock_server.py"),
+    )
+    .unwrap();
+    run_line(&folder, "init --shim store.py").expect(0, &[]);
+    let check = |flags: &str| {
+        let options = "--dialect store.toml --nodes 1 --seed 1 --runs 1 --ops 20 --faults none --shrink-for 0s --verbose";
+        run_line(
+            &folder,
+            &format!(
+                "check --network namespaces --time virtual --bin 'python3 store.py {flags}' {options}"
+            ),
+        )
+    };
+    // Beside opaque contexts, of which all are null.
+    let said = check("--stuck").expect(1, &["VIOLATED (clock"]);
+    assert!(!said.unwrapped().contains("null for an empty"), "{said:?}");
+    let mut dialect = fs::read_to_string(folder.join("store.toml")).unwrap();
+    for part in [
+        "clocks = \"opaque\"",
+        "context = \"/context\"",
+        ", context = \"${context}\"",
+    ] {
+        dialect = dialect.replace(part, "");
+    }
+    fs::write(folder.join("store.toml"), dialect).unwrap();
+    let said = check("").expect(0, &["VALID"]);
+    assert!(!said.unwrapped().contains("null for an empty"), "{said:?}");
+    check("--stuck").expect(1, &["VIOLATED (clock"]);
+}
+
+#[test]
 fn the_shim_of_init_checks_a_store_with_slow_anti_entropy() {
     let Some(folder) = folder("init") else { return };
     fs::copy(

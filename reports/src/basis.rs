@@ -22,6 +22,9 @@ pub struct Basis {
     /// Whether the finding is the failure of a kept plan.
     #[serde(default)]
     pub is_of_kept_plan: bool,
+    /// Whether the runs have passed, and their number followed from a time.
+    #[serde(skip)]
+    pub was_ended_by_time: bool,
     /// The hashes of a program's distinct file operations, each with whether a node crashed at it.
     #[serde(default)]
     pub crash_sites: BTreeMap<u64, bool>,

@@ -91,6 +91,17 @@ impl Report {
             .collect()
     }
 
+    /// The line on how to search for longer, if the check has passed and its time has ended it.
+    pub(super) fn longer_search(&self) -> Option<&'static str> {
+        let line = "to search for longer: raise --for, as in --for 10m, or use fuzz";
+        (self.exit() == Exit::Holds
+            && self
+                .checked
+                .iter()
+                .any(|checked| checked.basis.was_ended_by_time))
+        .then_some(line)
+    }
+
     /// The verdict on one result. An interrupted check is never valid.
     pub(super) fn outcome_of(&self, checked: &Checked) -> Outcome {
         match checked.outcome() {

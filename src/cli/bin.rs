@@ -8,19 +8,20 @@ use std::{
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::WantedFaults;
 use sibcheck_checkers::outside;
-use sibcheck_programs::driver::{FailureKind, Program, why_no_virtual_time};
+use sibcheck_programs::driver::{FailureKind, Program, take_probe_deaths, why_no_virtual_time};
 use sibcheck_simulator::{plans::Time, simulation::FaultName, workloads::Dialect};
 
-use sibcheck_programs::program_under_test::Logging;
-
-use super::{Exit, Failure, output};
+use super::{Exit, Failure, output, progress::Task};
 use crate::{
     profile::in_own_words,
-    settings::{Depth, NamedDialect, Options, Prepared, Probes, Profile, SettingsError},
+    settings::{Depth, NamedDialect, Options, Probes, Profile, SettingsError},
 };
 
 /// Whether anything has had to do without virtual time.
 static HAS_FALLEN_BACK: AtomicBool = AtomicBool::new(false);
+
+/// The task of detection, in progress lines.
+const DETECTING: &str = "detecting the dialects";
 
 /// The flag that gives a command line.
 const FLAG: &str = "--bin";
@@ -157,8 +158,8 @@ fn for_this_machine(profile: &Profile) -> Profile {
     profile
 }
 
-/// Starts to probe a profile's program.
-pub(super) fn probe(
+/// The probes for a profile's program, of which none has run yet.
+pub(super) fn probes(
     profile: &Profile,
     folder: &Path,
     depth: Depth,
@@ -173,26 +174,46 @@ pub(super) fn probe(
     } else {
         profile.clone()
     };
-    output::during("detecting the dialects", || {
-        Probes::new(&own, program, depth)
-    })
-    .map_err(|error| match interrupt.signal() {
-        Some(signal) => Failure {
-            exit: Exit::Interrupted(signal),
-            message: "interrupted before the first run".to_owned(),
-        },
-        None => refusal(profile)(error),
-    })
+    Probes::new(&own, program, depth).map_err(refusal(profile))
 }
 
-/// Probes a program in one dialect, and shows progress.
-pub(super) fn prepare(
+/// As [`Probes::first_dialect`], and shows progress.
+pub(super) fn first_dialect(probes: &mut Probes) -> Option<NamedDialect> {
+    let _task = Task::begin(DETECTING);
+    probes.first_dialect()
+}
+
+/// As [`Probes::dialects`], and shows progress.
+pub(super) fn dialects(
     probes: &mut Probes,
-    dialect: &NamedDialect,
-    logging: Option<Logging>,
-) -> Result<Prepared, SettingsError> {
-    let what = format!("probing the dialect {}", outside::Outside(&dialect.name));
-    output::during(&what, || probes.prepare(dialect, logging))
+    profile: &Profile,
+) -> Result<Vec<NamedDialect>, Failure> {
+    let _task = Task::begin(DETECTING);
+    probes
+        .dialects()
+        .map_err(|error| match probes.program().interrupt.signal() {
+            Some(signal) => Failure {
+                exit: Exit::Interrupted(signal),
+                message: "interrupted while the dialects were detected".to_owned(),
+            },
+            None => refusal(profile)(error),
+        })
+}
+
+/// Runs probes in one dialect, shows progress, and reports the nodes that die in them.
+pub(super) fn probing<T>(dialect: &NamedDialect, probe: impl FnOnce() -> T) -> T {
+    let _task = Task::begin(format!(
+        "probing the dialect {}",
+        outside::Outside(&dialect.name)
+    ));
+    let result = probe();
+    for death in take_probe_deaths() {
+        output::tell(&format!(
+            "warning: {}",
+            outside::OutsideLines(death.trim_end())
+        ));
+    }
+    result
 }
 
 impl From<SettingsError> for Failure {

@@ -101,7 +101,10 @@ pub(super) fn conform(arguments: &Arguments) -> Result<Exit, Failure> {
     }
     let cases = arguments.files.iter().map(|file| read(file));
     let cases = cases.collect::<Result<Vec<_>, _>>()?;
-    let (listening, folder) = (listen()?, Temporary::of_process("conform"));
+    let (listening, folder) = (
+        listen(super::runs::RESULTS_FOLDER.as_ref())?,
+        Temporary::of_process("conform"),
+    );
     let mut report = Report::default();
     for Selected { mut profile, .. } in programs {
         let first = report.cases.len();
@@ -113,7 +116,7 @@ pub(super) fn conform(arguments: &Arguments) -> Result<Exit, Failure> {
         );
         profile.shared.leave_out.get_or_insert(Kinds::NONE);
         profile.shared.nodes.get_or_insert(1);
-        let mut probes = bin::probe(
+        let mut probes = bin::probes(
             &profile,
             folder.path(),
             Depth::Declared,
@@ -156,7 +159,7 @@ fn check_dialects(
     profile: &Profile,
     report: &mut Report,
 ) -> Result<(), Failure> {
-    let mut dialects = probes.dialects().map_err(bin::refusal(profile))?;
+    let mut dialects = bin::dialects(probes, profile)?;
     dialects.sort_by_key(|named| named.dialect != Dialect::LinKv);
     for named in dialects {
         let (prepared, first) = (

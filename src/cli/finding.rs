@@ -117,11 +117,10 @@ impl Handling<'_> {
         needs: Assumptions,
     ) -> PlanFinding {
         self.begin(subject, &first, &needs);
-        let (mut shrinking, interrupt) = (Shrinking::default(), &self.listening.interrupt);
+        let (mut shrinking, interrupt) = (Shrinking::begin(), &self.listening.interrupt);
         let progress = &mut |tries, operations| shrinking.tell(tries, operations);
         let shrunk =
             ShrunkFailure::new(subject, first, needs, self.shrink_for, interrupt, progress);
-        shrinking.end();
         self.end(subject, shrunk)
     }
 

@@ -11,7 +11,7 @@ use sibcheck_simulator::plans::{Shape, Time};
 
 use super::{
     Exit, Failure, bin, flag, library::library_flag, output, profile_flags::ProfileFlags,
-    signals::listen,
+    progress::Task, runs::RESULTS_FOLDER, signals::listen,
 };
 use crate::{
     profile::{FILE_NAME, template, values::is_dialect_file},
@@ -101,12 +101,15 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
     };
     // The folder stays if a node has failed in it.
     let folder = std::env::temp_dir().join(format!("sibcheck-init-{}", std::process::id()));
-    let (_nodes, interrupt) = (IfEmpty::goes(&folder), listen()?.interrupt);
-    let mut probes = bin::probe(&profile, &folder, Depth::Init, &interrupt)?;
+    let (_nodes, interrupt) = (
+        IfEmpty::goes(&folder),
+        listen(Path::new(RESULTS_FOLDER))?.interrupt,
+    );
+    let mut probes = bin::probes(&profile, &folder, Depth::Init, &interrupt)?;
     let (mut names, mut prepared) = (Vec::new(), Vec::new());
-    for dialect in probes.dialects()? {
+    for dialect in bin::dialects(&mut probes, &profile)? {
         output::tell(&format!("probing the dialect {}", Outside(&dialect.name)));
-        prepared.push(bin::prepare(&mut probes, &dialect, None)?);
+        prepared.push(bin::probing(&dialect, || probes.prepare(&dialect, None))?);
         if let [first] = &prepared[..]
             && (profile.only_dialect.is_some() || profile.shared.has_namespaces())
         {
@@ -191,6 +194,7 @@ fn require_start(
         subject, settings, ..
     }: &Prepared,
 ) -> Result<(), SettingsError> {
+    let _task = Task::begin("trying a first request");
     let shape = Shape {
         operations: 1,
         faults: Vec::new(),

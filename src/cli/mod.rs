@@ -25,6 +25,7 @@ mod overview;
 mod plans;
 mod profile_flags;
 mod programs;
+mod progress;
 mod prompt;
 mod reaper;
 mod replay;
@@ -40,6 +41,7 @@ mod short_help;
 mod shrinking;
 mod signals;
 mod stores;
+mod unready;
 mod verify;
 
 use clap::{

@@ -4,18 +4,24 @@ use std::{
     fmt::{Display, Write as _},
     io::{self, IsTerminal, Write as _},
     path::Path,
-    sync::mpsc::{self, RecvTimeoutError},
+    sync::{LazyLock, Mutex, PoisonError},
     time::Duration,
 };
 
 use anstyle::{AnsiColor, Style};
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use indicatif::{MultiProgress, ProgressBar, ProgressFinish};
 
 use sibcheck_base::{files, stopwatch::Stopwatch};
 use sibcheck_checkers::outside::{self, Outside, OutsideLines};
 use sibcheck_reports::Canvas;
 
 use super::{Failure, invocation::as_started};
+
+/// The progress bars on stderr.
+static BARS: LazyLock<MultiProgress> = LazyLock::new(MultiProgress::new);
+
+/// When stderr last showed something new.
+static LAST_OUTPUT: LazyLock<Mutex<Stopwatch>> = LazyLock::new(|| Mutex::new(Stopwatch::start()));
 
 /// Writes a whole report to stdout. It is no error if the reader has closed the pipe.
 pub(super) fn print(report: &str) -> Result<(), Failure> {
@@ -48,7 +54,26 @@ pub(super) fn save(path: &Path, report: &str) -> Result<(), Failure> {
 
 /// Writes a line to stderr immediately. Errors are ignored, since a closed stderr must not end a campaign.
 pub(super) fn tell(line: &str) {
-    let _ = writeln!(anstream::stderr(), "{}", harmless(line));
+    let _ = BARS.suspend(|| writeln!(anstream::stderr(), "{}", harmless(line)));
+    end_silence();
+}
+
+/// Adds a progress bar below all lines on stderr. It disappears when it is dropped.
+pub(super) fn add_bar() -> ProgressBar {
+    BARS.add(ProgressBar::new(0).with_finish(ProgressFinish::AndClear))
+}
+
+/// Records that stderr shows something new.
+pub(super) fn end_silence() {
+    *LAST_OUTPUT.lock().unwrap_or_else(PoisonError::into_inner) = Stopwatch::start();
+}
+
+/// The time since stderr last showed something new.
+pub(super) fn silence() -> Duration {
+    LAST_OUTPUT
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .elapsed()
 }
 
 /// Writes an error message to stderr.
@@ -145,81 +170,6 @@ pub(super) fn write_file(path: &Path, text: &str) -> Result<(), Failure> {
 
 /// Text in narrower columns would be unreadable.
 const NARROWEST: usize = 40;
-
-/// Progress of the runs: a bar on a terminal, otherwise a plain line every few seconds.
-pub(super) struct Progress {
-    bar: Option<ProgressBar>,
-    what: String,
-    watch: Stopwatch,
-    total: u64,
-    last_line: Duration,
-}
-
-const BETWEEN_LINES: Duration = Duration::from_secs(5);
-
-/// Does some work of unknown length, and says every few seconds what it is.
-pub(super) fn during<T>(what: &str, work: impl FnOnce() -> T) -> T {
-    const FIRST_LINE: Duration = Duration::from_secs(2);
-    std::thread::scope(|scope| {
-        let (_working, end) = mpsc::channel::<()>();
-        // If no thread can be started, the work is done in silence.
-        let _ = std::thread::Builder::new().spawn_scoped(scope, move || {
-            let (watch, mut pause) = (Stopwatch::start(), FIRST_LINE);
-            while end.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
-                tell(&format!("{what}: {}s", watch.elapsed().as_secs()));
-                pause = BETWEEN_LINES;
-            }
-        });
-        work()
-    })
-}
-
-impl Progress {
-    pub(super) fn new(what: &str, total: u64) -> Self {
-        let bar = io::stderr().is_terminal().then(|| {
-            let bar = ProgressBar::with_draw_target(Some(total), ProgressDrawTarget::stderr());
-            let template = "{prefix} {bar:30} {pos}/{len} runs, {eta} left";
-            if let Ok(style) = ProgressStyle::with_template(template) {
-                bar.set_style(style);
-            }
-            bar.with_prefix(what.to_owned())
-        });
-        Self {
-            bar,
-            what: what.to_owned(),
-            watch: Stopwatch::start(),
-            total,
-            last_line: Duration::ZERO,
-        }
-    }
-
-    /// Sets the total number of runs.
-    pub(super) fn expect(&mut self, total: u64) {
-        self.total = total;
-        if let Some(bar) = &self.bar {
-            bar.set_length(total);
-        }
-    }
-
-    pub(super) fn tell(&mut self, done: u64) {
-        if let Some(bar) = &self.bar {
-            bar.set_position(done);
-            return;
-        }
-        let now = self.watch.elapsed();
-        if now >= self.last_line + BETWEEN_LINES && done < self.total {
-            self.last_line = now;
-            // A closed stderr must not end a campaign.
-            let _ = writeln!(io::stderr(), "{}: {done} of {} runs", self.what, self.total);
-        }
-    }
-
-    pub(super) fn end(self) {
-        if let Some(bar) = self.bar {
-            bar.finish_and_clear();
-        }
-    }
-}
 
 #[cfg(test)]
 mod tests {

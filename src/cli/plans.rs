@@ -5,6 +5,7 @@ use sibcheck_campaign::{
     kept::KeptFailure,
     target::{Frontend, PlanSchedule, Plans, ShrunkFailure},
 };
+use sibcheck_checkers::outside;
 use sibcheck_reports::{Basis, Checked, Condition, Setting};
 use sibcheck_search::{Engine, Group, KeptCase, KeptResult, Replay};
 use sibcheck_simulator::plans::{Guarantee, Shape};
@@ -14,6 +15,7 @@ use super::{
     finding::{Handling, PlanFinding},
     kept_plans::KeptPlans,
     output,
+    progress::Task,
     session::Session,
     shrinking::Shrinking,
 };
@@ -30,28 +32,32 @@ pub(super) type PlanEngine<'s, D> =
 pub(super) struct Terminal<'s, S> {
     kept: KeptPlans<'s, S>,
     session: &'s Session<'s>,
-    settings: &'s Settings,
+    settings: Settings,
     handling: Handling<'s>,
-    shrinking: Shrinking,
+    shrinking: Option<Shrinking>,
 }
 
 impl<S: Subject> Frontend<S, Failure> for Terminal<'_, S> {
     type Finding = PlanFinding;
 
     fn replay(&self, case: &KeptCase) -> Result<Replay<(KeptFailure, S)>, Failure> {
-        self.kept.replay(case, self.settings)
+        let _task = Task::begin(format!("replaying {}", outside::path(&case.path)));
+        self.kept.replay(case, &self.settings)
     }
 
     fn on_failure(&mut self, subject: &S, first: &FirstFailure, needs: &Assumptions) {
         self.handling.begin(subject, first, needs);
+        self.shrinking = Some(Shrinking::begin());
     }
 
     fn on_shrinking(&mut self, tries: u64, operations: usize) {
-        self.shrinking.tell(tries, operations);
+        if let Some(shrinking) = &mut self.shrinking {
+            shrinking.tell(tries, operations);
+        }
     }
 
     fn finding(&mut self, subject: &S, failure: ShrunkFailure) -> PlanFinding {
-        std::mem::take(&mut self.shrinking).end();
+        self.shrinking = None;
         self.handling.end(subject, failure)
     }
 }
@@ -59,7 +65,7 @@ impl<S: Subject> Frontend<S, Failure> for Terminal<'_, S> {
 /// The engine for the plans of a schedule.
 pub(super) fn engine<'s, D: PlanSchedule<'s, Error = Failure>>(
     session: &'s Session<'s>,
-    settings: &'s Settings,
+    settings: &Settings,
     schedule: D,
     mut kept: KeptPlans<'s, D::Subject>,
 ) -> PlanEngine<'s, D> {
@@ -72,9 +78,9 @@ pub(super) fn engine<'s, D: PlanSchedule<'s, Error = Failure>>(
     let terminal = Terminal {
         kept,
         session,
-        settings,
+        settings: settings.clone(),
         handling,
-        shrinking: Shrinking::default(),
+        shrinking: None,
     };
     let mut plans = Plans::new(schedule, terminal);
     plans.assumptions = settings.assumptions();
@@ -114,7 +120,7 @@ pub(super) fn take_results<'s, D: PlanSchedule<'s, Error = Failure>>(
             .proof
             .notes
             .extend((runs > 1).then(|| format!("{runs} runs showed this anomaly")));
-        add_finding(&mut checked, finding, plans.frontend.settings);
+        add_finding(&mut checked, finding, &plans.frontend.settings);
         checked
     };
     engine.groups.drain(..).map(result).collect()

@@ -12,6 +12,9 @@ use sibcheck_campaign::{Limits, Shard};
 
 use super::{Failure, shard};
 
+/// The default of `--results`.
+pub(super) const RESULTS_FOLDER: &str = "sibcheck-results";
+
 /// Which runs a campaign makes, and what becomes of their results. No plan depends on it, except by its seed.
 #[derive(Debug, Args)]
 #[group(skip)]
@@ -62,7 +65,7 @@ pub(super) struct Budget {
     pub(super) no_kept: bool,
 
     /// The folder in which violations are saved
-    #[arg(long, value_name = "DIR", default_value = "sibcheck-results")]
+    #[arg(long, value_name = "DIR", default_value = RESULTS_FOLDER)]
     pub(super) results: PathBuf,
 
     /// Save plan, history and verdict of the first run even if it passes
@@ -82,6 +85,11 @@ impl Budget {
             Some(runs) if self.runs.is_empty() && self.duration.is_none() => vec![runs],
             _ => self.runs.clone(),
         }
+    }
+
+    /// Whether neither a flag nor the number of runs that a profile may `declare` gives the length of a check.
+    pub(super) fn has_default_length(&self, declared: Option<u64>) -> bool {
+        self.duration.is_none() && self.runs_or(declared).is_empty()
     }
 
     /// The folder with those of the nodes, which stays if something in it is worth a look.

@@ -51,7 +51,7 @@ impl<'a> Session<'a> {
     /// Begins the job of this process's command line. `subject` has the flags that select its subjects.
     pub(super) fn begin(mode: Mode, subject: String, budget: &'a Budget) -> Result<Self, Failure> {
         can_save(&budget.results)?;
-        let listening = listen()?;
+        let listening = listen(&budget.results)?;
         let mut rule = StopRule::until_finding(listening.interrupt.clone());
         let mut omitted = [&NO_OPTIONS[..], &SUBJECT_FLAGS].concat();
         if mode == Mode::Check {

@@ -36,6 +36,7 @@ const SHORT_HELP: &[ShortHelp] = &[
             NODES,
             FAULTS,
             NETWORK,
+            ("time", "How time passes: virtual, real or lockstep"),
             CLAIM,
             ("duration", "How long to check, as in 30s or 10m"),
             SEED,

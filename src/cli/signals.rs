@@ -1,6 +1,7 @@
 //! Handles Ctrl-C and SIGTERM, and the end of memory.
 
 use std::{
+    path::Path,
     sync::{Arc, Mutex, PoisonError, atomic::AtomicBool},
     thread,
     time::Duration,
@@ -14,9 +15,10 @@ use signal_hook::{
     consts::{SIGABRT, SIGINT, SIGTERM},
     flag,
     iterator::Signals,
+    low_level::emulate_default_handler,
 };
 
-use super::{Exit, Failure, output};
+use super::{Exit, Failure, output, unready};
 
 /// A SIGTERM that follows the first signal this soon is a copy of it: `timeout` signals both a process and its group.
 const DUPLICATE_WINDOW: Duration = Duration::from_secs(1);
@@ -47,43 +49,63 @@ pub(super) fn end_without_memory() {
     let _ = flag::register_conditional_shutdown(SIGABRT, Exit::Machine.code().into(), always);
 }
 
-/// Installs the signal handler.
-///
-/// # Errors
-///
-/// When the handler cannot be installed.
-pub(super) fn listen() -> Result<Listening, Failure> {
+/// Calls a function on another thread for each Ctrl-C and SIGTERM.
+fn on_signals(handle: impl FnMut(i32) + Send + 'static) -> Result<(), Failure> {
     let refused = |error| Failure::machine(format!("failed to listen for Ctrl-C: {error}"));
     let mut signals = Signals::new([SIGINT, SIGTERM]).map_err(refused)?;
-    let listening = Listening {
-        interrupt: Interrupt::default(),
-        found: Arc::default(),
-    };
-    let here = listening.clone();
-    let listener = move || {
-        let mut since_first: Option<Stopwatch> = None;
-        for number in signals.forever() {
-            let signal = if number == SIGTERM {
-                EndSignal::Terminate
-            } else {
-                EndSignal::Interrupt
-            };
-            match since_first {
-                Some(watch) if number == SIGTERM && watch.elapsed() < DUPLICATE_WINDOW => continue,
-                Some(_) => here.end_at_once(signal),
-                None => since_first = Some(Stopwatch::start()),
-            }
-            here.interrupt.raise(signal);
-            let name = signal.name();
-            output::tell(&format!(
-                "\n{name}: stopping to report the results so far; repeat to exit immediately"
-            ));
-        }
-    };
+    let listener = move || signals.forever().for_each(handle);
     thread::Builder::new()
         .name("signals".to_owned())
         .spawn(listener)
         .map_err(refused)?;
+    Ok(())
+}
+
+/// Lets the first signal end this process, once the logs of starting nodes are saved in `results`.
+pub(super) fn end_on_signal(results: &Path) -> Result<(), Failure> {
+    let results = results.to_owned();
+    on_signals(move |number| {
+        if let Some(line) = unready::save_logs(&results) {
+            output::tell(&line);
+        }
+        // It fails only for an unknown signal.
+        let _ = emulate_default_handler(number);
+    })
+}
+
+/// Installs the signal handler. It saves the logs of starting nodes in `results`.
+///
+/// # Errors
+///
+/// When the handler cannot be installed.
+pub(super) fn listen(results: &Path) -> Result<Listening, Failure> {
+    let listening = Listening {
+        interrupt: Interrupt::default(),
+        found: Arc::default(),
+    };
+    let (here, results) = (listening.clone(), results.to_owned());
+    let mut since_first: Option<Stopwatch> = None;
+    on_signals(move |number| {
+        let signal = if number == SIGTERM {
+            EndSignal::Terminate
+        } else {
+            EndSignal::Interrupt
+        };
+        match since_first {
+            Some(watch) if number == SIGTERM && watch.elapsed() < DUPLICATE_WINDOW => return,
+            Some(_) => here.end_at_once(signal),
+            None => since_first = Some(Stopwatch::start()),
+        }
+        // This comes first, since interrupted runs remove their folders.
+        if let Some(line) = unready::save_logs(&results) {
+            output::tell(&format!("\n{line}"));
+        }
+        here.interrupt.raise(signal);
+        let name = signal.name();
+        output::tell(&format!(
+            "\n{name}: stopping to report the results so far; repeat to exit immediately"
+        ));
+    })?;
     Ok(listening)
 }
 

@@ -7,6 +7,7 @@
 //! Only [`Probes`] starts a program. Every other step is a pure function of the one before.
 
 mod bounds;
+mod draft;
 mod facts;
 mod options;
 mod probes;
@@ -20,9 +21,10 @@ mod validation;
 )]
 pub(crate) use {
     bounds::store_bounds,
+    draft::Prepared,
     facts::{Fact, Topic},
     options::{NamedDialect, Options, Period, Profile, StartDate, TimeMode, promise_alike},
-    probes::{Prepared, Probes},
+    probes::Probes,
     resolved::Settings,
     rules::{Depth, Rule},
     sibcheck_checkers::verify::Claimed,

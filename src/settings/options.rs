@@ -122,7 +122,7 @@ impl Options {
     }
 
     /// Whether they set the size of a run.
-    pub(super) fn has_size(&self) -> bool {
+    pub(crate) fn has_size(&self) -> bool {
         self.ops
             .or(self.clients)
             .or(self.keys)

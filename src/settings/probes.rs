@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use sibcheck_checkers::Claim;
 use sibcheck_programs::{
-    driver::{Inconclusive, NodeNames, Prober, Program, Undetected, Vocabulary},
+    driver::{Inconclusive, NodeNames, Prober, Program, Undetected, Vocabulary, take_probe_deaths},
     program_under_test::{
-        Experiment, Logging, ProgramUnderTest, may_follow_leader, settle_time_on, size_runs,
-        works_in_virtual_time,
+        Directed, Experiment, Logging, ProgramUnderTest, may_follow_leader, settle_time_on,
+        size_runs, works_in_virtual_time,
     },
 };
 use sibcheck_simulator::{
@@ -19,23 +19,16 @@ use sibcheck_simulator::{
 use super::{
     Claimed, SettingsError,
     bounds::program_bounds,
+    draft::{Draft, Prepared},
     facts::{Fact, Facts, Topic},
-    options::{NamedDialect, Options, Period, Profile, TimeMode},
+    options::{NamedDialect, Options, Profile, TimeMode},
     resolved::Settings,
     rules::{Case, Depth},
-    validation::{has_free_values, validate_names},
+    validation::validate_names,
 };
 
 /// Observes a capability and enters it in the draft. Returns the evidence, or `None` if nothing had to be observed.
 type Probe = fn(&mut Probes, &mut Draft) -> Result<Option<String>, SettingsError>;
-
-/// The probes for one dialect. Each relies on those before it.
-const PROBES: [(Topic, Probe); 4] = [
-    (Topic::Nodes, Probes::cluster),
-    (Topic::Values, Probes::values),
-    (Topic::Time, Probes::time),
-    (Topic::Size, Probes::size),
-];
 
 /// A program, and what its dialects have in common.
 pub(crate) struct Probes {
@@ -43,48 +36,27 @@ pub(crate) struct Probes {
     depth: Depth,
     program: Program,
     prober: Prober,
-    /// The dialects that it speaks.
+    /// The dialects that it speaks, once they are known.
     pub(crate) spoken: Vec<NamedDialect>,
     /// The evidence for the extensions among them.
     pub(crate) extensions: Vec<String>,
     dialects_fact: Fact,
+    /// The results of [`Probes::draft`].
+    drafts: Vec<Draft>,
     /// The results of the experiments on its storage.
     storage: BTreeMap<Experiment, Result<bool, Inconclusive>>,
     /// The bounds of the first dialect in which the nodes followed a leader. Their timers are the same in all dialects.
     with_leader: Option<Shape>,
+    /// Whether runs of such a dialect were too slow for several groups.
+    has_slow_leader: bool,
     /// Whether an earlier dialect replaces disks. Later ones may have smaller quorums than the nodes are built for.
     replaces_disks: bool,
     /// Whether an earlier dialect runs in virtual time, and so has the idle periods.
     has_idle_periods: bool,
 }
 
-/// What the probes have found out so far in one dialect.
-pub(crate) struct Draft {
-    /// The options as they were declared.
-    pub(crate) declared: Options,
-    pub(crate) program: Program,
-    shape: Shape,
-    pub(crate) vocabulary: Vocabulary,
-    /// Whether the program never becomes idle, and so runs in real time.
-    is_restless: bool,
-    /// Why its clock could not be virtualized, if that was tried.
-    pub(crate) clock_refused: Option<String>,
-    /// Whether it is checked on one node by default, although its nodes talk to each other if there are more.
-    pub(crate) replicates: bool,
-    /// Whether the dialect was detected only by a handler that does not work.
-    pub(crate) seems_broken: bool,
-}
-
-/// A program that is ready to be checked in one dialect.
-pub(crate) struct Prepared {
-    pub(crate) subject: ProgramUnderTest,
-    pub(crate) settings: Settings,
-    pub(crate) facts: Facts,
-    pub(crate) details: Draft,
-}
-
 impl Probes {
-    /// Looks the program up, and detects its dialects unless the profile has them.
+    /// Looks the program up.
     pub(crate) fn new(
         profile: &Profile,
         mut program: Program,
@@ -117,18 +89,39 @@ impl Probes {
             dialects_fact: Fact::Declared,
             storage: BTreeMap::new(),
             with_leader: None,
+            has_slow_leader: false,
+            drafts: Vec::new(),
             replaces_disks: false,
             has_idle_periods: false,
         };
         probes.prober.use_network(options.network());
         probes.prober.localhost_ports = options.localhost_ports.clone().unwrap_or_default();
-        if probes.spoken.is_empty() {
-            probes.detect(&options)?;
-        }
         Ok(probes)
     }
 
+    /// Detects dialects only up to the first with shared state, and returns it if it is sure to be among [`Probes::dialects`].
+    pub(crate) fn first_dialect(&mut self) -> Option<NamedDialect> {
+        let options = self.profile.options(None);
+        // A claim selects among all dialects.
+        if !self.spoken.is_empty() || options.claim.is_some() || options.has_namespaces() {
+            return None;
+        }
+        let dialect = self.prober.first_with_shared_state()?;
+        // Many programs die on a request that they do not know.
+        take_probe_deaths();
+        program_bounds(&self.profile.options(Some(&dialect)), Some(&dialect)).ok()?;
+        Some(dialect.into())
+    }
+
     fn detect(&mut self, options: &Options) -> Result<(), SettingsError> {
+        if !self.drafts.is_empty() {
+            // Detection goes on with the cluster with which it began.
+            self.prober.set_cluster(
+                self.program.names.clone(),
+                program_bounds(options, None)?.nodes,
+            );
+            self.prober.speak(self.program.dialect.clone());
+        }
         // For real servers, each further dialect would take a new cluster.
         let (prober, is_cheap) = (&mut self.prober, !options.has_namespaces());
         let found = prober.dialects(
@@ -147,6 +140,8 @@ impl Probes {
             }
             prober.add_combined_tasks(&mut found);
         }
+        // Many programs die on a request that they do not know.
+        take_probe_deaths();
         // A program may fail under the names that were tried first.
         let timeout = prober
             .take_inconclusive()
@@ -169,8 +164,11 @@ impl Probes {
     }
 
     /// The dialects to which the options apply, at least one. An overriding claim is meant for those that promise what the
-    /// first of them does.
-    pub(crate) fn dialects(&self) -> Result<Vec<NamedDialect>, SettingsError> {
+    /// first of them does. They are detected unless the profile has them.
+    pub(crate) fn dialects(&mut self) -> Result<Vec<NamedDialect>, SettingsError> {
+        if self.spoken.is_empty() {
+            self.detect(&self.profile.options(None))?;
+        }
         let bounds = |named: &NamedDialect| {
             program_bounds(
                 &self.profile.options(Some(&named.dialect)),
@@ -207,13 +205,15 @@ impl Probes {
         Ok(fitting)
     }
 
-    /// Finds out all that the profile leaves open in one dialect.
-    pub(crate) fn prepare(
-        &mut self,
-        named: &NamedDialect,
-        logging: Option<Logging>,
-    ) -> Result<Prepared, SettingsError> {
-        let dialect = &named.dialect;
+    /// Runs the probes that every run of a dialect needs, unless it has had them.
+    fn draft(&mut self, dialect: &Dialect) -> Result<Draft, SettingsError> {
+        if let Some(known) = self
+            .drafts
+            .iter()
+            .find(|draft| draft.program.dialect == *dialect)
+        {
+            return Ok(known.clone());
+        }
         let declared = self.profile.options(Some(dialect));
         let mut draft = Draft {
             program: Program {
@@ -222,6 +222,7 @@ impl Probes {
             },
             shape: program_bounds(&declared, Some(dialect))?,
             declared,
+            topics: BTreeMap::new(),
             vocabulary: Vocabulary::default(),
             is_restless: false,
             clock_refused: None,
@@ -230,47 +231,99 @@ impl Probes {
         };
         draft.declared.configure(&mut draft.program);
         self.prober.speak(dialect.clone());
-        let mut topics = BTreeMap::from([(Topic::Dialects, self.dialects_fact.clone())]);
-        for (topic, probe) in PROBES {
-            let evidence = if draft.declared.has_namespaces() {
-                None
-            } else {
-                probe(self, &mut draft)?
-            };
-            let fact = match (evidence, self.prober.take_inconclusive()) {
-                (None, _) => Fact::Declared,
-                (Some(_), Some(why @ Inconclusive::Timeout)) => Fact::Unknown(why),
-                (Some(evidence), _) => Fact::Observed(evidence),
-            };
-            topics.insert(topic, fact);
+        self.observe(&mut draft, Topic::Nodes, Self::cluster)?;
+        if !self.prober.has_started() {
+            // Only a cluster shows whether the nodes poll or never rest, on which their time depends.
+            self.observe(&mut draft, Topic::Values, Self::values)?;
         }
-        if draft.shape.has_leader() && !draft.is_restless && topics[&Topic::Time] != Fact::Declared
+        self.observe(&mut draft, Topic::Time, Self::time)?;
+        if draft.shape.has_leader()
+            && !draft.is_restless
+            && draft.topics[&Topic::Time] != Fact::Declared
         {
             self.with_leader.get_or_insert_with(|| draft.shape.clone());
         }
+        self.drafts.push(draft.clone());
+        Ok(draft)
+    }
+
+    /// Runs the probe of a topic, and enters its fact in the draft.
+    fn observe(
+        &mut self,
+        draft: &mut Draft,
+        topic: Topic,
+        probe: Probe,
+    ) -> Result<(), SettingsError> {
+        let evidence = if draft.declared.has_namespaces() {
+            None
+        } else {
+            probe(self, draft)?
+        };
+        let fact = match (evidence, self.prober.take_inconclusive()) {
+            (None, _) => Fact::Declared,
+            (Some(_), Some(why @ Inconclusive::Timeout)) => Fact::Unknown(why),
+            (Some(evidence), _) => Fact::Observed(evidence),
+        };
+        draft.topics.insert(topic, fact);
+        Ok(())
+    }
+
+    /// Finds out only what the small runs of a dialect need, and returns their settings for each size.
+    pub(crate) fn prepare_small(
+        &mut self,
+        named: &NamedDialect,
+    ) -> Result<Vec<Prepared>, SettingsError> {
+        let variants = self.draft(&named.dialect)?.small_variants();
+        variants
+            .into_iter()
+            .map(|draft| self.complete(draft, named, None, true))
+            .collect()
+    }
+
+    /// Finds out all that the profile leaves open in one dialect.
+    pub(crate) fn prepare(
+        &mut self,
+        named: &NamedDialect,
+        logging: Option<Logging>,
+    ) -> Result<Prepared, SettingsError> {
+        let dialect = &named.dialect;
+        let mut draft = self.draft(dialect)?;
+        draft
+            .topics
+            .insert(Topic::Dialects, self.dialects_fact.clone());
+        if !draft.topics.contains_key(&Topic::Values) {
+            self.prober
+                .set_cluster(draft.program.names.clone(), draft.shape.nodes);
+            self.prober.speak(dialect.clone());
+            self.observe(&mut draft, Topic::Values, Self::values)?;
+        }
+        self.observe(&mut draft, Topic::Size, Self::size)?;
         draft.replicates = matches!(self.depth, Depth::Check | Depth::Measure)
             && draft.declared.nodes.is_none()
             && draft.shape.nodes == 1
             && dialect.has_shared_state()
             && Prober::on(&draft.program, &draft.declared.machine(), Shape::NODES)
                 .talk_to_each_other();
-        let command = self.profile.command_line().to_owned();
-        let mut subject = ProgramUnderTest::named(
-            draft.program.clone(),
-            command,
-            shell_words::quote(&named.name).into_owned(),
-        );
-        let mut schedule = draft.declared.schedule;
-        schedule.network = draft.declared.network();
-        schedule.max_down = draft.declared.max_down;
-        subject.machine = draft.declared.machine();
-        subject.configure(schedule, logging);
-        subject.localhost_ports = draft.declared.localhost_ports.clone().unwrap_or_default();
-        if draft.is_restless {
-            subject.expect_real_time();
-        }
-        if self.has_idle_periods {
-            subject.skip_idle_periods();
+        let prepared = self.complete(draft, named, logging, false)?;
+        self.has_idle_periods |= prepared.settings.shape.time == Time::Virtual;
+        self.replaces_disks |= prepared.settings.replaces_disks;
+        Ok(prepared)
+    }
+
+    /// Derives the settings from a draft. Those of small runs do without experiments.
+    fn complete(
+        &mut self,
+        mut draft: Draft,
+        named: &NamedDialect,
+        logging: Option<Logging>,
+        is_small: bool,
+    ) -> Result<Prepared, SettingsError> {
+        let dialect = &named.dialect;
+        let mut subject = draft.subject(self.profile.command_line(), named, logging);
+        if is_small {
+            subject.directed = Directed::Races;
+        } else if self.has_idle_periods {
+            subject.directed = Directed::WithoutIdlePeriods;
         }
 
         let mut options = draft.options();
@@ -282,13 +335,19 @@ impl Probes {
         let mut facts = Facts {
             experiments: self.storage.clone(),
             options,
-            topics,
+            topics: draft.topics.clone(),
         };
         // Only dialects that share a leader's log are known to be equally durable.
         facts
             .experiments
             .retain(|experiment, _| *experiment != Experiment::Kill || draft.shape.has_leader());
-        let mut settings = self.infer(&subject, &mut facts, &draft.shape)?;
+        let mut infer = |facts: &mut Facts, shape: &Shape| {
+            if !is_small {
+                self.run_experiments(&subject, facts, shape);
+            }
+            Settings::new(facts, dialect, self.depth)
+        };
+        let mut settings = infer(&mut facts, &draft.shape)?;
         // In lockstep, a node would crash only when it is idle.
         if settings.faults.contains(&FaultName::Crash)
             && draft.may_leave_lockstep()
@@ -296,15 +355,14 @@ impl Probes {
         {
             draft.shape.time = Time::Virtual;
             facts.options.time = Some(TimeMode(Some(Time::Virtual)));
-            settings = self.infer(&subject, &mut facts, &draft.shape)?;
+            settings = infer(&mut facts, &draft.shape)?;
         }
-        self.has_idle_periods |= draft.shape.time == Time::Virtual;
-        self.replaces_disks |= settings.replaces_disks;
         Ok(Prepared {
             subject,
             settings,
             facts,
             details: draft,
+            is_small,
         })
     }
 
@@ -363,16 +421,16 @@ impl Probes {
     /// Leaves out the keys, values and requests that the program does not accept.
     #[expect(clippy::unnecessary_wraps, reason = "the signature of a probe")]
     fn values(&mut self, draft: &mut Draft) -> Result<Option<String>, SettingsError> {
+        if !draft.has_unknown_values() {
+            return Ok(None);
+        }
         let Draft {
-            declared,
             program,
             shape,
             vocabulary,
             ..
         } = draft;
-        if declared.leave_out.is_some() || !has_free_values(&program.dialect) {
-            return Ok(None);
-        }
+
         *vocabulary = self.prober.vocabulary(|| !program.interrupt.is_raised());
         for unsupported in &vocabulary.not_taken {
             shape.left_out.insert(unsupported.kind);
@@ -472,25 +530,19 @@ impl Probes {
                     .to_owned(),
             ));
         }
-        if self
-            .same_leader(draft)
-            .is_none_or(|earlier| earlier.groups > 1)
-        {
+        let has_same_leader = self.same_leader(draft).is_some();
+        if !(has_same_leader && self.has_slow_leader) {
             let mut subject = ProgramUnderTest::new(draft.program.clone());
             subject.machine = draft.declared.machine();
             subject.machine.instant_work = true;
             size_runs(&subject, &mut draft.shape);
+            self.has_slow_leader |= has_same_leader && draft.shape.groups == 1;
         }
         Ok(Some("in proportion to the program's start time".to_owned()))
     }
 
-    /// Runs the experiments that the rules ask for, and returns the settings that follow.
-    fn infer(
-        &mut self,
-        subject: &ProgramUnderTest,
-        facts: &mut Facts,
-        shape: &Shape,
-    ) -> Result<Settings, SettingsError> {
+    /// Runs the experiments that the rules ask for.
+    fn run_experiments(&mut self, subject: &ProgramUnderTest, facts: &mut Facts, shape: &Shape) {
         let is_affordable = self.depth >= Depth::Check
             && subject.real_time_because().is_none()
             && shape.time != Time::Real
@@ -516,35 +568,5 @@ impl Probes {
                 .iter()
                 .filter(|(experiment, _)| experiment.is_about_storage()),
         );
-        Settings::new(facts, subject.dialect(), self.depth)
-    }
-}
-
-impl Draft {
-    /// Whether the program runs in lockstep only because it has shown no need for virtual time.
-    fn may_leave_lockstep(&self) -> bool {
-        self.shape.time == Time::Lockstep
-            && self.declared.time().is_none()
-            && self.clock_refused.is_none()
-            && !self.is_restless
-    }
-
-    /// The declared options with all capabilities.
-    fn options(&self) -> Options {
-        let shape = &self.shape;
-        Options {
-            nodes: Some(shape.nodes),
-            node_names: Some(self.program.names.clone()),
-            time: Some(TimeMode(Some(shape.time))),
-            period: Some(Period(shape.period)),
-            recovery: Some(Period(shape.recovery)),
-            agrees_first: Some(shape.agrees_first),
-            ops: Some(shape.operations),
-            clients: Some(shape.clients),
-            keys: Some(shape.keys),
-            groups: Some(shape.groups),
-            leave_out: Some(shape.left_out),
-            ..self.declared.clone()
-        }
     }
 }

@@ -226,9 +226,21 @@ fn every_dialect_is_checked() {
         ),
         (
             "echo+ids+broadcast same-ids",
+            "--faults none",
+            1,
+            &[
+                "violations  unique ids",
+                "dialects not finished: echo, broadcast",
+            ],
+        ),
+        (
+            "echo+ids+broadcast same-ids",
             "",
             1,
-            &["violations  unique ids", "broadcast (--dialect broadcast)"],
+            &[
+                "violations  no lost update",
+                "unique-ids (--dialect unique-ids)",
+            ],
         ),
         (
             "echo+ids",

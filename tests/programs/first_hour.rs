@@ -216,7 +216,11 @@ fn how_many_runs_and_nodes_there_are_is_said() {
         "runs",
         &[&store[..], &["--seed", "5", "--runs", runs]].concat(),
     );
-    assert_eq!(timed.stdout, again.stdout);
+    let results = timed
+        .stdout
+        .lines()
+        .filter(|line| !line.starts_with("to search for longer"));
+    assert!(results.eq(again.stdout.lines()), "{timed:?} {again:?}");
     let both = [&store[..], &["--for", "1h", "--runs", "5"]].concat();
     sibcheck("runs", &both).expect(0, &["VALID", "5 runs on"]);
     if have("python3") {

@@ -20,6 +20,7 @@ mod directed;
 mod evidence;
 mod files;
 mod first_hour;
+mod first_runs;
 mod formats;
 mod hosts;
 mod kept;

@@ -49,15 +49,15 @@ fn flag(report: &Json, name: &str) -> Option<u32> {
 }
 
 #[test]
-fn default_runs_are_whole_groups_and_tell_right_from_wrong() {
+fn default_runs_begin_small_and_grow_to_whole_groups() {
     if !have("python3") {
         return;
     }
-    for (node, expected) in [("vc_store.py", 0), ("vc_store_lossy.py", 1)] {
+    for (node, expected, size) in [("vc_store.py", 0, 100), ("vc_store_lossy.py", 1, 30)] {
         let (code, report) = check("run-size", "true", node);
         assert_eq!(code, expected, "{report:#}");
         let groups = flag(&report, "--groups").unwrap_or(1);
-        assert_eq!(flag(&report, "--ops"), Some(100 * groups), "{report:#}");
+        assert_eq!(flag(&report, "--ops"), Some(size * groups), "{report:#}");
     }
 }
 

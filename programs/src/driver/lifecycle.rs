@@ -280,6 +280,7 @@ impl<W: Workload> External<'_, W> {
             None => Role::Node,
         };
         let mut process = Process::spawn_with(&launch, &options)?;
+        self.status.on_spawn(&launch.name, launch.stderr_file);
         process.open_log(&launch.folder)?;
         process.doom(self.members[node as usize].crash_point);
         self.file_operations.on_spawn(node);
@@ -294,6 +295,7 @@ impl<W: Workload> External<'_, W> {
             && let Some(process) = self.members[node as usize].process.as_mut()
         {
             process.pass_to(time.now);
+            self.status.set_time(time.now);
         }
     }
 
@@ -452,6 +454,7 @@ impl<W: Workload> External<'_, W> {
 
     /// Abandons the in-flight requests of a node that has ended, since they will get no response.
     pub(super) fn abandon_requests(&mut self, node: u32) {
+        self.status.end_start(self.names[node as usize].as_str());
         self.members[node as usize].starting = None;
         self.members[node as usize].burst.clear();
         for (request, sent) in &mut self.requests {

@@ -28,6 +28,7 @@ mod responses;
 mod routing;
 mod silence;
 mod startup;
+mod status;
 mod storm;
 mod time_mode;
 mod timers;
@@ -46,6 +47,8 @@ pub use probes::{
 };
 pub use program::Program;
 pub use sibcheck_campaign::{FailureKind, NodeFailure};
+#[doc(hidden)]
+pub use status::{ClusterStatus, StartingNode, take_probe_deaths};
 #[doc(hidden)]
 pub use timers::why_no_virtual_time;
 pub use timers::{IsolatedBehaviour, PERIODS, probe_isolated};
@@ -79,6 +82,7 @@ use envelope::MessageIds;
 use expectations::Expectations;
 use member::{Member, Starting};
 use quiescence::Quiescence;
+use status::StatusWriter;
 use storm::StormDetector;
 use time_mode::TimeMode;
 use transport::Transport;
@@ -140,6 +144,7 @@ pub struct External<'p, W: Workload> {
     began: Instant,
     timed_out: bool,
     time: TimeMode,
+    pub(crate) status: StatusWriter,
     spawn_options: SpawnOptions,
     pub(crate) fault_rules: FaultRules,
     pub(crate) file_operations: FileOperations,
@@ -221,6 +226,7 @@ impl<'p, W: Workload> External<'p, W> {
             began: now(),
             timed_out: false,
             time: TimeMode::of(plan),
+            status: StatusWriter::new(Some(plan.operations()), plan.time == Time::Virtual),
             spawn_options: SpawnOptions::default(),
             fault_rules: FaultRules::default(),
             file_operations: FileOperations::default(),
@@ -348,6 +354,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
                 return;
             }
             Wire::Request { request, line } => {
+                self.status.on_request(&line);
                 self.storm.on_request(node);
                 self.schedule_preemptions();
                 if let Some(sent) = self.requests.get_mut(&request) {

@@ -271,6 +271,7 @@ impl<W: Workload> External<'_, W> {
                 "accept any node_id and node_ids; if names are hard-coded, list them in --node-names",
             );
         }
+        self.status.end_start(self.names[node as usize].as_str());
         if std::mem::replace(&mut self.members[node as usize].initialised, true) {
             self.record_deviation(node, Deviation::Repeated, frame);
         }
@@ -373,6 +374,10 @@ impl<W: Workload> External<'_, W> {
     fn check_types(&mut self, node: u32, body: &Body, frame: &Frame) {
         let kind = body.get("type").and_then(Json::as_str).unwrap_or("");
         let value_field = self.codec.value_field().unwrap_or("value").to_owned();
+        let siblings = match self.program.dialect.words() {
+            AnySchema::Siblings(schema) => Some(schema),
+            _ => None,
+        };
         let is_null_list = |body: &Body| {
             let may_be_null = [
                 value_field.as_str(),
@@ -384,10 +389,13 @@ impl<W: Workload> External<'_, W> {
                 "key",
                 "type",
             ];
-            body.iter()
-                .any(|(name, value)| value.is_null() && !may_be_null.contains(&name.as_str()))
+            body.iter().any(|(name, value)| {
+                value.is_null()
+                    && !may_be_null.contains(&name.as_str())
+                    && siblings.is_none_or(|schema| schema.forbids_null(name))
+            })
         };
-        let null_inside = matches!(self.program.dialect.words(), AnySchema::Siblings(schema) if schema.has_null_clock(body));
+        let null_inside = siblings.is_some_and(|schema| schema.has_null_clock(body));
         let loose_id = match body.get("in_reply_to") {
             Some(Json::Number(number)) => !number.is_u64(),
             Some(Json::String(_)) => true,

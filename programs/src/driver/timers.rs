@@ -26,6 +26,7 @@ use super::{
     envelope::MessageIds,
     machine::{probe_tracing, spawn_options},
     parse,
+    status::StatusWriter,
 };
 
 /// The name of the writing client.
@@ -233,6 +234,8 @@ fn observe<W: Workload>(
         return Ok(Some(Observation::NONE));
     };
     let mut process = start(program, machine, node.as_str(), folder, is_virtual)?;
+    let status = StatusWriter::new(None, is_virtual);
+    status.on_spawn(node.as_str(), folder.join("stderr"));
     let values = [W::plain_value(0, true)];
     let mut codec = W::Speaker::new(schema, &names, 1, Some(&values));
     let mut pending = Vec::new();
@@ -285,6 +288,8 @@ fn observe<W: Workload>(
         else {
             return Ok(None);
         };
+        status.end_start(node.as_str());
+        status.on_request(&body.to_string());
         acknowledged |= handle_responses(&lines);
         reads_wall_clock |= process.clock_was_used() && client == CLIENT;
     }

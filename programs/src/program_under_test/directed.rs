@@ -24,6 +24,18 @@ const SWEEP: (usize, u64) = (4, 15_000);
 /// The same for [`directed::LONG_IDLE_SEEDS`].
 const LONG_SWEEP: (usize, u64) = (48, 150_000);
 
+/// Which directed runs a program gets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Directed {
+    /// Only those that let requests race, which are short.
+    Races,
+    /// All but the idle periods, which it has in another dialect.
+    WithoutIdlePeriods,
+    /// All.
+    All,
+}
+
 /// The directed runs of one campaign.
 pub(super) struct DirectedRuns<'a> {
     subject: &'a ProgramUnderTest,
@@ -45,11 +57,17 @@ impl<'a> DirectedRuns<'a> {
     /// Runs the plans that apply, until one fails.
     pub(super) fn first_failure(mut self) -> Result<Option<FirstFailure>, RunError> {
         let Self { seed, shape, .. } = self;
+        if self.subject.with_stats(|stats| stats.uses_services) {
+            self.run(directed::slow_writer(shape, seed))?;
+        }
+        self.run_bursts()?;
+        if self.subject.directed == Directed::Races {
+            return Ok(self.failure);
+        }
         self.run(directed::unusual_values(shape, seed))?;
         self.run(directed::isolated_reads(shape, seed))?;
-        self.run_bursts()?;
         self.run_restarts()?;
-        if !self.subject.has_idle_periods {
+        if self.subject.directed == Directed::WithoutIdlePeriods {
             return Ok(self.failure);
         }
         let idle = self.run(directed::idle_period(shape, seed, MIN_IDLE_PERIOD))?;

@@ -12,6 +12,8 @@ mod servers;
 mod shown;
 mod time;
 
+#[doc(hidden)]
+pub use directed::Directed;
 pub use experiments::Experiment;
 #[doc(hidden)]
 pub use experiments::works_in_virtual_time;
@@ -42,9 +44,7 @@ use sibcheck_base::{
     files::{create_folder, remove_folder},
     outside,
 };
-use sibcheck_campaign::{
-    CampaignOn, LOST_COMMITS, RunError, Subject, UNSEEN_TIMERS, add_counts, check_run,
-};
+use sibcheck_campaign::{CampaignOn, LOST_COMMITS, RunError, Subject, UNSEEN_TIMERS, check_run};
 use sibcheck_checkers_core::{Claim, Outcome, calls};
 use sibcheck_process::{self as process, CpuPin, Leaks};
 use sibcheck_simulator::{
@@ -74,8 +74,9 @@ pub struct ProgramUnderTest {
     next_run: AtomicU64,
     /// Whether its plans are saved ones, which run to their end.
     is_replay: bool,
-    /// Whether its directed runs include idle periods.
-    has_idle_periods: bool,
+    /// Which directed runs it gets.
+    #[doc(hidden)]
+    pub directed: Directed,
     /// Whether its threads are preempted in the plans that allow it. Saved plans say so themselves.
     preempts_threads: bool,
     stats: Mutex<Shown>,
@@ -111,7 +112,7 @@ impl ProgramUnderTest {
             dialect_name: dialect,
             next_run: AtomicU64::new(1),
             is_replay: false,
-            has_idle_periods: true,
+            directed: Directed::All,
             preempts_threads: true,
             stats: Mutex::new(Shown {
                 real_time_because,
@@ -150,12 +151,6 @@ impl ProgramUnderTest {
         (self.schedule, self.logging) = (schedule, logging);
         // A steady schedule measures latencies.
         self.machine.instant_work = schedule.steady_for.is_some();
-    }
-
-    /// Leaves out the idle periods, for a program that has them in another dialect.
-    #[doc(hidden)]
-    pub fn skip_idle_periods(&mut self) {
-        self.has_idle_periods = false;
     }
 
     /// Reads the statistics of all runs so far.
@@ -368,20 +363,16 @@ impl ProgramUnderTest {
         if let Some(behaviours) = &mut stats.behaviours {
             *behaviours = trace.behaviours(plan.nodes, &nodes);
         }
-        stats.delivered += nodes.delivered;
-        stats.timers_fired += nodes.timers_fired;
         stats.traced_calls = nodes.traced_calls;
-        add_counts(&mut stats.sent, &nodes.sent);
-        stats.saw_opaque_clock |= nodes.heard_opaque();
-        stats.first_error = stats.first_error.take().or(nodes.first_error.take());
-        if let Some(found) = nodes.leaks() {
-            stats.leaks.add(found);
-        }
+        let counts = Shown::of_nodes(&nodes);
         let failure = nodes.failure_on(&self.machine);
         recorded.run.machine_was_busy = failure
             .as_ref()
             .is_some_and(|failure| failure.kind() == FailureKind::BusyMachine);
         let failure = failure.filter(|_| !recorded.run.machine_was_busy);
+        if let Some(failure) = failure.as_ref().filter(|_| stats.is_probe) {
+            nodes.status.on_probe_failure(failure);
+        }
         let kind = failure.as_ref().map(|each| self.kind_of(each, purpose));
         // The trace needs the names of the history.
         let names = (
@@ -410,6 +401,7 @@ impl ProgramUnderTest {
         }
         // Ends the processes before their folders are removed.
         drop(nodes);
+        stats.merge(counts);
         let node_failed = kind
             .is_some_and(|kind| kind != FailureKind::Restless && kind != FailureKind::Interrupted);
         let keeps_folder = purpose == Purpose::Search && node_failed && of_machine.is_none();

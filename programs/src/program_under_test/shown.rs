@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use sibcheck_campaign::add_counts;
 use sibcheck_process::Leaks;
-use sibcheck_simulator::runner::Behaviours;
+use sibcheck_simulator::{nodes::Nodes as _, runner::Behaviours, workloads::Workload};
 
 use super::crash_sites::CrashSites;
-use crate::driver::Tolerated;
+use crate::driver::{External, Tolerated};
 
 /// The observations and statistics from runs of a program, apart from their verdicts.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Shown {
     pub(super) tolerated: Tolerated,
     /// The number of messages that were delivered to nodes.
@@ -22,6 +23,8 @@ pub struct Shown {
     pub(super) saw_opaque_clock: bool,
     /// Whether a node has had more than one thread.
     pub(super) has_threads: bool,
+    /// Whether a node has called a service.
+    pub(super) uses_services: bool,
     /// The first error that a client got.
     pub(super) first_error: Option<String>,
     /// The behaviour that could not be bound to virtual time.
@@ -48,6 +51,20 @@ impl Shown {
         }
     }
 
+    /// What the nodes of a finished run have counted.
+    pub(super) fn of_nodes<W: Workload>(nodes: &External<'_, W>) -> Self {
+        Self {
+            delivered: nodes.delivered,
+            timers_fired: nodes.timers_fired,
+            sent: nodes.sent.clone(),
+            saw_opaque_clock: nodes.heard_opaque(),
+            uses_services: nodes.used_services(),
+            first_error: nodes.first_error.clone(),
+            leaks: nodes.leaks().cloned().unwrap_or_default(),
+            ..Self::default()
+        }
+    }
+
     /// Adds the observations of another run.
     pub(super) fn merge(&mut self, run: Self) {
         self.tolerated.merge(&run.tolerated);
@@ -56,6 +73,7 @@ impl Shown {
         add_counts(&mut self.sent, &run.sent);
         self.saw_opaque_clock |= run.saw_opaque_clock;
         self.has_threads |= run.has_threads;
+        self.uses_services |= run.uses_services;
         self.first_error = self.first_error.take().or(run.first_error);
         self.leaks.add(&run.leaks);
         self.crash_sites.merge(run.crash_sites);

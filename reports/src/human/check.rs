@@ -74,6 +74,9 @@ pub(super) fn write_check(
         let name = signal.name();
         writeln!(out, "\ninterrupted by {name}: the check is incomplete")?;
     }
+    if let Some(line) = report.longer_search() {
+        writeln!(out, "{line}")?;
+    }
     last.map_or(Ok(()), |last| writeln!(out, "{last}"))
 }
 

@@ -70,7 +70,10 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
         );
         warnings.extend(weaknesses(checked));
         if !warnings.is_empty() {
-            let room = MAX_LINES.saturating_sub(height(&text, width) + 1).max(2);
+            let last_lines = 1 + usize::from(report.longer_search().is_some());
+            let room = MAX_LINES
+                .saturating_sub(height(&text, width) + last_lines)
+                .max(2);
             writeln!(
                 text,
                 "{}",
@@ -88,6 +91,9 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
         .any(|checked| checked.basis.has_random_addresses)
     {
         writeln!(out, "{}", row("warning", RANDOM_ADDRESSES, width))?;
+    }
+    if let Some(line) = report.longer_search() {
+        writeln!(out, "{line}")?;
     }
     writeln!(out, "for details: {} --verbose", Outside(&report.command))
 }

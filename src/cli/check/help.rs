@@ -46,7 +46,6 @@ const GROUPS: [(&str, &[&str]); 7] = [
     (
         "The program's time and start",
         &[
-            "time",
             "period",
             "recovery",
             "agrees_first",

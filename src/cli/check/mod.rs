@@ -1,8 +1,10 @@
 //! `sibcheck check`: generates plans, runs them, judges the histories and reports.
 
+mod dialect;
+pub(super) mod figures;
 pub(super) mod flags;
 pub(super) mod help;
-pub(super) mod program;
+mod program;
 mod repeat;
 mod schedule;
 
@@ -21,7 +23,8 @@ use super::{
     Exit, Failure, flag,
     kept_plans::KeptPlans,
     library::{SelectedLibrary, target::LibraryRun},
-    output::{self, Progress},
+    output, plans,
+    progress::{RunCounter, Task},
     results::print_report,
     runs,
     selection::no_profile_flag,
@@ -44,6 +47,7 @@ pub(super) fn check(arguments: &Arguments) -> Result<Exit, Failure> {
 
 /// Checks the selected subjects. `logging` is what is printed of the runs of programs.
 pub(super) fn run(arguments: &Arguments, logging: Option<Logging>) -> Result<Report, Failure> {
+    let _task = Task::begin("checking");
     let (subjects, budget) = (arguments.subjects()?, &arguments.budget);
     let seed = budget.seed.or(subjects.seed);
     if seed.is_none() && budget.shard != Shard::WHOLE {
@@ -114,16 +118,11 @@ fn check_library(
         |scripts| count(scripts, "script"),
     );
     output::tell(&format!("checking {name}: {work}"));
-    let mut progress = share.map(|scripts| Progress::new(&name, scripts));
-    let end = engine.run_to_end(|done| {
-        if let Some(progress) = &mut progress {
-            progress.tell(done.runs);
-        }
-    });
-    if let Some(progress) = progress {
-        progress.end();
-    }
-    end?;
+    let (task, mut counter) = (Task::begin(name.clone()), RunCounter::new(name.clone()));
+    engine.run_to_end(|done| match share {
+        Some(scripts) => counter.update(&task, done.runs, scripts),
+        None => task.describe(format!("{name}: {}", count(done.runs, "run"))),
+    })?;
     Ok(LibraryRun::report(&mut engine, report))
 }
 
@@ -177,12 +176,16 @@ fn check_stores(
             .filter(|_| budget.runs.is_empty())
             .map_or(Effort::Planned, Effort::For);
         let time = TimeBudget::alone().with_limit(limit);
-        let (mut checked, rounds) = Rounds::new(session, campaign, store.to_string(), time).check(
+        let rounds = Rounds::new(session, campaign, store.to_string(), time);
+        let mut engine = plans::engine(
+            session,
             settings,
+            rounds,
             KeptPlans::of_store(session, *store)?,
-            report,
-        )?;
-        if let Some(why) = rounds.error {
+        );
+        engine.run_to_end(|_| {})?;
+        let mut checked = Rounds::result(&mut engine, &mut report.kept);
+        if let Some(why) = engine.target.schedule.error {
             return Err(Failure::machine(why));
         }
         all_runs.push(budget.duration.map_or(requested, |_| checked.runs));

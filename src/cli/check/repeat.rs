@@ -16,11 +16,20 @@ use crate::{
 
 /// The job for one dialect of the program that these flags select in a profile.
 pub(super) fn with_profile(job: &Job, selection: &str, dialect: &str, prepared: &Prepared) -> Job {
-    let mut options = Session::options_without(&["dialect", "limits", "date"]);
+    let adds_size = prepared.is_small || prepared.facts.topics[&Topic::Size] != Fact::Declared;
+    let mut replaced = vec!["dialect", "limits", "date"];
+    if adds_size {
+        replaced.extend(["ops", "clients", "keys", "groups"]);
+    }
+    replaced.extend(prepared.is_small.then_some("leave-out"));
+    let mut options = Session::options_without(&replaced);
+    if prepared.is_small {
+        options += &flag("leave-out", &prepared.settings.shape.left_out.to_string());
+    }
     if let Some(start) = prepared.details.declared.date {
         options += &flag("date", &start.date.to_string());
     }
-    if prepared.facts.topics[&Topic::Size] != Fact::Declared {
+    if adds_size {
         let Shape {
             operations,
             clients,

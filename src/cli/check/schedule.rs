@@ -3,23 +3,20 @@
 use std::{path::PathBuf, time::Duration};
 
 use sibcheck_campaign::{
-    CampaignOn, Effort, FirstFailure, Purpose, RunError, Subject, TimeBudget, target::PlanSchedule,
+    CampaignOn, Effort, FirstFailure, Pacing, Purpose, RunError, Subject, TimeBudget, Turn,
+    target::PlanSchedule,
 };
-use sibcheck_checkers::outside::Outside;
-use sibcheck_reports::{Checked, Report, words::count};
-use sibcheck_search::{Progress, ShouldStop};
+use sibcheck_reports::{Checked, words::count};
+use sibcheck_search::{KeptResult, Progress, ShouldStop};
 use sibcheck_simulator::plans::Guarantee;
 
-use crate::{
-    cli::{
-        Failure,
-        kept_plans::KeptPlans,
-        output, plans,
-        results::{SavedRuns, save},
-        runs::Budget,
-        session::Session,
-    },
-    settings::Settings,
+use crate::cli::{
+    Failure, output,
+    plans::{self, PlanEngine},
+    progress::{RunCounter, Task},
+    results::{SavedRuns, save},
+    runs::Budget,
+    session::Session,
 };
 
 /// A campaign with its share of the time.
@@ -28,10 +25,15 @@ pub(super) struct Rounds<'s, S: Subject> {
     session: &'s Session<'s>,
     /// The subject's name in the progress line.
     name: String,
+    counter: RunCounter,
+    /// `None` before the first turn.
+    pacing: Option<Pacing>,
     /// The campaign's share of the default time.
     time: TimeBudget,
-    /// Whether shrinking has to fit in that time even if the number of runs is given.
+    /// Whether shrinking has to fit in that time.
     pub(super) has_deadline: bool,
+    /// Whether these are the small runs before a campaign, on which no valid verdict rests.
+    pub(super) is_small: bool,
     /// The guesses that its finding needs.
     pub(super) refuted: Vec<Guarantee>,
     /// The error of the operating system that ended it, if any.
@@ -50,8 +52,11 @@ impl<'s, S: Subject> Rounds<'s, S> {
         Self {
             campaign,
             session,
+            counter: RunCounter::new(name.clone()),
+            pacing: None,
             name,
             time,
+            is_small: false,
             has_deadline: false,
             refuted: Vec::new(),
             error: None,
@@ -68,6 +73,7 @@ impl<'s, S: Subject> Rounds<'s, S> {
             ..
         } = &self.campaign;
         let mut runs = match effort {
+            Effort::Planned if self.is_small => count(rungs.len() as u64, "small run"),
             Effort::Planned => count(rungs.iter().map(|level| level.planned).sum(), "run"),
             Effort::For(time) => format!("runs for {}s", time.as_secs().max(1)),
             Effort::Usual => {
@@ -78,38 +84,32 @@ impl<'s, S: Subject> Rounds<'s, S> {
         if rungs.len() > 1 {
             runs = format!("{runs} over {} fault levels", rungs.len());
         }
-        let dialect = shape.program.as_ref().filter(|_| shape.store.is_none());
         format!(
-            "checking {}{}: {runs}, each with {} by {} on {}",
+            "checking {}: {runs}, each with {} by {} on {}",
             self.name,
-            dialect.map_or_else(String::new, |dialect| format!(
-                " (dialect {})",
-                Outside(dialect)
-            )),
             count(shape.operations.into(), "operation"),
             count(shape.clients.into(), "client"),
             count(shape.nodes.into(), "node"),
         )
     }
 
-    /// Runs an engine on them. Returns its result, without the figures of a program, and what became of them.
-    pub(super) fn check(
-        self,
-        settings: &'s Settings,
-        kept: KeptPlans<'s, S>,
-        report: &mut Report,
-    ) -> Result<(Checked, Self), Failure> {
-        let session = self.session;
-        let mut engine = plans::engine(session, settings, self, kept);
-        engine.run_to_end(|_| {})?;
-        let mut checked = plans::take_results(&mut engine, &mut report.kept).remove(0);
-        let rounds = engine.target.schedule;
+    /// The result of their engine, without the figures of a program. Those of the kept plans are added to `kept`.
+    pub(super) fn result(engine: &mut PlanEngine<'s, Self>, kept: &mut Vec<KeptResult>) -> Checked {
+        let mut checked = plans::take_results(engine, kept).remove(0);
+        let Self {
+            session,
+            campaign,
+            error,
+            is_small,
+            ..
+        } = &engine.target.schedule;
         let has_passed =
-            checked.proof.is_none() && rounds.error.is_none() && !session.rule.is_over();
+            checked.proof.is_none() && error.is_none() && !is_small && !session.rule.is_over();
+        checked.basis.was_ended_by_time = has_passed && campaign.effort != Effort::Planned;
         if has_passed && session.budget.save_first {
-            checked.saved_first = Some(save_first(&rounds.campaign, session.budget));
+            checked.saved_first = Some(save_first(campaign, session.budget));
         }
-        Ok((checked, rounds))
+        checked
     }
 }
 
@@ -125,18 +125,32 @@ impl<'s, S: Subject> PlanSchedule<'s> for Rounds<'s, S> {
         &mut self.campaign
     }
 
-    /// Makes all runs in one turn, since the campaign divides its time by itself.
+    /// Makes one batch of runs, or else the directed runs.
     fn run(&mut self, _: ShouldStop<'_>) -> Result<Vec<FirstFailure>, Failure> {
-        output::tell(&self.announcement());
-        let mut progress = output::Progress::new(&self.name, 0);
-        let end =
-            self.campaign
-                .run_within(self.time, &self.session.listening.interrupt, |done, all| {
-                    progress.expect(all);
-                    progress.tell(done);
-                    true
-                });
-        progress.end();
+        if self.pacing.is_none() {
+            output::tell(&self.announcement());
+        }
+        let pacing = self
+            .pacing
+            .get_or_insert_with(|| self.campaign.pacing(self.time));
+        pacing.staggers_seeds = self.is_small;
+        let task = Task::begin(self.counter.description());
+        let interrupt = &self.session.listening.interrupt;
+        let turn = self.campaign.take_turn(pacing, interrupt, |done, total| {
+            self.counter.update(&task, done, total);
+            true
+        });
+        let end = match turn {
+            Ok(Turn::Passed) => return Ok(Vec::new()),
+            Ok(Turn::Finished) => {
+                task.describe(format!("{}: directed runs", self.name));
+                self.campaign.run_directed()
+            }
+            Ok(Turn::Stopped) => Ok(None),
+            Ok(Turn::Failed(failure)) => Ok(Some(*failure)),
+            Err(error) => Err(error),
+        };
+        self.counter.end();
         self.is_finished = true;
         if let Err(RunError::Machine(why)) = &end {
             self.error = Some(why.clone());
@@ -145,8 +159,7 @@ impl<'s, S: Subject> PlanSchedule<'s> for Rounds<'s, S> {
     }
 
     fn shrink_time(&self) -> Option<Duration> {
-        let is_limited = (self.has_deadline || self.campaign.effort == Effort::Usual)
-            && !self.campaign.subject.has_long_runs();
+        let is_limited = self.has_deadline && !self.campaign.subject.has_long_runs();
         self.time.shrink_time_limit().filter(|_| is_limited)
     }
 

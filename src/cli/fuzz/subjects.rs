@@ -14,7 +14,7 @@ use super::{Lane, schedule::OpenSearch, search};
 use crate::{
     cli::{
         Failure, bin,
-        check::program::{add_figures, list_unchecked},
+        check::figures::{add_figures, list_unchecked},
         kept_plans::KeptPlans,
         library::target::LibraryRun,
         output,
@@ -89,18 +89,18 @@ pub(super) fn fuzz(
     let (mut detected, mut targets) = (Vec::new(), Vec::new());
     for (position, program) in programs.iter().enumerate() {
         let folder = session.budget.nodes_folder();
-        let probes = bin::probe(
+        let mut probes = bin::probes(
             &program.profile,
             &folder,
             Depth::Fuzz,
             &session.listening.interrupt,
         )?;
+        let dialects = bin::dialects(&mut probes, &program.profile)?;
         for evidence in &probes.extensions {
             output::tell(&format!(
                 "inferred {evidence}; use --dialect to choose the dialect yourself"
             ));
         }
-        let dialects = probes.dialects().map_err(bin::refusal(&program.profile))?;
         targets.extend((0..dialects.len()).map(|dialect| (dialect, position)));
         detected.push((probes, dialects, Vec::new()));
     }
@@ -122,7 +122,8 @@ pub(super) fn fuzz(
         let (dialect, position) = targets[at];
         let ((probes, dialects, announced), program) =
             (&mut detected[position], &programs[position]);
-        let prepared = bin::prepare(probes, &dialects[dialect], None)
+        let next = &dialects[dialect];
+        let prepared = bin::probing(next, || probes.prepare(next, None))
             .map_err(bin::refusal(&program.profile))?;
         let prepared = cells[at].get_or_init(|| prepared);
         announce(program, prepared, announced);
@@ -162,7 +163,7 @@ pub(super) fn fuzz(
             .zip(&targets)
             .filter(|(_, target)| target.1 == position);
         let mut results = take_results(own.map(|(lane, _)| lane), report);
-        list_unchecked(&mut results, program, &detected[position].0.spoken);
+        list_unchecked(&mut results, program, &detected[position].0.spoken, &[]);
         report.checked.append(&mut results);
     }
     Ok(repeats.into_iter().next().filter(|_| slots.len() == 1))

@@ -24,9 +24,10 @@ use super::{
     output,
     profile_flags::NetworkFlags,
     programs::{Programs, Replayer},
-    runs::processors,
+    progress::Task,
+    runs::{RESULTS_FOLDER, processors},
     selection::{Selected, Selection, Subjects},
-    signals::listen,
+    signals::{end_on_signal, listen},
 };
 use crate::{
     corpus::find,
@@ -76,7 +77,7 @@ pub(super) struct Arguments {
     shrink_for: Option<humantime::Duration>,
 
     /// Where shrunk plans, and the failing variations of kept cases, are saved
-    #[arg(long, value_name = "DIR", default_value = "sibcheck-results")]
+    #[arg(long, value_name = "DIR", default_value = RESULTS_FOLDER)]
     results: PathBuf,
 
     /// The number of cases that run in parallel. A plan in real time always runs alone [default: 1; the variations of a kept
@@ -235,28 +236,14 @@ impl Arguments {
     }
 }
 
-pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
-    let (folder, machine) = (Temporary::of_process("replay"), RwLock::new(()));
-    let sources = arguments.sources(folder.path())?;
-    let threads = arguments.jobs.map_or_else(processors, |_| 1);
-    let mut workers: Vec<_> = (0..arguments.jobs.unwrap_or(1))
-        .map(|number| Worker::new(number, &machine, &arguments.results, threads))
-        .collect();
-    // An adapter that cannot be loaded is one error, not one for each script.
-    for source in sources.iter().filter(|source| source.has_only_scripts) {
-        source
-            .library
-            .as_ref()
-            .map(|library| workers[0].runner(library))
-            .transpose()?;
-    }
-    let listening = arguments.shrink.then(listen).transpose()?;
-    let mut replayed = Replayed {
-        shard: arguments.shard,
-        ..Replayed::default()
-    };
+/// The selected cases of the sources. Those that cannot be read are added to `replayed`.
+fn find_cases<'s>(
+    arguments: &Arguments,
+    sources: &'s [Source],
+    replayed: &mut Replayed,
+) -> Result<Vec<Case<'s>>, Failure> {
     let mut cases = Vec::new();
-    for source in &sources {
+    for source in sources {
         match find(&source.path) {
             Ok(found) => cases.extend(found.into_iter().map(|saved| Case { saved, source })),
             // The first part tells it for all.
@@ -278,6 +265,36 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
             )));
         }
     }
+    Ok(cases)
+}
+
+pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
+    let task = Task::begin("replaying");
+    let (folder, machine) = (Temporary::of_process("replay"), RwLock::new(()));
+    let sources = arguments.sources(folder.path())?;
+    let threads = arguments.jobs.map_or_else(processors, |_| 1);
+    let mut workers: Vec<_> = (0..arguments.jobs.unwrap_or(1))
+        .map(|number| Worker::new(number, &machine, &arguments.results, threads))
+        .collect();
+    // An adapter that cannot be loaded is one error, not one for each script.
+    for source in sources.iter().filter(|source| source.has_only_scripts) {
+        source
+            .library
+            .as_ref()
+            .map(|library| workers[0].runner(library))
+            .transpose()?;
+    }
+    let listening = if arguments.shrink {
+        Some(listen(&arguments.results)?)
+    } else {
+        end_on_signal(&arguments.results)?;
+        None
+    };
+    let mut replayed = Replayed {
+        shard: arguments.shard,
+        ..Replayed::default()
+    };
+    let cases = find_cases(arguments, &sources, &mut replayed)?;
     if arguments.list {
         let lines = cases
             .iter()
@@ -305,6 +322,7 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     let verdicts = pool::map(cases.iter(), &mut workers, Worker::judge, |_| {
         ControlFlow::Continue(())
     });
+    drop(task);
     for (Case { saved, .. }, (verdict, finding)) in cases.into_iter().zip(verdicts) {
         match verdict {
             Ok(verdict) => {

@@ -30,6 +30,7 @@ use crate::{
         },
         output,
         programs::{Programs, Replayer},
+        progress::Task,
         results::{PLAN_FILE, SavedRuns, save},
     },
     corpus::{CorpusError, Saved, compare, plain},
@@ -137,6 +138,7 @@ impl<'a> Worker<'a> {
 
     /// Judges a case. A known bug is expected to fail, unless its file was named.
     pub(super) fn judge(&mut self, case: &Case<'_>) -> Verdict {
+        let _task = Task::begin(format!("replaying {}", outside::path(&case.saved.path)));
         let kept = case
             .is_in_folder()
             .then(|| KeptCase::at(case.saved.path.clone()))

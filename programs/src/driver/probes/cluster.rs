@@ -31,6 +31,7 @@ use crate::{
         machine::{probe_tracing, spawn_options},
         parse,
         startup::GREETING_TIMEOUT,
+        status::StatusWriter,
     },
     services::Services,
 };
@@ -108,6 +109,7 @@ pub(in crate::driver) struct Cluster {
     pub(super) has_accepted_greeting: bool,
     /// The stderr of the first node, at the position of the last [`Cluster::take_log`].
     log: Option<File>,
+    pub(super) status: StatusWriter,
 }
 
 impl Cluster {
@@ -122,7 +124,7 @@ impl Cluster {
     ) -> Result<Self, ProbeError> {
         let names: Vec<Actor> = (0..nodes).map(|node| program.names.of(node)).collect();
         let stderr_file = |name: &Actor| folder.join(format!("{name}.stderr"));
-        let mut members = Vec::new();
+        let (mut members, status) = (Vec::new(), StatusWriter::new(None, simulated));
         for (node, name) in (0_u32..).zip(&names) {
             let mut launch = Launch {
                 tracing: simulated.then(|| probe_tracing(machine, node)),
@@ -135,6 +137,7 @@ impl Cluster {
             }
             let mut process =
                 Process::spawn_with(&launch, &spawn_options(machine)).map_err(not_started)?;
+            status.on_spawn(name.as_str(), launch.stderr_file);
             process.set_patience(STARTUP_SLICE);
             members.push(Member {
                 process,
@@ -176,6 +179,7 @@ impl Cluster {
             misaddressed: false,
             peer_types: BTreeSet::new(),
             has_accepted_greeting: false,
+            status,
         };
         match cluster.initialise(program) {
             Err(ProbeError::Failed(failure)) => Err(ProbeError::NotStarted(failure)),
@@ -296,6 +300,8 @@ impl Cluster {
         body: &Map<String, Json>,
         timeout: Duration,
     ) -> Result<Option<Map<String, Json>>, ProbeError> {
+        self.status
+            .on_request(&Json::Object(body.clone()).to_string());
         let first = self.last_msg_id + 1;
         self.network.restart_window(self.time());
         for node in nodes {
@@ -395,6 +401,7 @@ impl Cluster {
             return Ok(false);
         };
         self.now = self.now.max(due.min(until));
+        self.status.set_time(self.now);
         if due > until {
             return Ok(false);
         }
@@ -548,6 +555,9 @@ impl Cluster {
             }
             self.members[node].initialised =
                 initiator || body.get("type").is_some_and(|kind| kind == "init_ok");
+            if self.members[node].initialised {
+                self.status.end_start(self.names[node].as_str());
+            }
             return Ok(());
         }
         self.has_accepted_greeting |=

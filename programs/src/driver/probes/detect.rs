@@ -7,6 +7,7 @@
 use std::{fmt, time::Duration};
 
 use serde_json::{Map, Value as Json};
+use sibcheck_base::sorting::Order;
 use sibcheck_checkers_core::calls::Model;
 use sibcheck_simulator::{
     plans::Shape,
@@ -15,7 +16,7 @@ use sibcheck_simulator::{
     workloads::{Dialect, Schema as _, Topology, Workload as _, calls::TransactionOptions},
 };
 
-use crate::driver::{FailureKind, NodeFailure, NodeNames, deviations};
+use crate::driver::{FailureKind, NodeFailure, NodeNames, Program, deviations};
 
 use super::{
     Prober, broken::Unconfirmed, cluster::Cluster, error::ProbeError, guess, reaction::Reaction,
@@ -72,6 +73,48 @@ struct ProbeResults {
     /// The reactions to the probes of other dialects.
     refused: Refusals,
     unconfirmed: Vec<Unconfirmed>,
+}
+
+/// A detection that has begun.
+pub(super) struct Detection {
+    /// The dialects, in the order in which they are reported.
+    order: Vec<Dialect>,
+    /// Those that are still to be probed.
+    remaining: Vec<Dialect>,
+    results: ProbeResults,
+}
+
+impl Detection {
+    fn new(program: &Program) -> Self {
+        let mut remaining = Dialect::all().to_vec();
+        // A program that speaks the first of these also speaks `lin-kv`, and the last has the schema of `g-counter`.
+        remaining.retain(|dialect| {
+            !matches!(
+                dialect,
+                Dialect::Store(_) | Dialect::Calls(Model::PnCounter)
+            )
+        });
+        remaining.retain(|dialect| {
+            !dialect
+                .transactions()
+                .is_some_and(TransactionOptions::combines_tasks)
+        });
+        // Only a program that speaks `dvv` is probed for its extension.
+        remaining.retain(|dialect| *dialect != Dialect::dvv_full());
+        let likely = guess::sort_by_likelihood(&mut remaining, program);
+        let order = [&remaining[..], &[Dialect::dvv_full()]].concat();
+        // Without a hint, Maelstrom's broadcasts, counters and logs are the most common.
+        remaining[likely..].order_by_key(|dialect| {
+            !(dialect.is_maelstrom_workload()
+                && dialect.has_shared_state()
+                && dialect.transactions().is_none())
+        });
+        Self {
+            order,
+            remaining,
+            results: ProbeResults::default(),
+        }
+    }
 }
 
 /// The description of requests without a response.
@@ -226,38 +269,61 @@ impl Prober {
         found
     }
 
-    fn probe_dialects(&mut self, all: bool) -> Result<Vec<Dialect>, Undetected> {
-        let mut results = ProbeResults::default();
-        let mut remaining = Dialect::all().to_vec();
-        // A program that speaks the first of these also speaks `lin-kv`, and the last has the schema of `g-counter`.
-        remaining.retain(|dialect| {
-            !matches!(
-                dialect,
-                Dialect::Store(_) | Dialect::Calls(Model::PnCounter)
-            )
-        });
-        remaining.retain(|dialect| {
-            !dialect
-                .transactions()
-                .is_some_and(TransactionOptions::combines_tasks)
-        });
-        // Only a program that speaks `dvv` is probed for its extension.
-        let extension = remaining
-            .iter()
-            .position(|dialect| *dialect == Dialect::dvv_full());
-        let mut extension = extension.map(|at| remaining.remove(at));
-        guess::sort_by_likelihood(&mut remaining, &self.program);
-        while !remaining.is_empty() && (all || results.confirmed.is_empty()) {
+    /// Begins the detection, and pauses it at the first dialect with shared state. Returns that, unless a probe leaves a doubt.
+    #[doc(hidden)]
+    pub fn first_with_shared_state(&mut self) -> Option<Dialect> {
+        let detection = self.probe_until(Dialect::has_shared_state);
+        let last = self
+            .paused
+            .insert(detection)
+            .as_ref()
+            .ok()?
+            .results
+            .confirmed
+            .last()?
+            .clone();
+        if !last.has_shared_state() || self.misaddressed || self.inconclusive.is_some() {
+            return None;
+        }
+        self.remove_files();
+        Some(last)
+    }
+
+    /// Begins or resumes the detection, and probes until a dialect is confirmed that `is_enough`.
+    fn probe_until(
+        &mut self,
+        is_enough: impl Fn(&Dialect) -> bool,
+    ) -> Result<Detection, NodeFailure> {
+        let mut detection = self
+            .paused
+            .take()
+            .unwrap_or_else(|| Ok(Detection::new(&self.program)))?;
+        let Detection {
+            remaining, results, ..
+        } = &mut detection;
+        while !remaining.is_empty() && !results.confirmed.iter().any(&is_enough) {
             // In real time each probe is slow, so Maelstrom's workloads, which are the most common, come first.
             let common = |dialect: &Dialect| dialect.model().is_some();
             let next = remaining
                 .iter()
                 .position(common)
                 .filter(|_| !self.simulated);
-            self.probe_dialect(remaining.remove(next.unwrap_or(0)), &mut results)
-                .map_err(Undetected::Failed)?;
-            remaining.extend(extension.take_if(|_| results.confirmed.contains(&Dialect::Dvv)));
+            let dialect = remaining.remove(next.unwrap_or(0));
+            self.probe_dialect(dialect.clone(), results)?;
+            if dialect == Dialect::Dvv && results.confirmed.contains(&dialect) {
+                remaining.push(Dialect::dvv_full());
+            }
         }
+        Ok(detection)
+    }
+
+    fn probe_dialects(&mut self, all: bool) -> Result<Vec<Dialect>, Undetected> {
+        let Detection {
+            order, mut results, ..
+        } = self.probe_until(|_| !all).map_err(Undetected::Failed)?;
+        results
+            .confirmed
+            .order_by_key(|dialect| order.iter().position(|other| other == dialect));
         let unconfirmed = std::mem::take(&mut results.unconfirmed);
         let mut found = self.choose_dialects(results)?;
         if all {

@@ -18,11 +18,12 @@ use super::Program;
 /// How much of a file is searched.
 const MAX_BYTES: u64 = 32 << 20;
 
-/// Moves the dialects whose request types appear in the program's files to the front.
-pub(super) fn sort_by_likelihood(dialects: &mut [Dialect], program: &Program) {
+/// Moves the dialects whose request types appear in the program's files to the front, and returns their number.
+pub(super) fn sort_by_likelihood(dialects: &mut [Dialect], program: &Program) -> usize {
     let texts: Vec<Vec<u8>> = files(program).into_iter().filter_map(read).collect();
-    dialects
-        .sort_by_cached_key(|dialect| !texts.iter().any(|text| has_request_types(text, dialect)));
+    let is_likely = |dialect: &Dialect| texts.iter().any(|text| has_request_types(text, dialect));
+    dialects.sort_by_cached_key(|dialect| !is_likely(dialect));
+    dialects.partition_point(is_likely)
 }
 
 /// The files named on the program's command line, or else the executable itself. A named file is usually a script, and

@@ -35,8 +35,12 @@ use sibcheck_simulator::{
     workloads::Dialect,
 };
 
-use super::{FailureKind, NodeFailure, NodeNames, Program, envelope::MessageIds};
+use super::{
+    FailureKind, NodeFailure, NodeNames, Program, envelope::MessageIds,
+    status::record_probe_failure,
+};
 use cluster::Cluster;
+use detect::Detection;
 use error::ProbeError;
 
 /// The response timeout in simulated time, and of real servers.
@@ -78,6 +82,8 @@ pub struct Prober {
     /// How many clusters were started.
     started: u32,
     inconclusive: Option<Inconclusive>,
+    /// The detection of dialects, if it was paused.
+    paused: Option<Result<Detection, NodeFailure>>,
 }
 
 impl Prober {
@@ -110,6 +116,7 @@ impl Prober {
             cpu: None,
             started: 0,
             inconclusive: None,
+            paused: None,
         }
     }
 
@@ -138,6 +145,12 @@ impl Prober {
     /// Whether the program was observed never to become idle, so that it has to be checked in real time.
     pub fn is_restless(&self) -> bool {
         self.never_idle
+    }
+
+    /// Whether it has started any cluster.
+    #[doc(hidden)]
+    pub const fn has_started(&self) -> bool {
+        self.started > 0
     }
 
     /// Why a probe since the last call may have missed what it looked for, if one may have.
@@ -181,13 +194,16 @@ impl Prober {
                 if !cluster.has_budget() {
                     self.inconclusive = Some(Inconclusive::Timeout);
                 }
-                if result.is_ok() {
-                    self.cluster = Some(cluster);
+                match &result {
+                    Ok(_) => self.cluster = Some(cluster),
+                    Err(ProbeError::Failed(failure)) => cluster.status.on_probe_failure(failure),
+                    Err(_) => {}
                 }
                 result
             });
             match &result {
-                Err(ProbeError::NotStarted(_)) => {
+                Err(ProbeError::NotStarted(failure)) => {
+                    record_probe_failure(failure, None);
                     self.inconclusive = Some(Inconclusive::NodeFailure);
                 }
                 Err(ProbeError::Failed(failure)) if failure.kind() == FailureKind::BusyMachine => {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use sibcheck_simulator::{with_words, workloads::Workload};
 
-use crate::driver::NodeNames;
+use crate::driver::{NodeNames, take_probe_deaths};
 
 use super::{
     Prober,
@@ -65,6 +65,8 @@ impl Prober {
         self.set_cluster(other, self.nodes);
         let second = self.survey();
         if (second.clean, second.available) > (first.clean, first.available) {
+            // Nodes that died had the wrong names.
+            take_probe_deaths();
             return second;
         }
         self.set_cluster(names, self.nodes);

@@ -1,0 +1,184 @@
+//! What the clusters of this process are doing, for progress lines. No run depends on it.
+
+use std::{
+    cell::RefCell,
+    fmt,
+    path::PathBuf,
+    sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
+    time::Duration,
+};
+
+use sibcheck_base::{outside::Outside, stopwatch::Stopwatch};
+
+use super::{FailureKind, NodeFailure, deviations::excerpt};
+
+/// A cluster may be spinning if it has made no step for this long. A step is as much simulated time, the end of a start, or
+/// [`REQUESTS_PER_STEP`] requests.
+const SPINNING_TIME: Duration = Duration::from_secs(8);
+const REQUESTS_PER_STEP: usize = 20;
+
+/// The most deaths in probes that are remembered.
+const MAX_DEATHS: usize = 2;
+
+static CLUSTERS: Mutex<Vec<Weak<Mutex<ClusterStatus>>>> = Mutex::new(Vec::new());
+
+thread_local! {
+    static PROBE_DEATHS: RefCell<Vec<String>> = RefCell::default();
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// A node that has not responded to its `init` yet.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct StartingNode {
+    /// Its name.
+    pub name: String,
+    /// The file with its stderr.
+    pub log: PathBuf,
+    /// When its start began.
+    pub since: Stopwatch,
+}
+
+/// How far the cluster of a run or of a probe has come.
+#[derive(Clone, Debug)]
+pub struct ClusterStatus {
+    /// The nodes that are starting.
+    pub starting: Vec<StartingNode>,
+    /// The number of operations in its plan. A probe has none.
+    operations: Option<usize>,
+    requests: usize,
+    /// The last request since a node was started.
+    last_request: Option<String>,
+    /// The seconds on its clock, unless it runs in real time.
+    simulated_seconds: Option<u64>,
+    last_step: Stopwatch,
+}
+
+impl ClusterStatus {
+    /// Those of all clusters that exist, the oldest first.
+    pub fn all() -> Vec<Self> {
+        let clusters: Vec<_> = lock(&CLUSTERS).iter().filter_map(Weak::upgrade).collect();
+        clusters.iter().map(|status| lock(status).clone()).collect()
+    }
+
+    /// Whether its nodes are so busy that simulated time is slower than real time.
+    pub fn may_be_spinning(&self) -> bool {
+        self.simulated_seconds.is_some() && self.last_step.elapsed() >= SPINNING_TIME
+    }
+}
+
+impl fmt::Display for ClusterStatus {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let names: Vec<_> = self
+            .starting
+            .iter()
+            .map(|node| node.name.as_str())
+            .collect();
+        if names.is_empty() {
+            write!(f, "requests sent: {}", self.requests)?;
+            if let Some(operations) = self.operations {
+                write!(f, ", for {operations} operations and the final reads")?;
+            }
+        } else {
+            write!(f, "starting {}", Outside(names.join(", ")))?;
+        }
+        match self.simulated_seconds {
+            Some(seconds @ 1..) => write!(f, ", {seconds}s simulated"),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Publishes the status of one cluster until it is dropped.
+pub(crate) struct StatusWriter(Arc<Mutex<ClusterStatus>>);
+
+impl StatusWriter {
+    /// Adds a cluster that runs a plan of so many operations, or a probe.
+    pub(super) fn new(operations: Option<usize>, is_simulated: bool) -> Self {
+        let status = Arc::new(Mutex::new(ClusterStatus {
+            starting: Vec::new(),
+            operations,
+            requests: 0,
+            last_request: None,
+            simulated_seconds: is_simulated.then_some(0),
+            last_step: Stopwatch::start(),
+        }));
+        let mut clusters = lock(&CLUSTERS);
+        clusters.retain(|cluster| cluster.strong_count() > 0);
+        clusters.push(Arc::downgrade(&status));
+        Self(status)
+    }
+
+    /// Records that a node is being started.
+    pub(super) fn on_spawn(&self, name: &str, log: PathBuf) {
+        self.end_start(name);
+        let mut status = lock(&self.0);
+        status.last_request = None;
+        status.starting.push(StartingNode {
+            name: name.to_owned(),
+            log,
+            since: Stopwatch::start(),
+        });
+    }
+
+    /// Records that a node is ready or dead.
+    pub(super) fn end_start(&self, name: &str) {
+        let mut status = lock(&self.0);
+        status.starting.retain(|node| node.name != name);
+        status.last_step = Stopwatch::start();
+    }
+
+    /// Records a request of a client.
+    pub(super) fn on_request(&self, line: &str) {
+        let mut status = lock(&self.0);
+        status.requests += 1;
+        status.last_request = Some(line.to_owned());
+        if status.requests.is_multiple_of(REQUESTS_PER_STEP) {
+            status.last_step = Stopwatch::start();
+        }
+    }
+
+    /// Records the time on the cluster's clock.
+    pub(super) fn set_time(&self, now: Duration) {
+        let mut status = lock(&self.0);
+        let steps = |seconds| seconds / SPINNING_TIME.as_secs();
+        if let Some(seconds) = &mut status.simulated_seconds
+            && steps(std::mem::replace(seconds, now.as_secs())) < steps(now.as_secs())
+        {
+            status.last_step = Stopwatch::start();
+        }
+    }
+
+    /// Calls [`record_probe_failure`] with the cluster's last request.
+    pub(crate) fn on_probe_failure(&self, failure: &NodeFailure) {
+        record_probe_failure(failure, lock(&self.0).last_request.as_deref());
+    }
+}
+
+/// Remembers the failure of a probe for [`take_probe_deaths`], if a node has died.
+pub(super) fn record_probe_failure(failure: &NodeFailure, last_request: Option<&str>) {
+    let when = match last_request {
+        Some(request) => format!("after the request {}", excerpt(request)),
+        None => "before its first request".to_owned(),
+    };
+    let text = format!(
+        "a node died in a probe, {when}\n{}",
+        failure.clone().without_place()
+    );
+    PROBE_DEATHS.with_borrow_mut(|deaths| {
+        if failure.kind() == FailureKind::Death
+            && deaths.len() < MAX_DEATHS
+            && !deaths.contains(&text)
+        {
+            deaths.push(text);
+        }
+    });
+}
+
+/// Describes the first nodes that have died in this thread's probes since the last call, with their requests and logs.
+pub fn take_probe_deaths() -> Vec<String> {
+    PROBE_DEATHS.take()
+}

@@ -1,0 +1,162 @@
+//! Adds what is known about a program to its results.
+
+use sibcheck_campaign::WantedFaults;
+use sibcheck_programs::program_under_test::ProgramCampaign;
+use sibcheck_reports::{Checked, NO_VIRTUAL_TIME, Oddity, ProgramFigures};
+use sibcheck_simulator::{plans::Time, simulation::FaultName};
+
+use crate::{
+    cli::{bin, selection::Selected},
+    profile::values::fault_names,
+    settings::{Fact, NamedDialect, Prepared, Topic},
+};
+
+/// Adds to a program's last result what none of them covers: dialects that it speaks, and faults that it declares.
+/// `begun` names the dialects that have had runs.
+pub(in crate::cli) fn list_unchecked(
+    results: &mut [Checked],
+    program: &Selected,
+    spoken: &[NamedDialect],
+    begun: &[String],
+) {
+    let mut dialects: Vec<_> = spoken.iter().collect();
+    let mut faults = match program.profile.options(None).survives {
+        Some(WantedFaults::Named(faults)) => faults,
+        _ => Vec::new(),
+    };
+    for checked in &*results {
+        // The dialect of a result also has options, such as its isolation level.
+        let name = checked
+            .program
+            .as_ref()
+            .map(|figures| figures.dialect.name());
+        dialects.retain(|named| Some(named.dialect.name()) != name);
+        faults.retain(|fault| !checked.shape.faults.contains(fault));
+    }
+    let Some(Checked {
+        program: Some(figures),
+        basis,
+        ..
+    }) = results.last_mut()
+    else {
+        return;
+    };
+    let (unfinished, unchecked): (Vec<_>, Vec<_>) = dialects
+        .into_iter()
+        .partition(|named| begun.contains(&named.name));
+    let line = |NamedDialect { dialect, .. }: &&NamedDialect| {
+        format!("{dialect} (--dialect {dialect}): the program answers these requests, too")
+    };
+    figures
+        .not_exercised
+        .splice(..0, unchecked.iter().map(line));
+    if !faults.is_empty() {
+        basis.warnings.push(format!(
+            "declared faults that cannot occur here: {}",
+            fault_names(&faults).join(", ")
+        ));
+    }
+    for (state, dialects) in [("finished", unfinished), ("checked", unchecked)] {
+        let names: Vec<_> = dialects.iter().map(|named| named.dialect.name()).collect();
+        if !names.is_empty() {
+            basis
+                .warnings
+                .push(format!("dialects not {state}: {}", names.join(", ")));
+        }
+    }
+}
+
+/// Adds what the probes and the runs have shown of a program to a result.
+pub(in crate::cli) fn add_figures<'c>(
+    checked: &'c mut Checked,
+    program: &Selected,
+    prepared: &Prepared,
+    campaign: &ProgramCampaign<'_>,
+) -> &'c mut ProgramFigures {
+    let Prepared {
+        subject,
+        details,
+        facts,
+        ..
+    } = prepared;
+    let (declared, nodes) = (&details.declared, campaign.shape.nodes);
+    let nodes_because = match (&facts.topics[&Topic::Nodes], declared.claim) {
+        (Fact::Observed(evidence), _) => Some(evidence.clone()),
+        _ if declared.nodes.is_some() || declared.has_namespaces() => None,
+        (_, Some(claim)) if nodes == 1 => Some(format!(
+            "1, as --claim {claim} is tested on one node unless --nodes says otherwise"
+        )),
+        (_, claim) => claim.map(|claim| {
+            format!("{nodes}, as --claim {claim} needs replicas; use --nodes N for another number")
+        }),
+    };
+    let tolerated = subject.tolerated().into_iter();
+    (checked.basis.profile, checked.basis.warnings) = (program.flags.clone(), facts.unknowns());
+    let own = program.profile.by_dialect.get(subject.dialect().name());
+    let lacks_fault = matches!(own.and(declared.survives.as_ref()), Some(WantedFaults::Named(faults))
+        if faults.iter().any(|fault| *fault != FaultName::Leave && !prepared.settings.faults.contains(fault)));
+    if lacks_fault || declared.replace_disks == Some(true) && nodes == 1 {
+        checked
+            .basis
+            .warnings
+            .push("not all declared faults can occur in this cluster".to_owned());
+    }
+    checked
+        .basis
+        .warnings
+        .extend(bin::has_fallen_back().then(|| NO_VIRTUAL_TIME.to_owned()));
+    if details.seems_broken && (checked.proof.is_some() || checked.tally.writes.ok == 0) {
+        let why = "this dialect is checked because the program has a handler for one of its requests; if it is not meant \
+                   to work, respond with error 10, or give --dialect";
+        checked.basis.warnings.push(why.to_owned());
+    }
+    if declared.has_namespaces() && campaign.coverage().has_no_peer_traffic() {
+        let why = "no packet went from one node to another; if they look for their peers on localhost, give --localhost-ports";
+        checked.basis.warnings.push(why.to_owned());
+    }
+    if campaign.shape.time == Time::Lockstep
+        && prepared.settings.faults.contains(&FaultName::Crash)
+        && checked.proof.is_none()
+    {
+        checked
+            .basis
+            .warnings
+            .push("without --time virtual, nodes crash only when they are idle".to_owned());
+    }
+    checked.basis.crash_sites = subject.crash_sites();
+    checked.basis.inferred_faults = prepared.settings.inferred_faults();
+    checked.basis.has_random_addresses =
+        campaign.shape.time == Time::Virtual && sibcheck_process::addresses_stay_random();
+    checked.program.insert(ProgramFigures {
+        command_line: subject.command_line().to_owned(),
+        names_flag: details.program.names.flag(),
+        dialect: checked
+            .shape
+            .program
+            .as_ref()
+            .unwrap_or(subject.dialect())
+            .clone(),
+        time: campaign.shape.time,
+        clock_refused: details.clock_refused.clone(),
+        leaks: subject.leaks(),
+        real_time_because: subject.real_time_because(),
+        rungs: campaign.rungs.clone(),
+        nodes_because,
+        messages: subject.delivered(),
+        sent: subject.sent(),
+        first_error: subject.first_error(),
+        not_taken: details.vocabulary.not_taken.clone(),
+        links: subject.has_links(),
+        unknown_request: details.vocabulary.unknown.clone(),
+        replicates: false,
+        not_exercised: subject.not_exercised(nodes),
+        tolerated: tolerated
+            .map(|(deviation, count, first)| Oddity {
+                deviation,
+                count,
+                first,
+            })
+            .collect(),
+        refused: None,
+    })
+}

@@ -1,0 +1,39 @@
+//! Names the nodes whose start is interrupted, and keeps their logs.
+
+use std::{fs, io, path::Path, time::Duration};
+
+use sibcheck_base::files;
+use sibcheck_checkers::outside::{self, Outside};
+use sibcheck_programs::driver::{ClusterStatus, StartingNode};
+
+/// A shorter start was only caught by chance: each run begins with one.
+const MIN_START_TIME: Duration = Duration::from_secs(1);
+
+/// Saves the logs of a cluster's starting nodes below `results`, and returns a line on them, if there are any.
+pub(super) fn save_logs(results: &Path) -> Option<String> {
+    let is_late = |node: &StartingNode| node.since.elapsed() >= MIN_START_TIME;
+    let mut clusters = ClusterStatus::all().into_iter();
+    let nodes = clusters
+        .find(|cluster| cluster.starting.iter().any(is_late))?
+        .starting;
+    let folder = results.join("not-ready");
+    let place = outside::path(&folder);
+    let logs = match copy_logs(&nodes, &folder) {
+        Ok(()) => format!("their logs are in {place}"),
+        Err(error) => format!("failed to save their logs in {place}: {error}"),
+    };
+    let names: Vec<_> = nodes.iter().map(|node| node.name.as_str()).collect();
+    Some(format!(
+        "nodes that were not ready: {}; {logs}",
+        Outside(names.join(", "))
+    ))
+}
+
+fn copy_logs(nodes: &[StartingNode], folder: &Path) -> io::Result<()> {
+    files::remove_folder(folder)?;
+    files::create_folder(folder)?;
+    for node in nodes {
+        fs::copy(&node.log, folder.join(format!("{}.stderr", node.name)))?;
+    }
+    Ok(())
+}

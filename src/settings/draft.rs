@@ -1,0 +1,144 @@
+//! What probes have found out about a program in one dialect, and the subject that follows from it.
+
+use std::collections::BTreeMap;
+
+use sibcheck_programs::{
+    driver::{Program, Vocabulary},
+    program_under_test::{Logging, ProgramUnderTest},
+};
+use sibcheck_simulator::{
+    plans::{Kinds, Shape, Time},
+    workloads::WorkloadName,
+};
+
+use super::{
+    facts::{Fact, Facts, Topic},
+    options::{NamedDialect, Options, Period, TimeMode},
+    resolved::Settings,
+    validation::has_free_values,
+};
+
+/// The numbers of operations in the small runs with which a check begins.
+const SMALL_SIZES: [u32; 2] = [30, 100];
+
+/// Such a size is used only if the later runs are so many times as large.
+const MIN_GROWTH: u32 = 3;
+
+/// What the probes have found out so far in one dialect.
+#[derive(Clone)]
+pub(crate) struct Draft {
+    /// The options as they were declared.
+    pub(crate) declared: Options,
+    pub(crate) program: Program,
+    pub(super) shape: Shape,
+    pub(super) topics: BTreeMap<Topic, Fact>,
+    pub(crate) vocabulary: Vocabulary,
+    /// Whether the program never becomes idle, and so runs in real time.
+    pub(super) is_restless: bool,
+    /// Why its clock could not be virtualized, if that was tried.
+    pub(crate) clock_refused: Option<String>,
+    /// Whether it is checked on one node by default, although its nodes talk to each other if there are more.
+    pub(crate) replicates: bool,
+    /// Whether the dialect was detected only by a handler that does not work.
+    pub(crate) seems_broken: bool,
+}
+
+/// A program that is ready to be checked in one dialect.
+pub(crate) struct Prepared {
+    pub(crate) subject: ProgramUnderTest,
+    pub(crate) settings: Settings,
+    pub(crate) facts: Facts,
+    pub(crate) details: Draft,
+    /// Whether it is for the small runs with which a check begins.
+    pub(crate) is_small: bool,
+}
+
+impl Draft {
+    /// Whether a probe has yet to show which keys, values and requests the program accepts.
+    pub(super) fn has_unknown_values(&self) -> bool {
+        !self.topics.contains_key(&Topic::Values)
+            && self.declared.leave_out.is_none()
+            && !self.declared.has_namespaces()
+            && has_free_values(&self.program.dialect)
+    }
+
+    /// The same draft for each size of small runs. There are none if the options prescribe a load.
+    pub(super) fn small_variants(&self) -> Vec<Self> {
+        let shape = &self.shape;
+        if shape.conditions.rate.is_some() || self.declared.schedule.steady_for.is_some() {
+            return Vec::new();
+        }
+        let left_out = match shape.workload() {
+            _ if !self.has_unknown_values() => shape.left_out,
+            WorkloadName::Registers => Kinds::ALL.and_cas(),
+            WorkloadName::Siblings | WorkloadName::Calls => Kinds::ALL,
+        };
+        let variant = |operations| Self {
+            shape: Shape {
+                operations,
+                clients: shape.clients.min(Shape::CLIENTS),
+                keys: shape.keys.min(Shape::KEYS),
+                groups: 1,
+                left_out,
+                ..shape.clone()
+            },
+            ..self.clone()
+        };
+        SMALL_SIZES
+            .into_iter()
+            .filter(|size| size * MIN_GROWTH <= shape.operations)
+            .map(variant)
+            .collect()
+    }
+
+    /// The subject for a command line and a dialect, as the user gave them.
+    pub(super) fn subject(
+        &self,
+        command: &str,
+        named: &NamedDialect,
+        logging: Option<Logging>,
+    ) -> ProgramUnderTest {
+        let mut subject = ProgramUnderTest::named(
+            self.program.clone(),
+            command.to_owned(),
+            shell_words::quote(&named.name).into_owned(),
+        );
+        let mut schedule = self.declared.schedule;
+        schedule.network = self.declared.network();
+        schedule.max_down = self.declared.max_down;
+        subject.machine = self.declared.machine();
+        subject.configure(schedule, logging);
+        subject.localhost_ports = self.declared.localhost_ports.clone().unwrap_or_default();
+        if self.is_restless {
+            subject.expect_real_time();
+        }
+        subject
+    }
+
+    /// Whether the program runs in lockstep only because it has shown no need for virtual time.
+    pub(super) fn may_leave_lockstep(&self) -> bool {
+        self.shape.time == Time::Lockstep
+            && self.declared.time().is_none()
+            && self.clock_refused.is_none()
+            && !self.is_restless
+    }
+
+    /// The declared options with all capabilities.
+    pub(super) fn options(&self) -> Options {
+        let shape = &self.shape;
+        Options {
+            nodes: Some(shape.nodes),
+            node_names: Some(self.program.names.clone()),
+            time: Some(TimeMode(Some(shape.time))),
+            period: Some(Period(shape.period)),
+            recovery: Some(Period(shape.recovery)),
+            agrees_first: Some(shape.agrees_first),
+            ops: Some(shape.operations),
+            clients: Some(shape.clients),
+            keys: Some(shape.keys),
+            groups: Some(shape.groups),
+            leave_out: Some(shape.left_out),
+            ..self.declared.clone()
+        }
+    }
+}
