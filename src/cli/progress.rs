@@ -54,12 +54,13 @@ impl Task {
 
 /// Prints the newest task and the status of the oldest cluster after each silence.
 fn report_forever() {
-    let (watch, mut has_hinted) = (Stopwatch::start(), false);
+    let (watch, mut next_hint) = (Stopwatch::start(), Duration::ZERO);
     loop {
         thread::sleep(POLL_INTERVAL);
         let clusters = ClusterStatus::all();
-        if !has_hinted && clusters.iter().any(ClusterStatus::may_be_spinning) {
-            has_hinted = true;
+        if watch.elapsed() >= next_hint && clusters.iter().any(ClusterStatus::may_be_spinning) {
+            // Ever more rarely, since the nodes may only be slow.
+            next_hint = watch.elapsed() * 4;
             output::tell(SPINNING_HINT);
         }
         let task = lock(&TASKS).iter().rev().find_map(Weak::upgrade);
@@ -101,7 +102,7 @@ impl RunCounter {
         if self.counts.replace((done, total)).is_none() && io::stderr().is_terminal() {
             let bar = output::add_bar().with_prefix(self.name.clone());
             if let Ok(style) =
-                ProgressStyle::with_template("{prefix} {bar:30} {pos}/{len} runs, {eta} left")
+                ProgressStyle::with_template("{prefix} {wide_bar} {pos}/{len} runs, {eta} left")
             {
                 bar.set_style(style);
             }

@@ -23,6 +23,9 @@ use super::{Exit, Failure, output, unready};
 /// A SIGTERM that follows the first signal this soon is a copy of it: `timeout` signals both a process and its group.
 const DUPLICATE_WINDOW: Duration = Duration::from_secs(1);
 
+/// The same for any signal. Nobody presses Ctrl-C twice so quickly.
+const COPY_DELAY: Duration = Duration::from_millis(10);
+
 /// The signal handler. The first signal raises the interrupt, so that findings so far are reported. The
 /// second ends this process immediately, with a last message.
 #[derive(Clone, Debug)]
@@ -50,10 +53,16 @@ pub(super) fn end_without_memory() {
 }
 
 /// Calls a function on another thread for each Ctrl-C and SIGTERM.
-fn on_signals(handle: impl FnMut(i32) + Send + 'static) -> Result<(), Failure> {
+fn on_signals(mut handle: impl FnMut(i32) + Send + 'static) -> Result<(), Failure> {
     let refused = |error| Failure::machine(format!("failed to listen for Ctrl-C: {error}"));
     let mut signals = Signals::new([SIGINT, SIGTERM]).map_err(refused)?;
-    let listener = move || signals.forever().for_each(handle);
+    let listener = move || {
+        while let Some(number) = signals.forever().next() {
+            thread::sleep(COPY_DELAY);
+            signals.pending().for_each(drop);
+            handle(number);
+        }
+    };
     thread::Builder::new()
         .name("signals".to_owned())
         .spawn(listener)

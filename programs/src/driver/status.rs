@@ -78,9 +78,15 @@ impl fmt::Display for ClusterStatus {
             .map(|node| node.name.as_str())
             .collect();
         if names.is_empty() {
-            write!(f, "requests sent: {}", self.requests)?;
             if let Some(operations) = self.operations {
-                write!(f, ", for {operations} operations and the final reads")?;
+                write!(f, "a run of {operations} operations is ")?;
+            }
+            write!(f, "at request {}", self.requests)?;
+            if self
+                .operations
+                .is_some_and(|planned| planned < self.requests)
+            {
+                f.write_str(" (with retries and final reads)")?;
             }
         } else {
             write!(f, "starting {}", Outside(names.join(", ")))?;
@@ -164,16 +170,11 @@ pub(super) fn record_probe_failure(failure: &NodeFailure, last_request: Option<&
         Some(request) => format!("after the request {}", excerpt(request)),
         None => "before its first request".to_owned(),
     };
-    let text = format!(
-        "a node died in a probe, {when}\n{}",
-        failure.clone().without_place()
-    );
+    let failure_text = failure.clone().without_place().to_string();
     PROBE_DEATHS.with_borrow_mut(|deaths| {
-        if failure.kind() == FailureKind::Death
-            && deaths.len() < MAX_DEATHS
-            && !deaths.contains(&text)
-        {
-            deaths.push(text);
+        let is_new = !deaths.iter().any(|death| death.ends_with(&failure_text));
+        if failure.kind() == FailureKind::Death && is_new && deaths.len() < MAX_DEATHS {
+            deaths.push(format!("a node died in a probe, {when}\n{failure_text}"));
         }
     });
 }

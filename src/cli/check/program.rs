@@ -177,6 +177,10 @@ impl<'s> ProgramCheck<'s> {
             }
             if check.has_failed() || session.rule.is_over() {
                 self.is_sized = false;
+                if !check.has_failed() {
+                    // These runs alone would be a much weaker check.
+                    check.repeat = Some(session.job.clone());
+                }
                 self.add_results(check);
                 return Ok(false);
             }
