@@ -37,16 +37,16 @@ const OPERATIONS_BEFORE_RESTART: u32 = 3 * Shape::OPERATIONS;
 /// A plan with a slow writer has so many times the operations of a run, up to this number.
 const SLOW_WRITER_OPERATIONS: (u32, u32) = (6, 300);
 
-/// The latency of its fast messages, and that of a link on which one message in six stalls.
+/// The latency of its fast messages, and that of a link on which three messages in ten stall.
 const FAST: Nanos = Nanos::from_micros(100);
 const STALLING: Latency = Latency::SeldomLate {
     max_ns: FAST,
     late_ns: MAX_HEALTHY_LATENCY,
-    late_ppm: 166_000,
+    late_ppm: 300_000,
 };
 
 /// The pause of the other clients. They complete a few operations during a stall.
-const PAUSE_BESIDE_STALLS: Nanos = Nanos::from_millis(6);
+const PAUSE_BESIDE_STALLS: Nanos = Nanos::from_millis(8);
 
 /// A plan on one key, with plain values, a fast network and no faults.
 fn plain_plan(shape: &Shape, seed: u64, operations: u32) -> Plan {
