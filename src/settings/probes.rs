@@ -348,10 +348,11 @@ impl Probes {
             Settings::new(facts, dialect, self.depth)
         };
         let mut settings = infer(&mut facts, &draft.shape)?;
+        let is_inferred = settings.inferred_faults().contains(&FaultName::Crash);
         // In lockstep, a node would crash only when it is idle.
         if settings.faults.contains(&FaultName::Crash)
             && draft.may_leave_lockstep()
-            && works_in_virtual_time(&subject, &draft.shape)
+            && works_in_virtual_time(&subject, &draft.shape, is_inferred)
         {
             draft.shape.time = Time::Virtual;
             facts.options.time = Some(TimeMode(Some(Time::Virtual)));

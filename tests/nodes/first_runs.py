@@ -100,6 +100,16 @@ class DiesOnLists(Node):
         self.reply(request)
 
 
+class SharesFiles(Node):
+    def on_read(self, request):
+        path = Path("..", f"key-{request['key']}")
+        self.reply(request, **({"value": json.loads(path.read_text())} if path.exists() else {"code": 20}))
+
+    def on_write(self, request):
+        Path("..", f"key-{request['key']}").write_text(json.dumps(request["value"]))
+        self.reply(request)
+
+
 class NeverReady(Workloads):
     def on_init(self, request):
         if request["node_id"] == "n2":

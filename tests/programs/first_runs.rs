@@ -253,3 +253,19 @@ fn a_clean_stop_is_not_cut_short_by_the_starts_of_other_runs() {
         --runs 100 --faults stop --all-faults-at-once --time virtual --jobs 6";
     run_line(&folder, line).expect(0, &["VALID"]);
 }
+
+#[test]
+fn an_inferred_crash_leaves_replicas_without_messages_in_lockstep() {
+    let Some(folder) = project("files") else {
+        return;
+    };
+    check(
+        &folder,
+        "SharesFiles",
+        "--seed 1 --dialect lin-kv --nodes 2 --leave-out all,cas --runs 1 --ops 40",
+    )
+    .expect(
+        3,
+        &["exchanged no message", "crash only when they are idle"],
+    );
+}

@@ -106,7 +106,12 @@ impl Experiment {
 }
 
 /// Whether a program that runs in lockstep serves requests in virtual time, too. One that waits for something outside does not.
-pub fn works_in_virtual_time(subject: &ProgramUnderTest, shape: &Shape) -> bool {
+/// With `needs_messages`, neither do nodes that share state without any message, since they may share files.
+pub fn works_in_virtual_time(
+    subject: &ProgramUnderTest,
+    shape: &Shape,
+    needs_messages: bool,
+) -> bool {
     const WRITES: usize = 8;
     let shape = Shape {
         time: Time::Virtual,
@@ -126,7 +131,13 @@ pub fn works_in_virtual_time(subject: &ProgramUnderTest, shape: &Shape) -> bool 
                         .operations()
                         .any(|operation| operation.status == status)
                 };
-                observed.failure.is_none() && has(Status::Ok) && !has(Status::Info)
+                let is_silent = plan.nodes > 1
+                    && observed.judged.run.traffic.between == 0
+                    && !stats.uses_services;
+                observed.failure.is_none()
+                    && has(Status::Ok)
+                    && !has(Status::Info)
+                    && !(needs_messages && is_silent)
             })
     };
     why_no_virtual_time().is_none() && writing_plan(&shape, WRITES).is_ok_and(is_answered)
