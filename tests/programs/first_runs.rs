@@ -119,7 +119,7 @@ fn the_command_of_a_small_failure_repeats_it_with_a_profile() {
 fn a_poll_meets_a_send_that_is_half_done() {
     let Some(folder) = project("log") else { return };
     for seed in 1..=3 {
-        let options = format!("--dialect kafka --runs 1 --faults none --seed {seed}");
+        let options = format!("--dialect kafka --runs 1 --ops 100 --faults none --seed {seed}");
         check(&folder, "Log skips", &options).expect(1, &["complete polls"]);
         check(&folder, "Log", &options).expect(0, &["VALID"]);
     }
