@@ -191,8 +191,8 @@ fn writes_that_are_carried_out_twice_are_caught() {
     let folder = empty_folder("registers-retries");
     let check = |flag: &str, more: &[&str]| {
         let node = format!("{}{flag}", bin(RETRIES));
-        let check = ["check", "--bin", &node, "--nodes", "3", "--seed", "324"];
-        let brief = ["--runs", "2", "--ops", "60", "--leave-out", "all"];
+        let check = ["check", "--bin", &node, "--nodes", "3", "--seed", "1"];
+        let brief = ["--runs", "40", "--ops", "60", "--leave-out", "all"];
         let faults = ["--faults", "partition", "--no-ladder"];
         // How long an election takes differs from one to the next, and the plans follow from it.
         let times = [
@@ -270,7 +270,7 @@ fn nodes_that_do_not_talk_to_each_other_are_caught() {
     let (code, told) = said(&folder, &[&check[..], &SHRINK_FULLY].concat());
     assert_eq!(code, Some(1), "{told}");
     assert!(
-        told.contains("shrunk      from 100 operations to 1 "),
+        told.contains("shrunk      from 30 operations to 1 "),
         "{told}"
     );
     let (code, told) = said(&folder, &["conform", "--bin", &node, "--nodes", "3"]);
