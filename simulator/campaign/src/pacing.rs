@@ -211,11 +211,11 @@ impl<S: Subject> CampaignOn<'_, S> {
                 };
                 let available = time.for_runs(elapsed, slowdown);
                 let elapsed = elapsed.div_f64(slowdown);
-                if round == min_rounds {
-                    pacing.rounds += extra_rounds(budget.saturating_sub(elapsed), elapsed, round);
-                }
+                // The first rounds are the slowest, so the estimate may grow.
+                let extra = extra_rounds(budget.saturating_sub(elapsed), elapsed, round);
+                pacing.rounds = pacing.rounds.max(round + extra);
                 let fitting = rounds_fitting_in(available.saturating_sub(elapsed), elapsed, round);
-                batch_rounds = batch_rounds.min(fitting);
+                batch_rounds = batch_rounds.min(fitting).min(pacing.rounds - round);
                 if fitting == 0 || elapsed > MAX_CAMPAIGN_TIME.max(budget) {
                     pacing.rounds = round;
                 }
