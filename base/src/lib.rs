@@ -16,6 +16,8 @@ pub mod outside;
 #[path = "../../tests/support/property_tests.rs"]
 mod property_tests;
 pub mod random;
+pub mod readable;
+pub mod registry;
 pub mod sorting;
 pub mod stopwatch;
 pub mod time;

@@ -11,7 +11,7 @@ use std::{
 use anstyle::{AnsiColor, Style};
 use indicatif::{MultiProgress, ProgressBar, ProgressFinish};
 
-use sibcheck_base::{files, stopwatch::Stopwatch};
+use sibcheck_base::{files, readable, stopwatch::Stopwatch};
 use sibcheck_checkers::outside::{self, Outside, OutsideLines};
 use sibcheck_reports::Canvas;
 
@@ -92,7 +92,7 @@ fn harmless(text: &str) -> String {
     let mut rest = text;
     while let Some(at) = rest.find('\u{1b}') {
         let (before, from) = rest.split_at(at);
-        let style = style_at(from);
+        let style = readable::color_length(from.as_bytes());
         // Writing to a string cannot fail.
         let _ = write!(harmless, "{}", OutsideLines(before));
         let _ = match style {
@@ -103,18 +103,6 @@ fn harmless(text: &str) -> String {
     }
     let _ = write!(harmless, "{}", OutsideLines(rest));
     harmless
-}
-
-/// The length of the colour or style sequence at the start of the text, or 0 if there is none.
-fn style_at(text: &str) -> usize {
-    let Some(inner) = text.strip_prefix("\u{1b}[") else {
-        return 0;
-    };
-    let end = inner.find(|c: char| !c.is_ascii_digit() && c != ';');
-    match end {
-        Some(end) if inner[end..].starts_with('m') => end + 3,
-        _ => 0,
-    }
 }
 
 /// Red and bold, for what must not be overlooked.

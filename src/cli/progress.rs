@@ -2,13 +2,16 @@
 
 use std::{
     io::{self, IsTerminal},
-    sync::{Arc, Mutex, MutexGuard, Once, PoisonError, Weak},
+    sync::{Arc, Mutex, Once},
     thread,
     time::Duration,
 };
 
 use indicatif::{ProgressBar, ProgressStyle};
-use sibcheck_base::stopwatch::Stopwatch;
+use sibcheck_base::{
+    registry::{Registry, lock},
+    stopwatch::Stopwatch,
+};
 use sibcheck_programs::driver::ClusterStatus;
 
 use super::output;
@@ -20,11 +23,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const SPINNING_HINT: &str = "hint: virtual time is passing more slowly than real time; if the nodes wait in busy loops, use --time real";
 
 /// The descriptions of the tasks, the newest last.
-static TASKS: Mutex<Vec<Weak<Mutex<String>>>> = Mutex::new(Vec::new());
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
+static TASKS: Registry<String> = Registry::new();
 
 /// Some work of a command, which lasts until this is dropped. Progress lines describe the newest task.
 #[must_use]
@@ -39,11 +38,7 @@ impl Task {
                 .name("progress".to_owned())
                 .spawn(report_forever);
         });
-        let task = Arc::new(Mutex::new(description.into()));
-        let mut tasks = lock(&TASKS);
-        tasks.retain(|task| task.strong_count() > 0);
-        tasks.push(Arc::downgrade(&task));
-        Self(task)
+        Self(TASKS.add(description.into()))
     }
 
     /// Replaces its description.
@@ -63,7 +58,7 @@ fn report_forever() {
             next_hint = watch.elapsed() * 4;
             output::tell(SPINNING_HINT);
         }
-        let task = lock(&TASKS).iter().rev().find_map(Weak::upgrade);
+        let task = TASKS.all().pop();
         if let Some(task) = task.filter(|_| output::silence() >= MAX_SILENCE) {
             let mut line = format!("{}s: {}", watch.elapsed().as_secs(), lock(&task));
             line.extend(clusters.first().map(|cluster| format!("; {cluster}")));

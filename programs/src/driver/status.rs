@@ -4,11 +4,15 @@ use std::{
     cell::RefCell,
     fmt,
     path::PathBuf,
-    sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
+    sync::{Arc, Mutex},
     time::Duration,
 };
 
-use sibcheck_base::{outside::Outside, stopwatch::Stopwatch};
+use sibcheck_base::{
+    outside::Outside,
+    registry::{Registry, lock},
+    stopwatch::Stopwatch,
+};
 
 use super::{FailureKind, NodeFailure, deviations::excerpt};
 
@@ -20,14 +24,10 @@ const REQUESTS_PER_STEP: usize = 20;
 /// The most deaths in probes that are remembered.
 const MAX_DEATHS: usize = 2;
 
-static CLUSTERS: Mutex<Vec<Weak<Mutex<ClusterStatus>>>> = Mutex::new(Vec::new());
+static CLUSTERS: Registry<ClusterStatus> = Registry::new();
 
 thread_local! {
     static PROBE_DEATHS: RefCell<Vec<String>> = RefCell::default();
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// A node that has not responded to its `init` yet.
@@ -60,7 +60,7 @@ pub struct ClusterStatus {
 impl ClusterStatus {
     /// Those of all clusters that exist, the oldest first.
     pub fn all() -> Vec<Self> {
-        let clusters: Vec<_> = lock(&CLUSTERS).iter().filter_map(Weak::upgrade).collect();
+        let clusters = CLUSTERS.all();
         clusters.iter().map(|status| lock(status).clone()).collect()
     }
 
@@ -104,18 +104,14 @@ pub(crate) struct StatusWriter(Arc<Mutex<ClusterStatus>>);
 impl StatusWriter {
     /// Adds a cluster that runs a plan of so many operations, or a probe.
     pub(super) fn new(operations: Option<usize>, is_simulated: bool) -> Self {
-        let status = Arc::new(Mutex::new(ClusterStatus {
+        Self(CLUSTERS.add(ClusterStatus {
             starting: Vec::new(),
             operations,
             requests: 0,
             last_request: None,
             simulated_seconds: is_simulated.then_some(0),
             last_step: Stopwatch::start(),
-        }));
-        let mut clusters = lock(&CLUSTERS);
-        clusters.retain(|cluster| cluster.strong_count() > 0);
-        clusters.push(Arc::downgrade(&status));
-        Self(status)
+        }))
     }
 
     /// Records that a node is being started.
