@@ -163,7 +163,7 @@ fn describe(violation: &Violated<'_>) -> String {
     lines.extend(explanation.details);
     lines.extend(timeline.moments.iter().map(Moment::line));
     lines.extend(Some(timeline.links).filter(|links| !links.is_empty()));
-    let cause = explanation.kind.usual_cause;
+    let cause = explanation.usual_cause;
     lines.extend((!cause.is_empty()).then(|| format!("Usual cause: {cause}")));
     lines.join("\n")
 }

@@ -83,7 +83,12 @@ impl<A: Object> Violation<A> {
 
     /// The name of the anomaly, one sentence, details, and the usual cause.
     pub fn explanation(&self, history: &History<A>) -> Explanation {
-        A::explain(history, self)
+        let mut explanation = A::explain(history, self);
+        // Any other history may lack nodes and faults.
+        if history.header.origin.starts_with("sibcheck check ") {
+            explanation.rule_out_causes(history.nodes.len(), &history.faults);
+        }
+        explanation
     }
 
     /// The links of the proof, sorted by the later operation and then by the earlier one.
@@ -103,13 +108,13 @@ impl<A: Object> Violation<A> {
     pub fn to_json(&self, history: &History<A>) -> Json {
         let evidence = self.evidence.iter().take(MOST_STEPS);
         let evidence: Vec<Step> = evidence.map(|op| Teller(history, &[]).step(*op)).collect();
-        let explanation = A::explain(history, self);
+        let explanation = self.explanation(history);
         let mut json = json!({
             "invariant": self.invariant,
             "key": history.key_name(self.key),
             "sentence": explanation.to_string(),
             "details": explanation.details,
-            "usual_cause": explanation.kind.usual_cause,
+            "usual_cause": explanation.usual_cause,
             "evidence": evidence,
             "evidence_left_out": self.evidence.len() - evidence.len(),
             "links": self.links(history),

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::history::{Fault, FaultKind};
+
 /// A kind of finding. Several objects and invariants may share one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -10,6 +12,40 @@ pub struct FindingKind {
     pub name: &'static str,
     /// The bugs that usually cause it, in one sentence; empty if they are not known.
     pub usual_cause: &'static str,
+    /// The clauses of that sentence, each with what a run needs for it.
+    causes: &'static [(&'static str, &'static [Circumstance])],
+}
+
+/// Something without which a cause is ruled out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Circumstance {
+    Peers,
+    Restart,
+    LostMessage,
+}
+
+impl Circumstance {
+    /// Whether it can have occurred in a run with so many nodes and these faults.
+    fn is_possible(self, nodes: usize, faults: &[Fault]) -> bool {
+        use FaultKind::{
+            Clock, Crash, DiskLoss, Duplicate, OldDisk, PowerLoss, Reorder, ServiceLoss, Stop,
+        };
+        let mut kinds = faults.iter().map(|fault| &fault.kind);
+        match self {
+            Self::Peers => nodes > 1,
+            Self::Restart => kinds.any(|kind| {
+                matches!(
+                    kind,
+                    Crash(_) | PowerLoss(_) | DiskLoss(_) | OldDisk(_) | Stop(_)
+                )
+            }),
+            Self::LostMessage => kinds.any(|kind| match kind {
+                Reorder | Duplicate | Clock { .. } => false,
+                ServiceLoss => true,
+                _ => nodes > 1,
+            }),
+        }
+    }
 }
 
 /// A finding in words. It displays as its headline: `Stale read: c1 read …`.
@@ -22,6 +58,8 @@ pub struct Explanation {
     pub summary: String,
     /// Why that is a violation, one sentence each.
     pub details: Vec<String>,
+    /// The usual causes that the run does not rule out, in one sentence; empty if there are none.
+    pub usual_cause: String,
 }
 
 impl FindingKind {
@@ -36,6 +74,7 @@ impl FindingKind {
         Self {
             name,
             usual_cause: "",
+            causes: &[],
         }
     }
 
@@ -45,11 +84,26 @@ impl FindingKind {
             kind: self,
             summary: summary.into() + ".",
             details: Vec::new(),
+            usual_cause: self.usual_cause.to_owned(),
         }
     }
 }
 
 impl Explanation {
+    /// Leaves out the causes that a run with so many nodes and these faults rules out.
+    pub(crate) fn rule_out_causes(&mut self, nodes: usize, faults: &[Fault]) {
+        let causes = self
+            .kind
+            .causes
+            .iter()
+            .filter(|(_, needs)| needs.iter().all(|need| need.is_possible(nodes, faults)));
+        self.usual_cause = match &causes.map(|(cause, _)| *cause).collect::<Vec<_>>()[..] {
+            [] => String::new(),
+            [only] => format!("{only}."),
+            [others @ .., last] => format!("{}, or {last}.", others.join(", ")),
+        };
+    }
+
     /// Adds details, which lack their full stops.
     pub(crate) fn with_all(mut self, details: impl IntoIterator<Item = String>) -> Self {
         let details = details.into_iter().map(|detail| detail + ".");
@@ -74,9 +128,20 @@ impl fmt::Display for Explanation {
     }
 }
 
+/// Joins alternatives into a sentence.
+macro_rules! sentence {
+    ($only:literal) => { concat!($only, ".") };
+    ($first:literal, $last:literal) => { concat!($first, ", or ", $last, ".") };
+    ($first:literal, $($rest:literal),+) => { concat!($first, ", ", sentence!($($rest),+)) };
+}
+
 macro_rules! kinds {
-    ($($constant:ident = $name:literal, $cause:literal;)*) => {
-        $(pub(crate) const $constant: FindingKind = FindingKind { name: $name, usual_cause: $cause };)*
+    ($($constant:ident = $name:literal, $($cause:literal $(if $need:ident)?),+;)*) => {
+        $(pub(crate) const $constant: FindingKind = FindingKind {
+            name: $name,
+            usual_cause: sentence!($($cause),+),
+            causes: &[$(($cause, &[$(Circumstance::$need)?])),+],
+        };)*
 
         impl FindingKind {
             /// The kinds that the built-in checkers report.
@@ -87,104 +152,123 @@ macro_rules! kinds {
 
 kinds! {
     LOST_WRITE = "Lost write",
-        "the write is acknowledged before it is durable, a lost message is not resent, or replication overwrites it.";
+        "the write is acknowledged before it is durable" if Restart,
+        "a lost message is not resent" if LostMessage,
+        "replication overwrites it" if Peers;
     STALE_READ = "Stale read",
-        "a lagging replica or a deposed leader serves the read, the write was acknowledged too early, or an old write ran twice.";
+        "a lagging replica or a deposed leader serves the read" if Peers,
+        "the write was acknowledged too early",
+        "an old write ran twice";
     NON_MONOTONIC_READ = "Non-monotonic read",
-        "the later read reached a replica that lags, or one that lost state in a restart.";
+        "the later read reached a replica that lags" if Peers,
+        "a restart lost state" if Restart;
     DIVERGENCE = "Divergence",
-        "a lost replication message is never resent, or merging depends on the order of arrival.";
+        "a lost replication message is never resent" if LostMessage,
+        "merging depends on the order of arrival";
     GARBAGE_READ = "Garbage read",
-        "values or keys are changed by serialization, or a response goes to the wrong request.";
+        "values or keys are changed by serialization, or a response goes to the wrong request";
     ABORTED_READ = "Aborted read",
-        "a write is visible before it commits, or a definite error is returned although it may still apply.";
+        "a write is visible before it commits, or a definite error is returned although it may still apply";
     FUTURE_READ = "Future read",
-        "a response is matched with the wrong request, or the recorded times are wrong.";
+        "a response is matched with the wrong request, or the recorded times are wrong";
     REORDERED_WRITES = "Reordered writes",
-        "replicas apply a write without waiting for the earlier ones.";
+        "replicas apply a write without waiting for the earlier ones" if Peers;
     CAUSALITY_VIOLATION = "Causality violation",
-        "a replica exposes a write before the writes that it depends on have arrived.";
+        "a replica exposes a write before the writes that it depends on have arrived" if Peers;
     CROSSED_READS = "Crossed reads",
-        "two replicas serve reads from their own state while writes are still being replicated.";
+        "two replicas serve reads from their own state while writes are still being replicated" if Peers;
     LOST_UPDATE = "Lost update",
-        "the check and the write are not atomic, or two nodes accept writes at the same time.";
+        "the check and the write are not atomic",
+        "two nodes accept writes at the same time" if Peers,
+        "a restart loses a write" if Restart;
     NOT_LINEARIZABLE = "Not linearizable",
-        "a replica lags, two nodes act as leader, a retry runs twice, or a new leader drops committed entries.";
+        "a replica lags" if Peers,
+        "two nodes act as leader" if Peers,
+        "a retry runs twice",
+        "a restart loses a write" if Restart,
+        "a new leader drops committed entries" if Peers;
 
     DROPPED_SIBLING = "Dropped sibling",
-        "a merge keeps one version (last writer wins) instead of all concurrent ones, or the only copy was lost.";
+        "a merge keeps one version (last writer wins) instead of all concurrent ones, or the only copy was lost";
     SUPERSEDED_SIBLING = "Superseded sibling",
-        "a write ignores part of its context, or a merge does not remove dominated versions.";
+        "a write ignores part of its context, or a merge does not remove dominated versions";
     DUPLICATE_SIBLING = "Duplicate sibling",
-        "a retried, forwarded or replicated write is given a new version.";
+        "a retried, forwarded or replicated write is given a new version";
     SIBLING_EXPLOSION = "Sibling explosion",
-        "plain version vectors with one entry per server cannot tell which sibling a write replaces; use dots.";
+        "plain version vectors with one entry per server cannot tell which sibling a write replaces; use dots";
     UNEXPECTED_SIBLINGS = "Unexpected siblings",
-        "the store keeps concurrent writes, so it is no atomic register; check a weaker claim.";
+        "the store keeps concurrent writes, so it is no atomic register; check a weaker claim";
     RESURRECTED_VALUE = "Resurrected value",
-        "a tombstone is dropped before all replicas have it, or old state overwrites newer state.";
+        "a tombstone is dropped before all replicas have it" if Peers,
+        "old state overwrites newer state";
     REUSED_VERSION = "Reused version",
-        "a counter is lost in a restart or derived from the client's context, or two writers share an id.";
+        "a counter is lost in a restart" if Restart,
+        "a counter is derived from the client's context",
+        "two writers share an id";
     VERSION_REGRESSION = "Version regression",
-        "a counter is not durable, or follows a wall clock.";
+        "a counter is not durable" if Restart,
+        "versions follow a wall clock";
     CHANGED_VERSION = "Changed version",
-        "replication or a read increments or merges the clock of a stored value.";
+        "replication increments or merges the clock of a stored value" if Peers,
+        "a read changes a stored clock";
     FALSE_DOMINANCE = "False dominance",
-        "the new clock is derived from the stored clock instead of the client's context.";
+        "the new clock is derived from the stored clock instead of the client's context";
     FALSE_CONCURRENCY = "False concurrency",
-        "the new clock omits entries of the client's context, or entries are pruned.";
+        "the new clock omits entries of the client's context, or entries are pruned";
     CLOCK_NOT_ADVANCED = "Clock not advanced",
-        "the write does not increment its entry, or drops entries of its context.";
+        "the write does not increment its entry, or drops entries of its context";
     ORDERED_SIBLINGS = "Ordered siblings",
-        "clocks are compared wrongly, for example when an entry is missing on one side.";
+        "clocks are compared wrongly, for example when an entry is missing on one side";
     INCOMPLETE_CONTEXT = "Incomplete context",
-        "the context is built from some of the siblings only, or forgets superseded versions.";
+        "the context is built from some of the siblings only, or forgets superseded versions";
     DOT_IN_OWN_PAST = "Dot in its own past",
-        "the dot is added to the version vector before the vector is stored as its past.";
+        "the dot is added to the version vector before the vector is stored as its past";
 
     ALTERED_ECHO = "Altered echo",
-        "the payload is re-encoded, or a response goes to the wrong request.";
+        "the payload is re-encoded, or a response goes to the wrong request";
     DUPLICATE_ID = "Duplicate id",
-        "ids lack the node's name, or their counter restarts after a crash.";
+        "ids lack the node's name" if Peers,
+        "a counter restarts after a crash" if Restart;
     DUPLICATE_ELEMENT = "Duplicate element",
-        "a retried or duplicated message is applied each time that it arrives.";
+        "a retried or duplicated message is applied each time that it arrives";
     WRONG_SUM = "Wrong sum",
-        "an increment is lost or applied twice, or a read is served from a stale copy.";
+        "an increment is lost or applied twice, or a read is served from a stale copy";
     OFFSET_CONFLICT = "Offset conflict",
-        "several nodes assign offsets without a single owner or a compare-and-set.";
+        "several nodes assign offsets without a single owner or a compare-and-set" if Peers;
     OFFSETS_OUT_OF_ORDER = "Offsets out of order",
-        "offsets come from separate counters, or a poll does not sort and filter its messages.";
+        "offsets come from separate counters, or a poll does not sort and filter its messages";
     SKIPPED_MESSAGE = "Skipped message",
-        "a poll is served by a replica with a gap in its log.";
+        "a poll is served by a replica with a gap in its log" if Peers;
     UNCOMMITTED_OFFSET = "Uncommitted offset",
-        "the last offset of the log, or a default, is returned in place of the committed one.";
+        "the last offset of the log, or a default, is returned in place of the committed one";
 
     WRITE_CYCLE = "Write cycle",
-        "transactions apply their writes key by key, without locks or one commit order.";
+        "transactions apply their writes key by key, without locks or one commit order";
     CIRCULAR_INFORMATION_FLOW = "Circular information flow",
-        "transactions read writes that are not committed yet.";
+        "transactions read writes that are not committed yet";
     READ_SKEW = "Read skew",
-        "reads do not come from one snapshot, or the snapshot lacks a transaction that has committed.";
+        "reads do not come from one snapshot, or the snapshot lacks a transaction that has committed";
     FRACTURED_READ = "Fractured read",
-        "the writes of a transaction become visible one by one.";
+        "the writes of a transaction become visible one by one";
     LONG_FORK = "Long fork",
-        "replicas apply committed transactions in different orders.";
+        "replicas apply committed transactions in different orders" if Peers;
     WRITE_SKEW = "Write skew",
-        "a commit validates the keys that it writes but not those that it read, as in snapshot isolation.";
+        "a commit validates the keys that it writes but not those that it read, as in snapshot isolation";
     NOT_SERIALIZABLE = "Not serializable",
-        "transactions run on several replicas, or interleave, without concurrency control.";
+        "replicas run transactions on their own" if Peers,
+        "transactions interleave without concurrency control";
     INTERMEDIATE_READ = "Intermediate read",
-        "writes are applied in place before their transaction commits.";
+        "writes are applied in place before their transaction commits";
     INTERNAL_INCONSISTENCY = "Internal inconsistency",
-        "reads bypass the transaction's write buffer or its snapshot.";
+        "reads bypass the transaction's write buffer or its snapshot";
     INCOMPATIBLE_ORDER = "Incompatible order",
-        "replicas apply appends in the order of their arrival.";
+        "replicas apply appends in the order of their arrival" if Peers;
     MISMATCHED_RESPONSE = "Mismatched response",
-        "the response omits or reorders micro-operations, or goes to the wrong request.";
+        "the response omits or reorders micro-operations, or goes to the wrong request";
     NEGATIVE_BALANCE = "Negative balance",
-        "the balance is checked and debited in separate steps.";
+        "the balance is checked and debited in separate steps";
     WRONG_VERSION = "Wrong version",
-        "versions are searched in the order of their arrival, or the read timestamp is ignored.";
+        "versions are searched in the order of their arrival, or the read timestamp is ignored";
     BROKEN_REGION_MAP = "Broken region map",
-        "a split is not atomic, or the ends of ranges are compared wrongly.";
+        "a split is not atomic, or the ends of ranges are compared wrongly";
 }

@@ -257,14 +257,15 @@ impl<A: Object> AnyJudged for Judged<A> {
     }
 
     fn explanation(&self, violation: usize) -> Explanation {
-        let mut explanation = A::explain(&self.history, &self.verdict.violations[violation]);
+        let mut explanation = self.verdict.violations[violation].explanation(&self.history);
         if let Some(cause) = self.cause(violation) {
-            let cause = A::explain(&self.history, cause);
+            let cause = cause.explanation(&self.history);
             let name = cause.kind.name.to_lowercase();
             explanation
                 .details
                 .push(format!("Cause ({name}): {}", cause.summary));
             explanation.kind.usual_cause = cause.kind.usual_cause;
+            explanation.usual_cause = cause.usual_cause;
         }
         explanation
     }

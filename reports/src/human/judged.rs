@@ -134,7 +134,7 @@ pub(super) fn paragraphs(violation: &Violated<'_>, indent: &str, width: usize) -
     let paragraph = |text: &String| Paragraph::from(wrapped(text, "  ", "    ", width));
     all.extend(explanation.details.iter().map(paragraph));
     all.extend(steps(violation, width));
-    let cause = explanation.kind.usual_cause;
+    let cause = explanation.usual_cause;
     if !cause.is_empty() {
         all.push(paragraph(&format!("Usual cause: {cause}")));
     }
