@@ -4,18 +4,22 @@ use std::{
     env,
     fs::{self, File, OpenOptions},
     io,
+    ops::Range,
     path::{self, Path, PathBuf},
 };
 
 use rustix::fs::Access;
-use sibcheck_base::{files, outside::Outside};
+use sibcheck_base::{files, outside::Outside, readable};
 
 use super::{ExternalError, shims};
 
 /// The limits for the part of stderr that a report shows.
 const MAX_TAIL_LINES: usize = 10;
-const MAX_TAIL_BYTES: u64 = 64 << 10;
+const MAX_TAIL_BYTES: u64 = 1 << 20;
 const MAX_TAIL_LINE_CHARS: usize = 300;
+/// The lines around an error that hold its innermost frame. Python prints that above the error, and most others below.
+const FRAME_LINES_ABOVE: usize = 6;
+const FRAME_LINES_BELOW: usize = 8;
 
 /// Finds a program as a shell would, or returns the reason why it cannot be started.
 ///
@@ -81,14 +85,13 @@ pub(super) fn open_for_append(path: &Path) -> io::Result<File> {
 /// The part of a program's stderr that reports show.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StderrTail {
-    /// The line that names the error, if it comes before the last lines: in the stack traces of
-    /// many languages the message comes first.
+    /// The line that names the error with the frames next to it, if they end before the last lines.
     pub error: Option<String>,
     /// The last lines, truncated.
     pub tail: Vec<String>,
 }
 
-/// Returns the last lines of a file, truncated, and the line that names the error if it comes before them; empty if the
+/// Returns the last lines of a file, truncated, and those around the last error; empty if the
 /// file cannot be read.
 pub(super) fn read_stderr_tail(path: &Path) -> StderrTail {
     let bytes = files::read_end(path, MAX_TAIL_BYTES).unwrap_or_default();
@@ -96,17 +99,41 @@ pub(super) fn read_stderr_tail(path: &Path) -> StderrTail {
 }
 
 fn stderr_tail_of(text: &str) -> StderrTail {
-    let lines: Vec<&str> = text.lines().collect();
-    let (before, tail) = lines.split_at(lines.len().saturating_sub(MAX_TAIL_LINES));
-    let truncate = |line: &&str| {
+    let lines: Vec<String> = text
+        .lines()
+        .map(|line| readable::log_line(line.as_bytes()))
+        .collect();
+    let truncate = |line: &String| {
         Outside(line.chars().take(MAX_TAIL_LINE_CHARS).collect::<String>()).to_string()
     };
-    let error_in_tail = tail.iter().any(|line| names_an_error(line));
-    let error = before.iter().rev().find(|line| names_an_error(line));
+    let shown = |range: Range<usize>| lines[range].iter().map(truncate).collect::<Vec<_>>();
+    let start = lines.len().saturating_sub(MAX_TAIL_LINES);
+    let (error, start) = match last_error(&lines) {
+        Some(error) if error.end < start => (Some(shown(error).join("\n  ")), start),
+        Some(error) => (None, start.min(error.start)),
+        None => (None, start),
+    };
     StderrTail {
-        error: error.filter(|_| !error_in_tail).map(truncate),
-        tail: tail.iter().map(truncate).collect(),
+        error,
+        tail: shown(start..lines.len()),
     }
+}
+
+/// The positions of the last line that names an error, and of the frames next to it.
+fn last_error(lines: &[String]) -> Option<Range<usize>> {
+    // Go does not indent the function of a frame, whose file follows.
+    let is_go_frame = |at: usize| {
+        lines
+            .get(at + 1)
+            .is_some_and(|next| next.starts_with(' ') && next.contains(".go:"))
+    };
+    let error = (0..lines.len()).rfind(|at| names_an_error(&lines[*at]) && !is_go_frame(*at))?;
+    let above = lines[..error]
+        .iter()
+        .rev()
+        .take(FRAME_LINES_ABOVE)
+        .take_while(|line| line.starts_with(' '));
+    Some(error - above.count()..lines.len().min(error + 1 + FRAME_LINES_BELOW))
 }
 
 /// True for a line that names an error in the way of Node.js, Java, Go, Rust, Python and others.
@@ -121,7 +148,7 @@ fn names_an_error(line: &str) -> bool {
         "abort",
         "segmentation fault",
     ];
-    let indented = line.starts_with([' ', '\t']);
+    let indented = line.starts_with(' ');
     let lower = line.to_lowercase();
     !indented && KEYWORDS.iter().any(|word| lower.contains(word))
 }
@@ -147,8 +174,31 @@ mod tests {
             (go, "panic: no quorum"),
         ] {
             let stderr = stderr_tail_of(&text);
-            assert_eq!(stderr.error.as_deref(), Some(error));
+            assert_eq!(stderr.error.unwrap().lines().next(), Some(error));
             assert_eq!(stderr.tail.len(), MAX_TAIL_LINES);
+        }
+    }
+
+    #[test]
+    fn the_innermost_frame_is_shown_without_colors() {
+        for depth in 0..30 {
+            let frames = "\tat outer\n".repeat(depth);
+            let go_frames = "main.onError(0x1)\n\t/a/main.go:9 +0x1d\n".repeat(depth);
+            let noise = "shutting down\n".repeat(depth);
+            for text in [
+                format!("\x1b[31mTypeError: x\x1b[0m\n\x1b[90m    at innermost\x1b[39m\n{frames}"),
+                format!("Exception: x\n{frames}Caused by: IOException\n\tat innermost\n{frames}"),
+                format!(
+                    "panic: x\n[signal SIGSEGV]\n\ngoroutine 1 [running]:\nmain.innermost()\n\t/a/main.go:3\n{go_frames}"
+                ),
+                format!(
+                    "Traceback\n{frames}  File a.py, in innermost\n    x[0]\n    ~^^^\nKeyError: 0\n{noise}"
+                ),
+            ] {
+                let shown = crate::format_stderr_tail(&stderr_tail_of(&text));
+                assert_eq!(shown.matches("innermost").count(), 1, "{shown}");
+                assert!(!shown.contains(['\\', '\x1b']), "{shown}");
+            }
         }
     }
 
