@@ -9,7 +9,7 @@ use std::{
 };
 
 use super::{
-    DATA_DIR_VARIABLE, ExternalError, GUARD_COMMAND, Launch, Role, Tap, WorkTimes,
+    DATA_DIR_VARIABLE, ExternalError, GUARD_COMMAND, Launch, Role, StderrFile, Tap, WorkTimes,
     files::open_for_append, tracer,
 };
 
@@ -69,8 +69,8 @@ impl SpawnOptions {
 }
 
 impl Launch {
-    /// Creates the program's folder and opens its stderr file. Returns the folder's absolute path and the file.
-    pub(super) fn create_files(&self) -> Result<(PathBuf, fs::File), ExternalError> {
+    /// Creates the program's folder and opens its stderr file. Returns the folder's absolute path, the file, and what limits its size.
+    pub(super) fn create_files(&self) -> Result<(PathBuf, fs::File, StderrFile), ExternalError> {
         let create_error = |path: &Path| {
             let path = path.to_owned();
             move |source| ExternalError::Create {
@@ -82,7 +82,9 @@ impl Launch {
         sibcheck_base::files::create_folder(&self.folder).map_err(create_error(&self.folder))?;
         let folder = path::absolute(&self.folder).map_err(create_error(&self.folder))?;
         let stderr = open_for_append(&self.stderr_file).map_err(create_error(&self.stderr_file))?;
-        Ok((folder, stderr))
+        let watched =
+            StderrFile::watch(&self.stderr_file).map_err(create_error(&self.stderr_file))?;
+        Ok((folder, stderr, watched))
     }
 
     /// Builds the command that starts a program under its tracer or guard, in its own process group.

@@ -28,6 +28,7 @@ mod running;
 mod shims;
 #[doc(hidden)]
 pub mod sparse;
+mod stderr;
 mod threads;
 mod tracer;
 mod wakeups;
@@ -50,6 +51,7 @@ pub use tracer::{Leaks, Tracing};
 pub use {
     launch::SpawnOptions,
     namespaces::Tap,
+    stderr::StderrFile,
     tracer::{Role, WorkTimes},
 };
 

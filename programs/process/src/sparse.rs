@@ -72,22 +72,36 @@ pub(crate) fn differing_sectors(
     file: &File,
     other: Option<&File>,
 ) -> io::Result<Option<(u64, u64)>> {
-    let length = file.metadata()?.len();
-    let (mut offset, mut found) = (0, None);
+    let mut found = None;
+    for_each_difference(file, other, 0..file.metadata()?.len(), |offset| {
+        let sector = offset / SECTOR_BYTES;
+        found.get_or_insert((sector, sector)).1 = sector;
+    })?;
+    Ok(found)
+}
+
+/// Visits the offsets within a range at which a file differs from `other`, whose missing bytes count as zeros.
+pub(crate) fn for_each_difference(
+    file: &File,
+    other: Option<&File>,
+    range: Range<u64>,
+    mut visit: impl FnMut(u64),
+) -> io::Result<()> {
+    let (mut offset, length) = (range.start, range.end);
     loop {
         let in_other = other.map_or(length, |other| next_data(other, offset, length));
         offset = next_data(file, offset, length).min(in_other);
         if offset >= length {
-            return Ok(found);
+            return Ok(());
         }
         let ours = read_chunk(file, offset)?;
         let mut theirs = other.map_or(Ok(Vec::new()), |other| read_chunk(other, offset))?;
         theirs.resize(ours.len(), 0);
         if ours != theirs {
-            for index in (0..ours.len()).filter(|index| ours[*index] != theirs[*index]) {
-                let sector = (offset + index as u64) / SECTOR_BYTES;
-                found.get_or_insert((sector, sector)).1 = sector;
-            }
+            let pairs = (offset..length).zip(ours.iter().zip(&theirs));
+            pairs
+                .filter(|(_, (ours, theirs))| ours != theirs)
+                .for_each(|(offset, _)| visit(offset));
         }
         offset += CHUNK_BYTES as u64;
     }

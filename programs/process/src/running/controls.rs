@@ -132,6 +132,21 @@ impl Process {
         self.tracer.as_ref().is_some_and(Tracer::has_crashed)
     }
 
+    /// The file operation at that crash point, such as `fsync of store.db`.
+    #[doc(hidden)]
+    pub fn crashed_call(&self) -> Option<&str> {
+        self.tracer.as_ref()?.crashed_call()
+    }
+
+    /// A phrase for each file that [`Process::lose_power`] has reverted.
+    #[doc(hidden)]
+    pub fn reverted_files(&self) -> Vec<String> {
+        self.tracer
+            .as_ref()
+            .map(Tracer::reverted_files)
+            .unwrap_or_default()
+    }
+
     /// Simulates a power loss after the program was killed: reverts its folder to the durable state. Returns how many
     /// files were reverted; `None` if the durable state is unknown and nothing was changed.
     ///

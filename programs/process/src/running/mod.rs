@@ -25,7 +25,7 @@ use sibcheck_base::interrupt::Interrupt;
 
 use super::{
     DATA_DIR_VARIABLE, DEFAULT_IDLE_TIMEOUT, ExternalError, Idle, Launch, Limits, Line,
-    SpawnOptions,
+    SpawnOptions, StderrFile,
     contention::Contention,
     descriptors,
     files::{locate, read_stderr_tail},
@@ -69,6 +69,7 @@ const DESCRIPTORS_REMEDY: &str =
 pub struct Process {
     name: String,
     stderr_file: PathBuf,
+    stderr: StderrFile,
     child: Child,
     group: Pid,
     /// Kills the process group if this process dies.
@@ -143,7 +144,7 @@ impl Process {
             .split_first()
             .ok_or_else(|| ExternalError::NoProgram { name: name.clone() })?;
         let executable = locate(name, program)?;
-        let (folder, stderr) = launch.create_files()?;
+        let (folder, stderr, watched) = launch.create_files()?;
         let mut command = launch.command(&executable, &folder, options);
         command.args(arguments).stderr(stderr);
         let guardian = launch.guard.as_deref().and_then(Guardian::of_this_process);
@@ -169,6 +170,7 @@ impl Process {
         let mut process = Self {
             name: name.clone(),
             stderr_file: launch.stderr_file.clone(),
+            stderr: watched,
             pidfd: open_pidfd(group),
             group,
             guardian,
@@ -225,6 +227,12 @@ impl Process {
         self.detector
             .as_ref()
             .is_some_and(IdleDetector::has_had_threads)
+    }
+
+    /// The program's stderr.
+    #[doc(hidden)]
+    pub fn stderr(&self) -> StderrFile {
+        self.stderr.clone()
     }
 
     /// The end of the program's stderr so far, as the last part of a message; empty if it has written none.

@@ -97,6 +97,14 @@ impl Tracer {
         match *self {}
     }
 
+    pub(crate) fn crashed_call(&self) -> Option<&str> {
+        match *self {}
+    }
+
+    pub(crate) fn reverted_files(&self) -> Vec<String> {
+        match *self {}
+    }
+
     pub(crate) fn lose_power(&mut self, _: bool) -> io::Result<Option<u64>> {
         match *self {}
     }

@@ -226,7 +226,23 @@ impl Tracer {
 
     /// Whether the program crashed at its crash point.
     pub(crate) fn has_crashed(&self) -> bool {
-        matches!(self.crash_point, CrashPoint::Crashed)
+        self.crashed_call().is_some()
+    }
+
+    /// The file operation at which it crashed.
+    pub(crate) fn crashed_call(&self) -> Option<&str> {
+        match &self.crash_point {
+            CrashPoint::Crashed(call) => Some(call),
+            _ => None,
+        }
+    }
+
+    /// A phrase for each file that a power loss has reverted.
+    pub(crate) fn reverted_files(&self) -> Vec<String> {
+        let files = self.storage.iter().flat_map(|storage| &storage.reverted);
+        files
+            .map(|(path, change)| format!("{} {change}", path.to_string_lossy()))
+            .collect()
     }
 
     /// Simulates a power loss for a program that is already dead. Returns how many of its files were reverted; `None`

@@ -25,6 +25,7 @@
 //! power loss cost O(total size + names in the folder). Tracked files are kept open, so that their inode numbers are
 //! not reused.
 
+mod change;
 mod tear;
 
 use std::{
@@ -39,6 +40,7 @@ use std::{
 use sibcheck_base::random::{mixed, stable_hash};
 
 use crate::sparse::{copy, copy_bytes, copy_from, have_same_content};
+use change::Change;
 
 /// The target of a directory entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -111,6 +113,8 @@ pub(super) struct Storage {
     unknown: Option<String>,
     /// The seed that chooses which unsynced content survives with the names. Without one, none does.
     pub(super) tear_seed: Option<u64>,
+    /// What the power loss has changed.
+    pub(super) reverted: BTreeMap<PathBuf, Change>,
 }
 
 impl Storage {
@@ -130,6 +134,7 @@ impl Storage {
             pending_names: BTreeMap::new(),
             unknown: None,
             tear_seed: None,
+            reverted: BTreeMap::new(),
         };
         storage.sync_all();
         Ok(storage)
@@ -322,13 +327,13 @@ impl Storage {
         } else {
             std::mem::take(&mut self.names)
         };
-        let mut reverted = BTreeSet::new();
+        let mut reverted = BTreeMap::new();
         // Remove the content of a folder before the folder itself.
         for (path, entry) in present.iter().rev() {
             let removable = *entry != Entry::Other || names.contains_key(path);
             if removable && names.get(path) != Some(entry) {
+                reverted.insert(path.clone(), Change::Vanished(self.length(path)));
                 remove(&self.folder.join(path), entry)?;
-                reverted.insert(path.clone());
             }
         }
         let unchanged = |(path, entry): (&PathBuf, &Entry)| match entry {
@@ -338,8 +343,10 @@ impl Storage {
         // The paths at which files exist at this point.
         let mut paths: BTreeMap<u64, PathBuf> = present.iter().filter_map(unchanged).collect();
         for (inode, path) in &paths {
-            if self.restore(*inode, path, self.tear_seed.filter(|_| keeps_names))? {
-                reverted.insert(path.clone());
+            if let Some(change) =
+                self.restore(*inode, path, self.tear_seed.filter(|_| keeps_names))?
+            {
+                reverted.insert(path.clone(), change);
             }
         }
         for (path, entry) in &names {
@@ -360,13 +367,32 @@ impl Storage {
                     }
                 }
             }
-            reverted.insert(path.clone());
+            let after = self.length(path);
+            let change = match reverted.get(path) {
+                Some(&Change::Vanished(before)) => Change::Replaced { before, after },
+                _ => Change::Reappeared(after),
+            };
+            reverted.insert(path.clone(), change);
         }
-        Ok(Some(reverted.len() as u64))
+        self.reverted = reverted;
+        Ok(Some(self.reverted.len() as u64))
     }
 
-    /// Reverts a file to its durable content, apart from a prefix that a seed chooses. Returns false if it loses nothing.
-    fn restore(&self, inode: u64, path: &Path, tear_seed: Option<u64>) -> io::Result<bool> {
+    /// The length of a file in the folder; 0 for anything else.
+    fn length(&self, path: &Path) -> u64 {
+        let metadata = fs::symlink_metadata(self.folder.join(path)).ok();
+        metadata
+            .filter(fs::Metadata::is_file)
+            .map_or(0, |file| file.len())
+    }
+
+    /// Reverts a file to its durable content, apart from a prefix that a seed chooses. Returns `None` if it loses nothing.
+    fn restore(
+        &self,
+        inode: u64,
+        path: &Path,
+        tear_seed: Option<u64>,
+    ) -> io::Result<Option<Change>> {
         let full_path = self.folder.join(path);
         let synced = self.synced_content(inode)?;
         let metadata = fs::metadata(&full_path)?;
@@ -375,7 +401,7 @@ impl Storage {
             Some(synced) => have_same_content(synced, &File::open(&full_path)?)?,
         };
         if unchanged {
-            return Ok(false);
+            return Ok(None);
         }
         // A read-only file is made writable temporarily.
         fs::set_permissions(&full_path, Permissions::from_mode(metadata.mode() | 0o600))?;
@@ -388,15 +414,16 @@ impl Storage {
             )?,
             None => 0,
         };
-        let is_reverted = kept == 0 || kept < metadata.len();
-        if is_reverted {
+        let mut change = None;
+        if kept == 0 || kept < metadata.len() {
+            change = Some(Change::of_content(&file, synced.as_ref(), kept)?);
             file.set_len(kept)?;
             if let Some(synced) = &synced {
                 copy_from(synced, &file, kept)?;
             }
         }
         fs::set_permissions(&full_path, metadata.permissions())?;
-        Ok(is_reverted)
+        Ok(change)
     }
 
     /// Recreates a file that no longer has a name.

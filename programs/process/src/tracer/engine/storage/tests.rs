@@ -278,6 +278,36 @@ fn reverted_files_are_counted() {
     assert_eq!(disk.storage().lose_power(false).unwrap(), Some(2));
 }
 
+#[test]
+fn each_reverted_file_is_described() {
+    let mut disk = Disk::new("described");
+    for name in ["edited", "removed", "replaced"] {
+        disk.append(name, "one");
+        disk.sync(name);
+    }
+    fs::write(disk.path("edited"), "ore++").unwrap();
+    fs::remove_file(disk.path("removed")).unwrap();
+    disk.append("new", "1");
+    disk.append("temporary", "three");
+    disk.rename("temporary", "replaced");
+    disk.storage().lose_power(false).unwrap();
+    let changes: Vec<_> = disk
+        .storage()
+        .reverted
+        .values()
+        .map(ToString::to_string)
+        .collect();
+    assert_eq!(
+        changes,
+        [
+            "lost 3 bytes of unsynced writes (length 5, now 3)",
+            "vanished with 1 byte, since its name was not synced",
+            "reappeared with 3 bytes, since its removal was not synced",
+            "is the earlier file again, with 3 bytes instead of 5"
+        ]
+    );
+}
+
 /// A model of a folder that follows the definition; inode numbers are never reused.
 #[derive(Clone, Default)]
 struct Model {

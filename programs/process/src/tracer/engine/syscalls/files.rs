@@ -18,31 +18,31 @@ use super::{
         storage::{Extent, Storage, SyncId},
         vdso::PAGE_BYTES,
     },
-    Action, Call, Decision,
+    Action, Call, Decision, sites,
 };
 
 /// Where a program is to crash.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(in super::super) enum CrashPoint {
     None,
     /// At which of its next file operations; 1 is the next one.
     AtFileOperation(u32),
-    /// It has reached its crash point and was killed.
-    Crashed,
+    /// It has reached this operation and was killed.
+    Crashed(String),
 }
 
 impl CrashPoint {
     /// Counts a file operation, and returns whether the program crashes before it.
-    fn is_reached(&mut self) -> bool {
+    fn is_reached(&mut self, call: &Call) -> bool {
         let Self::AtFileOperation(remaining) = *self else {
             return false;
         };
         *self = if remaining > 1 {
             Self::AtFileOperation(remaining - 1)
         } else {
-            Self::Crashed
+            Self::Crashed(sites::describe(call))
         };
-        matches!(self, Self::Crashed)
+        matches!(self, Self::Crashed(_))
     }
 }
 
@@ -52,7 +52,7 @@ impl Tracer {
         if self.rules.records_sites && !self.has_crashed() {
             self.sites.record(call, self.rules.durability);
         }
-        self.crash_point.is_reached()
+        self.crash_point.is_reached(call)
     }
 
     /// Calls `action` with the storage, if its durable state is tracked and known, and records a leak when that becomes

@@ -50,6 +50,24 @@ impl Sites {
     }
 }
 
+/// An operation in words, such as `fsync of store.db`.
+pub(super) fn describe(call: &Call) -> String {
+    let (path, _) = file_of(call);
+    let relation = match call.name {
+        "link" | "rename" | "renameat" | "renameat2" => "to",
+        "fsync" | "fdatasync"
+            if Path::new(&descriptors::path(call.tid, call.syscall.int(0))).is_dir() =>
+        {
+            "of the folder"
+        }
+        _ => "of",
+    };
+    path.file_name().map_or_else(
+        || call.name.to_owned(),
+        |name| format!("{} {relation} {}", call.name, name.to_string_lossy()),
+    )
+}
+
 /// The file that a call changes, or its new name. The length is known if the file is open.
 fn file_of(call: &Call) -> (PathBuf, Option<u64>) {
     let argument = match call.name {

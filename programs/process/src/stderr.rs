@@ -1,0 +1,146 @@
+//! Limits the size of a program's stderr.
+//!
+//! It is a file, since a full pipe would block the program, and so change its run. A program may write while nobody waits for it,
+//! so one thread watches all these files, and cuts off the start of those that grow too long.
+
+use std::{
+    fs::{File, OpenOptions},
+    io::{self, Read, Seek, SeekFrom},
+    os::unix::fs::{FileExt, MetadataExt},
+    path::Path,
+    sync::{Arc, Mutex, Once},
+    thread,
+    time::Duration,
+};
+
+use sibcheck_base::registry::{Registry, lock};
+
+/// How much of the end of a file is kept. It is cut when it has twice that.
+const KEPT_BYTES: u64 = 16 << 20;
+const CHECK_INTERVAL: Duration = Duration::from_millis(20);
+const CHUNK_BYTES: usize = 64 << 10;
+
+static FILES: Registry<State> = Registry::new();
+
+#[derive(Debug)]
+struct State {
+    file: File,
+    /// Its device and inode.
+    identity: (u64, u64),
+    /// The number of bytes that were cut off its start.
+    dropped: u64,
+}
+
+impl State {
+    fn length(&self) -> u64 {
+        self.file.metadata().map_or(0, |file| file.len())
+    }
+
+    /// Moves the end of a long file to its start, with what is appended meanwhile.
+    fn trim(&mut self) -> io::Result<()> {
+        let start = self.length().saturating_sub(KEPT_BYTES);
+        if start <= KEPT_BYTES {
+            return Ok(());
+        }
+        let (mut chunk, mut moved) = (vec![0; CHUNK_BYTES], 0);
+        // A program that writes faster than this loses the rest.
+        while moved < 2 * KEPT_BYTES {
+            let count = self.file.read_at(&mut chunk, start + moved)?;
+            if count == 0 {
+                break;
+            }
+            self.file.write_all_at(&chunk[..count], moved)?;
+            moved += count as u64;
+        }
+        self.dropped += self.length().saturating_sub(moved);
+        self.file.set_len(moved)
+    }
+}
+
+/// The stderr of all incarnations of a node. Its size is limited as long as this exists.
+#[derive(Clone, Debug)]
+pub struct StderrFile(Arc<Mutex<State>>);
+
+impl StderrFile {
+    /// Begins to watch a file, or joins those who watch it.
+    pub(crate) fn watch(path: &Path) -> io::Result<Self> {
+        static TRIMMER: Once = Once::new();
+        TRIMMER.call_once(|| {
+            // A machine that starts no thread will start no program either.
+            let _ = thread::Builder::new()
+                .name("stderr".to_owned())
+                .spawn(trim_forever);
+        });
+        let file = OpenOptions::new().read(true).write(true).open(path)?;
+        let identity = file.metadata().map(|file| (file.dev(), file.ino()))?;
+        let known = FILES
+            .all()
+            .into_iter()
+            .find(|known| lock(known).identity == identity);
+        Ok(Self(known.unwrap_or_else(|| {
+            FILES.add(State {
+                file,
+                identity,
+                dropped: 0,
+            })
+        })))
+    }
+
+    /// The number of bytes that were ever written.
+    pub fn written(&self) -> u64 {
+        let state = lock(&self.0);
+        state.dropped + state.length()
+    }
+
+    /// The number of bytes that were not kept, and the bytes after them.
+    pub fn read(&self) -> (u64, Vec<u8>) {
+        let state = lock(&self.0);
+        let (mut file, mut bytes) = (&state.file, Vec::new());
+        let start = state.length().saturating_sub(KEPT_BYTES);
+        // A log that cannot be read must not hide a finding.
+        let _ = file
+            .seek(SeekFrom::Start(start))
+            .and_then(|_| file.take(KEPT_BYTES).read_to_end(&mut bytes));
+        (state.dropped + start, bytes)
+    }
+}
+
+fn trim_forever() {
+    loop {
+        thread::sleep(CHECK_INTERVAL);
+        for file in FILES.all() {
+            // The next check tries again.
+            let _ = lock(&file).trim();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+
+    use sibcheck_base::files::Temporary;
+
+    use super::*;
+
+    #[test]
+    fn a_cut_keeps_the_end_and_its_offset() {
+        let folder = Temporary::of_process("stderr-test");
+        let path = folder.path().join("n1.stderr");
+        let mut program = crate::files::open_for_append(&path).unwrap();
+        program.set_len(5 * KEPT_BYTES).unwrap();
+        program.write_all(b"old ").unwrap();
+        let first = StderrFile::watch(&path).unwrap();
+        lock(&first.0).trim().unwrap();
+        assert_eq!(program.metadata().unwrap().len(), KEPT_BYTES);
+
+        let restarted = StderrFile::watch(&path).unwrap();
+        program.write_all(b"new").unwrap();
+        let (dropped, end) = restarted.read();
+        assert_eq!(
+            (dropped, restarted.written()),
+            (4 * KEPT_BYTES + 7, 5 * KEPT_BYTES + 7)
+        );
+        assert!(end.ends_with(b"\0old new"));
+    }
+}
