@@ -483,6 +483,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     /// Advances the simulation if the nodes have used time, and records which of them reached a crash point. Events
     /// that were due meanwhile happen late.
     fn sync_with_nodes(&mut self) {
+        self.place_annotations();
         if let Some(now) = self.nodes.time() {
             self.simulation.advance_to(now);
         }
@@ -790,7 +791,14 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         }
     }
 
+    /// Tells the nodes where in the trace their latest step belongs.
+    fn place_annotations(&mut self) {
+        self.nodes
+            .place_annotations(self.simulation.trace_length(), self.simulation.now());
+    }
+
     fn flush(&mut self, node: u32) {
+        self.place_annotations();
         if !self.out.is_empty() {
             self.last_output = self.simulation.now();
         }

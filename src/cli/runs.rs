@@ -68,7 +68,7 @@ pub(super) struct Budget {
     #[arg(long, value_name = "DIR", default_value = RESULTS_FOLDER)]
     pub(super) results: PathBuf,
 
-    /// Save plan, history and verdict of the first run even if it passes
+    /// If the check passes, save the plan, history and timeline of its first run
     #[arg(long)]
     pub(super) save_first: bool,
 }

@@ -2,7 +2,6 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use sibcheck_base::files;
 use sibcheck_process::{
     ExternalError, Idle, Launch, Line, Process, Role, Unsettled, WaitOutcome, now,
 };
@@ -12,9 +11,6 @@ use super::{
     Deviation, External, FailureKind, NodeFailure, Packet, Transport, framing::Framer,
     silence::Silence,
 };
-
-/// The maximum amount of a node's stderr that is kept with a finding, from its end.
-const MAX_LOG_BYTES: u64 = 16 << 20;
 
 /// How long a node may take to exit after its input was closed.
 pub(super) const GRACE: Duration = Duration::from_secs(1);
@@ -138,16 +134,6 @@ impl<W: Workload> External<'_, W> {
         self.timers_fired += 1;
         self.storm.on_timer(node);
         self.handle_output(node, &lines, settled, out);
-    }
-
-    /// Each node's stderr, by name; nodes that wrote none are left out.
-    pub fn logs(&self) -> Vec<(String, Vec<u8>)> {
-        let nodes = 0..u32::try_from(self.names.len()).unwrap_or(0);
-        let logs = nodes.filter_map(|node| {
-            let text = files::read_end(&self.stderr_file(node), MAX_LOG_BYTES).ok()?;
-            (!text.is_empty()).then(|| (self.names[node as usize].to_string(), text))
-        });
-        logs.collect()
     }
 
     pub(super) fn stderr_file(&self, node: u32) -> PathBuf {
@@ -281,6 +267,7 @@ impl<W: Workload> External<'_, W> {
         };
         let mut process = Process::spawn_with(&launch, &options)?;
         self.status.on_spawn(&launch.name, launch.stderr_file);
+        self.recorder.on_spawn(node, &process);
         process.open_log(&launch.folder)?;
         process.doom(self.members[node as usize].crash_point);
         self.file_operations.on_spawn(node);
@@ -446,6 +433,7 @@ impl<W: Workload> External<'_, W> {
             // Even if no file was newer, the node has lost what it had in memory.
             Death::OldDisk => Ok(self.restore_disk(node).filter(|files| *files > 0)),
         };
+        self.record_death(node, &process);
         rolled_back.unwrap_or_else(|error| {
             self.fail_process(&error);
             None

@@ -24,6 +24,7 @@ mod parse;
 mod probes;
 mod program;
 mod quiescence;
+mod recorder;
 mod responses;
 mod routing;
 mod silence;
@@ -82,6 +83,7 @@ use envelope::MessageIds;
 use expectations::Expectations;
 use member::{Member, Starting};
 use quiescence::Quiescence;
+use recorder::Recorder;
 use status::StatusWriter;
 use storm::StormDetector;
 use time_mode::TimeMode;
@@ -145,6 +147,7 @@ pub struct External<'p, W: Workload> {
     timed_out: bool,
     time: TimeMode,
     pub(crate) status: StatusWriter,
+    recorder: Recorder,
     spawn_options: SpawnOptions,
     pub(crate) fault_rules: FaultRules,
     pub(crate) file_operations: FileOperations,
@@ -227,6 +230,7 @@ impl<'p, W: Workload> External<'p, W> {
             timed_out: false,
             time: TimeMode::of(plan),
             status: StatusWriter::new(Some(plan.operations()), plan.time == Time::Virtual),
+            recorder: Recorder::default(),
             spawn_options: SpawnOptions::default(),
             fault_rules: FaultRules::default(),
             file_operations: FileOperations::default(),
@@ -422,7 +426,11 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn shown(&self, message: &Packet) -> String {
-        message.wire.to_json(&self.names)
+        message.to_json(&self.names)
+    }
+
+    fn place_annotations(&mut self, position: usize, now: Nanos) {
+        self.recorder.place(position, now, self.time.is_real());
     }
 
     fn wall_time(&self) -> Option<Nanos> {
@@ -435,6 +443,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn begin(&mut self) {
+        self.recorder.begin(Nanos(nanos(self.time.now())));
         self.time.begin();
     }
 

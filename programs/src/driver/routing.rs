@@ -39,6 +39,7 @@ impl<W: Workload> External<'_, W> {
         ended: bool,
         out: &mut Vec<Output<Packet>>,
     ) {
+        self.record_log(node);
         let lines = match lines {
             [before @ .., last] if ended && !last.ended && parse::objects(&last.bytes).is_err() => {
                 before

@@ -134,6 +134,7 @@ impl<W: Workload> External<'_, W> {
         let timeout = self.busy_timeout();
         let body = init_body(name, &self.names, self.transport.namespaces());
         let init = json!({"src": INITIATOR, "dest": name, "body": body}).to_string();
+        self.record_startup(node, None, Packet::of_line(&init));
         let member = &mut self.members[node as usize];
         let Some(process) = member.process.as_mut() else {
             return Ok(());
@@ -154,9 +155,11 @@ impl<W: Workload> External<'_, W> {
         if let Some(mut body) = greeting.filter(|_| self.failure.is_none()) {
             body.insert("msg_id".into(), 2.into());
             let name = &self.names[node as usize];
-            let line = json!({"src": INITIATOR, "dest": name, "body": Json::Object(body)});
+            let line =
+                json!({"src": INITIATOR, "dest": name, "body": Json::Object(body)}).to_string();
+            self.record_startup(node, None, Packet::of_line(&line));
             self.members[node as usize].greeting_pending = true;
-            self.send_line(node, &line.to_string(), out);
+            self.send_line(node, &line, out);
         }
     }
 
@@ -249,6 +252,7 @@ impl<W: Workload> External<'_, W> {
             let local: Vec<_> = outbox.extract_if(.., is_local).collect();
             for output in local {
                 if let Output::Send(Address::Node(to), message) = output {
+                    self.record_startup(to, Some(from), message.clone());
                     self.with_outbox(to, |this, out| {
                         this.deliver(to, Address::Node(from), message, out);
                     });
@@ -278,6 +282,7 @@ impl<W: Workload> External<'_, W> {
     fn send_service_responses(&mut self, node: u32, out: &mut Vec<Output<Packet>>) -> bool {
         let responses = std::mem::take(&mut self.members[node as usize].service_responses);
         for line in &responses {
+            self.record_startup(node, None, Packet::of_line(line));
             self.send_line(node, line, out);
         }
         !responses.is_empty()

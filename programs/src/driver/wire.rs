@@ -39,8 +39,7 @@ pub enum Wire {
 }
 
 impl Wire {
-    /// The message as one line of JSON for the trace, given the names of the nodes.
-    pub(super) fn to_json(&self, names: &[Actor]) -> String {
+    fn to_json(&self, names: &[Actor]) -> String {
         match self {
             // Unchanged, if it is JSON on one line.
             Wire::Line(line) | Wire::Request { line, .. } => {
@@ -67,8 +66,23 @@ pub struct Packet {
     pub(super) wire: Wire,
     /// For a message from a peer, its distance from the request or timer that started its chain.
     pub(super) hop: Option<u32>,
-    /// What a node has sent over a socket. The wire is then only its description.
+    /// What a node has sent over a socket. The wire is then empty.
     pub(super) relayed: Option<Arc<crate::relay::Message>>,
+}
+
+impl Packet {
+    /// A line for a node.
+    pub(super) fn of_line(line: &str) -> Self {
+        Wire::Line(line.into()).into()
+    }
+
+    /// The message as one line of JSON for the trace, given the names of the nodes.
+    pub(super) fn to_json(&self, names: &[Actor]) -> String {
+        match &self.relayed {
+            Some(message) => json!({"body": message.body()}).to_string(),
+            None => self.wire.to_json(names),
+        }
+    }
 }
 
 impl From<Wire> for Packet {

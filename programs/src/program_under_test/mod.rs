@@ -33,7 +33,7 @@ use std::{
     num::NonZeroU32,
     path::{Path, PathBuf},
     sync::{
-        Mutex, PoisonError,
+        Mutex,
         atomic::{AtomicU64, Ordering},
     },
     thread,
@@ -43,6 +43,7 @@ use std::{
 use sibcheck_base::{
     files::{create_folder, remove_folder},
     outside,
+    registry::lock,
 };
 use sibcheck_campaign::{CampaignOn, LOST_COMMITS, RunError, Subject, UNSEEN_TIMERS, check_run};
 use sibcheck_checkers_core::{Claim, Outcome, calls};
@@ -88,6 +89,10 @@ pub struct ProgramUnderTest {
     #[doc(hidden)]
     pub machine: Machine,
     logging: Option<Logging>,
+    /// Whether its traces have annotations.
+    is_annotated: bool,
+    /// The plan whose run is to be kept, and then that run.
+    watched: Mutex<(Option<Plan>, Option<Observed>)>,
 }
 
 /// Many runs of a program.
@@ -122,6 +127,8 @@ impl ProgramUnderTest {
             localhost_ports: LocalhostPorts::default(),
             machine: Machine::default(),
             logging: None,
+            is_annotated: false,
+            watched: Mutex::default(),
         }
     }
 
@@ -146,6 +153,14 @@ impl ProgramUnderTest {
         Ok(subject)
     }
 
+    /// Adds logs, effects on files and packets to its traces, for timelines.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn annotated(mut self) -> Self {
+        self.is_annotated = true;
+        self
+    }
+
     /// Sets how the plans of its campaigns are generated, and what is printed of their runs.
     pub fn configure(&mut self, schedule: Schedule, logging: Option<Logging>) {
         (self.schedule, self.logging) = (schedule, logging);
@@ -155,7 +170,7 @@ impl ProgramUnderTest {
 
     /// Reads the statistics of all runs so far.
     fn with_stats<T>(&self, read: impl FnOnce(&Shown) -> T) -> T {
-        read(&self.stats.lock().unwrap_or_else(PoisonError::into_inner))
+        read(&lock(&self.stats))
     }
 
     /// Why plans for virtual time run in real time: the program never becomes idle, or this system cannot
@@ -166,7 +181,7 @@ impl ProgramUnderTest {
 
     /// Makes all runs use real time, since the program was observed never to become idle.
     pub fn expect_real_time(&self) {
-        let mut stats = self.stats.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut stats = lock(&self.stats);
         let why = || "the program is never idle".to_owned();
         stats.real_time_because.get_or_insert_with(why);
     }
@@ -390,14 +405,17 @@ impl ProgramUnderTest {
         };
         let found = checked.told.outcome() == Outcome::Violated || kind.is_some();
         let logging = self.logging.filter(|_| purpose == Purpose::Search);
-        let kept = found || purpose == Purpose::Repeat || logging.is_some();
-        let (trace, logs) = if kept {
+        let kept = found || purpose == Purpose::Repeat || logging.is_some() || stats.is_watched;
+        let (mut trace, logs) = if kept {
             (trace.text((&names.0, &names.1), &nodes), nodes.logs())
         } else {
             (String::new(), Vec::new())
         };
         if let Some(logging) = logging {
             logging.log(&trace, &logs);
+        }
+        if kept && self.is_annotated {
+            trace = nodes.annotate(&trace);
         }
         // Ends the processes before their folders are removed.
         drop(nodes);
@@ -431,7 +449,7 @@ impl ProgramUnderTest {
     /// Returns the kind of a failure. After a signal it is an interruption, since Slurm and systemd signal the nodes too.
     fn kind_of(&self, failure: &NodeFailure, purpose: Purpose) -> FailureKind {
         // Shrinking repeats a failure many times, and cannot make a new finding.
-        if purpose == Purpose::Search {
+        if purpose == Purpose::Search || purpose == Purpose::Repeat && self.is_replay {
             thread::sleep(MAX_SIGNAL_DELAY);
         }
         match self.program.interrupt.signal() {
@@ -485,7 +503,7 @@ impl Subject for ProgramUnderTest {
     }
 
     fn learn(&self, run: Shown) {
-        let mut stats = self.stats.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut stats = lock(&self.stats);
         stats.merge(run);
     }
 
@@ -497,10 +515,24 @@ impl Subject for ProgramUnderTest {
         known: &Shown,
     ) -> Result<(Observed, Shown), RunError> {
         let mut stats = known.carry_over();
-        Ok((
-            self.run_in_any_time(plan, purpose, number, &mut stats)?,
-            stats,
-        ))
+        stats.is_watched = purpose == Purpose::Search
+            && lock(&self.watched)
+                .0
+                .take_if(|watched| watched == plan)
+                .is_some();
+        let observed = self.run_in_any_time(plan, purpose, number, &mut stats)?;
+        if stats.is_watched {
+            lock(&self.watched).1 = Some(observed.clone());
+        }
+        Ok((observed, stats))
+    }
+
+    fn watch(&self, plan: Plan) {
+        *lock(&self.watched) = (Some(plan), None);
+    }
+
+    fn take_watched(&self) -> Option<Observed> {
+        lock(&self.watched).1.take()
     }
 
     fn explore(
@@ -525,7 +557,7 @@ impl Subject for ProgramUnderTest {
     }
 
     fn next_aimed_plan(&self, shape: &Shape) -> Option<Plan> {
-        let mut stats = self.stats.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut stats = lock(&self.stats);
         stats.crash_sites.next_plan(shape)
     }
 

@@ -38,6 +38,8 @@ pub struct Shown {
     pub(super) crash_sites: CrashSites,
     /// Whether the next run is a probe.
     pub(super) is_probe: bool,
+    /// Whether the next run keeps its trace even if it passes.
+    pub(super) is_watched: bool,
 }
 
 impl Shown {

@@ -12,7 +12,7 @@ use super::{
 pub(super) const WINDOW: u16 = 16 << 10;
 
 /// The largest segment that a node gets.
-const MAX_SEGMENT_BYTES: usize = 32 << 10;
+pub(super) const MAX_SEGMENT_BYTES: usize = 32 << 10;
 
 /// Whether a socket still takes part in its connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ pub(super) struct Endpoint {
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "sequence numbers wrap")]
-const fn wrapped(count: usize) -> u32 {
+pub(super) const fn wrapped(count: usize) -> u32 {
     count as u32
 }
 

@@ -3,17 +3,17 @@
 use std::net::SocketAddrV4;
 
 use serde_json::{Value as Json, json};
-use sibcheck_base::random::mixed;
+use sibcheck_base::{random::mixed, readable};
 
 use super::{
     EndId,
+    endpoint::Endpoint,
     packet::Flow,
     stream::{Phase, Position},
 };
 
-/// How many bytes of a text the trace has.
+/// How many bytes a truncated message keeps.
 const EXCERPT_BYTES: usize = 300;
-
 /// How many characters of its first line name a message.
 const LABEL_LENGTH: usize = 40;
 
@@ -22,12 +22,18 @@ const LABEL_LENGTH: usize = 40;
 pub(crate) struct Message {
     /// The position of the receiver.
     pub(crate) to: u32,
-    /// Its body in the trace.
-    pub(crate) body: Json,
     /// What it does, apart from its data.
     pub(crate) kind: &'static str,
     /// The address at which it refuses a connection, if it does.
     pub(crate) refused: Option<SocketAddrV4>,
+    /// The number of bytes that it carries.
+    pub(crate) length: usize,
+    /// These bytes, unless it was truncated.
+    pub(super) data: Vec<u8>,
+    /// The flow as its sender sees it.
+    pub(super) flow: Flow,
+    /// How much of the opposite stream had arrived at its sender.
+    pub(super) received: Position,
     pub(super) payload: Payload,
 }
 
@@ -36,77 +42,106 @@ pub(crate) struct Message {
 pub(super) enum Payload {
     /// The stream from this end, up to a position.
     Stream(EndId, Position),
-    /// A datagram, with the flow as its receiver sees it.
-    Datagram(Flow, Vec<u8>),
+    /// Its data.
+    Datagram,
 }
 
 impl Message {
     pub(super) fn datagram(flow: Flow, data: Vec<u8>) -> Self {
-        let kind = "datagram";
         Self {
             to: flow.peer,
-            body: body(kind, flow.remote.port(), &data),
-            kind,
+            kind: "datagram",
             refused: None,
-            payload: Payload::Datagram(flow.reversed(), data),
+            length: data.len(),
+            data,
+            flow,
+            received: Position::default(),
+            payload: Payload::Datagram,
         }
     }
 
-    /// The message that announces a position with this new data. `has_socket` is false if no server has accepted the connection.
-    pub(super) fn of_stream(
-        (end, flow): (EndId, Flow),
-        has_socket: bool,
-        position: Position,
-        data: &[u8],
-    ) -> Self {
-        let kind = match position.phase {
+    /// The message that announces all that an end has written, with the data that is new.
+    pub(super) fn of_stream(id: EndId, end: &Endpoint, received: Position) -> Self {
+        let (stream, flow) = (&end.outgoing, end.flow);
+        let data = stream.read(stream.sent.bytes.max(stream.arrived.bytes)..stream.written.bytes);
+        // False if no server has accepted the connection.
+        let has_socket = end.initial_sequence.is_some();
+        let kind = match stream.written.phase {
             Phase::New | Phase::Connecting => "connect",
             Phase::Open if !data.is_empty() => "data",
-            Phase::Open if end.is_server => "accept",
+            Phase::Open if id.is_server => "accept",
             Phase::Open => "connected",
             Phase::Closed => "close",
             Phase::Reset if has_socket => "reset",
             Phase::Reset => "refuse",
         };
-        let server = if end.is_server {
-            flow.local
-        } else {
-            flow.remote
-        };
-        let mut body = body(kind, server.port(), data);
-        body["connection"] = end.connection.into();
         Self {
             to: flow.peer,
-            body,
             kind,
-            refused: (!has_socket).then_some(server),
-            payload: Payload::Stream(end, position),
+            refused: (!has_socket).then_some(server(id, flow)),
+            length: data.len(),
+            data,
+            flow,
+            received,
+            payload: Payload::Stream(id, stream.written),
         }
+    }
+
+    /// Frees most of the data that only the trace needs.
+    pub(crate) fn truncate(&mut self) {
+        if let Payload::Stream(..) = self.payload {
+            self.data = self.excerpt().to_vec();
+        }
+    }
+
+    fn excerpt(&self) -> &[u8] {
+        &self.data[..self.data.len().min(EXCERPT_BYTES)]
+    }
+
+    /// Its body in the trace.
+    pub(crate) fn body(&self) -> Json {
+        let mut body = match self.payload {
+            Payload::Stream(id, _) => {
+                json!({"type": self.kind, "port": server(id, self.flow).port(), "connection": id.connection})
+            }
+            Payload::Datagram => json!({"type": self.kind, "port": self.flow.remote.port()}),
+        };
+        if !self.data.is_empty() {
+            let hash = self
+                .data
+                .iter()
+                .fold(0, |hash, byte| mixed(hash, (*byte).into()));
+            let ending = if self.data.len() < self.length {
+                "…"
+            } else {
+                ""
+            };
+            body["bytes"] = self.length.into();
+            body["hash"] = format!("{:08x}", hash >> 32).into();
+            body["text"] = (readable::text(&self.data) + ending).into();
+            body["type"] = self.label().into();
+        }
+        body
+    }
+
+    /// The start of its first line if that is text, and otherwise `data`.
+    fn label(&self) -> String {
+        let is_binary = |letter: char| {
+            letter.is_control() && !"\t\r\n".contains(letter)
+                || letter == char::REPLACEMENT_CHARACTER
+        };
+        let excerpt = String::from_utf8_lossy(self.excerpt());
+        let start: String = excerpt.trim_start().chars().take(LABEL_LENGTH).collect();
+        let line = start.lines().next().filter(|_| !start.contains(is_binary));
+        line.map_or("data", str::trim_end).to_owned()
     }
 }
 
-/// Describes a message. Its type is its first line, if that is text.
-fn body(kind: &str, port: u16, data: &[u8]) -> Json {
-    let mut body = json!({"type": kind, "port": port});
-    if data.is_empty() {
-        return body;
-    }
-    let hash = data
-        .iter()
-        .fold(0, |hash, byte| mixed(hash, (*byte).into()));
-    (body["bytes"], body["hash"]) = (data.len().into(), format!("{:08x}", hash >> 32).into());
-    let excerpt = String::from_utf8_lossy(&data[..data.len().min(EXCERPT_BYTES)]);
-    let is_binary = |letter: char| {
-        letter.is_control() && !"\t\r\n".contains(letter) || letter == char::REPLACEMENT_CHARACTER
-    };
-    let start: String = excerpt.trim_start().chars().take(LABEL_LENGTH).collect();
-    if let Some(line) = start.lines().next().filter(|_| !start.contains(is_binary)) {
-        (body["type"], body["text"]) = (
-            line.trim_end().into(),
-            excerpt.split(is_binary).next().into(),
-        );
+/// The address of the server's end of a connection.
+const fn server(id: EndId, flow: Flow) -> SocketAddrV4 {
+    if id.is_server {
+        flow.local
     } else {
-        body["type"] = "data".into();
+        flow.remote
     }
-    body
 }

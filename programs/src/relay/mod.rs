@@ -7,6 +7,7 @@
 //! Each connection ends right next to its node (`endpoint`), so no kernel ever waits for its own timers. What does not arrive
 //! is announced again in virtual time (`stream`). The relay does no I/O: the driver passes packets and messages in and out.
 
+mod capture;
 mod endpoint;
 mod message;
 mod packet;
@@ -213,18 +214,12 @@ impl Relay {
                 host.retries.remove(&id);
                 continue;
             };
-            let stream = &mut end.outgoing;
+            let stream = &end.outgoing;
             let is_in_flight = stream.arrived < stream.written && !other.is_gone();
             if is_in_flight && stream.sent < stream.written {
-                let data =
-                    stream.read(stream.sent.bytes.max(stream.arrived.bytes)..stream.written.bytes);
-                host.messages.push(Message::of_stream(
-                    (id, end.flow),
-                    end.initial_sequence.is_some(),
-                    stream.written,
-                    &data,
-                ));
-                stream.sent = stream.written;
+                host.messages
+                    .push(Message::of_stream(id, end, other.outgoing.arrived));
+                end.outgoing.sent = end.outgoing.written;
             }
             if is_in_flight && !end.is_forgotten() || end.is_stalled() {
                 host.retries.entry(id).or_insert(Retry {
@@ -260,9 +255,12 @@ impl Relay {
     pub(crate) fn on_arrival(&mut self, message: &Message, now: Duration) {
         let host = &mut self.hosts[message.to as usize];
         match &message.payload {
-            Payload::Datagram(flow, data) => host
-                .packets
-                .extend(flow.encode(&Content::Udp(data.clone()))),
+            Payload::Datagram => host.packets.extend(
+                message
+                    .flow
+                    .reversed()
+                    .encode(&Content::Udp(message.data.clone())),
+            ),
             Payload::Stream(id, position) => {
                 let Some((sender, receiver)) = self.connections.ends(*id) else {
                     return;

@@ -290,7 +290,7 @@ fn a_sender_waits_while_its_buffer_is_full() {
 
 #[test]
 fn a_message_is_named_by_its_first_line_if_that_is_text() {
-    let name = |data: &[u8]| Message::datagram(FLOW, data.to_vec()).body["type"].take();
+    let name = |data: &[u8]| Message::datagram(FLOW, data.to_vec()).body()["type"].take();
     assert_eq!(name(b"GET /a HTTP/1.1\r\nHost: n2\r\n"), "GET /a HTTP/1.1");
     assert_eq!(name(&[b'x'; 999]), "x".repeat(40));
     for binary in [&b"\x1b[2J"[..], b"\xff\xfe", b"3\r\n\0\0\0", b"\r\n"] {

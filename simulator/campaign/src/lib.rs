@@ -7,6 +7,8 @@
 //!
 //! This crate is internal: users depend on `sibcheck`.
 
+#[doc(hidden)]
+pub mod annotation;
 mod assumptions;
 mod budget;
 mod checked_run;

@@ -16,7 +16,7 @@ use super::{
     FirstFailure, MAX_SHRINK_TIME, Observed, Purpose, RunError, ShrinkLimit, Subject,
     budget::MIN_SHRINK_TIME,
 };
-use crate::{FailureKind, NodeFailure};
+use crate::{FailureKind, NodeFailure, annotation::events};
 
 /// The maximum number of plans that shrinking tries. With a fixed number, the result does not depend on the machine's
 /// speed.
@@ -323,7 +323,7 @@ impl<S: Subject> Reproducer<'_, S> {
             };
             failed += 1;
             if let Some(reproduction) = &reproduction {
-                identical &= replayed.trace == reproduction.trace
+                identical &= events(&replayed.trace).eq(events(&reproduction.trace))
                     && replayed
                         .judged
                         .told
@@ -369,7 +369,7 @@ impl<S: Subject> Reproducer<'_, S> {
         );
         let is_past_deadline = interrupt.is_raised() && interrupt.signal().is_none();
         self.needs_more_time = (is_past_deadline || limit.has_expired(shrunk.tries))
-            && shrink_for != Some(Duration::ZERO)
+            && shrunk.tries > 0
             && shrunk.plan.operations() > MAX_READABLE_OPERATIONS;
         subject.end_of_shrinking();
         (shrunk, smallest)

@@ -14,7 +14,9 @@ use sibcheck_base::interrupt::Interrupt;
 use sibcheck_search::pool;
 use sibcheck_simulator::plans::{Plan, Shape, Time};
 
-use super::{Coverage, FaultLevel, FirstFailure, Purpose, RunError, Subject, Tally, directed};
+use super::{
+    Coverage, FaultLevel, FirstFailure, Observed, Purpose, RunError, Subject, Tally, directed,
+};
 
 /// The number of runs of a campaign.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -99,6 +101,24 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
         directed::count_failure(failure, &mut self.rungs, &mut self.tally);
     }
 
+    /// Asks the subject to keep the first run of the lowest fault level, for [`CampaignOn::first_run`].
+    #[doc(hidden)]
+    pub fn watch_first_run(&self) {
+        self.subject.watch(self.plan(0, self.seed));
+    }
+
+    /// That run, and the plan that repeats it.
+    #[doc(hidden)]
+    pub fn first_run(&self) -> Result<(Plan, Observed), RunError> {
+        let mut plan = self.plan(0, self.seed);
+        let observed = match self.subject.take_watched() {
+            Some(observed) => observed,
+            None => self.subject.run(&plan, Purpose::Repeat)?,
+        };
+        drop_unreached_steps(&mut plan, &observed);
+        Ok((plan, observed))
+    }
+
     /// The coverage of the runs so far.
     pub fn coverage(&self) -> Coverage<'_> {
         Coverage {
@@ -176,9 +196,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
             }
             if finding {
                 partial.level.failed = true;
-                if observed.failure.is_none() && observed.judged.run.cut_short.is_none() {
-                    drop_unreached_steps(&mut plan, &observed.judged.run.steps);
-                }
+                drop_unreached_steps(&mut plan, &observed);
                 partial.found = Some(FirstFailure {
                     command: subject.command_of_run(seed, &shape),
                     seed,
@@ -222,9 +240,12 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
 }
 
 /// Removes the steps that a time limit has cut off, so that the plan gives the same run without that limit.
-pub(super) fn drop_unreached_steps(plan: &mut Plan, begun: &[(usize, usize)]) {
+pub(super) fn drop_unreached_steps(plan: &mut Plan, observed: &Observed) {
+    if observed.failure.is_some() || observed.judged.run.cut_short.is_some() {
+        return;
+    }
     let mut reached = vec![0; plan.clients.len()];
-    for (client, step) in begun {
+    for (client, step) in &observed.judged.run.steps {
         reached[*client] = step + 1;
     }
     for (steps, reached) in plan.clients.iter_mut().zip(reached) {

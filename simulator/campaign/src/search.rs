@@ -251,8 +251,8 @@ impl<'a, S: Subject> Search<'a, S> {
             self.campaign.rungs[level].failed = true;
             if self.campaign.shape.time == Time::Real {
                 plan = plan.in_real_time();
-            } else if observed.failure.is_none() && observed.judged.run.cut_short.is_none() {
-                drop_unreached_steps(&mut plan, &observed.judged.run.steps);
+            } else {
+                drop_unreached_steps(&mut plan, &observed);
             }
             let command = String::new();
             batch.failures.push(FirstFailure {

@@ -115,6 +115,16 @@ pub trait Subject: Sync {
         None
     }
 
+    /// Asks to keep the next run of this plan in a search, with its trace. A deterministic subject need not.
+    #[doc(hidden)]
+    fn watch(&self, _plan: Plan) {}
+
+    /// Takes that run, if it has been kept.
+    #[doc(hidden)]
+    fn take_watched(&self) -> Option<Observed> {
+        None
+    }
+
     /// The most nodes that may be down at once, if that was declared.
     #[doc(hidden)]
     fn max_down(&self) -> Option<NonZeroU32> {

@@ -115,6 +115,12 @@ impl ShrunkFailure {
         let first_needs = needs.guarantees.clone();
         let mut reproduction =
             reproduce_and_shrink(subject, &first, shrink_for, interrupt, progress);
+        if reproduction.tries == 0 {
+            reproduction.notes.push(format!(
+                "not shrunk: {}",
+                why_not_shrunk(&first, &reproduction, shrink_for, interrupt)
+            ));
+        }
         let unshrunk = || (first.plan.clone(), first.observed.clone());
         let (mut plan, mut observed) = reproduction.smallest.take().unwrap_or_else(unshrunk);
         if plan != first.plan {
@@ -129,6 +135,31 @@ impl ShrunkFailure {
             reproduction,
             kept: None,
         }
+    }
+}
+
+/// Why no smaller plan of a failure was tried.
+fn why_not_shrunk(
+    first: &FirstFailure,
+    reproduction: &Reproduction,
+    shrink_for: Option<Duration>,
+    interrupt: &Interrupt,
+) -> &'static str {
+    if !first.observed.is_violation() && first.observed.fails_whatever_is_asked() {
+        "the failure does not depend on the requests"
+    } else if shrink_for == Some(Duration::ZERO) {
+        "--shrink-for is 0s"
+    } else if interrupt.signal().is_some() {
+        "sibcheck was interrupted"
+    } else if reproduction
+        .repeats
+        .is_some_and(|repeats| repeats.failed == 0)
+    {
+        "the failure did not occur again"
+    } else if first.plan.operations() <= 1 {
+        "the plan has only one operation"
+    } else {
+        "there was no time; for a smaller plan, raise --shrink-for"
     }
 }
 
@@ -224,6 +255,9 @@ impl<'s, D: PlanSchedule<'s>, F: Frontend<D::Subject, D::Error>> Target for Plan
         let progress = &mut |tries, operations| self.frontend.on_shrinking(tries, operations);
         let mut shrunk =
             ShrunkFailure::new(subject, first, needs, shrink_for, &self.interrupt, progress);
+        if which.is_some() {
+            shrunk.reproduction.notes.clear();
+        }
         shrunk.kept = which;
         let guesses = &shrunk.needs.guarantees;
         self.schedule.refute(guesses);

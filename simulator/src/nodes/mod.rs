@@ -249,6 +249,10 @@ pub trait Nodes<W: Workload = Siblings> {
         &[]
     }
 
+    /// Called after the nodes have acted, with the number of events that the trace had by then, and the time.
+    #[doc(hidden)]
+    fn place_annotations(&mut self, _position: usize, _now: Nanos) {}
+
     /// The name of a node.
     fn name(&self, node: u32) -> Actor {
         node_name(node)

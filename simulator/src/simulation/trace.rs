@@ -2,7 +2,14 @@
 
 use sibcheck_base::time::Nanos;
 
-use super::{Address, Death};
+use super::{Address, Death, Simulation};
+
+impl<M> Simulation<M> {
+    /// The number of entries that the trace has so far.
+    pub(crate) fn trace_length(&self) -> usize {
+        self.trace.as_ref().map_or(0, Vec::len)
+    }
+}
 
 /// An entry of the trace.
 #[derive(Clone, Debug, PartialEq, Eq)]

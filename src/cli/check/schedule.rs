@@ -3,7 +3,7 @@
 use std::{path::PathBuf, time::Duration};
 
 use sibcheck_campaign::{
-    CampaignOn, Effort, FirstFailure, Pacing, Purpose, RunError, Subject, TimeBudget, Turn,
+    CampaignOn, Effort, FirstFailure, Pacing, RunError, Subject, TimeBudget, Turn,
     target::PlanSchedule,
 };
 use sibcheck_reports::{Checked, words::count};
@@ -129,6 +129,9 @@ impl<'s, S: Subject> PlanSchedule<'s> for Rounds<'s, S> {
     fn run(&mut self, _: ShouldStop<'_>) -> Result<Vec<FirstFailure>, Failure> {
         if self.pacing.is_none() {
             output::tell(&self.announcement());
+            if self.session.budget.save_first && !self.is_small {
+                self.campaign.watch_first_run();
+            }
         }
         let pacing = self
             .pacing
@@ -175,16 +178,12 @@ impl<'s, S: Subject> PlanSchedule<'s> for Rounds<'s, S> {
     }
 }
 
-/// Runs the first plan of the lowest fault level again and saves it.
+/// Saves the first run of the lowest fault level.
 fn save_first<S: Subject>(
     campaign: &CampaignOn<'_, S>,
     budget: &Budget,
 ) -> Result<PathBuf, String> {
-    let plan = campaign.plan(0, campaign.seed);
-    let observed = campaign
-        .subject
-        .run(&plan, Purpose::Repeat)
-        .map_err(|error| error.to_string())?;
+    let (plan, observed) = campaign.first_run().map_err(|error| error.to_string())?;
     let first = (&plan, &observed, &[][..]);
     let runs = SavedRuns {
         first,

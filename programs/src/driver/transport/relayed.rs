@@ -2,9 +2,8 @@
 //!
 //! A node gets one packet at a time, and only while it is idle. So the machine's load does not decide what it reads together.
 
-use std::{collections::BTreeSet, io, net::SocketAddrV4, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, io, net::SocketAddrV4, time::Duration};
 
-use serde_json::json;
 use sibcheck_process::{ExternalError, Idle, Namespaces, Process, Tap};
 use sibcheck_simulator::{
     nodes::{Grace, Output},
@@ -13,7 +12,7 @@ use sibcheck_simulator::{
     workloads::Workload,
 };
 
-use super::super::{External, FailureKind, Packet, Wire};
+use super::super::{External, FailureKind, Packet};
 use crate::relay::{HostState, Message, Relay};
 
 /// How long final reads are repeated at least while they differ or fail. Anti-entropy may run only every few minutes.
@@ -115,17 +114,17 @@ impl<W: Workload> External<'_, W> {
 
     fn send_messages(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
         let messages = self.with_sockets(|sockets, now| Ok(sockets.relay.take_messages(node, now)));
-        for mut message in messages.unwrap_or_default() {
+        for message in messages.unwrap_or_default() {
             if let Some(address) = message.refused {
                 self.check_refusal(node, address);
             }
             *self.sent.entry(message.kind.to_owned()).or_default() += 1;
-            let wire = Wire::Line(json!({"body": message.body.take()}).to_string().into());
+
             out.push(Output::Send(
                 Address::Node(message.to),
                 Packet {
-                    relayed: Some(Arc::new(message)),
-                    ..wire.into()
+                    relayed: Some(self.record_sent(node, message)),
+                    ..Packet::of_line("")
                 },
             ));
         }

@@ -1,0 +1,238 @@
+//! Records the annotations of a trace.
+//!
+//! Most runs pass and need none. So a run only notes how long each log was after each step, and text is made on demand.
+
+mod log_lines;
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use base64::{Engine as _, prelude::BASE64_STANDARD};
+use sibcheck_base::time::nanos;
+use sibcheck_campaign::annotation::{Annotation, Kind};
+use sibcheck_clocks::Actor;
+use sibcheck_process::{Process, StderrFile};
+use sibcheck_simulator::{simulation::Nanos, workloads::Workload};
+
+use super::{External, Packet};
+use crate::relay::Message;
+
+/// How much of the traffic of sockets is kept whole.
+const MAX_TRAFFIC_BYTES: usize = 32 << 20;
+/// What a message adds to that besides its data.
+const HEADER_BYTES: usize = 64;
+/// How much of the messages for starting nodes is shown.
+const MAX_STARTUP_BYTES: usize = 8 << 20;
+
+/// Something that the simulation does not see.
+enum Event {
+    /// The node's log has reached this length.
+    Logged(u64),
+    /// The starting node got a message, from this peer if from any.
+    Startup(Option<u32>, Packet),
+    /// The node sent something over a socket.
+    Sent(Arc<Message>),
+    Text(Kind, String),
+}
+
+struct Entry {
+    /// The number of events in the trace before it.
+    position: usize,
+    ns: i64,
+    node: u32,
+    event: Event,
+}
+
+/// The annotations of one run.
+#[derive(Default)]
+pub(super) struct Recorder {
+    entries: Vec<Entry>,
+    /// The number of entries that have their place in the trace; `None` until the clients begin.
+    placed: Option<usize>,
+    /// The log of each node, and its length at its latest entry.
+    logs: BTreeMap<u32, (StderrFile, u64)>,
+    traffic_bytes: usize,
+    /// The latest time of the trace.
+    now: Nanos,
+}
+
+impl Recorder {
+    /// Follows the log of a node that has been started.
+    pub(super) fn on_spawn(&mut self, node: u32, process: &Process) {
+        self.logs
+            .entry(node)
+            .or_insert_with(|| (process.stderr(), 0));
+    }
+
+    /// Puts all entries before the trace, which begins at this time of the nodes.
+    pub(super) fn begin(&mut self, now: Nanos) {
+        for entry in &mut self.entries {
+            entry.ns -= now.0.cast_signed();
+        }
+        self.placed = Some(self.entries.len());
+    }
+
+    /// Puts the new entries at this position and time of the trace. In real time, those made earlier keep their time.
+    pub(super) fn place(&mut self, position: usize, now: Nanos, is_real_time: bool) {
+        self.now = now;
+        if let Some(placed) = &mut self.placed {
+            for entry in &mut self.entries[*placed..] {
+                let now = now.0.cast_signed();
+                entry.position = position;
+                entry.ns = if is_real_time { entry.ns.min(now) } else { now };
+            }
+            *placed = self.entries.len();
+        }
+    }
+
+    /// The annotations, each with its position.
+    fn annotations(&self, names: &[Actor]) -> Vec<(usize, Annotation)> {
+        let mut logs = log_lines::read(&self.logs);
+        let (mut all, mut startup_bytes) = (Vec::new(), 0);
+        for entry in &self.entries {
+            let Entry { position, ns, .. } = *entry;
+            let name = &names[entry.node as usize];
+            let sender = match entry.event {
+                Event::Startup(Some(peer), _) => Some(&names[peer as usize]),
+                _ => None,
+            };
+            let mut add = |kind, text| {
+                let (node, sender) = (name.to_string(), sender.map(Actor::to_string));
+                all.push((
+                    position,
+                    Annotation {
+                        kind,
+                        ns,
+                        node,
+                        sender,
+                        text,
+                    },
+                ));
+            };
+            match &entry.event {
+                Event::Logged(length) => {
+                    let Some(log) = logs.get_mut(&entry.node) else {
+                        continue;
+                    };
+                    for phrase in log.omissions.drain(..) {
+                        add(Kind::Limit, format!("the log of {name} was cut: {phrase}"));
+                    }
+                    log.take_before(*length)
+                        .for_each(|line| add(Kind::Log, line));
+                }
+                Event::Startup(..) if startup_bytes > MAX_STARTUP_BYTES => {}
+                Event::Startup(_, message) => {
+                    let json = message.to_json(names);
+                    startup_bytes += json.len();
+                    add(Kind::Startup, json);
+                    if startup_bytes > MAX_STARTUP_BYTES {
+                        add(
+                            Kind::Limit,
+                            format!(
+                                "the messages for starting nodes were cut after {} MiB",
+                                MAX_STARTUP_BYTES >> 20
+                            ),
+                        );
+                    }
+                }
+                Event::Sent(message) => {
+                    for packet in message.packets() {
+                        add(Kind::Packet, BASE64_STANDARD.encode(packet));
+                    }
+                }
+                Event::Text(kind, text) => add(*kind, text.clone()),
+            }
+        }
+        all
+    }
+}
+
+impl<W: Workload> External<'_, W> {
+    fn record(&mut self, node: u32, event: Event) {
+        let ns = nanos(self.time.now()).cast_signed();
+        self.recorder.entries.push(Entry {
+            position: 0,
+            ns,
+            node,
+            event,
+        });
+    }
+
+    /// Records what a node has logged since the last call.
+    pub(super) fn record_log(&mut self, node: u32) {
+        if let Some((file, known)) = self.recorder.logs.get_mut(&node) {
+            let length = file.written();
+            if std::mem::replace(known, length) != length {
+                self.record(node, Event::Logged(length));
+            }
+        }
+    }
+
+    /// Records a message that a starting node gets directly.
+    pub(super) fn record_startup(&mut self, node: u32, sender: Option<u32>, message: Packet) {
+        self.record_log(node);
+        self.record(node, Event::Startup(sender, message));
+    }
+
+    /// Records the file operation at which a dead process crashed, and what it lost with its power.
+    pub(super) fn record_death(&mut self, node: u32, process: &Process) {
+        self.record_log(node);
+        if let Some(call) = process.crashed_call() {
+            self.record(
+                node,
+                Event::Text(Kind::Files, format!("crashed just before {call}")),
+            );
+        }
+        let files = process.reverted_files();
+        if !files.is_empty() {
+            self.record(
+                node,
+                Event::Text(Kind::Files, format!("lost power: {}", files.join("; "))),
+            );
+        }
+    }
+
+    /// Records what a node sends over a socket. Beyond the limit, the message keeps only the start of its data.
+    pub(super) fn record_sent(&mut self, node: u32, mut message: Message) -> Arc<Message> {
+        if self.recorder.traffic_bytes > MAX_TRAFFIC_BYTES {
+            message.truncate();
+            return Arc::new(message);
+        }
+        self.recorder.traffic_bytes += HEADER_BYTES + message.length;
+        let message = Arc::new(message);
+        self.record(node, Event::Sent(Arc::clone(&message)));
+        if self.recorder.traffic_bytes > MAX_TRAFFIC_BYTES {
+            let text = format!(
+                "payloads and traffic.pcap were cut after {} MiB of traffic",
+                MAX_TRAFFIC_BYTES >> 20
+            );
+            self.record(node, Event::Text(Kind::Limit, text));
+        }
+        message
+    }
+
+    /// Each node's stderr, by name; nodes that wrote none are left out.
+    pub fn logs(&self) -> Vec<(String, Vec<u8>)> {
+        let logs = self.recorder.logs.iter();
+        let logs =
+            logs.map(|(node, (file, _))| (self.names[*node as usize].to_string(), file.read().1));
+        logs.filter(|(_, text)| !text.is_empty()).collect()
+    }
+
+    /// Adds the annotations to the trace of a finished run, which has a line for each event.
+    pub(crate) fn annotate(&mut self, trace: &str) -> String {
+        for node in (0..).take(self.names.len()) {
+            self.record_log(node);
+        }
+        self.recorder
+            .place(usize::MAX, self.recorder.now, self.time.is_real());
+        let (mut text, mut events) = (String::new(), trace.split_inclusive('\n'));
+        let mut written = 0;
+        for (position, annotation) in self.recorder.annotations(&self.names) {
+            text.extend(events.by_ref().take(position - written));
+            written = position;
+            annotation.append_to(&mut text);
+        }
+        text.extend(events);
+        text
+    }
+}
