@@ -19,7 +19,7 @@ use std::{
 
 use serde_json::Value as Json;
 use sibcheck_base::files;
-use sibcheck_campaign::{Assumptions, Observed, RunError, Subject};
+use sibcheck_campaign::{Assumptions, Observed, RunError, Subject, annotation};
 use sibcheck_checkers::{
     Anomaly, AnyJudged, Claim, Invariant, Outcome, history::Header, import, outside,
     sorting::Order, verify,
@@ -57,8 +57,13 @@ pub const PROGRAMS_FILE: &str = "programs.toml";
 /// The file in which `check` saves the script of a finding in a library.
 pub(crate) const SCRIPT_FILE: &str = "script.json";
 
+/// The files with the timeline of a saved run, and with the packets of its servers.
+pub(crate) const TIMELINE_FILE: &str = "timeline.txt";
+pub(crate) const TRAFFIC_FILE: &str = "traffic.pcap";
 /// Files in the corpus that are not cases.
-const FOR_PEOPLE: [&str; 9] = [
+const FOR_PEOPLE: [&str; 11] = [
+    TIMELINE_FILE,
+    TRAFFIC_FILE,
     "repro.py",
     "repro.mjs",
     "repro.mts",
@@ -203,8 +208,13 @@ fn kind(path: &Path) -> Option<Kind> {
     }
 }
 
-/// Returns the program for a plan, if there is one, and may adapt the plan to it.
-type ProgramFor<'a> = &'a dyn Fn(&mut PlanFile) -> Option<Program>;
+/// How a plan is run, and then its run.
+pub(crate) struct PlanRunner<'a> {
+    /// Returns the program for a plan, if there is one, and may adapt the plan to it.
+    pub(crate) program: &'a dyn Fn(&mut PlanFile) -> Option<Program>,
+    pub(crate) purpose: Purpose,
+    pub(crate) run: Option<(PlanFile, Observed)>,
+}
 
 impl Saved {
     /// Judges the file; a plan that was made for a program is run on `program`.
@@ -214,11 +224,20 @@ impl Saved {
     /// When the file cannot be read or does not match its kind, or when a program is needed and is missing or
     /// fails.
     pub fn judge(&self, program: Option<&Program>) -> Result<Judged, CorpusError> {
-        self.judge_on(&|_| program.cloned())
+        let program = &|_: &mut _| program.cloned();
+        let judged = self.judge_on(&mut PlanRunner {
+            program,
+            purpose: Purpose::Search,
+            run: None,
+        })?;
+        Ok(Judged {
+            trace: annotation::events(&judged.trace).collect(),
+            ..judged
+        })
     }
 
     /// Like [`Saved::judge`], with a program that depends on the plan.
-    pub(crate) fn judge_on(&self, program: ProgramFor<'_>) -> Result<Judged, CorpusError> {
+    pub(crate) fn judge_on(&self, runner: &mut PlanRunner<'_>) -> Result<Judged, CorpusError> {
         match self.kind {
             Kind::Plan => {
                 let text = self.text(files::Kind::Plan)?;
@@ -228,7 +247,7 @@ impl Saved {
                 if !text.contains("\"sibcheck_plan\"") && is_history(&self.path) {
                     return self.judge_history();
                 }
-                self.judge_plan(&text, program)
+                self.judge_plan(&text, runner)
             }
             Kind::History => self.judge_history(),
             Kind::Conformance => self.judge_case(&self.text(files::Kind::Case)?),
@@ -264,9 +283,10 @@ impl Saved {
         crate::text_file::read_text(&self.path, kind).map_err(|error| self.unreadable(error))
     }
 
-    fn judge_plan(&self, text: &str, program: ProgramFor<'_>) -> Result<Judged, CorpusError> {
+    fn judge_plan(&self, text: &str, runner: &mut PlanRunner<'_>) -> Result<Judged, CorpusError> {
         let mut file = PlanFile::read(text).map_err(|error| self.malformed(&error))?;
-        let observed = self.run(&mut file, program)?;
+        let observed = self.run(&mut file, runner)?;
+        runner.run = Some((file.clone(), observed.clone()));
         let (is_violation, PlanFile { plan, setup, .. }) = (observed.is_violation(), file);
         let assumed = setup
             .assumes
@@ -316,7 +336,7 @@ impl Saved {
     }
 
     /// Runs a plan. What violated something comes with its trace.
-    fn run(&self, file: &mut PlanFile, program: ProgramFor<'_>) -> Result<Observed, CorpusError> {
+    fn run(&self, file: &mut PlanFile, runner: &PlanRunner<'_>) -> Result<Observed, CorpusError> {
         if file.setup.test.is_some() {
             return Err(self.malformed(
                 &"this plan was made for the nodes of a Rust test: run it with Check::replay",
@@ -324,19 +344,19 @@ impl Saved {
         }
         let in_process = file.store.is_some_and(|store| store.dialect().is_some());
         let observed = if let Some(dialect) = file.plan.program.clone().filter(|_| !in_process) {
-            let program = program(file).ok_or_else(|| {
+            let program = (runner.program)(file).ok_or_else(|| {
                 self.malformed(&format_args!(
                     "this plan was made for a program that speaks {dialect}: name it with --bin or --program, or add the plan's folder to the --programs file"
                 ))
             })?;
             let subject = ProgramUnderTest::for_replay(program, file)
                 .map_err(|error| self.malformed(&error))?;
-            Assumptions::replay(&subject, file, Purpose::Search)
+            Assumptions::replay(&subject.annotated(), file, runner.purpose)
         } else {
             let store = file
                 .store
                 .ok_or_else(|| self.malformed(&PlanError::Subject))?;
-            store.run(&file.plan, Purpose::Search)
+            store.run(&file.plan, runner.purpose)
         };
         observed.map_err(|error| CorpusError::Run {
             path: self.path.clone(),

@@ -146,6 +146,8 @@ fn a_violation_is_explained_saved_and_replayed() {
     let verdict: Json = serde_json::from_slice(&verdict).unwrap();
     assert_eq!(verdict["outcome"], "violated");
 
+    fs::remove_dir_all(folder.join("sibcheck-results/replays")).unwrap();
+
     // The same finding is not saved twice, and a different one does not overwrite it.
     assert_eq!(code(&sibcheck(&folder, &check)), 1);
     assert_eq!(

@@ -51,6 +51,7 @@ mod sockets;
 mod special_conditions;
 mod testing;
 mod texts;
+mod timeline;
 mod tracer;
 mod transactions;
 mod tutorials;

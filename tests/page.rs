@@ -149,7 +149,7 @@ fn hostile(folder: &Path) -> String {
 }
 
 /// The page with a script from `tests/pages`, which the page's own policy would not allow.
-fn with_script(page: &str, script: &str) -> String {
+pub(crate) fn with_script(page: &str, script: &str) -> String {
     let (before, policy) = page.split_once("script-src ").unwrap();
     let (_, after) = policy.split_once(';').unwrap();
     let (body, end) = after.split_once("</body>").unwrap();
@@ -158,7 +158,7 @@ fn with_script(page: &str, script: &str) -> String {
 }
 
 /// Opens the files in one browser and returns what they write to the console, or `None` without a browser.
-fn console(folder: &Path, files: &[String]) -> Option<String> {
+pub(crate) fn console(folder: &Path, files: &[String]) -> Option<String> {
     let path = std::env::var_os("PATH")?;
     let names = ["chromium", "chromium-browser", "google-chrome"];
     let browser = std::env::split_paths(&path)
@@ -501,6 +501,7 @@ fn a_folder_of_results_is_completed_by_its_page() {
     let replayed = Command::new(env!("CARGO_BIN_EXE_sibcheck"))
         .arg("replay")
         .arg(&results)
+        .current_dir(&folder)
         .output()
         .unwrap();
     let told = String::from_utf8_lossy(&replayed.stderr);

@@ -24,6 +24,10 @@ fn follow(page: &str, commands: usize) -> PathBuf {
     symlink(root.join("examples"), folder.join("examples")).unwrap();
     let mut outputs = Vec::new();
     for step in text.split("<!-- ").skip(1) {
+        // These blocks belong to the tests of documents.
+        if step.starts_with("output: ") || step.starts_with("end ") {
+            continue;
+        }
         let (mark, rest) = step.split_once(" -->\n```").unwrap();
         let (_language, rest) = rest.split_once('\n').unwrap();
         let (block, _) = rest.split_once("```").unwrap();
@@ -80,6 +84,13 @@ fn fuzz_a_clock() {
 fn check_a_node() {
     if have("python3") {
         follow("first-check", 6);
+    }
+}
+
+#[test]
+fn read_a_failure() {
+    if have("python3") {
+        follow("failures", 5);
     }
 }
 

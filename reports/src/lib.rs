@@ -53,6 +53,7 @@ mod replayed;
 mod shards;
 #[cfg(feature = "command-line")]
 mod summary;
+pub mod timeline;
 mod unchecked;
 #[cfg(feature = "command-line")]
 mod verified;
@@ -75,7 +76,7 @@ pub use {
     format::{FORMATS, Format},
     library::{CheckedLibrary, LibraryFinding},
     merge::{Merged, merge},
-    replayed::Replayed,
+    replayed::{Replayed, ReplayedRun},
     shards::Shards,
     verified::{Found, Judgement, Source, Verified},
     writer::{Canvas, Page, ReportContent, Writer},

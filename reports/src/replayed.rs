@@ -20,6 +20,8 @@ pub struct Replayed {
     pub unreadable: Vec<(PathBuf, Failure)>,
     /// The evidence for the cases that are scripts for a library.
     pub scripts: BTreeMap<PathBuf, Finding>,
+    /// The runs of the plans among all cases.
+    pub runs: BTreeMap<PathBuf, ReplayedRun>,
     /// Which part of the cases this is.
     pub shard: Shard,
     /// Whether a program ran in virtual time with random memory addresses.
@@ -28,6 +30,17 @@ pub struct Replayed {
     pub has_fallen_back: bool,
     /// Whether a plan has passed after a single run in real time.
     pub has_passed_in_real_time: bool,
+}
+
+/// What a report says of the run of a plan, besides its verdict.
+#[derive(Debug, Default)]
+pub struct ReplayedRun {
+    /// The folder in which it was saved, if it was.
+    pub saved: Option<PathBuf>,
+    /// Notes, each of which may have several lines.
+    pub notes: Vec<String>,
+    /// Its timeline, if that is to be printed.
+    pub timeline: String,
 }
 
 impl Replayed {

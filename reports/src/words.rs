@@ -27,6 +27,14 @@ pub fn uncoloured(text: &str) -> String {
     std::iter::once(first).chain(rest).collect()
 }
 
+/// The start of a text, up to so many characters and an ellipsis.
+pub(crate) fn shortened(mut text: String, max: usize) -> String {
+    if let Some((end, _)) = text.char_indices().nth(max) {
+        text.replace_range(end.., "…");
+    }
+    text
+}
+
 /// Wraps text to a width, with one indent for the first line and one for the others.
 pub fn wrapped(text: &str, first: &str, others: &str, width: usize) -> String {
     let options = textwrap::Options::new(width)

@@ -4,7 +4,7 @@ use std::{path::Path, time::Duration};
 
 use sibcheck_campaign::{Assumptions, CheckedRun, FirstFailure, Subject, target::ShrunkFailure};
 use sibcheck_checkers::outside::{self, Outside};
-use sibcheck_reports::{Proof, causes, kept_by_both};
+use sibcheck_reports::{Proof, causes, kept_by_both, timeline};
 use sibcheck_simulator::{plans::Shrunk, runner::SEVERAL_DOWN};
 
 use super::{
@@ -71,7 +71,8 @@ impl Handling<'_> {
         if needs.guarantees != first_needs {
             self.announce(subject, &observed.judged, &needs, "after shrinking");
         }
-        let mut notes = reproduction.notes;
+        let mut notes = timeline::notes(&*observed.judged.told, &observed.trace);
+        notes.extend(reproduction.notes);
         if observed.is_violation() {
             notes.extend(causes(&observed.judged.run));
         }

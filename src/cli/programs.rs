@@ -95,6 +95,7 @@ impl Replayer {
         let mut program = self.adapt(&mut kept.file);
         configure(&mut program);
         ProgramUnderTest::for_replay(program, &kept.file)
+            .map(ProgramUnderTest::annotated)
             .map_err(|error| Failure::usage(error.to_string()))
     }
 }

@@ -6,13 +6,15 @@ use std::{
 };
 
 use sibcheck_base::files;
-use sibcheck_campaign::Subject;
+use sibcheck_campaign::{Subject, annotation};
 use sibcheck_checkers::outside;
 use sibcheck_programs::program_under_test::Observed;
-use sibcheck_reports::{Report, ReportContent, json, page};
-use sibcheck_simulator::plans::{Guarantee, InvariantName, Plan};
+use sibcheck_reports::{Report, ReportContent, json, page, timeline};
+use sibcheck_simulator::plans::{Guarantee, InvariantName, Plan, PlanFile};
 
-use crate::corpus::{LOG_EXTENSION, PAGE_FILE, TRACE_FILE, VERDICT_FILE};
+use crate::corpus::{
+    LOG_EXTENSION, PAGE_FILE, TIMELINE_FILE, TRACE_FILE, TRAFFIC_FILE, VERDICT_FILE,
+};
 
 use super::{Exit, Failure, format::GivenFormat, output};
 
@@ -25,6 +27,8 @@ pub(super) const FIRST_SEEN: &str = "first-seen";
 /// The files of a finding with its plan, after and before shrinking.
 pub(super) const PLAN_FILE: &str = "plan.json";
 pub(super) const ORIGINAL_PLAN_FILE: &str = "original-plan.json";
+/// The file with the history of the run of [`PLAN_FILE`].
+pub(super) const HISTORY_FILE: &str = "history.jsonl";
 
 /// A plan, a run of it, and the undeclared guarantees that its failure needs.
 type SavedRun<'a> = (&'a Plan, &'a Observed, &'a [Guarantee]);
@@ -116,7 +120,7 @@ fn write(
         files.extend(files_of(smallest, subject)?);
         files.push((
             ORIGINAL_PLAN_FILE.to_owned(),
-            plan_file(original.clone(), assumes, subject)?,
+            bytes_of(&plan_file(original.clone(), assumes, subject))?,
         ));
     }
     // A complete folder of another run gets no first run.
@@ -171,9 +175,14 @@ fn is_page(file: &str) -> bool {
     file.ends_with(PAGE_FILE)
 }
 
-fn plan_file(plan: Plan, assumes: &[Guarantee], subject: &impl Subject) -> io::Result<Vec<u8>> {
-    let (mut file, mut bytes) = (subject.plan_file(plan), Vec::new());
+fn plan_file(plan: Plan, assumes: &[Guarantee], subject: &impl Subject) -> PlanFile {
+    let mut file = subject.plan_file(plan);
     file.setup.assumes = assumes.to_vec();
+    file
+}
+
+fn bytes_of(file: &PlanFile) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
     file.write(&mut bytes)?;
     Ok(bytes)
 }
@@ -182,6 +191,15 @@ fn files_of(
     (plan, observed, assumes): SavedRun<'_>,
     subject: &impl Subject,
 ) -> io::Result<Vec<File>> {
+    let plan = Plan {
+        violated: observed.judged.gravest().map(InvariantName),
+        ..plan.clone()
+    };
+    files_of_run(&plan_file(plan, assumes, subject), observed)
+}
+
+/// The files of a plan and its run.
+pub(super) fn files_of_run(plan: &PlanFile, observed: &Observed) -> io::Result<Vec<File>> {
     let Observed {
         judged,
         trace,
@@ -195,17 +213,22 @@ fn files_of(
         verdict["node_failure"] = failure.to_string().into();
     }
     let verdict = json::line(&verdict).into_bytes();
-    let plan = Plan {
-        violated: judged.gravest().map(InvariantName),
-        ..plan.clone()
-    };
+
     let mut files: Vec<File> = vec![
-        (PLAN_FILE.to_owned(), plan_file(plan, assumes, subject)?),
-        ("history.jsonl".to_owned(), history),
-        (TRACE_FILE.to_owned(), trace.clone().into_bytes()),
+        (PLAN_FILE.to_owned(), bytes_of(plan)?),
+        (HISTORY_FILE.to_owned(), history),
+        (
+            TRACE_FILE.to_owned(),
+            annotation::events(trace).collect::<String>().into_bytes(),
+        ),
+        (
+            TIMELINE_FILE.to_owned(),
+            timeline::text(&*judged.told, trace).into_bytes(),
+        ),
         (VERDICT_FILE.to_owned(), verdict),
         (PAGE_FILE.to_owned(), page::of_run(observed).into_bytes()),
     ];
+    files.extend(timeline::pcap(trace)?.map(|packets| (TRAFFIC_FILE.to_owned(), packets)));
     let logs = logs.iter();
     files.extend(logs.map(|(node, log)| (format!("{node}.{LOG_EXTENSION}"), log.clone())));
     Ok(files)

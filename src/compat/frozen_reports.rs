@@ -115,6 +115,7 @@ impl Replayed {
         let cases = self.judged.iter().cloned();
         current::Replayed {
             scripts: [].into(),
+            runs: [].into(),
             has_random_addresses: false,
             has_fallen_back: false,
             has_passed_in_real_time: false,

@@ -102,7 +102,8 @@ impl Draft {
             self.program.clone(),
             command.to_owned(),
             shell_words::quote(&named.name).into_owned(),
-        );
+        )
+        .annotated();
         let mut schedule = self.declared.schedule;
         schedule.network = self.declared.network();
         schedule.max_down = self.declared.max_down;

@@ -46,7 +46,7 @@ impl Check {
             }
             fit_to_machine(&mut file);
             let subject = ProgramUnderTest::for_replay(program, &file).map_err(Problem::unknown)?;
-            return self.run_saved(&subject, file);
+            return self.run_saved(&subject.annotated(), file);
         }
         let dialect = NamedDialect::from(dialect);
         let profile = Profile {
@@ -78,7 +78,9 @@ impl Check {
                 .iter_mut()
                 .chain([&mut kept.file])
                 .for_each(fit_to_machine);
-            ProgramUnderTest::for_replay(program.clone(), &kept.file).map_err(Problem::unknown)
+            ProgramUnderTest::for_replay(program.clone(), &kept.file)
+                .map(ProgramUnderTest::annotated)
+                .map_err(Problem::unknown)
         })
     }
 }

@@ -123,7 +123,8 @@ class CannotRestart(Memory):
         super().__init__()
 
 
-for log in sys.argv[2:]:
-    with open(log, "a") as file:
-        print("start", file=file)
-globals()[sys.argv[1]]().run()
+if __name__ == "__main__":
+    for log in sys.argv[2:]:
+        with open(log, "a") as file:
+            print("start", file=file)
+    globals()[sys.argv[1]]().run()

@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Write};
 
+use sibcheck_campaign::annotation::{self, Kind};
 use sibcheck_checkers::{
     history::OpId,
     outside::{self, Outside, OutsideLines},
@@ -100,9 +101,9 @@ fn write_failure(out: &mut String, proof: &Proof, width: usize) -> fmt::Result {
     Ok(())
 }
 
-/// Writes what the proof was shrunk from, and where it is saved.
-fn write_origin(out: &mut String, proof: &Proof, checked: &Checked, width: usize) -> fmt::Result {
-    for note in &proof.notes {
+/// Writes notes. Those of several lines keep their layout.
+pub(super) fn write_notes(out: &mut String, notes: &[String], width: usize) -> fmt::Result {
+    for note in notes {
         let note = OutsideLines(note).to_string();
         let told = if note.contains('\n') {
             indented(&note, "  ")
@@ -111,6 +112,12 @@ fn write_origin(out: &mut String, proof: &Proof, checked: &Checked, width: usize
         };
         writeln!(out, "{told}")?;
     }
+    Ok(())
+}
+
+/// Writes what the proof was shrunk from, and where it is saved.
+fn write_origin(out: &mut String, proof: &Proof, checked: &Checked, width: usize) -> fmt::Result {
+    write_notes(out, &proof.notes, width)?;
     if proof.shrunk.tries > 0 {
         let before = count(proof.original as u64, "operation");
         let sizes = match proof.shrunk.plan.operations() {
@@ -133,6 +140,15 @@ fn write_origin(out: &mut String, proof: &Proof, checked: &Checked, width: usize
         Ok(folder) => {
             let saved = outside::path(folder);
             writeln!(out, "  report      {saved}/report.html")?;
+            if checked.program.is_some() {
+                writeln!(out, "  timeline    {saved}/timeline.txt")?;
+            }
+            if annotation::of_kind(&proof.trace, Kind::Packet)
+                .next()
+                .is_some()
+            {
+                writeln!(out, "  packets     {saved}/traffic.pcap")?;
+            }
             let command = proof.replay_command(checked).unwrap_or_default();
             writeln!(out, "  replay      {}", Outside(command))?;
             if let Some(command) = proof.keep_command(checked) {

@@ -8,7 +8,7 @@ use sibcheck_checkers::{
 };
 
 use crate::{
-    Replayed,
+    Replayed, ReplayedRun,
     cases::{CaseFile, Kind},
     writer::Canvas,
 };
@@ -16,6 +16,7 @@ use crate::{
 use super::{
     diagram::write_picture,
     judged::{Others, write_unknown, write_violations},
+    proof::write_notes,
     text::{color, count, row},
 };
 
@@ -34,6 +35,8 @@ pub(super) fn write_replay(
         .max();
     let widest = widest.unwrap_or(0);
     for (case, judged) in cases {
+        let run = replayed.runs.get(&case.path);
+        out.extend(run.map(|run| &*run.timeline));
         let (outcome, mark) = match (&judged.expected, judged.as_expected) {
             (_, true) => (Outcome::Valid, "ok"),
             (Some(_), false) => (Outcome::Violated, "FAIL"),
@@ -61,6 +64,20 @@ pub(super) fn write_replay(
             write_violations(out, &**evidence, Others::Sentences, width)?;
             write_unknown(out, &**evidence, width)?;
         }
+        if let Some(run) = run {
+            write_run(out, run, width)?;
+        }
+    }
+    for (path, _) in &replayed.unreadable {
+        if let Some(run) = replayed.runs.get(path) {
+            writeln!(
+                out,
+                "{}{}: a node failed",
+                run.timeline,
+                outside::path(path)
+            )?;
+            write_run(out, run, width)?;
+        }
     }
     for caveat in replayed.caveats() {
         writeln!(out, "{}", row("warning", caveat, width))?;
@@ -85,6 +102,17 @@ pub(super) fn write_replay(
             out,
             "hint: a history is a recording and is not run again; to test a fix, replay only plan.json"
         )?;
+    }
+    Ok(())
+}
+
+/// Writes the notes on the run of a plan, and where it is saved.
+fn write_run(out: &mut String, run: &ReplayedRun, width: usize) -> fmt::Result {
+    write_notes(out, &run.notes, width)?;
+    if let Some(folder) = &run.saved {
+        let folder = outside::path(folder);
+        writeln!(out, "  report      {folder}/report.html")?;
+        writeln!(out, "  timeline    {folder}/timeline.txt")?;
     }
     Ok(())
 }

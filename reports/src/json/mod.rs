@@ -195,6 +195,10 @@ fn replay(replayed: &Replayed) -> Json {
         found: judged.found.clone(),
         outcome: judged.outcome.name(),
         as_expected: judged.as_expected,
+        saved: replayed
+            .runs
+            .get(&case.path)
+            .and_then(|run| Some(run.saved.as_ref()?.to_string_lossy().into_owned())),
     };
     let error = |(path, failure): &(PathBuf, Failure)| {
         BTreeMap::from([

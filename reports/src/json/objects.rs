@@ -393,6 +393,9 @@ pub(crate) struct Case {
     pub(crate) outcome: &'static str,
     /// Whether the verdict is the expected one.
     pub(crate) as_expected: bool,
+    /// The folder in which its run was saved, if it was.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) saved: Option<String>,
 }
 
 /// The report of `verify` on one file.

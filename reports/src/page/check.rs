@@ -55,18 +55,20 @@ fn found(checked: &Checked, proof: &Proof, at: usize) -> Markup {
         (proof::judged(&*proof.judged.told, &proof.trace, at))
         h2 { "Reproduce it" }
         p {
-            "Shrunk from " (count(proof.original as u64, "operation")) " to " (proof.shrunk.plan.operations()) " in "
-            (count(proof.shrunk.tries, "run")) "."
+            @if proof.shrunk.tries > 0 {
+                "Shrunk from " (count(proof.original as u64, "operation")) " to " (proof.shrunk.plan.operations())
+                " in " (count(proof.shrunk.tries, "run")) "."
+            }
             @if let Some(repeats) = proof.repeats { " Reproduced in " (repeats.failed) " of " (repeats.runs) " replays." }
         }
         @if let Some(replay) = proof.replay_command(checked) {
-            p { "Run the shrunk plan:" }
+            p { "Run the saved plan:" }
             p.command { code { (Outside(replay)) } }
         }
         p { "Repeat the run that found it:" }
         p.command { code { (Outside(&proof.command)) } }
         @match &proof.saved {
-            Ok(folder) => p { "Plan, history, trace and verdict are in " code { (outside::path(folder)) } "." },
+            Ok(folder) => p { "Plan, history, timeline and verdict are in " code { (outside::path(folder)) } "." },
             Err(why) => p { "It was not saved: " (Outside(why)) },
         }
         @for note in &proof.notes {

@@ -9,6 +9,7 @@ mod check;
 mod commands;
 mod cycle;
 mod diagram;
+mod events;
 mod graph;
 mod layout;
 mod legend;
@@ -49,6 +50,7 @@ pub fn of_run(observed: &Observed) -> String {
     let content = html! {
         @if let Some(failure) = &failure { (text(failure)) }
         (proof::judged(judged, &observed.trace, 0))
+        @for note in crate::timeline::notes(judged, &observed.trace) { p { (note) } }
         (run(&observed.judged))
     };
     document(&[Part {

@@ -15,7 +15,14 @@ use crate::{
 };
 
 use super::{
-    cycle::cycle, diagram::diagram, graph::graph, legend::legend, plot, timeline::timeline, title,
+    cycle::cycle,
+    diagram::diagram,
+    events::{events, step_id},
+    graph::graph,
+    legend::legend,
+    plot,
+    timeline::timeline,
+    title,
 };
 
 /// The most violations that get a picture of their own.
@@ -27,6 +34,8 @@ struct Run {
     states: States,
     /// Whether there is no trace, because the history comes from a file.
     is_recorded: bool,
+    /// The name of the proof whose steps the timeline has.
+    linked_proof: Option<String>,
 }
 
 impl Run {
@@ -35,6 +44,7 @@ impl Run {
             trace: Trace::read(trace, judged),
             states: States::read(trace),
             is_recorded: trace.is_empty(),
+            linked_proof: None,
         }
     }
 
@@ -45,7 +55,10 @@ impl Run {
 
 /// A judged history: its violations, or what was tested. `at` tells apart the parts of a page.
 pub(super) fn judged(judged: &dyn AnyJudged, text: &str, at: usize) -> Markup {
-    let run = Run::read(judged, text);
+    let run = Run {
+        linked_proof: (!text.is_empty()).then(|| format!("p{at}")),
+        ..Run::read(judged, text)
+    };
     let (violations, lead) = (judged.violations(), judged.lead());
     html! {
         @if lead < violations.len() {
@@ -61,6 +74,7 @@ pub(super) fn judged(judged: &dyn AnyJudged, text: &str, at: usize) -> Markup {
         } @else {
             (without_violation(judged, &run, at))
         }
+        @if !run.is_recorded { (events(judged, text, &format!("p{at}"))) }
         (untested(judged))
         (history(judged))
     }
@@ -77,12 +91,12 @@ fn violation(judged: &dyn AnyJudged, at: usize, run: &Run, name: &str) -> Markup
         [Scope::Proof, Scope::Around].map(|scope| run.scene(judged, Some(at), scope));
     html! {
         @for detail in &explanation.details { p { (detail) } }
-        @if !explanation.kind.usual_cause.is_empty() { p { strong { "Usual cause: " } (explanation.kind.usual_cause) } }
+        @if !explanation.usual_cause.is_empty() { p { strong { "Usual cause: " } (explanation.usual_cause) } }
         p.subject { "Violation: " strong { (violated.anomaly) } " (claim " (judged.claim_name()) "). The rule: " (violated.anomaly.statement) "." }
         (legend())
         @if let Some(cycle) = cycle(judged, at, name) { (cycle) }
         (figure(&proof, name, "The steps of the proof, in order of time"))
-        (steps(judged, at, &proof.picture, name))
+        (steps(judged, at, &proof.picture, name, run.linked_proof.as_deref() == Some(name)))
         @if run.is_recorded && at == judged.lead() { (timeline(judged, at, &around.picture)) }
         @if around.picture.left_out != proof.picture.left_out {
             details.around {
@@ -110,8 +124,19 @@ fn figure(scene: &Scene, name: &str, label: &str) -> Markup {
     }
 }
 
-/// The steps and faults of a proof as a table, with all of their text.
-fn steps(judged: &dyn AnyJudged, at: usize, picture: &Picture, name: &str) -> Markup {
+/// The steps and faults of a proof as a table, with all of their text. If it `is_linked`, they lead to the timeline.
+fn steps(
+    judged: &dyn AnyJudged,
+    at: usize,
+    picture: &Picture,
+    name: &str,
+    is_linked: bool,
+) -> Markup {
+    let link = |step: usize, text: &str| {
+        html! {
+            @if is_linked { a.moment href={ "#" (step_id(name, step)) } title="Show it in the timeline" { (text) } } @else { (text) }
+        }
+    };
     let timeline = judged.timeline(at);
     let party = |lane: usize| picture.lanes.get(lane).map(|lane| Outside(&lane.name));
     html! {
@@ -120,13 +145,13 @@ fn steps(judged: &dyn AnyJudged, at: usize, picture: &Picture, name: &str) -> Ma
                 th scope="col" { "Step" } th scope="col" { "Time" } th scope="col" { "Who" }
                 th scope="col" { "Request" } th scope="col" { "Response" } th scope="col" { "It should" }
             } }
-            tbody { @for moment in &timeline.moments {
+            tbody { @for (step, moment) in timeline.moments.iter().enumerate() {
                 @match (&moment.what, picture.bars.iter().find(|bar| moment.what == What::Operation(bar.op))) {
                     (What::Operation(_), Some(bar)) => {
                         tr id={ (name) "-" (bar.number.unwrap_or(0)) } class=[bar.expected.as_ref().map(|_| "wrong")]
                             data-find=(moment.text) {
-                            th scope="row" { (moment.label) }
-                            td { (picture.time(bar.begin)) }
+                            th scope="row" { (link(step, &moment.label)) }
+                            td { (link(step, &picture.time(bar.begin))) }
                             td {
                                 @if let Some(client) = party(bar.lane) { (client) }
                                 @if let Some(node) = bar.node.and_then(party) { " at " (node) }
@@ -138,7 +163,7 @@ fn steps(judged: &dyn AnyJudged, at: usize, picture: &Picture, name: &str) -> Ma
                     }
                     (What::LeftOut(_), _) => tr { td colspan="6" { (moment.text) } },
                     _ => tr.fault data-find=(moment.text) {
-                        th scope="row" { (moment.label) }
+                        th scope="row" { (link(step, &moment.label)) }
                         td colspan="5" { (moment.text) }
                     }
                 }

@@ -1,4 +1,4 @@
-// Search, zoom and keys. The page shows everything without this script.
+// Search, zoom, keys and the filter of timelines. The page shows everything without this script.
 (() => {
   "use strict";
 
@@ -81,6 +81,44 @@
     }
   }
 
+  /** The height of a line of a timeline, in pixels. */
+  const LINE_HEIGHT = 18;
+
+  /**
+   * Shows the rows of a timeline that its form selects.
+   * @param {Element} events
+   * @param {HTMLFormElement} form
+   */
+  function filter(events, form) {
+    const chosen = new FormData(form);
+    const nodes = new Set(chosen.getAll("node"));
+    const categories = new Set(chosen.getAll("category"));
+    const text = String(chosen.get("text")).toLowerCase();
+    let total = 0;
+    for (const chunk of /** @type {NodeListOf<HTMLElement>} */ (events.querySelectorAll(".chunk"))) {
+      let shown = 0;
+      for (const row of chunk.children) {
+        const node = row.getAttribute("data-node");
+        const isChosen = categories.has(row.className) && (node === null || nodes.has(node));
+        // The steps stay, since the proof links to them.
+        const isShown = row.className === "proof" || (isChosen && (row.textContent || "").toLowerCase().includes(text));
+        row.toggleAttribute("hidden", !isShown);
+        shown += Number(isShown);
+      }
+      chunk.hidden = shown === 0;
+      chunk.style.containIntrinsicHeight = `${shown * LINE_HEIGHT}px`;
+      total += shown;
+    }
+    /** @type {HTMLOutputElement} */ (form.querySelector("output")).value = `${total} shown`;
+  }
+
+  for (const events of document.querySelectorAll(".events")) {
+    const form = /** @type {HTMLFormElement} */ (events.querySelector("form"));
+    form.addEventListener("input", () => filter(events, form));
+    form.addEventListener("submit", (event) => event.preventDefault());
+    form.hidden = false;
+  }
+
   input.addEventListener("input", search);
   tools.addEventListener("submit", (event) => {
     event.preventDefault();
@@ -96,7 +134,7 @@
     if (event.key === "Escape") {
       input.value = "";
       search();
-    } else if (event.target !== input) {
+    } else if (!(event.target instanceof HTMLInputElement)) {
       const steps = /** @type {Record<string, number>} */ ({ "+": 1, "-": -1, 0: 0 });
       if (event.key === "/") {
         event.preventDefault();

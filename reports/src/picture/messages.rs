@@ -19,9 +19,10 @@ use super::{
     Scope,
     states::Changes,
     steps::Steps,
-    trace::{Fate, Message, Trace},
+    trace::{Fate, Message, Trace, is_handshake},
     ways::Reached,
 };
+use crate::words::shortened;
 
 /// A message between two lanes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,15 +51,14 @@ impl Arrow {
             Json::String(text) => text.clone(),
             other => other.to_string(),
         };
-        let cut = content.char_indices().nth(LONGEST);
-        let content = cut.map_or(content.clone(), |(end, _)| format!("{}…", &content[..end]));
+
         Some(Self {
             from: place(message.from)?,
             to: place(message.to)?,
             sent: message.sent,
             ended: message.ended,
             fate: message.fate,
-            content,
+            content: shortened(content, LONGEST),
         })
     }
 }
@@ -101,7 +101,7 @@ pub(super) fn of<'t>(
     let between: Vec<_> = all
         .iter()
         .copied()
-        .filter(|(_, message)| message.is_between_nodes())
+        .filter(|(_, message)| message.is_between_nodes() && !is_routine(message))
         .collect();
     let triggers = triggers(responses, &between);
     let past = causal_past(judged, steps, &between);
@@ -164,6 +164,11 @@ pub(super) fn of<'t>(
         .into_iter()
         .map(|(at, label)| (&trace.messages[at], label))
         .collect()
+}
+
+/// Whether a message is part of a handshake, and was not lost.
+fn is_routine(message: &Message) -> bool {
+    is_handshake(&message.content) && (message.fate.arrives() || message.fate == Fate::UnderWay)
 }
 
 const fn number(party: Party) -> u32 {
@@ -281,7 +286,9 @@ fn ways(judged: &dyn AnyJudged, trace: &Trace, steps: &Steps) -> BTreeSet<usize>
         .collect();
     let mut found = BTreeSet::new();
     for (at, write) in proof.iter().enumerate().filter(|(_, step)| step.is_write) {
-        let reached = Reached::from(trace, write.node, write.invoked, |_| true);
+        let reached = Reached::from(trace, write.node, write.invoked, |message| {
+            !is_routine(message)
+        });
         for later in &proof[at + 1..] {
             let by = later.completed.unwrap_or(TimeNs::MAX);
             found.extend(reached.way(trace, later.node, by));

@@ -24,6 +24,7 @@ pub use causes::{Reason, Relation};
 pub use faults::{Span, SpanKind};
 pub use messages::Arrow;
 pub(crate) use states::States;
+pub(crate) use trace::is_handshake;
 pub use trace::{Fate, Message, Trace};
 pub use versions::{Disagreement, Replaced, Stored, Versions};
 pub use ways::{Hop, Way};

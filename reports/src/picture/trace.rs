@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde_json::Value as Json;
+use sibcheck_campaign::annotation;
 use sibcheck_checkers::{
     AnyJudged,
     history::{FaultKind, Name, Party, TimeNs},
@@ -79,6 +80,16 @@ impl Message {
     }
 }
 
+/// Whether the body of a message only opens or closes a connection of sockets.
+pub(crate) fn is_handshake(body: &Json) -> bool {
+    body["connection"].is_u64()
+        && body["bytes"].is_null()
+        && matches!(
+            body["type"].as_str(),
+            Some("connect" | "accept" | "connected" | "close")
+        )
+}
+
 /// The messages of a run.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Trace {
@@ -110,7 +121,7 @@ impl Trace {
     pub fn read(text: &str, judged: &dyn AnyJudged) -> Self {
         let parties = Parties::of(judged);
         let mut reading = Reading::default();
-        for line in text.lines().take(MOST_LINES) {
+        for line in annotation::events(text).take(MOST_LINES) {
             // A line that is cut off or of a later version tells nothing.
             let Ok(line) = serde_json::from_str::<Line>(line) else {
                 continue;

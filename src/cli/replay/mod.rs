@@ -1,5 +1,6 @@
 //! `sibcheck replay`: judges saved cases.
 
+mod evidence;
 mod worker;
 
 use std::{
@@ -34,13 +35,15 @@ use crate::{
     profile::PLANS_FOLDER,
     settings::{Options, Profile, TimeMode},
 };
+use evidence::Evidence;
 use worker::{Case, Source, Worker, to_failure};
 
 /// Rerun saved plans, histories, cases and fuzz inputs
 #[derive(Debug, Args)]
 #[command(after_help = "\
 A case passes if it is valid, or if it gets the verdict that its file expects. A kept case also runs \
-its plan as it was before shrinking, and variations of its timing. To run one plan alone, name its file.
+its plan as it was before shrinking, and variations of its timing. To run one plan alone, name its file. \
+That run, and any that fails, is saved in sibcheck-results/replays.
 
 Examples:
   sibcheck replay
@@ -76,7 +79,10 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "TIME", requires = "shrink")]
     shrink_for: Option<humantime::Duration>,
 
-    /// Where shrunk plans, and the failing variations of kept cases, are saved
+    /// Print the timeline of each plan: its messages, faults and log lines
+    #[arg(long)]
+    verbose: bool,
+    /// Where runs and shrunk plans are saved
     #[arg(long, value_name = "DIR", default_value = RESULTS_FOLDER)]
     results: PathBuf,
 
@@ -117,6 +123,14 @@ pub(super) struct Arguments {
 }
 
 impl Arguments {
+    fn evidence(&self) -> Evidence<'_> {
+        Evidence {
+            results: &self.results,
+            is_single: matches!(&self.paths[..], [path] if path.is_file()),
+            is_verbose: self.verbose,
+        }
+    }
+
     /// The programs for the plans of each folder: those of `--programs`, or else the selected ones.
     fn replayers(
         &self,
@@ -254,6 +268,14 @@ fn find_cases<'s>(
         }
     }
     cases.retain(|case| !(case.source.is_kept && KeptCase::is_original(&case.saved.path)));
+    if let Ok(replays) = arguments.evidence().folder().canonicalize() {
+        // Otherwise each replay of a results folder would add cases to it.
+        let is_replay = |path: &Path| {
+            path.canonicalize()
+                .is_ok_and(|path| path.starts_with(&replays))
+        };
+        cases.retain(|case| is_replay(&case.source.path) || !is_replay(&case.saved.path));
+    }
     if let Some(only) = &arguments.only {
         cases.retain(|Case { saved, .. }| {
             saved.path == *only || saved.path.file_stem() == Some(only.as_os_str())
@@ -274,7 +296,7 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     let sources = arguments.sources(folder.path())?;
     let threads = arguments.jobs.map_or_else(processors, |_| 1);
     let mut workers: Vec<_> = (0..arguments.jobs.unwrap_or(1))
-        .map(|number| Worker::new(number, &machine, &arguments.results, threads))
+        .map(|number| Worker::new(number, &machine, arguments.evidence(), threads))
         .collect();
     // An adapter that cannot be loaded is one error, not one for each script.
     for source in sources.iter().filter(|source| source.has_only_scripts) {
@@ -333,6 +355,9 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
             }
             Err(failure) => replayed.unreadable.push((saved.path, failure)),
         }
+    }
+    for worker in &mut workers {
+        replayed.runs.append(&mut worker.runs);
     }
     replayed.has_random_addresses =
         workers.iter().any(|worker| worker.has_traced) && sibcheck_process::addresses_stay_random();

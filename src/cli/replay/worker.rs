@@ -9,16 +9,20 @@ use std::{
 };
 
 use sibcheck_campaign::{
-    Assumptions, FirstFailure, Purpose, RunError, Subject,
+    Assumptions, FirstFailure, Observed, Purpose, RunError, Subject,
     kept::{self, KeptFailure, KeptPlan},
 };
 use sibcheck_checkers::{Outcome, outside};
 use sibcheck_libraries::Finding;
 use sibcheck_programs::program_under_test::ProgramUnderTest;
-use sibcheck_reports::cases::{Judged, Kind};
+use sibcheck_reports::{
+    ReplayedRun,
+    cases::{Judged, Kind},
+};
 use sibcheck_search::{KeptCase, KeptState, Replay};
 use sibcheck_simulator::plans::{PlanFile, Time};
 
+use super::evidence::Evidence;
 use crate::{
     cli::{
         Exit, Failure,
@@ -33,7 +37,7 @@ use crate::{
         progress::Task,
         results::{PLAN_FILE, SavedRuns, save},
     },
-    corpus::{CorpusError, Saved, compare, plain},
+    corpus::{CorpusError, PlanRunner, Saved, compare, plain},
 };
 
 /// A file or folder to replay, with the subjects of its cases.
@@ -75,8 +79,11 @@ pub(super) struct Worker<'a> {
     number: u16,
     /// Held by each run of a program, and exclusively by one in real time.
     machine: &'a RwLock<()>,
-    /// The folder in which failing neighbours are saved.
-    results: &'a Path,
+    evidence: Evidence<'a>,
+    /// The run of the current case, if it is a plan.
+    run: Option<(PlanFile, Observed)>,
+    /// What the report says of the runs so far.
+    pub(super) runs: BTreeMap<PathBuf, ReplayedRun>,
     /// The number of threads for the neighbours of a plan.
     threads: usize,
     /// The hosts that it has started, by their adapters.
@@ -91,13 +98,15 @@ impl<'a> Worker<'a> {
     pub(super) const fn new(
         number: u16,
         machine: &'a RwLock<()>,
-        results: &'a Path,
+        evidence: Evidence<'a>,
         threads: usize,
     ) -> Self {
         Self {
             number,
             machine,
-            results,
+            evidence,
+            run: None,
+            runs: BTreeMap::new(),
             threads,
             runners: BTreeMap::new(),
             has_traced: false,
@@ -165,10 +174,19 @@ impl<'a> Worker<'a> {
                 (verdict.unwrap_or_else(|| self.judge_file(case)), None)
             }
         };
-        match kept {
+        let verdict = match kept {
             Some(kept) if kept.known.is_some() => expect_failure(&kept, verdict),
             _ => verdict,
+        };
+        if let Some(run) = self.run.take() {
+            let (path, as_expected) = (
+                &case.saved.path,
+                verdict.0.as_ref().is_ok_and(|judged| judged.as_expected),
+            );
+            self.runs
+                .insert(path.clone(), self.evidence.record(path, &run, as_expected));
         }
+        verdict
     }
 
     /// Waits until a plan in this kind of time may run, and returns what lets it.
@@ -208,7 +226,7 @@ impl<'a> Worker<'a> {
     }
 
     fn run_kept(
-        &self,
+        &mut self,
         case: &KeptCase,
         kept: &KeptPlan,
         subject: &impl Subject,
@@ -225,6 +243,10 @@ impl<'a> Worker<'a> {
             Replay::Stale(why) => return Ok(plain(Outcome::Unknown, format!("stale: {why}"))),
             Replay::Inconclusive(why) => return Ok(plain(Outcome::Unknown, why)),
         };
+        // A variation is a new finding, and is saved as one.
+        self.run = variant
+            .is_none()
+            .then(|| (kept.file.clone(), first.observed.clone()));
         let run = (&first.plan, &first.observed, &[][..]);
         let runs = SavedRuns {
             first: run,
@@ -232,7 +254,7 @@ impl<'a> Worker<'a> {
             smallest: Some(run),
         };
         let which = variant.filter(|_| case.known.is_none()).map(|variant| {
-            match save(self.results, subject, first.seed, &runs) {
+            match save(self.evidence.results, subject, first.seed, &runs) {
                 Ok(folder) => format!("; in {variant}, saved in {}", outside::path(&folder)),
                 Err(why) => format!("; in {variant}; {why}"),
             }
@@ -263,13 +285,25 @@ impl<'a> Worker<'a> {
             .of(&case.saved.path)
             .or_else(|| programs.of(&case.source.path));
         let (time, machine) = (Cell::new(None), Cell::new(None));
-        let verdict = case.saved.judge_on(&|file| {
+        let program = &|file: &mut PlanFile| {
             let mut program = replayer?.adapt(file);
             program.folder.push(self.number.to_string());
             time.set(Some(file.plan.time));
             machine.set(Some(self.reserve_machine(file.plan.time)));
             Some(program)
-        });
+        };
+        let needs_trace = self.evidence.is_single || self.evidence.is_verbose;
+        let mut runner = PlanRunner {
+            program,
+            purpose: if needs_trace {
+                Purpose::Repeat
+            } else {
+                Purpose::Search
+            },
+            run: None,
+        };
+        let verdict = case.saved.judge_on(&mut runner);
+        self.run = runner.run;
         self.has_traced |= time.get() == Some(Time::Virtual);
         let has_passed = verdict
             .as_ref()
@@ -329,7 +363,9 @@ fn shrink(
         .filter(|(_, file)| file.plan.program.is_some())?;
     let mut program = replayer.adapt(&mut file);
     program.interrupt = handling.listening.interrupt.clone();
-    let subject = ProgramUnderTest::for_replay(program, &file).ok()?;
+    let subject = ProgramUnderTest::for_replay(program, &file)
+        .ok()?
+        .annotated();
     let PlanFile { plan, setup, .. } = file;
     let observed = match subject.run(&plan, Purpose::Search) {
         Ok(observed) if observed.is_finding() => observed,

@@ -1,0 +1,170 @@
+//! Adds the rows that only the history has: the faults of the network and of clocks, and the steps of the proof.
+
+use std::collections::BTreeMap;
+
+use sibcheck_checkers::{
+    AnyJudged,
+    explanation::What,
+    history::{Fault, FaultKind, Name, OpId, TimeNs},
+    sorting::Order,
+};
+
+use super::{Category, FROM, Row, TO};
+
+/// A row, after so many rows of the trace.
+type Placed = (usize, Row);
+
+/// Merges the rows of a history into those of its trace.
+pub(super) fn merge(judged: &dyn AnyJudged, traced: Vec<Row>) -> Vec<Row> {
+    let faults = judged
+        .faults()
+        .iter()
+        .flat_map(|fault| of_fault(fault, judged.nodes()));
+    let mut placed: Vec<Placed> = faults.map(|row| (first_at(&traced, row.ns), row)).collect();
+    if !judged.violations().is_empty() {
+        placed.extend(steps(judged, &traced));
+    }
+    placed.order_by_key(|(position, row)| (*position, row.ns));
+    let (mut rows, mut traced, mut taken) = (Vec::new(), traced.into_iter(), 0);
+    for (position, row) in placed {
+        rows.extend(traced.by_ref().take(position - taken));
+        taken = position;
+        rows.push(row);
+    }
+    rows.extend(traced);
+    rows
+}
+
+/// The position of the first row that is not before a time.
+fn first_at(rows: &[Row], ns: i64) -> usize {
+    rows.partition_point(|row| row.ns < ns)
+}
+
+/// The beginning and the end of a fault, unless the trace has them.
+fn of_fault(fault: &Fault, nodes: &[Name]) -> Vec<Row> {
+    let name = |node: u32| nodes.get(node as usize).map_or("", Name::as_str);
+    let (place, event, detail) = match &fault.kind {
+        FaultKind::Partition(links) => {
+            let mut unreachable: BTreeMap<u32, Vec<&str>> = BTreeMap::new();
+            for (from, to) in links {
+                unreachable.entry(*from).or_default().push(name(*to));
+            }
+            let cuts = unreachable
+                .iter()
+                .map(|(from, to)| format!("{} cannot reach {}", name(*from), to.join(", ")));
+            ("", "partition", cuts.collect::<Vec<_>>().join("; "))
+        }
+        FaultKind::Clock {
+            node,
+            jump_ns,
+            drift_ppm,
+        } => (
+            name(*node),
+            "clock",
+            format!(
+                "off by {} µs, with a drift of {drift_ppm} ppm",
+                jump_ns / 1_000
+            ),
+        ),
+        _ => return Vec::new(),
+    };
+    let row = |at: TimeNs, edge| {
+        Row::new(
+            at.cast_signed(),
+            Category::Fault,
+            place,
+            event,
+            format!("{edge}: {detail}"),
+        )
+    };
+    [row(fault.began, "begins")]
+        .into_iter()
+        .chain(fault.ended.map(|at| row(at, "ends")))
+        .collect()
+}
+
+/// The steps of the leading violation. An operation has a row before its request, and one after its response.
+fn steps(judged: &dyn AnyJudged, traced: &[Row]) -> Vec<Placed> {
+    let moments = judged.timeline(judged.lead()).moments;
+    let expected: BTreeMap<OpId, String> = judged.expected(judged.lead()).into_iter().collect();
+    let number = |op| {
+        moments
+            .iter()
+            .find(|moment| moment.what == What::Operation(op))?
+            .label
+            .parse()
+            .ok()
+    };
+    let mut placed: Vec<Placed> = Vec::new();
+    let mut previous = 0;
+    for (step, moment) in moments.iter().enumerate() {
+        let row = |at: TimeNs, place, text| {
+            Row::new(
+                at.cast_signed(),
+                Category::Proof,
+                place,
+                &format!("step {}", moment.label),
+                text,
+            )
+        };
+        match moment.what {
+            What::Operation(op) => {
+                let operation = judged.operation(op);
+                let client = judged.clients()[operation.client as usize].as_str();
+                let [request, response] = judged.exchange(op, &number);
+                previous = operation.invoked;
+                placed.push(beside_message(
+                    traced,
+                    TO,
+                    Row {
+                        step: Some(step),
+                        ..row(operation.invoked, client, request)
+                    },
+                ));
+                let wrong = expected
+                    .get(&op)
+                    .map_or_else(String::new, |expected| format!("; it should {expected}"));
+                let end = operation
+                    .completed
+                    .map(|at| row(at, client, format!("→ {response}{wrong}")));
+                placed.extend(end.map(|row| beside_message(traced, FROM, row)));
+            }
+            What::Fault(index) => {
+                let fault = &judged.faults()[index];
+                // A fault that began before the previous step shows at the next message that it hit.
+                let mut times = [fault.began]
+                    .into_iter()
+                    .chain(fault.first.iter().map(|message| message.at));
+                let row = row(
+                    times.find(|at| *at >= previous).unwrap_or(previous),
+                    "",
+                    moment.text.clone(),
+                );
+                placed.push((
+                    first_at(traced, row.ns),
+                    Row {
+                        step: Some(step),
+                        ..row
+                    },
+                ));
+            }
+            What::LeftOut(_) => {}
+        }
+    }
+    placed
+}
+
+/// Places a row before what its client sent at its time, or after what that received.
+fn beside_message(traced: &[Row], arrow: &str, row: Row) -> Placed {
+    let first = first_at(traced, row.ns);
+    let mut simultaneous = traced[first..]
+        .iter()
+        .take_while(|other| other.ns == row.ns);
+    let found = simultaneous.position(|other| {
+        other.place == row.place && other.peer.as_ref().is_some_and(|peer| peer.0 == arrow)
+    });
+    (
+        found.map_or(first, |offset| first + offset + usize::from(arrow == FROM)),
+        row,
+    )
+}

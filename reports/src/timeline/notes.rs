@@ -1,0 +1,59 @@
+//! What a report has to say from a trace: what faults did to files, and what limits have cut.
+
+use sibcheck_campaign::annotation::{self, Annotation, Kind};
+use sibcheck_checkers::{AnyJudged, explanation::moment, history::Clock, outside::Outside};
+
+use crate::words::{count, shortened};
+
+/// The most notes on files, and the characters of each. The timeline has them all.
+const MAX_FILE_NOTES: usize = 4;
+const MAX_NOTE_LENGTH: usize = 400;
+
+/// The notes on a run, one line each.
+pub fn notes(judged: &dyn AnyJudged, trace: &str) -> Vec<String> {
+    let mut notes = on_files(judged, trace);
+    notes.extend(annotation::of_kind(trace, Kind::Limit).map(|limit| limit.text));
+    let is_abridged =
+        |line: &&str| line.contains(r#""event":"sent""#) && line.ends_with(" bytes omitted)\"}\n");
+    let abridged = annotation::events(trace).filter(is_abridged).count() as u64;
+    notes.extend((abridged > 0).then(|| {
+        format!(
+            "the trace is full, so the text of {} was cut",
+            count(abridged, "long message")
+        )
+    }));
+    notes.iter().map(|note| Outside(note).to_string()).collect()
+}
+
+/// The last effects on files before the proof ends.
+fn on_files(judged: &dyn AnyJudged, trace: &str) -> Vec<String> {
+    let violations = judged.violations();
+    let evidence = violations
+        .get(judged.lead())
+        .map_or(&[][..], |lead| lead.evidence);
+    let end = evidence
+        .iter()
+        .filter_map(|op| judged.operation(*op).completed)
+        .max();
+    let effects = annotation::of_kind(trace, Kind::Files);
+    let effects: Vec<_> = effects
+        .filter(|effect| end.is_none_or(|end| effect.ns <= end.cast_signed()))
+        .collect();
+    let (earlier, last) = effects.split_at(effects.len().saturating_sub(MAX_FILE_NOTES));
+    let note = |Annotation { ns, node, text, .. }: &Annotation| {
+        shortened(
+            format!(
+                "{} {node} {text}",
+                moment(Clock::Nanoseconds, ns.unsigned_abs())
+            ),
+            MAX_NOTE_LENGTH,
+        )
+    };
+    let more = (!earlier.is_empty()).then(|| {
+        format!(
+            "the timeline has {} on files",
+            count(earlier.len() as u64, "earlier effect")
+        )
+    });
+    last.iter().map(note).chain(more).collect()
+}

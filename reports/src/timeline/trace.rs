@@ -1,0 +1,152 @@
+//! Turns the lines of a trace into rows.
+
+use serde::Deserialize;
+use serde_json::{Value as Json, value::RawValue};
+use sibcheck_campaign::annotation::{Annotation, Kind};
+use sibcheck_checkers::history::Name;
+
+use super::{Category, FROM, Row, TO};
+use crate::{picture::is_handshake, words::shortened};
+
+/// How many characters of a message are repeated at its arrival.
+const REPEATED_LENGTH: usize = 500;
+
+/// A line about a message or a node.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Line<'t> {
+    ns: i64,
+    event: &'t str,
+    how: &'t str,
+    from: String,
+    to: String,
+    number: Option<u32>,
+    #[serde(rename = "type")]
+    kind: String,
+    message: Option<&'t RawValue>,
+    node: String,
+    part: String,
+    state: String,
+}
+
+/// What surrounds the body of a program's message. A socket's has neither `src` nor `dest`.
+#[derive(Default, Deserialize)]
+struct Envelope<'t> {
+    src: Option<String>,
+    dest: Option<String>,
+    #[serde(borrow)]
+    body: Option<&'t RawValue>,
+}
+
+/// The row of a line, if it has one.
+pub(super) fn row(line: &str, nodes: &[Name]) -> Option<Row> {
+    if let Some(annotation) = Annotation::parse(line) {
+        return of_annotation(annotation);
+    }
+    let line: Line<'_> = serde_json::from_str(line).ok()?;
+    let (category, text) = match (line.message, line.event) {
+        (Some(message), _) => return Some(of_message(&line, message.get(), nodes)),
+        (None, "state") => (Category::Log, format!("{}: {}", line.part, line.state)),
+        // The history has its size.
+        (None, "clock") => return None,
+        (None, _) => (Category::Fault, String::new()),
+    };
+    Some(Row::new(line.ns, category, &line.node, line.event, text))
+}
+
+fn of_annotation(
+    Annotation {
+        kind,
+        ns,
+        node,
+        sender,
+        text,
+    }: Annotation,
+) -> Option<Row> {
+    let (event, (category, text)) = match kind {
+        Kind::Log => ("log", (Category::Log, text)),
+        Kind::Files => ("files", (Category::Fault, text)),
+        Kind::Limit => ("limit", (Category::Fault, text)),
+        Kind::Startup => (
+            "startup",
+            content(&text, &serde_json::from_str(&text).unwrap_or_default(), ""),
+        ),
+        Kind::Packet => return None,
+    };
+    Some(Row {
+        peer: sender.map(|sender| (FROM, sender)),
+        ..Row::new(ns, category, &node, event, text)
+    })
+}
+
+fn of_message(line: &Line<'_>, message: &str, nodes: &[Name]) -> Row {
+    let envelope = serde_json::from_str(message).unwrap_or_default();
+    let (category, content) = content(message, &envelope, &line.kind);
+    let is_client = |name: &str| !nodes.iter().any(|node| node == name);
+    let event = match (line.event, line.how) {
+        ("sent", _) if is_client(&line.from) => "request",
+        ("sent", _) if is_client(&line.to) => "response",
+        ("delivered", "late") => "late",
+        ("delivered", "again") => "duplicate",
+        ("delivered", _) => "received",
+        ("lost", "cut") => "cut off",
+        ("at-dead-node", _) => "node down",
+        (event, _) => event,
+    };
+    let category = if is_client(&line.from) || is_client(&line.to) {
+        Category::Client
+    } else if matches!(line.event, "sent" | "delivered") {
+        category
+    } else {
+        Category::Message
+    };
+    // A service has no address of its own.
+    let end = |address: &String, named: Option<String>| {
+        named
+            .filter(|_| line.from == line.to)
+            .unwrap_or_else(|| address.clone())
+    };
+    let (from, to) = (end(&line.from, envelope.src), end(&line.to, envelope.dest));
+    let (place, peer, text) = match line.number {
+        None => (from, (TO, to), content),
+        Some(number) if line.event == "sent" => (from, (TO, to), format!("#{number} {content}")),
+        Some(number) => (
+            to,
+            (FROM, from),
+            format!("#{number} {}", shortened(content, REPEATED_LENGTH)),
+        ),
+    };
+    Row {
+        peer: Some(peer),
+        ..Row::new(line.ns, category, &place, event, text)
+    }
+}
+
+/// The type and the body of a message, or the connection and the payload of a socket's.
+fn content(message: &str, envelope: &Envelope<'_>, kind: &str) -> (Category, String) {
+    let text = envelope.body.map_or(message, RawValue::get);
+    let body: Json = serde_json::from_str(text).unwrap_or_default();
+    let kind = body["type"].as_str().unwrap_or(kind);
+    if envelope.src.is_some() || envelope.dest.is_some() || body["port"].is_null() {
+        return (
+            Category::Message,
+            format!("{kind} {text}").trim_start().to_owned(),
+        );
+    }
+    let socket = body
+        .get("connection")
+        .map_or_else(|| "udp".to_owned(), |number| format!("tcp {number}"));
+    let category = if is_handshake(&body) {
+        Category::Handshake
+    } else {
+        Category::Message
+    };
+    (
+        category,
+        format!(
+            "[{socket} :{}] {}",
+            body["port"],
+            body["text"].as_str().unwrap_or(kind)
+        ),
+    )
+}

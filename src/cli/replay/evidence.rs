@@ -1,0 +1,216 @@
+//! Saves the run of a replayed plan, and compares it with the run that was saved with the plan.
+
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+    sync::Mutex,
+};
+
+use serde_json::Value as Json;
+use sibcheck_base::registry::lock;
+use sibcheck_campaign::Observed;
+use sibcheck_checkers::{AnyJudged, history::OpId, outside};
+use sibcheck_reports::{ReplayedRun, cases::Kind, timeline};
+use sibcheck_simulator::plans::PlanFile;
+
+use crate::{
+    cli::results::{HISTORY_FILE, PLAN_FILE, files_of_run, write_folder},
+    corpus::Saved,
+};
+
+/// The fields of an operation that say nothing of its request and response, each with a pointer to its parent.
+const IGNORED_FIELDS: [(&str, &str); 6] = [
+    ("", "op"),
+    ("", "invoked_ns"),
+    ("", "completed_ns"),
+    ("", "final"),
+    ("/read", "final"),
+    ("/write", "sources"),
+];
+
+/// What becomes of the runs of plans.
+#[derive(Clone, Copy)]
+pub(super) struct Evidence<'a> {
+    /// The results folder.
+    pub(super) results: &'a Path,
+    /// Whether one file was named, whose run is saved even if it passes.
+    pub(super) is_single: bool,
+    /// Whether timelines are printed.
+    pub(super) is_verbose: bool,
+}
+
+impl Evidence<'_> {
+    /// The folder for the runs.
+    pub(super) fn folder(self) -> PathBuf {
+        self.results.join("replays")
+    }
+
+    /// Saves the run of the plan at `path` if that is wanted, and returns what the report says of it.
+    pub(super) fn record(
+        self,
+        path: &Path,
+        (file, observed): &(PlanFile, Observed),
+        as_expected: bool,
+    ) -> ReplayedRun {
+        let (mut run, judged) = (ReplayedRun::default(), &*observed.judged.told);
+        if self.is_verbose {
+            run.timeline = timeline::text(judged, &observed.trace);
+        }
+        if self.is_single || observed.is_finding() && !as_expected {
+            run.notes = timeline::notes(judged, &observed.trace);
+            match self.save(path, file, observed) {
+                Ok(folder) => run.saved = Some(folder),
+                Err(error) => run.notes.push(format!(
+                    "failed to save the run in {}: {error}; name another folder with --results",
+                    outside::path(self.results)
+                )),
+            }
+        }
+        if !observed.is_finding() && path.ends_with(PLAN_FILE) {
+            let saved = Saved {
+                path: path.with_file_name(HISTORY_FILE),
+                kind: Kind::History,
+            };
+            if let Some(saved) = saved.judge(None).ok().and_then(|saved| saved.evidence) {
+                run.notes.push(first_difference(&*saved, judged));
+            }
+        }
+        run
+    }
+
+    fn save(self, path: &Path, file: &PlanFile, observed: &Observed) -> std::io::Result<PathBuf> {
+        /// Keeps two workers from choosing the same folder.
+        static SAVING: Mutex<()> = Mutex::new(());
+        let path = path.canonicalize()?;
+        let folder = path.parent().filter(|_| path.ends_with(PLAN_FILE));
+        let name = folder
+            .and_then(Path::file_name)
+            .or(path.file_stem())
+            .unwrap_or_default();
+        let files = files_of_run(file, observed)?;
+        let _saving = lock(&SAVING);
+        write_folder(&self.folder(), &name.to_string_lossy(), &files, |_| false)
+    }
+}
+
+/// Says where a run first differs from the saved one. Clients are compared one by one, since a change may shift their times.
+fn first_difference(saved: &dyn AnyJudged, replayed: &dyn AnyJudged) -> String {
+    let (old, new) = (operations(saved), operations(replayed));
+    let differing = |same: fn(&Operation, &Operation) -> bool| {
+        let pairs = old
+            .keys()
+            .chain(new.keys())
+            .map(|key| (old.get(key), new.get(key)));
+        let pairs =
+            pairs.filter(|(old, new)| !old.zip(*new).is_some_and(|(old, new)| same(old, new)));
+        pairs.min_by_key(|(old, new)| old.or(*new).map(|operation| operation.id))
+    };
+    let (how, (old, new)) = match (
+        differing(|old, new| old.content == new.content),
+        differing(|old, new| old.times == new.times),
+    ) {
+        (Some(pair), _) => ("first differs from the saved one", pair),
+        (None, Some(pair)) => ("differs from the saved one only in its times, first", pair),
+        (None, None) => return "the history has the same operations as the saved one".to_owned(),
+    };
+    let line = |judged: &dyn AnyJudged, operation: Option<&Operation>| {
+        let step = operation.and_then(|operation| judged.told(&[operation.id]).pop());
+        step.map_or_else(|| "no such operation".to_owned(), |step| step.text)
+    };
+    let number = old.or(new).map_or(0, |operation| operation.id.at());
+    format!(
+        "the history {how} at operation {number}:\n  saved  {}\n  now    {}",
+        line(saved, old),
+        line(replayed, new)
+    )
+}
+
+/// An operation as its history's file has it.
+struct Operation {
+    id: OpId,
+    times: (u64, Option<u64>),
+    /// Its line without the [`IGNORED_FIELDS`].
+    content: Json,
+}
+
+/// The operations of a history, by their client and their position among those of that client.
+fn operations(judged: &dyn AnyJudged) -> BTreeMap<(&str, usize), Operation> {
+    let mut file = Vec::new();
+    // Writing to a vector cannot fail.
+    let _ = judged.write_history(&mut file);
+    let lines = serde_json::Deserializer::from_slice(&file)
+        .into_iter::<Json>()
+        .map_while(Result::ok);
+    let (mut operations, mut counts) = (BTreeMap::new(), BTreeMap::new());
+    for (id, mut content) in
+        OpId::all(judged.operations()).zip(lines.filter(|line| line.get("op").is_some()))
+    {
+        for (parent, field) in IGNORED_FIELDS {
+            if let Some(Json::Object(fields)) = content.pointer_mut(parent) {
+                fields.remove(field);
+            }
+        }
+        let operation = judged.operation(id);
+        let client = judged.clients()[operation.client as usize].as_str();
+        let count: &mut usize = counts.entry(client).or_default();
+        operations.insert(
+            (client, *count),
+            Operation {
+                id,
+                times: (operation.invoked, operation.completed),
+                content,
+            },
+        );
+        *count += 1;
+    }
+    operations
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use sibcheck_checkers::{
+        Claim, Judged, calls,
+        format::{AnyHistory, read_recorded},
+    };
+
+    use super::*;
+
+    fn reads(at: u64, is_final: bool, last: &[u8]) -> impl AnyJudged + use<> {
+        let read = |op: u8, values: &[u8]| {
+            json!({
+                "op": op, "client": format!("c{op}"), "node": format!("n{op}"), "invoked_ns": at, "completed_ns": at,
+                "status": "ok", "call": "read", "answered": values, "final": is_final,
+            })
+        };
+        let header = json!({"sibcheck_history": 4, "object": "broadcast", "origin": "a test", "operations": 2, "faults": 0});
+        let text = format!("{header}\n{}\n{}\n", read(0, &[]), read(1, last));
+        let AnyHistory::Calls(history) = read_recorded(text.as_bytes()).unwrap() else {
+            panic!("it is a history of calls")
+        };
+        let verdict = calls::judge(&history, Claim::Eventual.into()).unwrap();
+        Judged {
+            history: history.into(),
+            verdict,
+        }
+    }
+
+    #[test]
+    fn a_response_takes_precedence_over_times_and_over_which_reads_are_final() {
+        let saved = reads(1, false, &[]);
+        for (replayed, expected) in [
+            (
+                reads(2, true, &[7]),
+                "first differs from the saved one at operation 1",
+            ),
+            (
+                reads(2, true, &[]),
+                "only in its times, first at operation 0",
+            ),
+            (reads(1, false, &[]), "the same operations"),
+        ] {
+            let said = first_difference(&saved, &replayed);
+            assert!(said.contains(expected), "{said}");
+        }
+    }
+}
