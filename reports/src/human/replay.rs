@@ -8,7 +8,7 @@ use sibcheck_checkers::{
 };
 
 use crate::{
-    Replayed, ReplayedRun,
+    Replayed,
     cases::{CaseFile, Kind},
     writer::Canvas,
 };
@@ -65,18 +65,20 @@ pub(super) fn write_replay(
             write_unknown(out, &**evidence, width)?;
         }
         if let Some(run) = run {
-            write_run(out, run, width)?;
+            write_notes(out, &run.notes, width)?;
         }
     }
     for (path, _) in &replayed.unreadable {
-        if let Some(run) = replayed.runs.get(path) {
+        if let Some(run) = replayed.runs.get(path)
+            && !(run.timeline.is_empty() && run.notes.is_empty())
+        {
             writeln!(
                 out,
                 "{}{}: a node failed",
                 run.timeline,
                 outside::path(path)
             )?;
-            write_run(out, run, width)?;
+            write_notes(out, &run.notes, width)?;
         }
     }
     for caveat in replayed.caveats() {
@@ -102,17 +104,6 @@ pub(super) fn write_replay(
             out,
             "hint: a history is a recording and is not run again; to test a fix, replay only plan.json"
         )?;
-    }
-    Ok(())
-}
-
-/// Writes the notes on the run of a plan, and where it is saved.
-fn write_run(out: &mut String, run: &ReplayedRun, width: usize) -> fmt::Result {
-    write_notes(out, &run.notes, width)?;
-    if let Some(folder) = &run.saved {
-        let folder = outside::path(folder);
-        writeln!(out, "  report      {folder}/report.html")?;
-        writeln!(out, "  timeline    {folder}/timeline.txt")?;
     }
     Ok(())
 }

@@ -10,12 +10,15 @@ use serde_json::Value as Json;
 use sibcheck_base::registry::lock;
 use sibcheck_campaign::Observed;
 use sibcheck_checkers::{AnyJudged, history::OpId, outside};
-use sibcheck_reports::{ReplayedRun, cases::Kind, timeline};
+use sibcheck_reports::{Replayed, ReplayedRun, cases::Kind, timeline};
 use sibcheck_simulator::plans::PlanFile;
 
 use crate::{
-    cli::results::{HISTORY_FILE, PLAN_FILE, files_of_run, write_folder},
-    corpus::Saved,
+    cli::{
+        output,
+        results::{HISTORY_FILE, PLAN_FILE, files_of_run, write_folder},
+    },
+    corpus::{PAGE_FILE, Saved, TIMELINE_FILE},
 };
 
 /// The fields of an operation that say nothing of its request and response, each with a pointer to its parent.
@@ -90,6 +93,18 @@ impl Evidence<'_> {
         let files = files_of_run(file, observed)?;
         let _saving = lock(&SAVING);
         write_folder(&self.folder(), &name.to_string_lossy(), &files, |_| false)
+    }
+}
+
+/// Says on stderr where the runs were saved. That differs from one replay to the next, which the report should not.
+pub(super) fn tell_folders(replayed: &Replayed) {
+    for (plan, run) in &replayed.runs {
+        if let Some(folder) = &run.saved {
+            let (plan, folder) = (outside::path(plan), outside::path(folder));
+            output::tell(&format!(
+                "saved the run of {plan}\n  report      {folder}/{PAGE_FILE}\n  timeline    {folder}/{TIMELINE_FILE}"
+            ));
+        }
     }
 }
 

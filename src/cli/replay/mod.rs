@@ -382,5 +382,6 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     for (_, failure) in &replayed.unreadable {
         output::complain(&failure.message);
     }
+    evidence::tell_folders(&replayed);
     Ok(replayed.exit())
 }
