@@ -10,6 +10,7 @@
 
 pub(crate) mod paired;
 pub(crate) mod places;
+mod sessions;
 
 use sibcheck_checkers_core::{
     ending::{Ending, Rejection},
@@ -316,6 +317,7 @@ impl Operations {
         }
         let marks = &mut operation.marks;
         marks.is_final |= event.marks.is_final;
+        marks.is_missing = event.marks.is_missing;
         marks.from_start |= event.marks.from_start;
         marks.ending = event.marks.ending;
         if marks.ending == Ending::Succeeded
@@ -464,45 +466,13 @@ impl Operations {
         self.list
             .order_by_key(|operation| (ranks[operation.invoked as usize], operation.invoked));
         if !is_in_order {
-            self.separate_overlapping();
+            self.assign_clients();
         }
         Ok(if self.are_records {
             Note::OrderOnly
         } else {
             Note::Sorted
         })
-    }
-
-    /// Gives records that overlap different clients: a client that is named twice at one time is several.
-    fn separate_overlapping(&mut self) {
-        use std::{cmp::Reverse, collections::BinaryHeap};
-        /// How many clients a name stands for, which of them are free, and when the others will be.
-        type Lanes = (
-            u32,
-            BinaryHeap<Reverse<u32>>,
-            BinaryHeap<Reverse<(u32, u32)>>,
-        );
-        let named = std::mem::take(&mut self.clients);
-        let mut lanes = vec![Lanes::default(); named.names.len()];
-        for operation in &mut self.list {
-            let (count, free, busy) = &mut lanes[operation.client as usize];
-            while let Some(Reverse((until, lane))) = busy.peek().copied()
-                && until <= self.ranks[operation.invoked as usize]
-            {
-                busy.pop();
-                free.push(Reverse(lane));
-            }
-            *count += u32::from(free.is_empty());
-            let Reverse(lane) = free.pop().unwrap_or(Reverse(*count));
-            if operation.status != Status::Info {
-                busy.push(Reverse((self.ranks[operation.completed as usize], lane)));
-            }
-            operation.client = match (named.name(operation.client).as_str(), lane) {
-                ("", _) => self.clients.number(&format!("client~{lane}")),
-                (name, 1) => self.clients.number(name),
-                (name, _) => self.clients.number(&format!("{name}~{lane}")),
-            };
-        }
     }
 
     /// Gives all operations to an interpreter, in the order of time. If it rejects events, the first of them in the file
