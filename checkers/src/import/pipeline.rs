@@ -196,7 +196,7 @@ impl Paired {
     fn unused_fields(&self, object: Object) -> Option<Remark> {
         let is_used = |column: &Column| match column {
             Column::Start | Column::End => self.operations.are_records,
-            Column::Type | Column::Time => !self.operations.are_records,
+            Column::Time => !self.operations.are_records,
             other => object.uses(*other),
         };
         let unused = self.extras.columns.iter().filter(|column| !is_used(column));
@@ -300,6 +300,9 @@ pub(crate) fn interpret(
             (AnyHistory::Calls(history), operations.list.is_empty())
         }
         Object::Transactions | Object::Bank => {
+            if object == Object::Bank {
+                transactions::unquote_balances(operations);
+            }
             let history = transactions::interpret(operations, object == Object::Bank, &settings);
             (
                 AnyHistory::Transactions(history),

@@ -133,7 +133,8 @@ impl Batch {
         // The format of EDN does not say what its maps are.
         self.of_records |= self.syntax == Syntax::Edn
             && fields.columns().has(Column::Start)
-            && records::is_record(fields);
+            && records::is_record(fields)
+            && !records::is_typed_record(fields);
         if self.layout.is_verbatim {
             let source = match (self.of_records, self.is_edn()) {
                 (true, _) => Source::Record,

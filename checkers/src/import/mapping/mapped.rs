@@ -10,7 +10,7 @@ use super::{
     columns::Column,
     event::{Kind, Text, is_nemesis},
     fields::Fields,
-    strict,
+    records, strict,
 };
 use crate::{
     import::{
@@ -80,8 +80,9 @@ impl Sink<'_> {
                 .map(|(_, value)| value)
         };
         if self.has_value.is_empty() {
-            self.batch.of_records =
-                field(Type).is_none_or(|kind| field(Start).is_some() && Kind::of(kind).is_none());
+            self.batch.of_records = field(Type).is_none_or(|kind| {
+                field(Start).is_some() && (kind.is_null() || Kind::of(kind).is_none())
+            }) || records::is_typed_record(&Fields::of(output));
         }
         let has_responded = || {
             if self.batch.of_records {

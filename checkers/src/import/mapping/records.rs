@@ -50,7 +50,20 @@ pub(crate) fn is_record(fields: &Fields) -> bool {
 /// Whether the fields are of an event: their type says that it is an invocation or a completion.
 pub(crate) fn is_event(fields: &Fields) -> bool {
     let said = fields.get(Column::Type).filter(|said| said.is_string());
-    said.is_some_and(|said| Kind::unless_record(said, fields).is_some())
+    said.is_some_and(|said| Kind::unless_record(said, fields).is_some()) && !is_typed_record(fields)
+}
+
+/// How the operation of a record has ended, if its type says so.
+pub(crate) fn kind(fields: &Fields) -> Option<Kind> {
+    let said = fields.get(Column::Type).filter(|said| said.is_string())?;
+    Kind::of(said).filter(|kind| *kind != Kind::Invoke)
+}
+
+/// Whether the first object of a file has the type of a completion, but also the start and the end of its operation.
+pub(crate) fn is_typed_record(fields: &Fields) -> bool {
+    kind(fields).is_some()
+        && fields.get(Column::Start).and_then(Moment::of).is_some()
+        && fields.columns().has(Column::End)
 }
 
 /// Takes the type for the function in records of whole operations that call it so.
@@ -112,8 +125,18 @@ pub(crate) fn events(
     };
     let function = invocation.function.ok_or_else(missing)?;
     let (start, end) = span(fields).map_err(fault)?;
-    let output = fields.get(Column::Output);
     let mut completion = invocation.clone();
+    // The context of a write is the one that it has sent.
+    if function != Function::Read
+        && let Some(context) = fields.take(Column::Context)
+    {
+        completion = Event::common(line, Kind::Ok, completion.client, fields)?;
+        fields.add("context", Raw(&context));
+    }
+    if kind(fields).is_none() {
+        fields.ignore(Column::Type);
+    }
+    let output = fields.get(Column::Output);
     completion.time = end;
     completion.kind = Kind::Ok;
     let mut ending = ending(fields, end).map_err(fault)?;
@@ -190,7 +213,11 @@ pub(crate) fn ending(fields: &Fields, end: Option<Moment>) -> Result<Ending, Str
                 fields.spelling(Column::Status).unwrap_or_default()
             ))
         }
-        _ => Ok(outcome::ending(Kind::Ok, fields, Source::Record)),
+        _ => Ok(outcome::ending(
+            kind(fields).unwrap_or(Kind::Ok),
+            fields,
+            Source::Record,
+        )),
     }
 }
 

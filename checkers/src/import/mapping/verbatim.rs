@@ -184,7 +184,7 @@ pub(crate) fn events(
         if end.is_none() {
             return Ok(());
         }
-        (Kind::Ok, end, ending)
+        (records::kind(fields).unwrap_or(Kind::Ok), end, ending)
     } else {
         let kind = fields
             .get(Column::Client)

@@ -42,13 +42,16 @@ const REMEDY: &str = "docs/reference/foreign-formats.md has the fields of the pl
 
 impl Siblings {
     fn push(&mut self, all: &Operations, recorded: &pairing::Operation) -> Result<(), BadEvent> {
-        let [sent, answered] = [0, 1].map(|event| {
+        let [sent, mut answered] = [0, 1].map(|event| {
             let versions = recorded
                 .versions
                 .as_ref()
                 .and_then(|both| both[event].as_deref());
             Fields::of(versions.map_or(Raw::NULL, Raw))
         });
+        if recorded.marks.is_missing && answered.given(Column::Siblings).is_none() {
+            answered.add("siblings", Raw("[]"));
+        }
         let wrong = |problem: String| recorded.bad_request(problem, REMEDY);
         let key = recorded
             .key

@@ -241,3 +241,14 @@ pub(crate) fn interpret(all: &mut Operations, is_bank: bool, settings: &Settings
         has_real_time,
     )
 }
+
+/// Parses the balances that are given as text, as in the cell of a table.
+pub(crate) fn unquote_balances(all: &mut Operations) {
+    for operation in &mut all.list {
+        if let Some(text) = operation.answered().and_then(Raw::as_str)
+            && let Ok(balances @ serde_json::Value::Object(_)) = serde_json::from_str(&text)
+        {
+            operation.answered = Some(balances.to_string().into());
+        }
+    }
+}
