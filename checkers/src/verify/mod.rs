@@ -56,6 +56,12 @@ pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<(Judgement, Ve
     let reading = reading.map_err(|error| files::with_advice(error, input, options));
     let mut reading = reading?;
     let mut withheld = questions::reason_to_withhold(&reading)?;
+    if withheld.is_none()
+        && let Some(other) = questions::with_own_versions(&reading)
+    {
+        withheld = questions::reason_to_withhold(&other)?;
+        reading = other;
+    }
     if reading.judged().is_none() && reading.may_raise_questions() {
         // A question is about one claim, so the usual claim stands for all.
         let mut options = options.clone();

@@ -30,7 +30,7 @@ pub(super) fn unfit_model(reading: &Reading<'_>) -> Option<String> {
         .as_ref()
         .filter(|_| reading.options.model.is_none())?;
     let violation = reading.headline()?;
-    let why = if checked.fails_at_once() {
+    let why = if checked.fails_at_once() && with_own_versions(reading).is_none() {
         "starts empty"
     } else if model.is_lock() && !reading.named(Hint::Lease).is_empty() {
         "never expires"
@@ -160,4 +160,20 @@ fn unread_members(reading: &Reading<'_>) -> Option<Vec<String>> {
             .is_some_and(|(outer, _)| is_result_field(outer) && results.contains(&outer))
     });
     Some(checked.unread)
+}
+
+/// If the detected model `versioned` refuses the first operation: the violation that remains if the store chooses its own versions.
+pub(in crate::verify) fn with_own_versions<'a>(reading: &Reading<'a>) -> Option<Reading<'a>> {
+    let Some((BuiltIn::Versioned, checked)) = &reading.model else {
+        return None;
+    };
+    if reading.options.model.is_some() || !reading.is_violated() || !checked.fails_at_once() {
+        return None;
+    }
+    let flags = [
+        Flag::Model(BuiltIn::Revisioned),
+        Flag::Field(checked.bare_condition.clone()?),
+    ];
+    let other = Reading::of(reading.input, reading.options.with(&flags)).ok()?;
+    (other.is_violated() && !other.model.as_ref()?.1.fails_at_once()).then_some(other)
 }

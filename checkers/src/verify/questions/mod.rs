@@ -5,6 +5,8 @@
 mod gaps;
 mod triggers;
 
+pub(super) use gaps::with_own_versions;
+
 use std::fmt::Write;
 
 use super::{
