@@ -1,7 +1,7 @@
 //! The `verify` commands that the tests of efc78a7 ran still give their exit codes.
 //!
 //! `tests/released/as_of_efc78a7/verify/README.md` describes the records. `tests/decided-commands.txt` lists those
-//! that were unknown because of a guess, and now have a verdict.
+//! that were unknown because of a guess, and now have a verdict. `tests/undecided-commands.txt` lists those that may have any.
 
 use std::{collections::BTreeMap, fs, path::Path};
 
@@ -16,6 +16,8 @@ const RECORDS: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
     "/tests/released/as_of_efc78a7/verify"
 );
+
+const UNDECIDED: &str = include_str!("../../../tests/undecided-commands.txt");
 
 /// The present exit code of each such command, by its place.
 fn decided() -> BTreeMap<&'static str, u8> {
@@ -111,7 +113,8 @@ fn assert_exit_codes(file: &str, step: usize) {
                 exit = *verdict;
             }
             let actual = run(&mut parser, &arguments, folder.path()).code();
-            if actual != exit {
+            let is_free = exit == 3 && actual <= 1 && UNDECIDED.lines().any(|line| line == place);
+            if actual != exit && !is_free {
                 let test = &record.test;
                 changed.push(format!(
                     "{place}: {arguments:?} of {test} exits with {actual}, not {exit}"
