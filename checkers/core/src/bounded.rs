@@ -21,12 +21,41 @@ pub(crate) const LONGEST_WHOLE: u64 = 1 << 30;
 /// When reading fails or the line is too long.
 pub(crate) fn read_line(reader: &mut impl BufRead, text: &mut Vec<u8>) -> io::Result<usize> {
     let read = reader.take(LONGEST_LINE + 1).read_until(b'\n', text)?;
-    if read as u64 > LONGEST_LINE {
+    check_line(read)?;
+    Ok(read)
+}
+
+fn check_line(bytes: usize) -> io::Result<()> {
+    if bytes as u64 > LONGEST_LINE {
         return Err(too_long(&format!(
             "a line is longer than {LONGEST_LINE} bytes, which is the limit: end lines with line feeds"
         )));
     }
-    Ok(read)
+    Ok(())
+}
+
+/// A reader that fails within a line that is too long.
+#[derive(Debug)]
+pub struct Lines<R> {
+    reader: R,
+    /// The length of the current line so far.
+    length: usize,
+}
+
+impl<R> Lines<R> {
+    /// Limits the lines of a reader.
+    pub const fn new(reader: R) -> Self {
+        Self { reader, length: 0 }
+    }
+}
+
+impl<R: Read> Read for Lines<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.reader.read(buffer)?;
+        self.length = memchr::memrchr(b'\n', &buffer[..count])
+            .map_or(self.length + count, |end| count - end - 1);
+        check_line(self.length).map(|()| count)
+    }
 }
 
 /// Appends the rest of the input to `text`. O(its length).
@@ -62,6 +91,12 @@ mod tests {
     use std::io::{BufReader, repeat};
 
     use super::*;
+
+    #[test]
+    fn a_line_without_an_end_is_refused() {
+        let error = io::copy(&mut Lines::new(repeat(b'x')), &mut io::sink()).unwrap_err();
+        assert!(error.to_string().contains(&LONGEST_LINE.to_string()));
+    }
 
     #[test]
     fn what_has_no_end_is_an_error_that_names_the_bound() {

@@ -58,7 +58,13 @@ impl<'t> Raw<'t> {
     pub fn as_name(self) -> Cow<'t, str> {
         match self.as_str() {
             Some(text) => text,
-            None if self.as_i64().is_some() => self.0.into(),
+            // The keys 1.1 and 1.10 differ.
+            None if self
+                .0
+                .starts_with(|first: char| first == '-' || first.is_ascii_digit()) =>
+            {
+                self.0.into()
+            }
             None => self.to_json().to_string().into(),
         }
     }

@@ -50,6 +50,9 @@ pub use objects::described::Described;
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;
 pub use syntax::encoding::open;
 pub use syntax::plain::write_registers;
+#[cfg(feature = "foreign-formats")]
+#[doc(hidden)]
+pub use syntax::values::check_depth;
 
 #[doc(hidden)]
 pub use mapping::roles::{FieldRole, OtherRoles, Role};

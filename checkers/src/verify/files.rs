@@ -41,11 +41,13 @@ fn add(
     #[cfg(feature = "foreign-formats")]
     if let Some(filter) = options.filter {
         use crate::import::{mapping::mapped::MapError, syntax::values::Values};
-        return match paired.add_mapped(
-            Values::new(decode(bytes)?)?,
-            filter,
-            options.own_model.is_some(),
-        ) {
+        let text = decode(bytes)?;
+        let values = if options.has_raw_input {
+            Values::lines(text)
+        } else {
+            Values::new(text)?
+        };
+        return match paired.add_mapped(values, filter, options.own_model.is_some()) {
             Ok(()) if paired.mapped.outputs == 0 && options.joined.is_none() => {
                 Err(Error::invalid(
                     "the filter has returned nothing; `--map error` shows its first input",

@@ -51,6 +51,8 @@ pub struct Options<'a> {
     /// Whether other files are checked too, each by itself.
     pub is_one_of_several: bool,
     pub filter: Option<&'a dyn Filter>,
+    /// Whether the filter gets each line as a string.
+    pub has_raw_input: bool,
     pub conventions: Vec<Convention>,
     pub fields: Vec<FieldRole>,
     pub functions: Vec<FieldRole>,

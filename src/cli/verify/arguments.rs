@@ -60,6 +60,9 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, value_name = "FILTER|@FILE")]
     pub(super) map: Option<String>,
 
+    /// Give the filter each line as a string, even if the file looks like JSON or a table
+    #[arg(long, short = 'R', requires = "map")]
+    pub(super) raw_input: bool,
     /// Merge all files into one history, ordered by time. Use this if each client wrote its own log
     #[arg(long)]
     pub(super) join: bool,
@@ -241,6 +244,7 @@ impl Arguments {
         options.preloaded = self.preloaded;
         options.absent = self.absent.as_deref().map(value);
         options.is_one_of_several = self.files.len() > 1 && !self.join;
+        options.has_raw_input = self.raw_input;
         options.explains = self.explain;
         options.budget.steps = self.budget_steps;
         options.budget.bytes = self.budget_bytes;

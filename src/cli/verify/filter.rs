@@ -21,7 +21,10 @@ use jaq_std::{
 use sibcheck_base::files;
 use sibcheck_checkers::{import, outside::Outside, shown};
 
-use super::shortcuts::{self, Shortcut};
+use super::{
+    conversions::{from_json, to_number},
+    shortcuts::{self, Shortcut},
+};
 use crate::{cli::Failure, text_file::read_text};
 
 /// The stack that a thread needs to compile and run a filter. Both are recursive.
@@ -121,7 +124,7 @@ impl Filter {
         };
         let mut definitions: Vec<Def<&str>> = jaq_core::defs()
             .chain(jaq_std::defs())
-            .chain(jaq_json::defs())
+            .chain(jaq_json::defs().filter(|definition| definition.name != "tonumber"))
             .collect::<Vec<_>>();
         definitions.extend(load::parse(MEMBERSHIP, |parser| parser.defs()).unwrap_or_default());
         definitions.push(main);
@@ -131,9 +134,15 @@ impl Filter {
 
         let mut own = jaq_std::input::funs::<Types>().into_vec();
         own.push((shortcuts::CALL, native::v(1), run_shortcut));
+        own.push(("tonumber", native::v(0), |(_, input)| {
+            native::bome(to_number(&input))
+        }));
+        own.push(("fromjson", native::v(0), |(_, input)| {
+            native::bome(from_json(&input))
+        }));
         let functions = jaq_core::funs()
             .chain(jaq_std::funs())
-            .chain(jaq_json::funs());
+            .chain(jaq_json::funs().filter(|(name, ..)| *name != "fromjson"));
         let functions = functions.chain(own.into_iter().map(native::run::<Types>));
         let compiled = Compiler::default()
             .with_funs(functions)

@@ -1,6 +1,7 @@
 //! `sibcheck verify`: judges recorded histories.
 
 mod arguments;
+mod conversions;
 mod filter;
 mod shortcuts;
 #[cfg(test)]

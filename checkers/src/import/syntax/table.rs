@@ -200,11 +200,20 @@ impl Table {
                     .contains(&at)
                     .then(|| notation.rewrite(cell))
                     .flatten();
-                row.add_as(
-                    name,
-                    *column,
-                    Raw(&self.value(time.as_deref().unwrap_or(cell)).to_string()),
+                let cell = time.as_deref().unwrap_or(cell);
+                let is_clock = matches!(
+                    column,
+                    Some((
+                        Column::Context | Column::Clock | Column::Past | Column::Dot,
+                        _
+                    ))
                 );
+                let clock = is_clock
+                    .then(|| serde_json::from_str(cell).ok().filter(Json::is_object))
+                    .flatten();
+                let value =
+                    clock.unwrap_or_else(|| self.value_in(column.map(|(column, _)| column), cell));
+                row.add_as(name, *column, Raw(&json_of(cell, &value)));
             }
             // An empty old value is null, unless the value is the pair of the old and the new one.
             for (column, at) in nullable.into_iter().flatten() {
@@ -252,8 +261,23 @@ impl Table {
         self.line - 1 + position.line() + breaks.count() as u64
     }
 
+    /// The value of a cell. In a column of names, `1.10` and `True` are text.
     #[cfg(feature = "foreign-formats")]
-    pub(crate) fn value(self, cell: &str) -> Json {
+    pub(crate) fn value_in(self, column: Option<Column>, cell: &str) -> Json {
+        let value = self.value(cell);
+        let is_name = matches!(
+            column,
+            Some(Column::Key | Column::Client | Column::Node | Column::Context)
+        );
+        if is_name && (value.is_f64() || value.is_boolean()) {
+            cell.into()
+        } else {
+            value
+        }
+    }
+
+    #[cfg(feature = "foreign-formats")]
+    fn value(self, cell: &str) -> Json {
         let plain = |text: &str| {
             let number: Number = text.parse().ok()?;
             // A longer integer would be rounded, and equal to others.
@@ -276,6 +300,16 @@ impl Table {
             }
             _ => plain(cell).or_else(decimal).unwrap_or_else(|| cell.into()),
         }
+    }
+}
+
+/// The value of a cell as JSON. A fraction keeps its digits, since it may yet become a key.
+#[cfg(feature = "foreign-formats")]
+pub(super) fn json_of(cell: &str, value: &Json) -> String {
+    if value.is_f64() {
+        cell.replace(',', ".")
+    } else {
+        value.to_string()
     }
 }
 

@@ -17,9 +17,15 @@ use serde::de::IgnoredAny;
 use serde_json::Deserializer;
 use sibcheck_checkers_core::{bounded, numbers::make_numbers_exact, raw_json::push_string};
 
-use super::{edn, table::Table};
+use super::{
+    edn,
+    table::{Table, json_of},
+};
 use crate::{
-    import::{Fault, Format, ImportError, mapping::event::not_utf8},
+    import::{
+        Fault, Format, ImportError,
+        mapping::{columns::Column, event::not_utf8},
+    },
     outside,
 };
 
@@ -55,7 +61,7 @@ impl<'r> Values<'r> {
         let split = match Format::detect(beginning) {
             _ if is_json => split_json,
             Some(Format::JepsenEdn) if has_bracket || beginning.contains(&b'{') => edn::split,
-            Some(Format::JepsenLog) => split_line,
+            Some(Format::JepsenLog) => return Ok(Self::lines(reader)),
             Some(_) if has_bracket => split_json,
             _ if beginning.contains(&b'\r') && !beginning.contains(&b'\n') => {
                 let problem =
@@ -64,17 +70,26 @@ impl<'r> Values<'r> {
             }
             _ => match Table::find_any(beginning) {
                 Some(table) => return Ok(Self::Rows(Box::new(Rows::new(reader, table)?))),
-                None => split_line,
+                None => return Ok(Self::lines(reader)),
             },
         };
-        Ok(Self::Text(Text {
+        Ok(Self::text(reader, split))
+    }
+
+    /// The lines of a text, whatever it looks like.
+    pub(crate) fn lines(reader: Box<dyn BufRead + 'r>) -> Self {
+        Self::text(Box::new(bounded::Lines::new(reader)), split_line)
+    }
+
+    fn text(reader: Box<dyn Read + 'r>, split: Split) -> Self {
+        Self::Text(Text {
             reader,
             split,
             buffer: Vec::new(),
             at: 0,
             line: 1,
             is_last: false,
-        }))
+        })
     }
 
     /// The next value, unless the file has ended.
@@ -101,7 +116,7 @@ type Split = fn(&[u8], u64, bool) -> Result<Option<(String, Range<usize>)>, Faul
 
 /// A text that is read in chunks.
 pub(crate) struct Text<'r> {
-    reader: Box<dyn BufRead + 'r>,
+    reader: Box<dyn Read + 'r>,
     split: Split,
     buffer: Vec<u8>,
     /// Where the rest begins in the buffer, and its line.
@@ -193,29 +208,33 @@ fn split_json(
     let span = text.len() - text.trim_ascii_start().len()..values.byte_offset();
     let line = line + memchr::memchr_iter(b'\n', &text[..span.start]).count() as u64;
     let json = str::from_utf8(&text[span.clone()]).map_err(|_| not_utf8(line))?;
-    if memchr::memchr2_iter(b'[', b'{', json.as_bytes())
+    check_depth(json.as_bytes()).map_err(|problem| fault(line, problem))?;
+    Ok(Some((json.to_owned(), span)))
+}
+
+/// Checks that a recursive parser can read a JSON text, which may have jaq's comments.
+pub fn check_depth(json: &[u8]) -> Result<(), String> {
+    if memchr::memchr2_iter(b'[', b'{', json)
         .nth(MAX_DEPTH)
         .is_some()
         && is_too_deep(json)
     {
-        return Err(fault(
-            line,
-            format!("expected values nested at most {MAX_DEPTH} deep"),
-        ));
+        return Err(format!("expected values nested at most {MAX_DEPTH} deep"));
     }
-    Ok(Some((json.to_owned(), span)))
+    Ok(())
 }
 
-fn is_too_deep(json: &str) -> bool {
-    let mut bytes = json.bytes();
-    let mut depth = 0;
+fn is_too_deep(json: &[u8]) -> bool {
+    let mut bytes = json.iter();
+    let mut depth = 0_usize;
     let mut is_quoted = false;
     while let Some(byte) = bytes.next().filter(|_| depth <= MAX_DEPTH) {
         match byte {
             b'\\' => _ = bytes.next(),
             b'"' => is_quoted = !is_quoted,
             b'[' | b'{' if !is_quoted => depth += 1,
-            b']' | b'}' if !is_quoted => depth -= 1,
+            b']' | b'}' if !is_quoted => depth = depth.saturating_sub(1),
+            b'#' if !is_quoted => _ = bytes.find(|byte| **byte == b'\n'),
             _ => {}
         }
     }
@@ -245,13 +264,14 @@ pub(crate) struct Rows<'r> {
     reader: csv::Reader<Box<dyn Read + 'r>>,
     table: Table,
     names: ByteRecord,
+    columns: Vec<Option<Column>>,
 }
 
 impl<'r> Rows<'r> {
     fn new(mut text: Box<dyn BufRead + 'r>, table: Table) -> io::Result<Self> {
         text.consume(table.start);
         // If every row ends in a line feed, the position after a row gives its line.
-        let text: Box<dyn Read> = Box::new(text.chain(&b"\n"[..]));
+        let text: Box<dyn Read> = Box::new(bounded::Lines::new(text).chain(&b"\n"[..]));
         let mut reader = ReaderBuilder::new()
             .delimiter(table.separator)
             .terminator(Terminator::Any(b'\n'))
@@ -259,9 +279,11 @@ impl<'r> Rows<'r> {
             .trim(Trim::All)
             .from_reader(text);
         let names = reader.byte_headers()?.clone();
+        let column = |name| Some(Column::named(&String::from_utf8_lossy(name))?.0);
         Ok(Self {
             reader,
             table,
+            columns: names.iter().map(column).collect(),
             names,
         })
     }
@@ -282,19 +304,20 @@ impl<'r> Rows<'r> {
         }
         let text = |cell| str::from_utf8(cell).map_err(|_| not_utf8(line));
         let mut json = String::from("{");
-        for (name, cell) in self
+        for ((name, column), cell) in self
             .names
             .iter()
+            .zip(&self.columns)
             .zip(&row)
-            .filter(|(name, _)| !name.is_empty())
+            .filter(|((name, _), _)| !name.is_empty())
         {
             json.extend((json.len() > 1).then_some(','));
             push_string(&mut json, text(name)?);
             let cell = if cell.is_empty() { "null" } else { text(cell)? };
             // Tools save a column of integers as fractions if it has an empty cell.
-            let mut value = self.table.value(cell);
+            let mut value = self.table.value_in(*column, cell);
             make_numbers_exact(&mut value);
-            json.extend([":", &value.to_string()]);
+            json.extend([":", &json_of(cell, &value)]);
         }
         json.push('}');
         Ok(Some(Value { line, json }))
