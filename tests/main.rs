@@ -45,6 +45,7 @@ mod released;
 mod report_reference;
 mod reports;
 mod results_of_writes;
+mod same_verdict;
 mod schedulers;
 mod shrinking;
 mod sockets;
