@@ -14,6 +14,7 @@ use sibcheck_search::{
 
 use crate::{
     finding::{Finding, Replay, replay},
+    generate::Size,
     native::Library,
     program::{LibraryError, Machine},
     script::Script,
@@ -177,15 +178,30 @@ impl LibraryCheck {
         }
     }
 
-    /// Runs the script that any bytes stand for: the body of a cargo-fuzz target.
+    /// Runs the script that any bytes stand for: the body of a cargo-fuzz target. A short input makes a short script.
     ///
     /// # Panics
     ///
     /// With the shrunk script, if a result is wrong or a call panics.
+    #[track_caller]
+    pub fn fuzz_input(self, bytes: &[u8]) {
+        self.run_bytes(bytes, Size::of_input(bytes));
+    }
+
+    /// Like [`LibraryCheck::fuzz_input`], but much slower, since any input may be a long script. Saved inputs keep their scripts.
+    ///
+    /// # Panics
+    ///
+    /// With the shrunk script, if a result is wrong or a call panics.
+    #[track_caller]
+    pub fn fuzz(self, bytes: &[u8]) {
+        self.run_bytes(bytes, Size::Any);
+    }
+
     #[expect(clippy::panic, reason = "that is how a fuzz target reports")]
     #[track_caller]
-    pub fn fuzz(mut self, bytes: &[u8]) {
-        let found = check_bytes(&mut self.library, bytes);
+    fn run_bytes(mut self, bytes: &[u8], size: Size) {
+        let found = check_bytes(&mut self.library, bytes, size);
         if let Some(finding) = found.unwrap_or_else(|error| panic!("{error}")) {
             let watch = Stopwatch::start();
             let finding = finding.shrunk(&mut self.library, &|| watch.elapsed() > self.shrink_for);

@@ -65,7 +65,7 @@ const KEPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../{KEPT_FOLDER}/{name}
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {{
     sibcheck_libraries::LibraryCheck::new(adapter::library())
         .kept(KEPT)
-        .fuzz(bytes);
+        .fuzz_input(bytes);
 }});
 "#
     )

@@ -185,6 +185,7 @@ fn run_confirmed(
 pub(crate) fn check_bytes(
     machine: &mut dyn Machine,
     bytes: &[u8],
+    size: Size,
 ) -> Result<Option<Finding>, LibraryError> {
     let (contract, mut bytes) = (machine.contract().clone(), bytes.iter());
     contract.validate().map_err(LibraryError::Adapter)?;
@@ -194,7 +195,7 @@ pub(crate) fn check_bytes(
             .take(usize::from(bound > 1) + usize::from(bound > 256));
         taken.fold(0, |number, byte| number << 8 | usize::from(*byte)) % bound
     };
-    Ok(run_script(machine, &contract, choose, Size::Any)?.1)
+    Ok(run_script(machine, &contract, choose, size)?.1)
 }
 
 /// A search that can be continued after a finding.

@@ -7,7 +7,7 @@ mod orders;
 mod scopes;
 
 pub(crate) use scopes::Enumerated;
-use sibcheck_base::random::{Purpose, Random};
+use sibcheck_base::random::{Purpose, Random, mixed};
 
 use crate::{
     contract::{Contract, DEFAULT_MAX_COUNTER, MAX_KEYS, MAX_REPLICAS, Model, Values},
@@ -25,6 +25,10 @@ pub(crate) const DEFAULT_RUNS: u64 = 2_000;
 /// Only after this many runs are some random scripts wide or long, since each may take a slow library seconds. From then
 /// on, programs are also [sparse](Program::is_sparse).
 const SMALL_RUNS: u64 = 200;
+
+/// The inputs of a fuzzer get at most so many drawn steps, apart from one in so many.
+const SHORT_STEPS: usize = 5;
+const INPUTS_PER_LARGE_SCRIPT: u64 = 32;
 
 /// Returns a number below its argument.
 pub(crate) type Choose<'a> = &'a mut dyn FnMut(usize) -> usize;
@@ -44,6 +48,8 @@ pub(crate) enum Size {
     Any,
     /// The same, with a [sparse](Program::is_sparse) program. The saved inputs of fuzz targets must keep all their comparisons.
     Sparse,
+    /// Sparse, with at most so many drawn steps, and as many gathered replicas. Repetitions shrink with them.
+    UpTo(usize),
     /// As many replicas as the contract allows. Their first updates are concurrent, or form a chain.
     Widest { is_chain: bool },
     /// The most steps.
@@ -57,6 +63,19 @@ pub(crate) enum Size {
 }
 
 impl Size {
+    /// The size of the script for the input of a fuzzer. Its hash picks the few that may be large: otherwise the fuzzer
+    /// would breed large scripts, which cover more of sibcheck's own code.
+    pub(crate) fn of_input(bytes: &[u8]) -> Self {
+        let hash = bytes
+            .iter()
+            .fold(0, |hash, byte| mixed(hash, (*byte).into()));
+        if hash.is_multiple_of(INPUTS_PER_LARGE_SCRIPT) {
+            Self::UpTo(bytes.len() * 4)
+        } else {
+            Self::UpTo(bytes.len().min(SHORT_STEPS))
+        }
+    }
+
     /// The size of a run's script. The very first are small, since a bug that they find shrinks fast.
     pub(crate) fn of_run(run: u64, contract: &Contract) -> Self {
         if let Some(number) = scopes::number_of_run(run, contract) {
@@ -119,8 +138,13 @@ pub(crate) fn generate<'c>(
 ) -> (Script, Program<'c>) {
     // Each update is delivered to each replica at the end, which makes a long script longer still.
     let extra_steps = if contract.has("apply") { 90 } else { 340 };
-    let is_any = matches!(size, Size::Any | Size::Sparse);
-    let (replicas, length) = match choose(64) {
+    let is_any = matches!(size, Size::Any | Size::Sparse | Size::UpTo(_));
+    let class = match size {
+        // A fuzzer's few large scripts should be wide or long more often.
+        Size::UpTo(_) => 58 + choose(6),
+        _ => choose(64),
+    };
+    let (replicas, length) = match class {
         _ if matches!(size, Size::Widest { .. }) => (MAX_REPLICAS, 20 + choose(60)),
         _ if size == Size::Orders => (2 + choose(3), 4 + choose(15)),
         _ if size == Size::Longest => (2 + choose(2), 59 + extra_steps),
@@ -137,7 +161,7 @@ pub(crate) fn generate<'c>(
     mutators.extend((mutators.is_empty() || contract.model != Model::Opaque).then_some(main));
     let mut generator = Generator {
         contract,
-        compiler: Compiler::new(contract, size == Size::Sparse),
+        compiler: Compiler::new(contract, matches!(size, Size::Sparse | Size::UpTo(_))),
         steps: Vec::new(),
         replicas,
         authors: if choose(4) == 3 {
@@ -173,6 +197,10 @@ pub(crate) fn generate<'c>(
     match size {
         Size::Orders => generator.deliver_in_orders(length),
         Size::Enumerated(number) => generator.enumerate(number),
+        Size::UpTo(steps) => {
+            generator.range = generator.range.min(1 + steps * steps / 4);
+            generator.mix(size, length.min(steps));
+        }
         _ => generator.mix(size, length),
     }
     (
@@ -186,10 +214,10 @@ impl Generator<'_, '_> {
     fn mix(&mut self, size: Size, length: usize) {
         let kinds = self.kinds();
         if let Size::Widest { is_chain } = size {
-            self.gather(is_chain);
+            self.gather(is_chain, size);
         } else if self.replicas > 5 {
             let is_chain = (self.choose)(2) == 1;
-            self.gather(is_chain);
+            self.gather(is_chain, size);
         }
         for _ in 0..length {
             let kind = self.pick(&kinds).unwrap_or(Kind::Update);
@@ -353,8 +381,13 @@ impl Generator<'_, '_> {
     }
 
     /// Brings an update of every replica to the first: either all concurrent, or each after the one before.
-    fn gather(&mut self, is_chain: bool) {
-        for replica in (1..self.replicas).rev() {
+    fn gather(&mut self, is_chain: bool, size: Size) {
+        let limit = if let Size::UpTo(steps) = size {
+            steps
+        } else {
+            MAX_REPLICAS
+        };
+        for replica in (1..self.replicas).rev().take(limit) {
             self.update(replica, 0);
             self.synchronize(if is_chain { replica - 1 } else { 0 }, replica, 0);
         }
@@ -395,5 +428,27 @@ impl Generator<'_, '_> {
                 self.push(self.steps[source].replica, 0, Action::ReadAt(source));
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_short_input_makes_a_short_script_and_some_long_inputs_a_long_one() {
+        let contract = Contract::new(Model::Clock, &[]);
+        let longest = |length: usize| {
+            let steps = |seed: u16| {
+                let size = Size::of_input(&seed.to_le_bytes().repeat(length / 2));
+                generate(&contract, &mut seeded(seed.into()), size)
+                    .0
+                    .steps
+                    .len()
+            };
+            (0..1_000).map(steps).max().unwrap()
+        };
+        assert!(longest(2) < 30);
+        assert!(longest(100) > 100);
     }
 }

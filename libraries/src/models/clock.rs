@@ -70,7 +70,10 @@ impl Oracle for Clocks {
             _ => return None,
         };
         let (ours, theirs) = (self.seen[&old], self.seen.get(&other)?);
-        let mut seen: Events = std::array::from_fn(|at| ours[at].max(theirs[at]));
+        let mut seen = ours;
+        for peer in self.latest.keys() {
+            seen[*peer] = ours[*peer].max(theirs[*peer]);
+        }
         seen[actor] = seen[actor]
             .checked_add(events)
             .filter(|counter| *counter <= out.contract.max_counter)?;
@@ -113,9 +116,9 @@ impl Oracle for Clocks {
 
 /// A bit for each way in which the entries of two clocks relate: less, equal or greater, with or without an absent one. A
 /// comparison takes the same branches for all pairs with the same bits.
-fn relation(a: &[u64], b: &[u64]) -> u8 {
+fn relation(a: &Events, b: &Events, actors: &[usize]) -> u8 {
     let mut bits = 0;
-    for (a, b) in a.iter().zip(b) {
+    for (a, b) in actors.iter().map(|actor| (a[*actor], b[*actor])) {
         bits |= match (a, b) {
             (0, 0) => 0,
             (0, _) => 1,
@@ -137,21 +140,29 @@ impl Clocks {
         inputs: [Variable; 2],
         out: &mut Emitter<'_>,
     ) {
-        let actors = self.latest.keys().last().map_or(0, |last| last + 1);
-        let own = &self.seen[&new][..actors];
+        let (own, actors) = (
+            &self.seen[&new],
+            Vec::from_iter(self.latest.keys().copied()),
+        );
         for (at, (earlier, seen)) in self.seen.iter().enumerate() {
             let is_input = inputs.contains(earlier);
             let is_near = is_input || at < COMPARED || at + COMPARED >= self.seen.len();
             if !is_near || !self.is_exact(*earlier, out) {
                 continue;
             }
-            if !out.program.is_sparse || self.relations.insert(relation(own, seen)) {
+            if !out.program.is_sparse || self.relations.insert(relation(own, seen, &actors)) {
                 self.compare(new, *earlier, out);
                 self.compare(*earlier, new, out);
             } else if is_input {
                 self.compare(new, *earlier, out);
             }
         }
+    }
+
+    /// The events that a clock has seen, up to the last actor that has made a step.
+    fn events_of(&self, clock: Variable) -> &[u64] {
+        let actors = self.latest.keys().last().map_or(0, |last| last + 1);
+        &self.seen[&clock][..actors]
     }
 
     /// The variable with the copy of an actor's latest clock.
@@ -278,7 +289,7 @@ impl Clocks {
     }
 
     fn compare(&self, a: Variable, b: Variable, out: &mut Emitter<'_>) {
-        let order = causal_order(&self.seen[&a], &self.seen[&b]);
+        let order = causal_order(self.events_of(a), self.events_of(b));
         out.program.concurrent += u64::from(order.is_none());
         let expectations = [
             ("compare", Expected::Order(order_word(order), &ORDER)),

@@ -59,8 +59,8 @@ pub(crate) fn name(prefix: char, position: usize) -> Rc<str> {
 type Events = [u64; MAX_REPLICAS];
 
 /// How two clocks that have seen these events are ordered.
-fn causal_order(a: &Events, b: &Events) -> Option<Ordering> {
-    let exceeds = |a: &Events, b: &Events| a.iter().zip(b).any(|(a, b)| a > b);
+fn causal_order(a: &[u64], b: &[u64]) -> Option<Ordering> {
+    let exceeds = |a: &[u64], b: &[u64]| a.iter().zip(b).any(|(a, b)| a > b);
     let (is_ahead, is_behind) = (exceeds(a, b), exceeds(b, a));
     (!is_ahead || !is_behind).then(|| is_ahead.cmp(&is_behind))
 }
