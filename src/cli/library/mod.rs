@@ -1,5 +1,6 @@
 //! `--library`: the flags, and the start of an adapter's host.
 
+mod dependency;
 pub(super) mod replay;
 pub(super) mod rust_files;
 mod saved;

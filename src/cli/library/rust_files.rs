@@ -6,7 +6,8 @@ use sibcheck_base::files;
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_libraries::{Model, rust_template};
 
-use crate::cli::{Failure, flag, output};
+use super::dependency::Dependency;
+use crate::cli::{Failure, output};
 
 /// Writes the test and its fuzz target, and says how to run them.
 pub(in crate::cli) fn write(test: &Path, model: Model, overwrites: bool) -> Result<(), Failure> {
@@ -41,7 +42,8 @@ pub(in crate::cli) fn write(test: &Path, model: Model, overwrites: bool) -> Resu
             outside::path(path)
         )));
     }
-    let fuzz_manifest = with_target(&fuzz, package, &name)?;
+    let dependency = Dependency::find();
+    let fuzz_manifest = with_target(&fuzz, package, &name, &dependency)?;
     let mut adapter = rust_template::test(&name, model);
     if of_package("edition").is_none_or(|edition| edition.as_str() == Some("2015")) {
         adapter = adapter.replacen("\n\n", "\n\nextern crate sibcheck_libraries;\n\n", 1);
@@ -56,7 +58,7 @@ pub(in crate::cli) fn write(test: &Path, model: Model, overwrites: bool) -> Resu
     output::tell(&format!(
         "\nfill in {}, then run:\n\n{}",
         outside::path(test),
-        commands(root, &name)
+        commands(root, &name, &dependency)
     ));
     Ok(())
 }
@@ -83,8 +85,14 @@ fn read_manifest(path: &Path) -> Result<(String, toml::Table), Failure> {
     Ok((text, tables))
 }
 
-/// The manifest of a package's fuzz targets, new or as it is, with one more target at its end.
-fn with_target(path: &Path, package: &str, name: &str) -> Result<String, Failure> {
+/// The manifest of a package's fuzz targets, new or as it is, with one more target and its dependency at its end.
+fn with_target(
+    path: &Path,
+    package: &str,
+    name: &str,
+    dependency: &Dependency,
+) -> Result<String, Failure> {
+    let dependency = dependency.table();
     let target = format!(
         "\n[[bin]]\nname = \"{name}\"\npath = \"fuzz_targets/{name}.rs\"\ntest = false\ndoc = false\n"
     );
@@ -109,42 +117,38 @@ lto = "off"
 [dependencies]
 libfuzzer-sys = "0.4"
 {package} = {{ path = ".." }}
-{target}"#
+{dependency}{target}"#
         ));
     }
-    let (text, tables) = read_manifest(path)?;
+    let (mut text, tables) = read_manifest(path)?;
+    if tables
+        .get("dependencies")
+        .and_then(|all| all.get("sibcheck-libraries"))
+        .is_none()
+    {
+        text += &dependency;
+    }
     let mut known = tables
         .get("bin")
         .and_then(toml::Value::as_array)
         .into_iter()
         .flatten();
-    if known.any(|bin| bin.get("name").and_then(toml::Value::as_str) == Some(name)) {
-        return Ok(text);
+    if !known.any(|bin| bin.get("name").and_then(toml::Value::as_str) == Some(name)) {
+        text += &target;
     }
-    let text = text + &target;
     toml::from_str::<toml::Table>(&text)
         .map(|_| text)
         .map_err(|_| {
             Failure::usage(format!(
-                "{}: a target cannot be appended; list its targets as [[bin]] tables",
+                "{}: a target cannot be appended; list its targets as [[bin]] tables, and its dependencies under [dependencies]",
                 outside::path(path)
             ))
         })
 }
 
 /// The commands that run the test and the fuzz target of a package on stable Rust.
-fn commands(root: &Path, name: &str) -> String {
-    let (source, hint) = if Path::new(rust_template::SOURCE_FOLDER)
-        .join("Cargo.toml")
-        .exists()
-    {
-        (flag("path", rust_template::SOURCE_FOLDER), "")
-    } else {
-        (
-            flag("git", "URL"),
-            "URL is that of sibcheck's repository.\n",
-        )
-    };
+fn commands(root: &Path, name: &str, dependency: &Dependency) -> String {
+    let (source, hint) = (dependency.flags(), dependency.hint());
     let folder = root.to_string_lossy();
     let enter =
         (!folder.is_empty()).then(|| format!("  cd {}\n", Outside(shell_words::quote(&folder))));
@@ -152,9 +156,8 @@ fn commands(root: &Path, name: &str) -> String {
         "{}  cargo add --dev sibcheck-libraries{source}
   cargo test --test {name} -- --nocapture
 
-  cargo install cargo-fuzz
-  cargo add --manifest-path fuzz/Cargo.toml sibcheck-libraries{source}
-  cargo fuzz run -s none {name} -- -len_control=0
+  cargo install cargo-fuzz --locked
+  cargo fuzz run -s none {name} --no-trace-compares -- -len_control=0
 
 {hint}If the adapter uses further crates, add them to fuzz/Cargo.toml, too.",
         enter.unwrap_or_default()
