@@ -2,6 +2,7 @@
 
 use jaq_core::Error;
 use jaq_json::{Val, ValR, read::parse_single};
+use serde::de::IgnoredAny;
 use sibcheck_checkers::import::check_depth;
 
 /// The one value that a text holds.
@@ -11,6 +12,10 @@ pub(super) fn from_json(input: &Val) -> ValR {
             "cannot parse {input} as JSON, since it is no string"
         )));
     };
+    // jaq would skip the rest of `1#a` as a comment.
+    if text.contains(&b'#') && serde_json::from_slice::<IgnoredAny>(text).is_err() {
+        return Err(Error::str(format_args!("cannot parse {input} as JSON")));
+    }
     check_depth(text).map_err(Error::str)?;
     parse_single(text)
         .map_err(|error| Error::str(format_args!("cannot parse {input} as JSON: {error}")))
@@ -79,12 +84,7 @@ mod tests {
         let parse =
             |text: &str| from_json(&text.to_owned().into()).map_err(|error| error.to_string());
         assert!(parse(" [1] ").is_ok() && parse("").is_err() && parse("1 2").is_err());
-        for start in ["", "#\"\n"] {
-            assert!(
-                parse(&(start.to_owned() + &"[".repeat(1 << 20)))
-                    .unwrap_err()
-                    .contains("128")
-            );
-        }
+        assert!(parse("1#a").is_err() && parse("\"#\"").is_ok());
+        assert!(parse(&"[".repeat(1 << 20)).unwrap_err().contains("128"));
     }
 }
