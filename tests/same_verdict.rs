@@ -110,7 +110,7 @@ fn merged(one: &Json, other: &Json) -> Json {
 /// The invocation and the completion of each operation. A broken store forgets writes, or else changes responses.
 fn generate(object: &str, seed: u64, is_broken: bool) -> Vec<[Json; 2]> {
     let mut random = Random::new(seed, Purpose::Operations);
-    let (mut store, mut seen) = (BTreeMap::<_, Vec<u64>>::new(), BTreeMap::new());
+    let (mut store, mut last_read) = (BTreeMap::<_, Vec<u64>>::new(), BTreeMap::new());
     let operation = |number: u64| {
         let (client, is_final) = (number % 3, number > OPERATIONS);
         let side = if is_final {
@@ -125,13 +125,13 @@ fn generate(object: &str, seed: u64, is_broken: bool) -> Vec<[Json; 2]> {
             1 if written.is_some() => "info",
             _ => "ok",
         };
-        let (mut values, seen) = (
+        let (mut values, last_read) = (
             store.entry(key).or_default().clone(),
-            seen.entry((client, key)).or_default(),
+            last_read.entry((client, key)).or_default(),
         );
-        let (request, mut response) = execute(object, &mut values, written, *seen);
+        let (request, mut response) = execute(object, &mut values, written, *last_read);
         if written.is_none() {
-            *seen = values.last().copied().unwrap_or(0);
+            *last_read = values.last().copied().unwrap_or(0);
         }
         let strikes = is_broken && random.below(3) == 0;
         match object {
@@ -273,6 +273,14 @@ fn expect(name: &str, text: &str, flags: &str, code: i32, words: &[&str]) {
 fn records_without_a_client_form_no_session() {
     let text = "f,key,value,siblings,final,start,end\nwrite,k,1,,,1,2\nwrite,k,2,,,3,4\nread,k,,[2],true,5,6\n";
     expect("unnamed", text, "", 1, &["3 clients"]);
+}
+
+#[test]
+fn an_empty_cell_of_a_read_is_null_in_events_too() {
+    let text = "type,client,f,value\ninvoke,a,put,1\nok,a,put,\ninvoke,a,get,\nok,a,get,\n";
+    for flags in ["", "--map ."] {
+        expect("empty", text, flags, 1, &["Stale read"]);
+    }
 }
 
 #[test]

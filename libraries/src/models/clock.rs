@@ -142,7 +142,7 @@ impl Clocks {
     ) {
         let (own, actors) = (
             &self.seen[&new],
-            Vec::from_iter(self.latest.keys().copied()),
+            self.latest.keys().copied().collect::<Vec<_>>(),
         );
         for (at, (earlier, seen)) in self.seen.iter().enumerate() {
             let is_input = inputs.contains(earlier);

@@ -18,7 +18,8 @@ use crate::{
         mapping::{
             batch::Batch,
             columns::{Column, Columns},
-            event::not_utf8,
+            event::{Function, Kind, not_utf8},
+            fields::Fields,
             layout::Layout,
             records,
         },
@@ -182,6 +183,8 @@ impl Table {
         reader.seek(first_row).map_err(io)?;
         let nullable =
             [Column::Expected, Column::Replaced].map(|column| Some((column, place(column)?)));
+        let has_values = layout.declared().next().is_none()
+            && place(Column::Value).or(place(Column::Output)).is_some();
         let (mut batch, mut row, mut of_records) = (Batch::default(), layout.fields(), None);
         for record in reader.records() {
             let record = record.map_err(io)?;
@@ -201,19 +204,11 @@ impl Table {
                     .then(|| notation.rewrite(cell))
                     .flatten();
                 let cell = time.as_deref().unwrap_or(cell);
-                let is_clock = matches!(
-                    column,
-                    Some((
-                        Column::Context | Column::Clock | Column::Past | Column::Dot,
-                        _
-                    ))
+                row.add_as(
+                    name,
+                    *column,
+                    Raw(&self.field(column.map(|(column, _)| column), cell)),
                 );
-                let clock = is_clock
-                    .then(|| serde_json::from_str(cell).ok().filter(Json::is_object))
-                    .flatten();
-                let value =
-                    clock.unwrap_or_else(|| self.value_in(column.map(|(column, _)| column), cell));
-                row.add_as(name, *column, Raw(&json_of(cell, &value)));
             }
             // An empty old value is null, unless the value is the pair of the old and the new one.
             for (column, at) in nullable.into_iter().flatten() {
@@ -223,6 +218,9 @@ impl Table {
                     let (name, spelled) = columns[at];
                     row.add_as(name, spelled, Raw::NULL);
                 }
+            }
+            if has_values && is_read_without_value(&row) {
+                row.add("value", Raw::NULL);
             }
             batch.of_records = *of_records.get_or_insert_with(|| !records::is_event(&row));
             batch.layout = Arc::clone(layout);
@@ -259,6 +257,19 @@ impl Table {
             .take_while(|byte| b"\r\n".contains(byte))
             .filter(|byte| **byte == b'\n');
         self.line - 1 + position.line() + breaks.count() as u64
+    }
+
+    /// A cell as the JSON of a field. Only a clock is parsed as an object.
+    #[cfg(feature = "foreign-formats")]
+    fn field(self, column: Option<Column>, cell: &str) -> String {
+        let is_clock = matches!(
+            column,
+            Some(Column::Context | Column::Clock | Column::Past | Column::Dot)
+        );
+        let clock = is_clock
+            .then(|| serde_json::from_str(cell).ok().filter(Json::is_object))
+            .flatten();
+        json_of(cell, &clock.unwrap_or_else(|| self.value_in(column, cell)))
     }
 
     /// The value of a cell. In a column of names, `1.10` and `True` are text.
@@ -311,6 +322,15 @@ pub(super) fn json_of(cell: &str, value: &Json) -> String {
     } else {
         value.to_string()
     }
+}
+
+/// Whether a row is the `ok` event of a read, and its cells for values are empty.
+fn is_read_without_value(row: &Fields) -> bool {
+    row.get(Column::Type).and_then(Kind::of_event) == Some(Kind::Ok)
+        && row
+            .get(Column::Function)
+            .is_some_and(|name| Function::is_read(&name.as_name()))
+        && row.get(Column::Value).or(row.get(Column::Output)).is_none()
 }
 
 /// The cells of a row that may be the header. A reader of CSV would take longer to build than most files to read.

@@ -212,7 +212,11 @@ fn split_json(
     Ok(Some((json.to_owned(), span)))
 }
 
-/// Checks that a recursive parser can read a JSON text, which may have jaq's comments.
+/// Checks that a recursive parser can read a JSON text.
+///
+/// # Errors
+///
+/// When it is nested too deeply.
 pub fn check_depth(json: &[u8]) -> Result<(), String> {
     if memchr::memchr2_iter(b'[', b'{', json)
         .nth(MAX_DEPTH)
@@ -234,7 +238,7 @@ fn is_too_deep(json: &[u8]) -> bool {
             b'"' => is_quoted = !is_quoted,
             b'[' | b'{' if !is_quoted => depth += 1,
             b']' | b'}' if !is_quoted => depth = depth.saturating_sub(1),
-            b'#' if !is_quoted => _ = bytes.find(|byte| **byte == b'\n'),
+
             _ => {}
         }
     }
@@ -279,7 +283,11 @@ impl<'r> Rows<'r> {
             .trim(Trim::All)
             .from_reader(text);
         let names = reader.byte_headers()?.clone();
-        let column = |name| Some(Column::named(&String::from_utf8_lossy(name))?.0);
+        // A filter may give another meaning to an alias such as `item`.
+        let column = |name| match Column::named(&String::from_utf8_lossy(name))? {
+            (column @ (Column::Key | Column::Context), 0) => Some(column),
+            _ => None,
+        };
         Ok(Self {
             reader,
             table,
