@@ -72,11 +72,16 @@ impl Dependency {
         }
     }
 
-    /// Its table in a manifest.
+    /// Its table in a manifest. That of an unknown source is a comment, so that other targets still build.
     pub(super) fn table(&self) -> String {
-        let line = |(key, value): (&str, &str)| format!("{key} = {}\n", serde_json::json!(value));
+        let comment = if *self == Self::Unknown { "# " } else { "" };
+        let line =
+            |(key, value): (&str, &str)| format!("{comment}{key} = {}\n", serde_json::json!(value));
         let lines: Vec<_> = self.settings().into_iter().map(line).collect();
-        format!("\n[dependencies.sibcheck-libraries]\n{}", lines.concat())
+        format!(
+            "\n{comment}[dependencies.sibcheck-libraries]\n{}",
+            lines.concat()
+        )
     }
 
     /// Its flags for `cargo add`, each after a space.
@@ -95,7 +100,7 @@ impl Dependency {
                 "That path is on this machine only. Before you commit, replace it in both manifests by git = \"URL\" of sibcheck's repository.\n"
             }
             Self::Unknown => {
-                "First replace URL, here and in fuzz/Cargo.toml, by that of sibcheck's repository.\n"
+                "URL is that of sibcheck's repository. Put it into fuzz/Cargo.toml too, and uncomment the dependency there.\n"
             }
         }
     }
