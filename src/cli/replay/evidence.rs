@@ -18,7 +18,7 @@ use crate::{
         output,
         results::{HISTORY_FILE, PLAN_FILE, files_of_run, write_folder},
     },
-    corpus::{PAGE_FILE, Saved, TIMELINE_FILE},
+    corpus::{Saved, TIMELINE_FILE},
 };
 
 /// The fields of an operation that say nothing of its request and response, each with a pointer to its parent.
@@ -102,7 +102,7 @@ pub(super) fn tell_folders(replayed: &Replayed) {
         if let Some(folder) = &run.saved {
             let (plan, folder) = (outside::path(plan), outside::path(folder));
             output::tell(&format!(
-                "saved the run of {plan}\n  report      {folder}/{PAGE_FILE}\n  timeline    {folder}/{TIMELINE_FILE}"
+                "saved the run of {plan}; see {folder}/{TIMELINE_FILE}"
             ));
         }
     }
