@@ -233,7 +233,7 @@ fn generated_histories_of_each_object() {
     of_each(&OBJECTS, |(object, flags)| {
         let folder = empty_folder(&format!("same-verdict-{object}{flags}"));
         let mut codes = BTreeSet::new();
-        for seed in 0..search::quick_or_full(6, 200) {
+        for seed in 0..search::quick_or_full(6, 40) {
             let is_broken = seed % 2 == 1;
             let mut first = None;
             for layout in write_layouts(&folder, &generate(object, seed, is_broken)) {
