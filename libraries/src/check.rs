@@ -180,6 +180,9 @@ impl LibraryCheck {
 
     /// Runs the script that any bytes stand for: the body of a cargo-fuzz target. A short input makes a short script.
     ///
+    /// Only one input in 32 can make a long script, so pass `-len_control=0` to allow long inputs from the start.
+    /// `--no-trace-compares` saves time: the bytes only choose steps, so the fuzzer learns little from compared values.
+    ///
     /// # Panics
     ///
     /// With the shrunk script, if a result is wrong or a call panics.

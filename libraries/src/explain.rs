@@ -16,6 +16,7 @@ use crate::{
 
 /// The fewest scripts that must pass under an option before it is suggested. A rare failure needs more, since it could be
 /// absent by chance: this many times as many as it took to find it, up to those of a default check.
+/// These scripts have no time limit, so they can delay the report for a slow library.
 const OPTION_SCRIPTS: u64 = 200;
 const OPTION_FACTOR: u64 = 5;
 

@@ -1,4 +1,12 @@
 //! Adapters in other processes. `docs/reference/library-protocol.md` has the protocol.
+//!
+//! If a host exits, or is silent for `--call-timeout`, a new host gets the same calls one at a time to find the failing
+//! call. A host that hangs gets SIGINT, and a moment to print its stack. The report shows the end of its stderr.
+//!
+//! Errors without an `origin` are grouped by the called function and the beginning of the message.
+//!
+//! The built-in JavaScript, Go and Java hosts set `misuse` for an error whose type is named `Misuse`. The Python host
+//! sets it when the called function itself raises `NotImplementedError`.
 
 use std::{sync::Arc, time::Duration};
 

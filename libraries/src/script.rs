@@ -24,6 +24,31 @@ pub(crate) const MAX_SPLICE: usize = 300;
 const VERSION: u32 = 1;
 
 /// A sequence of steps. Replicas, keys and steps are numbered from 0.
+///
+/// # File format
+///
+/// A script has up to 64 replicas, 4 keys and 512 steps. With a top-level `"repeats": N`, a replay
+/// runs the script up to N times.
+///
+/// | action | what the replica does |
+/// | --- | --- |
+/// | `{"update": {...}}` | Calls `function`. The `context` is `"current"`, `"blind"` or `{"of": STEP}`. |
+/// | `{"edits": [...]}` | Runs one operation, or up to 8 as a transaction. |
+/// | `"context"` | Takes a context for a later write, or a version for a later read. |
+/// | `"export"` | Takes its state for a later delivery. |
+/// | `{"deliver": STEP}` | Receives the update, state or clock of an earlier step. |
+/// | `{"merge": REPLICA}`, `{"diff": REPLICA}` | Merges another replica's current state, or a diff from that replica. |
+/// | `{"settle": REPLICA}` | Exchanges states with another replica until both must agree. |
+/// | `"reload"` | Saves and loads itself. |
+/// | `{"read-at": STEP}` | Reads the version that an earlier step took. |
+/// | `{"decode": EVENTS}` | Adds this number of events to its clock, through `from_counters` or `advance`. |
+///
+/// The field `n` of an update is below 300. It is usually a position, or an amount minus 1. In a write of siblings, 256
+/// and above select an unusual value, such as the empty string. In `set_time`, even numbers move the clock ahead and
+/// odd numbers move it back.
+///
+/// An edit has `function`, `key`, `n`, `delete` and `widths`. `delete` is the maximum number of characters to delete.
+/// `widths` lists the UTF-8 length of each new character. An edit can delete up to 300 characters and insert up to 300.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Script {
