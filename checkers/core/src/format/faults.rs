@@ -1,4 +1,18 @@
 //! The lines of a history file that describe faults.
+//!
+//! They need version 2 or later. A history of siblings is written in the oldest version that can express it.
+//!
+//! - `fault` is the fault's number, from 0, and `kind` is its name. A fault of a single node also has `node`.
+//! - `links` are the links that a partition cut, from sender to receiver.
+//! - `jump_ns` is the wall clock's jump, which is undone at the end. A negative jump goes backwards.
+//! - `drift_ppm` says how much too fast the node's clocks ran, in parts per million.
+//! - `began_ns` and `ended_ns` are its times. There is no `ended_ns` if it lasted to the end.
+//! - `affected` counts the messages that were lost, cut off, overtaken, duplicated, delayed or sent to a down node. For
+//!   `clock`, it is 1 if the node used its clock.
+//! - The optional `unsynced` counts the unsynced records lost (`crash`), the files reset (`power-loss`), or the records
+//!   or files newer than the restored copy (`old-disk`).
+//! - The optional `messages` are the earliest affected messages. `client` replaces `from` in requests, and `to` in
+//!   responses. For service calls, `from` equals `to`.
 
 use serde::{Deserialize, Serialize};
 

@@ -35,6 +35,17 @@
 //! holds one line in memory at a time; [`HistoryReader`] and [`HistoryWriter`] also hold only one
 //! operation at a time. Reading checks only the form; whether a history is consistent is checked by
 //! [`judge`](crate::judge).
+//!
+//! # Observed replicas
+//!
+//! `replica` describes what the replica held at the moment of a write. If any write has this field, `sources` names the
+//! read that the node served directly before each write.
+//!
+//! - `exact` is true if the replica held only what the reads in `sources` saw. The default is false.
+//! - `horizon_ns` limits the writes that could have reached the replica. `{"n1":90,"n2":41}` allows only writes invoked
+//!   at n1 before 90 ns, or at n2 before 41 ns. By default there is no limit.
+//! - `siblings` says whether the store promises to keep concurrent writes. The first write with this field sets it for
+//!   the history. By default it is true if any read returns several values.
 
 mod any;
 mod calls;

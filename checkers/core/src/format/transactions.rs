@@ -7,8 +7,19 @@
 //! ```
 //!
 //! - A write of null is a delete. `"mismatched":true` marks a response with other micro-operations than its request.
-//! - `"details"` has what the tasks of The Store add: version numbers, a timestamp, regions.
+//! - `"details"` has what the workloads for OCC, MVCC and regions add: version numbers, a timestamp, regions.
 //! - Names, times, status, faults and expected verdicts have the same form as in a history of siblings.
+//!
+//! All fields of `details` are optional:
+//!
+//! - `interface` says how the operation reached the store, such as `snapshot` or `follower`.
+//! - `max_staleness_ms` says how stale a follower read may be.
+//! - `snapshot_before` is the first operation that was invoked after this transaction took its snapshot.
+//! - `versions` has the version that each micro-operation read, or null.
+//! - `timestamp` is the client's timestamp.
+//! - `region` is the serving region, and `regions` are the listed regions, each like `{"id":"2","range":["g","m"]}`.
+//! - `split` is the key at which a region is split.
+//! - `gc` is true for a garbage collection.
 
 use std::{
     collections::BTreeMap,

@@ -1,4 +1,7 @@
 //! The names by which an unused field raises a question. A field with any other name is ignored.
+//!
+//! Letter case and separators in a name do not matter. A field that always has the same value is not taken for a
+//! version or a key. A release number such as `"1.4.2"` is not taken for a version.
 
 use std::{collections::BTreeMap, sync::LazyLock};
 

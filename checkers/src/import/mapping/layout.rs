@@ -1,4 +1,7 @@
 //! Rewrites the fields of each event by what the user has declared: roles, functions and outcomes.
+//!
+//! With `--field output=result.body`, a read whose `result` has no `body` found the key absent. A field with the role
+//! `ignore` need not occur in the file. An `index` that numbers the events is always ignored.
 
 use std::{
     borrow::Cow,

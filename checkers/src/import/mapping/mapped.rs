@@ -1,4 +1,8 @@
 //! Runs the values of a file through the user's filter, and reads its output as events or records.
+//!
+//! Only one input is in memory at a time, unless the filter collects `inputs`. Without `--model`, the filter may run a
+//! second time to detect a model. Nothing is checked if its output has an unknown field, function, type or status. That
+//! gives exit code 2, as does a filter that fails or halts, or a syntax error in the file.
 
 use std::{cell::RefCell, collections::BTreeMap, iter, ops::ControlFlow, sync::Arc};
 

@@ -1,6 +1,10 @@
 //! The words and flags with which a store says how an operation has ended, if [`super::outcome`] does not know them.
 //!
 //! The user declares them. Where that has not happened, `verify` tries those that [`super::words`] finds.
+//!
+//! `get:missing=result=null` also matches a read's completion event without a `result` or `value`. A rule for false or
+//! null is skipped after a timeout or a lost connection, and a rule for null also after any failed read. Rules with the
+//! outcome `failed` or `unknown` are never skipped.
 
 use std::{fmt, str::FromStr};
 

@@ -7,6 +7,10 @@
 //! ```
 //!
 //! Names may be spelled in many ways ([`super::columns`]).
+//!
+//! If every read has a status word such as `OK` in `result`, the word is the read's status. It is the value only if the
+//! read has no `value` and some write wrote that word. Porcupine's `Output` with an `Error`, `"Ok":false` or
+//! `"Unknown":true` has an unknown outcome.
 
 use std::collections::BTreeSet;
 

@@ -1,6 +1,8 @@
 //! Collects the words in completions that may report an outcome, but that [`super::outcome`] does not know.
 //!
 //! Nothing here decides an outcome. Each word becomes a remark with the options that would declare it.
+//!
+//! A field with many different words is treated as data, and raises no question.
 
 use std::collections::BTreeMap;
 

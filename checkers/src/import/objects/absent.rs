@@ -1,4 +1,6 @@
 //! Values with which a store says that a register has none, as Git does with a hash of zeros and MQTT with an empty payload.
+//!
+//! `--absent` names such a value. It also applies to the models `versioned` and `revisioned`.
 
 use serde_json::Value as Json;
 use sibcheck_checkers_core::raw_json::Raw;

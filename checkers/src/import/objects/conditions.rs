@@ -1,4 +1,7 @@
 //! Turns puts and deletes that expect a value into compare-and-sets.
+//!
+//! If `expected` never equals a value in the file, it may be a version. The conditions are then not checked, and the
+//! verdict is unknown.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,7 @@
 //! Infers what registers held before the first event. Jepsen's histories do not say it.
+//!
+//! If 0 or an empty value is read before any write of that value begins, all keys start with it. This is not assumed if
+//! the file has Maelstrom's errors.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -14,6 +14,8 @@
 //! both, the case is unclear and the user has to decide. Operations that certainly took no effect,
 //! and reads that were not answered, are weak evidence: a client may have failed before it knew its
 //! key.
+//!
+//! For registers, `:x`, `"x"` and `x` are one key, as are `1` and `"1"`. `"01"`, `1` and `1.0` are three keys.
 
 use compact_str::format_compact;
 use sibcheck_checkers_core::raw_json::Raw;

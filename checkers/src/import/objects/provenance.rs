@@ -5,6 +5,8 @@
 //! answer carried may be the join of several answers: of the client's own, or else of any client's.
 //! In a correct store, all answers with the same context revealed the same writes, so it does not
 //! matter which one is chosen.
+//!
+//! If nothing matches, the key is skipped and reported, because a correct store could otherwise look wrong.
 
 use std::{
     collections::{BTreeMap, VecDeque},

@@ -2,6 +2,10 @@
 //!
 //! A failed operation certainly took no effect. The reason is usually not recorded, so nothing is concluded from a failed
 //! compare-and-set, unless its error says that the register held another value.
+//!
+//! In Jepsen's events, `:precondition-failed` needs a text about the value, because many stores also use this error for
+//! version conflicts. Plain JSON needs no such text. A rejected compare-and-set whose `value` repeats that of its
+//! invocation is not a read of that value.
 
 use serde_json::Value as Json;
 use sibcheck_checkers_core::{

@@ -1,4 +1,7 @@
 //! Applies the value that a write has found: a put or a delete expects it, and a compare-and-set may have been rejected by it.
+//!
+//! With `--field replaced-value=old`, a put without `old` found its key absent if other puts have the field, but never
+//! as null. If another put has `"old":null`, nothing is known about the value that the first put replaced.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

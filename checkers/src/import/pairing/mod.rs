@@ -7,6 +7,9 @@
 //!
 //! If all events have a time and are not listed in its order, they are sorted by it: the logs of several clients may have
 //! been joined.
+//!
+//! Events with equal times keep the order of their lines, unless the file had to be sorted or was joined. Then their
+//! operations are concurrent.
 
 pub(crate) mod paired;
 pub(crate) mod places;

@@ -1,4 +1,7 @@
 //! Decides which operations are those of one client, where a file's order does not show it: in records and in joined files.
+//!
+//! Overlapping records of the client `c1` are split into `c1`, `c1~2` and so on. `sibcheck generate` splits clients in
+//! the same way.
 
 use std::{cmp::Reverse, collections::BinaryHeap};
 

@@ -1,4 +1,8 @@
 //! From bytes to records: encodings, JSON, EDN, logs and tables.
+//!
+//! A file is read as EDN if it starts with `{:`, `[`, `(`, `;` or `#` and is not JSON. Its maps may be nested up to 60
+//! deep. Names and values may have line breaks, and control, bidirectional or zero-width characters, which reports
+//! escape as JSON does.
 
 pub(crate) mod edn;
 pub(crate) mod encoding;

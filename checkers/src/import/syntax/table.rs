@@ -1,6 +1,9 @@
 //! Tables as spreadsheets save them: a row for each operation or event, below a row with the names of the columns.
 //!
 //! The separator is found out, and whatever comes before the names of the columns is skipped. Empty rows are, too.
+//!
+//! The cells `1.1` and `1.10` are two keys, clients or contexts, but one value. In an `ok` row whose `f` is a read, an
+//! empty `value` is null.
 
 use std::io;
 use std::sync::Arc;
