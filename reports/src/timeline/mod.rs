@@ -1,6 +1,9 @@
 //! The timeline of a run: its messages, faults and log lines in the order of its trace, with the steps of its proof.
 //!
 //! The text file and the page show the same rows.
+//!
+//! Colour codes are removed from logs, and other control characters and binary data are escaped. The `.stderr` files
+//! have the original bytes.
 
 mod history;
 mod notes;
