@@ -1,4 +1,8 @@
 //! The rules by which undeclared promises are inferred. The manual's table is generated from them.
+//!
+//! Session guarantees are never inferred: quorum stores usually keep them without faults, but do not promise them.
+//! Nothing is inferred from a probe that times out or whose node fails. An inferred fault that affects no run only
+//! causes a warning, whereas a declared one makes the check inconclusive.
 
 use sibcheck_programs::program_under_test::Experiment;
 use sibcheck_simulator::{

@@ -1,4 +1,10 @@
 //! Probes for the dialects that a program speaks besides those that are detected by their message types.
+//!
+//! Some programs acknowledge anything, so each optional feature needs a rejection as evidence:
+//!
+//! - Deletes and membership changes: the program accepts `delete` or `join`, but rejects unknown requests.
+//! - Retries: it rejects a write that has `client_id` but no `seq`, or the reverse. It need not deduplicate them.
+//! - Quorums: it rejects a read whose `r` is too large. Then R = 1, W = N and R = N, W = 1 are tested.
 
 use sibcheck_simulator::workloads::{Dialect, calls::Messages, registers::Task};
 

@@ -1,5 +1,8 @@
 //! Registers: clients read, write, compare-and-set and delete keys that hold one value each. The dialects are
 //! Maelstrom's `lin-kv` and those that a file describes.
+//!
+//! Clients write integers, and other values that the program returns unchanged. They never write `true` or `1.0`, which
+//! some languages equate with `1`.
 
 mod act;
 mod clients;
