@@ -1,4 +1,14 @@
 //! The machine on which the nodes of a program run: the revision of its rules, its date, and their environment.
+//!
+//! # Earlier revisions
+//!
+//! In revision 2, no write is torn, and no crash strikes a file operation of a start. A server that is still shutting
+//! down is killed at its restart, and its leader is found from a whole second of traffic.
+//!
+//! A plan that names no revision has revision 1. In addition, its calls take no time, `msync` covers the whole file,
+//! `io_submit` hides all syncs, and any dead server resets its connections. Backlogs, asynchronous I/O and
+//! `std::random_device` are left to the real machine. Only its servers get distinct timestamps, prompt acknowledgements
+//! and simulated socket timeouts.
 
 use std::{
     collections::BTreeMap,

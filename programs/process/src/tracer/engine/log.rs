@@ -2,6 +2,17 @@
 //!
 //! A line has the virtual time in nanoseconds, the thread's number, the call and the action. It has nothing that differs
 //! between runs that repeat: no pid or address, and not the order in which the kernel reports woken threads.
+//! Threads and timers are numbered in the order of their creation. Nodes do not inherit the variable that enables logs.
+//!
+//! | decision | meaning |
+//! | --- | --- |
+//! | `pass`, `inspect` | The kernel executes the call. With `inspect`, the tracer then reads or changes its result. |
+//! | `return`, `yield` | The tracer supplies the result. With `yield`, the other threads run first. |
+//! | `may block` | The thread may wait, at most `until` a time of the node's own clock. |
+//! | `defer`, `hold` | The call is postponed until the threads that were woken have stopped, or `until` a time. |
+//! | `crash` | The call is the node's crash point. |
+//! | `runs` | The thread gets its turn. |
+//! | `is due` | The thread's timeout, or the timer, expires. |
 
 use std::{
     env, fmt,
