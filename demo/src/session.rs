@@ -1,4 +1,7 @@
 //! A session of the demo: runs commands and answers in words.
+//!
+//! Each command starts one virtual millisecond after the previous command, and waits for its response. An invalid
+//! command has no effect on the cluster.
 
 use std::{io, path::Path};
 

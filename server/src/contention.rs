@@ -1,4 +1,17 @@
 //! `contention_benchmark`: measures concurrent increments of one key under each strategy, one after the other.
+//!
+//! It runs up to 100 concurrent clients inside a node. Each client increments the same key up to 100 times, and retries
+//! after aborts. The response reports commits, aborts, retries, throughput in real time and `key_increased_by`. The
+//! increase equals the number of commits, unless some operations are reported as `failed`. No dialect checks these
+//! figures.
+//!
+//! The strategies `occ` and `mvcc_snapshot` both forbid lost updates, so they abort in the same cases. `serializable`
+//! makes each increment one log entry and never aborts.
+//!
+//! ```text
+//! {"type":"contention_benchmark","msg_id":1,"clients":10,"key":"hot","ops_per_client":10,
+//!  "strategies":["occ","mvcc_snapshot","serializable"]}
+//! ```
 
 use serde_json::{Value as Json, json};
 use sibcheck_simulator::{

@@ -7,6 +7,21 @@
 //! Output is held back until everything that must be durable before it has been synced. Lines that are
 //! waiting at the same time share one sync (group commit).
 //!
+//! - **Timing.** Periodic work runs in *rounds* of one eighth of `--anti-entropy-ms`. Requests to `dynamo` time out
+//!   after eight rounds. This timeout must exceed a network round trip, or nodes will suspect that live peers are down.
+//! - **Integers** have at most 64 bits. A request with a larger integer gets error 12, since the integer would be
+//!   rounded.
+//! - **Nesting.** A request field may nest 100 levels deep, which leaves 98 for a value in `txn_execute`. Deeper
+//!   requests get error 12 and change nothing. This keeps messages below the 128 levels that common JSON parsers
+//!   accept. Deeper values stored by earlier releases are still read and replicated.
+//! - **Configuration.** A node ignores messages from a node with a different store, quorum setting or cluster, and
+//!   reports this on stderr. Messages identify the cluster by a hash of its node names in order, so all nodes need the
+//!   same `node_ids` order.
+//! - **Storage.** If storage fails or fills up, the node sends nothing more, prints the reason and exits with code 5.
+//!   If only `init` reveals that the data folder is another node's, the node first responds with error 22.
+//!
+//! The modules `requests` (siblings) and `registers` (`raft`) describe what clients may send.
+//!
 //! This crate is internal: users depend on `sibcheck`.
 
 mod benchmark;

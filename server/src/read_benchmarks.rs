@@ -1,4 +1,17 @@
 //! The benchmarks of the ways to read that a node of the store `raft` runs on request.
+//!
+//! `read_benchmark` measures read methods sequentially in real time. It checks no values: `consistency` is what the
+//! strategy promises.
+//!
+//! `compare_read_methods` writes a private key before each read, and checks the result. It returns the number of
+//! checked reads in `reads_checked`. Its field `both_linearizable` is `false` after a wrong read, `null` if a method
+//! had no read to check, and otherwise `true`.
+//!
+//! ```text
+//! {"type":"read_benchmark","msg_id":1,"read_pct":90,"write_pct":10,"total_ops":1000,
+//!  "strategies":["linearizable","lease"]}
+//! {"type":"compare_read_methods","msg_id":2,"num_reads":1000}
+//! ```
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,71 @@
 //! The requests that a served store of registers understands: those of Maelstrom's `lin-kv`, `delete`, and the other ways
 //! to read and write that the tasks of a store on Raft ask for.
+//!
+//! All requests share one key space, and any node accepts them. `join`, `leave`, `remove` and `members` are as for
+//! `dynamo`, in `requests.rs`.
+//!
+//! # Writes
+//!
+//! A request times out after 500 ms with error 0 and may still take effect. If no leader was known throughout, it gets
+//! error 11 and has no effect. Values are any JSON within the nesting limit. A stored `null` is a value; reading an
+//! absent key gives error 20.
+//!
+//! A client may number a write, a `txn_execute` or a `region_put` with `client_id` and `seq`, and retry it at any node:
+//!
+//! - A write with a greater `seq`, or from a new client, is executed.
+//! - A write that repeats the last `seq` gets the cached response.
+//! - If that response was evicted, or the `seq` is lower, the write gets error 13. It is not executed again, and its
+//!   original outcome is unknown.
+//!
+//! # Reads
+//!
+//! `read_index`, `read_via_log` and `lease_read` each select a method for a linearizable read.
+//!
+//! Two other requests accept stale values and need no leader. Their responses name the serving node.
+//!
+//! - `follower_read` takes a maximum staleness in milliseconds. With a maximum of 0, the node always forwards the read.
+//!   The staleness bound can be exceeded if the node's clock runs slow or is set back during a pause.
+//! - `ryw_read` takes the largest `commit_index` or `log_index` that the client got, from any region. The node waits up
+//!   to 20 ms to apply that entry and read locally, and otherwise forwards the read. `write`, `cas`, `delete` and
+//!   `txn_execute` return an index. Responses for numeric keys omit it, because Maelstrom rejects unknown fields.
+//!
+//! # Transactions and regions
+//!
+//! `txn_execute` reads, writes and deletes several keys, and is strictly serializable. In the commit of an interactive
+//! transaction, `"delete":true` in place of a value deletes a key.
+//!
+//! A commit returns the `new_version` of the first key written. An abort returns `"committed":false` with a `reason`
+//! and has no effect. If the deciding step times out, the commit gets error 0. A client may repeat a commit at any
+//! node, and gets the original response. The store rejects an unknown `txn_id`. It also rejects a second, different
+//! commit of a transaction, if both commits touch a common region.
+//!
+//! - `mvcc_get` returns the latest version up to `read_timestamp`, and blocks no writer. Only `mvcc_put` can change
+//!   that result later. If the oracle has not reached `read_timestamp` yet, the read returns the current version.
+//! - `mvcc_put` writes at a given `timestamp` below 2^52 and advances the oracle to it. It rejects a second value for
+//!   the same timestamp. Past timestamps change what snapshots see, so avoid them on keys of running transactions.
+//! - `region_info` lists the ranges, with `""` for unbounded. `region_put` and `region_get` report a key's region.
+//!
+//! Each of these names selects `raft` with the clients of one dialect:
+//!
+//! | `--store` | dialect |
+//! | --- | --- |
+//! | `raft:transactions` | `transactions` |
+//! | `raft:occ` | `store-2pc-occ` |
+//! | `raft:2pc` | `store-2pc-transactions` |
+//! | `raft:snapshots` | `store-2pc-snapshots` |
+//! | `raft:mvcc` | `store-mvcc` |
+//! | `raft:regions` | `store-regions` |
+//! | `raft:mixed` | `store-mixed` |
+//!
+//! # Test and benchmark requests
+//!
+//! - `become_leader` starts an election in the first region. The current leader may hold a lease, so the node first
+//!   asks it to transfer leadership. The transfer is tried once, and only if the candidate has the whole log.
+//! - `take_snapshot` compacts the first region's log.
+//! - `seed_state` loads registers into an empty single node.
+//! - `lease_read_config` reports whether a lease, election timeout and clock skew would be safe. The store's timing is
+//!   fixed, so it returns `"applied": false`.
+//! - The benchmarks are described in `read_benchmarks.rs` and `contention.rs`.
 
 use serde_json::{Map, Value as Json, json};
 use sibcheck_clocks::Actor;

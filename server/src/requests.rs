@@ -3,6 +3,48 @@
 //! Each store speaks the dialect of its type of versions, `vc` or `dvv`. A store with dots also has requests
 //! of its own: deletes, resolving writes, the number of nodes that must answer, and joining and leaving
 //! (`examples/dialects/dynamo.toml`).
+//!
+//! - In `dvv`, a deleted key reads as empty.
+//! - In `dvv-full`, `resolve` requires a `context`. `delete` is like `put`, but its `value` is a marker, null by
+//!   default. `get` returns the marker with the field `deleted`.
+//!
+//! Only `dynamo` accepts `r`, `w` and these requests:
+//!
+//! | request | fields | response |
+//! | --- | --- | --- |
+//! | `leave`, `join` | none | `leave_ok` or `join_ok` once the request is durable; error 10 if membership is fixed |
+//! | `remove` | `node` | `remove_ok`; the node tries for 512 rounds, about a minute, so confirm with `members` |
+//! | `members` | none | `members_ok` with the fields below |
+//!
+//! | field of `members_ok` | meaning |
+//! | --- | --- |
+//! | `members`, `next` | the members now, and after the pending change |
+//! | `view` | the version of the member list |
+//! | `claimant` | the node that makes membership changes |
+//! | `removed` | the nodes that were removed and have not rejoined |
+//! | `suspected` | the peers that this node suspects |
+//! | `suspected_by` | for each suspected node, the nodes that suspect it; peers share suspicions only with `-swim` |
+//! | `awaited` | the nodes that delay a change; only the claimant returns this field |
+//!
+//! Reads and writes follow these rules:
+//!
+//! - `r` in a read and `w` in a write override the quorum, from 1 to N. A larger value gets error 12.
+//! - A write takes its `context` from a `get_ok`. A write without a context replaces nothing.
+//! - You can also build a context from the `version_vector` and the `dot` of a `put_ok`, if the vector has all earlier
+//!   dots of that node. Otherwise such a context would cover values that you have not seen, so read first.
+//! - `context` and `version_vector` carry a hash of their key in the entry `sibcheck:key`. Using them for another key
+//!   gets error 12. A context without the entry, such as one from `dvv_get_ok`, is accepted as is.
+//! - A key's siblings may total 8 MB of JSON, dots included. The merged siblings then fit into one message even if
+//!   every owner accepted that much separately. Larger writes get error 12.
+//!
+//! To remove a dead node, send `remove` to another member. If several nodes are dead, remove them all: a removal waits
+//! for every member that is not being removed.
+//!
+//! - Data held only by removed nodes is lost. Without `-blocking`, that may be a value that was read but never
+//!   acknowledged, even if fewer than W nodes are removed.
+//! - If a removed node comes back, it discards its data, reports this on stderr, and awaits `join`.
+//! - Use `leave` for a reachable node. Removed nodes that can reach only each other keep serving requests, if there are
+//!   enough of them for a quorum.
 
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Map, Value as Json, json};

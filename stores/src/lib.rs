@@ -8,6 +8,9 @@
 //! is a store in which each key has a few owners. `regions` is a transactional store with a [`raft`] group for each key range.
 //! [`Store`] names each of them, and each planted bug: a small change to one of these stores.
 //!
+//! By default, `sibcheck check` injects every fault that a store is designed to survive. Wrong clocks and lost disks
+//! occur in every third run. In another third of the runs, clients of `raft` retry at another node after a timeout.
+//!
 //! Users reach this crate as `sibcheck::stores`. What its documentation hides is internal.
 
 #![cfg_attr(

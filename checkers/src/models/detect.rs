@@ -1,4 +1,7 @@
 //! Guesses the model of a history from its functions and fields.
+//!
+//! Detection can be wrong. A detected model therefore gives `UNKNOWN` instead of `VIOLATED` if it refuses only the
+//! first operation of a key, or if a lock has a field such as `ttl`.
 
 use std::{cell::LazyCell, ops::ControlFlow};
 

@@ -6,6 +6,131 @@
 //!
 //! Comments cite the *paper* (Ongaro and Ousterhout 2014, extended version) and the *thesis* (Ongaro 2014).
 //!
+//! Below, a `faulty:` name in parentheses is the planted bug that breaks the rule just described.
+//!
+//! # Writes
+//!
+//! A follower forwards a request to the leader, and retries across leader changes until it gets a response. Nodes
+//! persist entries and votes before acknowledging them (`faulty:entries-unsynced`). The leader responds only once it
+//! has committed and applied the write (`faulty:ack-before-commit`).
+//!
+//! **Deduplication.** A request is identified by the node that received it, that node's *incarnation* (its restart
+//! counter) and a request id. A duplicate gets the cached response (`faulty:copy-carried-out`). The cache is replicated
+//! state, and part of snapshots (`faulty:snapshot-without-answers`).
+//!
+//! **Client sessions.** A client that numbers its writes with `client_id` and `seq` can retry at another node
+//! (`faulty:retry-carried-out`). Each region separately keeps every client's last `seq`, and the responses for the
+//! latest 10,000 clients.
+//!
+//! A client's last `seq` is kept forever, because nothing else distinguishes an evicted client from a new client.
+//!
+//! # Reads
+//!
+//! A deposed leader must not serve stale state (`faulty:stale-leader`), and neither may a follower
+//! (`faulty:follower-reads`). Of the three methods, only the lease depends on clocks:
+//!
+//! - `raft` uses `ReadIndex`: the leader notes its commit index, and responds once a majority acknowledges a heartbeat
+//!   round.
+//! - `raft:log` makes the read a log entry.
+//! - `raft:lease` lets the leader serve unforwarded reads immediately, for 50 ms from the start of an acknowledged
+//!   round.
+//!
+//! A lease must end before the next election (`faulty:long-lease`). Followers grant no vote for at least 80 ms after
+//! hearing from the leader. The lease is therefore safe as long as the leader's clock runs less than a third too slow
+//! and never jumps back.
+//!
+//! Heartbeat rounds are numbered within a term. When a follower rejects a heartbeat from an earlier term, it returns
+//! its own term but no round number. The rejection therefore cannot confirm a read or extend a lease, even if the
+//! sender has become leader again.
+//!
+//! # Elections and snapshots
+//!
+//! - Nodes tick and the leader sends a heartbeat every 20 ms, so most messages must arrive sooner. The election timeout
+//!   is 6 to 11 ticks.
+//! - A node votes only for a log at least as up to date as its own (`faulty:stale-log-elected`).
+//! - A new leader does not know the commit index until its no-op entry commits (`faulty:term-without-entry`).
+//! - Entries of earlier terms commit only together with an entry of the current term, as figure 8 of the paper demands
+//!   (`faulty:old-terms-counted`).
+//! - A leader steps down if it has not heard from a majority for about 200 ms (`CheckQuorum`).
+//! - A snapshot replaces the log after 32 entries. In a larger region, the interval grows with the number of versions,
+//!   locks and sessions.
+//!
+//! # Membership and lost disks
+//!
+//! The leader makes one change at a time, by joint consensus.
+//!
+//! - A node persists its pending changes and resends them until they commit.
+//! - A change begins only if enough nodes are up. If the old or the new members lose their majority during the change,
+//!   the cluster stops.
+//! - A departing leader steps down when the change ends. The last member stays until another joins.
+//! - A dead member can be removed through another node, and rejoins if it returns.
+//!
+//! Disk loss erases votes and acknowledgements, so a member is a *disk*, not a node (`faulty:double-vote`). An empty
+//! node receives the log and asks to join, even if it had left before. A node cannot notice that its disk is an old
+//! copy.
+//!
+//! Before it replaces a lost disk, the leader waits for a majority to acknowledge a heartbeat sent after the new disk
+//! appeared. Otherwise the lost disk might have won a later term, and delayed votes could elect the new disk in that
+//! term too.
+//!
+//! # Regions
+//!
+//! A *region* is a key range with its own Raft group on all nodes. The code of regions and transactions starts at
+//! `stores/src/regions/mod.rs`, and the headers of its files have the protocols step by step.
+//!
+//! - A split is a log entry, triggered by `region_split` or when a region's latest values exceed 1 MiB. The right half
+//!   gets the split key (`faulty:border-key-twice`) and a new id, and both halves get a new *epoch*, the version number
+//!   of a range. Regions never merge.
+//! - A node routes requests by the ranges in its own replicas, which may lag. A region rejects a stale epoch
+//!   (`faulty:stale-epoch-write`), and the node retries after catching up.
+//! - A new region starts from a snapshot. The parent region keeps this snapshot until a majority of the new group has
+//!   it. This is necessary because a node that catches up from a parent snapshot never applies the split.
+//! - Each region except the first has a preferred leader, chosen by region id. That node requests a transfer every
+//!   second while another node leads.
+//!
+//! # Transactions
+//!
+//! A one-shot transaction within a region is one log entry (`faulty:half-transaction`). In an interactive transaction,
+//! the client buffers its writes until the commit, so nothing is locked earlier.
+//!
+//! - By default, a transaction uses **optimistic concurrency control** (OCC) and is strictly serializable. Reads return
+//!   the latest versions, and the commit aborts if any key in `read_versions` has changed, which prevents write skew
+//!   (`faulty:reads-not-validated`). Validating and writing in one step prevents lost updates
+//!   (`faulty:validate-then-write`).
+//! - With `"isolation":"snapshot"` in `occ_begin`, it uses **snapshot isolation**. Reads return the versions at its
+//!   start (`faulty:snapshot-reads-latest`), and the commit aborts if a written key has changed since
+//!   (`faulty:last-committer-wins`).
+//!
+//! A write adds a version to its key, and a delete adds a tombstone. Transactions get timestamps from the *oracle*, a
+//! counter in the first region. Each timestamp is a log entry, so a new leader never repeats a timestamp
+//! (`faulty:oracle-goes-back`).
+//!
+//! A write in the first region takes one log entry. In any other region it takes three: an *intent* to write, a
+//! timestamp, and the write. Otherwise a snapshot taken before the write would see the write
+//! (`faulty:local-timestamps`). Two concurrent writes of a key may get the same timestamp. Reads at that timestamp then
+//! only ever see the second write.
+//!
+//! **Two-phase commit.** Across regions, the coordinator first locks all keys. It then commits the *primary* key, which
+//! decides the transaction, and the other keys last. Committing them earlier would let a reader abort a partly visible
+//! transaction (`faulty:secondary-first`).
+//!
+//! After waiting 80 ms for a lock, a request presumes the coordinator dead. It aborts the transaction unless the
+//! primary has committed (`faulty:rollback-after-commit`), then rolls the lock back or forward. If a coordinator dies
+//! before it has committed all keys, its commit record is kept forever.
+//!
+//! **Garbage collection** discards the versions, tombstones and transaction records that no read at or after the *safe
+//! point* needs. The safe point is a timestamp, which advances in two ways:
+//!
+//! - A region collects automatically after enough writes. The safe point becomes the timestamp that was latest at the
+//!   previous collection. The region still keeps 1,024 old versions, from the keys that have the fewest, so a hot key
+//!   does not erase the history of other keys.
+//! - `mvcc_gc` collects all regions up to its `safe_point`, or else up to the present.
+//!
+//! Reads and puts below the safe point get error 22 (`faulty:gc-past-reader`). If a transaction began below the safe
+//! point, its commit gets error 13, because the store can no longer recognize a repeated commit.
+//!
+//! # Files
+//!
 //! | concept | file |
 //! | --- | --- |
 //! | server state, roles, ticks, dispatch of RPCs | `mod.rs` |

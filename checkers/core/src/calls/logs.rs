@@ -12,6 +12,8 @@
 //! - *Regular reads* (by the claim `quorum`): of two messages the one that was sent after the other had been acknowledged
 //!   has the larger offset.
 //!
+//! A message exists if any response ever shows it, since a consumer that skipped it would never see it.
+//!
 //! O((operations + returned messages) · log operations).
 
 use std::collections::BTreeMap;

@@ -1,4 +1,25 @@
 //! What a harness observed of the replica that accepted a write without a context.
+//!
+//! The observation of a write `w` has three parts:
+//!
+//! - *Source.* The node responded immediately to a read `r`, and then acknowledged or returned `w`. It handled no other
+//!   message or timer in between. So `w` must supersede `V_must(r)`.
+//! - *Exact.* A read directly after `w` also returned `w`, so the node's reads are up to date. Then `w` may supersede
+//!   only `V_may(r)`.
+//! - *Horizon.* sibcheck tracks which chains of messages had reached the node when it acknowledged `w`. The write may
+//!   supersede only writes that these messages can have carried.
+//!
+//! Observations have these limits:
+//!
+//! - sibcheck omits the extra reads for some writes, because a read may trigger a repair that hides a bug.
+//! - It omits the extra reads for all writes with `--time real` or `--bursts`.
+//! - It records no horizons if the nodes use Maelstrom's services.
+//! - It records no observations if nodes may be communicating without going through sibcheck. This applies to network
+//!   namespaces in real time, and to nodes that exchange no messages. It also applies if a read returns a value that no
+//!   message can have carried.
+//!
+//! Dominance needs reads that a node serves immediately. Sibling preservation needs writes that are known to be
+//! concurrent. If writes go through overlapping quorums, sibcheck knows this only if the store reports versions.
 
 use serde::{Deserialize, Serialize};
 

@@ -11,6 +11,14 @@
 //! - *read your writes*, *regular reads*, *bounded staleness*: a read returns no value that had been replaced when it
 //!   began, by a write of its client, by any write, or for longer than its client accepts.
 //!
+//! *Convergence* compares only the final reads that were invoked after every write had ended. For an `info` write, it
+//! is enough that the write had been invoked.
+//!
+//! For *no lost update*, a node *knows* a value once it has acknowledged the value's write. It also knows a value that
+//! it has returned, if only one write has that value. A value is therefore replaced only by a write at a node that knew
+//! it, or by a compare-and-set from that value. If the history has no node names, sibcheck considers only
+//! compare-and-sets and writes that replaced the initial state.
+//!
 //! A linearizable history keeps all of them. O(operations · (nodes + log operations)).
 //!
 //! ```text

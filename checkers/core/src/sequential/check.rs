@@ -1,4 +1,7 @@
 //! Runs the search on each partition of a model, with interned states.
+//!
+//! The report of a violation shows the end of the longest valid order, its states, and why the model refuses each
+//! pending operation. The history is not shrunk, because dropping operations could create a false violation.
 
 use std::hash::{Hash, Hasher};
 

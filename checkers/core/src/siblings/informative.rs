@@ -1,4 +1,7 @@
 //! Checks whether the operations of a key are informative: whether reads follow writes.
+//!
+//! To avoid `nothing_tested`, a history of siblings needs a read that follows two writes of its key, or whose `V_must`
+//! contains two writes. Under `linearizable`, the `V_may` of that read must not depend on a late write.
 
 use crate::{
     history::{OpId, Status},

@@ -2,6 +2,10 @@
 //!
 //! A level has two parts: which phenomena it forbids, and which order of transactions it must respect. One level
 //! implies another if it is at least as strong in both.
+//!
+//! Deciding a level takes polynomial time up to `causal`, and is NP-complete from `snapshot-isolation` up. For the
+//! NP-complete levels, sibcheck infers as much of the order as it can, and searches for the rest. Reports mark the
+//! inferred edges.
 
 use std::{fmt, str::FromStr};
 

@@ -33,6 +33,10 @@
 //! it is unknown whether some read saw a delete, its `V` is only an interval, and the key is
 //! `Unknown`.
 //!
+//! It is unknown whether a read saw a delete if the read may omit the delete, the delete does not precede the read, and
+//! no returned sibling may supersede the delete. In a key with late writes, the last condition is that no returned
+//! sibling must supersede the delete.
+//!
 //! ```text
 //! c1  write "a" ─ ok
 //! c2                  read ─ ok []          "a" was acknowledged before

@@ -2,6 +2,33 @@
 //!
 //! Each is a small function over the visible sets of one key ([`KeyView`]) that reports to a
 //! [`Findings`]. A file's header is the specification of what it checks.
+//!
+//! `--verbose` shows how often each invariant was tested. One test is:
+//!
+//! - *no thin air*: a returned sibling.
+//! - *clock identity*: two adjacent versions of a key, in sorted order; a returned version.
+//! - *dot discipline*: a write acknowledged with a dot.
+//! - *clock advance*: a version acknowledged for a write with a readable context.
+//! - *clock soundness*: a write and another write that its sources acknowledged or returned, with comparable versions.
+//! - *clock precision*: `w` and `s` with versions of one kind, `s` not in `Covers_may(w)`.
+//! - *no duplicate sibling*: a response with several siblings.
+//! - *dominance*: a read with `V_must(r)` larger than `S(r)`.
+//! - *answer is an antichain of clocks*: two siblings of a read, with versions of one kind.
+//! - *bounded siblings*: a read that completed no sooner than the second write of some chain was invoked.
+//! - *sibling preservation*: a final read with several siblings or a violation.
+//! - *no lost update*: a final read that some write precedes.
+//! - *no resurrection*: a final read of a key in which reads showed a superseded write.
+//! - *context covers*: a returned dot and the context of the same read; the contexts of a final read and an earlier
+//!   read.
+//! - *convergence*: a final read compared with the first final read.
+//! - *read your writes*: a read after a write in its session.
+//! - *monotonic reads*: a read after another read in its session that saw a write.
+//! - *monotonic writes*: a returned write after another in its session, even if no violation could show.
+//! - *writes follow reads*: a returned write after a read in its session that saw a write.
+//! - *causality*: a read or a returned write that has a write of the key in its causal past.
+//! - *regular reads*: a read that some write precedes.
+//! - *monotonic replicas*: a read after another read at its node that saw a write.
+//! - *linearizability*: a read that must be ordered.
 
 mod alone;
 mod answers;

@@ -15,7 +15,8 @@
 //! ```
 //!
 //! In an observed register, any write may win over a concurrent one, whatever their times. It may not win over a write
-//! that must supersede it, or that its node accepted later.
+//! that must supersede it, or that its node accepted later. If the two versions are concurrent, it may win only if the
+//! dialect file sets `siblings = false`.
 //!
 //! **Sibling preservation.** No write is missing in this way beside a returned one such that neither may supersede the
 //! other.
