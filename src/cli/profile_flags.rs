@@ -145,7 +145,8 @@ pub(super) struct NetworkFlags {
     #[arg(long, value_name = "N", hide_short_help = true, value_parser = clap::value_parser!(u32).range(1..=100))]
     max_down: Option<u32>,
 
-    /// How long a node may take to respond to init, as in 30s [default: 10s, or 60s in namespaces]
+    /// How long a node may take to respond to init, as in 30s. Without namespaces, a virtual clock allows at least 60s
+    /// [default: 10s, or 60s in namespaces]
     #[arg(long = "startup-timeout", alias = "start-patience", value_name = "TIME", value_parser = values::duration)]
     pub(super) start_patience: Option<Duration>,
 

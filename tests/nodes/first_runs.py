@@ -118,6 +118,12 @@ class NeverReady(Workloads):
         super().on_init(request)
 
 
+class StartsSlowly(Workloads):
+    def on_init(self, request):
+        time.sleep(90)
+        super().on_init(request)
+
+
 class Spins(Workloads):
     def on_init(self, request):
         super().on_init(request)

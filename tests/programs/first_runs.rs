@@ -236,6 +236,18 @@ fn a_slow_start_is_shown_and_its_interruption_keeps_the_logs() {
 }
 
 #[test]
+fn the_startup_timeout_also_applies_to_a_virtual_clock() {
+    let Some(folder) = project("slow-start") else {
+        return;
+    };
+    for (timeout, code, words) in [("80s", 4, "init"), ("100s", 0, "VALID")] {
+        let options =
+            format!("--seed 1 --dialect echo --time virtual --runs 1 --startup-timeout {timeout}");
+        check(&folder, "StartsSlowly", &options).expect(code, &[words]);
+    }
+}
+
+#[test]
 fn a_program_that_spins_is_told_about_real_time() {
     let Some(folder) = project("spins") else {
         return;

@@ -14,13 +14,13 @@ use sibcheck_simulator::{
     workloads::{Schema as _, Workload},
 };
 
-use super::{External, INITIATOR, Member, Packet, Starting, transport::init_body};
+use super::{External, INITIATOR, Member, Packet, Program, Starting, transport::init_body};
 
 /// The real time between two checks of a starting node.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The timeout for the response to `init`, in virtual time.
-pub(super) const INIT_TIMEOUT: Duration = Duration::from_mins(1);
+/// The shortest timeout for the response to `init` in virtual time, where waiting costs little.
+const MIN_VIRTUAL_INIT_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The timeout for the response to the greeting, in virtual time. A node that never responds is still checked.
 pub(super) const GREETING_TIMEOUT: Duration = Duration::from_secs(5);
@@ -30,6 +30,11 @@ const SOLITARY_START: Duration = Duration::from_millis(100);
 
 /// The maximum number of rounds of direct delivery. A program may repeat a message forever.
 const MAX_RELAYS: u32 = 10_000;
+
+/// How long a node that is not a server may take to respond to `init`, on its virtual clock.
+pub(super) fn virtual_init_timeout(program: &Program) -> Duration {
+    program.start_patience.max(MIN_VIRTUAL_INIT_TIMEOUT)
+}
 
 impl<W: Workload> External<'_, W> {
     /// Starts these nodes and waits until they are ready. It does not wait for a restart in real time or of a server, which may
@@ -99,7 +104,7 @@ impl<W: Workload> External<'_, W> {
     /// How long a node may take to respond to `init`, on the run's clock.
     fn init_timeout(&self) -> Duration {
         if self.time.simulated().is_some() && !self.transport.is_relayed() {
-            INIT_TIMEOUT
+            virtual_init_timeout(self.program)
         } else {
             self.program.start_patience
         }

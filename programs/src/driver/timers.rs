@@ -26,6 +26,7 @@ use super::{
     envelope::MessageIds,
     machine::{probe_tracing, spawn_options},
     parse,
+    startup::virtual_init_timeout,
     status::StatusWriter,
 };
 
@@ -188,6 +189,7 @@ fn exchange(
     environment: &mut Environment,
     node: &str,
     (client, body): (&str, &Json),
+    timeout: Duration,
 ) -> Result<Option<Vec<Line>>, ExternalError> {
     let mut lines = Vec::new();
     let line = json!({"src": client, "dest": node, "body": body}).to_string();
@@ -196,7 +198,7 @@ fn exchange(
     }
     serve_requests(process, environment, node, &mut lines)?;
     // Advance the time, in case the node waits for a timer before it responds.
-    let end = process.time().unwrap_or_default() + OBSERVATION_TIME;
+    let end = process.time().unwrap_or_default() + timeout;
     // Nothing else is sent until the node has started.
     let is_setup = client == INITIATOR;
     let is_done = |lines: &[Line]| {
@@ -279,11 +281,17 @@ fn observe<W: Workload>(
     };
     let (mut acknowledged, mut reads_wall_clock) = (false, false);
     for (client, body) in requests {
+        let timeout = if body["type"] == "init" {
+            virtual_init_timeout(program)
+        } else {
+            OBSERVATION_TIME
+        };
         let Some(lines) = exchange(
             &mut process,
             &mut environment,
             node.as_str(),
             (client, &body),
+            timeout,
         )?
         else {
             return Ok(None);

@@ -10,7 +10,7 @@ use sibcheck_simulator::{
 use super::Cluster;
 use crate::driver::{
     FailureKind, INITIATOR, Program, probes::error::ProbeError, silence::Silence,
-    startup::INIT_TIMEOUT, transport::init_body,
+    startup::virtual_init_timeout, transport::init_body,
 };
 
 /// The message limit until all nodes have responded to `init`. A program such as `cat` echoes messages forever.
@@ -28,7 +28,7 @@ impl Cluster {
             );
         }
         let timeout = if self.simulated {
-            INIT_TIMEOUT
+            virtual_init_timeout(program)
         } else {
             program.start_patience
         };
