@@ -93,6 +93,27 @@ fn a_correct_journal_survives_a_crash_at_each_operation() {
 }
 
 #[test]
+fn a_search_ends_with_a_long_sweep_only_in_its_first_dialect() {
+    let Some(folder) = Folder::new("dialects") else {
+        return;
+    };
+    let profile = "version = 1\ncommand = 'python3 -S crashes.py journal'\ndialects = ['g-set', 'broadcast']\n";
+    fs::write(folder.0.join("sibcheck.toml"), profile).unwrap();
+    let said = folder
+        .run("sibcheck fuzz --seed 4 --runs 4 --nodes 1 --ops 100 --faults crash --format json");
+    let report: serde_json::Value = serde_json::from_str(&said.expect(0, &[]).stdout).unwrap();
+    let has_hit_all = [0, 1].map(|dialect| {
+        let count = |field| {
+            report["stores"][dialect]["program"][field]
+                .as_u64()
+                .unwrap()
+        };
+        count("file_operations_hit") == count("file_operations")
+    });
+    assert_eq!(has_hit_all, [true, false], "{report}");
+}
+
+#[test]
 fn a_dot_that_was_sent_before_it_was_saved_is_used_twice() {
     let Some(folder) = Folder::new("dots") else {
         return;

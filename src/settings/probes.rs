@@ -322,6 +322,8 @@ impl Probes {
         let mut subject = draft.subject(self.profile.command_line(), named, logging);
         if is_small {
             subject.directed = Directed::Races;
+        } else if self.has_idle_periods && self.depth == Depth::Fuzz {
+            subject.directed = Directed::Brief;
         } else if self.has_idle_periods {
             subject.directed = Directed::WithoutIdlePeriods;
         }

@@ -47,7 +47,14 @@ class Node:
         reply(request)
 
     def on_read(self, request):
-        reply(request, value=[json.loads(element) for element in sorted(self.all())])
+        elements = [json.loads(element) for element in sorted(self.all())]
+        reply(request, value=elements, messages=elements)
+
+    def on_topology(self, request):
+        reply(request)
+
+    def on_broadcast(self, request):
+        self.on_add({**request, "element": request["message"]})
 
 
 class Journal(Node):

@@ -32,6 +32,8 @@ pub enum Directed {
     Races,
     /// All but the idle periods, which it has in another dialect.
     WithoutIdlePeriods,
+    /// The same, with only the short sweep of crashes. An open search aims crashes itself, and may have many dialects.
+    Brief,
     /// All.
     All,
 }
@@ -67,7 +69,7 @@ impl<'a> DirectedRuns<'a> {
         self.run(directed::unusual_values(shape, seed))?;
         self.run(directed::isolated_reads(shape, seed))?;
         self.run_restarts()?;
-        if self.subject.directed == Directed::WithoutIdlePeriods {
+        if self.subject.directed != Directed::All {
             return Ok(self.failure);
         }
         let idle = self.run(directed::idle_period(shape, seed, MIN_IDLE_PERIOD))?;
@@ -91,11 +93,9 @@ impl<'a> DirectedRuns<'a> {
         for plan in directed::restarts(self.shape, self.seed) {
             crash_sites.merge(self.run(Some(plan))?.crash_sites);
         }
-        let (runs, mut calls) = if self.seed.is_multiple_of(directed::LONG_IDLE_SEEDS) {
-            LONG_SWEEP
-        } else {
-            SWEEP
-        };
+        let is_long = self.subject.directed != Directed::Brief
+            && self.seed.is_multiple_of(directed::LONG_IDLE_SEEDS);
+        let (runs, mut calls) = if is_long { LONG_SWEEP } else { SWEEP };
         for _ in 0..runs {
             let Some(plan) = crash_sites.next_plan(self.shape).filter(|_| calls > 0) else {
                 break;
