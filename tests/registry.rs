@@ -25,8 +25,8 @@ fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
         .filter(|store| store.to_string() != "faulty:late-heartbeat")
         .collect();
     assert!(!later.is_empty());
-    // Quick runs take the first and the last. The corpus has a plan for each, which `neighbours.rs` also runs on the correct store.
-    of_each(&search::sample(later.len() - 1, later), |store| {
+    // Quick runs take about two. The corpus has a plan for each, which `neighbours.rs` also runs on the correct store.
+    of_each(&search::sample(later.len().div_ceil(2), later), |store| {
         let (name, breaks) = (store.to_string(), store.bug().unwrap().breaks.name());
         let folder = empty_folder(&format!("registry-{}", name.replace(':', "-")));
         let run = |words: &[&str]| Said::by(&mut sibcheck(&folder, words));
@@ -54,7 +54,7 @@ fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
         let refused = read_plan(&text).unwrap_err().to_string();
         assert!(refused.contains("PlanFile"), "{refused}");
         fs::write(&plan, text.replace(&name, &correct.to_string())).unwrap();
-        assert_ne!(run(&replay).code, Some(1), "the correct store violates it");
+        run(&replay).expect(0, &[]);
 
         for (shard, file) in [("1/2", "1.json"), ("2/2", "2.json")] {
             run(&[

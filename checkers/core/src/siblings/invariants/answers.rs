@@ -64,7 +64,8 @@ pub(super) fn no_thin_air(subject: &Subject<'_, '_>, found: &mut Findings) {
 
 pub(super) fn no_duplicate_sibling(subject: &Subject<'_, '_>, found: &mut Findings) {
     for read in &subject.view.reads {
-        if read.siblings.len() < 2 {
+        // A single value could have come twice.
+        if read.read().siblings.is_empty() {
             continue;
         }
         found.tested();
