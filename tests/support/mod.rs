@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
 pub(crate) mod search;
+pub(crate) mod skip;
 
 use std::{
     env,
@@ -16,6 +17,8 @@ use std::{
     },
     thread,
 };
+
+pub(crate) use skip::skip;
 
 /// Arguments that check the node that a test wrote into its folder. A seed must follow.
 pub(crate) const CHECK_NODE: [&str; 6] = [
@@ -79,29 +82,6 @@ pub(crate) fn stdout(output: &Output) -> String {
 /// What was written to stderr.
 pub(crate) fn stderr(output: &Output) -> String {
     String::from_utf8(output.stderr.clone()).unwrap()
-}
-
-/// Says that the current test, or a part of it, cannot run here. With `SIBCHECK_NO_SKIP` the test fails instead.
-pub(crate) fn skip(needs: &str) {
-    assert!(
-        env::var_os("SIBCHECK_NO_SKIP").is_none(),
-        "the test needs {needs}"
-    );
-    skip_optional(needs);
-}
-
-/// As `skip`, for what cannot be installed.
-#[expect(
-    clippy::disallowed_methods,
-    reason = "the thread has the name of the test"
-)]
-pub(crate) fn skip_optional(needs: &str) {
-    let line = format!(
-        "SKIPPED {}: it needs {needs}\n",
-        thread::current().name().unwrap_or("a part of a test")
-    );
-    // The test harness would capture `eprintln!`, and drop it for a test that passes.
-    io::Write::write_all(&mut io::stderr(), line.as_bytes()).unwrap();
 }
 
 /// Compiles a program. Without the compiler, prints a message and returns false.

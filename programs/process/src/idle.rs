@@ -616,7 +616,7 @@ mod tests {
 
     fn start() -> Option<(Child, IdleDetector)> {
         if !supported() {
-            eprintln!("skipped: this system does not show threads");
+            crate::skip::skip("a system that shows the states of threads");
             return None;
         }
         let baseline = PidBaseline::now();

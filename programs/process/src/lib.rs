@@ -26,6 +26,9 @@ mod lines;
 mod namespaces;
 mod running;
 mod shims;
+#[cfg(test)]
+#[path = "../../../tests/support/skip.rs"]
+mod skip;
 #[doc(hidden)]
 pub mod sparse;
 mod stderr;
@@ -224,7 +227,7 @@ pub enum ExternalError {
         status: Option<ExitStatus>,
         /// The last lines of its stderr.
         last_words: StderrTail,
-        /// The file with all of its stderr.
+        /// The file with its stderr.
         stderr_file: PathBuf,
     },
     /// The program is running but has closed its stdin or stdout.

@@ -412,7 +412,7 @@ mod tests {
     #[test]
     fn a_new_thread_gets_the_next_id() {
         if !schedstat_is_available() {
-            eprintln!("skipped: no /proc here");
+            crate::skip::skip("schedstat in /proc");
             return;
         }
         let last = LastPid::open().expect("open");

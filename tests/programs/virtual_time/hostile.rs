@@ -155,7 +155,7 @@ fn programs_of_32_bits_run_and_are_named() {
     ];
     let done = Command::new("cc").args(words).output();
     if !done.is_ok_and(|done| done.status.success()) || Command::new(&program).output().is_err() {
-        return crate::support::skip_optional("a compiler and a kernel for 32-bit programs");
+        return crate::support::skip::skip_optional("a compiler and a kernel for 32-bit programs");
     }
     leave_in_real_time(Traced::start("32-bits", &[&program], 1), "done");
 }

@@ -210,7 +210,7 @@ fn a_file_synced_before_it_is_linked_keeps_its_content() {
     let mut disk = Disk::new("nameless");
     let flags = OFlags::TMPFILE | OFlags::RDWR;
     let Ok(file) = open(disk.path(""), flags, Mode::from_raw_mode(0o600)) else {
-        println!("skipped: the file system has no files without a name");
+        crate::skip::skip("a file system with O_TMPFILE");
         return;
     };
     let mut file = File::from(file);
