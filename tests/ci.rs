@@ -260,3 +260,14 @@ fn strict_junit_has_only_attributes_that_jenkins_allows() {
         assert_eq!(names, allowed);
     }
 }
+
+#[test]
+fn rotating_samples_take_every_case_and_are_never_empty() {
+    let samples = |step| {
+        [6, 7, 8].map(|rotation| {
+            crate::support::search::rotated_sample(rotation, step, vec!['a', 'b', 'c'])
+        })
+    };
+    assert_eq!(samples(2).map(String::from_iter), ["ac", "b", "ac"]);
+    assert_eq!(samples(5).map(String::from_iter), ["a", "b", "c"]);
+}

@@ -51,9 +51,23 @@ pub(crate) fn quick_or_full<T>(quick: T, full: T) -> T {
     if is_full() { full } else { quick }
 }
 
-/// The first of every `step` cases on each change, and all cases in `.ci/long`.
+/// One of every `step` cases on each change, and all cases in `.ci/long`. `SIBCHECK_SAMPLE` selects which; without it, the first.
 pub(crate) fn sample<T>(step: usize, cases: impl IntoIterator<Item = T>) -> Vec<T> {
-    cases.into_iter().step_by(quick_or_full(step, 1)).collect()
+    rotated_sample(
+        number("SIBCHECK_SAMPLE").unwrap_or(0),
+        quick_or_full(step, 1),
+        cases.into_iter().collect(),
+    )
+}
+
+/// One of every `step` cases, and at least one. Any `step` rotations in a row take all cases.
+pub(crate) fn rotated_sample<T>(rotation: u64, step: usize, cases: Vec<T>) -> Vec<T> {
+    let step = cases.len().clamp(1, step) as u64;
+    (0..)
+        .zip(cases)
+        .filter(|(position, _)| position % step == rotation % step)
+        .map(|(_, case)| case)
+        .collect()
 }
 
 /// The cases of an enumeration that are tried.

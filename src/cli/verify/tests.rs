@@ -87,7 +87,7 @@ fn run(parser: &mut clap::Command, words: &[String], folder: &Path) -> Exit {
         .fold(Exit::Holds, Exit::and)
 }
 
-/// Replays a file of records. Quick runs take the first of every `step` records.
+/// Replays a file of records. Quick runs take one of every `step` records.
 fn assert_exit_codes(file: &str, step: usize) {
     let mut parser = crate::cli::Arguments::command().no_binary_name(true);
     let records = fs::read_to_string(Path::new(RECORDS).join(file)).unwrap();
