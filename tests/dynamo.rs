@@ -111,7 +111,19 @@ fn what_was_answered_outlives_them_over_many_runs() {
 
 #[test]
 fn without_blocking_reads_what_was_read_is_lost_with_a_disk() {
-    let plan = include_str!("../corpora/plans/dynamo-what-was-read-outlives-a-disk.json");
+    assert_needs_blocking_reads(include_str!(
+        "../corpora/plans/dynamo-what-was-read-outlives-a-disk.json"
+    ));
+}
+
+#[test]
+fn without_blocking_reads_a_later_read_can_see_less() {
+    assert_needs_blocking_reads(include_str!(
+        "../corpora/plans/dynamo-blocking-reads-are-monotonic.json"
+    ));
+}
+
+fn assert_needs_blocking_reads(plan: &str) {
     let mut plan = read_plan(plan).unwrap();
     for (store, outcome) in [
         ("dynamo:3-2-2-blocking", Outcome::Valid),
@@ -125,7 +137,7 @@ fn without_blocking_reads_what_was_read_is_lost_with_a_disk() {
 }
 
 #[test]
-fn blocking_reads_keep_causality_and_others_do_not() {
+fn quorums_keep_a_clients_writes_and_blocking_reads_keep_causality() {
     let held = |store: &str, claim, seed, runs| {
         let store: StoreName = store.parse().unwrap();
         let shape = Shape {
@@ -148,9 +160,6 @@ fn blocking_reads_keep_causality_and_others_do_not() {
             "{claim}"
         );
     }
-    // Such reads are rare, so the runs begin shortly before one.
-    let first = search::quick_or_full(61_230, 60_900);
-    assert!(!held("dynamo", Claim::MonotonicReads, first, 2_000));
     assert!(held(
         "dynamo:3-2-2-blocking",
         Claim::Causal,
