@@ -7,9 +7,12 @@ Each store is served as a program, and searched for a minute on one core: once w
 the profile of its correct store. That is the one of `init`, with the store's claim and, where nodes can join, replaced disks
 declared. Cells are medians over SEEDS seeds (default 1), or the worst result for a correct store. Seconds include probing,
 but not shrinking. CHECK_SEEDS (default 0) adds a column for a default `check` without a profile.
+
+Runs in process are medians over five seeds. A search can overrun its minute; the totals count a bug only if it was found in time.
 """
 
 import json
+import math
 import os
 import re
 import shlex
@@ -18,11 +21,13 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
 QUORUMS = "3-1-1 3-1-2 3-2-1 3-1-3 3-3-1 3-2-2-sloppy 3-2-2-blocking 3-2-2-sloppy-blocking 3-2-2-background 3-2-2-swim"
 CORRECT = ["versioned", "dotted", "dynamo", *(f"dynamo:{name}" for name in QUORUMS.split()), "raft", "raft:log", "raft:lease"]
 VERDICTS = ["VIOLATED", "FAILED", "conditional", "UNKNOWN", "VALID"]
+SECONDS, MAX_RUNS, SEEDS_IN_PROCESS = 60, 5000, 5
 
 sibcheck, *rest = sys.argv[1:]
 seeds, check_seeds = map(int, (rest + ["1", "0"][len(rest) :])[:2])
@@ -41,9 +46,21 @@ def options(seed):
     return ["--seed", str(seed), "--jobs", "1", "--shrink-for", "0s", "--results", tempfile.mkdtemp(dir=scratch.name)]
 
 
-def in_process(store, runs):
-    report = output("fuzz", "--store", store, "--first", "--runs", str(runs), "--format", "json", *options(1))
+def spread(count):
+    return [1 + 100_000 * at for at in range(count)]
+
+
+def in_process(store, runs, seed=1):
+    report = output("fuzz", "--store", store, "--first", "--runs", str(runs), "--format", "json", *options(seed))
     return json.loads(report)["stores"][-1]
+
+
+def runs_to_detection(store):
+    runs = []
+    for seed in spread(SEEDS_IN_PROCESS):
+        violation = in_process(store, MAX_RUNS, seed)["violation"]
+        runs.append(violation["seed"] - seed + 1 if violation else math.inf)
+    return statistics.median(runs)
 
 
 def profile(store):
@@ -67,27 +84,39 @@ def search(words, seed):
 
 def row(store):
     is_bug = store in bases
-    known = in_process(store, 5000 if is_bug else 1)
+    known = in_process(store, 1)
 
     def cell(words, count):
-        results = [search([*words, *served(store)], 1 + 100_000 * at) for at in range(count)]
+        results = [search([*words, *served(store)], seed) for seed in spread(count)]
         verdict, seconds = statistics.median_low(results) if is_bug else min(results)
-        return VERDICTS[verdict] + (f", {max(seconds, 1):.0f} s" if seconds else "")
+        return VERDICTS[verdict], math.ceil(seconds)
 
-    fuzz, bare = ["fuzz", "--first", "--for", "60s"], ["--no-profile", "--nodes", str(known["nodes"])]
+    fuzz, bare = ["fuzz", "--first", "--for", f"{SECONDS}s"], ["--no-profile", "--nodes", str(known["nodes"])]
     # Some bugs change a variant that promises less than their store's default.
     weaker = ["--claim", "eventual"] * (known["claim"] == "eventual")
-    cells = [f"`{store}`", str(known["violation"]["seed"]) if known["violation"] else "", cell(fuzz + bare, seeds)]
+    cells = [cell(fuzz + bare, seeds)]
     cells.append(cell([*fuzz, "--profile", profiles[bases.get(store, store)], *weaker], seeds))
-    return cells + ([cell(["check", *bare], check_seeds)] if check_seeds else [])
+    if check_seeds:
+        cells.append(cell(["check", *bare], check_seeds))
+    return runs_to_detection(store) if is_bug else "", cells
 
 
 bases = dict(re.findall(r"(faulty:[a-z-]+) +([a-z]+):", output("stores")))
 stores = [f"faulty:{name}" if f"faulty:{name}" in bases else name for name in rest[2:]] or [*CORRECT, *bases]
 header = ["store", "runs in process", "without a profile", "with a profile"] + ["`check`"] * (check_seeds > 0)
 print("|", " | ".join(header), "|\n|" + " --- |" * len(header))
+found, false_alarms = Counter(), Counter()
 with scratch, ThreadPoolExecutor(os.cpu_count()) as pool:
     correct = list(dict.fromkeys(bases.get(store, store) for store in stores))
     profiles = dict(zip(correct, pool.map(profile, correct)))
-    for cells in pool.map(row, stores):
-        print("|", " | ".join(cells), "|", flush=True)
+    for store, (runs, cells) in zip(stores, pool.map(row, stores)):
+        texts = [f"{verdict}, {seconds} s" if seconds else verdict for verdict, seconds in cells]
+        print(f"| `{store}` | {runs} |", " | ".join(texts), "|", flush=True)
+        for column, (verdict, seconds) in zip(header[2:], cells):
+            if store in bases:
+                found[column] += verdict == "VIOLATED" and seconds <= SECONDS
+            else:
+                false_alarms[column] += verdict in ("VIOLATED", "FAILED")
+bugs = sum(store in bases for store in stores)
+for column in header[2:]:
+    print(f"\n{column}: {found[column]} of {bugs} bugs; {false_alarms[column]} false alarms in {len(stores) - bugs} correct stores")
