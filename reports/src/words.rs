@@ -19,12 +19,9 @@ pub fn thousands(number: u64) -> String {
     grouped
 }
 
-/// A report without its colours. Nothing else in a report has this character.
+/// A report without its colours.
 pub fn uncoloured(text: &str) -> String {
-    let mut parts = text.split('\u{1b}');
-    let first = parts.next().unwrap_or_default();
-    let rest = parts.filter_map(|part| Some(part.split_once('m')?.1));
-    std::iter::once(first).chain(rest).collect()
+    String::from_utf8_lossy(&sibcheck_base::readable::without_colors(text.as_bytes())).into_owned()
 }
 
 /// The start of a text, up to so many characters and an ellipsis.
