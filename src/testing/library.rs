@@ -19,7 +19,7 @@ impl Check {
             || self.isolation.is_some()
         {
             return Err(Problem::unknown(
-                "a library takes only runs, seed, replay, kept and results; its contract has the rest",
+                "a library takes only runs, seed, shrink_for, replay, kept and results; its contract has the rest",
             ));
         }
         let mut check = LibraryCheck::new(library).folders(self.folders.clone());

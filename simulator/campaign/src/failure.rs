@@ -46,7 +46,7 @@ pub struct NodeFailure {
 fn log_location_suffix(message: &str, log: Option<&Path>) -> String {
     log.map_or_else(String::new, |log| {
         let separator = if message.ends_with('\n') { "" } else { "; " };
-        format!("{separator}all of its stderr is in {}", outside::path(log))
+        format!("{separator}its stderr is in {}", outside::path(log))
     })
 }
 
