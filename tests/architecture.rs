@@ -517,7 +517,7 @@ fn a_long_file_has_a_reason() {
 #[test]
 fn what_has_a_name_is_documented() {
     let read = |file: &str| fs::read_to_string(root().join(file)).unwrap();
-    let (readme, guide) = (read("README.md"), read("docs/guide/faults.md"));
+    let (readme, guide) = (read("README.md"), read("docs/reference/faults.md"));
     let dialects = read("docs/reference/messages.md");
     let named = |text: &str, name: &str| text.contains(&format!("`{name}`"));
     for dialect in Dialect::all() {

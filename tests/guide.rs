@@ -32,7 +32,7 @@ fn sibcheck(folder: &Path, arguments: &[String]) -> Output {
 
 #[test]
 fn every_fault_stands_in_the_guide_and_in_the_help() {
-    let guide = fs::read_to_string(guide("faults")).unwrap();
+    let guide = fs::read_to_string(root().join("docs/reference/faults.md")).unwrap();
     let help = sibcheck(root(), &["check".to_owned(), "--help".to_owned()]);
     let help = String::from_utf8(help.stdout).unwrap();
     for fault in FaultName::ALL {

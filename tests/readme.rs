@@ -77,7 +77,9 @@ fn the_readme_leads_to_every_page() {
     let readme = fs::read_to_string(root.join("README.md")).unwrap();
     for page in pages() {
         let name = page.strip_prefix(root).unwrap().to_str().unwrap();
-        let own = ["README.md", "docs/SUMMARY.md"].contains(&name) || name.starts_with("examples/");
+        // The table of contents leads to the pages of the book.
+        let is_in_book = name.starts_with("docs/") && name != "docs/SUMMARY.md";
+        let own = is_in_book || name == "README.md" || name.starts_with("examples/");
         assert!(own || readme.contains(&format!("]({name})")), "{name}");
     }
 }
@@ -106,7 +108,6 @@ fn the_book_has_every_page_and_links_only_to_its_own_files() {
 #[test]
 fn hand_written_pages_are_short() {
     let exempt = [
-        "models/siblings.md",
         "reference/messages.md",
         "reference/findings.md",
         "reference/reports.md",
@@ -135,4 +136,18 @@ fn the_finding_in_the_readme_is_what_its_command_prints() {
         .unwrap();
     let folder = crate::support::empty_folder("readme-finding");
     crate::support::run_line(&folder, command).expect(1, &[finding]);
+}
+
+/// `tutorials.rs` runs them.
+#[test]
+fn the_readmes_commands_for_etcd_are_the_tutorials() {
+    let blocks = include_str!("../README.md").split("```").skip(1).step_by(2);
+    let commands: Vec<_> = blocks.filter(|block| block.contains("etcd.py")).collect();
+    assert_eq!(commands.len(), 2);
+    for command in commands {
+        assert!(
+            include_str!("../docs/guide/shims.md").contains(command),
+            "{command}"
+        );
+    }
 }

@@ -42,7 +42,8 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "DIR")]
     corpus: Option<PathBuf>,
 
-    /// Rerun plans that reached rare behaviour with different latencies and client timing
+    /// Rerun plans that reached rare behaviour with different latencies and client timing. It has not found our
+    /// planted bugs sooner, so it is off by default
     #[arg(long, conflicts_with = "no_feedback")]
     mutate: bool,
 
