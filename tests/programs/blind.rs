@@ -214,18 +214,15 @@ fn leader_schedules_reveal_a_forgotten_vote() {
 #[ignore = "long; quick: saved_plans::rafts_in_python"]
 fn leader_schedules_reveal_wrong_commits_of_a_raft_without_no_op_entries() {
     if have("python3") {
-        let cases = [("none", 0), ("old-terms", 1), ("stale-acks", 1)];
-        of_each(&cases, |(bug, code)| {
+        let cases = [
+            ("none", 0, "VALID"),
+            ("old-terms", 1, "VIOLATED"),
+            ("stale-acks", 1, "VIOLATED"),
+        ];
+        of_each(&cases, |(bug, code, verdict)| {
             let node = format!("python3 {ROOT}/tests/nodes/raft_without_no_op.py {bug}");
-            let (runs, verdict) = if *code == 0 {
-                (15, "VALID")
-            } else {
-                (150, "VIOLATED")
-            };
-            let options = format!(
-                "--runs {runs} --ops 100 --dialect lin-kv --faults partition,pause,reorder"
-            );
-            fuzz(&format!("no-op-{bug}"), &node, &options).expect(*code, &[verdict]);
+            let options = "--runs 150 --ops 100 --dialect lin-kv --faults partition,pause,reorder";
+            fuzz(&format!("no-op-{bug}"), &node, options).expect(*code, &[verdict]);
         });
     }
 }
@@ -243,12 +240,13 @@ fn a_probe_that_times_out_is_reported() {
 fn a_raft_that_syncs_its_votes_but_not_its_log_is_crashed() {
     if have("python3") {
         let node = format!("python3 {ROOT}/examples/nodes/python/raft_mistakes.py lost-log");
-        let options = "--dialect lin-kv --leave-out all";
-        assert_announces(
-            "lost-log",
-            &node,
-            options,
-            &["the nodes follow a leader and sync their files"],
+        let options = "--dialect lin-kv --leave-out all --runs 30 --ops 50";
+        fuzz("lost-log", &node, options).expect(
+            3,
+            &[
+                "the nodes follow a leader and sync their files",
+                "was killed",
+            ],
         );
     }
 }

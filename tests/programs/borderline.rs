@@ -2,7 +2,7 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
-use crate::support::{Said, check_test_node, empty_folder, have, run_line, search};
+use crate::support::{Said, check_test_node, empty_folder, have, run_line};
 
 fn check(class: &str, options: &str) -> Said {
     let folder = empty_folder(&format!("borderline-{class}"));
@@ -23,12 +23,7 @@ fn final_reads_do_not_repair_a_broadcast() {
     check("Broadcast", &format!("{options} --time lockstep")).expect(1, &["no lost update"]);
     check("Broadcast", &format!("{options} --time real")).expect(1, &["no lost update"]);
     check("BroadcastWithHeartbeats", options).expect(1, &["no lost update"]);
-    let runs = search::quick_or_full("--runs 2", "--runs 16");
-    check(
-        "BroadcastWithSlowGossip",
-        &options.replace("--runs 16", runs),
-    )
-    .expect(0, &[]);
+    check("BroadcastWithSlowGossip", options).expect(0, &[]);
 }
 
 #[test]

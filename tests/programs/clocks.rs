@@ -4,7 +4,7 @@
 
 use std::{fs, process::Command};
 
-use crate::support::{Said, empty_folder, have, path, run_line, search, with_few_replicas};
+use crate::support::{Said, empty_folder, have, path, run_line, with_few_replicas};
 
 const CLOCK: &str = r#"
 model, edition = "clock", 2
@@ -24,16 +24,7 @@ fn check_each(name: &str, adapter: &str, rows: &[(&str, i32, &str)]) {
     for (lines, code, words) in rows.iter().filter(|_| have("python3")) {
         let folder = empty_folder(&format!("clocks-{name}"));
         fs::write(folder.join("a.py"), format!("{adapter}{lines}\n")).unwrap();
-        let runs = if *code == 0 {
-            search::quick_or_full(20, 100)
-        } else {
-            100
-        };
-        run_line(
-            &folder,
-            &format!("check --library a.py --seed 1 --runs {runs}"),
-        )
-        .expect(*code, &[words]);
+        run_line(&folder, "check --library a.py --seed 1 --runs 100").expect(*code, &[words]);
         if *code == 1 {
             let mut test = Command::new("python3");
             test.arg("sibcheck-results/a-seed-1/repro.py")

@@ -6,7 +6,7 @@ use std::{fs, os::unix::fs::PermissionsExt, process::Command};
 
 use crate::{
     adapters::{follow, project},
-    support::{Said, have, run_line, search, sibcheck, with_few_replicas},
+    support::{Said, have, run_line, sibcheck, with_few_replicas},
 };
 
 const LIST: &str = r#"
@@ -43,14 +43,9 @@ const BAG: &str = r#"const bag = { model: "opaque", edition: 2, operations: ["ad
 fn check_each(file: &str, adapter: &str, rows: &[(&str, i32, &str)]) {
     for (lines, code, words) in rows.iter().filter(|_| have("python3") && have("node")) {
         let folder = project(file, file, &format!("{adapter}{lines}\n"));
-        let runs = if *code == 0 {
-            search::quick_or_full(20, 60)
-        } else {
-            60
-        };
         let said = run_line(
             &folder,
-            &format!("check --library {file} --seed 1 --runs {runs} --jobs 1"),
+            &format!("check --library {file} --seed 1 --runs 60 --jobs 1"),
         )
         .expect(*code, &[words]);
         if *code == 1 {

@@ -22,6 +22,8 @@ fn python(way: &str) -> String {
     format!("python3 {NODES}/stored_registers.py {way}")
 }
 
+const FLAGS: [&str; 4] = ["--runs", "4", "--shrink-for", "0s"];
+
 #[test]
 fn what_is_synced_before_it_is_acknowledged_is_not_lost() {
     if !have("python3") {
@@ -37,12 +39,7 @@ fn what_is_synced_before_it_is_acknowledged_is_not_lost() {
         "sqlite-wal",
     ];
     of_each(&search::sample(2, ways), |way| {
-        let said = check(
-            way,
-            &python(way),
-            "power-loss",
-            &["--runs", search::quick_or_full("2", "4")],
-        );
+        let said = check(way, &python(way), "power-loss", &FLAGS);
         assert_eq!(said.code, Some(0), "{said:?}");
     });
 }
@@ -64,8 +61,7 @@ fn what_is_not_synced_before_it_is_acknowledged_is_lost() {
         "sqlite-off",
     ];
     of_each(&search::sample(2, ways), |way| {
-        let flags = ["--runs", "20", "--shrink-for", "0s"];
-        let said = check(way, &python(way), "power-loss", &flags);
+        let said = check(way, &python(way), "power-loss", &FLAGS);
         assert_eq!(said.code, Some(1), "{said:?}");
         assert!(said.stdout.contains("n1 lost power"), "{said:?}");
     });
@@ -73,8 +69,7 @@ fn what_is_not_synced_before_it_is_acknowledged_is_lost() {
     let killed = check("killed", &python("log-unsynced"), "crash", &["--runs", "6"]);
     assert_eq!(killed.code, Some(0), "{killed:?}");
     // The file that replaced the old one is empty. The node cannot read it and dies when it starts.
-    let flags = ["--runs", "20", "--shrink-for", "0s"];
-    let empty = check("empty", &python("replace-content"), "power-loss", &flags);
+    let empty = check("empty", &python("replace-content"), "power-loss", &FLAGS);
     assert!(matches!(empty.code, Some(1 | 4)), "{empty:?}");
 }
 

@@ -60,16 +60,15 @@ fn correct_examples(folder: &Path) -> Vec<(String, &'static str)> {
 fn example_nodes_hold_and_their_mistakes_are_caught() {
     let folder = empty_folder("workloads-examples");
     let check = |bin: &str, more: &[&str]| {
-        let check = ["check", "--bin", bin, "--seed", "1", "--ops", "40"];
+        let check = [
+            "check", "--bin", bin, "--seed", "1", "--ops", "40", "--runs", "6",
+        ];
         Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()))
     };
     of_each(
         &search::sample(4, correct_examples(&folder)),
         |(bin, dialect)| {
-            let right = check(
-                bin,
-                &["--runs", if *dialect == "transactions" { "6" } else { "2" }],
-            );
+            let right = check(bin, &[]);
             assert_eq!(right.code, Some(0), "{bin}: {right:?}");
             assert!(
                 right.stdout.contains(&format!("dialect {dialect}")),
@@ -92,11 +91,7 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
             let shrink = if Path::new(bin).is_file() { "1s" } else { "0s" };
             let wrong = check(
                 &format!("{bin} {mistake}"),
-                &[
-                    faults,
-                    &["--dialect", dialect, "--runs", "20", "--shrink-for", shrink],
-                ]
-                .concat(),
+                &[faults, &["--dialect", dialect, "--shrink-for", shrink]].concat(),
             );
             assert_eq!(wrong.code, Some(1), "{bin} {mistake}: {wrong:?}");
             assert!(
