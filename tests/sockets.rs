@@ -66,6 +66,7 @@ fn streams_survive_all_faults_and_one_seed_gives_one_trace() {
             .find(|(one, other)| one != other),
         None
     );
+    assert_eq!(first.len(), second.len());
     for word in [
         "cut",
         "by-chance",
@@ -235,12 +236,10 @@ fn etcd_survives_all_faults() {
     let Some(folder) = folder("etcd").filter(|_| have("etcd")) else {
         return;
     };
-    let (etcd, seeds) = (bin("examples/servers/etcd.py", ""), search::seeds(0..200));
+    let etcd = bin("examples/servers/etcd.py", "");
+    // Fewer runs may leave a fault without any effect.
+    let (seed, runs) = (search::seed(), search::size(200).max(8));
     let faults = "partition,reorder,loss,pause,stop,crash,power-loss,clock";
-    let options = format!(
-        "--dialect lin-kv --faults {faults} --seed {} --runs {}",
-        seeds.start,
-        seeds.end - seeds.start
-    );
+    let options = format!("--dialect lin-kv --faults {faults} --seed {seed} --runs {runs}");
     run_line(&folder, &format!("{VIRTUAL} {etcd} {options}")).expect(0, &["VALID"]);
 }

@@ -233,7 +233,7 @@ fn a_crash_falls_between_an_answer_and_the_file_that_should_have_come_before_it(
     assert!(found.stdout.contains("n1 was killed"), "{found:?}");
     // In lockstep, everything that follows an answer is finished before a crash can happen.
     let missed = run("--reply-first", "lockstep");
-    assert_ne!(missed.code, Some(1), "{missed:?}");
+    assert_eq!(missed.code, Some(0), "{missed:?}");
 }
 
 #[test]
@@ -326,7 +326,9 @@ fn so_is_java() {
         &["-d", &classes, &format!("{NODES}/Runtimes.java")],
     ) {
         let bin = format!("java -cp {classes} Runtimes");
-        check_runtime(&folder, &bin, search::seed() + 1, search::size(2));
+        // Fewer runs may leave a fault without any effect.
+        let runs = search::size(8).max(4);
+        check_runtime(&folder, &bin, search::seed() + 1, runs);
     }
 }
 

@@ -450,6 +450,10 @@ fn randomness_follows_from_the_seed() {
     let once = run(1);
     assert_eq!(once, run(1));
     let other = run(2);
+    assert!(
+        !once.is_empty() && once.len() == other.len(),
+        "{once:?}\n{other:?}"
+    );
     for (one, other) in once.iter().zip(&other) {
         let same = one.split(' ').zip(other.split(' '));
         // The clock and the addresses of objects do not depend on the seed.
