@@ -147,12 +147,14 @@ class StaleReads(State):
 
 
 class SharedFiles(State):
-    """Correct: also replicates through a file, past the network."""
+    """Correct: also replicates through files, past the network."""
 
     def visible(self, key):
-        file = Path("..", key + ".json")
-        self.merge(key, json.loads(file.read_text()) if file.exists() else [])
-        file.write_text(json.dumps(self.keys[key]))
+        self.merge(key, [])
+        for file in sorted(Path("..").glob(f"{key}.*.json")):
+            self.merge(key, json.loads(file.read_text()))
+        Path("next").write_text(json.dumps(self.keys[key]))
+        Path("next").rename(f"../{key}.{self.name}.json")
         return self.keys[key]
 
     def update(self, request):
