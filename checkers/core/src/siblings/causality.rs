@@ -1,5 +1,5 @@
-//! Causality: provenance → causal order → visible sets, for one key (docs/models/siblings.md, "The object"
-//! and "What a read saw").
+//! Causality: provenance → causal order → visible sets, for one key. The parent module
+//! defines these terms.
 //!
 //! The ground truth is which answers each context was made of, never the clock inside it. `Past(p)`
 //! stands for what an answer `p` revealed:

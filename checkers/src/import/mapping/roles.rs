@@ -12,7 +12,7 @@ use super::{
     outcome_words::OutcomeWord,
 };
 
-/// What a field says. `docs/reference/foreign-formats.md` describes each.
+/// What a field says. `docs/reference/field-options.md` describes each.
 #[derive(
     Clone,
     Copy,
