@@ -206,16 +206,13 @@ mod tests {
         assert!(siblings.len() > 5 << 20, "{} bytes", siblings.len());
         for op in crate::property_tests::search::sample(3, [30_000, 0, 59_999]) {
             let line = format!("{{\"op\":{op},");
-            for (old, new) in crate::property_tests::search::sample(
-                3,
-                [
-                    (line.clone(), line.clone()),
-                    (line.clone(), line.replace(':', ": ")),
-                    (line.clone(), format!("\n\n{line}")),
-                    (line.clone(), format!("{{\"op\":{},", op + 1)),
-                    (format!("\"invoked_ns\":{op},"), String::new()),
-                ],
-            ) {
+            for (old, new) in [
+                (line.clone(), line.clone()),
+                (line.clone(), line.replace(':', ": ")),
+                (line.clone(), format!("\n\n{line}")),
+                (line.clone(), format!("{{\"op\":{},", op + 1)),
+                (format!("\"invoked_ns\":{op},"), String::new()),
+            ] {
                 assert_equal::<Action>(&siblings.replacen(&old, &new, 1));
                 let values = assert_equal::<OfRegisters>(&registers.replacen(&old, &new, 1));
                 let [pieces, lines] = values.map(super::super::registers::Kept::into_values);
