@@ -323,7 +323,7 @@ impl Probes {
         if is_small {
             subject.directed = Directed::Races;
         } else if self.has_idle_periods && self.depth == Depth::Fuzz {
-            subject.directed = Directed::Brief;
+            subject.directed = Directed::WithoutLongRuns;
         } else if self.has_idle_periods {
             subject.directed = Directed::WithoutIdlePeriods;
         }

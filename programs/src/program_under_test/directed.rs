@@ -32,8 +32,8 @@ pub enum Directed {
     Races,
     /// All but the idle periods, which it has in another dialect.
     WithoutIdlePeriods,
-    /// The same, with only the short sweep of crashes. An open search aims crashes itself, and may have many dialects.
-    Brief,
+    /// All but the idle periods and the long sweep of crashes. An open search aims crashes itself, and may have many dialects.
+    WithoutLongRuns,
     /// All.
     All,
 }
@@ -93,7 +93,7 @@ impl<'a> DirectedRuns<'a> {
         for plan in directed::restarts(self.shape, self.seed) {
             crash_sites.merge(self.run(Some(plan))?.crash_sites);
         }
-        let is_long = self.subject.directed != Directed::Brief
+        let is_long = self.subject.directed != Directed::WithoutLongRuns
             && self.seed.is_multiple_of(directed::LONG_IDLE_SEEDS);
         let (runs, mut calls) = if is_long { LONG_SWEEP } else { SWEEP };
         for _ in 0..runs {
