@@ -332,11 +332,14 @@ impl Checked {
         failed.and(self.outcome().into()).and(over)
     }
 
-    /// The number of client operations simulated and checked per second.
+    /// The number of client operations simulated and checked per second, or 0 if no run was timed.
     pub fn speed(&self) -> f64 {
+        if self.elapsed.is_zero() {
+            return 0.0;
+        }
         #[expect(clippy::cast_precision_loss, reason = "a figure for people")]
         let operations = self.tally.operations as f64;
-        operations / self.elapsed.as_secs_f64().max(1e-9)
+        operations / self.elapsed.as_secs_f64()
     }
 }
 

@@ -116,7 +116,9 @@ pub(super) fn write_all(
         thousands(speed),
         count(threads as u64, "thread")
     );
-    row("speed", &speed)?;
+    if !checked.elapsed.is_zero() {
+        row("speed", &speed)?;
+    }
     row("responses", &answers(tally))?;
     row("messages", &messages(tally))?;
     write_efficiency(checked, &mut row)?;
