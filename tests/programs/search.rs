@@ -304,9 +304,11 @@ fn kept_failures_run_first_in_every_format() {
             assert_eq!(first["kept"][0]["state"], "violated");
             let findings = first["findings"].as_array().or(first["stores"].as_array());
             assert_eq!(findings.unwrap().len(), 1, "{first}");
-            for store in first["stores"].as_array().into_iter().flatten() {
-                assert_eq!(store["operations_per_s"], 0.0, "{first}");
-            }
+        }
+        let timed = run_line(folder, &format!("check {line} --format json")).expect(1, &[]);
+        let timed: Json = serde_json::from_str(&timed.stdout).unwrap();
+        for store in timed["stores"].as_array().into_iter().flatten() {
+            assert_eq!(store["operations_per_s"], 0.0, "{timed}");
         }
         let verbose = run_line(folder, &format!("check {line} --verbose")).expect(1, &[]);
         assert!(
