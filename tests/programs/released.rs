@@ -84,3 +84,20 @@ fn a_kept_plan_of_a_race_fails_until_the_fix() {
         pinned("46f726c", "Race");
     }
 }
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn kept_plans_keep_the_rules_of_their_revision() {
+    pinned("7261660", "Kept");
+}
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn the_options_of_the_machine_work_as_released() {
+    pinned("7261660", "Options");
+}
+
+#[test]
+fn raw_input_and_the_commit_of_shims_work_as_released() {
+    pinned("7261660", "Portable");
+}
