@@ -65,15 +65,18 @@ impl Interrupt {
         let _ = signals.compare_exchange(0, signal.number(), Ordering::Relaxed, Ordering::Relaxed);
     }
 
-    /// Does a task that must end after this time: whatever waits for a program then gives up. Tasks are not
-    /// nested.
+    /// Does a task that must end after this time: whatever waits for a program then gives up. The limit of an
+    /// enclosing task still holds.
     pub fn within<T>(&self, limit: Duration, task: impl FnOnce() -> T) -> T {
         let deadline = epoch().elapsed().saturating_add(limit).as_nanos();
         let deadline = u64::try_from(deadline).unwrap_or(u64::MAX).max(1);
-        self.0.deadline.store(deadline, Ordering::Relaxed);
-        let done = task();
-        self.0.deadline.store(0, Ordering::Relaxed);
-        done
+        self.cancellable(|| {
+            let outer = self.0.deadline.load(Ordering::Relaxed);
+            if outer == 0 || deadline < outer {
+                self.0.deadline.store(deadline, Ordering::Relaxed);
+            }
+            task()
+        })
     }
 
     /// Does a task that [`Interrupt::cancel`] may end early.
@@ -127,5 +130,14 @@ mod tests {
         assert!(interrupt.within(Duration::ZERO, || clone.is_raised()));
         assert!(!interrupt.within(Duration::from_hours(1), || clone.is_raised()));
         assert!(!clone.is_raised() && clone.signal().is_none());
+    }
+
+    #[test]
+    fn an_inner_task_neither_extends_nor_clears_a_limit() {
+        let interrupt = Interrupt::default();
+        interrupt.within(Duration::ZERO, || {
+            assert!(interrupt.within(Duration::from_hours(1), || interrupt.is_raised()));
+            assert!(interrupt.is_raised());
+        });
     }
 }
