@@ -15,6 +15,7 @@ use crate::support::{Said, empty_folder, of_each, python, search, sibcheck};
 /// The report without what depends on the speed of the machine.
 fn timeless(report: &str) -> Json {
     let mut report: Json = serde_json::from_str(report).unwrap();
+    report.as_object_mut().unwrap().remove("work");
     for store in report["stores"].as_array_mut().into_iter().flatten() {
         let store = store.as_object_mut().unwrap();
         store.remove("elapsed_s").unwrap();

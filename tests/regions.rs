@@ -63,10 +63,13 @@ fn correct_stores_keep_their_levels_and_use_every_mechanism() {
 #[test]
 fn a_planted_bug_gets_the_plans_of_its_correct_store() {
     let folder = empty_folder("regions-plans");
+    // Without any time there is no scenario, whose failure would be saved instead.
     let plan = |store: Store| {
         run(
             &folder,
-            &format!("check --store {store} --seed 4 --runs 1 --save-first --shrink-for 0s"),
+            &format!(
+                "check --store {store} --seed 4 --for 0s --runs 1 --save-first --shrink-for 0s"
+            ),
         );
         let saved =
             folder.join(format!("sibcheck-results/{store}-seed-4/plan.json").replace(':', "-"));

@@ -7,9 +7,10 @@ use std::{collections::BTreeMap, fmt::Write, fs, path::Path};
 use crate::documents::compare;
 
 /// The files with the types.
-const SOURCES: [&str; 7] = [
+const SOURCES: [&str; 8] = [
     "reports/src/json/objects.rs",
     "reports/src/basis.rs",
+    "search/src/account.rs",
     "search/src/job.rs",
     "search/src/kept.rs",
     "libraries/src/search.rs",

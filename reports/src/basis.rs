@@ -25,6 +25,12 @@ pub struct Basis {
     /// Whether the runs have passed, and their number followed from a time.
     #[serde(skip)]
     pub was_ended_by_time: bool,
+    /// The number of passed runs that no fault level counts.
+    #[serde(default)]
+    pub other_runs: u64,
+    /// The number of runs that vary the workload, if it does not follow from the bounds.
+    #[serde(default)]
+    pub fewest_runs: Option<u64>,
     /// The hashes of a program's distinct file operations, each with whether a node crashed at it.
     #[serde(default)]
     pub crash_sites: BTreeMap<u64, bool>,
@@ -70,6 +76,14 @@ impl Basis {
                 crate::words::count(all as u64, "distinct file operation")
             )
         })
+    }
+
+    /// A phrase that follows the number of runs, if there were others.
+    pub(super) fn and_other_runs(&self) -> String {
+        match self.other_runs {
+            0 => String::new(),
+            runs => format!(", {}", crate::words::count(runs, "other run")),
+        }
     }
 
     /// Whether the finding needs an undeclared promise.

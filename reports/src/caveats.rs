@@ -114,7 +114,10 @@ fn lower_rungs(checked: &Checked, program: &ProgramFigures) -> usize {
 
 /// Says if there were too few runs to cover every stratum.
 fn few_runs(checked: &Checked) -> Option<String> {
-    let enough = fewest_runs(checked.shape.groups);
+    let enough = checked
+        .basis
+        .fewest_runs
+        .unwrap_or(fewest_runs(checked.shape.groups));
     let few = |runs: u64| (1..enough).contains(&runs);
     let few = match &checked.program {
         None => {

@@ -14,7 +14,7 @@ use sibcheck_programs::{
     driver::{Deviation, FailureKind, NodeFailure, UnknownRequest, UnsupportedKind},
     program_under_test::{FaultLevel, Repeats},
 };
-use sibcheck_search::{FailureClass, Job, KeptResult, KeptState};
+use sibcheck_search::{FailureClass, Job, KeptResult, KeptState, Work};
 use sibcheck_simulator::{
     plans::{Shape, Shrunk, Time},
     simulation::FaultName,
@@ -45,6 +45,8 @@ pub struct Report {
     pub libraries: Vec<CheckedLibrary>,
     /// The results of the kept cases that ran first.
     pub kept: Vec<KeptResult>,
+    /// Where the runs and the time went.
+    pub work: Vec<Work>,
     /// The signal that interrupted the command, if any.
     pub interrupted: Option<EndSignal>,
     /// Which part of the campaign this is.

@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 use sibcheck_campaign::{Shard, Tally, add_counts};
 use sibcheck_checkers::{outside, sorting::Order};
 
-use sibcheck_search::Job;
+use sibcheck_search::{Account, Job, Work};
 
 use crate::{
     exit::Exit,
@@ -130,7 +130,15 @@ fn replay(parts: &[Read]) -> (Json, Exit) {
 fn check(parts: &[Read], command: &str) -> (Json, Exit) {
     let report = &parts[0].report;
     let job = Job::deserialize(&report["job"]).ok();
+    let account = Account::default();
+    for read in parts {
+        for work in Vec::<Work>::deserialize(&read.report["work"]).unwrap_or_default() {
+            let elapsed = Duration::try_from_secs_f64(work.elapsed_s).unwrap_or_default();
+            account.add(&work.name, work.runs, elapsed);
+        }
+    }
     let whole = Report {
+        work: account.entries(),
         job: job.map(|job| Job {
             shard: Shard::WHOLE,
             ..job

@@ -5,7 +5,7 @@ use std::time::Duration;
 use sibcheck_base::stopwatch::Stopwatch;
 
 use crate::{
-    FailureClass, Group, Identity, KeptCase, KeptResult, KeptState, StopRule,
+    Account, FailureClass, Group, Identity, KeptCase, KeptResult, KeptState, StopRule,
     findings::ShrinkBudget,
 };
 
@@ -63,15 +63,6 @@ pub trait Target {
     /// When the subject or the machine cannot run them.
     fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<Self::Failure>, Self::Error>;
 
-    /// Runs the cases that a valid verdict needs besides those of [`Target::run`], however late it is.
-    ///
-    /// # Errors
-    ///
-    /// As [`Target::run`].
-    fn run_last(&mut self) -> Result<Option<Self::Failure>, Self::Error> {
-        Ok(None)
-    }
-
     /// Finds out which bug a failure shows.
     fn identify(&mut self, failure: &mut Self::Failure) -> Identity;
 
@@ -89,13 +80,18 @@ pub trait Target {
 
 /// How far the search in a target has come.
 #[derive(Clone, Copy, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Progress {
     /// The number of finished runs.
     pub runs: u64,
     /// The number of distinct behaviours, if the target tells them apart.
     pub behaviours: usize,
-    /// Whether it has had the runs that a verdict needs, or so many that more would hardly help.
+    /// Whether it has had the cases that must come before those of other targets.
     pub is_covered: bool,
+    /// Whether it needs a further turn for a verdict, even if the time is over.
+    pub needs_turn: bool,
+    /// The time for its runs, if no number limits them.
+    pub default_time: Option<Duration>,
     /// Whether it has no further case to run.
     pub is_finished: bool,
     /// The number of findings.
@@ -121,7 +117,6 @@ pub struct Engine<T: Target> {
     excused: Vec<Identity>,
     rule: StopRule,
     elapsed: Duration,
-    has_run_last: bool,
     shrink_budget: ShrinkBudget,
 }
 
@@ -136,7 +131,6 @@ impl<T: Target> Engine<T> {
             excused: Vec::new(),
             rule,
             elapsed: Duration::ZERO,
-            has_run_last: false,
             shrink_budget: ShrinkBudget::default(),
         }
     }
@@ -144,8 +138,10 @@ impl<T: Target> Engine<T> {
     /// How far it has come.
     pub fn progress(&self) -> Progress {
         let progress = self.target.progress();
+        let is_stopped =
+            self.rule.interrupt.is_raised() || self.rule.is_over() && !progress.needs_turn;
         Progress {
-            is_finished: progress.is_finished || self.has_enough(),
+            is_finished: progress.is_finished || self.has_enough() || is_stopped,
             findings: self.groups.len(),
             has_certain_finding: self.has_certain_finding(),
             elapsed: self.elapsed,
@@ -164,7 +160,7 @@ impl<T: Target> Engine<T> {
                 self.replay(&case)?;
             }
         }
-        if self.progress().is_finished {
+        if self.target.progress().is_finished || self.has_enough() {
             return Ok(());
         }
         let (watch, rule) = (Stopwatch::start(), &self.rule);
@@ -173,22 +169,11 @@ impl<T: Target> Engine<T> {
             .run(&|| watch.elapsed() >= turn || rule.is_over());
         self.elapsed += watch.elapsed();
         for failure in failures? {
+            let watch = Stopwatch::start();
             self.add(failure);
-        }
-        Ok(())
-    }
-
-    /// Runs the target's last cases once, unless it has a finding.
-    ///
-    /// # Errors
-    ///
-    /// As [`Target::run`].
-    pub fn conclude(&mut self) -> Result<(), T::Error> {
-        if !std::mem::replace(&mut self.has_run_last, true)
-            && !self.has_certain_finding()
-            && let Some(failure) = self.target.run_last()?
-        {
-            self.add(failure);
+            self.rule
+                .account
+                .add(Account::SHRINKING, 0, watch.elapsed());
         }
         Ok(())
     }
@@ -202,8 +187,8 @@ impl<T: Target> Engine<T> {
         loop {
             self.take_turn(Duration::from_secs(1))?;
             let progress = self.progress();
-            if progress.is_finished || self.rule.is_over() {
-                return self.conclude();
+            if progress.is_finished {
+                return Ok(());
             }
             show(progress);
         }
@@ -211,6 +196,7 @@ impl<T: Target> Engine<T> {
 
     /// Runs a kept case. A failure that is not known is a finding like any other.
     fn replay(&mut self, case: &KeptCase) -> Result<(), T::Error> {
+        let watch = Stopwatch::start();
         let result = match self.target.replay(case)? {
             Replay::Foreign => return Ok(()),
             Replay::Passed => case.passed(),
@@ -229,6 +215,7 @@ impl<T: Target> Engine<T> {
             }
         };
         self.kept.push(result);
+        self.rule.account.add("kept cases", 1, watch.elapsed());
         Ok(())
     }
 

@@ -7,6 +7,9 @@ use sibcheck_base::{names::as_text, random::mixed};
 
 use crate::Shard;
 
+/// The distance between the first seeds of two dialects.
+const SEEDS_PER_DIALECT: u64 = 1_000_000_000;
+
 /// The command that searches.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -45,6 +48,16 @@ impl Job {
             return mixed(self.seed, self.shard.number().into());
         }
         self.seed
+    }
+
+    /// The same for the dialect at this position among a program's. An open search gives each its own faults.
+    pub fn seed_of(&self, dialect: usize) -> u64 {
+        match self.mode {
+            Mode::Check => self.first_seed(),
+            Mode::Fuzz => self
+                .first_seed()
+                .wrapping_add(dialect as u64 * SEEDS_PER_DIALECT),
+        }
     }
 
     /// The shard of a report. A shard of `fuzz` is a whole search of its own.

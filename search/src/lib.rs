@@ -4,10 +4,11 @@
 //! Job ──▶ Engine ──▶ Target: kept cases, then new ones on the pool ──▶ failures ──▶ findings
 //! ```
 //!
-//! An [`Engine`] searches one [`Target`]. `check` runs each engine to its end, and `fuzz` lets them [`take_turns`].
+//! An [`Engine`] searches one [`Target`]. Engines [`take_turns`] until their [`StopRule`] holds.
 //!
 //! This crate is internal: users depend on `sibcheck`.
 
+mod account;
 mod engine;
 mod findings;
 mod job;
@@ -19,6 +20,7 @@ mod shard;
 mod stop_rule;
 mod turns;
 
+pub use account::{Account, Work};
 pub use engine::{Engine, Progress, Replay, ShouldStop, Target};
 pub use findings::{FailureClass, Group, Identity};
 pub use job::{Job, Mode};

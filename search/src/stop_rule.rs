@@ -1,22 +1,31 @@
-//! When a search ends.
+//! When a search ends. No other part of a search lets the clock decide.
 
-use std::time::Duration;
+use std::{
+    sync::{Arc, Mutex},
+    time::Duration,
+};
 
-use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
+use sibcheck_base::{interrupt::Interrupt, registry::lock, stopwatch::Stopwatch};
 
-/// What ends a search before its targets are finished. Only the user sets a time.
+use crate::{Account, Progress};
+
+/// What ends a search before its targets are finished.
 #[derive(Clone, Debug)]
 pub struct StopRule {
     /// Raised by Ctrl-C.
     pub interrupt: Interrupt,
-    /// When the search began.
+    /// When the search began, before its probes.
     pub started: Stopwatch,
-    /// The time for all of it.
+    /// The time for all of it, if the user has given one.
     pub duration: Option<Duration>,
     /// Whether it ends by itself, after a time or a number of runs.
     pub has_limit: bool,
     /// Whether it ends at the first finding that is not conditional.
     pub stops_at_first: bool,
+    /// What the command has spent so far.
+    pub account: Account,
+    /// When the default time ends, once all targets are covered. Clones share it.
+    default_end: Arc<Mutex<Option<Duration>>>,
 }
 
 impl StopRule {
@@ -28,16 +37,53 @@ impl StopRule {
             duration: None,
             has_limit: true,
             stops_at_first: true,
+            account: Account::default(),
+            default_end: Arc::default(),
+        }
+    }
+
+    /// The rule for the next of so many searches, which share the rest of the user's time. Each has its own default time.
+    #[must_use]
+    pub fn next_of(&self, searches: usize) -> Self {
+        Self {
+            duration: self
+                .duration
+                .map(|all| self.started.next_part(all, searches as u64)),
+            default_end: Arc::default(),
+            ..self.clone()
         }
     }
 
     /// Whether the time is over, or the user has stopped the search.
     pub fn is_over(&self) -> bool {
-        self.interrupt.is_raised() || self.time_left() == Some(Duration::ZERO)
+        self.interrupt.signal().is_some() || self.time_left() == Some(Duration::ZERO)
+    }
+
+    /// Does a task whose waits for programs fail `overtime` after the time is over.
+    pub fn abandoning<T>(&self, overtime: Duration, task: impl FnOnce() -> T) -> T {
+        let left = self.time_left().unwrap_or(Duration::MAX);
+        self.interrupt.within(left.saturating_add(overtime), task)
+    }
+
+    /// Takes the progress of all targets after a turn. Once they are covered, their runs share the mean of their default
+    /// times.
+    pub fn observe(&self, targets: &[Progress]) {
+        let mut end = None;
+        if targets
+            .iter()
+            .all(|target| target.is_covered || target.is_finished)
+        {
+            let times: Option<Duration> = targets.iter().map(|target| target.default_time).sum();
+            let count = u32::try_from(targets.len()).unwrap_or(u32::MAX).max(1);
+            let spent = targets.iter().map(|target| target.elapsed).sum();
+            end = times.map(|sum| self.started.elapsed() + (sum / count).saturating_sub(spent));
+        }
+        *lock(&self.default_end) = end;
     }
 
     /// What is left of the time, if there is one.
-    pub fn time_left(&self) -> Option<Duration> {
-        Some(self.duration?.saturating_sub(self.started.elapsed()))
+    fn time_left(&self) -> Option<Duration> {
+        let end = self.duration.or(*lock(&self.default_end))?;
+        Some(end.saturating_sub(self.started.elapsed()))
     }
 }

@@ -1,11 +1,14 @@
-//! Divides an open search among several targets, which take turns at all processors.
+//! Divides a search among several targets, which take turns at all processors.
+//!
+//! Subjects share the time equally. The dialects of one subject take turns by their numbers of runs, so the order of its runs
+//! does not depend on the machine's speed.
 
 use std::time::Duration;
 
-use crate::{Engine, Progress, StopRule, Target};
+use crate::{Engine, Mode, Progress, StopRule, Target};
 
-/// The longest time that a target is assumed to need for probes and a first turn.
-const MAX_OPENING_TIME: Duration = Duration::from_secs(3);
+/// The number of runs that the probes of a dialect are assumed to cost.
+const OPENING_RUNS: u64 = 16;
 
 /// The bounds of a turn, which grows with the search. Some processors are idle during its last runs.
 const MIN_TURN: Duration = Duration::from_millis(100);
@@ -22,13 +25,6 @@ pub trait Turns<E> {
     ///
     /// As [`Target::run`].
     fn take_turn(&mut self, turn: Duration) -> Result<(), E>;
-
-    /// As [`Engine::conclude`].
-    ///
-    /// # Errors
-    ///
-    /// As [`Target::run`].
-    fn conclude(&mut self) -> Result<(), E>;
 }
 
 impl<T: Target> Turns<T::Error> for Engine<T> {
@@ -39,23 +35,42 @@ impl<T: Target> Turns<T::Error> for Engine<T> {
     fn take_turn(&mut self, turn: Duration) -> Result<(), T::Error> {
         self.take_turn(turn)
     }
-
-    fn conclude(&mut self) -> Result<(), T::Error> {
-        self.conclude()
-    }
 }
 
 /// A target that is opened when its first turn comes.
 #[derive(Clone, Copy, Debug)]
 pub struct Slot {
-    /// Its time is inversely proportional to this.
-    pub rank: usize,
-    /// Whether it gets a turn however short the time is.
-    pub is_required: bool,
+    /// The position of its store, library or program.
+    pub subject: usize,
+    /// Its position among the dialects of that subject.
+    pub dialect: usize,
+    /// Its runs are inversely proportional to this.
+    rank: u64,
+    /// Whether it gets a result however short the time is.
+    is_required: bool,
 }
 
-/// Searches until the rule holds or all targets are finished. `open` creates the engine of a slot, and these are added
-/// to `engines` in order. So required slots come first, and ranks do not fall. `show` gets the progress after each turn.
+impl Slot {
+    /// The slot of a subject's dialect. A check treats all dialects alike. An open search has many more, of which the first
+    /// few cover most of the others.
+    pub fn new(mode: Mode, subject: usize, dialect: usize) -> Self {
+        let is_required = mode == Mode::Check || dialect == 0;
+        let rank = match dialect {
+            _ if is_required => 1,
+            ..5 => 2,
+            later => 2 * later as u64,
+        };
+        Self {
+            subject,
+            dialect,
+            rank,
+            is_required,
+        }
+    }
+}
+
+/// Searches until the rule holds or all targets are finished. `engines` has a place for each slot, which `open` fills.
+/// `show` gets the progress of the open ones after each turn.
 ///
 /// # Errors
 ///
@@ -63,58 +78,69 @@ pub struct Slot {
 pub fn take_turns<E, T: Turns<E> + ?Sized>(
     rule: &StopRule,
     slots: &[Slot],
-    engines: &mut Vec<Box<T>>,
-    mut open: impl FnMut(usize) -> Result<Box<T>, E>,
+    engines: &mut [Option<Box<T>>],
+    mut open: impl FnMut(Slot) -> Result<Box<T>, E>,
     mut show: impl FnMut(&[Progress]),
 ) -> Result<(), E> {
-    let mut all = Vec::new();
-    while let Some(at) = next_slot(rule, slots, &all) {
-        if at == engines.len() {
-            engines.push(open(at)?);
-        }
-        let engine = &mut engines[at];
+    while let Some(at) = next_slot(rule, slots, &progress(engines)) {
+        let engine = match &mut engines[at] {
+            Some(engine) => engine,
+            place if slots[at].is_required => place.insert(open(slots[at])?),
+            place => {
+                let opened = rule.abandoning(Duration::ZERO, || open(slots[at]));
+                if rule.is_over() {
+                    continue;
+                }
+                place.insert(opened?)
+            }
+        };
         engine.take_turn((rule.started.elapsed() / 4).clamp(MIN_TURN, MAX_TURN))?;
-        // A search with a limit concludes at its end, where that takes no time from the random runs.
-        if !rule.has_limit && engine.progress().is_covered {
-            engine.conclude()?;
-        }
-        all = engines.iter().map(|engine| engine.progress()).collect();
+        let own = engine.progress();
+        let all: Vec<_> = progress(engines)
+            .into_iter()
+            .map(Option::unwrap_or_default)
+            .collect();
+        rule.observe(&all);
         show(&all);
-        let has_found = all[at].has_certain_finding || !rule.has_limit && all[at].findings > 0;
+        let has_found = own.has_certain_finding || !rule.has_limit && own.findings > 0;
         if has_found && rule.stops_at_first {
             break;
-        }
-    }
-    for at in 0..engines.len() {
-        let mut all = engines.iter();
-        if !(rule.stops_at_first && all.any(|engine| engine.progress().has_certain_finding)) {
-            engines[at].conclude()?;
         }
     }
     Ok(())
 }
 
-/// The slot whose turn it is, given the progress of those that are open.
-fn next_slot(rule: &StopRule, slots: &[Slot], open: &[Progress]) -> Option<usize> {
-    if slots.get(open.len()).is_some_and(|slot| slot.is_required) {
-        return Some(open.len());
-    }
-    let limit = rule.duration;
-    let opening = limit.map_or(MAX_OPENING_TIME, |limit| MAX_OPENING_TIME.min(limit / 20));
-    // The last quarter of the time opens no target, and goes first to those that would be inconclusive.
-    let is_late = rule
-        .time_left()
-        .zip(limit)
-        .is_some_and(|(left, limit)| left <= limit / 4);
-    let is_active = |at: &usize| open.get(*at).map_or(!is_late, |target| !target.is_finished);
-    let next = (0..slots.len()).filter(is_active).min_by_key(|at| {
-        let target = open.get(*at);
-        let elapsed = target.map_or(Duration::ZERO, |target| target.elapsed);
-        let weighted = (elapsed + opening).as_nanos() * slots[*at].rank as u128;
-        // A search without a limit may end at any time.
-        let is_urgent =
-            (is_late || limit.is_none()) && target.is_some_and(|target| !target.is_covered);
-        (!is_urgent, weighted)
-    });
-    next.filter(|_| !rule.is_over())
+/// The progress of each target that is open.
+fn progress<E, T: Turns<E> + ?Sized>(engines: &[Option<Box<T>>]) -> Vec<Option<Progress>> {
+    engines
+        .iter()
+        .map(|engine| engine.as_deref().map(T::progress))
+        .collect()
+}
+
+/// The slot whose turn it is. Required targets are covered before any other gets a turn.
+fn next_slot(rule: &StopRule, slots: &[Slot], targets: &[Option<Progress>]) -> Option<usize> {
+    let is_active = |at: &usize| match targets[*at] {
+        Some(target) => !target.is_finished,
+        None if rule.interrupt.signal().is_some() => slots[*at].dialect == 0,
+        None => slots[*at].is_required || !rule.is_over(),
+    };
+    let time_of = |subject| -> Duration {
+        let own = slots
+            .iter()
+            .zip(targets)
+            .filter(|(slot, _)| slot.subject == subject);
+        own.filter_map(|(_, target)| Some(target.as_ref()?.elapsed))
+            .sum()
+    };
+    (0..slots.len()).filter(is_active).min_by_key(|at| {
+        let slot = slots[*at];
+        let target = targets[*at].unwrap_or_default();
+        let can_wait = target.is_covered || !slot.is_required;
+        (
+            can_wait,
+            time_of(slot.subject),
+            (target.runs + OPENING_RUNS) * slot.rank,
+        )
+    })
 }

@@ -45,7 +45,7 @@ pub(super) struct ProfileFlags {
     #[arg(long, value_name = "KINDS", value_delimiter = ',', help = lists::faults())]
     faults: Vec<String>,
 
-    /// Declare that a node may restart with an empty or old disk once its writes are on other nodes. Only fuzz tests this
+    /// Declare that a node may restart with an empty or old disk once its writes are on other nodes
     #[arg(long, group = "program", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
     replace_disks: Option<bool>,
 
@@ -98,8 +98,8 @@ pub(super) struct ProfileFlags {
     #[arg(long, value_name = "NAMES", group = "program")]
     node_names: Option<NodeNames>,
 
-    /// Client operations in each run [default: 100, or 200 for dynamo, or 600 with --network namespaces]. A program that starts
-    /// slowly gets larger runs, unless you give --ops, --clients, --keys or --groups
+    /// Client operations in each run [default: 100, or 200 for dynamo, or 600 with --network namespaces]. A program's runs
+    /// vary in size, unless you give --ops, --clients, --keys or --groups
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_OPERATIONS)))]
     ops: Option<u32>,
 

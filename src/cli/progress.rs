@@ -13,6 +13,7 @@ use sibcheck_base::{
     stopwatch::Stopwatch,
 };
 use sibcheck_programs::driver::ClusterStatus;
+use sibcheck_reports::words::count;
 
 use super::output;
 
@@ -67,52 +68,48 @@ fn report_forever() {
     }
 }
 
-/// Counts the runs of a subject. On a terminal it has a bar.
+/// The task that makes the runs of a subject. On a terminal it has a bar, if their number is known.
 pub(super) struct RunCounter {
     name: String,
+    total: Option<u64>,
+    task: Task,
     bar: Option<ProgressBar>,
-    /// The finished runs and all runs, once any has finished.
-    counts: Option<(u64, u64)>,
 }
 
 impl RunCounter {
-    pub(super) const fn new(name: String) -> Self {
+    pub(super) fn new(name: String, total: Option<u64>) -> Self {
+        let mut bar = None;
+        if let Some(total) = total
+            && io::stderr().is_terminal()
+            && let Ok(style) = ProgressStyle::with_template("{prefix} {wide_bar} {msg}")
+        {
+            bar.insert(
+                output::add_bar()
+                    .with_prefix(name.clone())
+                    .with_style(style),
+            )
+            .set_length(total);
+        }
         Self {
+            task: Task::begin(name.clone()),
             name,
-            bar: None,
-            counts: None,
+            total,
+            bar,
         }
     }
 
-    /// The description of the task that makes the runs.
-    pub(super) fn description(&self) -> String {
-        match self.counts {
-            Some((done, total)) => format!("{}: {done} of {total} runs", self.name),
-            None => format!("{}: first runs", self.name),
-        }
-    }
-
-    /// Shows the number of runs that a task has finished.
-    pub(super) fn update(&mut self, task: &Task, done: u64, total: u64) {
-        if self.counts.replace((done, total)).is_none() && io::stderr().is_terminal() {
-            let bar = output::add_bar().with_prefix(self.name.clone());
-            if let Ok(style) =
-                ProgressStyle::with_template("{prefix} {wide_bar} {pos}/{len} runs, {eta} left")
-            {
-                bar.set_style(style);
-            }
-            self.bar = Some(bar);
-        }
-        task.describe(self.description());
+    /// Shows the number of finished runs that count towards the total, and of the others.
+    pub(super) fn update(&self, done: u64, others: u64) {
+        let text = match (self.total, others) {
+            (Some(total), 0) => format!("{done} of {total} runs"),
+            (Some(total), _) => format!("{done} of {total} runs, {}", count(others, "other run")),
+            (None, _) => count(done + others, "run"),
+        };
+        self.task.describe(format!("{}: {text}", self.name));
         if let Some(bar) = &self.bar {
-            bar.set_length(total);
             bar.set_position(done);
+            bar.set_message(text);
             output::end_silence();
         }
-    }
-
-    /// Removes the bar.
-    pub(super) fn end(&mut self) {
-        self.bar = None;
     }
 }

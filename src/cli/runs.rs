@@ -19,17 +19,17 @@ pub(super) const RESULTS_FOLDER: &str = "sibcheck-results";
 #[derive(Debug, Args)]
 #[group(skip)]
 pub(super) struct Budget {
-    /// The seed of the first run; run k has the seed SEED + k [default: that of the profile, or random]
+    /// The seed of the first run; run k of a fault level has the seed SEED + k [default: that of the profile, or random]
     #[arg(long)]
     pub(super) seed: Option<u64>,
 
     /// The number of runs for each store, each library, or each fault level of a program. A list such as 5,20,20 gives each
-    /// store or level its own number [default: 2000; for a program, as many as fit in 10 s, or in 20 to 40 s if it has a leader]
+    /// store or level its own number [default: 2000; for a program, as many as fit in 10 s, or in 25 to 50 s if it has a leader]
     #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u64).range(1..))]
     pub(super) runs: Vec<u64>,
 
-    /// How long to check, as in 30s, 10m or 2h. It changes only the number of runs; stores or fault levels share the
-    /// time. With --runs, the check ends at whichever limit comes first
+    /// How long to check, as in 30s, 10m or 2h. Probes count, and all subjects share the time. Only shrinking and the few
+    /// runs that a verdict needs may go beyond it. With --runs, the check ends at whichever limit comes first
     #[arg(long = "for", value_name = "DURATION")]
     pub(super) duration: Option<humantime::Duration>,
 
@@ -79,19 +79,6 @@ impl Budget {
         self.jobs.map_or_else(processors, usize::from)
     }
 
-    /// The runs of a subject whose profile may `declare` them. Either flag for a limit replaces that number.
-    pub(super) fn runs_or(&self, declared: Option<u64>) -> Vec<u64> {
-        match declared {
-            Some(runs) if self.runs.is_empty() && self.duration.is_none() => vec![runs],
-            _ => self.runs.clone(),
-        }
-    }
-
-    /// Whether neither a flag nor the number of runs that a profile may `declare` gives the length of a check.
-    pub(super) fn has_default_length(&self, declared: Option<u64>) -> bool {
-        self.duration.is_none() && self.runs_or(declared).is_empty()
-    }
-
     /// The folder with those of the nodes, which stays if something in it is worth a look.
     pub(super) fn nodes_folder(&self) -> PathBuf {
         self.results.join(format!("nodes-{}", std::process::id()))
@@ -106,12 +93,6 @@ pub(super) fn processors() -> usize {
 /// A random seed, short enough to be typed.
 pub(super) fn fresh_seed() -> u64 {
     RandomState::new().hash_one(()) % 1_000_000_000
-}
-
-/// The number of runs that the command line asks for, for the store or fault level at this position. The last number
-/// applies to all that follow.
-pub(super) fn requested(given: &[u64], position: usize) -> Option<u64> {
-    given.get(position).or(given.last()).copied()
 }
 
 /// Which of so many runs this machine makes.

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use sibcheck_base::files::IfEmpty;
 use sibcheck_checkers::outside;
+use sibcheck_programs::program_under_test::Logging;
 use sibcheck_reports::Report;
 use sibcheck_search::{Job, KeptCase, Mode, StopRule};
 
@@ -43,6 +44,10 @@ pub(super) struct Session<'a> {
     pub(super) budget: &'a Budget,
     pub(super) listening: Listening,
     pub(super) rule: StopRule,
+    /// What is printed of the runs of programs.
+    pub(super) logging: Option<Logging>,
+    /// Whether the plans of the pool are changed.
+    pub(super) mutates: bool,
     /// The folders that are removed if they stay empty, the inner one first.
     _folders: [IfEmpty; 2],
 }
@@ -53,11 +58,11 @@ impl<'a> Session<'a> {
         can_save(&budget.results)?;
         let listening = listen(&budget.results)?;
         let mut rule = StopRule::until_finding(listening.interrupt.clone());
+        rule.duration = budget.duration.map(Into::into);
         let mut omitted = [&NO_OPTIONS[..], &SUBJECT_FLAGS].concat();
         if mode == Mode::Check {
             omitted.extend(NO_OPTIONS_OF_CHECK);
         } else {
-            rule.duration = budget.duration.map(Into::into);
             rule.has_limit = budget.duration.is_some() || !budget.runs.is_empty();
         }
         Ok(Self {
@@ -73,11 +78,22 @@ impl<'a> Session<'a> {
             budget,
             listening,
             rule,
+            logging: None,
+            mutates: false,
             _folders: [
                 IfEmpty::goes(&budget.nodes_folder()),
                 IfEmpty::goes(&budget.results),
             ],
         })
+    }
+
+    /// The runs that were asked for. A check without a flag for either limit has this default.
+    pub(super) fn runs_or(&self, default: Option<u64>) -> Vec<u64> {
+        let has_limit = !self.budget.runs.is_empty() || self.budget.duration.is_some();
+        match default {
+            Some(runs) if self.job.mode == Mode::Check && !has_limit => vec![runs],
+            _ => self.budget.runs.clone(),
+        }
     }
 
     /// The cases in a folder that this shard runs first. Later shards need only the known bugs, to excuse their exceptions.
@@ -113,7 +129,9 @@ impl<'a> Session<'a> {
             job.to_string()
         };
         let commands: Vec<_> = repeats.iter().map(command).collect();
+        self.rule.account.close(self.rule.started.elapsed());
         Report {
+            work: self.rule.account.entries(),
             job: Some(self.job.clone()),
             seed: self.job.seed,
             command: commands.join(" && "),

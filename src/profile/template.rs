@@ -104,6 +104,11 @@ fn is_exception(key: &Key, differs: bool, own: &Prepared, first: &Prepared) -> b
 fn declarations(one: &Prepared, all: &[Prepared]) -> Options {
     let certain = one.settings.certain();
     let mut options = one.facts.options.clone();
+    let declared = &one.details.declared;
+    options.ops = declared.ops;
+    options.clients = declared.clients;
+    options.keys = declared.keys;
+    options.groups = declared.groups;
     // Lost requests harm no store, and `leave` is injected only in dialects that have it.
     let survives = |fault: &FaultName| {
         let is_general = matches!(fault, FaultName::ClientLoss | FaultName::Leave);
@@ -144,7 +149,7 @@ fn heading(key: &str, prepared: &[Prepared]) -> Vec<String> {
         "dialects" => capability("Dialects", Topic::Dialects),
         "nodes" => capability("Nodes", Topic::Nodes),
         "time" => capability("Time", Topic::Time),
-        "ops" => capability("Run size", Topic::Size),
+        "ops" if first.details.declared.has_size() => "Run size.".to_owned(),
         "leave-out" => capability("Unusual keys and values to omit", Topic::Values),
         "claim" if first.details.declared.claim.is_some() => "The claim.".to_owned(),
         "claim" if declarations(first, prepared).claim.is_none() => {

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use sibcheck_campaign::schedule::{Request, SMALL_RUN};
 use sibcheck_programs::{
     driver::{Program, Vocabulary},
-    program_under_test::{Logging, ProgramUnderTest},
+    program_under_test::{Logging, ProgramUnderTest, pace_clients},
 };
 use sibcheck_simulator::{
     plans::{Kinds, Shape, Time},
@@ -19,7 +20,7 @@ use super::{
 };
 
 /// The numbers of operations in the small runs with which a check begins.
-const SMALL_SIZES: [u32; 2] = [30, 100];
+const SMALL_SIZES: [u32; 2] = [SMALL_RUN, Shape::OPERATIONS];
 
 /// Such a size is used only if the later runs are so many times as large.
 const MIN_GROWTH: u32 = 3;
@@ -49,8 +50,8 @@ pub(crate) struct Prepared {
     pub(crate) settings: Settings,
     pub(crate) facts: Facts,
     pub(crate) details: Draft,
-    /// Whether it is for the small runs with which a check begins.
-    pub(crate) is_small: bool,
+    /// The part of a search's request that follows from the program.
+    pub(crate) request: Request,
 }
 
 impl Draft {
@@ -60,6 +61,20 @@ impl Draft {
             && self.declared.leave_out.is_none()
             && !self.declared.has_namespaces()
             && has_free_values(&self.program.dialect)
+    }
+
+    /// Whether the size of its runs may vary.
+    pub(super) fn has_free_size(&self) -> bool {
+        !self.declared.has_size() && !self.is_restless && self.shape.conditions.rate.is_none()
+    }
+
+    /// Probes whether its clients have to slow down, unless the size or the time of runs is declared.
+    pub(super) fn pace_clients(&mut self) {
+        if self.has_free_size() && self.declared.time().is_none() {
+            let mut subject = ProgramUnderTest::new(self.program.clone());
+            subject.machine = self.declared.machine();
+            pace_clients(&subject, &mut self.shape);
+        }
     }
 
     /// The same draft for each size of small runs. There are none if the options prescribe a load.
@@ -84,9 +99,14 @@ impl Draft {
             },
             ..self.clone()
         };
+        let first_size = if self.has_free_size() {
+            Shape::OPERATIONS
+        } else {
+            shape.operations
+        };
         SMALL_SIZES
             .into_iter()
-            .filter(|size| size * MIN_GROWTH <= shape.operations)
+            .filter(|size| size * MIN_GROWTH <= first_size)
             .map(variant)
             .collect()
     }

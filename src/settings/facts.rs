@@ -13,7 +13,6 @@ pub(crate) enum Topic {
     Nodes,
     Values,
     Time,
-    Size,
 }
 
 impl Topic {
@@ -23,7 +22,6 @@ impl Topic {
             Self::Nodes => "replication",
             Self::Values => "support for unusual values",
             Self::Time => "timing",
-            Self::Size => "the cost of a run",
         }
     }
 }

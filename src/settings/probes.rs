@@ -2,14 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use sibcheck_checkers::Claim;
+use sibcheck_campaign::schedule::{Request, Sizes};
+use sibcheck_checkers::{Claim, sorting::Order};
 use sibcheck_programs::{
     driver::{Inconclusive, NodeNames, Prober, Program, Undetected, Vocabulary, take_probe_deaths},
     program_under_test::{
-        Directed, Experiment, Logging, ProgramUnderTest, may_follow_leader, settle_time_on,
-        size_runs, works_in_virtual_time,
+        Experiment, Logging, ProgramUnderTest, may_follow_leader, settle_time_on,
+        works_in_virtual_time,
     },
 };
+use sibcheck_search::{Job, Mode, Shard};
 use sibcheck_simulator::{
     plans::{Shape, Time},
     simulation::FaultName,
@@ -47,8 +49,6 @@ pub(crate) struct Probes {
     storage: BTreeMap<Experiment, Result<bool, Inconclusive>>,
     /// The bounds of the first dialect in which the nodes followed a leader. Their timers are the same in all dialects.
     with_leader: Option<Shape>,
-    /// Whether runs of such a dialect were too slow for several groups.
-    has_slow_leader: bool,
     /// Whether an earlier dialect replaces disks. Later ones may have smaller quorums than the nodes are built for.
     replaces_disks: bool,
     /// Whether an earlier dialect runs in virtual time, and so has the idle periods.
@@ -89,7 +89,6 @@ impl Probes {
             dialects_fact: Fact::Declared,
             storage: BTreeMap::new(),
             with_leader: None,
-            has_slow_leader: false,
             drafts: Vec::new(),
             replaces_disks: false,
             has_idle_periods: false,
@@ -202,6 +201,10 @@ impl Probes {
                 .map(|_| fitting);
         };
         fitting.retain(|named| self.profile.overrides.claim.is_none() || promise(named) == first);
+        if matches!(self.depth, Depth::Check | Depth::Measure) {
+            // A check ends at its first finding, and these have most bugs.
+            fitting.order_by_key(|named| !named.dialect.has_shared_state());
+        }
         Ok(fitting)
     }
 
@@ -268,11 +271,24 @@ impl Probes {
         Ok(())
     }
 
-    /// Finds out only what the small runs of a dialect need, and returns their settings for each size.
+    /// Whether a job begins with small runs. Kept plans are likelier to fail, and shards and measurements need runs of one size.
+    pub(crate) fn begins_small(&self, job: &Job, has_kept_plans: bool) -> bool {
+        job.mode == Mode::Check
+            && job.shard == Shard::WHOLE
+            && self.depth == Depth::Check
+            && !has_kept_plans
+    }
+
+    /// Finds out only what the small runs of a dialect need, and returns their settings for each size. There are none if both
+    /// the number and the size of runs are given.
     pub(crate) fn prepare_small(
         &mut self,
         named: &NamedDialect,
+        has_runs: bool,
     ) -> Result<Vec<Prepared>, SettingsError> {
+        if has_runs && self.profile.options(Some(&named.dialect)).has_size() {
+            return Ok(Vec::new());
+        }
         let variants = self.draft(&named.dialect)?.small_variants();
         variants
             .into_iter()
@@ -297,7 +313,7 @@ impl Probes {
             self.prober.speak(dialect.clone());
             self.observe(&mut draft, Topic::Values, Self::values)?;
         }
-        self.observe(&mut draft, Topic::Size, Self::size)?;
+        draft.pace_clients();
         draft.replicates = matches!(self.depth, Depth::Check | Depth::Measure)
             && draft.declared.nodes.is_none()
             && draft.shape.nodes == 1
@@ -319,15 +335,7 @@ impl Probes {
         is_small: bool,
     ) -> Result<Prepared, SettingsError> {
         let dialect = &named.dialect;
-        let mut subject = draft.subject(self.profile.command_line(), named, logging);
-        if is_small {
-            subject.directed = Directed::Races;
-        } else if self.has_idle_periods && self.depth == Depth::Fuzz {
-            subject.directed = Directed::WithoutLongRuns;
-        } else if self.has_idle_periods {
-            subject.directed = Directed::WithoutIdlePeriods;
-        }
-
+        let subject = draft.subject(self.profile.command_line(), named, logging);
         let mut options = draft.options();
         let own = self.profile.by_dialect.get(dialect.name());
         options.replace_disks = self
@@ -360,12 +368,20 @@ impl Probes {
             facts.options.time = Some(TimeMode(Some(Time::Virtual)));
             settings = infer(&mut facts, &draft.shape)?;
         }
+        let mut request = Request::default();
+        request.is_small = is_small;
+        request.replaces_disks = settings.replaces_disks;
+        request.omits_idle_periods = self.has_idle_periods;
+        // Measurements need runs of one size.
+        if !is_small && self.depth != Depth::Measure && draft.has_free_size() {
+            request.sizes = Sizes::of(&subject, &settings.shape);
+        }
         Ok(Prepared {
             subject,
             settings,
             facts,
             details: draft,
-            is_small,
+            request,
         })
     }
 
@@ -519,29 +535,6 @@ impl Probes {
             None => "no timer sent a message".to_owned(),
         };
         Ok((is_virtual || requested.is_none()).then_some(evidence))
-    }
-
-    /// Chooses the size of runs.
-    #[expect(clippy::unnecessary_wraps, reason = "the signature of a probe")]
-    fn size(&mut self, draft: &mut Draft) -> Result<Option<String>, SettingsError> {
-        if draft.declared.has_size() || draft.is_restless {
-            return Ok(None);
-        }
-        if self.depth == Depth::Fuzz && draft.shape.has_leader() {
-            return Ok(Some(
-                "the default, since many small runs test more failovers than a few large runs"
-                    .to_owned(),
-            ));
-        }
-        let has_same_leader = self.same_leader(draft).is_some();
-        if !(has_same_leader && self.has_slow_leader) {
-            let mut subject = ProgramUnderTest::new(draft.program.clone());
-            subject.machine = draft.declared.machine();
-            subject.machine.instant_work = true;
-            size_runs(&subject, &mut draft.shape);
-            self.has_slow_leader |= has_same_leader && draft.shape.groups == 1;
-        }
-        Ok(Some("in proportion to the program's start time".to_owned()))
     }
 
     /// Runs the experiments that the rules ask for.

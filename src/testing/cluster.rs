@@ -24,7 +24,6 @@ pub(super) struct Cluster<W, N> {
 impl<W: Workload, N: Serves<W>> Subject for Cluster<W, N> {
     type Shown = ();
     const IS_DETERMINISTIC: bool = true;
-    const IN_A_ROW: u64 = 16;
 
     fn name(&self) -> String {
         self.test.clone()

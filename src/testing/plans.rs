@@ -4,13 +4,14 @@ use std::{path::Path, time::Duration};
 
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{
-    CampaignOn, Effort, Evidence, FirstFailure, Subject, Tally,
+    CampaignOn, Evidence, Origin, Search, Subject, Tally,
     kept::{KeptFailure, KeptPlan},
-    target::{Frontend, PlanSchedule, Plans, ShrunkFailure},
+    schedule::Request,
+    target::{Frontend, Plans, ShrunkFailure},
 };
 use sibcheck_search::{
-    KeptCase, Progress, Replay, ShouldStop,
-    rust_test::{Ending, RUNS, SEED, given, read_case, unreadable},
+    KeptCase, Replay, StopRule,
+    rust_test::{Ending, RUNS, SEED, given, read_case, test_name, unreadable},
 };
 use sibcheck_simulator::plans::{PlanFile, Shape};
 
@@ -22,48 +23,28 @@ const SHRINKING: Duration = Duration::from_secs(10);
 /// Sets the subject up for a kept plan, which it may adapt.
 type SubjectFor<'a, S> = &'a dyn Fn(&mut KeptPlan) -> Result<S, Problem>;
 
-/// All runs of a campaign in one turn.
-struct AllRuns<'s, S: Subject> {
-    campaign: CampaignOn<'s, S>,
-    is_finished: bool,
-}
-
-impl<'s, S: Subject> PlanSchedule<'s> for AllRuns<'s, S> {
-    type Subject = S;
-    type Error = Problem;
-
-    fn campaign(&self) -> &CampaignOn<'s, S> {
-        &self.campaign
-    }
-
-    fn campaign_mut(&mut self) -> &mut CampaignOn<'s, S> {
-        &mut self.campaign
-    }
-
-    fn run(&mut self, _: ShouldStop<'_>) -> Result<Vec<FirstFailure>, Problem> {
-        self.is_finished = true;
-        let found = self.campaign.run(&Interrupt::default(), |_, _| {});
-        Ok(found.map_err(Problem::unknown)?.into_iter().collect())
-    }
-
-    fn progress(&self) -> Progress {
-        Progress {
-            is_finished: self.is_finished,
-            ..Progress::default()
-        }
-    }
-}
-
 /// Reads the kept plans of a test, and turns its findings into problems.
 struct Test<'a, S> {
     check: &'a Check,
     shape: Shape,
+    seed: u64,
     jobs: usize,
     subject_for: SubjectFor<'a, S>,
 }
 
-impl<S: Subject> Frontend<S, Problem> for Test<'_, S> {
+impl<S: Subject> Frontend<S> for Test<'_, S> {
+    type Error = Problem;
     type Finding = Problem;
+
+    fn command(&self, origin: Option<&Origin>) -> Option<String> {
+        let runs = &origin.filter(|origin| origin.bounds.is_none())?.runs;
+        let test = test_name().unwrap_or_default();
+        Some(format!(
+            "{SEED}={} {RUNS}={} cargo test {test}",
+            self.seed,
+            runs.last()?
+        ))
+    }
 
     fn replay(&self, case: &KeptCase) -> Result<Replay<(KeptFailure, S)>, Problem> {
         // A test may make several checks.
@@ -138,27 +119,24 @@ impl Check {
             .map_err(Problem::unknown)?
             .or(self.seed)
             .unwrap_or(campaign.seed);
-        campaign.effort = Effort::Planned;
         campaign.jobs = std::thread::available_parallelism().map_or(1, usize::from);
-        for level in &mut campaign.rungs {
-            level.planned = runs;
-        }
+        let mut request = Request::default();
+        request.runs = vec![runs];
         let test = Test {
             check: self,
             shape: campaign.shape.clone(),
+            seed: campaign.seed,
             jobs: campaign.jobs,
             subject_for,
         };
-        let mut plans = Plans::new(
-            AllRuns {
-                campaign,
-                is_finished: false,
-            },
-            test,
-        );
+        let rule = StopRule::until_finding(Interrupt::default());
+        let mut plans = Plans::new(Search::new(campaign, request, rule), test);
         plans.shrink_for = self.shrink_for.or(Some(SHRINKING));
         let campaign = match self.folders.search(plans, Problem::unknown)? {
-            Ending::Passed(plans) => plans.schedule.campaign,
+            Ending::Passed(plans) => match plans.search.error {
+                Some(why) => return Err(Problem::unknown(why)),
+                None => plans.search.campaign,
+            },
             Ending::Found(kept, problem) => {
                 return Err(Problem {
                     text: kept + &problem.text,

@@ -36,6 +36,12 @@ class KeepsFirstValue(Memory):
         self.data.setdefault(key, value)
 
 
+class KeepsTwentyKeys(Memory):
+    def store(self, key, value):
+        if key in self.data or len(self.data) < 20:
+            super().store(key, value)
+
+
 class LosesZero(Memory):
     def store(self, key, value):
         if json.dumps(value) != "0":

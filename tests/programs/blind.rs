@@ -245,7 +245,7 @@ fn a_raft_that_syncs_its_votes_but_not_its_log_is_crashed() {
             3,
             &[
                 "the nodes follow a leader and sync their files",
-                "was killed",
+                "this failure needs the fault crash",
             ],
         );
     }

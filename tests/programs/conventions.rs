@@ -95,12 +95,13 @@ fn levels_without_messages_to_act_on_get_one_run() {
     if !have("python3") {
         return;
     }
-    let line = "check --bin NODE --dialect unique-ids --seed 1 --ops 10 --for 1ms --format json";
+    let line = "check --bin NODE --dialect unique-ids --seed 1 --ops 10 --format json";
     let said = run(&empty_folder("conventions-dormant"), line, "ids").expect(0, &[]);
     let rungs = first_store(&said)["program"]["rungs"].take();
-    assert_eq!(
-        [0, 1, 2].map(|level| rungs[level]["planned"].clone()),
-        [8, 1, 1]
+    let planned = [0, 1, 2].map(|level| rungs[level]["planned"].as_u64());
+    assert!(
+        matches!(planned, [Some(8..), Some(1), Some(1)]),
+        "{planned:?}"
     );
 }
 

@@ -26,22 +26,25 @@ fn a_full_profile_is_not_probed_and_gives_the_same_plans_with_any_jobs_or_shard(
         let written = read("sibcheck.toml");
         run_line(&folder, "init --bin cat").expect(2, &["exists", "--force"]);
         assert_eq!(read("sibcheck.toml"), written);
-        for command in ["check", "fuzz"] {
+        for (command, small_runs) in [("check", 1), ("fuzz", 0)] {
             fs::write(folder.join("starts"), "").unwrap();
             let line = format!("{command} --seed 1 --runs 3");
             let said = run_line(&folder, &line);
             let said = said.expect(0, &[&format!("sibcheck {line} --verbose")]);
             assert!(said.stderr.contains("using the profile sibcheck.toml"));
-            assert_eq!(read("starts").lines().count(), 3 + directed_runs);
+            assert_eq!(
+                read("starts").lines().count(),
+                3 + small_runs + directed_runs
+            );
         }
         run_line(
             &folder,
-            "check --seed 3 --runs 1 --jobs 1 --save-first --results a",
+            "check --seed 3 --runs 1 --ops 100 --jobs 1 --save-first --results a",
         )
         .expect(0, &[]);
         run_line(
             &folder,
-            "check --seed 1 --runs 4 --shard 2/2 --jobs 4 --save-first --results b",
+            "check --seed 1 --runs 4 --ops 100 --shard 2/2 --jobs 4 --save-first --results b",
         )
         .expect(0, &[]);
         assert_eq!(

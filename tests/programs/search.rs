@@ -148,6 +148,14 @@ fn report(folder: &Path, line: &str, code: i32) -> Json {
     let said = run_line(folder, &format!("{line} {format}")).expect(code, &[]);
     let mut report: Json = serde_json::from_str(&said.stdout).unwrap();
     report.as_object_mut().unwrap().remove("threads");
+    for work in report
+        .get_mut("work")
+        .and_then(Json::as_array_mut)
+        .into_iter()
+        .flatten()
+    {
+        work["elapsed_s"].take();
+    }
     for store in report
         .get_mut("stores")
         .and_then(Json::as_array_mut)
@@ -191,6 +199,10 @@ fn jobs_and_shards_change_no_result() {
             let mut parts = merged(folder, &line, code);
             // The command of a whole check of a library ends at its finding.
             parts["command"] = whole["command"].clone();
+            // Each shard has probes of its own, and may have a finding.
+            if let Some(work) = whole.get("work") {
+                parts["work"] = work.clone();
+            }
             assert_eq!(parts, whole);
             touch(folder, "fixed");
         }
@@ -553,7 +565,9 @@ fn one_profile_serves_all_subjects_from_a_subfolder() {
         ),
         (&20.into(), &8.into())
     );
-    assert_eq!(merged(folder, "check", 0), passed);
+    let mut parts = merged(folder, "check", 0);
+    parts["work"] = passed["work"].clone();
+    assert_eq!(parts, passed);
     assert_eq!(
         report(folder, "fuzz --runs 20 --seed 1", 0)["kept"]
             .as_array()

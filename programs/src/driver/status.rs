@@ -4,7 +4,10 @@ use std::{
     cell::RefCell,
     fmt,
     path::PathBuf,
-    sync::{Arc, Mutex},
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicU64, Ordering},
+    },
     time::Duration,
 };
 
@@ -25,6 +28,7 @@ const REQUESTS_PER_STEP: usize = 20;
 const MAX_DEATHS: usize = 2;
 
 static CLUSTERS: Registry<ClusterStatus> = Registry::new();
+static STARTED: AtomicU64 = AtomicU64::new(0);
 
 thread_local! {
     static PROBE_DEATHS: RefCell<Vec<String>> = RefCell::default();
@@ -62,6 +66,11 @@ impl ClusterStatus {
     pub fn all() -> Vec<Self> {
         let clusters = CLUSTERS.all();
         clusters.iter().map(|status| lock(status).clone()).collect()
+    }
+
+    /// The number of clusters that this process has started.
+    pub fn started() -> u64 {
+        STARTED.load(Ordering::Relaxed)
     }
 
     /// Whether its nodes are so busy that simulated time is slower than real time.
@@ -104,6 +113,7 @@ pub(crate) struct StatusWriter(Arc<Mutex<ClusterStatus>>);
 impl StatusWriter {
     /// Adds a cluster that runs a plan of so many operations, or a probe.
     pub(super) fn new(operations: Option<usize>, is_simulated: bool) -> Self {
+        STARTED.fetch_add(1, Ordering::Relaxed);
         Self(CLUSTERS.add(ClusterStatus {
             starting: Vec::new(),
             operations,

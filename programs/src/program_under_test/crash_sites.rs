@@ -24,12 +24,18 @@ const POINTS_PER_SITE: usize = 4;
 /// One in so many plans prefers the sites of starts. They are many and rare, and would crowd the others out.
 const START_PLANS: usize = 3;
 
+/// The most plans in one draw, and the number of traced syscalls in their runs after which none is added.
+const PLANS_PER_DRAW: usize = 12;
+const CALLS_PER_DRAW: u64 = 40_000;
+
 /// A run in which a site was reached.
 #[derive(Debug)]
 struct Source {
     plan: Plan,
     /// The time and the step of each client operation.
     begun: Vec<(Nanos, Position)>,
+    /// The number of its traced syscalls.
+    calls: u64,
 }
 
 /// A distinct file operation.
@@ -60,6 +66,7 @@ impl CrashSites {
         plan: &Plan,
         checked: &CheckedRun,
         operations: &FileOperations,
+        calls: u64,
     ) {
         if operations.by_site.is_empty() {
             return;
@@ -70,6 +77,7 @@ impl CrashSites {
         let source = Arc::new(Source {
             plan: plan.clone(),
             begun: times.zip(checked.run.steps.iter().copied()).collect(),
+            calls,
         });
         for (hash, points) in &operations.by_site {
             // At the first occurrence there is little to lose.
@@ -96,6 +104,11 @@ impl CrashSites {
         if let Some(known) = self.sites.get_mut(&hash) {
             known.count += site.count;
             known.is_hit |= site.is_hit;
+            // The cheapest run is repeated, unless it may be an aimed one, which has few writes left.
+            if self.plans == 0 && site.source.calls < known.source.calls {
+                known.source = site.source;
+                known.points = site.points;
+            }
         } else if self.sites.len() < MAX_SITES {
             self.sites.insert(hash, site);
         }
@@ -109,9 +122,25 @@ impl CrashSites {
             .collect()
     }
 
-    /// The next plan that crashes at a site. Each site gets one for each allowed outage, and a last one in which all nodes go
+    /// The next plans that crash at a site: many if they are cheap, and otherwise one.
+    pub(super) fn next_plans(&mut self, shape: &Shape) -> Vec<Plan> {
+        let mut plans = Vec::new();
+        let mut calls = 0;
+        while plans.len() < PLANS_PER_DRAW
+            && calls < CALLS_PER_DRAW
+            && let Some((plan, cost)) = self.next_plan(shape)
+        {
+            plans.push(plan);
+            calls += cost;
+        }
+        plans
+    }
+
+    /// The next such plan, and the syscalls of the run that it repeats.
+    ///
+    /// Each site gets one for each allowed outage, and a last one in which all nodes go
     /// down. The sites take turns: first those that were not hit, and of these the rarest.
-    pub(super) fn next_plan(&mut self, shape: &Shape) -> Option<Plan> {
+    fn next_plan(&mut self, shape: &Shape) -> Option<(Plan, u64)> {
         let mut outages = Outage::allowed(shape);
         outages.retain(|outage| *outage != Outage::Stop);
         let first = *outages.first()?;
@@ -137,7 +166,8 @@ impl CrashSites {
         };
         let point = site.points[site.tries % POINTS_PER_SITE];
         site.tries += 1;
-        Some(ending.at_crash_point(&site.source.plan, &site.source.begun, point))
+        let Source { plan, begun, calls } = &*site.source;
+        Some((ending.at_crash_point(plan, begun, point), *calls))
     }
 }
 

@@ -2,23 +2,23 @@
 //! levels; and the reproduction and shrinking of findings.
 
 mod command;
+mod compat;
+mod contention;
 mod crash_sites;
-mod directed;
 mod experiments;
 mod logging;
 mod quiet_reads;
-mod run_size;
 mod servers;
 mod shown;
+mod subject;
 mod time;
 
-#[doc(hidden)]
-pub use directed::Directed;
+pub use compat::size_runs;
+pub use contention::pace_clients;
 pub use experiments::Experiment;
 #[doc(hidden)]
 pub use experiments::works_in_virtual_time;
 pub use logging::Logging;
-pub use run_size::size_runs;
 pub use shown::Shown;
 pub use sibcheck_campaign::{
     Effort, FaultLevel, FirstFailure, Observed, Purpose, Repeats, Reproduction, WantedFaults,
@@ -30,12 +30,8 @@ use std::{
     any::Any,
     collections::BTreeMap,
     fs, io,
-    num::NonZeroU32,
     path::{Path, PathBuf},
-    sync::{
-        Mutex,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::{Mutex, atomic::AtomicU64},
     thread,
     time::Duration,
 };
@@ -49,10 +45,8 @@ use sibcheck_campaign::{CampaignOn, LOST_COMMITS, RunError, Subject, UNSEEN_TIME
 use sibcheck_checkers_core::{Claim, Outcome, calls};
 use sibcheck_process::{self as process, CpuPin, Leaks};
 use sibcheck_simulator::{
-    plans::{
-        LocalhostPorts, Machine, NetworkKind, Plan, PlanFile, Schedule, SeededChoices, Shape, Time,
-    },
-    runner::{self, Behaviours},
+    plans::{LocalhostPorts, Machine, NetworkKind, Plan, PlanFile, Schedule, Time},
+    runner,
     simulation::Nanos,
     with_words,
     workloads::{Dialect, Schema as _, Workload},
@@ -75,9 +69,6 @@ pub struct ProgramUnderTest {
     next_run: AtomicU64,
     /// Whether its plans are saved ones, which run to their end.
     is_replay: bool,
-    /// Which directed runs it gets.
-    #[doc(hidden)]
-    pub directed: Directed,
     /// Whether its threads are preempted in the plans that allow it. Saved plans say so themselves.
     preempts_threads: bool,
     stats: Mutex<Shown>,
@@ -117,7 +108,6 @@ impl ProgramUnderTest {
             dialect_name: dialect,
             next_run: AtomicU64::new(1),
             is_replay: false,
-            directed: Directed::All,
             preempts_threads: true,
             stats: Mutex::new(Shown {
                 real_time_because,
@@ -378,7 +368,6 @@ impl ProgramUnderTest {
         if let Some(behaviours) = &mut stats.behaviours {
             *behaviours = trace.behaviours(plan.nodes, &nodes);
         }
-        stats.traced_calls = nodes.traced_calls;
         let counts = Shown::of_nodes(&nodes);
         let failure = nodes.failure_on(&self.machine);
         recorded.run.machine_was_busy = failure
@@ -397,7 +386,7 @@ impl ProgramUnderTest {
         let checked = check_run::<W>(plan, recorded)?;
         if purpose == Purpose::Search {
             let sites = &mut stats.crash_sites;
-            sites.add_run(plan, &checked, &nodes.file_operations);
+            sites.add_run(plan, &checked, &nodes.file_operations, nodes.traced_calls);
         }
         let (of_machine, failure) = match failure {
             Some(failure) if failure.is_of_machine() => (Some(failure.without_place()), None),
@@ -456,122 +445,6 @@ impl ProgramUnderTest {
             Some(_) => FailureKind::Interrupted,
             None => failure.kind(),
         }
-    }
-}
-
-impl Subject for ProgramUnderTest {
-    type Shown = Shown;
-    const IS_DETERMINISTIC: bool = false;
-    const IN_A_ROW: u64 = 1;
-
-    fn name(&self) -> String {
-        "program".to_owned()
-    }
-
-    fn command_of_run(&self, seed: u64, shape: &Shape) -> String {
-        let (command, flags, nodes) = (self.command(), shape.flags(), self.flags());
-        format!("{command} --seed {seed} --runs 1 --all-faults-at-once{flags}{nodes}")
-    }
-
-    fn plan(&self, seed: u64, shape: &Shape) -> Plan {
-        let origin = self.command_of_run(seed, shape);
-        self.schedule
-            .generate(shape, &mut SeededChoices::new(seed), origin)
-    }
-
-    fn plan_file(&self, plan: Plan) -> PlanFile {
-        let mut file = PlanFile::new(plan, None);
-        file.setup.network = self.schedule.network;
-        file.setup.max_down = self.schedule.max_down;
-        file.setup.localhost_ports = self.localhost_ports.clone();
-        file.setup.preempts_threads = self.preempts_threads && file.plan.allows_preemption();
-        file.setup.machine = Some(self.machine.clone());
-        file.setup.node_names = Some(self.program.names.to_string());
-        file
-    }
-
-    fn network(&self) -> NetworkKind {
-        self.schedule.network
-    }
-
-    fn next_run(&self) -> u64 {
-        self.next_run.fetch_add(1, Ordering::Relaxed)
-    }
-
-    fn known(&self) -> Shown {
-        self.with_stats(Shown::carry_over)
-    }
-
-    fn learn(&self, run: Shown) {
-        let mut stats = lock(&self.stats);
-        stats.merge(run);
-    }
-
-    fn attempt(
-        &self,
-        plan: &Plan,
-        purpose: Purpose,
-        number: u64,
-        known: &Shown,
-    ) -> Result<(Observed, Shown), RunError> {
-        let mut stats = known.carry_over();
-        stats.is_watched = purpose == Purpose::Search
-            && lock(&self.watched)
-                .0
-                .take_if(|watched| watched == plan)
-                .is_some();
-        let observed = self.run_in_any_time(plan, purpose, number, &mut stats)?;
-        if stats.is_watched {
-            lock(&self.watched).1 = Some(observed.clone());
-        }
-        Ok((observed, stats))
-    }
-
-    fn watch(&self, plan: Plan) {
-        *lock(&self.watched) = (Some(plan), None);
-    }
-
-    fn take_watched(&self) -> Option<Observed> {
-        lock(&self.watched).1.take()
-    }
-
-    fn explore(
-        &self,
-        plan: &Plan,
-        number: u64,
-        known: &Shown,
-    ) -> Result<(Observed, Shown, Behaviours), RunError> {
-        let mut stats = known.carry_over();
-        stats.behaviours = Some(Behaviours::default());
-        let observed = self.run_in_any_time(plan, Purpose::Search, number, &mut stats)?;
-        let behaviours = stats.behaviours.take().unwrap_or_default();
-        Ok((observed, stats, behaviours))
-    }
-
-    /// A steady schedule does only what Maelstrom does, and directed plans do not wait for servers in real time.
-    fn run_directed(&self, seed: u64, shape: &Shape) -> Result<Option<FirstFailure>, RunError> {
-        if self.schedule.steady_for.is_some() || self.has_long_runs() && shape.time == Time::Real {
-            return Ok(None);
-        }
-        directed::DirectedRuns::new(self, seed, shape).first_failure()
-    }
-
-    fn next_aimed_plan(&self, shape: &Shape) -> Option<Plan> {
-        let mut stats = lock(&self.stats);
-        stats.crash_sites.next_plan(shape)
-    }
-
-    fn max_down(&self) -> Option<NonZeroU32> {
-        self.schedule.max_down
-    }
-
-    fn was_in_real_time(stats: &Shown) -> bool {
-        stats.real_time_because.is_some()
-    }
-
-    /// Shrinking does not wait for timers, so the program may seem to have none. The next wait uses the full timeout.
-    fn end_of_shrinking(&self) {
-        self.with_stats(|stats| stats.tolerated.expect_timers());
     }
 }
 

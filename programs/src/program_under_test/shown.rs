@@ -33,8 +33,6 @@ pub struct Shown {
     pub(super) real_time_because: Option<String>,
     /// The behaviours of the latest run, if they were asked for.
     pub(super) behaviours: Option<Behaviours>,
-    /// The number of syscalls that were traced in the latest run.
-    pub(super) traced_calls: u64,
     pub(super) crash_sites: CrashSites,
     /// Whether the next run is a probe.
     pub(super) is_probe: bool,

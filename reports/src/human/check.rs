@@ -18,6 +18,7 @@ use sibcheck_programs::{
     driver::{UnknownRequest, UnsupportedKind},
     program_under_test::FaultLevel,
 };
+use sibcheck_search::Work;
 use sibcheck_simulator::plans::{Kind, Shape, Time};
 
 use crate::{Checked, ProgramFigures, Proof, Report, caveats::caveats, writer::Canvas};
@@ -51,6 +52,9 @@ pub(super) fn write_check(
         let text = format!("dialects checked: {}", dialects.join(", "));
         writeln!(out, "{}", wrapped(&text, "", "  ", width))?;
     }
+    if verbose {
+        write_work(out, &report.work)?;
+    }
     let mut checked: Vec<&Checked> = report.checked.iter().collect();
     checked.order_by_key(|checked| checked.proof.is_some() || checked.failed());
     // A saved proof has a command of its own that runs it again.
@@ -78,6 +82,26 @@ pub(super) fn write_check(
         writeln!(out, "{line}")?;
     }
     last.map_or(Ok(()), |last| writeln!(out, "{last}"))
+}
+
+/// The runs and the time of each part of a search, and of all.
+fn write_work(out: &mut String, all: &[Work]) -> fmt::Result {
+    if all.is_empty() {
+        return Ok(());
+    }
+    let runs = count(all.iter().map(|work| work.runs).sum(), "run");
+    let seconds: f64 = all.iter().map(|work| work.elapsed_s).sum();
+    writeln!(out, "work: {runs} in {seconds:.1} s")?;
+    for work in all {
+        writeln!(
+            out,
+            "  {:<16}{:>8} in {:.1} s",
+            work.name,
+            thousands(work.runs),
+            work.elapsed_s
+        )?;
+    }
+    Ok(())
 }
 
 /// The line with the subject and its verdict, which `scope` follows.

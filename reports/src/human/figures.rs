@@ -186,13 +186,14 @@ pub(crate) fn runs(checked: &Checked) -> String {
         (tally.runs(Outcome::Unknown), "inconclusive"),
     ];
     format!(
-        "{} of {}: {}; {} and {} on {}",
+        "{} of {}: {}; {} and {} on {}{}",
         thousands(tally.outcomes.values().sum()),
         thousands(checked.runs),
         some_of(outcomes).unwrap_or_else(|| "none".to_owned()),
         count(tally.operations, "operation"),
         count(tally.final_reads, "final read"),
         count(checked.shape.nodes.into(), "node"),
+        checked.basis.and_other_runs(),
     )
 }
 

@@ -30,9 +30,10 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
         let (runs, nodes) = (checked.tally.outcomes.values().sum(), checked.shape.nodes);
         write!(
             scope,
-            ", {} on {}",
+            ", {} on {}{}",
             count(runs, "run"),
-            count(nodes.into(), "node")
+            count(nodes.into(), "node"),
+            checked.basis.and_other_runs()
         )?;
         let mut text = String::new();
         write_headline(&mut text, checked, report, &scope)?;

@@ -111,6 +111,7 @@ pub(super) fn check_of(report: &Report, exit: Exit, stores: &[Json], libraries: 
         signal: report.interrupted.map(EndSignal::name),
         seed: report.seed,
         threads: has_lists.then_some(report.threads),
+        work: has_lists.then(|| report.work.clone()),
         stores: has_lists.then(|| stores.to_vec()),
         libraries: (has_lists && !libraries.is_empty()).then(|| libraries.to_vec()),
         library,

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 use serde_json::Value as Json;
 use sibcheck_libraries::{Event, Statistics};
-use sibcheck_search::{Job, KeptResult};
+use sibcheck_search::{Job, KeptResult, Work};
 
 use crate::basis::Condition;
 
@@ -33,13 +33,16 @@ pub(crate) struct CheckReport {
     /// The number of workers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) threads: Option<usize>,
+    /// The runs and the time of each source of plans, of probes and of shrinking. The times add up to that of the search.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) work: Option<Vec<Work>>,
     /// A [`Store`] for each store, and for each dialect of a program.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) stores: Option<Vec<Json>>,
     /// A [`Library`] for each adapter, if there are several subjects.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) libraries: Option<Vec<Json>>,
-    /// The fields of a [`Library`] that is the only subject, instead of `threads` and `stores`.
+    /// The fields of a [`Library`] that is the only subject, instead of `threads`, `work` and `stores`.
     #[serde(flatten)]
     pub(crate) library: Option<Json>,
 }

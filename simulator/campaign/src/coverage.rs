@@ -10,6 +10,12 @@ use sibcheck_simulator::{plans::Shape, simulation::FaultName, workloads::Dialect
 use super::{FaultLevel, Tally, had_no_effect};
 use crate::SERVICE_REQUESTS;
 
+/// The number of runs after which a level that is still not exercised makes a check inconclusive.
+const MAX_RUNS_FOR_COVERAGE: u64 = 16;
+
+/// The same if no write or no read has succeeded.
+const MAX_RUNS_WITHOUT_RESPONSES: u64 = 4;
+
 /// Something that the claim depends on, and that no run exercised.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Gap {
@@ -88,11 +94,15 @@ impl Coverage<'_> {
         gaps
     }
 
-    /// Whether a finished level has a gap that further runs might close.
+    /// Whether a level has had no run, or has a gap that further runs might close.
     pub(super) fn may_gain_from_runs(&self, level: &FaultLevel) -> bool {
-        self.level_gap(level).is_some()
-            && !self.has_nothing_to_affect(level)
-            && self.tally.writes.ok > 0
+        if self.tally.writes.ok == 0 || self.gaps().contains(&Gap::Reads) {
+            return level.done() < MAX_RUNS_WITHOUT_RESPONSES;
+        }
+        level.done() == 0
+            || level.done() < MAX_RUNS_FOR_COVERAGE
+                && self.level_gap(level).is_some()
+                && !self.has_nothing_to_affect(level)
     }
 
     fn level_gap(&self, level: &FaultLevel) -> Option<Gap> {

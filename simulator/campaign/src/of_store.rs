@@ -31,7 +31,6 @@ fn check(plan: &Plan, recorded: AnyRecorded) -> Result<CheckedRun, RunError> {
 impl Subject for Store {
     type Shown = ();
     const IS_DETERMINISTIC: bool = true;
-    const IN_A_ROW: u64 = 64;
 
     fn name(&self) -> String {
         self.to_string()

@@ -12,15 +12,15 @@ use sibcheck_simulator::{
     simulation::{FaultKind, FaultName, Nanos},
 };
 
-use super::{
-    FirstFailure, MAX_SHRINK_TIME, Observed, Purpose, RunError, ShrinkLimit, Subject,
-    budget::MIN_SHRINK_TIME,
-};
+use super::{FirstFailure, MAX_SHRINK_TIME, Observed, Purpose, RunError, ShrinkLimit, Subject};
 use crate::{FailureKind, NodeFailure, annotation::events};
 
 /// The maximum number of plans that shrinking tries. With a fixed number, the result does not depend on the machine's
 /// speed.
 const MAX_SHRINK_ATTEMPTS: u64 = 20_000;
+
+/// The time for shrinking that is left however long the first replays took.
+const MIN_SHRINK_TIME: Duration = Duration::from_secs(5);
 
 /// The number of times that a failing plan is replayed to see whether it always fails.
 const REPLAYS: u32 = 5;

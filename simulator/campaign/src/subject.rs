@@ -4,8 +4,9 @@ use std::num::NonZeroU32;
 
 use sibcheck_checkers_core::Outcome;
 use sibcheck_simulator::{
-    plans::{NetworkKind, Plan, PlanFile, SeededChoices, Shape, generate},
+    plans::{NetworkKind, Plan, PlanFile, SeededChoices, Shape, Time, generate},
     runner::Behaviours,
+    simulation::Nanos,
 };
 
 use super::{CheckedRun, RunError};
@@ -19,9 +20,8 @@ pub trait Subject: Sync {
     /// Whether each run of a plan is the same, so that a finding need not be confirmed by replays.
     const IS_DETERMINISTIC: bool;
 
-    /// The number of consecutive runs that a thread executes before their results are merged with those of other
-    /// threads. With more than one, a run cannot rely on the one before.
-    const IN_A_ROW: u64;
+    /// Has no effect: threads take one run at a time.
+    const IN_A_ROW: u64 = 1;
 
     /// The subject's name in messages.
     fn name(&self) -> String;
@@ -98,21 +98,43 @@ pub trait Subject: Sync {
         Ok((observed, learned, Behaviours::default()))
     }
 
-    /// Runs the plans that a valid verdict needs besides the random ones, and returns the first that fails. Subjects in
-    /// process have none: they get enough runs to leave everything to chance.
-    ///
-    /// # Errors
-    ///
-    /// As [`Subject::attempt`].
+    /// What decides which sources of plans apply to it.
     #[doc(hidden)]
-    fn run_directed(&self, _seed: u64, _shape: &Shape) -> Result<Option<FirstFailure>, RunError> {
-        Ok(None)
+    fn traits(&self) -> Traits {
+        Traits::default()
     }
 
-    /// The next plan that crashes a node at a file operation of an earlier run, within these bounds.
+    /// Fits the waits of a directed plan to the subject.
     #[doc(hidden)]
-    fn next_aimed_plan(&self, _shape: &Shape) -> Option<Plan> {
-        None
+    fn fit(&self, _plan: &mut Plan, _shape: &Shape) {}
+
+    /// Like [`Subject::attempt`] for a directed plan of a search in this kind of time. Returns no run if the subject cannot take
+    /// the plan.
+    #[doc(hidden)]
+    fn attempt_directed(
+        &self,
+        plan: &Plan,
+        _time: Time,
+        number: u64,
+        known: &Self::Shown,
+    ) -> Result<Option<(Observed, Self::Shown)>, RunError> {
+        self.attempt(plan, Purpose::Search, number, known).map(Some)
+    }
+
+    /// Like [`Subject::learn`] for a run that the statistics leave out.
+    #[doc(hidden)]
+    fn learn_uncounted(&self, _learned: Self::Shown) {}
+
+    /// The number of messages and timers in the run that learned these facts.
+    #[doc(hidden)]
+    fn events(_learned: &Self::Shown) -> u64 {
+        0
+    }
+
+    /// The next few plans that crash a node at a file operation of an earlier run, within these bounds.
+    #[doc(hidden)]
+    fn next_aimed_plans(&self, _shape: &Shape) -> Vec<Plan> {
+        Vec::new()
     }
 
     /// Asks to keep the next run of this plan in a search, with its trace. A deterministic subject need not.
@@ -149,6 +171,26 @@ pub trait Subject: Sync {
         self.learn(learned);
         Ok(observed)
     }
+}
+
+/// The facts about a subject that the sources of plans ask for.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+pub struct Traits {
+    /// Whether it is a program. Subjects in process get enough runs to do without directed ones.
+    pub is_program: bool,
+    /// Whether its plans have to be those of Maelstrom.
+    pub is_steady: bool,
+    /// Whether its nodes may need consensus to respond.
+    pub may_need_consensus: bool,
+    /// Whether a node has had several threads, and this machine can preempt them.
+    pub has_threads: bool,
+    /// Whether a node has called a service.
+    pub uses_services: bool,
+    /// The longest time for which it can be left idle.
+    pub max_idle_period: Nanos,
 }
 
 /// The purpose of a run, which determines how long it waits and what is kept.

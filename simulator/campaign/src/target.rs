@@ -1,59 +1,38 @@
 //! Plans on a store or program as the target of an engine, for `check`, `fuzz` and Rust tests alike.
 //!
-//! They differ in their [`PlanSchedule`], and in the [`Frontend`] that reads their files and tells their user.
+//! They differ in the [`Frontend`] that reads their files and tells their user.
 
-use std::{marker::PhantomData, time::Duration};
+use std::time::Duration;
 
 use sibcheck_base::{interrupt::Interrupt, outside};
-use sibcheck_search::{FailureClass, Identity, KeptCase, Progress, Replay, ShouldStop, Target};
+use sibcheck_search::{
+    Account, FailureClass, Identity, KeptCase, Progress, Replay, ShouldStop, Target,
+};
 use sibcheck_simulator::plans::{Guarantee, Plan};
 
 use crate::{
-    Assumptions, CampaignOn, FirstFailure, Observed, Reproduction, Subject,
+    Assumptions, FirstFailure, Observed, OnRun, Origin, Reproduction, Search, Subject,
     kept::{self, KeptFailure},
     reproduce_and_shrink,
 };
 
-/// Which plans are run, and for how long.
-pub trait PlanSchedule<'s> {
-    /// The store or program.
-    type Subject: Subject + 's;
-    /// Why plans cannot be run.
+/// The files and the user of a search on subjects `S`.
+pub trait Frontend<S: Subject> {
+    /// Why a kept case cannot be run.
     type Error;
-
-    /// The subject, the bounds of its plans, and the results so far.
-    fn campaign(&self) -> &CampaignOn<'s, Self::Subject>;
-
-    /// The same, to count a failure.
-    fn campaign_mut(&mut self) -> &mut CampaignOn<'s, Self::Subject>;
-
-    /// As [`Target::run`].
-    fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<FirstFailure>, Self::Error>;
-
-    /// As [`Target::run_last`].
-    fn run_last(&mut self) -> Result<Option<FirstFailure>, Self::Error> {
-        Ok(None)
-    }
-
-    /// The time for shrinking, if less than the usual one is left.
-    fn shrink_time(&self) -> Option<Duration> {
-        None
-    }
-
-    /// Takes note of guesses that a finding needs.
-    fn refute(&mut self, _guesses: &[Guarantee]) {}
-
-    /// As [`Target::progress`].
-    fn progress(&self) -> Progress;
-}
-
-/// The files and the user of a search on subjects `S`, whose errors are `E`.
-pub trait Frontend<S, E> {
     /// A finding as the user gets it.
     type Finding;
 
     /// Reads a kept case and runs it. A failure comes with the subject as its plan sets it up.
-    fn replay(&self, case: &KeptCase) -> Result<Replay<(KeptFailure, S)>, E>;
+    fn replay(&self, case: &KeptCase) -> Result<Replay<(KeptFailure, S)>, Self::Error>;
+
+    /// Returns what follows the runs of a turn.
+    fn on_turn(&self, _search: &Search<'_, S>) -> OnRun {
+        Box::new(|_, _| {})
+    }
+
+    /// The command of a failure, if it is not that of its seed.
+    fn command(&self, origin: Option<&Origin>) -> Option<String>;
 
     /// Takes note of a failure before it is shrunk.
     fn on_failure(&mut self, _subject: &S, _first: &FirstFailure, _needs: &Assumptions) {}
@@ -164,43 +143,41 @@ fn why_not_shrunk(
 }
 
 /// The plans of a store, or of one dialect of a program.
-pub struct Plans<'s, D, F> {
+pub struct Plans<'s, S: Subject, F> {
     /// Which of them are run.
-    pub schedule: D,
+    pub search: Search<'s, S>,
     /// What gets their findings.
     pub frontend: F,
     /// What they demand although it was not declared.
     pub assumptions: Assumptions,
     /// The time for shrinking, if the user has given one.
     pub shrink_for: Option<Duration>,
-    /// Ends shrinking once it is raised.
-    pub interrupt: Interrupt,
+    /// The guesses that its findings need.
+    pub refuted: Vec<Guarantee>,
     /// Whether a node has failed. Each further failure would leave the node's folder behind.
     has_node_failure: bool,
-    subject: PhantomData<&'s ()>,
 }
 
-impl<D, F> Plans<'_, D, F> {
+impl<'s, S: Subject, F> Plans<'s, S, F> {
     /// Plans that assume nothing.
-    pub fn new(schedule: D, frontend: F) -> Self {
+    pub fn new(search: Search<'s, S>, frontend: F) -> Self {
         Self {
-            schedule,
+            search,
             frontend,
             assumptions: Assumptions::default(),
             shrink_for: None,
-            interrupt: Interrupt::default(),
+            refuted: Vec::new(),
             has_node_failure: false,
-            subject: PhantomData,
         }
     }
 }
 
-impl<'s, D: PlanSchedule<'s>, F: Frontend<D::Subject, D::Error>> Target for Plans<'s, D, F> {
-    type Failure = PlanFailure<D::Subject>;
+impl<S: Subject, F: Frontend<S>> Target for Plans<'_, S, F> {
+    type Failure = PlanFailure<S>;
     type Finding = F::Finding;
-    type Error = D::Error;
+    type Error = F::Error;
 
-    fn replay(&mut self, case: &KeptCase) -> Result<Replay<Self::Failure>, D::Error> {
+    fn replay(&mut self, case: &KeptCase) -> Result<Replay<Self::Failure>, F::Error> {
         Ok(self.frontend.replay(case)?.map(|(failure, subject)| {
             let variant = failure
                 .variant
@@ -213,18 +190,20 @@ impl<'s, D: PlanSchedule<'s>, F: Frontend<D::Subject, D::Error>> Target for Plan
         }))
     }
 
-    fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<Self::Failure>, D::Error> {
-        let failures = self.schedule.run(should_stop)?;
+    /// Runs a batch, however long that takes: a turn that time ends would change the order of runs.
+    fn run(&mut self, _: ShouldStop<'_>) -> Result<Vec<Self::Failure>, F::Error> {
+        let mut failures = self.search.take_turn(self.frontend.on_turn(&self.search));
+        for failure in &mut failures {
+            if let Some(command) = self.frontend.command(self.search.origin.as_ref()) {
+                failure.command = command;
+            }
+        }
         Ok(failures.into_iter().map(PlanFailure::from).collect())
-    }
-
-    fn run_last(&mut self) -> Result<Option<Self::Failure>, D::Error> {
-        Ok(self.schedule.run_last()?.map(PlanFailure::from))
     }
 
     fn identify(&mut self, PlanFailure { first, needs, kept }: &mut Self::Failure) -> Identity {
         if kept.is_none() {
-            let subject = self.schedule.campaign().subject;
+            let subject = self.search.campaign.subject;
             *needs = self
                 .assumptions
                 .needed_by(subject, &mut first.plan, &mut first.observed);
@@ -241,26 +220,35 @@ impl<'s, D: PlanSchedule<'s>, F: Frontend<D::Subject, D::Error>> Target for Plan
         PlanFailure { first, needs, kept }: Self::Failure,
         identity: &mut Identity,
     ) -> F::Finding {
-        let mut shrink_for = self.shrink_for.or(self.schedule.shrink_time());
+        let mut shrink_for = self.shrink_for;
         let (which, own_subject) = kept.unzip();
         if which.is_some() {
-            self.schedule.campaign_mut().count_kept(&first);
+            self.search.campaign.count_failure(&first);
             // The case was shrunk before it was kept.
             shrink_for = Some(Duration::ZERO);
         }
-        let subject = own_subject
-            .as_ref()
-            .unwrap_or(self.schedule.campaign().subject);
+        let subject = own_subject.as_ref().unwrap_or(self.search.campaign.subject);
         self.frontend.on_failure(subject, &first, &needs);
         let progress = &mut |tries, operations| self.frontend.on_shrinking(tries, operations);
-        let mut shrunk =
-            ShrunkFailure::new(subject, first, needs, shrink_for, &self.interrupt, progress);
+        let mut shrunk = ShrunkFailure::new(
+            subject,
+            first,
+            needs,
+            shrink_for,
+            &self.search.rule.interrupt,
+            progress,
+        );
+        self.search.rule.account.add(
+            Account::SHRINKING,
+            shrunk.reproduction.tries,
+            Duration::ZERO,
+        );
         if which.is_some() {
             shrunk.reproduction.notes.clear();
         }
         shrunk.kept = which;
         let guesses = &shrunk.needs.guarantees;
-        self.schedule.refute(guesses);
+        self.refuted.extend(guesses);
         if guesses.is_empty() {
             identity.causes = kept::identity(&shrunk.first.observed).causes;
             identity
@@ -276,7 +264,7 @@ impl<'s, D: PlanSchedule<'s>, F: Frontend<D::Subject, D::Error>> Target for Plan
     }
 
     fn progress(&self) -> Progress {
-        let mut progress = self.schedule.progress();
+        let mut progress = self.search.progress();
         progress.is_finished |= self.has_node_failure;
         progress
     }

@@ -14,9 +14,6 @@ use crate::{
     workloads::{Act, Schema as _, WorkloadName, calls, registers, siblings, with_words},
 };
 
-/// The seeds that are multiples of this get the longest idle period. Every check of the default length has one.
-pub const LONG_IDLE_SEEDS: u64 = 4;
-
 /// The most operations around an idle period.
 const OPERATIONS_AROUND_IDLE: u32 = 12;
 

@@ -43,7 +43,7 @@ impl<'s> LibraryRun<'s> {
             library,
             planned,
         };
-        let mut scripts = Scripts::new(hosts, search, frontend, session.rule.clone());
+        let mut scripts = Scripts::new(hosts, search, frontend, rule.clone());
         scripts.shrink_for = session.budget.shrink_for.map(Into::into);
         Ok(Engine::new(scripts, rule, kept))
     }

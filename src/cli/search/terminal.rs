@@ -1,21 +1,21 @@
 //! Connects the target for plans to the terminal, and turns its findings into the results of a report.
 
 use sibcheck_campaign::{
-    Assumptions, FirstFailure, Subject,
+    Assumptions, FirstFailure, OnRun, Origin, Search, Subject,
     kept::KeptFailure,
-    target::{Frontend, PlanSchedule, Plans, ShrunkFailure},
+    target::{Frontend, Plans, ShrunkFailure},
 };
 use sibcheck_checkers::outside;
 use sibcheck_reports::{Basis, Checked, Condition, Setting};
-use sibcheck_search::{Engine, Group, KeptCase, KeptResult, Replay};
+use sibcheck_search::{Engine, Group, KeptCase, Mode, Replay};
 use sibcheck_simulator::plans::{Guarantee, Shape};
 
-use super::{
+use crate::cli::{
     Failure,
     finding::{Handling, PlanFinding},
     kept_plans::KeptPlans,
     output,
-    progress::Task,
+    progress::{RunCounter, Task},
     session::Session,
     shrinking::Shrinking,
 };
@@ -25,24 +25,41 @@ use crate::{
 };
 
 /// The engine for the plans of a store, or of one dialect of a program.
-pub(super) type PlanEngine<'s, D> =
-    Engine<Plans<'s, D, Terminal<'s, <D as PlanSchedule<'s>>::Subject>>>;
+pub(super) type PlanEngine<'s, S> = Engine<Plans<'s, S, Terminal<'s, S>>>;
 
 /// Reads the kept plans of a command, and announces and saves its findings.
 pub(super) struct Terminal<'s, S> {
     kept: KeptPlans<'s, S>,
     session: &'s Session<'s>,
-    settings: Settings,
+    settings: &'s Settings,
+    /// The subject's name in progress lines.
+    title: String,
     handling: Handling<'s>,
     shrinking: Option<Shrinking>,
 }
 
-impl<S: Subject> Frontend<S, Failure> for Terminal<'_, S> {
+impl<S: Subject> Frontend<S> for Terminal<'_, S> {
+    type Error = Failure;
     type Finding = PlanFinding;
+
+    fn on_turn(&self, search: &Search<'_, S>) -> OnRun {
+        let is_planned = self.session.job.mode == Mode::Check && !search.request().runs.is_empty();
+        let counter = RunCounter::new(
+            self.title.clone(),
+            is_planned.then(|| search.planned_runs()),
+        );
+        counter.update(search.counted_runs(), search.other_runs());
+        Box::new(move |done, others| counter.update(done, others))
+    }
+
+    /// No seed alone gives the plans of an open search.
+    fn command(&self, _: Option<&Origin>) -> Option<String> {
+        (self.session.job.mode == Mode::Fuzz).then(|| self.session.job.to_string())
+    }
 
     fn replay(&self, case: &KeptCase) -> Result<Replay<(KeptFailure, S)>, Failure> {
         let _task = Task::begin(format!("replaying {}", outside::path(&case.path)));
-        self.kept.replay(case, &self.settings)
+        self.kept.replay(case, self.settings)
     }
 
     fn on_failure(&mut self, subject: &S, first: &FirstFailure, needs: &Assumptions) {
@@ -62,13 +79,15 @@ impl<S: Subject> Frontend<S, Failure> for Terminal<'_, S> {
     }
 }
 
-/// The engine for the plans of a schedule.
-pub(super) fn engine<'s, D: PlanSchedule<'s, Error = Failure>>(
+/// The engine for the plans of a search.
+pub(super) fn engine<'s, S: Subject>(
     session: &'s Session<'s>,
-    settings: &Settings,
-    schedule: D,
-    mut kept: KeptPlans<'s, D::Subject>,
-) -> PlanEngine<'s, D> {
+    settings: &'s Settings,
+    search: Search<'s, S>,
+    mut kept: KeptPlans<'s, S>,
+    title: String,
+) -> PlanEngine<'s, S> {
+    let rule = search.rule.clone();
     let cases = std::mem::take(&mut kept.cases);
     let handling = Handling {
         results: &session.budget.results,
@@ -78,30 +97,25 @@ pub(super) fn engine<'s, D: PlanSchedule<'s, Error = Failure>>(
     let terminal = Terminal {
         kept,
         session,
-        settings: settings.clone(),
+        settings,
+        title,
         handling,
         shrinking: None,
     };
-    let mut plans = Plans::new(schedule, terminal);
+    let mut plans = Plans::new(search, terminal);
     plans.assumptions = settings.assumptions();
     plans.shrink_for = handling.shrink_for;
-    plans.interrupt = session.listening.interrupt.clone();
-    Engine::new(plans, session.rule.clone(), cases)
+    Engine::new(plans, rule, cases)
 }
 
 /// The results for the report, without the figures of a program: one for each finding, or one if there is none.
-/// Those of the kept plans are added to `kept`.
-pub(super) fn take_results<'s, D: PlanSchedule<'s, Error = Failure>>(
-    engine: &mut PlanEngine<'s, D>,
-    kept: &mut Vec<KeptResult>,
-) -> Vec<Checked> {
-    kept.append(&mut engine.kept);
+pub(super) fn take_results<S: Subject>(engine: &mut PlanEngine<'_, S>) -> Vec<Checked> {
     let (elapsed, plans) = (engine.progress().elapsed, &engine.target);
-    let campaign = plans.schedule.campaign();
+    let campaign = &plans.search.campaign;
     let summary = || Checked {
         store: campaign.subject.built_in(),
         shape: campaign.shape.clone(),
-        runs: campaign.rungs.iter().map(|level| level.planned).sum(),
+        runs: plans.search.planned_runs(),
         tally: campaign.tally.clone(),
         elapsed,
         saved_first: None,
@@ -109,7 +123,11 @@ pub(super) fn take_results<'s, D: PlanSchedule<'s, Error = Failure>>(
         proof: None,
         asked: Vec::new(),
         limits: plans.frontend.session.budget.limits.unwrap_or_default(),
-        basis: Basis::default(),
+        basis: Basis {
+            other_runs: plans.search.other_runs(),
+            fewest_runs: Some(plans.search.request().sizes.fewest_runs(&campaign.shape)),
+            ..Basis::default()
+        },
     };
     if engine.groups.is_empty() {
         return vec![summary()];
@@ -120,7 +138,7 @@ pub(super) fn take_results<'s, D: PlanSchedule<'s, Error = Failure>>(
             .proof
             .notes
             .extend((runs > 1).then(|| format!("{runs} runs showed this anomaly")));
-        add_finding(&mut checked, finding, &plans.frontend.settings);
+        add_finding(&mut checked, finding, plans.frontend.settings);
         checked
     };
     engine.groups.drain(..).map(result).collect()

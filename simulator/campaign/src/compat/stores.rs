@@ -1,11 +1,11 @@
-//! Released ways to run a built-in store. The main path is [`CampaignOn`] with a [`Store`] as its subject.
+//! Released ways to run a built-in store. The main path is a search with a [`Store`] as its subject.
 
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_checkers_core::Invariant;
 use sibcheck_simulator::plans::{Plan, Shape, Shrunk};
 use sibcheck_stores::{Store, StoreName};
 
-use super::{
+use crate::{
     CampaignOn, CheckedRun, Effort, Observed, Purpose, RunError, Subject, Tally,
     of_store::run_and_check,
     reproduce::{Finding, shrink},
@@ -36,7 +36,6 @@ pub fn run_and_judge_traced(
 impl Subject for StoreName {
     type Shown = ();
     const IS_DETERMINISTIC: bool = Store::IS_DETERMINISTIC;
-    const IN_A_ROW: u64 = Store::IN_A_ROW;
 
     fn name(&self) -> String {
         self.to_string()

@@ -26,10 +26,9 @@ use crate::{
 };
 
 /// A folder of plans. As an iterator it reads those that were there at the start.
+#[derive(Clone)]
 pub(super) struct Corpus {
     folder: PathBuf,
-    /// The name of the store or dialect, and the command line of a program.
-    names: (String, String),
     store: Option<Store>,
     dialect: Option<Dialect>,
     unread: Vec<PathBuf>,
@@ -47,7 +46,7 @@ impl Corpus {
             ..
         }: &Settings,
     ) -> Result<Self, Failure> {
-        // The size of a program's runs depends on the speed of the machine.
+        // The size of a program's runs varies.
         let bounds = Shape {
             operations: 1,
             clients: 1,
@@ -84,21 +83,18 @@ impl Corpus {
         }
         Ok(Self {
             folder,
-            names: (name, command_line.to_owned()),
             store,
             dialect: shape.program.clone(),
             unread,
         })
     }
 
-    /// Opens the same subject's folder for other settings.
-    pub(super) fn with_settings(&self, settings: &Settings) -> Result<Self, Failure> {
-        Self::open(
-            self.folder.parent().unwrap_or(&self.folder),
-            (&self.names.0, &self.names.1),
-            self.store,
-            settings,
-        )
+    /// The plans that were there at the start, if any.
+    pub(super) fn saved_plans(&self) -> Option<Box<dyn Iterator<Item = Plan> + Send>> {
+        if self.unread.is_empty() {
+            return None;
+        }
+        Some(Box::new(self.clone()))
     }
 
     /// Saves a plan, unless it is there already.

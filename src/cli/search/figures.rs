@@ -13,7 +13,7 @@ use crate::{
 
 /// Adds to a program's last result what none of them covers: dialects that it speaks, and faults that it declares.
 /// `begun` names the dialects that have had runs.
-pub(in crate::cli) fn list_unchecked(
+pub(super) fn list_unchecked(
     results: &mut [Checked],
     program: &Selected,
     spoken: &[NamedDialect],
@@ -67,7 +67,7 @@ pub(in crate::cli) fn list_unchecked(
 }
 
 /// Adds what the probes and the runs have shown of a program to a result.
-pub(in crate::cli) fn add_figures<'c>(
+pub(super) fn add_figures<'c>(
     checked: &'c mut Checked,
     program: &Selected,
     prepared: &Prepared,

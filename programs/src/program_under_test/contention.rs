@@ -1,0 +1,46 @@
+//! Slows down the clients of a program in lockstep, if they get in each other's way.
+
+use sibcheck_campaign::Subject as _;
+use sibcheck_checkers_core::history::Status;
+use sibcheck_simulator::{
+    plans::{SeededChoices, Shape, Time, generate},
+    simulation::Nanos,
+};
+
+use super::{ProgramUnderTest, Purpose};
+
+/// If more writes of a run than this get no response although there are no faults, clients contend with each other.
+const MAX_UNANSWERED: usize = 2;
+
+/// The interval between the operations of such clients: about their response timeout.
+const CONTENDED_INTERVAL: Nanos = Nanos::from_millis(40);
+
+/// Makes a run without faults, and gives the bounds a period if its clients contend. If the program fails, the first counted
+/// run will report why.
+#[doc(hidden)]
+pub fn pace_clients(subject: &ProgramUnderTest, shape: &mut Shape) {
+    if shape.time != Time::Lockstep
+        || shape.period.is_some()
+        || !subject.dialect().has_shared_state()
+    {
+        return;
+    }
+    let calm = Shape {
+        faults: Vec::new(),
+        ..shape.clone()
+    };
+    let plan = generate(&calm, &mut SeededChoices::new(0), String::new());
+    let Ok((observed, _)) = subject.attempt(&plan, Purpose::Shrink, 0, &subject.known()) else {
+        return;
+    };
+    let planned = observed
+        .judged
+        .operations()
+        .take(observed.judged.run.planned);
+    let unanswered = planned
+        .filter(|operation| operation.status == Status::Info)
+        .count();
+    if observed.failure.is_none() && unanswered > MAX_UNANSWERED {
+        shape.period = Some(CONTENDED_INTERVAL);
+    }
+}

@@ -1,0 +1,182 @@
+//! A program as the subject of a search.
+
+use std::{num::NonZeroU32, sync::atomic::Ordering};
+
+use sibcheck_base::registry::lock;
+use sibcheck_campaign::{Observed, Purpose, RunError, Subject, Traits};
+use sibcheck_simulator::{
+    plans::{NetworkKind, Plan, PlanFile, SeededChoices, Shape, Time},
+    runner::Behaviours,
+    simulation::Nanos,
+};
+
+use super::{ProgramUnderTest, Shown, may_follow_leader};
+use crate::driver::{MAX_IDLE_PERIOD, NodeFailure, why_no_virtual_time};
+
+impl Subject for ProgramUnderTest {
+    type Shown = Shown;
+    const IS_DETERMINISTIC: bool = false;
+
+    fn name(&self) -> String {
+        "program".to_owned()
+    }
+
+    fn command_of_run(&self, seed: u64, shape: &Shape) -> String {
+        let (command, flags, nodes) = (self.command(), shape.flags(), self.flags());
+        format!("{command} --seed {seed} --runs 1 --all-faults-at-once{flags}{nodes}")
+    }
+
+    fn plan(&self, seed: u64, shape: &Shape) -> Plan {
+        let origin = self.command_of_run(seed, shape);
+        self.schedule
+            .generate(shape, &mut SeededChoices::new(seed), origin)
+    }
+
+    fn plan_file(&self, plan: Plan) -> PlanFile {
+        let mut file = PlanFile::new(plan, None);
+        file.setup.network = self.schedule.network;
+        file.setup.max_down = self.schedule.max_down;
+        file.setup.localhost_ports = self.localhost_ports.clone();
+        file.setup.preempts_threads = self.preempts_threads && file.plan.allows_preemption();
+        file.setup.machine = Some(self.machine.clone());
+        file.setup.node_names = Some(self.program.names.to_string());
+        file
+    }
+
+    fn network(&self) -> NetworkKind {
+        self.schedule.network
+    }
+
+    fn next_run(&self) -> u64 {
+        self.next_run.fetch_add(1, Ordering::Relaxed)
+    }
+
+    fn known(&self) -> Shown {
+        self.with_stats(Shown::carry_over)
+    }
+
+    fn learn(&self, run: Shown) {
+        let mut stats = lock(&self.stats);
+        stats.merge(run);
+    }
+
+    fn attempt(
+        &self,
+        plan: &Plan,
+        purpose: Purpose,
+        number: u64,
+        known: &Shown,
+    ) -> Result<(Observed, Shown), RunError> {
+        let mut stats = known.carry_over();
+        stats.is_watched = purpose == Purpose::Search
+            && lock(&self.watched)
+                .0
+                .take_if(|watched| watched == plan)
+                .is_some();
+        let observed = self.run_in_any_time(plan, purpose, number, &mut stats)?;
+        if stats.is_watched {
+            lock(&self.watched).1 = Some(observed.clone());
+        }
+        Ok((observed, stats))
+    }
+
+    fn watch(&self, plan: Plan) {
+        *lock(&self.watched) = (Some(plan), None);
+    }
+
+    fn take_watched(&self) -> Option<Observed> {
+        lock(&self.watched).1.take()
+    }
+
+    fn explore(
+        &self,
+        plan: &Plan,
+        number: u64,
+        known: &Shown,
+    ) -> Result<(Observed, Shown, Behaviours), RunError> {
+        let mut stats = known.carry_over();
+        stats.behaviours = Some(Behaviours::default());
+        let observed = self.run_in_any_time(plan, Purpose::Search, number, &mut stats)?;
+        let behaviours = stats.behaviours.take().unwrap_or_default();
+        Ok((observed, stats, behaviours))
+    }
+
+    fn traits(&self) -> Traits {
+        let mut traits = Traits::default();
+        traits.is_program = true;
+        traits.is_steady = self.schedule.steady_for.is_some();
+        traits.may_need_consensus = may_follow_leader(self.dialect());
+        traits.has_threads =
+            self.with_stats(|stats| stats.has_threads) && why_no_virtual_time().is_none();
+        traits.uses_services = self.with_stats(|stats| stats.uses_services);
+        traits.max_idle_period = MAX_IDLE_PERIOD;
+        traits
+    }
+
+    fn fit(&self, plan: &mut Plan, shape: &Shape) {
+        self.schedule.fit(plan, shape);
+    }
+
+    fn attempt_directed(
+        &self,
+        plan: &Plan,
+        time: Time,
+        number: u64,
+        known: &Shown,
+    ) -> Result<Option<(Observed, Shown)>, RunError> {
+        let mut stats = known.carry_over();
+        let observed = self.run_once(plan, Purpose::Search, number, &mut stats)?;
+        // Such a run is not repeated in real time, where its waits would take minutes.
+        if observed
+            .failure
+            .as_ref()
+            .and_then(NodeFailure::why_restless)
+            .is_some()
+        {
+            return Ok(None);
+        }
+        if plan.time != time {
+            // A program in lockstep may not work in virtual time at all. Then the plan fails without bursts, too.
+            let mut control = plan.clone();
+            control.network.together_ns = Nanos::ZERO;
+            let run_control = || {
+                self.run_once(
+                    &control,
+                    Purpose::Repeat,
+                    self.next_run(),
+                    &mut known.carry_over(),
+                )
+            };
+            if observed.is_finding() && run_control()?.is_finding() {
+                return Ok(None);
+            }
+            stats = known.carry_over();
+        }
+        Ok(Some((observed, stats)))
+    }
+
+    fn learn_uncounted(&self, run: Shown) {
+        lock(&self.stats).crash_sites.merge(run.crash_sites);
+    }
+
+    fn events(run: &Shown) -> u64 {
+        run.delivered + run.timers_fired
+    }
+
+    fn next_aimed_plans(&self, shape: &Shape) -> Vec<Plan> {
+        lock(&self.stats).crash_sites.next_plans(shape)
+    }
+
+    fn max_down(&self) -> Option<NonZeroU32> {
+        self.schedule.max_down
+    }
+
+    fn was_in_real_time(stats: &Shown) -> bool {
+        stats.real_time_because.is_some()
+    }
+
+    /// Shrinking does not wait for timers, so the program may seem to have none. The next wait uses the full timeout.
+    fn end_of_shrinking(&self) {
+        self.with_stats(|stats| stats.tolerated.expect_timers());
+    }
+}

@@ -1,0 +1,106 @@
+//! What a source gets in order to make its plans.
+
+use sibcheck_base::random::mixed;
+use sibcheck_search::Mode;
+use sibcheck_simulator::{
+    plans::{Plan, Shape},
+    simulation::{FaultName, Purpose, Random},
+};
+
+use super::{plan_pool::PlanPool, request::Request};
+use crate::{Subject, Traits};
+
+/// The part of a subject that makes plans. It cannot run them.
+pub(super) trait Planner {
+    /// As [`Subject::plan`].
+    fn random(&self, seed: u64, shape: &Shape) -> Plan;
+
+    /// As [`Subject::next_aimed_plans`].
+    fn aimed(&self, shape: &Shape) -> Vec<Plan>;
+
+    /// As [`Subject::fit`], and gives the plan the command of its seed.
+    fn fitted(&self, plan: Plan, seed: u64, shape: &Shape) -> Plan;
+}
+
+impl<S: Subject> Planner for S {
+    fn random(&self, seed: u64, shape: &Shape) -> Plan {
+        self.plan(seed, shape)
+    }
+
+    fn aimed(&self, shape: &Shape) -> Vec<Plan> {
+        self.next_aimed_plans(shape)
+    }
+
+    fn fitted(&self, mut plan: Plan, seed: u64, shape: &Shape) -> Plan {
+        plan.origin = self.command_of_run(seed, shape);
+        self.fit(&mut plan, shape);
+        plan
+    }
+}
+
+/// One turn of a source.
+pub(super) struct Draw<'a> {
+    pub(super) subject: &'a dyn Planner,
+    pub(super) traits: Traits,
+    pub(super) request: &'a Request,
+    pub(super) pool: &'a PlanPool,
+    /// The bounds of the highest fault level.
+    pub(super) bounds: &'a Shape,
+    /// The number of the source's earlier draws.
+    pub(super) number: u64,
+    pub(super) seed: u64,
+    /// The number of messages and timers in the source's first run, once that is over.
+    pub(super) first_events: Option<u64>,
+}
+
+impl Draw<'_> {
+    pub(super) fn allows(&self, fault: FaultName) -> bool {
+        self.bounds.faults.contains(&fault)
+    }
+
+    pub(super) fn random(&self) -> Random {
+        random_of(self.seed)
+    }
+
+    /// Applies a scenario to a random plan. Returns no plan if that changes nothing.
+    pub(super) fn reshape(
+        &self,
+        scenario: impl FnOnce(&mut Plan, &Shape, &mut Random),
+    ) -> Vec<Plan> {
+        let random = &mut self.random();
+        let shape = with_mixed_faults(self.bounds.clone(), self.request.mode, random);
+        let original = self.subject.random(self.seed, &shape);
+        let mut plan = original.clone();
+        scenario(&mut plan, self.bounds, random);
+        if plan == original {
+            Vec::new()
+        } else {
+            vec![plan]
+        }
+    }
+
+    /// The directed plans that a function makes of the bounds and the seed.
+    pub(super) fn directed<P: IntoIterator<Item = Plan>>(
+        &self,
+        plans: impl FnOnce(&Shape, u64) -> P,
+    ) -> Vec<Plan> {
+        let plans = plans(self.bounds, self.seed).into_iter();
+        plans
+            .map(|plan| self.subject.fitted(plan, self.seed, self.bounds))
+            .collect()
+    }
+}
+
+/// Leaves some faults out for half of the seeds of an open search, since faults hide each other (swarm testing). A check has
+/// fault levels instead, and the plans of built-in stores have mixes of their own.
+pub(super) fn with_mixed_faults(mut shape: Shape, mode: Mode, random: &mut Random) -> Shape {
+    if mode == Mode::Fuzz && shape.store.is_none() && random.below(2) == 0 {
+        shape.faults.retain(|_| random.below(2) == 0);
+    }
+    shape
+}
+
+/// The random choices of a seed besides those of its random plan.
+pub(super) fn random_of(seed: u64) -> Random {
+    Random::new(mixed(seed, 0), Purpose::Faults)
+}

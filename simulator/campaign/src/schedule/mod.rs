@@ -1,0 +1,436 @@
+//! The sequence of a search's runs. The seed and the settings determine it, and time decides only how far it gets.
+//!
+//! It consists of *rounds*. A round has a random run at each fault level, and then the plans of the sources that are due.
+//! Draw `n` of a level or a source has the seed `seed + n`, so a search of one run from that seed repeats it. The first rounds
+//! are the *first pass*, in which every source that applies has its turn.
+//!
+//! Rounds are drawn in *batches*, and a batch relies only on what earlier batches have shown. So the sequence does not depend
+//! on the number of threads. A shard is a range of rounds; the first shard makes all draws of the opening rounds.
+
+mod draw;
+pub(crate) mod plan_pool;
+mod request;
+mod sizes;
+pub(crate) mod sources;
+
+pub use plan_pool::PlanPool;
+pub use request::Request;
+pub use sizes::{SMALL_RUN, Sizes};
+
+use std::{collections::VecDeque, time::Duration};
+
+use sibcheck_search::Mode;
+use sibcheck_simulator::plans::{Plan, Shape, Time};
+
+use crate::{CampaignOn, FaultLevel, Subject};
+use draw::{Draw, random_of, with_mixed_faults};
+use sources::{Kind, MIN_ROUNDS, OPENING_ROUNDS, SOURCES};
+
+/// The time for the runs of a check, unless a time or their number is given.
+const DEFAULT_TIME: Duration = Duration::from_secs(10);
+
+/// The same for each of up to two levels whose faults force leader changes: many bugs need several in a certain order.
+const LEADER_LEVEL_TIME: Duration = Duration::from_secs(25);
+
+/// The most rounds in that time.
+const MAX_DEFAULT_ROUNDS: u64 = 500;
+
+/// The runs of a built-in store's check, which has no default time.
+pub const STORE_RUNS: u64 = 2_000;
+
+/// The bounds of the rounds in a batch after the opening. Batches grow with the search, since threads idle at their ends.
+const MIN_BATCH: u64 = 4;
+const MAX_BATCH: u64 = 256;
+
+/// The most saved plans in a batch.
+const SAVED_BATCH: usize = 64;
+
+/// Where the plan of a run comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Supplier {
+    /// The fault level at this position.
+    Level(usize),
+    /// The source at this position.
+    Source(usize),
+    /// An earlier search.
+    Saved,
+}
+
+impl Supplier {
+    /// The kind of its source, if it is one.
+    pub(crate) const fn kind(self) -> Option<Kind> {
+        match self {
+            Self::Source(source) => Some(SOURCES[source].kind),
+            Self::Level(_) | Self::Saved => None,
+        }
+    }
+}
+
+/// A run of the sequence.
+pub(crate) struct Task {
+    pub(crate) supplier: Supplier,
+    /// The fault level at which it is counted, if it is.
+    pub(crate) level: Option<usize>,
+    pub(crate) seed: u64,
+    pub(crate) bounds: Shape,
+    /// `None` for the random plan of the seed, which the thread that runs it generates.
+    pub(crate) plan: Option<Plan>,
+}
+
+/// How far the sequence has been drawn.
+pub(crate) struct Schedule {
+    pub(crate) request: Request,
+    /// The runs of the batch that have not started.
+    pub(crate) queue: VecDeque<Task>,
+    pub(crate) pool: PlanPool,
+    /// The number of messages and timers in the first run of each source.
+    pub(crate) first_events: Vec<Option<u64>>,
+    /// The next round, or `None` before the first batch.
+    round: Option<u64>,
+    /// The round before which the sequence ends.
+    end: u64,
+    /// The number of the next draw of each level.
+    level_draws: Vec<u64>,
+    /// The number of counted runs that may still be drawn.
+    runs_left: u64,
+}
+
+impl Schedule {
+    /// The schedule of a campaign. `has_time` tells whether the user has limited its time.
+    pub(crate) fn new<S: Subject>(
+        campaign: &mut CampaignOn<'_, S>,
+        mut request: Request,
+        has_time: bool,
+    ) -> Self {
+        let is_default = request.mode == Mode::Check && request.runs.is_empty() && !has_time;
+        if request.is_small {
+            request.runs = vec![1];
+        }
+        let rounds = request.rounds();
+        let schedule = Self {
+            queue: VecDeque::new(),
+            pool: PlanPool::default(),
+            first_events: vec![None; SOURCES.len()],
+            round: None,
+            end: match request.runs.iter().max() {
+                None if is_default => MAX_DEFAULT_ROUNDS,
+                Some(all @ 1..) if rounds.start == 0 => rounds
+                    .end
+                    .max((*all).clamp(MIN_ROUNDS, OPENING_ROUNDS) + request.delay()),
+                _ => rounds.end,
+            },
+            level_draws: vec![rounds.start; campaign.rungs.len()],
+            runs_left: match request.mode {
+                Mode::Check => u64::MAX,
+                Mode::Fuzz => rounds.end,
+            },
+            request,
+        };
+        schedule.update_planned(campaign);
+        schedule
+    }
+
+    /// Whether any batch has been drawn.
+    pub(crate) const fn has_begun(&self) -> bool {
+        self.round.is_some()
+    }
+
+    /// Whether all runs before this round have started.
+    fn has_reached(&self, round: u64) -> bool {
+        self.round > Some(round) || self.round == Some(round) && self.queue.is_empty()
+    }
+
+    /// Whether all runs of the first pass have started.
+    pub(crate) fn is_past_first_pass(&self, shape: &Shape) -> bool {
+        self.has_reached(self.request.sizes.fewest_runs(shape).min(self.end))
+    }
+
+    /// Whether all runs have started.
+    pub(crate) fn is_finished(&self) -> bool {
+        self.has_reached(self.end) && self.pool.saved.is_none()
+    }
+
+    /// Draws the next batch.
+    pub(crate) fn draw_batch<S: Subject>(&mut self, campaign: &mut CampaignOn<'_, S>) {
+        let Some(first) = self.round else {
+            // The first runs show which sources apply.
+            let first = self.request.rounds().start;
+            self.round = Some(first);
+            return self.draw_levels(campaign, first);
+        };
+        if first >= OPENING_ROUNDS.min(self.end) && self.pool.saved.is_some() {
+            return self.draw_saved(campaign);
+        }
+        let length = match first {
+            ..OPENING_ROUNDS => 1,
+            _ => ((first - self.request.rounds().start) / 4).clamp(MIN_BATCH, MAX_BATCH),
+        };
+        for round in (first..self.end).take_while(|round| round - first < length) {
+            self.draw_levels(campaign, round);
+            if round >= OPENING_ROUNDS || self.request.shard.number() == 1 {
+                self.draw_sources(campaign, round);
+            }
+            self.round = Some(round + 1);
+            if self.runs_left == 0 && round + 1 >= OPENING_ROUNDS + self.request.delay() {
+                self.end = round + 1;
+                break;
+            }
+        }
+        self.update_planned(campaign);
+    }
+
+    /// Discards the plans that were drawn or kept, after the bounds have changed. An unfinished opening begins again.
+    pub(crate) fn redraw(&mut self) {
+        let counted = self
+            .queue
+            .drain(..)
+            .filter(|task| task.level.is_some() && task.supplier != Supplier::Saved);
+        self.runs_left += counted.count() as u64;
+        self.pool = PlanPool::default();
+        self.round = self
+            .round
+            .map(|round| if round <= OPENING_ROUNDS { 0 } else { round });
+        self.end = u64::MAX;
+    }
+
+    /// Replaces the rest of the sequence by a run of the first size at each level that a verdict still lacks.
+    pub(crate) fn draw_for_verdict<S: Subject>(&mut self, campaign: &mut CampaignOn<'_, S>) {
+        self.queue.clear();
+        for level in &mut campaign.rungs {
+            level.planned = level.done();
+        }
+        for (at, level) in campaign.rungs.iter().enumerate() {
+            let is_allowed = self
+                .request
+                .end_of_level(at)
+                .is_none_or(|end| level.done() < end);
+            if is_allowed && campaign.coverage().may_gain_from_runs(level) {
+                let mut task = self.level_task(campaign, at, level.done());
+                task.bounds = self.request.sizes.of_run(campaign.level_shape(at), 0);
+                self.queue.push_back(task);
+            }
+        }
+    }
+
+    /// The names of the sources that have plans for the first pass, but have had no run.
+    pub(crate) fn left_out<S: Subject>(&self, campaign: &CampaignOn<'_, S>) -> Vec<&'static str> {
+        let is_left_out = |at: &usize| {
+            self.first_events[*at].is_none()
+                && SOURCES[*at].draws_before(OPENING_ROUNDS) > 0
+                && !self.source_tasks(campaign, *at, 0).is_empty()
+        };
+        (0..SOURCES.len())
+            .filter(is_left_out)
+            .map(|at| SOURCES[at].name)
+            .collect()
+    }
+
+    /// The run of a level with this number.
+    pub(crate) fn level_task<S: Subject>(
+        &self,
+        campaign: &CampaignOn<'_, S>,
+        level: usize,
+        number: u64,
+    ) -> Task {
+        let Request {
+            mode,
+            sizes,
+            is_small,
+            ..
+        } = self.request;
+        // A single round has to vary the workload, too.
+        let offset = if is_small { level as u64 } else { number };
+        let seed = campaign.seed.wrapping_add(offset);
+        // Each size is first tried at the lowest level, where it costs least.
+        let size = number.saturating_sub(u64::from(level > 0));
+        let mut bounds = with_mixed_faults(
+            sizes.of_run(campaign.level_shape(level), size),
+            mode,
+            &mut random_of(seed),
+        );
+        if mode == Mode::Fuzz && number == 0 && bounds.store.is_none() {
+            bounds.faults.clear();
+        }
+        Task {
+            supplier: Supplier::Level(level),
+            level: Some(level),
+            seed,
+            bounds,
+            plan: None,
+        }
+    }
+
+    /// Draws the runs that the levels lack up to this round.
+    fn draw_levels<S: Subject>(&mut self, campaign: &CampaignOn<'_, S>, round: u64) {
+        for level in 0..campaign.rungs.len() {
+            while self.level_draws[level]
+                < self.end_of_level(campaign, level, round + 1).min(round + 1)
+            {
+                self.enqueue(self.level_task(campaign, level, self.level_draws[level]));
+                self.level_draws[level] += 1;
+            }
+        }
+    }
+
+    fn draw_sources<S: Subject>(&mut self, campaign: &CampaignOn<'_, S>, round: u64) {
+        for (at, source) in SOURCES.iter().enumerate() {
+            let delay = match source.kind {
+                Kind::Scenario | Kind::Race => 0,
+                Kind::Directed | Kind::Aimed | Kind::Idle => self.request.delay(),
+            };
+            let Some(round) = round.checked_sub(delay) else {
+                continue;
+            };
+            for number in source.draws_before(round)..source.draws_before(round + 1) {
+                for task in self.source_tasks(campaign, at, number) {
+                    self.enqueue(task);
+                }
+            }
+        }
+    }
+
+    fn draw_saved<S: Subject>(&mut self, campaign: &CampaignOn<'_, S>) {
+        let plans = self.pool.saved.iter_mut().flatten().take(SAVED_BATCH);
+        self.queue.extend(plans.map(|plan| Task {
+            supplier: Supplier::Saved,
+            level: Some(campaign.highest_level()),
+            seed: plan.network.seed,
+            bounds: campaign.shape.clone(),
+            plan: Some(plan),
+        }));
+        if self.queue.is_empty() {
+            self.pool.saved = None;
+        }
+    }
+
+    /// The runs of a source's draw with this number.
+    fn source_tasks<S: Subject>(
+        &self,
+        campaign: &CampaignOn<'_, S>,
+        at: usize,
+        number: u64,
+    ) -> Vec<Task> {
+        let source = &SOURCES[at];
+        let subject = campaign.subject;
+        let traits = subject.traits();
+        let is_scenario = source.kind == Kind::Scenario;
+        // Directed plans do not wait for servers in real time.
+        let can_be_directed =
+            traits.is_program && !(subject.has_long_runs() && campaign.shape.time == Time::Real);
+        if traits.is_steady
+            || !is_scenario && !can_be_directed
+            || self.request.is_small && source.kind != Kind::Race
+        {
+            return Vec::new();
+        }
+        let Some(level) =
+            (0..campaign.rungs.len()).rfind(|level| self.request.runs.get(*level) != Some(&0))
+        else {
+            return Vec::new();
+        };
+        let mut bounds = campaign.level_shape(level);
+        // Many small scenarios test more failovers than a few large ones.
+        if is_scenario && !bounds.has_leader() {
+            bounds = self.request.sizes.of_run(bounds, number);
+        }
+        let seed = campaign.seed.wrapping_add(number);
+        let draw = Draw {
+            subject,
+            traits,
+            request: &self.request,
+            pool: &self.pool,
+            bounds: &bounds,
+            number,
+            seed,
+            first_events: self.first_events[at],
+        };
+        if !(source.applies)(&draw) {
+            return Vec::new();
+        }
+        let task = |plan| Task {
+            supplier: Supplier::Source(at),
+            level: (is_scenario && self.request.mode == Mode::Fuzz).then_some(level),
+            seed,
+            bounds: bounds.clone(),
+            plan: Some(plan),
+        };
+        (source.plans)(&draw).into_iter().map(task).collect()
+    }
+
+    /// Adds a run to the batch, unless it would be counted and there are enough.
+    fn enqueue(&mut self, task: Task) {
+        if let Some(left) = self.runs_left.checked_sub(task.level.is_some().into()) {
+            self.runs_left = left;
+            self.queue.push_back(task);
+        }
+    }
+
+    /// The number of a level's runs in so many rounds, or else the number that was given. A level that is unlikely to find
+    /// anything gets one run. One whose faults had no messages to affect catches up as soon as a run has any.
+    fn end_of_level<S: Subject>(
+        &self,
+        campaign: &CampaignOn<'_, S>,
+        at: usize,
+        rounds: u64,
+    ) -> u64 {
+        if self.request.mode == Mode::Fuzz {
+            return rounds;
+        }
+        self.request.end_of_level(at).unwrap_or_else(|| {
+            let level = &campaign.rungs[at];
+            // Among long runs, those without faults are the short ones, and have the most contention.
+            let spares_leader = campaign.shape.has_leader()
+                && !hits_leaders(level)
+                && at < campaign.highest_level()
+                && !campaign.subject.has_long_runs();
+            let has_no_effect = at > 0 && campaign.coverage().has_nothing_to_affect(level);
+            if spares_leader || has_no_effect {
+                1
+            } else {
+                rounds
+            }
+        })
+    }
+
+    /// Tells each level of a check how many runs it is to get, as far as that is known.
+    fn update_planned<S: Subject>(&self, campaign: &mut CampaignOn<'_, S>) {
+        if self.request.mode == Mode::Check {
+            let rounds = self
+                .request
+                .sizes
+                .fewest_runs(&campaign.shape)
+                .max(self.round.unwrap_or(0));
+            for at in 0..campaign.rungs.len() {
+                let end = self.end_of_level(campaign, at, rounds);
+                campaign.rungs[at].planned = end.saturating_sub(self.request.rounds().start);
+            }
+        }
+    }
+
+    /// The time for the runs of a check whose number is not given.
+    pub(crate) fn default_time<S: Subject>(
+        &self,
+        campaign: &CampaignOn<'_, S>,
+    ) -> Option<Duration> {
+        if self.request.mode == Mode::Fuzz || !self.request.runs.is_empty() {
+            return None;
+        }
+        Some(
+            match campaign
+                .rungs
+                .iter()
+                .filter(|level| hits_leaders(level))
+                .count()
+            {
+                _ if !campaign.shape.has_leader() => DEFAULT_TIME,
+                0 | 1 => LEADER_LEVEL_TIME,
+                _ => 2 * LEADER_LEVEL_TIME,
+            },
+        )
+    }
+}
+
+/// Whether any fault of a level can target a leader.
+fn hits_leaders(level: &FaultLevel) -> bool {
+    level.faults.iter().any(|fault| fault.is_of_leaders())
+}

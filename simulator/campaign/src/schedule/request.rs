@@ -1,0 +1,57 @@
+//! What a command or a test asks of a search.
+
+use std::ops::Range;
+
+use sibcheck_search::{Mode, Shard};
+use sibcheck_simulator::plans::STRATA;
+
+use super::sizes::Sizes;
+
+/// All that decides the sequence of runs, besides the campaign's seed, bounds and fault levels.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+pub struct Request {
+    /// A check counts only the runs of its fault levels, and ends at a failure. An open search also counts scenarios.
+    pub mode: Mode,
+    /// The number of counted runs at each fault level; the last one applies to all that follow. Empty if only time limits them.
+    pub runs: Vec<u64>,
+    /// Which part of these runs is made.
+    pub shard: Shard,
+    /// How their size varies.
+    pub sizes: Sizes,
+    /// Whether these are the small runs before the remaining probes: one at each level, and the races.
+    pub is_small: bool,
+    /// Whether some plans replace a disk, at a time when the other nodes have its acknowledged writes.
+    pub replaces_disks: bool,
+    /// Whether the plans of the pool are changed.
+    pub mutates: bool,
+    /// The position of the dialect among those of its program.
+    pub dialect: usize,
+    /// Whether another dialect of the program has the idle periods.
+    pub omits_idle_periods: bool,
+}
+
+impl Request {
+    /// The rounds of its shard. A round has one run at each level.
+    pub fn rounds(&self) -> Range<u64> {
+        self.shard
+            .share(self.runs.iter().max().copied().unwrap_or(u64::MAX))
+    }
+
+    /// The number of rounds by which directed runs come later. An open search may have a dozen further dialects, in which they
+    /// mostly test the same code again.
+    pub(super) fn delay(&self) -> u64 {
+        if self.mode == Mode::Fuzz && self.dialect > 0 {
+            STRATA
+        } else {
+            0
+        }
+    }
+
+    /// The round before which the runs of a level end, if their number is given.
+    pub(super) fn end_of_level(&self, level: usize) -> Option<u64> {
+        let runs = self.runs.get(level).or(self.runs.last())?;
+        Some(self.rounds().end.min(*runs))
+    }
+}

@@ -1,0 +1,271 @@
+//! The sources of plans besides the fault levels. The manual's table is generated from them.
+//!
+//! A source may use what earlier runs have shown, but it starts no run and reads no clock.
+
+use sibcheck_simulator::{
+    plans::{
+        Plan, Time, condense, delay_retries, directed, hold_messages, mutate, race_for_new_keys,
+        replace_disk, restarts::restart_quickly, schedule_leaders, stall_commits,
+    },
+    simulation::{
+        FaultName::{ClientLoss, DiskLoss, Partition, Pause},
+        Nanos,
+    },
+};
+
+use super::draw::Draw;
+use Kind::{Aimed, Directed, Idle, Race, Scenario};
+
+/// The number of rounds before the weights apply.
+pub(super) const OPENING_ROUNDS: u64 = 4;
+
+/// The number of them whose draws even a search of one run gets.
+pub(super) const MIN_ROUNDS: u64 = 3;
+
+/// The length of the first idle period, which also shows what a longer one costs.
+const MIN_IDLE_PERIOD: Nanos = Nanos::from_millis(10_000);
+
+/// The number of timers and messages for which the second one may last, and each later one.
+const IDLE_EVENTS: u64 = 1_000;
+const LONG_IDLE_EVENTS: u64 = 10_000;
+
+/// How the plans of a source are made. All kinds but the first are directed: only programs get them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    /// By reshaping a random plan.
+    Scenario,
+    /// From a seed, for one situation.
+    Directed,
+    /// The same, but they are short and need no probe, so they also follow the small runs.
+    Race,
+    /// From the plans of earlier runs.
+    Aimed,
+    /// From the cost of the source's own first run. No other source learns from them, since most dialects omit them.
+    Idle,
+}
+
+/// A supplier of plans.
+#[cfg_attr(
+    not(test),
+    expect(dead_code, reason = "a test writes the manual's table")
+)]
+pub(crate) struct Source {
+    pub(crate) name: &'static str,
+    pub(crate) kind: Kind,
+    /// Its draws in each opening round. A seed repeats a failure only if one of them is within [`MIN_ROUNDS`].
+    opening: [u64; 4],
+    /// Its draws in 100 later rounds.
+    weight: u64,
+    effect: &'static str,
+    needs: &'static str,
+    /// Tests what `plans` does not test itself, or only at the cost of a plan.
+    pub(super) applies: fn(&Draw<'_>) -> bool,
+    /// The plans of a draw; none if it has nothing new.
+    pub(super) plans: fn(&Draw<'_>) -> Vec<Plan>,
+}
+
+/// All sources, in the order of a round: the cheap ones first.
+#[rustfmt::skip]
+pub(crate) const SOURCES: &[Source] = &[
+    Source {
+        name: "contention", kind: Scenario, opening: [0, 1, 0, 0], weight: 50,
+        effect: "There are no faults, and clients hardly pause.",
+        needs: "transactions with a leader",
+        applies: |draw| draw.bounds.has_leader() && draw.bounds.has_transactions(),
+        plans: |draw| draw.reshape(|plan, bounds, _| condense(plan, bounds)),
+    },
+    Source {
+        name: "slow writer", kind: Race, opening: [0, 1, 0, 0], weight: 10,
+        effect: "One writer's messages to the services stall, so that others meet its writes half done.",
+        needs: "a service, several nodes and clients, neither `--latency` nor `--rate`",
+        applies: |draw| draw.traits.uses_services,
+        plans: |draw| draw.directed(directed::slow_writer),
+    },
+    Source {
+        name: "bursts", kind: Race, opening: [0, 1, 0, 1], weight: 20,
+        effect: "All clients use one key at one node, which shows a missing lock.",
+        needs: "several threads and clients, a machine with virtual time, neither `--time real` nor `--rate`",
+        applies: |draw| draw.traits.has_threads,
+        plans: |draw| draw.directed(directed::bursts),
+    },
+    Source {
+        name: "unusual values", kind: Directed, opening: [0, 1, 0, 0], weight: 1,
+        effect: "Each value gets its own key, which shows a lost `0` or `false`.",
+        needs: "values that `--leave-out` does not exclude",
+        applies: |_| true,
+        plans: |draw| draw.directed(directed::unusual_values),
+    },
+    Source {
+        name: "new keys", kind: Scenario, opening: [0, 1, 0, 1], weight: 70,
+        effect: "Transactions race for two new keys, without faults.",
+        needs: "a program whose transactions get new keys",
+        applies: |draw| draw.traits.is_program && draw.bounds.has_transactions(),
+        plans: |draw| draw.reshape(race_for_new_keys),
+    },
+    Source {
+        name: "stalled commits", kind: Scenario, opening: [0, 1, 0, 1], weight: 100,
+        effect: "Clients hardly pause, while one node after the other is briefly paused.",
+        needs: "transactions with a leader, `pause`",
+        applies: |draw| draw.bounds.has_leader() && draw.bounds.has_transactions() && draw.allows(Pause),
+        plans: |draw| draw.reshape(stall_commits),
+    },
+    Source {
+        name: "restarts", kind: Directed, opening: [0, 1, 0, 0], weight: 3,
+        effect: "One node, and then all nodes, restart quickly after a run without other faults.",
+        needs: "`stop`, `crash` or `power-loss`, virtual time",
+        applies: |_| true,
+        plans: |draw| draw.directed(directed::restarts),
+    },
+    Source {
+        name: "leader schedule", kind: Scenario, opening: [0, 0, 1, 1], weight: 120,
+        effect: "Faults choose each leader, to stage cases such as figure 8 of the Raft paper.",
+        needs: "registers with a leader, at least three nodes, `partition` and `pause`",
+        applies: |draw| draw.bounds.has_leader() && !draw.bounds.has_transactions(),
+        plans: |draw| draw.reshape(|plan, bounds, random| schedule_leaders(plan, bounds, draw.seed, random)),
+    },
+    Source {
+        name: "held messages", kind: Scenario, opening: [0, 0, 1, 0], weight: 40,
+        effect: "Single messages are delayed until a later term.",
+        needs: "a leader, `reorder`, no `--latency`",
+        applies: |draw| draw.bounds.has_leader(),
+        plans: |draw| draw.reshape(hold_messages),
+    },
+    Source {
+        name: "late retries", kind: Scenario, opening: [0, 0, 1, 0], weight: 50,
+        effect: "Clients retry after many other writes, and after a failover or a restart of all nodes.",
+        needs: "registers with a leader and retries, `client-loss`",
+        applies: |draw| draw.bounds.has_leader() && !draw.bounds.has_transactions() && draw.allows(ClientLoss),
+        plans: |draw| draw.reshape(delay_retries),
+    },
+    Source {
+        name: "quick restart", kind: Scenario, opening: [0, 0, 1, 0], weight: 25,
+        effect: "A node restarts at once and takes the last writes of a random run.",
+        needs: "`stop`, `crash` or `power-loss`, virtual time",
+        applies: |draw| draw.bounds.time == Time::Virtual,
+        plans: |draw| draw.reshape(restart_quickly),
+    },
+    Source {
+        name: "lost disk", kind: Scenario, opening: [0, 0, 1, 0], weight: 40,
+        effect: "A node loses its disk while another node lags and the leader is cut off.",
+        needs: "a leader, `--replace-disks`",
+        applies: |draw| draw.request.replaces_disks && draw.bounds.has_leader(),
+        plans: lost_disk,
+    },
+    Source {
+        name: "replaced disk", kind: Scenario, opening: [0, 0, 1, 1], weight: 50,
+        effect: "A node with an empty or old disk takes writes before it hears from the others.",
+        needs: "neither a leader nor transactions, `--replace-disks`",
+        applies: |draw| draw.request.replaces_disks && !draw.bounds.has_leader() && !draw.bounds.has_transactions(),
+        plans: |draw| draw.reshape(|plan, _, random| replace_disk(plan, random)),
+    },
+    Source {
+        name: "crash sites", kind: Aimed, opening: [0, 0, 1, 3], weight: 50,
+        effect: "Nodes crash at the distinct file operations of earlier runs, until none is left.",
+        needs: "`crash` or `power-loss`, virtual time",
+        applies: |_| true,
+        plans: |draw| draw.subject.aimed(draw.bounds),
+    },
+    Source {
+        name: "isolated reads", kind: Directed, opening: [0, 0, 1, 0], weight: 2,
+        effect: "Each node in turn is isolated and gets only reads, which shows a deposed leader that reads locally.",
+        needs: "a leader, at least three nodes, `partition`, virtual time, a claim other than `eventual`",
+        applies: |_| true,
+        plans: |draw| draw.directed(directed::isolated_reads),
+    },
+    Source {
+        name: "idle periods", kind: Idle, opening: [0, 1, 1, 1], weight: 1,
+        effect: "The nodes get no request for a long time, so that slow timers fire.",
+        needs: "virtual time; only a program's first such dialect",
+        applies: |draw| !draw.request.omits_idle_periods,
+        plans: idle_period,
+    },
+    Source {
+        name: "mutations", kind: Scenario, opening: [0, 0, 0, 0], weight: 33,
+        effect: "A plan of the pool runs again with other latencies and client timing.",
+        needs: "`fuzz --mutate`",
+        applies: |draw| draw.request.mutates,
+        plans: mutation,
+    },
+];
+
+impl Source {
+    /// The number of its draws before a round.
+    pub(super) fn draws_before(&self, round: u64) -> u64 {
+        let opening: u64 = (0..round).zip(self.opening).map(|(_, draws)| draws).sum();
+        opening
+            + round
+                .saturating_sub(OPENING_ROUNDS)
+                .saturating_mul(self.weight)
+                / 100
+    }
+}
+
+fn lost_disk(draw: &Draw<'_>) -> Vec<Plan> {
+    // Another disk has each acknowledged write only as long as all nodes are members.
+    let mut shape = draw.bounds.clone();
+    shape.faults.retain(|fault| *fault == Partition);
+    shape.faults.push(DiskLoss);
+    vec![draw.subject.random(draw.seed, &shape)]
+}
+
+fn idle_period(draw: &Draw<'_>) -> Vec<Plan> {
+    let lasting = |events: u64| {
+        let factor = events
+            .checked_div(draw.first_events.unwrap_or(0))
+            .unwrap_or(0);
+        MIN_IDLE_PERIOD
+            .times(factor.max(1))
+            .min(draw.traits.max_idle_period)
+    };
+    let (length, previous) = match draw.number {
+        0 => (MIN_IDLE_PERIOD, None),
+        1 => (lasting(IDLE_EVENTS), Some(MIN_IDLE_PERIOD)),
+        2 => (lasting(LONG_IDLE_EVENTS), Some(lasting(IDLE_EVENTS))),
+        _ => (lasting(LONG_IDLE_EVENTS), None),
+    };
+    if previous == Some(length) {
+        return Vec::new();
+    }
+    draw.directed(|bounds, seed| directed::idle_period(bounds, seed, length))
+}
+
+fn mutation(draw: &Draw<'_>) -> Vec<Plan> {
+    let Some(mut plan) = draw.pool.parent(&mut draw.random()).cloned() else {
+        return Vec::new();
+    };
+    mutate(&mut plan, draw.seed);
+    vec![plan]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_manual_has_the_table_of_sources() {
+        let row = |source: &Source| {
+            let Source {
+                name,
+                weight,
+                effect,
+                needs,
+                ..
+            } = source;
+            let kind = if source.kind == Scenario {
+                "scenario"
+            } else {
+                "directed"
+            };
+            format!("| {name} | {kind} | {weight} | {needs} | {effect} |\n")
+        };
+        let table = format!("--- |\n{}\n", SOURCES.iter().map(row).collect::<String>());
+        let manual = std::fs::read_to_string(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../../docs/reference/search.md"
+        ));
+        assert!(
+            manual.unwrap().contains(&table),
+            "docs/reference/search.md should have:\n{table}"
+        );
+    }
+}

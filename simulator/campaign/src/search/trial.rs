@@ -1,0 +1,136 @@
+//! Executes one run of a search, on any thread.
+
+use std::time::Duration;
+
+use sibcheck_base::stopwatch::Stopwatch;
+use sibcheck_search::Mode;
+use sibcheck_simulator::{
+    plans::{Plan, Shape, Time},
+    runner::Behaviours,
+};
+
+use crate::{
+    FaultLevel, Observed, Purpose, RunError, Subject, Tally,
+    schedule::{Supplier, Task, plan_pool::add_outcomes, sources::Kind},
+};
+
+/// A task and what came of it.
+pub(super) struct Trial<S: Subject> {
+    pub(super) task: Task,
+    pub(super) elapsed: Duration,
+    /// `None` if the subject could not take the plan.
+    pub(super) result: Result<Option<Outcome<S>>, RunError>,
+}
+
+/// What is kept of a finished run.
+pub(super) struct Outcome<S: Subject> {
+    pub(super) plan: Plan,
+    pub(super) learned: S::Shown,
+    /// Its statistics, and its level with the result of this run alone, if it is counted.
+    pub(super) counts: Option<(Tally, FaultLevel)>,
+    /// Its behaviours, if it has passed and the plan pool wants them.
+    pub(super) behaviours: Option<Behaviours>,
+    /// The run itself, if it has failed.
+    pub(super) failure: Option<Observed>,
+}
+
+/// What the threads of a turn share.
+pub(super) struct Executor<'a, S: Subject> {
+    pub(super) subject: &'a S,
+    /// What was known of the subject when the turn began.
+    pub(super) known: S::Shown,
+    pub(super) levels: Vec<FaultLevel>,
+    pub(super) mode: Mode,
+}
+
+impl<S: Subject> Executor<'_, S> {
+    /// Runs a task in the folder with this number.
+    pub(super) fn execute(&self, mut task: Task, number: u64) -> Trial<S> {
+        let watch = Stopwatch::start();
+        let result = self.run(&mut task, number);
+        Trial {
+            task,
+            elapsed: watch.elapsed(),
+            result,
+        }
+    }
+
+    fn run(&self, task: &mut Task, number: u64) -> Result<Option<Outcome<S>>, RunError> {
+        let Self { subject, known, .. } = self;
+        let mut plan = task
+            .plan
+            .take()
+            .unwrap_or_else(|| subject.plan(task.seed, &task.bounds));
+        let mut behaviours = None;
+        let run = match (task.supplier.kind(), self.mode) {
+            (None, Mode::Check) => Some(subject.attempt(&plan, Purpose::Search, number, known)?),
+            (None | Some(Kind::Scenario), Mode::Fuzz) => {
+                let (observed, learned, mut seen) = subject.explore(&plan, number, known)?;
+                add_outcomes(&mut seen, &observed.judged);
+                behaviours = (!observed.is_finding()).then_some(seen);
+                Some((observed, learned))
+            }
+            _ => subject.attempt_directed(&plan, task.bounds.time, number, known)?,
+        };
+        let Some((observed, learned)) = run else {
+            return Ok(None);
+        };
+        if S::was_in_real_time(&learned) && plan.time != Time::Real {
+            // The plan and the command that repeat the run must select real time, too.
+            use_real_time(&mut task.bounds);
+            plan = match task.supplier {
+                Supplier::Level(_) => subject.plan(task.seed, &task.bounds),
+                Supplier::Source(_) | Supplier::Saved => plan.in_real_time(),
+            };
+        }
+        let counts = task
+            .level
+            .map(|level| count(&self.levels[level], &plan, &observed));
+        let failure = Some(observed).filter(Observed::is_finding);
+        if let Some(observed) = &failure {
+            drop_unreached_steps(&mut plan, observed);
+        }
+        Ok(Some(Outcome {
+            plan,
+            learned,
+            counts,
+            behaviours,
+            failure,
+        }))
+    }
+}
+
+/// The statistics of one run at a level.
+fn count(level: &FaultLevel, plan: &Plan, observed: &Observed) -> (Tally, FaultLevel) {
+    let mut tally = Tally::default();
+    if observed.failure.is_none() || observed.is_violation() {
+        tally.count(plan, &observed.judged);
+    }
+    let mut level = FaultLevel::new(level.name, Vec::new(), level.own.clone());
+    if observed.is_finding() {
+        level.failed = true;
+    } else {
+        level.count(plan, &observed.judged);
+    }
+    (tally, level)
+}
+
+/// Removes the steps that a time limit has cut off, so that the plan gives the same run without that limit.
+pub(super) fn drop_unreached_steps(plan: &mut Plan, observed: &Observed) {
+    if observed.failure.is_some() || observed.judged.run.cut_short.is_some() {
+        return;
+    }
+    let mut reached = vec![0; plan.clients.len()];
+    for (client, step) in &observed.judged.run.steps {
+        reached[*client] = step + 1;
+    }
+    for (steps, reached) in plan.clients.iter_mut().zip(reached) {
+        steps.truncate(reached);
+    }
+}
+
+/// Turns bounds into those for plans in real time.
+pub(super) const fn use_real_time(shape: &mut Shape) {
+    shape.time = Time::Real;
+    shape.period = None;
+}

@@ -1,0 +1,85 @@
+//! `sibcheck fuzz`: searches until it is stopped, in every dialect of a program or in built-in stores.
+
+use std::path::PathBuf;
+
+use clap::{Args, Command, builder::Resettable};
+use sibcheck_search::Mode;
+
+use super::{Exit, Failure, check::flags, results::print_report, search, session::Session, shard};
+
+/// Search for rare bugs until stopped, with more kinds of faults
+#[derive(Debug, Args)]
+#[group(id = "fuzz")]
+pub(super) struct Arguments {
+    #[command(flatten)]
+    pub(super) check: flags::Arguments,
+
+    /// Stop at the first finding. With --for or --runs, the search continues past a conditional finding, which depends on a
+    /// promise that you have not declared
+    #[arg(long)]
+    first: bool,
+
+    /// The plan pool: the folder of plans that reached new behaviour [default: corpus in --results]
+    #[arg(long, value_name = "DIR")]
+    corpus: Option<PathBuf>,
+
+    /// Rerun plans that reached rare behaviour with different latencies and client timing. It has not found our
+    /// planted bugs sooner, so it is off by default
+    #[arg(long, conflicts_with = "no_feedback")]
+    mutate: bool,
+
+    /// Neither read nor write the plan pool
+    #[arg(long, conflicts_with = "corpus")]
+    no_feedback: bool,
+}
+
+/// Adapts the options and the help of `check` to `fuzz`.
+pub(super) fn adapt(command: Command) -> Command {
+    let examples = "\
+Example: sibcheck fuzz --bin 'python3 node.py' --nodes 3 --for 10m
+
+Without --faults, --claim or a profile, sibcheck probes the program to choose faults and a claim.";
+    command
+        .after_help(examples)
+        .mut_arg("duration", |arg| {
+            arg.help("How long to search [default: until Ctrl-C]")
+        })
+        .mut_arg("runs", |arg| {
+            arg.help(
+                "Stop after this many runs of each store or dialect, not counting directed runs",
+            )
+        })
+        .mut_arg("seed", |arg| {
+            arg.help("The seed of the first run [default: random]")
+        })
+        .mut_arg("no_ladder", |arg| arg.hide(true))
+        .mut_arg("save_first", |arg| arg.hide(true))
+        .mut_arg("shard", |arg| {
+            arg.help(format!(
+                "Search as shard K of N, as in 2/3. Each shard uses different seeds. {}",
+                shard::HELP
+            ))
+            .help_heading(None)
+            .conflicts_with(Resettable::Reset)
+        })
+}
+
+pub(super) fn fuzz(arguments: &Arguments) -> Result<Exit, Failure> {
+    let (check, budget) = (&arguments.check, &arguments.check.budget);
+    if budget.save_first || budget.runs.len() > 1 {
+        return Err(Failure::usage(
+            "fuzz supports neither --save-first nor a list for --runs; remove it, or use `sibcheck check`",
+        ));
+    }
+    let subjects = check.subjects()?;
+    let mut session = Session::begin(Mode::Fuzz, check.subject_flags(), budget)?;
+    session.rule.stops_at_first = arguments.first;
+    let corpus = arguments
+        .corpus
+        .clone()
+        .unwrap_or_else(|| budget.results.join("corpus"));
+    session.job.corpus = (!arguments.no_feedback).then_some(corpus);
+    session.mutates = arguments.mutate;
+    let report = search::run(&session, &subjects, &check.store, &check.options()?)?;
+    print_report(&report, &check.format, check.verbose)
+}
