@@ -29,6 +29,9 @@ use super::{
     validation::validate_names,
 };
 
+/// Only so many dialects get small runs. Those of a dozen would use up the time that the verdicts need.
+const DIALECTS_WITH_SMALL_RUNS: usize = 4;
+
 /// Observes a capability and enters it in the draft. Returns the evidence, or `None` if nothing had to be observed.
 type Probe = fn(&mut Probes, &mut Draft) -> Result<Option<String>, SettingsError>;
 
@@ -286,7 +289,8 @@ impl Probes {
         named: &NamedDialect,
         has_runs: bool,
     ) -> Result<Vec<Prepared>, SettingsError> {
-        if has_runs && self.profile.options(Some(&named.dialect)).has_size() {
+        let is_given = has_runs && self.profile.options(Some(&named.dialect)).has_size();
+        if is_given || self.drafts.len() >= DIALECTS_WITH_SMALL_RUNS {
             return Ok(Vec::new());
         }
         let variants = self.draft(&named.dialect)?.small_variants();

@@ -20,7 +20,7 @@ pub use sizes::{SMALL_RUN, Sizes};
 use std::{collections::VecDeque, time::Duration};
 
 use sibcheck_search::Mode;
-use sibcheck_simulator::plans::{Plan, Shape, Time};
+use sibcheck_simulator::plans::{Plan, Shape, Time, condense};
 
 use crate::{CampaignOn, FaultLevel, Subject};
 use draw::{Draw, random_of, with_mixed_faults};
@@ -248,15 +248,18 @@ impl Schedule {
             mode,
             &mut random_of(seed),
         );
+        let mut plan = None;
         if mode == Mode::Fuzz && number == 0 && bounds.store.is_none() {
+            // An open search has no level without faults. Its first run has none, and so need not wait for elections.
             bounds.faults.clear();
+            condense(plan.insert(campaign.subject.plan(seed, &bounds)), &bounds);
         }
         Task {
             supplier: Supplier::Level(level),
             level: Some(level),
             seed,
             bounds,
-            plan: None,
+            plan,
         }
     }
 
