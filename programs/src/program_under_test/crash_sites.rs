@@ -49,6 +49,7 @@ struct Site {
     /// The number of plans that were aimed at it.
     tries: usize,
     is_hit: bool,
+    is_of_directed_run: bool,
 }
 
 /// The sites that runs have reached, by their hashes.
@@ -88,6 +89,7 @@ impl CrashSites {
                 count: points.len(),
                 tries: 0,
                 is_hit: operations.hit.contains(hash),
+                is_of_directed_run: false,
             };
             self.add(*hash, site);
         }
@@ -100,12 +102,21 @@ impl CrashSites {
         }
     }
 
+    /// Adds the sites of a directed run.
+    pub(super) fn merge_directed(&mut self, mut other: Self) {
+        for site in other.sites.values_mut() {
+            site.is_of_directed_run = true;
+        }
+        self.merge(other);
+    }
+
     fn add(&mut self, hash: u64, site: Site) {
         if let Some(known) = self.sites.get_mut(&hash) {
             known.count += site.count;
             known.is_hit |= site.is_hit;
-            // The cheapest run is repeated, unless it may be an aimed one, which has few writes left.
-            if self.plans == 0 && site.source.calls < known.source.calls {
+            // A random run may reach the site with nothing to lose, and costs more.
+            if site.is_of_directed_run && !known.is_of_directed_run && known.tries == 0 {
+                known.is_of_directed_run = true;
                 known.source = site.source;
                 known.points = site.points;
             }

@@ -156,7 +156,9 @@ impl Subject for ProgramUnderTest {
     }
 
     fn learn_uncounted(&self, run: Shown) {
-        lock(&self.stats).crash_sites.merge(run.crash_sites);
+        lock(&self.stats)
+            .crash_sites
+            .merge_directed(run.crash_sites);
     }
 
     fn events(run: &Shown) -> u64 {
