@@ -175,7 +175,8 @@ impl<W: Workload> External<'_, W> {
         self.pull_time(node);
         self.route_output(node, lines, result.is_err(), out);
         let result = self.exchange_packets(node, result, out);
-        if result.is_err() && self.reap_crashed(node) {
+        // A node that was killed at its crash point may seem idle before its exit is seen.
+        if self.reap_crashed(node) {
             return;
         }
         match result {
