@@ -242,7 +242,11 @@ fn relay(
     let pause = recovery.times(choices.below(Purpose::Faults, 2));
     let mut drawn = Vec::new();
     let mut at = start;
-    for moment in moments.iter().cycle() {
+    // No node takes over until a leader has been hit, and all later faults would wait for that.
+    let first = moments
+        .starts_with(&[Moment::Takeover])
+        .then_some(&Moment::Answer);
+    for moment in first.into_iter().chain(moments.iter().cycle()) {
         if at >= end {
             break;
         }
@@ -331,6 +335,11 @@ mod tests {
             let plan = generate(&shape, &mut SeededChoices::new(seed), String::new());
             let first = |steps: &Vec<crate::plans::Step>| steps[0].think_ns;
             assert!(plan.clients.iter().map(first).min() >= Some(recovery.times(2)));
+            let first_moment = plan.faults.iter().find_map(|fault| match fault.what {
+                FaultKind::LeaderAt(moment, _) => Some(moment),
+                _ => None,
+            });
+            assert_ne!(first_moment, Some(Moment::Takeover));
             let partitions = plan
                 .faults
                 .iter()
