@@ -93,7 +93,7 @@ fn a_correct_journal_survives_a_crash_at_each_operation() {
 }
 
 #[test]
-fn a_search_ends_with_a_long_sweep_only_in_its_first_dialect() {
+fn a_short_search_aims_more_crashes_in_its_first_dialect() {
     let Some(folder) = Folder::new("dialects") else {
         return;
     };

@@ -1,8 +1,9 @@
 //! The sequence of a search's runs. The seed and the settings determine it, and time decides only how far it gets.
 //!
 //! It consists of *rounds*. A round has a random run at each fault level, and then the plans of the sources that are due.
-//! Draw `n` of a level or a source has the seed `seed + n`, so a search of one run from that seed repeats it. The first rounds
-//! are the *first pass*, in which every source that applies has its turn.
+//! Draw `n` of a level or a source has the seed `seed + n`, so a search of one run from that seed repeats it. In the four
+//! *opening* rounds, every source that applies has its turn. The *first pass* lasts until the levels have also varied their
+//! workload.
 //!
 //! Rounds are drawn in *batches*, and a batch relies only on what earlier batches have shown. So the sequence does not depend
 //! on the number of threads. A shard is a range of rounds; the first shard makes all draws of the opening rounds.
@@ -75,6 +76,15 @@ pub(crate) struct Task {
     pub(crate) bounds: Shape,
     /// `None` for the random plan of the seed, which the thread that runs it generates.
     pub(crate) plan: Option<Plan>,
+}
+
+impl Task {
+    /// Takes its plan, or generates it.
+    pub(crate) fn take_plan(&mut self, subject: &impl Subject) -> Plan {
+        self.plan
+            .take()
+            .unwrap_or_else(|| subject.plan(self.seed, &self.bounds))
+    }
 }
 
 /// How far the sequence has been drawn.
@@ -171,7 +181,7 @@ impl Schedule {
                 self.draw_sources(campaign, round);
             }
             self.round = Some(round + 1);
-            if self.runs_left == 0 && round + 1 >= OPENING_ROUNDS + self.request.delay() {
+            if self.runs_left == 0 && round + 1 >= self.request.opening_rounds() {
                 self.end = round + 1;
                 break;
             }
@@ -181,16 +191,31 @@ impl Schedule {
 
     /// Discards the plans that were drawn or kept, after the bounds have changed. An unfinished opening begins again.
     pub(crate) fn redraw(&mut self) {
+        self.discard(|_| true);
+        self.pool.discard_plans();
+        if self
+            .round
+            .is_some_and(|round| round <= self.request.opening_rounds())
+        {
+            self.round = Some(0);
+        }
+        self.end = u64::MAX;
+    }
+
+    /// Removes some runs from the batch. Later runs make up for the counted ones.
+    pub(crate) fn discard(&mut self, is_obsolete: impl Fn(&Task) -> bool) {
+        let is_counted = |task: &&Task| task.level.is_some() && task.supplier != Supplier::Saved;
         let counted = self
             .queue
-            .drain(..)
-            .filter(|task| task.level.is_some() && task.supplier != Supplier::Saved);
-        self.runs_left += counted.count() as u64;
-        self.pool = PlanPool::default();
-        self.round = self
-            .round
-            .map(|round| if round <= OPENING_ROUNDS { 0 } else { round });
-        self.end = u64::MAX;
+            .iter()
+            .filter(is_counted)
+            .filter(|task| is_obsolete(task))
+            .count();
+        self.queue.retain(|task| !is_obsolete(task));
+        if self.request.mode == Mode::Fuzz && counted > 0 {
+            self.runs_left += counted as u64;
+            self.end = u64::MAX;
+        }
     }
 
     /// Replaces the rest of the sequence by a run of the first size at each level that a verdict still lacks.
@@ -267,7 +292,9 @@ impl Schedule {
     fn draw_levels<S: Subject>(&mut self, campaign: &CampaignOn<'_, S>, round: u64) {
         for level in 0..campaign.rungs.len() {
             while self.level_draws[level]
-                < self.end_of_level(campaign, level, round + 1).min(round + 1)
+                < self
+                    .runs_of_level(campaign, level, round + 1)
+                    .min(round + 1)
             {
                 self.enqueue(self.level_task(campaign, level, self.level_draws[level]));
                 self.level_draws[level] += 1;
@@ -370,7 +397,7 @@ impl Schedule {
 
     /// The number of a level's runs in so many rounds, or else the number that was given. A level that is unlikely to find
     /// anything gets one run. One whose faults had no messages to affect catches up as soon as a run has any.
-    fn end_of_level<S: Subject>(
+    fn runs_of_level<S: Subject>(
         &self,
         campaign: &CampaignOn<'_, S>,
         at: usize,
@@ -404,7 +431,7 @@ impl Schedule {
                 .fewest_runs(&campaign.shape)
                 .max(self.round.unwrap_or(0));
             for at in 0..campaign.rungs.len() {
-                let end = self.end_of_level(campaign, at, rounds);
+                let end = self.runs_of_level(campaign, at, rounds);
                 campaign.rungs[at].planned = end.saturating_sub(self.request.rounds().start);
             }
         }

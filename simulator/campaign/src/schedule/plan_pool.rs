@@ -60,6 +60,12 @@ impl PlanPool {
         self.plans.push(Kept { plan, behaviour });
     }
 
+    /// Forgets the plans that could still run, but not the behaviours that were seen.
+    pub(super) fn discard_plans(&mut self) {
+        self.saved = None;
+        self.plans.clear();
+    }
+
     /// Draws a plan to change, most likely one whose behaviour has stayed rare.
     pub(super) fn parent(&self, random: &mut Random) -> Option<&Plan> {
         if self.runs < WARM_UP_RUNS {

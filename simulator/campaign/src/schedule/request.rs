@@ -5,7 +5,7 @@ use std::ops::Range;
 use sibcheck_search::{Mode, Shard};
 use sibcheck_simulator::plans::STRATA;
 
-use super::sizes::Sizes;
+use super::{sizes::Sizes, sources::OPENING_ROUNDS};
 
 /// All that decides the sequence of runs, besides the campaign's seed, bounds and fault levels.
 #[derive(Clone, Debug, Default)]
@@ -47,6 +47,11 @@ impl Request {
         } else {
             0
         }
+    }
+
+    /// The number of rounds after which every source has had its opening draws.
+    pub(super) fn opening_rounds(&self) -> u64 {
+        OPENING_ROUNDS + self.delay()
     }
 
     /// The round before which the runs of a level end, if their number is given.

@@ -94,11 +94,11 @@ impl<'a, S: Subject> Search<'a, S> {
 
     /// The number of runs that the fault levels are to get.
     pub fn planned_runs(&self) -> u64 {
-        self.campaign
-            .rungs
-            .iter()
-            .map(|level| level.planned)
-            .fold(0, u64::saturating_add)
+        self.planned_by_level().fold(0, u64::saturating_add)
+    }
+
+    fn planned_by_level(&self) -> impl Iterator<Item = u64> {
+        self.campaign.rungs.iter().map(|level| level.planned)
     }
 
     /// The runs at each level with which a check gets at least as far.
@@ -108,12 +108,7 @@ impl<'a, S: Subject> Search<'a, S> {
                 self.request().runs.clone()
             }
             Some(origin) => origin.runs.clone(),
-            None => self
-                .campaign
-                .rungs
-                .iter()
-                .map(|level| level.planned)
-                .collect(),
+            None => self.planned_by_level().collect(),
         }
     }
 
@@ -166,10 +161,9 @@ impl<'a, S: Subject> Search<'a, S> {
 
     /// The plan of the first run of the lowest fault level.
     pub fn first_plan(&self) -> Plan {
-        let task = self
-            .schedule
-            .level_task(&self.campaign, 0, self.request().rounds().start);
-        self.campaign.subject.plan(task.seed, &task.bounds)
+        self.schedule
+            .level_task(&self.campaign, 0, self.request().rounds().start)
+            .take_plan(self.campaign.subject)
     }
 
     /// That run, which the subject may have kept, and the plan that repeats it.
@@ -197,16 +191,19 @@ impl<'a, S: Subject> Search<'a, S> {
         } else if self.schedule.queue.is_empty() {
             self.schedule.draw_batch(&mut self.campaign);
         }
-        let overtime = match self.request().mode {
-            Mode::Check if is_for_verdict => Duration::MAX,
-            Mode::Fuzz if is_first => OVERTIME_OF_FIRST_RUN,
-            _ => OVERTIME,
+        let overtime = if is_for_verdict {
+            Duration::MAX
+        } else if is_first && self.request().mode == Mode::Fuzz {
+            OVERTIME_OF_FIRST_RUN
+        } else {
+            OVERTIME
         };
+        let are_required = is_for_verdict || is_first && !self.request().is_small;
         let failures = self
             .rule
             .clone()
-            .abandoning(overtime, || self.run_queue(overtime > OVERTIME, on_run));
-        // Otherwise a run may have been abandoned.
+            .abandoning(overtime, || self.run_queue(are_required, on_run));
+        // After the time is over, the verdict may still need a run that was abandoned.
         self.has_ended |= self.schedule.is_finished() && !self.rule.is_over();
         failures
     }
@@ -289,8 +286,8 @@ impl<'a, S: Subject> Search<'a, S> {
     fn learn(&mut self, task: &Task, learned: S::Shown) {
         if S::was_in_real_time(&learned) && self.campaign.shape.time != Time::Real {
             use_real_time(&mut self.campaign.shape);
-            // Finished plans have waits that would take minutes.
-            self.schedule.queue.retain(|task| task.plan.is_none());
+            // Plans that were made for virtual time have waits that would take minutes.
+            self.schedule.discard(|task| task.plan.is_some());
             for task in &mut self.schedule.queue {
                 use_real_time(&mut task.bounds);
             }
@@ -344,12 +341,7 @@ impl<'a, S: Subject> Search<'a, S> {
         let is_learned = matches!(task.supplier.kind(), Some(Kind::Aimed | Kind::Idle));
         self.origin = Some(Origin {
             bounds: (!is_learned).then_some(task.bounds),
-            runs: self
-                .campaign
-                .rungs
-                .iter()
-                .map(|level| level.planned)
-                .collect(),
+            runs: self.planned_by_level().collect(),
         });
         if task.level.is_none() {
             self.campaign.count_failure(&failure);

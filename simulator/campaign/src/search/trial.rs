@@ -57,10 +57,7 @@ impl<S: Subject> Executor<'_, S> {
 
     fn run(&self, task: &mut Task, number: u64) -> Result<Option<Outcome<S>>, RunError> {
         let Self { subject, known, .. } = self;
-        let mut plan = task
-            .plan
-            .take()
-            .unwrap_or_else(|| subject.plan(task.seed, &task.bounds));
+        let mut plan = task.take_plan(*subject);
         let mut behaviours = None;
         let run = match (task.supplier.kind(), self.mode) {
             (None, Mode::Check) => Some(subject.attempt(&plan, Purpose::Search, number, known)?),
