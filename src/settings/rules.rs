@@ -122,6 +122,12 @@ const RULES: &[Rule] = &[
         applies: |_| true,
     },
     Rule {
+        guarantee: Survives(Pause), is_guess: false, depth: Depth::Check,
+        evidence: "any process can be paused, and pauses can choose the leader of these registers",
+        applies: |case| case.is(Registers) && case.shape.has_leader() && case.shape.nodes > 2
+            && case.shape.time == Time::Virtual && !case.options.has_namespaces(),
+    },
+    Rule {
         guarantee: ReplacedDisks, is_guess: true, depth: Depth::Fuzz,
         evidence: "the store persists siblings, and new nodes can join",
         applies: |case| case.is(Siblings) && case.is_persistent() && case.passes(Experiment::Join),
