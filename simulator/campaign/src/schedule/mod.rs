@@ -25,7 +25,8 @@ use sibcheck_simulator::plans::{Plan, Shape, Time, condense};
 
 use crate::{CampaignOn, FaultLevel, Subject};
 use draw::{Draw, random_of, with_mixed_faults};
-use sources::{Kind, MIN_ROUNDS, OPENING_ROUNDS, SOURCES};
+use request::OPENING_ROUNDS;
+use sources::{Kind, MIN_ROUNDS, SOURCES};
 
 /// The time for the runs of a check, unless a time or their number is given.
 const DEFAULT_TIME: Duration = Duration::from_secs(10);

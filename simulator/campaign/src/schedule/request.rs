@@ -5,7 +5,10 @@ use std::ops::Range;
 use sibcheck_search::{Mode, Shard};
 use sibcheck_simulator::plans::STRATA;
 
-use super::{sizes::Sizes, sources::OPENING_ROUNDS};
+use super::sizes::Sizes;
+
+/// The number of rounds before the weights of the sources apply.
+pub(super) const OPENING_ROUNDS: u64 = 4;
 
 /// All that decides the sequence of runs, besides the campaign's seed, bounds and fault levels.
 #[derive(Clone, Debug, Default)]

@@ -13,13 +13,10 @@ use sibcheck_simulator::{
     },
 };
 
-use super::draw::Draw;
+use super::{draw::Draw, request::OPENING_ROUNDS};
 use Kind::{Aimed, Directed, Idle, Race, Scenario};
 
-/// The number of rounds before the weights apply.
-pub(super) const OPENING_ROUNDS: u64 = 4;
-
-/// The number of them whose draws even a search of one run gets.
+/// The number of opening rounds whose draws even a search of one run gets.
 pub(super) const MIN_ROUNDS: u64 = 3;
 
 /// The length of the first idle period, which also shows what a longer one costs.
