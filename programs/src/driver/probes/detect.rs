@@ -99,7 +99,7 @@ impl Detection {
                 .transactions()
                 .is_some_and(TransactionOptions::combines_tasks)
         });
-        // Only a program that speaks `dvv` is probed for its extension.
+        // It comes last, since many other stores have a `get`, too.
         remaining.retain(|dialect| *dialect != Dialect::dvv_full());
         let likely = guess::sort_by_likelihood(&mut remaining, program);
         let order = [&remaining[..], &[Dialect::dvv_full()]].concat();
@@ -312,6 +312,13 @@ impl Prober {
             self.probe_dialect(dialect.clone(), results)?;
             if dialect == Dialect::Dvv && results.confirmed.contains(&dialect) {
                 remaining.push(Dialect::dvv_full());
+            } else if remaining.is_empty()
+                && !results.confirmed.iter().any(Dialect::has_shared_state)
+            {
+                // Without `dvv`, only responses with all their fields are evidence.
+                let mut own = ProbeResults::default();
+                self.probe_dialect(Dialect::dvv_full(), &mut own)?;
+                results.confirmed.append(&mut own.confirmed);
             }
         }
         Ok(detection)

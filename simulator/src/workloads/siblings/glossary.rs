@@ -11,7 +11,11 @@ use crate::{
 /// Returns the messages of a dialect, each with its fields.
 pub(super) fn messages(schema: &Schema) -> Vec<(String, Vec<Field>)> {
     let mut messages = Vec::new();
-    let writes = [Some(&schema.write), schema.resolve.as_ref()];
+    let writes = [
+        Some(&schema.write),
+        schema.resolve.as_ref(),
+        schema.delete.as_ref(),
+    ];
     for write in writes.into_iter().flatten() {
         messages.extend(exchange(&write.request, write_response_fields(write)));
     }
@@ -62,6 +66,11 @@ fn read_response_fields(schema: &Schema) -> Vec<Field> {
         item(Some(&read.value), "any JSON", "a value"),
         item(read.clock.as_ref(), CLOCK, clock_meaning),
         item(read.dot.as_ref(), "dot", "its dot"),
+        item(
+            read.tombstone.as_ref(),
+            "boolean",
+            "true if a delete wrote it; may be missing",
+        ),
         response_field(
             read.context.as_ref(),
             CLOCK,

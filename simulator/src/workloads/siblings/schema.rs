@@ -453,7 +453,7 @@ pub(crate) fn dvv_full_with(name: &str, quorums: Option<(u32, u32)>) -> Schema {
     Schema {
         resolve: Some(WriteSchema {
             blind: Some(template(
-                json!({"type": "put", "key": "${key}", "value": "${value}"}),
+                json!({"type": "put", "key": "${key}", "value": "${value}", "context": {}}),
             )),
             ..write("resolve")
         }),
