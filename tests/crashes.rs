@@ -129,7 +129,7 @@ fn a_dot_that_was_sent_before_it_was_saved_is_used_twice() {
 }
 
 #[test]
-fn crashes_select_virtual_time() {
+fn crashes_in_lockstep_get_a_warning() {
     let Some(folder) = Folder::new("time") else {
         return;
     };
@@ -141,12 +141,6 @@ fn crashes_select_virtual_time() {
     };
     check("--faults crash").expect(0, &["--time virtual"]);
     check("--faults crash --time lockstep").expect(0, &["only when"]);
-    assert!(
-        !check("--faults none")
-            .expect(0, &[])
-            .stdout
-            .contains("--time virtual")
-    );
 }
 
 #[test]

@@ -8,7 +8,7 @@ use sibcheck_campaign::CheckedRun;
 use sibcheck_simulator::{
     plans::{
         Plan, Position, Shape,
-        restarts::{CrashPoint, Ending, Outage},
+        restarts::{CrashPoint, Ending, Outage, Sequel},
     },
     simulation::Nanos,
 };
@@ -20,6 +20,9 @@ const MAX_SITES: usize = 1_000;
 
 /// The number of operations that are remembered of a site.
 const POINTS_PER_SITE: usize = 4;
+
+/// The number of runs in which a site is tried.
+const RUNS_PER_SITE: usize = 3;
 
 /// One in so many plans prefers the sites of starts. They are many and rare, and would crowd the others out.
 const START_PLANS: usize = 3;
@@ -48,6 +51,8 @@ struct Site {
     count: usize,
     /// The number of plans that were aimed at it.
     tries: usize,
+    /// Whether all plans for its source have been made.
+    is_done: bool,
     is_hit: bool,
     is_of_directed_run: bool,
 }
@@ -82,12 +87,15 @@ impl CrashSites {
         });
         for (hash, points) in &operations.by_site {
             // At the first occurrence there is little to lose.
-            let point = |index| points[points.len() * (index + 1) / (POINTS_PER_SITE + 1)];
+            let point = |index: usize| {
+                points[((points.len() - 1) * (index + 1)).div_ceil(POINTS_PER_SITE + 1)]
+            };
             let site = Site {
                 source: Arc::clone(&source),
                 points: std::array::from_fn(point),
                 count: points.len(),
                 tries: 0,
+                is_done: false,
                 is_hit: operations.hit.contains(hash),
                 is_of_directed_run: false,
             };
@@ -115,8 +123,11 @@ impl CrashSites {
             known.count += site.count;
             known.is_hit |= site.is_hit;
             // A random run may reach the site with nothing to lose, and costs more.
-            if site.is_of_directed_run && !known.is_of_directed_run && known.tries == 0 {
-                known.is_of_directed_run = true;
+            let is_better =
+                site.is_of_directed_run && !known.is_of_directed_run && known.tries == 0;
+            if is_better || known.is_done && !site.is_of_directed_run {
+                known.is_done = false;
+                known.is_of_directed_run = site.is_of_directed_run;
                 known.source = site.source;
                 known.points = site.points;
             }
@@ -149,18 +160,22 @@ impl CrashSites {
 
     /// The next such plan, and the syscalls of the run that it repeats.
     ///
-    /// Each site gets one for each allowed outage, and a last one in which all nodes go
-    /// down. The sites take turns: first those that were not hit, and of these the rarest.
+    /// In the first plan for a site's run, all nodes go down and no write follows, so that nothing repairs the damage. Then
+    /// there is one for each allowed outage. The sites take turns: first those that were not hit, and of these the rarest.
     fn next_plan(&mut self, shape: &Shape) -> Option<(Plan, u64)> {
         let mut outages = Outage::allowed(shape);
         outages.retain(|outage| *outage != Outage::Stop);
-        let first = *outages.first()?;
+        let mildest = *outages
+            .iter()
+            .min_by_key(|outage| **outage != Outage::Crash)?;
+        outages.insert(0, mildest);
         self.plans += 1;
         let prefers_starts = self.plans.is_multiple_of(START_PLANS);
-        let open = self
-            .sites
-            .values_mut()
-            .filter(|site| site.tries <= outages.len() && is_within(&site.source.plan, shape));
+        let open = self.sites.values_mut().filter(|site| {
+            !site.is_done
+                && site.tries < RUNS_PER_SITE * outages.len()
+                && is_within(&site.source.plan, shape)
+        });
         let site = open.min_by_key(|site| {
             (
                 site.points[0].is_of_start != prefers_starts,
@@ -169,14 +184,19 @@ impl CrashSites {
                 site.count,
             )
         })?;
-        let hits_all = site.tries == outages.len();
+        let hits_all = site.tries.is_multiple_of(outages.len());
         let ending = Ending {
-            outage: outages.get(site.tries).copied().unwrap_or(first),
+            outage: outages[site.tries % outages.len()],
             hits_all,
-            is_repeated: !hits_all,
+            sequel: if hits_all {
+                Sequel::Reads
+            } else {
+                Sequel::SecondOutage
+            },
         };
         let point = site.points[site.tries % POINTS_PER_SITE];
         site.tries += 1;
+        site.is_done = site.tries.is_multiple_of(outages.len());
         let Source { plan, begun, calls } = &*site.source;
         Some((ending.at_crash_point(plan, begun, point), *calls))
     }

@@ -4,14 +4,16 @@ use sibcheck_checkers_core::{Claim, calls::Call};
 
 use super::{
     Conditions, Kind, Kinds, Plan, SeededChoices, Shape, Step, Table, Time,
+    durability::expose_losses,
     generate::{LOCAL, MAX_HEALTHY_LATENCY, generate_mix},
     leaders::RECOVERIES_TO_START,
-    restarts::{Ending, Outage},
+    restarts::{Ending, Outage, Sequel},
+    rotation::in_order_of_time,
 };
 use crate::{
     choices::narrow,
     simulation::{Fault, FaultName, Latency, LeaderFault, Link, Nanos},
-    workloads::{Act, Schema as _, WorkloadName, calls, registers, siblings, with_words},
+    workloads::{Act, Dialect, Schema as _, WorkloadName, calls, registers, siblings, with_words},
 };
 
 /// The most operations around an idle period.
@@ -21,7 +23,7 @@ const OPERATIONS_AROUND_IDLE: u32 = 12;
 /// write is not redirected to the old leader; an early one comes before that can have stepped down.
 const WRITE_DELAYS: [u64; 3] = [4, 4, 1];
 
-/// The most nodes that a round isolates, and that get writes meanwhile.
+/// The most nodes that a round isolates or restarts, and that get writes meanwhile.
 const MAX_NODES_PER_ROUND: u32 = 7;
 
 /// The steps of each client before a short plan's restart, and those that a long plan keeps for the writes around it.
@@ -30,6 +32,9 @@ const SPARE_STEPS: usize = 12;
 
 /// The fewest operations of that long plan, unless runs are small. Rare file operations need many writes.
 const OPERATIONS_BEFORE_RESTART: u32 = 3 * Shape::OPERATIONS;
+
+/// The number from which they are chosen.
+const DRAWN_BEFORE_RESTART: u32 = 4 * OPERATIONS_BEFORE_RESTART;
 
 /// A plan with a slow writer has so many times the operations of a run, up to this number.
 const SLOW_WRITER_OPERATIONS: (u32, u32) = (6, 300);
@@ -181,7 +186,7 @@ pub fn slow_writer(shape: &Shape, seed: u64) -> Option<Plan> {
     Some(plan)
 }
 
-/// Plans that end with a quick restart: a short one for one node, and one for all nodes with each outage that the bounds
+/// Plans that end with a quick restart: a short one for each node, and one for all nodes with each outage that the bounds
 /// allow. The first of these is long.
 pub fn restarts(shape: &Shape, seed: u64) -> Vec<Plan> {
     let outages = Outage::allowed(shape);
@@ -193,9 +198,15 @@ pub fn restarts(shape: &Shape, seed: u64) -> Vec<Plan> {
         .max(shape.operations);
     let bounds = Shape {
         keys: shape.keys.min(Shape::KEYS),
-        ..plain_bounds(shape, operations)
+        ..plain_bounds(shape, operations.max(DRAWN_BEFORE_RESTART))
     };
     let mut calm = on_fast_network(&bounds, seed);
+    let steps_per_client = (operations as usize).div_ceil(calm.clients.len().max(1));
+    for steps in &mut calm.clients {
+        // Only writes fill a log until it is compacted.
+        steps.dedup_by(|step, previous| step.act.alone().or(previous.act.alone()).is_none());
+        steps.truncate(steps_per_client);
+    }
     calm.network.seed = calm.seed_for_instant_work().unwrap_or(calm.network.seed);
     if let Some(recovery) = shape.recovery {
         // Heartbeats make waits expensive.
@@ -208,24 +219,55 @@ pub fn restarts(shape: &Shape, seed: u64) -> Vec<Plan> {
             step.think_ns = step.think_ns.min(Nanos(recovery.0 / 30));
         }
     }
-    let all_steps = calm.clients.first().map_or(0, Vec::len);
-    let end = |outage, hits_all: bool| {
-        let steps = if hits_all && outage == first {
-            all_steps.saturating_sub(SPARE_STEPS)
-        } else {
-            0
+    expose_losses(&mut calm, shape);
+    let node_of = |turn: u32| narrow(seed.wrapping_add(turn.into()) % u64::from(calm.nodes));
+    let of_one = (0..calm.nodes.min(MAX_NODES_PER_ROUND)).map(|turn| {
+        let mut plan = calm.clone();
+        let ending = Ending {
+            outage: first,
+            hits_all: false,
+            sequel: Sequel::SecondOutage,
         };
-        let (mut plan, node) = (calm.clone(), narrow(seed % u64::from(calm.nodes)));
-        Ending {
-            outage,
-            hits_all,
-            is_repeated: !hits_all,
-        }
-        .after_steps(&mut plan, shape, node, steps.max(STEPS_BEFORE_RESTART));
+        ending.after_steps(&mut plan, shape, node_of(turn), STEPS_BEFORE_RESTART);
         plan
-    };
-    let of_all = outages.iter().map(|outage| end(*outage, true));
-    std::iter::once(end(first, false)).chain(of_all).collect()
+    });
+    let of_all = outages.iter().map(|&outage| {
+        let mut plan = calm.clone();
+        let mut steps = STEPS_BEFORE_RESTART;
+        if outage == first {
+            steps = steps.max(
+                plan.clients
+                    .first()
+                    .map_or(0, Vec::len)
+                    .saturating_sub(SPARE_STEPS),
+            );
+            use_nodes_in_turn(&mut plan, node_of(0));
+        }
+        let ending = Ending {
+            outage,
+            hits_all: true,
+            sequel: Sequel::Writes,
+        };
+        ending.after_steps(&mut plan, shape, node_of(0), steps);
+        plan
+    });
+    of_one.chain(of_all).collect()
+}
+
+/// Lets all clients use one node at a time, since news from its peers would make a restarted node write again. Clients of
+/// Maelstrom's workloads stay at their nodes.
+fn use_nodes_in_turn(plan: &mut Plan, first: u32) {
+    if plan
+        .program
+        .as_ref()
+        .is_some_and(Dialect::is_maelstrom_workload)
+    {
+        return;
+    }
+    let length = plan.clients.iter().flatten().count() as u64;
+    for (at, step) in (0..).zip(in_order_of_time(&mut plan.clients)) {
+        step.node = (first + narrow(at * u64::from(plan.nodes) / length)) % plan.nodes;
+    }
 }
 
 /// A plan that writes each unusual value to a key of its own, so that the final reads show which are lost. `None` if the
@@ -348,7 +390,25 @@ pub fn isolated_reads(shape: &Shape, seed: u64) -> Option<Plan> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::workloads::Dialect;
+
+    #[test]
+    fn each_node_gets_a_restart_of_its_own() {
+        let shape = Shape {
+            time: Time::Virtual,
+            faults: vec![FaultName::Crash],
+            ..Shape::of_program(Dialect::Dvv, 5)
+        };
+        for seed in 0..5 {
+            let plans = restarts(&shape, seed);
+            for node in 0..5 {
+                assert!(
+                    plans
+                        .iter()
+                        .any(|plan| plan.faults.iter().all(|fault| fault.what.nodes() == [node]))
+                );
+            }
+        }
+    }
 
     #[test]
     fn directed_plans_can_be_saved_in_every_dialect() {

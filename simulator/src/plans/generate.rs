@@ -206,7 +206,7 @@ fn draw_vocabulary(plan: &mut Plan, shape: &Shape, stratum: Stratum, choices: &m
     let always = stratum == Stratum::Alike && shape.program.is_some();
     vocabulary::draw(plan, shape.left_out, always, choices);
     if let Some(bytes) = shape.conditions.big_values {
-        vocabulary::enlarge(plan, bytes);
+        vocabulary::enlarge(plan, 4, bytes);
     }
 }
 

@@ -12,12 +12,14 @@ mod clients;
 mod demands;
 #[doc(hidden)]
 pub mod directed;
+mod durability;
 mod equal_values;
 mod error;
 mod faults;
 mod file;
 mod generate;
 mod last_writes;
+mod late_minority;
 mod leader_schedule;
 mod leaders;
 mod localhost_ports;
@@ -54,6 +56,7 @@ pub use error::PlanError;
 pub use file::{PlanFile, write_plan};
 pub(crate) use generate::LONG_TIMEOUT;
 pub use generate::generate;
+pub use late_minority::delay_minority;
 pub use leader_schedule::schedule_leaders;
 pub use localhost_ports::{InvalidPorts, LocalhostPorts};
 #[doc(hidden)]

@@ -1,7 +1,8 @@
-//! Plans that end with a crash, a quick restart, and a write at once.
+//! Plans that end with a crash and a quick restart.
 //!
 //! A node that has forgotten a version uses it again only if it takes a write before it hears from its peers. The loss shows
 //! only if no later write hides it. And a log that was repaired badly shows only at the start after the next.
+//! Other damage is repaired by any write, so some restarts are followed by none.
 
 use std::collections::VecDeque;
 
@@ -13,7 +14,7 @@ use crate::{
 };
 
 /// How long a node is down.
-const DOWNTIME: Nanos = Nanos::from_millis(1);
+pub(super) const DOWNTIME: Nanos = Nanos::from_millis(1);
 
 /// The most keys that are written after a restart.
 const MAX_KEYS: usize = 3;
@@ -62,7 +63,7 @@ impl Outage {
     }
 
     /// The fault of a node, at its n-th file operation or at once.
-    const fn of(self, node: u32, nth: Option<u32>) -> FaultKind {
+    pub(super) const fn of(self, node: u32, nth: Option<u32>) -> FaultKind {
         match (self, nth) {
             (Self::Stop, _) => FaultKind::Stop { node },
             (Self::Crash, None) => FaultKind::Crash { node },
@@ -76,6 +77,17 @@ impl Outage {
     }
 }
 
+/// What follows the restart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Sequel {
+    /// Only reads.
+    Reads,
+    /// Reads, and then writes.
+    Writes,
+    /// Writes, the same outage, and further writes.
+    SecondOutage,
+}
+
 /// The end of such a plan.
 #[derive(Clone, Copy, Debug)]
 pub struct Ending {
@@ -83,8 +95,8 @@ pub struct Ending {
     pub outage: Outage,
     /// Whether the other nodes go down with it.
     pub hits_all: bool,
-    /// Whether it goes down again after its writes.
-    pub is_repeated: bool,
+    /// What the node gets afterwards.
+    pub sequel: Sequel,
 }
 
 impl Ending {
@@ -122,7 +134,7 @@ impl Ending {
     pub(super) fn after_steps(self, plan: &mut Plan, shape: &Shape, node: u32, steps: usize) {
         plan.faults.clear();
         let keys = narrow(plan.keys.len().min(MAX_KEYS) as u64);
-        let keys: Vec<u32> = (0..keys).collect();
+        let keys: Vec<u32> = (0..keys.min(shape.keys.max(1))).collect();
         let mut spare = Spare::split_off(plan, |_| steps);
         // A write at once has to outlast the start and an election.
         plan.timeout_ns = plan.timeout_ns.max(
@@ -142,9 +154,10 @@ impl Ending {
 
     /// Adds the outages from a time on, and the requests that follow each.
     fn add(self, plan: &mut Plan, node: u32, mut begin_ns: Nanos, keys: &[u32], spare: &mut Spare) {
+        let is_repeated = self.sequel == Sequel::SecondOutage;
         // A read shows what a write would replace. But it may also repair a forgotten version, so some plans have none.
-        let reads_first = plan.workload() != WorkloadName::Siblings || !self.is_repeated;
-        for _ in 0..=u32::from(self.is_repeated) {
+        let reads_first = plan.workload() != WorkloadName::Siblings || !is_repeated;
+        for _ in 0..=u32::from(is_repeated) {
             let end_ns = begin_ns + DOWNTIME;
             for offset in 0..if self.hits_all { plan.nodes } else { 1 } {
                 let what = self.outage.of((node + offset) % plan.nodes, None);
@@ -155,7 +168,10 @@ impl Ending {
                 });
             }
             for &key in keys {
-                let write = spare.writes.pop_front();
+                let write = spare
+                    .writes
+                    .pop_front()
+                    .filter(|_| self.sequel != Sequel::Reads);
                 let read = spare
                     .read
                     .clone()
@@ -243,7 +259,11 @@ pub fn restart_quickly(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     let ending = Ending {
         outage,
         hits_all: random.below(3) == 0,
-        is_repeated: random.below(2) == 0,
+        sequel: match random.below(4) {
+            0 => Sequel::Reads,
+            1 => Sequel::Writes,
+            _ => Sequel::SecondOutage,
+        },
     };
     let (node, steps) = (
         narrow(random.below(plan.nodes.into())),

@@ -60,7 +60,7 @@ pub(super) fn fold_keys(plan: &mut Plan, count: u32) {
 }
 
 /// All steps, in the order in which they begin if responses take no time.
-fn in_order_of_time(clients: &mut [Vec<Step>]) -> impl Iterator<Item = &mut Step> {
+pub(super) fn in_order_of_time(clients: &mut [Vec<Step>]) -> impl Iterator<Item = &mut Step> {
     let mut timed = Vec::new();
     for steps in clients {
         let mut at = Nanos::ZERO;

@@ -6,7 +6,7 @@
 use std::{num::NonZeroU32, time::Duration};
 
 use super::{
-    NetworkKind, Plan, Shape, Time, faults,
+    NetworkKind, Plan, Shape, Time, durability, faults,
     generate::{self, LOCAL},
     many_siblings, rotation, servers, virtual_servers,
 };
@@ -61,6 +61,7 @@ impl Schedule {
                 return self.generate_steady(shape, duration, choices, origin);
             }
         };
+        durability::expose_losses(&mut plan, shape);
         if self.max_down.is_some() {
             // Of the faults that begin together, only the first ones happen.
             let order = faults::shuffled(narrow(plan.faults.len() as u64), choices);

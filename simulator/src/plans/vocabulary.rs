@@ -390,10 +390,10 @@ pub(super) fn draw(plan: &mut Plan, left_out: Kinds, always: bool, choices: &mut
     }
 }
 
-/// Replaces every fourth value by a text of this many bytes. O(values + bytes).
-pub(super) fn enlarge(plan: &mut Plan, bytes: u32) {
+/// Replaces one in so many values by a text of this many bytes. O(values + bytes).
+pub(super) fn enlarge(plan: &mut Plan, one_in: usize, bytes: u32) {
     let length = usize::try_from(bytes).unwrap_or(usize::MAX);
-    for at in by_time(plan).into_iter().step_by(4) {
+    for at in by_time(plan).into_iter().step_by(one_in) {
         let mut text = format!("big{at}");
         let missing = length.saturating_sub(text.len());
         text.extend(std::iter::repeat_n('x', missing));

@@ -4,8 +4,9 @@
 
 use sibcheck_simulator::{
     plans::{
-        Plan, Time, condense, delay_retries, directed, hold_messages, mutate, race_for_new_keys,
-        replace_disk, restarts::restart_quickly, schedule_leaders, stall_commits,
+        Plan, Time, condense, delay_minority, delay_retries, directed, hold_messages, mutate,
+        race_for_new_keys, replace_disk, restarts::restart_quickly, schedule_leaders,
+        stall_commits,
     },
     simulation::{
         FaultName::{ClientLoss, DiskLoss, Partition, Pause},
@@ -108,7 +109,7 @@ pub(crate) const SOURCES: &[Source] = &[
     },
     Source {
         name: "restarts", kind: Directed, opening: [0, 1, 0, 0], weight: 3,
-        effect: "One node, and then all nodes, restart quickly after a run without other faults.",
+        effect: "Each node, and then all nodes, restart quickly after a run without other faults.",
         needs: "`stop`, `crash` or `power-loss`, virtual time",
         applies: |_| true,
         plans: |draw| draw.directed(directed::restarts),
@@ -136,10 +137,17 @@ pub(crate) const SOURCES: &[Source] = &[
     },
     Source {
         name: "quick restart", kind: Scenario, opening: [0, 0, 1, 0], weight: 25,
-        effect: "A node restarts at once and takes the last writes of a random run.",
+        effect: "A node restarts at once and takes the last requests of a random run.",
         needs: "`stop`, `crash` or `power-loss`, virtual time",
         applies: |draw| draw.bounds.time == Time::Virtual,
         plans: |draw| draw.reshape(restart_quickly),
+    },
+    Source {
+        name: "late minority", kind: Scenario, opening: [0, 0, 1, 1], weight: 30,
+        effect: "All nodes go down, a majority returns long before the rest, and further faults follow.",
+        needs: "`stop`, `crash` or `power-loss`, at least three nodes, virtual time",
+        applies: |draw| draw.bounds.time == Time::Virtual,
+        plans: |draw| draw.reshape(delay_minority),
     },
     Source {
         name: "lost disk", kind: Scenario, opening: [0, 0, 1, 0], weight: 40,
