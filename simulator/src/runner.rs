@@ -289,6 +289,8 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     previous_results: Option<FinalReadResults>,
     /// The number of messages sent before the latest settling period.
     sent_before_settling: u64,
+    /// The same for the messages between nodes; `None` if that period came after the last wait for timers.
+    between_before_settling: Option<u64>,
     /// Whether no message was sent during that period.
     was_quiescent: bool,
     /// See [`Nodes::quiet_period`].
@@ -368,6 +370,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             healed: Nanos::ZERO,
             previous_results: None,
             sent_before_settling: 0,
+            between_before_settling: None,
             was_quiescent: false,
             last_output: Nanos::ZERO,
             retried_writes: 0,

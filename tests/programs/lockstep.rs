@@ -321,8 +321,7 @@ fn a_store_that_replicates_some_time_after_a_write_is_waited_for() {
     let store = fs::read_to_string(example("python/vc_store.py")).unwrap();
     let at_once = "        self.replicate([key], self.peers)\n        return";
     assert_eq!(store.matches(at_once).count(), 2, "a write and a read");
-    // Longer than a run, so that only waiting lets the timers fire.
-    let later = "        threading.Timer(1, self.later, [key]).start()\n        return";
+    let later = "        threading.Timer(DELAY, self.later, [key]).start()\n        return";
     let store = store.replacen(at_once, later, 1);
     let store = store.replacen(at_once, "        return", 1);
     let store = store.replace(
@@ -335,8 +334,15 @@ fn a_store_that_replicates_some_time_after_a_write_is_waited_for() {
     );
     let brief = ["--runs", "4", "--ops", "40", "--no-ladder"];
     let three = ["--nodes", "3", "--time", "lockstep", "--faults", "none"];
-    let output = check_python("later", &store, &[&brief[..], &three].concat());
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stdout));
+    // The timers fire during the final reads, or only if they are waited for.
+    for delay in ["0.005", "0.1", "1"] {
+        let output = check_python(
+            "later",
+            &store.replace("DELAY", delay),
+            &[&brief[..], &three].concat(),
+        );
+        assert_eq!(output.status.code(), Some(0), "{}", text(&output.stdout));
+    }
 }
 
 /// Earlier versions restarted all nodes in this case, and all but the first waited for an `init`

@@ -16,8 +16,6 @@ mod time;
 pub use compat::size_runs;
 pub use contention::pace_clients;
 pub use experiments::Experiment;
-#[doc(hidden)]
-pub use experiments::works_in_virtual_time;
 pub use logging::Logging;
 pub use shown::Shown;
 pub use sibcheck_campaign::{
@@ -41,8 +39,10 @@ use sibcheck_base::{
     outside,
     registry::lock,
 };
-use sibcheck_campaign::{CampaignOn, LOST_COMMITS, RunError, Subject, UNSEEN_TIMERS, check_run};
-use sibcheck_checkers_core::{Claim, Outcome, calls};
+use sibcheck_campaign::{
+    CampaignOn, CheckedRun, LOST_COMMITS, RunError, Subject, UNSEEN_TIMERS, check_run,
+};
+use sibcheck_checkers_core::{Claim, Outcome, calls, history::Status};
 use sibcheck_process::{self as process, CpuPin, Leaks};
 use sibcheck_simulator::{
     plans::{LocalhostPorts, Machine, NetworkKind, Plan, PlanFile, Schedule, Time},
@@ -290,6 +290,10 @@ impl ProgramUnderTest {
         let schema = self.program.dialect.words();
         let run = |quiet_period, stats: &mut Shown| with_words!(schema, W, schema => self.run_as::<W>(schema, plan, (purpose, quiet_period), (folder.clone(), stats)));
         let observed = run(None, stats)?;
+        // Nodes that converge after a silent wait do have timers, which fired before it.
+        if purpose == Purpose::Search && has_converged(&observed.judged) {
+            stats.tolerated.expect_timers();
+        }
         // Real servers have not promised to converge within Maelstrom's time.
         let has_servers = self.schedule.network == NetworkKind::Namespaces;
         let Some(period) = quiet_reads::period_for_rerun(plan, &observed).filter(|_| !has_servers)
@@ -453,6 +457,12 @@ impl Drop for ProgramUnderTest {
         // This fails if something was kept in the folder, which is intended.
         let _ = fs::remove_dir(&self.program.folder);
     }
+}
+
+/// Whether all final reads of a run have succeeded, and none is wrong.
+fn has_converged(checked: &CheckedRun) -> bool {
+    let mut final_reads = checked.operations().skip(checked.run.first_final_read);
+    !checked.violates(None) && final_reads.all(|read| read.status == Status::Ok)
 }
 
 fn io_error(what: &str, folder: &Path, error: &io::Error) -> RunError {

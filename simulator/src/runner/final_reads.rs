@@ -155,8 +155,21 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         self.previous_results = Some(results);
         match grace {
             Some(grace) => self.settle_again(grace),
+            None if self.may_have_missed_timers() => {
+                self.demote_final_reads();
+                self.settle(self.plan.settle_ns);
+                self.between_before_settling = None;
+            }
             None => self.stage = Stage::Done,
         }
+    }
+
+    /// Whether timers on the machine's clock may have sent their last messages during the final reads.
+    fn may_have_missed_timers(&self) -> bool {
+        self.plan.time == Time::Lockstep
+            && self
+                .between_before_settling
+                .is_some_and(|before| self.simulation.traffic().between > before)
     }
 
     /// Whether there is only one round of final reads, because the nodes share state through services alone. Every
@@ -179,6 +192,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     fn settle(&mut self, span: Nanos) {
         self.stage = Stage::Settling;
         self.sent_before_settling = self.simulation.traffic().sent;
+        self.between_before_settling = Some(self.simulation.traffic().between);
         let settled = self.simulation.now() + span;
         self.simulation.set_alarm(settled, Alarm::Settled.pack());
     }
