@@ -16,6 +16,9 @@ pub struct Basis {
     pub inferred_faults: Vec<FaultName>,
     /// The undeclared promises that the finding needs. With any, the finding is conditional and the result unknown.
     pub conditions: Vec<Condition>,
+    /// A sentence on the stronger promises that probes saw broken, with the flags that demand them.
+    #[serde(default)]
+    pub broken_promises: Option<String>,
     /// Whether a program ran in virtual time with random memory addresses.
     #[serde(default)]
     pub has_random_addresses: bool,

@@ -66,8 +66,7 @@ pub(super) struct ProfileFlags {
     ///
     /// real: it runs in the machine's time.
     ///
-    /// auto: virtual if the program has timers, or if its dialect or the faults need it. Otherwise lockstep, or real if the
-    /// program never becomes idle.
+    /// auto: virtual if the program works in it. Otherwise lockstep, or real if the program never becomes idle.
     #[arg(long, group = "program")]
     time: Option<TimeMode>,
 

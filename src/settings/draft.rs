@@ -8,7 +8,7 @@ use sibcheck_programs::{
     program_under_test::{Logging, ProgramUnderTest, pace_clients},
 };
 use sibcheck_simulator::{
-    plans::{Kinds, Shape, Time},
+    plans::{Kinds, Shape},
     workloads::WorkloadName,
 };
 
@@ -27,6 +27,7 @@ const MIN_GROWTH: u32 = 3;
 
 /// What the probes have found out so far in one dialect.
 #[derive(Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(crate) struct Draft {
     /// The options as they were declared.
     pub(crate) declared: Options,
@@ -36,6 +37,8 @@ pub(crate) struct Draft {
     pub(crate) vocabulary: Vocabulary,
     /// Whether the program never becomes idle, and so runs in real time.
     pub(super) is_restless: bool,
+    /// Whether its period is only there to slow down clients that contend.
+    pub(crate) is_paced: bool,
     /// Why its clock could not be virtualized, if that was tried.
     pub(crate) clock_refused: Option<String>,
     /// Whether it is checked on one node by default, although its nodes talk to each other if there are more.
@@ -73,7 +76,9 @@ impl Draft {
         if self.has_free_size() && self.declared.time().is_none() {
             let mut subject = ProgramUnderTest::new(self.program.clone());
             subject.machine = self.declared.machine();
+            let period = self.shape.period;
             pace_clients(&subject, &mut self.shape);
+            self.is_paced = self.shape.period != period;
         }
     }
 
@@ -134,14 +139,6 @@ impl Draft {
             subject.expect_real_time();
         }
         subject
-    }
-
-    /// Whether the program runs in lockstep only because it has shown no need for virtual time.
-    pub(super) fn may_leave_lockstep(&self) -> bool {
-        self.shape.time == Time::Lockstep
-            && self.declared.time().is_none()
-            && self.clock_refused.is_none()
-            && !self.is_restless
     }
 
     /// The declared options with all capabilities.

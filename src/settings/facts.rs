@@ -48,6 +48,11 @@ pub(crate) struct Facts {
 }
 
 impl Facts {
+    /// Whether an experiment was made, and its answer was no.
+    pub(crate) fn has_failed(&self, experiment: Experiment) -> bool {
+        self.experiments.get(&experiment) == Some(&Ok(false))
+    }
+
     /// A sentence for each unknown fact.
     pub(crate) fn unknowns(&self) -> Vec<String> {
         let topics = self.topics.iter().filter_map(|(topic, fact)| match fact {

@@ -8,13 +8,11 @@ use sibcheck_programs::{
     driver::{Inconclusive, NodeNames, Prober, Program, Undetected, Vocabulary, take_probe_deaths},
     program_under_test::{
         Experiment, Logging, ProgramUnderTest, may_follow_leader, settle_time_on,
-        works_in_virtual_time,
     },
 };
 use sibcheck_search::{Job, Mode, Shard};
 use sibcheck_simulator::{
     plans::{Shape, Time},
-    simulation::FaultName,
     workloads::{Dialect, WorkloadName},
 };
 
@@ -23,7 +21,7 @@ use super::{
     bounds::program_bounds,
     draft::{Draft, Prepared},
     facts::{Fact, Facts, Topic},
-    options::{NamedDialect, Options, Profile, TimeMode},
+    options::{NamedDialect, Options, Profile},
     resolved::Settings,
     rules::{Case, Depth},
     validation::validate_names,
@@ -231,6 +229,7 @@ impl Probes {
             topics: BTreeMap::new(),
             vocabulary: Vocabulary::default(),
             is_restless: false,
+            is_paced: false,
             clock_refused: None,
             replicates: false,
             seems_broken: self.prober.seems_broken(dialect),
@@ -239,7 +238,7 @@ impl Probes {
         self.prober.speak(dialect.clone());
         self.observe(&mut draft, Topic::Nodes, Self::cluster)?;
         if !self.prober.has_started() {
-            // Only a cluster shows whether the nodes poll or never rest, on which their time depends.
+            // Only a cluster shows whether the nodes never rest, on which their time depends.
             self.observe(&mut draft, Topic::Values, Self::values)?;
         }
         self.observe(&mut draft, Topic::Time, Self::time)?;
@@ -333,7 +332,7 @@ impl Probes {
     /// Derives the settings from a draft. Those of small runs do without experiments.
     fn complete(
         &mut self,
-        mut draft: Draft,
+        draft: Draft,
         named: &NamedDialect,
         logging: Option<Logging>,
         is_small: bool,
@@ -352,26 +351,14 @@ impl Probes {
             topics: draft.topics.clone(),
         };
         // Only dialects that share a leader's log are known to be equally durable.
-        facts
-            .experiments
-            .retain(|experiment, _| *experiment != Experiment::Kill || draft.shape.has_leader());
-        let mut infer = |facts: &mut Facts, shape: &Shape| {
-            if !is_small {
-                self.run_experiments(&subject, facts, shape);
-            }
-            Settings::new(facts, dialect, self.depth)
-        };
-        let mut settings = infer(&mut facts, &draft.shape)?;
-        let is_inferred = settings.inferred_faults().contains(&FaultName::Crash);
-        // In lockstep, a node would crash only when it is idle.
-        if settings.faults.contains(&FaultName::Crash)
-            && draft.may_leave_lockstep()
-            && works_in_virtual_time(&subject, &draft.shape, is_inferred)
-        {
-            draft.shape.time = Time::Virtual;
-            facts.options.time = Some(TimeMode(Some(Time::Virtual)));
-            settings = infer(&mut facts, &draft.shape)?;
+        if !draft.shape.has_leader() {
+            facts.experiments.remove(&Experiment::Kill);
+            facts.experiments.remove(&Experiment::SyncsFiles);
         }
+        if !is_small {
+            self.run_experiments(&subject, &mut facts, &draft.shape);
+        }
+        let settings = Settings::new(&facts, dialect, self.depth)?;
         let mut request = Request::default();
         request.is_small = is_small;
         request.replaces_disks = settings.replaces_disks;
@@ -517,16 +504,6 @@ impl Probes {
                         faults.join(" and ")
                     ))
                 })?;
-            // On the machine's clock a polling program is never idle. And a runtime that sleeps briefly before it starts a
-            // handler, as Go's does, looks idle too early: with one client for each node that is a timeout.
-            let is_steady =
-                declared.schedule.steady_for.is_some() && program.dialect.is_maelstrom_workload();
-            if (self.prober.is_busy_polling || is_steady || declared.date.is_some())
-                && requested.is_none()
-                && draft.clock_refused.is_none()
-            {
-                shape.time = Time::Virtual;
-            }
         }
         shape.period = declared.period.map_or(shape.period, |period| period.0);
         shape.recovery = declared.recovery.map_or(shape.recovery, |time| time.0);
@@ -543,18 +520,31 @@ impl Probes {
 
     /// Runs the experiments that the rules ask for.
     fn run_experiments(&mut self, subject: &ProgramUnderTest, facts: &mut Facts, shape: &Shape) {
+        let (options, results) = (&facts.options, &mut facts.experiments);
         let is_affordable = self.depth >= Depth::Check
             && subject.real_time_because().is_none()
-            && shape.time != Time::Real
-            && shape.workload() != WorkloadName::Calls;
-        let (options, results) = (&facts.options, &mut facts.experiments);
-        let experiment = &mut |experiment| {
-            if (is_affordable || experiment == Experiment::Kill) && !options.has_namespaces() {
+            && shape.time != Time::Real;
+        let is_store = shape.workload() != WorkloadName::Calls;
+        let mut passes = |experiment: Experiment, may_run: bool| {
+            if may_run && !options.has_namespaces() {
                 results
                     .entry(experiment)
                     .or_insert_with(|| experiment.run(subject, shape));
             }
             results.get(&experiment) == Some(&Ok(true))
+        };
+        let experiment = &mut |experiment: Experiment| {
+            let may_run = if is_store {
+                is_affordable || experiment == Experiment::Kill
+            } else {
+                // Many of these programs survive a restart only because a service has their state.
+                experiment.is_about_storage()
+                    && passes(
+                        Experiment::SyncsFiles,
+                        is_affordable && subject.dialect().has_shared_state(),
+                    )
+            };
+            passes(experiment, may_run)
         };
         Case {
             options,
@@ -563,10 +553,9 @@ impl Probes {
             experiment,
         }
         .infer(self.depth);
-        self.storage.extend(
-            results
-                .iter()
-                .filter(|(experiment, _)| experiment.is_about_storage()),
-        );
+        self.storage
+            .extend(results.iter().filter(|(experiment, _)| {
+                experiment.is_about_storage() && (is_store || shape.has_leader())
+            }));
     }
 }

@@ -135,8 +135,12 @@ impl Settings {
     /// The same settings without those of these guarantees that were guessed.
     pub(crate) fn without(&self, refuted: &[Guarantee]) -> Self {
         let mut rest = self.clone();
+        // A power loss is a crash, too.
+        let implied = refuted
+            .contains(&Guarantee::Survives(FaultName::Crash))
+            .then_some(Guarantee::Survives(FaultName::PowerLoss));
         for rule in rest.inferred.extract_if(.., |rule| {
-            rule.is_guess && refuted.contains(&rule.guarantee)
+            rule.is_guess && (refuted.contains(&rule.guarantee) || implied == Some(rule.guarantee))
         }) {
             match rule.guarantee {
                 Guarantee::Quorum => rest.shape.claim = rest.shape.usual_claim(),

@@ -1,7 +1,7 @@
 //! The rules by which undeclared promises are inferred. The manual's table is generated from them.
 //!
 //! Session guarantees are never inferred: quorum stores usually keep them without faults, but do not promise them.
-//! Nothing is inferred from a probe that times out or whose node fails. An inferred fault that affects no run only
+//! A probe that times out or whose node fails is no evidence. An inferred fault that affects no run only
 //! causes a warning, whereas a declared one makes the check inconclusive.
 
 use sibcheck_programs::program_under_test::Experiment;
@@ -48,6 +48,9 @@ pub(crate) struct Rule {
     applies: fn(&mut Case<'_>) -> bool,
 }
 
+/// The evidence that a store means to be durable, whether or not it is.
+const SYNCS: &str = "a file was synced before each write was acknowledged";
+
 /// For each guarantee, the first rule that applies counts.
 #[rustfmt::skip]
 const RULES: &[Rule] = &[
@@ -62,9 +65,9 @@ const RULES: &[Rule] = &[
         applies: |case| case.is_persistent(),
     },
     Rule {
-        guarantee: Survives(Crash), is_guess: true, depth: Depth::Fuzz,
-        evidence: "the nodes follow a leader and sync their files",
-        applies: |case| case.shape.has_leader() && case.is(Registers) && case.passes(Experiment::SyncsFiles),
+        guarantee: Survives(Crash), is_guess: true, depth: Depth::Check,
+        evidence: SYNCS,
+        applies: |case| case.passes(Experiment::SyncsFiles),
     },
     Rule {
         guarantee: Survives(Stop), is_guess: false, depth: Depth::Check,
@@ -75,6 +78,16 @@ const RULES: &[Rule] = &[
         guarantee: Survives(PowerLoss), is_guess: false, depth: Depth::Fuzz,
         evidence: "writes survived a power loss of all nodes right after their acknowledgement",
         applies: |case| case.is_durable() && case.passes(Experiment::PowerLoss),
+    },
+    Rule {
+        guarantee: Survives(PowerLoss), is_guess: false, depth: Depth::Check,
+        evidence: "a file was synced before each write was acknowledged, and writes survived a power loss",
+        applies: |case| case.is_durable() && case.passes(Experiment::PowerLoss) && case.passes(Experiment::SyncsFiles),
+    },
+    Rule {
+        guarantee: Survives(PowerLoss), is_guess: true, depth: Depth::Check,
+        evidence: SYNCS,
+        applies: |case| case.passes(Experiment::SyncsFiles),
     },
     Rule {
         guarantee: Survives(PowerLoss), is_guess: true, depth: Depth::Fuzz,

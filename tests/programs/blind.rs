@@ -244,7 +244,7 @@ fn a_raft_that_syncs_its_votes_but_not_its_log_is_crashed() {
         fuzz("lost-log", &node, options).expect(
             3,
             &[
-                "the nodes follow a leader and sync their files",
+                "a file was synced before each write",
                 "this failure needs the fault crash",
             ],
         );

@@ -143,16 +143,24 @@ pub(crate) struct Observation {
     timestamps: Vec<Duration>,
     /// Whether it acknowledged every write.
     pub(crate) acknowledged: bool,
-    /// Whether it read the wall clock while it handled a write.
-    pub(crate) reads_wall_clock: bool,
+    /// Whether it sent a message to a peer or a service while it handled a write.
+    pub(crate) sends_messages: bool,
+    /// Whether it sent anything to a server outside it meanwhile.
+    pub(crate) calls_outside: bool,
 }
 
 impl Observation {
     const NONE: Self = Self {
         timestamps: Vec::new(),
         acknowledged: true,
-        reads_wall_clock: false,
+        sends_messages: false,
+        calls_outside: false,
     };
+
+    /// Whether it has acknowledged every write and stayed alive.
+    pub(crate) const fn has_served(&self) -> bool {
+        self.acknowledged && !self.timestamps.is_empty()
+    }
 
     /// See [`IsolatedBehaviour::period`].
     pub(crate) fn period(&self) -> Option<Nanos> {
@@ -175,7 +183,7 @@ fn start(
     is_virtual: bool,
 ) -> Result<Process, ExternalError> {
     let launch = Launch {
-        tracing: is_virtual.then(|| probe_tracing(machine, 0)),
+        tracing: is_virtual.then(|| probe_tracing(machine, 0, false)),
         ..program.launch(node, folder.join("data"), folder.join("stderr"))
     };
     let mut process = Process::spawn_with(&launch, &spawn_options(machine))?;
@@ -279,7 +287,11 @@ fn observe<W: Workload>(
         }
         pending.is_empty()
     };
-    let (mut acknowledged, mut reads_wall_clock) = (false, false);
+    let mut found = Observation {
+        acknowledged: false,
+        ..Observation::NONE
+    };
+    process.take_outside_call();
     for (client, body) in requests {
         let timeout = if body["type"] == "init" {
             virtual_init_timeout(program)
@@ -298,16 +310,17 @@ fn observe<W: Workload>(
         };
         status.end_start(node.as_str());
         status.on_request(&body.to_string());
-        acknowledged |= handle_responses(&lines);
-        reads_wall_clock |= process.clock_was_used() && client == CLIENT;
+        found.acknowledged |= handle_responses(&lines);
+        // Many programs look up a user or a host when they start.
+        found.calls_outside |= process.take_outside_call() && client == CLIENT;
+        found.sends_messages |= client == CLIENT && lines.iter().any(is_for_others);
     }
     let timestamps = observe_timers(&mut process, &mut environment, node.as_str(), |lines| {
-        acknowledged |= handle_responses(lines);
+        found.acknowledged |= handle_responses(lines);
     })?;
     Ok(timestamps.map(|timestamps| Observation {
         timestamps,
-        acknowledged,
-        reads_wall_clock,
+        ..found
     }))
 }
 
@@ -364,6 +377,13 @@ fn observe_timers(
         }
     }
     Ok(Some(timestamps))
+}
+
+/// Whether a line has a message that is not for a client.
+fn is_for_others(line: &Line) -> bool {
+    let messages = parse::objects(&line.bytes).unwrap_or_default();
+    let mut receivers = messages.iter().filter_map(|message| message.get("dest"));
+    receivers.any(|receiver| receiver != CLIENT && receiver != INITIATOR)
 }
 
 /// Whether all messages on a line are requests to services.

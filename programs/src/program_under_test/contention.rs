@@ -1,4 +1,4 @@
-//! Slows down the clients of a program in lockstep, if they get in each other's way.
+//! Slows down the clients of a program without timers, if they get in each other's way.
 
 use sibcheck_campaign::Subject as _;
 use sibcheck_checkers_core::history::Status;
@@ -19,7 +19,9 @@ const CONTENDED_INTERVAL: Nanos = Nanos::from_millis(40);
 /// run will report why.
 #[doc(hidden)]
 pub fn pace_clients(subject: &ProgramUnderTest, shape: &mut Shape) {
-    if shape.time != Time::Lockstep
+    // The clients of Maelstrom's workloads wait for seconds.
+    if shape.time == Time::Real
+        || subject.dialect().is_maelstrom_workload()
         || shape.period.is_some()
         || !subject.dialect().has_shared_state()
     {

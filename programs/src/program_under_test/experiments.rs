@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use sibcheck_campaign::{CheckedRun, Observed, RunError, Subject};
+use sibcheck_campaign::{CheckedRun, Observed, RunError, SERVICE_REQUESTS, Subject};
 use sibcheck_checkers_core::{Claim, Outcome, history::Status};
 use sibcheck_simulator::{
     plans::{Conditions, Kinds, Plan, SeededChoices, Shape, Step, Time, generate},
     simulation::{Fault, FaultKind, Latency, Nanos, PartitionShape},
-    workloads::{Act, registers, siblings},
+    workloads::WorkloadName,
 };
 
 use super::{ProgramUnderTest, Purpose};
-use crate::driver::{Inconclusive, Prober, why_no_virtual_time};
+use crate::driver::{Inconclusive, Prober};
 
 /// A question about a program that a few requests answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,7 +28,7 @@ pub enum Experiment {
     PowerLoss,
     /// Does it survive the loss of every disk, if the cluster settles after each?
     DiskLosses,
-    /// Does a node write files during an election and a write, and sync all of them? Logs for debugging are not synced.
+    /// Is a file synced before each write is acknowledged?
     SyncsFiles,
     /// Does a node read its wall clock while it handles a write?
     ReadsClock,
@@ -80,21 +80,25 @@ impl Experiment {
             claim: Claim::Quorum,
             ..shape.clone()
         };
-        let later = |fault, delay| survives(subject, writing_plan(shape, 1)?, fault, delay);
+        let later = |fault, delay| survives(subject, shape, 1, fault, delay);
         // A store that saves in batches cannot have ended one after both numbers of writes.
         let at_once = |fault| {
             (1..=2).try_fold(true, |held, writes| {
-                Ok(held && survives(subject, writing_plan(shape, writes)?, fault, |_| 0)?)
+                Ok(held && survives(subject, shape, writes, fault, |_| 0)?)
             })
         };
         match self {
             Self::LateRestart => later(stop, |_| 1),
             Self::Restart => at_once(stop),
+            // Only a checker can tell whether their reads show a write.
+            Self::Kill if shape.workload() == WorkloadName::Calls => {
+                at_once(|node| FaultKind::Crash { node })
+            }
             Self::Kill => probe(Prober::survives_crashes),
             Self::LatePowerLoss => later(power_loss, |_| 1),
             Self::PowerLoss => at_once(power_loss),
             Self::DiskLosses => later(|node| FaultKind::DiskLoss { node }, |node| node + 1),
-            Self::SyncsFiles => syncs_files(subject, shape),
+            Self::SyncsFiles => probe(Prober::syncs_before_acknowledging),
             Self::ReadsClock => reads_clock(subject, shape),
             Self::Join => probe(Prober::accepts_membership_changes),
             Self::Quorum => (0..CLAIM_RUNS).try_fold(true, |held, seed| {
@@ -105,43 +109,43 @@ impl Experiment {
     }
 }
 
-/// Whether a program that runs in lockstep serves requests in virtual time, too. One that waits for something outside does not.
-/// With `needs_messages`, neither do nodes that share state without any message, since they may share files.
-pub fn works_in_virtual_time(
-    subject: &ProgramUnderTest,
-    shape: &Shape,
-    needs_messages: bool,
-) -> bool {
-    const WRITES: usize = 8;
-    let shape = Shape {
-        time: Time::Virtual,
-        ..shape.clone()
-    };
-    let is_answered = |plan: Plan| {
-        let stats = &mut super::Shown {
-            is_probe: true,
-            ..subject.known()
+/// Whether a short run fails in virtual time but not in lockstep, or its nodes share their state without any message. They
+/// then share files or sockets, for which virtual time does not wait.
+pub(super) fn works_only_in_lockstep(subject: &ProgramUnderTest, shape: &Shape) -> bool {
+    let served_run = |time| {
+        let plan = writing_plan(
+            &Shape {
+                time,
+                ..shape.clone()
+            },
+            TRIAL_WRITES,
+        )
+        .ok()?;
+        let checked = run(subject, &plan).ok()?;
+        let has = |status| {
+            checked
+                .operations()
+                .any(|operation| operation.status == status)
         };
-        subject
-            .run_once(&plan, Purpose::Shrink, 0, stats)
-            .is_ok_and(|observed| {
-                let has = |status| {
-                    observed
-                        .judged
-                        .operations()
-                        .any(|operation| operation.status == status)
-                };
-                let is_silent = plan.nodes > 1
-                    && observed.judged.run.traffic.between == 0
-                    && !stats.uses_services;
-                observed.failure.is_none()
-                    && has(Status::Ok)
-                    && !has(Status::Info)
-                    && !(needs_messages && is_silent)
-            })
+        (has(Status::Ok) && !has(Status::Info)).then_some(checked)
     };
-    why_no_virtual_time().is_none() && writing_plan(&shape, WRITES).is_ok_and(is_answered)
+    let Some(checked) = served_run(Time::Virtual) else {
+        return served_run(Time::Lockstep).is_some();
+    };
+    let uses_services = checked
+        .run
+        .situations
+        .iter()
+        .any(|(name, _)| *name == SERVICE_REQUESTS);
+    shape.nodes > 1
+        && subject.dialect().has_shared_state()
+        && checked.run.traffic.between == 0
+        && !uses_services
+        && !checked.violates(None)
 }
+
+/// The number of writes in such a run.
+const TRIAL_WRITES: usize = 4;
 
 /// The length of a fault that only has to happen.
 const BRIEF: Nanos = Nanos::from_millis(1);
@@ -251,24 +255,24 @@ fn add_fault(plan: &mut Plan, what: FaultKind, begin_ns: Nanos) {
 }
 
 /// Adds a read some time after the last fault, since faults end with the last operation.
-fn add_read(plan: &mut Plan, delay: Nanos) {
-    let mut read = plan.clients[0][0].clone();
-    read.think_ns = plan.faults.last().map_or(Nanos::ZERO, |fault| fault.end_ns) + delay;
-    read.act = match read.act {
-        Act::Siblings(_) => siblings::Act::Read.into(),
-        Act::Registers(_) => registers::Act::Read.into(),
-        call @ Act::Calls(_) => call,
-    };
+fn add_read(plan: &mut Plan, shape: &Shape, delay: Nanos) -> Option<()> {
+    let steps = quiet_plan(shape, 0).clients.concat();
+    let mut read = steps.into_iter().find(|step| step.act.alone().is_none())?;
+    read.node = plan.clients[0][0].node;
+    read.think_ns = plan.faults.last()?.end_ns + delay;
     plan.clients.push(vec![read]);
+    Some(())
 }
 
-/// Whether a plan's writes survive a fault of each node, which comes `delay` settling times after the last acknowledgement.
+/// Whether so many writes survive a fault of each node, which comes `delay` settling times after the last acknowledgement.
 fn survives(
     subject: &ProgramUnderTest,
-    mut plan: Plan,
+    shape: &Shape,
+    writes: usize,
     fault: fn(u32) -> FaultKind,
     delay: fn(u32) -> u32,
 ) -> Result<bool, Inconclusive> {
+    let mut plan = writing_plan(shape, writes)?;
     let (written, settle) = (run(subject, &plan)?.run.healed, plan.settle_ns);
     for node in 0..plan.nodes {
         add_fault(
@@ -282,7 +286,7 @@ fn survives(
     for fault in &mut plan.faults {
         fault.end_ns = fault.end_ns + longest_latency;
     }
-    add_read(&mut plan, settle);
+    add_read(&mut plan, shape, settle).ok_or(Inconclusive::Unavailable)?;
     let checked = run(subject, &plan)?;
     if checked.violates(None) {
         return Ok(false);
@@ -306,27 +310,6 @@ fn gap_before_faults(checked: &CheckedRun) -> Option<Nanos> {
     }
     let first_fault = checked.run.faults.iter().map(|fault| fault.began).min()??;
     first_fault.0.checked_sub(written).map(Nanos)
-}
-
-fn syncs_files(subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {
-    let plan = writing_plan(shape, 1)?;
-    let age_ns = plan.clients[0][0].think_ns + plan.timeout_ns;
-    let files_lost = |fault| {
-        let mut faulty = plan.clone();
-        add_fault(&mut faulty, fault, age_ns);
-        add_read(&mut faulty, plan.timeout_ns);
-        // The count is taken when the fault strikes, whatever becomes of the nodes afterwards.
-        Ok(observe(subject, &faulty)?
-            .judged
-            .run
-            .faults
-            .first()
-            .and_then(|fault| fault.unsynced))
-    };
-    Ok(
-        files_lost(FaultKind::OldDisk { node: 0, age_ns })? > Some(0)
-            && files_lost(power_loss(0))? == Some(0),
-    )
 }
 
 fn reads_clock(subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {

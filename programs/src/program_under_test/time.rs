@@ -1,4 +1,4 @@
-//! Chooses the time mode for a program. The program first runs in isolation, to detect whether it has timers.
+//! Chooses the time mode for a program. It is virtual time, unless the program or the machine cannot work in it.
 
 use std::time::Duration;
 
@@ -10,7 +10,8 @@ use sibcheck_simulator::{
     workloads::{Dialect, Workload as _},
 };
 
-use crate::driver::{Followers, Prober, Program, has_real_timers, observe_isolated};
+use super::{ProgramUnderTest, experiments::works_only_in_lockstep};
+use crate::driver::{Followers, Observation, Prober, Program, has_real_timers, observe_isolated};
 
 /// The requested faults need virtual time, which is not available.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -54,8 +55,7 @@ fn is_slow(period: Nanos) -> bool {
 }
 
 /// Chooses the time mode for the runs of a program, and detects the period of its timers unless the shape
-/// has one. If the program has no timers, its [`Program::timer_patience`] becomes shorter. If virtual time is not
-/// available although it may be needed, returns why.
+/// has one. In lockstep, its [`Program::timer_patience`] becomes shorter. If virtual time is not available, returns why.
 ///
 /// # Errors
 ///
@@ -88,66 +88,77 @@ pub fn settle_time_on(
         }
         return Ok(None);
     }
-    if needs_virtual {
+    let is_required = needs_virtual || requested.is_some();
+    if is_required {
         shape.time = Time::Virtual;
     }
-    if shape.period.is_some() && !needs_virtual {
+    if requested.is_some() && shape.period.is_some() && !needs_virtual {
         return Ok(None);
     }
     // Nodes that may diverge temporarily need no leader.
     let is_leaderless = |found: &Followers| found.at_once && shape.claim != Claim::Linearizable;
-    if let Some(found) =
-        followers(program, machine, shape.nodes).filter(|found| !is_leaderless(found))
-    {
-        // Faults in virtual time need it even if nodes only react to messages.
-        let isolated = found
-            .period
-            .is_none()
-            .then(|| observe_isolated(program, machine, shape.nodes).ok())
-            .flatten();
-        shape.period = found.period.or_else(|| {
-            isolated
-                .as_ref()?
-                .period()
-                .filter(|period| is_slow(*period))
-        });
+    let followers = followers(program, machine, shape.nodes).filter(|found| !is_leaderless(found));
+    if let Some(found) = followers.filter(|found| found.period.is_some()) {
+        shape.time = Time::Virtual;
+        shape.period = shape.period.or(found.period);
         shape.recovery = found.recovery;
-        if shape.period.is_some() || isolated.is_some_and(|found| found.reads_wall_clock) {
-            shape.time = Time::Virtual;
-        } else {
-            program.timer_patience /= NO_TIMERS_DIVISOR;
-        }
         return Ok(None);
     }
-    // These programs often have timeouts and backoffs that only contention or a lost message starts.
-    let has_hidden_timers =
-        program.dialect.is_maelstrom_workload() && program.dialect.has_shared_state();
-    match observe_isolated(program, machine, shape.nodes) {
-        Ok(found) => {
-            let period = found.period();
-            // Both settings are given together, or detected together.
-            shape.agrees_first |= shape.period.is_none() && !found.acknowledged;
-            let has_service_loss = shape.faults.contains(&FaultName::ServiceLoss);
-            shape.period = shape
-                .period
-                .or(period)
-                .or(has_service_loss.then_some(SERVICE_RETRY_INTERVAL));
-            // A finding that depends on the machine's clock would not replay.
-            if period.is_some() || has_hidden_timers || found.reads_wall_clock {
-                shape.time = Time::Virtual;
-            } else {
-                program.timer_patience /= NO_TIMERS_DIVISOR;
-            }
-            Ok(None)
-        }
-        Err(why) if needs_virtual => Err(unavailable(why)),
+    let isolated = match observe_isolated(program, machine, shape.nodes) {
+        Ok(isolated) => isolated,
+        Err(why) if needs_virtual => return Err(unavailable(why)),
         Err(why) => {
-            if requested.is_none()
-                && (has_hidden_timers || has_real_timers(program, machine, shape.nodes))
+            // These programs often have timeouts and backoffs that only contention or a lost message starts.
+            let has_hidden_timers =
+                program.dialect.is_maelstrom_workload() && program.dialect.has_shared_state();
+            if !is_required && (has_hidden_timers || has_real_timers(program, machine, shape.nodes))
             {
                 shape.time = Time::Real;
             }
-            Ok(Some(why))
+            return Ok(Some(why));
         }
+    };
+    if followers.is_some() {
+        // An idle cluster had no timers, so faster ones only retry what the isolated node has sent.
+        shape.period = shape
+            .period
+            .or(isolated.period().filter(|period| is_slow(*period)));
+    } else {
+        // Both settings are given together, or detected together.
+        shape.agrees_first |= shape.period.is_none() && !isolated.acknowledged;
+        let has_service_loss = shape.faults.contains(&FaultName::ServiceLoss);
+        shape.period = shape
+            .period
+            .or(isolated.period())
+            .or(has_service_loss.then_some(SERVICE_RETRY_INTERVAL));
     }
+    if is_required || !needs_lockstep(program, machine, shape, &isolated) {
+        shape.time = Time::Virtual;
+    } else if shape.period.is_none() {
+        program.timer_patience /= NO_TIMERS_DIVISOR;
+    }
+    Ok(None)
+}
+
+/// Whether a program depends on something that virtual time does not control. Runs decide only if its isolated node has left
+/// a doubt.
+fn needs_lockstep(
+    program: &Program,
+    machine: &Machine,
+    shape: &Shape,
+    isolated: &Observation,
+) -> bool {
+    if isolated.calls_outside {
+        return true;
+    }
+    let needs_no_peers = shape.nodes == 1 || !program.dialect.has_shared_state();
+    if isolated.sends_messages
+        || isolated.period().is_some()
+        || needs_no_peers && isolated.has_served()
+    {
+        return false;
+    }
+    let mut subject = ProgramUnderTest::new(program.clone());
+    subject.machine = machine.clone();
+    works_only_in_lockstep(&subject, shape)
 }

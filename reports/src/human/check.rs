@@ -265,6 +265,9 @@ fn write_program(
     if let Some(text) = checked.basis.crash_coverage() {
         writeln!(out, "{}", row("crashes", &text, width))?;
     }
+    if let Some(text) = &checked.basis.broken_promises {
+        writeln!(out, "{}", row("allowed", text, width))?;
+    }
     for situation in [THROTTLED_RUNS, SLOW_RUNS] {
         if let runs @ 1.. = checked.tally.situations.count(situation) {
             writeln!(

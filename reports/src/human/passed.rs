@@ -17,7 +17,7 @@ use crate::{
     unchecked::Unchecked,
 };
 
-/// The lines that the report should fit in. Only requested results, warnings and unchecked invariants may add more.
+/// The lines that the report should fit in. Only requested results, warnings and unchecked promises may add more.
 const MAX_LINES: usize = 6;
 
 /// Writes a line for each subject, more for a single one, and the command that repeats the check.
@@ -80,6 +80,9 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
                 "{}",
                 first_lines(&row("warning", &warnings.join("; "), width), room, width)
             )?;
+        }
+        if let Some(broken) = &checked.basis.broken_promises {
+            writeln!(text, "{}", row("allowed", broken, width))?;
         }
         if let Some(unchecked) = Unchecked::of_runs(checked).summary() {
             writeln!(text, "{}", row("not checked", &unchecked, width))?;

@@ -390,6 +390,7 @@ fn program(program: &ProgramFigures, checked: &Checked) -> objects::Program {
         rungs: levels.collect(),
         file_operations: checked.basis.crash_sites.len(),
         file_operations_hit: checked.basis.crash_sites_hit(),
+        broken_promises: checked.basis.broken_promises.clone(),
         messages: program.messages,
         messages_between_nodes: program.sent.clone(),
         not_taken: program

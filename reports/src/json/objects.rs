@@ -268,6 +268,8 @@ pub(crate) struct Program {
     pub(crate) file_operations: usize,
     /// How many of them a crash or a power loss hit.
     pub(crate) file_operations_hit: usize,
+    /// The stronger promises that probes saw broken, with the flags that demand them.
+    pub(crate) broken_promises: Option<String>,
     /// The number of messages that it got.
     pub(crate) messages: u64,
     /// The number of messages of each type between its nodes.

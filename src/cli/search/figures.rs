@@ -1,7 +1,8 @@
 //! Adds what is known about a program to its results.
 
 use sibcheck_campaign::WantedFaults;
-use sibcheck_programs::program_under_test::ProgramCampaign;
+use sibcheck_checkers::Claim;
+use sibcheck_programs::program_under_test::{Experiment, ProgramCampaign};
 use sibcheck_reports::{Checked, NO_VIRTUAL_TIME, Oddity, ProgramFigures};
 use sibcheck_simulator::{plans::Time, simulation::FaultName};
 
@@ -66,6 +67,54 @@ pub(super) fn list_unchecked(
     }
 }
 
+/// A sentence on the promises that probes saw broken, and that no run has demanded.
+fn broken_promises(prepared: &Prepared, campaign: &ProgramCampaign<'_>) -> Option<String> {
+    let Prepared {
+        facts, settings, ..
+    } = prepared;
+    let mut seen = Vec::new();
+    let mut flags = Vec::new();
+    let has_stale_read =
+        facts.has_failed(Experiment::Quorum) || facts.has_failed(Experiment::QuorumInPartition);
+    // Without messages these experiments fail whatever was read.
+    if has_stale_read
+        && settings.shape.claim != Claim::Quorum
+        && !campaign.coverage().has_no_peer_traffic()
+    {
+        seen.push("a stale read");
+        flags.push("--claim quorum".to_owned());
+    }
+    let losses = [
+        (
+            Experiment::LateRestart,
+            FaultName::Crash,
+            "a restart lose data",
+        ),
+        (Experiment::Kill, FaultName::Crash, "a crash lose data"),
+        (
+            Experiment::PowerLoss,
+            FaultName::PowerLoss,
+            "a power loss lose data",
+        ),
+    ];
+    let loss = losses.into_iter().find(|(experiment, fault, _)| {
+        facts.has_failed(*experiment) && !settings.faults.contains(fault)
+    });
+    if let Some((_, fault, what)) = loss.filter(|_| prepared.subject.dialect().has_shared_state()) {
+        let mut faults = settings.certain().faults;
+        faults.push(fault);
+        seen.push(what);
+        flags.push(format!("--faults {}", fault_names(&faults).join(",")));
+    }
+    (!seen.is_empty()).then(|| {
+        format!(
+            "a probe saw {}; to forbid that: {}",
+            seen.join(", and "),
+            flags.join(" ")
+        )
+    })
+}
+
 /// Adds what the probes and the runs have shown of a program to a result.
 pub(super) fn add_figures<'c>(
     checked: &'c mut Checked,
@@ -122,6 +171,9 @@ pub(super) fn add_figures<'c>(
             .basis
             .warnings
             .push("without --time virtual, nodes crash only when they are idle".to_owned());
+    }
+    if checked.proof.is_none() {
+        checked.basis.broken_promises = broken_promises(prepared, campaign);
     }
     checked.basis.crash_sites = subject.crash_sites();
     checked.basis.inferred_faults = prepared.settings.inferred_faults();

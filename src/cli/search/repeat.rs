@@ -10,7 +10,7 @@ use sibcheck_programs::program_under_test::ProgramUnderTest;
 use sibcheck_reports::{Checked, Proof};
 use sibcheck_search::Job;
 use sibcheck_simulator::{
-    plans::{Guarantee, Shape, Time},
+    plans::{Guarantee, Shape},
     workloads::WorkloadName,
 };
 
@@ -95,13 +95,12 @@ fn with_profile(
         clients,
         keys,
         groups,
-        time,
         period,
         ..
     }) = size
     {
         // With a given size, no probe paces the clients.
-        if let (Time::Lockstep, Some(period), None) = (time, period, declared.period) {
+        if let Some(period) = period.filter(|_| prepared.details.is_paced) {
             options += &flag("period", &format!("{:?}", Duration::from_nanos(period.0)));
         }
         options = format!(

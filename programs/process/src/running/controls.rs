@@ -106,6 +106,18 @@ impl Process {
             .unwrap_or_default()
     }
 
+    /// The number of finished syncs of files in its folder, if its machine can lose power.
+    #[doc(hidden)]
+    pub fn file_syncs(&self) -> u64 {
+        self.tracer.as_ref().map_or(0, Tracer::file_syncs)
+    }
+
+    /// Whether a traced program has sent anything to a server outside it since the last call. The first call starts to watch.
+    #[doc(hidden)]
+    pub fn take_outside_call(&mut self) -> bool {
+        self.tracer.as_mut().is_some_and(Tracer::take_outside_call)
+    }
+
     /// Lets one of the next few writes of a preemptible program stop its thread for some virtual time.
     #[doc(hidden)]
     pub fn schedule_preemption(&mut self) {

@@ -81,6 +81,14 @@ impl Tracer {
         match *self {}
     }
 
+    pub(crate) fn file_syncs(&self) -> u64 {
+        match *self {}
+    }
+
+    pub(crate) fn take_outside_call(&mut self) -> bool {
+        match *self {}
+    }
+
     pub(crate) fn schedule_preemption(&mut self) {
         match *self {}
     }

@@ -119,15 +119,19 @@ impl Cluster {
         machine: &Machine,
         nodes: u32,
         (folder, namespaces): (&Path, Option<Namespaces>),
-        simulated: bool,
+        (simulated, watches_syncs): (bool, bool),
         ids: MessageIds,
     ) -> Result<Self, ProbeError> {
+        let mut options = spawn_options(machine);
+        if watches_syncs {
+            options.work_times = super::durability::slow_syncs();
+        }
         let names: Vec<Actor> = (0..nodes).map(|node| program.names.of(node)).collect();
         let stderr_file = |name: &Actor| folder.join(format!("{name}.stderr"));
         let (mut members, status) = (Vec::new(), StatusWriter::new(None, simulated));
         for (node, name) in (0_u32..).zip(&names) {
             let mut launch = Launch {
-                tracing: simulated.then(|| probe_tracing(machine, node)),
+                tracing: simulated.then(|| probe_tracing(machine, node, watches_syncs)),
                 ..program.launch(name.as_str(), folder.join(name.as_str()), stderr_file(name))
             };
             if let Some(namespaces) = &namespaces {
@@ -135,8 +139,7 @@ impl Cluster {
                     .wrap(node as usize, launch)
                     .map_err(not_started)?;
             }
-            let mut process =
-                Process::spawn_with(&launch, &spawn_options(machine)).map_err(not_started)?;
+            let mut process = Process::spawn_with(&launch, &options).map_err(not_started)?;
             status.on_spawn(name.as_str(), launch.stderr_file);
             process.set_patience(STARTUP_SLICE);
             members.push(Member {
@@ -227,6 +230,14 @@ impl Cluster {
     /// Whether a node busy-polls for input.
     pub(super) fn is_busy_polling(&self) -> bool {
         (self.members.iter()).any(|member| member.process.is_busy_polling())
+    }
+
+    /// The number of finished syncs of the nodes' files, if they are watched.
+    pub(super) fn file_syncs(&self) -> u64 {
+        self.members
+            .iter()
+            .map(|member| member.process.file_syncs())
+            .sum()
     }
 
     /// Whether a node has called a service.

@@ -322,8 +322,22 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         timeout: Duration,
     ) -> Result<bool, ProbeError> {
         (self.target, self.timeout) = (node, timeout);
+        self.write(cluster, 0)
+    }
+
+    /// Whether the node of the last request accepts the value at this position for a new key.
+    pub(super) fn write(
+        &mut self,
+        cluster: &mut Cluster,
+        position: u32,
+    ) -> Result<bool, ProbeError> {
         let key = W::plain_key(FIRST_FRESH_KEY + self.requests as usize);
-        let Some((step, ask)) = self.codec.trial(0, self.requests.into()).into_iter().next() else {
+        let Some((step, ask)) = self
+            .codec
+            .trial(position, self.requests.into())
+            .into_iter()
+            .next()
+        else {
             return Ok(false);
         };
         Ok(self.request(cluster, step, key, ask)?.is_ok())

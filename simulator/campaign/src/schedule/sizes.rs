@@ -3,6 +3,7 @@
 //! Small runs are quick to shrink. Large ones reach thresholds, and spend less of their time on starting the nodes. A run of
 //! several [groups](Shape::groups) is like as many usual runs side by side.
 
+use sibcheck_checkers_core::Claim;
 use sibcheck_simulator::{
     plans::{STRATA, Shape, Time, fewest_runs},
     with_words,
@@ -48,13 +49,16 @@ impl Sizes {
             return Self::Fixed;
         };
         let needs_consensus = shape.nodes > 1 && subject.traits().may_need_consensus;
+        // Without a leader, concurrent proposals abort each other.
+        let has_rivals =
+            needs_consensus && shape.claim == Claim::Linearizable && !shape.has_leader();
         if subject.has_long_runs() {
             Self::Servers
         } else if !dialect.has_shared_state() {
             Self::Stateless
         } else if !with_words!(dialect.words(), W, schema => schema.has_keys()) {
             Self::OneObject
-        } else if shape.time == Time::Lockstep && (needs_consensus || shape.period.is_some()) {
+        } else if shape.time != Time::Real && has_rivals {
             Self::Contended
         } else if shape.time == Time::Real || needs_consensus {
             Self::FewGroups

@@ -213,6 +213,18 @@ impl Tracer {
         )
     }
 
+    /// The number of finished syncs of its own files, if their durable state is tracked.
+    pub(crate) fn file_syncs(&self) -> u64 {
+        self.storage
+            .as_ref()
+            .map_or(0, |storage| storage.file_syncs)
+    }
+
+    /// Whether it has sent anything to a server outside it since the last call. The first call starts to watch for that.
+    pub(crate) fn take_outside_call(&mut self) -> bool {
+        self.sockets.has_called_outside.replace(false) == Some(true)
+    }
+
     /// Lets one of the next few writes preempt its thread.
     pub(crate) fn schedule_preemption(&mut self) {
         self.preemptions.schedule();

@@ -106,6 +106,8 @@ pub(super) struct Storage {
     names: Names,
     files: BTreeMap<u64, SyncedFile>,
     last_sync: SyncId,
+    /// The number of finished syncs that covered a file in the folder.
+    pub(super) file_syncs: u64,
     /// What the syncs in flight will make durable, oldest first.
     pending_files: Vec<Snapshot>,
     pending_names: BTreeMap<SyncId, Names>,
@@ -130,6 +132,7 @@ impl Storage {
             names: Names::new(),
             files: BTreeMap::new(),
             last_sync: SyncId::default(),
+            file_syncs: 0,
             pending_files: Vec::new(),
             pending_names: BTreeMap::new(),
             unknown: None,
@@ -229,6 +232,9 @@ impl Storage {
         }
         if let Some(names) = self.pending_names.remove(&sync) {
             self.pending_names.retain(|other, _| *other > sync);
+            let is_covered =
+                |entry: &Entry| matches!(entry, Entry::File(inode) if inodes.contains(inode));
+            self.file_syncs += u64::from(names.values().any(is_covered));
             self.names = names;
             self.forget_removed();
         }

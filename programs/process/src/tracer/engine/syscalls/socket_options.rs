@@ -7,8 +7,11 @@ use std::{
     os::fd::AsFd,
 };
 
-use nix::libc;
-use rustix::net::{AddressFamily, getpeername, getsockname};
+use nix::{
+    libc,
+    sys::socket::{getsockopt, sockopt::PeerCredentials},
+};
+use rustix::net::{AddressFamily, SocketAddrAny, SocketType, getpeername, getsockname, sockopt};
 use sibcheck_base::random::mixed;
 use sibcheck_ptrace::take_dropped_packets;
 
@@ -54,6 +57,10 @@ pub(in super::super) struct Sockets {
     tap: Option<Tap>,
     /// The program has written to a socket since it was last idle.
     has_sent: bool,
+    /// Whether it has sent anything to a server outside it; `None` unless that is watched.
+    pub(in super::super) has_called_outside: Option<bool>,
+    /// The ports on which it has listened since then.
+    listening_ports: BTreeSet<u16>,
 }
 
 impl Sockets {
@@ -70,6 +77,8 @@ impl Sockets {
             are_filtered: false,
             tap,
             has_sent: false,
+            has_called_outside: None,
+            listening_ports: BTreeSet::new(),
         }
     }
 
@@ -159,6 +168,29 @@ impl Sockets {
     }
 }
 
+/// Whether the socket of a call is a stream to a process outside the program. `None` if that is unknown.
+pub(super) fn leads_outside(tracer: &Tracer, call: &Call) -> Option<bool> {
+    let socket = descriptors::duplicate(call.process, call.syscall.int(0))?;
+    if sockopt::socket_type(&socket).ok()? != SocketType::STREAM {
+        return Some(false);
+    }
+    let own = getsockname(&socket).ok()?;
+    if own.address_family() == AddressFamily::UNIX {
+        let peer = getsockopt(&socket, PeerCredentials).ok()?.pid();
+        return Some(tracer.threads.state(peer).is_none());
+    }
+    let ports = [port_of(own)?, port_of(getpeername(&socket).ok()??)?];
+    Some(
+        !ports
+            .iter()
+            .any(|port| tracer.sockets.listening_ports.contains(port)),
+    )
+}
+
+fn port_of(address: SocketAddrAny) -> Option<u16> {
+    Some(SocketAddr::try_from(address).ok()?.port())
+}
+
 /// Makes sure that the calls on a new socket are traced, and chooses the port that it gets unless it is bound to another.
 pub(super) fn socket(tracer: &mut Tracer, call: &Call) -> Decision {
     let is_internet = matches!(
@@ -243,7 +275,17 @@ pub(super) fn get(tracer: &mut Tracer, call: &Call) -> Decision {
 /// Asks for the longest backlog. The kernel would repeat the handshake for a full one by its own clock.
 pub(super) fn listen(_: &mut Tracer, call: &Call) -> Decision {
     let original = call.syscall;
-    let restore = move |_: &mut Tracer, call: &Call| call.replace(original).map(|()| None);
+    let restore = move |tracer: &mut Tracer, call: &Call| {
+        if tracer.sockets.has_called_outside.is_some()
+            && let Some(socket) = descriptors::duplicate(call.process, original.int(0))
+        {
+            tracer
+                .sockets
+                .listening_ports
+                .extend(getsockname(socket).ok().and_then(port_of));
+        }
+        call.replace(original).map(|()| None)
+    };
     Ok(Action::Inspect(
         original.with_argument(1, i32::MAX as u64),
         ExitHandler(Box::new(restore)),

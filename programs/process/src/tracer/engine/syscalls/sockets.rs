@@ -97,6 +97,11 @@ pub(super) fn sendto(tracer: &mut Tracer, call: &Call) -> Decision {
 
 /// A call that wakes the other end, and may wait for it.
 pub(super) fn send(tracer: &mut Tracer, call: &Call) -> Decision {
+    if tracer.sockets.has_called_outside == Some(false)
+        && socket_options::leads_outside(tracer, call) == Some(true)
+    {
+        tracer.sockets.has_called_outside = Some(true);
+    }
     let longest = tracer.rules.work_times.send;
     if longest > 0
         && let Descriptor::Socket(inode) = tracer.descriptor(call)

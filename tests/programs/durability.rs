@@ -1,0 +1,116 @@
+//! A store that means to be durable is tested for it, by plans that do not heal what they break.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use crate::support::{Said, empty_folder, have, run_line};
+
+const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+const PLAIN: &str = "--dialect lin-kv --nodes 1 --leave-out all,cas";
+const BRIEF: &str = "check --seed 1 --runs 1 --ops 30 --shrink-for 0s";
+const LONGER: &str = "check --seed 1 --runs 4 --ops 100 --shrink-for 0s";
+
+fn run(command: &str, class: &str, options: &str) -> Said {
+    let folder = empty_folder(&format!("durability-{class}"));
+    run_line(
+        &folder,
+        &format!("{command} --bin 'python3 -SB {ROOT}/tests/nodes/journals.py {class}' {options}"),
+    )
+}
+
+#[test]
+fn a_store_that_syncs_and_forgets_has_one_conditional_finding() {
+    if !have("python3") {
+        return;
+    }
+    for (class, options) in [
+        ("IgnoresJournal", PLAIN),
+        ("IgnoresSynchronousJournal", PLAIN),
+        ("CannotRestart", PLAIN),
+        ("SetIgnoresJournal", "--dialect g-set --nodes 1"),
+    ] {
+        let said = run(BRIEF, class, options).expect(3, &["needs the fault crash", "synced"]);
+        assert_eq!(said.stdout.matches("to disclaim").count(), 1, "{said:?}");
+    }
+    run("init", "IgnoresJournal", PLAIN)
+        .expect(0, &["TODO: add \"crash\"", "TODO: add \"power-loss\""]);
+    run(
+        "fuzz --seed 1 --runs 4 --ops 30 --shrink-for 0s",
+        "IgnoresJournal",
+        PLAIN,
+    )
+    .expect(3, &["synced"]);
+    run(BRIEF, "IgnoresJournal", &format!("{PLAIN} --faults none")).expect(0, &[]);
+}
+
+#[test]
+fn a_lazy_store_passes_and_fails_with_the_printed_flag() {
+    if !have("python3") {
+        return;
+    }
+    for (class, loss) in [
+        ("Lazy", "a power loss lose"),
+        ("SyncsOnlyStderr", "a restart lose"),
+    ] {
+        let said = run(BRIEF, class, PLAIN).expect(0, &[loss]);
+        let (_, rest) = said.stdout.split_once("to forbid that:").unwrap();
+        run(
+            BRIEF,
+            class,
+            &format!("{PLAIN} {}", rest.lines().next().unwrap()),
+        )
+        .expect(1, &[]);
+    }
+    assert!(
+        !run(BRIEF, "SyncsAfterResponse", PLAIN)
+            .expect(0, &["crash"])
+            .stdout
+            .contains("power-loss")
+    );
+}
+
+#[test]
+fn a_stale_read_of_a_probe_is_reported() {
+    if have("python3") {
+        let check = format!(
+            "{BRIEF} --bin 'python3 {ROOT}/examples/nodes/python/vc_store.py' --dialect vc --nodes 3 --faults none"
+        );
+        let folder = empty_folder("durability-quorum");
+        run_line(&folder, &check).expect(
+            0,
+            &["a probe saw a stale read; to forbid that: --claim quorum"],
+        );
+        assert!(
+            !run_line(&folder, &format!("{check} --claim eventual"))
+                .expect(0, &[])
+                .stdout
+                .contains("a probe saw")
+        );
+    }
+}
+
+#[test]
+fn old_keys_and_long_values_show_a_damaged_file() {
+    if have("python3") {
+        let options = "--dialect lin-kv --nodes 1";
+        run(
+            LONGER,
+            "OverwritesSnapshot",
+            &format!("{PLAIN} --faults crash"),
+        )
+        .expect(1, &[]);
+        run(LONGER, "TrustsTail", options).expect(4, &["power-loss"]);
+        run(LONGER, "Synced", options).expect(0, &["--faults crash,power-loss"]);
+        run(BRIEF, "Set", "--dialect g-set --nodes 1").expect(0, &["crash, power-loss"]);
+    }
+}
+
+#[test]
+fn a_restart_without_a_write_shows_what_was_never_sent() {
+    if have("python3") {
+        let options =
+            "--dialect lin-kv --claim eventual --nodes 3 --leave-out all,cas --faults crash";
+        run(LONGER, "SilentAfterStart", options).expect(1, &[]);
+        run(LONGER, "GossipsChanges", options).expect(0, &[]);
+    }
+}
