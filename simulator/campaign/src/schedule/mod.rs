@@ -226,10 +226,13 @@ impl Schedule {
             level.planned = level.done();
         }
         for (at, level) in campaign.rungs.iter().enumerate() {
-            let is_allowed = self
-                .request
-                .end_of_level(at)
-                .is_none_or(|end| level.done() < end);
+            let needs_more =
+                self.request.may_add_runs() && level.done() > 0 && !level.idle().is_empty();
+            let is_allowed = needs_more
+                || self
+                    .request
+                    .end_of_level(at)
+                    .is_none_or(|end| level.done() < end);
             if is_allowed && campaign.coverage().may_gain_from_runs(level) {
                 let mut task = self.level_task(campaign, at, level.done());
                 task.bounds = self.request.sizes.of_run(campaign.level_shape(at), 0);

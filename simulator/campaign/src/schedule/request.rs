@@ -57,6 +57,12 @@ impl Request {
         OPENING_ROUNDS + self.delay()
     }
 
+    /// Whether a level whose faults have had no effect may get more runs than were given. The user has not chosen their size
+    /// then, and they are cheap.
+    pub(crate) fn may_add_runs(&self) -> bool {
+        self.shard == Shard::WHOLE && !matches!(self.sizes, Sizes::Fixed | Sizes::Servers)
+    }
+
     /// The round before which the runs of a level end, if their number is given.
     pub(super) fn end_of_level(&self, level: usize) -> Option<u64> {
         let runs = self.runs.get(level).or(self.runs.last())?;

@@ -184,7 +184,8 @@ impl<'a, S: Subject> Search<'a, S> {
     /// Runs the rest of a batch or the next one, up to a failure. Returns the runs that have failed.
     pub(crate) fn take_turn(&mut self, on_run: OnRun) -> Vec<FirstFailure> {
         let is_first = !self.schedule.has_begun();
-        let is_for_verdict = self.needs_verdict() && (is_first || self.rule.is_over());
+        let is_for_verdict = self.needs_verdict()
+            && (is_first || self.rule.is_over() || self.schedule.is_finished());
         if is_for_verdict && !is_first {
             self.schedule.draw_for_verdict(&mut self.campaign);
             self.has_ended = self.schedule.queue.is_empty();
@@ -204,7 +205,8 @@ impl<'a, S: Subject> Search<'a, S> {
             .clone()
             .abandoning(overtime, || self.run_queue(are_required, on_run));
         // After the time is over, the verdict may still need a run that was abandoned.
-        self.has_ended |= self.schedule.is_finished() && !self.rule.is_over();
+        let may_add_runs = self.needs_verdict() && self.request().may_add_runs();
+        self.has_ended |= self.schedule.is_finished() && !self.rule.is_over() && !may_add_runs;
         failures
     }
 
