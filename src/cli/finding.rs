@@ -120,8 +120,15 @@ impl Handling<'_> {
         self.begin(subject, &first, &needs);
         let (mut shrinking, interrupt) = (Shrinking::begin(), &self.listening.interrupt);
         let progress = &mut |tries, operations| shrinking.tell(tries, operations);
-        let shrunk =
-            ShrunkFailure::new(subject, first, needs, self.shrink_for, interrupt, progress);
+        let shrunk = ShrunkFailure::new(
+            subject,
+            1,
+            first,
+            needs,
+            self.shrink_for,
+            interrupt,
+            progress,
+        );
         self.end(subject, shrunk)
     }
 

@@ -3,12 +3,13 @@
 //! A program may have timers, threads or randomness of its own, so a finding may never occur again. Replaying and
 //! shrinking only add to the first failure. If no smaller run reproduces the finding, the first failure is reported.
 
-use std::{borrow::Cow, cell::Cell, collections::BTreeSet, time::Duration};
+use std::{borrow::Cow, collections::BTreeSet, ops::ControlFlow, time::Duration};
 
 use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
 use sibcheck_checkers_core::{Invariant, history::FaultKind as Recorded};
+use sibcheck_search::pool;
 use sibcheck_simulator::{
-    plans::{self, Plan, Position, ShrinkHints, Shrunk, Time},
+    plans::{self, Plan, Position, ShrinkHints, Shrinker, Shrunk, Time},
     simulation::{FaultKind, FaultName, Nanos},
 };
 
@@ -75,6 +76,17 @@ impl Finding {
         matches!(self, Self::Violation(_))
     }
 
+    /// The plan with the finding's invariant, so that a program's run ends at that violation and at no other.
+    fn named_in(self, plan: &Plan) -> Cow<'_, Plan> {
+        let mut plan = Cow::Borrowed(plan);
+        if let Self::Violation(invariant) = self
+            && plan.program.is_some()
+        {
+            plan.to_mut().violated = invariant.map(plans::InvariantName);
+        }
+        plan
+    }
+
     fn occurs_in(self, observed: &Observed) -> bool {
         match self {
             Self::Violation(invariant) => observed.judged.violates(invariant),
@@ -134,6 +146,18 @@ pub fn reproduce_and_shrink<S: Subject>(
     interrupt: &Interrupt,
     progress: &mut dyn FnMut(u64, usize),
 ) -> Reproduction {
+    reproduce_with(1, subject, first, shrink_for, interrupt, progress)
+}
+
+/// The same with up to `jobs` threads.
+pub(super) fn reproduce_with<S: Subject>(
+    jobs: usize,
+    subject: &S,
+    first: &FirstFailure,
+    shrink_for: Option<Duration>,
+    interrupt: &Interrupt,
+    progress: &mut dyn FnMut(u64, usize),
+) -> Reproduction {
     let FirstFailure { plan, observed, .. } = first;
     let finding = match Finding::of(observed) {
         Some(finding) if finding.depends_on_plan(observed) => finding,
@@ -146,6 +170,12 @@ pub fn reproduce_and_shrink<S: Subject>(
         subject,
         interrupt,
         finding,
+        // A try in process costs less than a thread, and those on the machine's clock would disturb each other.
+        threads: if S::IS_DETERMINISTIC || plan.time != Time::Virtual {
+            1
+        } else {
+            jobs.max(1)
+        },
         failures: Vec::new(),
         error: None,
         needs_more_time: false,
@@ -239,6 +269,7 @@ struct Reproducer<'a, S> {
     subject: &'a S,
     interrupt: &'a Interrupt,
     finding: Finding,
+    threads: usize,
     /// The failures of nodes in runs that did not reproduce the finding, one of each kind.
     failures: Vec<NodeFailure>,
     /// The error that ended the search, if any.
@@ -272,7 +303,10 @@ impl<S: Subject> Reproducer<'_, S> {
         if self.interrupt.is_raised() {
             return None;
         }
-        match self.subject.run(plan, Purpose::Repeat) {
+        match self
+            .subject
+            .run(&self.finding.named_in(plan), Purpose::Repeat)
+        {
             Ok(replayed) if self.finding.occurs_in(&replayed) => return Some(replayed),
             Ok(replayed) => {
                 let failure = replayed.failure?;
@@ -357,8 +391,8 @@ impl<S: Subject> Reproducer<'_, S> {
         let (shrunk, smallest) = shrink(
             subject,
             finding,
-            plan.clone(),
-            &first,
+            (plan.clone(), &first),
+            self.threads,
             |tries, min_operations| {
                 let proceed = limit.go_on(tries, min_operations) && !interrupt.is_raised();
                 if proceed {
@@ -379,46 +413,70 @@ impl<S: Subject> Reproducer<'_, S> {
 /// Shrinks a plan as long as the finding occurs and `should_continue` returns true; it gets the number of plans tried
 /// and the fewest operations of a failing plan. Returns the final result and, since shrinking may be interrupted, the
 /// smallest plan that reproduced the finding, with its run.
+///
+/// Further threads try the plans that come next if the first one passes. So the result does not depend on their number.
 pub(super) fn shrink<S: Subject>(
     subject: &S,
     finding: Finding,
-    plan: Plan,
-    first: &ShrinkHints,
+    (plan, first): (Plan, &ShrinkHints),
+    threads: usize,
     mut should_continue: impl FnMut(u64, usize) -> bool,
 ) -> (Shrunk, Option<(Plan, Observed)>) {
-    let min_operations = Cell::new(plan.operations());
-    let mut smallest: Option<(Plan, Observed)> = None;
     let nodes = plan.nodes;
-    let shrunk = plans::shrink_on(
-        subject.network(),
-        plan,
-        first,
-        |smaller| {
-            // A smaller cluster has not promised to survive as many crashes.
-            let has_outage = smaller.faults.iter().any(|fault| {
-                fault.what.death().is_some()
-                    || matches!(fault.what.name(), FaultName::Crash | FaultName::Stop)
-            });
-            if smaller.nodes < nodes && has_outage && subject.max_down().is_some() {
-                return None;
+    let execute = |(): &mut (), smaller: &Plan| {
+        // A smaller cluster has not promised to survive as many crashes.
+        let has_outage = smaller.faults.iter().any(|fault| {
+            fault.what.death().is_some()
+                || matches!(fault.what.name(), FaultName::Crash | FaultName::Stop)
+        });
+        if smaller.nodes < nodes && has_outage && subject.max_down().is_some() {
+            return None;
+        }
+        let observed = subject
+            .run(&finding.named_in(smaller), Purpose::Shrink)
+            .ok()?;
+        Some((finding.shrink_hints(smaller, &observed)?, observed))
+    };
+    let mut shrinker = Shrinker::on(subject.network(), plan, first);
+    let mut smallest: Option<(Plan, Observed)> = None;
+    let mut tries = 0;
+    while tries < MAX_SHRINK_ATTEMPTS
+        && should_continue(tries, shrinker.best().operations())
+        && shrinker.propose().is_some()
+    {
+        let mut ahead: Vec<Shrinker> = Vec::new();
+        for _ in 1..threads {
+            let mut next = ahead.last().unwrap_or(&shrinker).clone();
+            if next.propose().is_some() {
+                ahead.push(next);
             }
-            // A slow run need not wait for what this invariant does not depend on.
-            let mut attempt = Cow::Borrowed(smaller);
-            if let Finding::Violation(invariant) = finding
-                && (smaller.time == Time::Real || subject.has_long_runs())
+        }
+        let plans = std::iter::once(&shrinker)
+            .chain(&ahead)
+            .map(Shrinker::current);
+        let mut results = pool::map(
+            plans,
+            &mut vec![(); threads],
+            execute,
+            |result| match result {
+                Some(_) => ControlFlow::Break(()),
+                None => ControlFlow::Continue(()),
+            },
+        );
+        tries += results.len() as u64;
+        ahead.truncate(results.len() - 1);
+        shrinker = ahead.pop().unwrap_or(shrinker);
+        if let Some((hints, observed)) = results.pop().flatten() {
+            let smaller = shrinker.current();
+            if smallest
+                .as_ref()
+                .is_none_or(|(plan, _)| smaller.size() <= plan.size())
             {
-                attempt.to_mut().violated = invariant.map(plans::InvariantName);
-            }
-            let observed = subject.run(&attempt, Purpose::Shrink).ok()?;
-            let hints = finding.shrink_hints(smaller, &observed)?;
-            min_operations.set(min_operations.get().min(smaller.operations()));
-            let known = smallest.as_ref();
-            if known.is_none_or(|(plan, _)| smaller.size() <= plan.size()) {
                 smallest = Some((smaller.clone(), observed));
             }
-            Some(hints)
-        },
-        |tries| tries < MAX_SHRINK_ATTEMPTS && should_continue(tries, min_operations.get()),
-    );
-    (shrunk, smallest)
+            shrinker.accept(&hints);
+        }
+    }
+    let plan = shrinker.best().clone();
+    (Shrunk { plan, tries }, smallest)
 }

@@ -13,7 +13,7 @@ use sibcheck_simulator::plans::{Guarantee, Plan};
 use crate::{
     Assumptions, FirstFailure, Observed, OnRun, Origin, Reproduction, Search, Subject,
     kept::{self, KeptFailure},
-    reproduce_and_shrink,
+    reproduce::reproduce_with,
 };
 
 /// The files and the user of a search on subjects `S`.
@@ -82,9 +82,10 @@ pub struct ShrunkFailure {
 }
 
 impl ShrunkFailure {
-    /// Shrinks a failure that `needs` some assumptions, as [`reproduce_and_shrink`] does.
+    /// Shrinks a failure that `needs` some assumptions, with up to `jobs` threads.
     pub fn new(
         subject: &impl Subject,
+        jobs: usize,
         first: FirstFailure,
         mut needs: Assumptions,
         shrink_for: Option<Duration>,
@@ -93,7 +94,7 @@ impl ShrunkFailure {
     ) -> Self {
         let first_needs = needs.guarantees.clone();
         let mut reproduction =
-            reproduce_and_shrink(subject, &first, shrink_for, interrupt, progress);
+            reproduce_with(jobs, subject, &first, shrink_for, interrupt, progress);
         if reproduction.tries == 0 {
             reproduction.notes.push(format!(
                 "not shrunk: {}",
@@ -232,6 +233,7 @@ impl<S: Subject, F: Frontend<S>> Target for Plans<'_, S, F> {
         let progress = &mut |tries, operations| self.frontend.on_shrinking(tries, operations);
         let mut shrunk = ShrunkFailure::new(
             subject,
+            self.search.campaign.jobs,
             first,
             needs,
             shrink_for,

@@ -163,8 +163,8 @@ pub fn shrink_failure(
     shrink(
         &store,
         finding,
-        plan,
-        &first.unwrap_or_default(),
+        (plan, &first.unwrap_or_default()),
+        1,
         should_continue,
     )
     .0

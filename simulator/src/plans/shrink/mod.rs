@@ -112,8 +112,20 @@ enum Edit {
 type Stage = fn(&Shrinker) -> Vec<Edit>;
 
 /// The stages for real servers. Other edits squeeze time, or need hundreds of tries.
-const SERVER_STAGES: [Stage; 4] = [
+const SERVER_STAGES: [Stage; 6] = [
     |shrinker| all(servers::excerpts(shrinker.best.time), Edit::ServerExcerpt),
+    |shrinker| {
+        let count = if shrinker.is_long_and_repeatable() {
+            shrinker.sighting.suspects.len()
+        } else {
+            0
+        };
+        // The excerpts have tried the first two sets.
+        (2..count)
+            .map(|which| Edit::Suspects(which, None))
+            .collect()
+    },
+    large_cuts,
     |_| vec![Edit::DropIdle, Edit::InstantWork],
     |shrinker| all(faults::cuts(&shrinker.script), Edit::Faults),
     |shrinker| {
@@ -125,7 +137,7 @@ const SERVER_STAGES: [Stage; 4] = [
 ];
 
 /// The stages, the most promising first.
-const STAGES: [Stage; 13] = [
+const STAGES: [Stage; 14] = [
     |shrinker| {
         let suspects = 0..shrinker.sighting.suspects.len();
         let ways = [None, Some(Spacing::ALL[0]), Some(Spacing::ALL[1])];
@@ -134,6 +146,7 @@ const STAGES: [Stage; 13] = [
             .collect()
     },
     |shrinker| race::seeds(&shrinker.best).map(Edit::Race).collect(),
+    large_cuts,
     |shrinker| {
         let is_open = shrinker.best.has_store_tasks() && shrinker.best.operations() > 6;
         (0..if is_open { EXCERPTS } else { 0 })
@@ -191,6 +204,18 @@ const EXCERPTS: u64 = 1_500;
 
 /// How many seeds are tried for steady fates.
 const SEEDS: u64 = 500;
+
+/// Removes halves and quarters of a program's long plan, which makes all further tries cheaper.
+fn large_cuts(shrinker: &Shrinker) -> Vec<Edit> {
+    if !shrinker.is_long_and_repeatable() {
+        return Vec::new();
+    }
+    let length = shrinker.script.lines.len();
+    operations::chunks(length)
+        .filter(|(_, count)| (length / 5..length).contains(count))
+        .map(|(from, count)| Edit::Operations(OperationEdit::Drop { from, count }))
+        .collect()
+}
 
 fn all<T>(edits: Vec<T>, edit: fn(T) -> Edit) -> Vec<Edit> {
     edits.into_iter().map(edit).collect()
@@ -270,7 +295,9 @@ impl Shrinker {
         Self::on(NetworkKind::Simulated, failing, hints)
     }
 
-    fn on(network: NetworkKind, failing: Plan, sighting: &ShrinkHints) -> Self {
+    /// The same for runs on a network.
+    #[doc(hidden)]
+    pub fn on(network: NetworkKind, failing: Plan, sighting: &ShrinkHints) -> Self {
         let mut shrinker = Self {
             network,
             script: Script::new(&failing, sighting),
@@ -357,6 +384,13 @@ impl Shrinker {
             self.wandered = 0;
             self.begin();
         }
+    }
+
+    /// Whether the plan is a long one for a program, outside real time.
+    fn is_long_and_repeatable(&self) -> bool {
+        self.best.program.is_some()
+            && self.best.time != Time::Real
+            && self.script.lines.len() > 2 * FEW
     }
 
     /// Starts over with the first edits on the current plan.
