@@ -55,7 +55,11 @@ impl Process {
         // The run's time stands still meanwhile, so queued requests would be served in its future.
         self.set_instant_work(true);
         let exit_deadline = self.time().unwrap_or_default() + VIRTUAL_EXIT_TIMEOUT;
-        while !self.has_exited() && now() < deadline && !self.interrupt.is_raised() {
+        while !self.has_exited()
+            && now() < deadline
+            && !self.interrupt.is_raised()
+            && !self.ignores_end_of_input()
+        {
             if self.is_traced() {
                 // Virtual time passes, since it may wait for a timer before it exits.
                 let idle = self.settle_until(deadline, out).is_ok();
@@ -83,6 +87,15 @@ impl Process {
             self.drain_stdout(out);
         }
         self.kill()
+    }
+
+    /// Whether it keeps reading its closed input.
+    pub(super) fn ignores_end_of_input(&mut self) -> bool {
+        if self.stdin.is_some() {
+            return false;
+        }
+        let processes: Vec<u32> = self.processes().collect();
+        self.empty_reads.are_endless(processes.into_iter())
     }
 
     /// Whether the process has exited. It is not reaped here, so that its pid is not reused.

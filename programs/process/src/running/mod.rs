@@ -2,6 +2,7 @@
 
 mod controls;
 mod deadline;
+mod empty_reads;
 mod ending;
 mod pipes;
 mod traced;
@@ -35,6 +36,7 @@ use super::{
     namespaces, now,
     tracer::Tracer,
 };
+use empty_reads::EmptyReads;
 pub use ending::Ended;
 use ending::open_pidfd;
 use pipes::Unsent;
@@ -77,6 +79,7 @@ pub struct Process {
     /// Becomes readable when the process exits; `None` on kernels before 5.3.
     pidfd: Option<OwnedFd>,
     stdin: Option<ChildStdin>,
+    empty_reads: EmptyReads,
     stdout: ChildStdout,
     stdout_closed: bool,
     /// Input for which the pipe had no room.
@@ -176,6 +179,7 @@ impl Process {
             guardian,
             child,
             stdin: Some(stdin),
+            empty_reads: EmptyReads::default(),
             stdout,
             stdout_closed: false,
             unsent: VecDeque::new(),
@@ -291,6 +295,18 @@ impl Process {
         self.detector
             .as_ref()
             .map_or(Duration::ZERO, IdleDetector::cpu_time)
+    }
+
+    /// Returns the CPU time of a traced program's processes, with one syscall for each.
+    #[doc(hidden)]
+    pub fn cpu_time(&self) -> Duration {
+        self.processes().filter_map(super::tracer::cpu_time).sum()
+    }
+
+    /// The ids of its known processes.
+    fn processes(&self) -> impl Iterator<Item = u32> {
+        let descendants = self.detector.iter().flat_map(IdleDetector::descendants);
+        descendants.map(|thread| thread.process).chain([self.id()])
     }
 
     /// Returns by how much a timeout has to be extended for the time that the program lost to CPU contention while it

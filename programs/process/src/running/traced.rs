@@ -98,7 +98,9 @@ impl Process {
             let is_measuring = read_at.is_some_and(|at| at.elapsed() < MAX_TIME_BETWEEN_READS)
                 && began.elapsed() < MAX_MEASURING_TIME;
             let deadline = deadline.get_or_insert_with(|| self.begin_wait(until));
-            if self.time_left(deadline, stall.since > checked_at).is_none() && !is_measuring {
+            if self.time_left(deadline, stall.since > checked_at).is_none() && !is_measuring
+                || self.ignores_end_of_input()
+            {
                 return Ok(Idle::Never(unsettled));
             }
             self.check_interrupt()?;

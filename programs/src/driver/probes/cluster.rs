@@ -423,14 +423,14 @@ impl Cluster {
             return Ok(false);
         };
         let process = &mut self.members[node].process;
-        let computed = process.computed();
+        let computed = process.cpu_time();
         self.network.hop = 0;
         process.pass_to(self.now);
         process.fire()?;
         let mut lines = Vec::new();
         let idle = process.settle(&mut lines);
         self.wakeups += 1;
-        self.timer_cpu += process.computed().saturating_sub(computed);
+        self.timer_cpu += process.cpu_time().saturating_sub(computed);
         if self.timer_cpu > MIN_TIMER_BUDGET.max(self.now) {
             return Err(self.busy_error(node));
         }
