@@ -21,7 +21,11 @@ use super::output;
 const MAX_SILENCE: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-const SPINNING_HINT: &str = "hint: virtual time is passing more slowly than real time; if the nodes wait in busy loops, use --time real";
+/// A busy loop counts as observed once it has gone on for so long, with no longer gap.
+const MIN_LOOP_TIME: Duration = Duration::from_secs(6);
+const MAX_LOOP_GAP: Duration = Duration::from_millis(1_500);
+
+const SPINNING_HINT: &str = "hint: a thread of a node keeps running without blocking, which is slow in virtual time; for busy loops, use --time real";
 
 /// The descriptions of the tasks, the newest last.
 static TASKS: Registry<String> = Registry::new();
@@ -51,11 +55,21 @@ impl Task {
 /// Prints the newest task and the status of the oldest cluster after each silence.
 fn report_forever() {
     let (watch, mut next_hint) = (Stopwatch::start(), Duration::ZERO);
+    let (mut steps, mut first_step, mut last_step) = (0, watch, watch);
     loop {
         thread::sleep(POLL_INTERVAL);
+        if last_step.elapsed() > MAX_LOOP_GAP {
+            first_step = Stopwatch::start();
+        }
+        if steps != ClusterStatus::loop_steps() {
+            (steps, last_step) = (ClusterStatus::loop_steps(), Stopwatch::start());
+        }
         let clusters = ClusterStatus::all();
-        if watch.elapsed() >= next_hint && clusters.iter().any(ClusterStatus::may_be_spinning) {
-            // Ever more rarely, since the nodes may only be slow.
+        if watch.elapsed() >= next_hint
+            && first_step.elapsed() >= MIN_LOOP_TIME
+            && clusters.iter().any(ClusterStatus::may_be_spinning)
+        {
+            // Ever more rarely, since the user may prefer to wait.
             next_hint = watch.elapsed() * 4;
             output::tell(SPINNING_HINT);
         }

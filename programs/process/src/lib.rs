@@ -47,9 +47,9 @@ pub use lines::{
 };
 pub use namespaces::{NAMESPACE_COMMAND, Namespaces, run_namespace_helper};
 pub use running::{Ended, Process, await_any, await_startup};
-#[doc(hidden)]
-pub use tracer::addresses_stay_random;
 pub use tracer::{Leaks, Tracing};
+#[doc(hidden)]
+pub use tracer::{addresses_stay_random, forced_steps};
 #[doc(hidden)]
 pub use {
     launch::SpawnOptions,

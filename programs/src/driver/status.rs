@@ -73,6 +73,11 @@ impl ClusterStatus {
         STARTED.load(Ordering::Relaxed)
     }
 
+    /// A count that grows only while a thread of some node is in a busy loop.
+    pub fn loop_steps() -> u64 {
+        sibcheck_process::forced_steps()
+    }
+
     /// Whether its nodes are so busy that simulated time is slower than real time.
     pub fn may_be_spinning(&self) -> bool {
         self.simulated_seconds.is_some() && self.last_step.elapsed() >= SPINNING_TIME

@@ -25,13 +25,23 @@ mod engine;
 #[path = "absent.rs"]
 mod engine;
 
-use std::collections::BTreeSet;
+use std::{
+    collections::BTreeSet,
+    sync::atomic::{AtomicU64, Ordering},
+};
 
 use serde::{Deserialize, Deserializer, Serialize};
 use sibcheck_base::node_clock::NodeClock;
 
 pub use engine::addresses_stay_random;
 pub(super) use engine::{Tracer, awaits_event, blocks_indefinitely, command, cpu_time};
+
+static FORCED_STEPS: AtomicU64 = AtomicU64::new(0);
+
+/// How often virtual time had to advance because a thread of any program would not block. No run depends on it.
+pub fn forced_steps() -> u64 {
+    FORCED_STEPS.load(Ordering::Relaxed)
+}
 
 /// What a traced program is, which decides where its threads stop.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -1,7 +1,11 @@
 //! How a node's time passes: when the runner says so, when a thread reads the clock in a loop, and when it computes for long.
 //! Also fires the timeouts and timers that are then due.
 
-use std::{collections::BTreeMap, io, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    io,
+    sync::{Arc, atomic::Ordering},
+};
 
 use sibcheck_base::node_clock::{ClockKind, NodeClock, Run};
 
@@ -14,6 +18,7 @@ use super::{
     vdso::ClockPage,
     x86_64::Registers,
 };
+use crate::tracer::FORCED_STEPS;
 
 /// How often a thread may read the clock from one call site before the program is idle. Each further read advances
 /// time, so that a loop that polls the clock terminates.
@@ -302,6 +307,7 @@ impl Tracer {
         {
             self.preemptions.end();
         }
+        FORCED_STEPS.fetch_add(1, Ordering::Relaxed);
         self.now += by;
         self.update_pages(self.rules.read_budget);
         while self.fire()? {}
