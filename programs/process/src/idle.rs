@@ -286,7 +286,12 @@ impl IdleDetector {
     /// Returns `None` if it takes [`IdleDetector::check`] to tell.
     pub(super) fn check_traced(&mut self, tracer: &tracer::Tracer) -> Option<Activity> {
         let shares_cpu = tracer.shares_cpu();
-        let (root, has_one_thread) = (self.root, self.tracked.len() == 1);
+        let root = self.root;
+        let mut free = self
+            .tracked
+            .iter()
+            .filter(|tracked| !tracer.holds(tracked.thread.tid));
+        let can_wake_each_other = free.nth(1).is_some();
         let processes = self.tracked.iter().map(|tracked| tracked.thread.process);
         let children: BTreeSet<u32> = processes.filter(|process| *process != root).collect();
         let cpu_time = || {
@@ -294,7 +299,7 @@ impl IdleDetector {
                 .iter()
                 .copied()
                 .chain([root])
-                .filter(|_| !has_one_thread);
+                .filter(|_| can_wake_each_other);
             all.map(tracer::cpu_time).sum::<Option<Duration>>()
         };
         let before = cpu_time()?;

@@ -17,6 +17,8 @@
 //! Where this knowledge ends, the caller scans all threads in `/proc`: for an unknown wait, and from a signal until all
 //! threads have blocked again. Parked threads enter the kernel before a signal is sent, so that it can be delivered.
 //!
+//! Without strict turns there is always a scan, and only sleeping threads are parked.
+//!
 //! # Cost
 //!
 //! A turn costs O(log threads) for each stop, and its I/O one or two syscalls for each thread that waits on that channel.
@@ -144,6 +146,10 @@ impl Tracer {
     /// Notes that the program has got input, or room for its output.
     pub(crate) fn on_input(&mut self) {
         self.wakeups.on_io(Channel::Pipes);
+        if !self.rules.strict_turns {
+            // It may have asked for `SIGIO` unnoticed. Errors only concern threads that are gone.
+            let _ = self.expect_signal();
+        }
     }
 
     /// Notes that the program's kernel has got a packet.

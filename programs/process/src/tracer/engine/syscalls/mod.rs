@@ -270,7 +270,9 @@ impl Tracer {
                 self.wakeups.on_wake(tid);
                 Ok(())
             }
-            Waker::Tracer(_) if self.wakeups.are_known() || wait.end.is_some() => {
+            Waker::Tracer(_)
+                if self.wakeups.are_known() || !self.rules.strict_turns || wait.end.is_some() =>
+            {
                 wait.parked
                     .insert(Box::new(call.registers))
                     .set_syscall(syscall);

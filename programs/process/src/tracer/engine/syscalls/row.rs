@@ -25,14 +25,15 @@ pub(super) struct Row {
 }
 
 impl Row {
-    /// Whether a call has stopped only for [`Scope::Watch`]. Such a stop does not count towards the length of a turn.
+    /// Whether a call has stopped only for [`Scope::Watch`] or [`Scope::Signals`]. Such a stop does not count towards the length of a turn.
     pub(super) fn is_only_watched(&self, syscall: &Syscall, rules: &Rules) -> bool {
         let reasons = self
             .stops
             .iter()
             .filter(|(scope, condition)| scope.includes(rules) && condition.holds(syscall));
         let mut scopes = reasons.map(|(scope, _)| *scope).peekable();
-        scopes.peek().is_some() && scopes.all(|scope| scope == Scope::Watch)
+        scopes.peek().is_some()
+            && scopes.all(|scope| matches!(scope, Scope::Watch | Scope::Signals))
     }
 }
 
@@ -43,6 +44,8 @@ pub(super) enum Scope {
     StrictTurns,
     /// Those with strict turns, but only so that the tracer learns of a wake-up or a changed descriptor.
     Watch,
+    /// All, but only so that parked threads can receive a signal.
+    Signals,
     WokenFirst,
     WakerFirst,
     Preemption,
@@ -63,7 +66,7 @@ impl Scope {
     /// Whether it includes a program from its start.
     pub(super) const fn includes(self, rules: &Rules) -> bool {
         match self {
-            Self::All => true,
+            Self::All | Self::Signals => true,
             Self::StrictTurns | Self::Watch => rules.strict_turns,
             Self::WokenFirst => rules.woken_runs_first,
             Self::WakerFirst => !rules.woken_runs_first,

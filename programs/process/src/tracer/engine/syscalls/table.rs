@@ -100,13 +100,13 @@ static TABLE: &[Row] = rows! {
                                                    InheritedTimeouts: Equals(2, SO_SNDTIMEO)];
 
     // Signals, and other events that the kernel sends.
-    kill               62 signals::kill,          [StrictTurns: Always];
-    tgkill            234 signals::kill,          [StrictTurns: Always];
-    tkill             200 signals::send,          [Watch: Always];
-    rt_sigqueueinfo   129 signals::send,          [Watch: Always];
-    rt_tgsigqueueinfo 297 signals::send,          [Watch: Always];
-    pidfd_send_signal 424 signals::send,          [Watch: Always];
-    exit_group        231 signals::send,          [Watch: Always];
+    kill               62 signals::kill,          [StrictTurns: Always, Signals: Always];
+    tgkill            234 signals::kill,          [StrictTurns: Always, Signals: Always];
+    tkill             200 signals::send,          [Signals: Always];
+    rt_sigqueueinfo   129 signals::send,          [Signals: Always];
+    rt_tgsigqueueinfo 297 signals::send,          [Signals: Always];
+    pidfd_send_signal 424 signals::send,          [Signals: Always];
+    exit_group        231 signals::send,          [Signals: Always];
     signalfd          282 signals::signalfd,      [Watch: Always];
     signalfd4         289 signals::signalfd,      [Watch: Always];
     inotify_add_watch 254 signals::subscribe,     [Watch: Always];
