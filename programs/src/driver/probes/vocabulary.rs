@@ -118,7 +118,14 @@ impl Prober {
         let mut client = None;
         let mut skip_reason = None;
         let mut kept_types = vec![discriminant(&values[0])];
+        let has_number_keys = W::plain_key(0).as_str().parse::<u64>().is_ok();
+        let mut rejects_text_keys = false;
         for kind in Kind::ALL {
+            if rejects_text_keys && kind.table() == Table::Keys {
+                let how = "is a text, like a key that broke the node".to_owned();
+                vocabulary.not_taken.push(UnsupportedKind { kind, how });
+                continue;
+            }
             if skip_reason.is_none() && (watch.elapsed() > TIME_LIMIT || !should_continue()) {
                 skip_reason = Some(OUT_OF_TIME.to_owned());
             }
@@ -144,6 +151,8 @@ impl Prober {
                         // It may have had no time to respond.
                         skip_reason = Some(OUT_OF_TIME.to_owned());
                     } else if !is_usable {
+                        // This is the plainest key that is no number.
+                        rejects_text_keys |= has_number_keys && kind == Kind::AffixedKeys;
                         client = None;
                         self.end();
                     }
