@@ -38,6 +38,15 @@ struct Envelope<'t> {
     body: Option<&'t RawValue>,
 }
 
+/// The fields of a body that tell what kind of message it is.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Label {
+    #[serde(rename = "type")]
+    kind: Json,
+    port: Json,
+}
+
 /// The row of a line, if it has one.
 pub(super) fn row(line: &str, nodes: &[Name]) -> Option<Row> {
     if let Some(annotation) = Annotation::parse(line) {
@@ -125,14 +134,18 @@ fn of_message(line: &Line<'_>, message: &str, nodes: &[Name]) -> Row {
 /// The type and the body of a message, or the connection and the payload of a socket's.
 fn content(message: &str, envelope: &Envelope<'_>, kind: &str) -> (Category, String) {
     let text = envelope.body.map_or(message, RawValue::get);
-    let body: Json = serde_json::from_str(text).unwrap_or_default();
-    let kind = body["type"].as_str().unwrap_or(kind);
-    if envelope.src.is_some() || envelope.dest.is_some() || body["port"].is_null() {
+    let label: Label = serde_json::from_str(text)
+        .ok()
+        .filter(|_| text.starts_with('{'))
+        .unwrap_or_default();
+    let kind = label.kind.as_str().unwrap_or(kind);
+    if envelope.src.is_some() || envelope.dest.is_some() || label.port.is_null() {
         return (
             Category::Message,
             format!("{kind} {text}").trim_start().to_owned(),
         );
     }
+    let body: Json = serde_json::from_str(text).unwrap_or_default();
     let socket = body
         .get("connection")
         .map_or_else(|| "udp".to_owned(), |number| format!("tcp {number}"));
