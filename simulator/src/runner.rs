@@ -11,6 +11,7 @@
 pub use crate::compat::runner::*;
 
 mod behaviours;
+mod cost;
 mod final_reads;
 mod inspection;
 mod trace;
@@ -43,9 +44,6 @@ const MAX_RETRIES: u32 = 8;
 
 /// The backoff of clients stops growing after this many consecutive timeouts.
 const MAX_BACKOFF_FACTOR: u32 = 16;
-
-/// The number of operations after which a run in real time is first checked.
-const FIRST_EARLY_CHECK: u32 = 32;
 
 /// The situation of a write that a client retried after a timeout. It is listed only if it arose.
 pub const RETRIED_WRITES: &str = "writes sent again after a timeout";
@@ -298,8 +296,8 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     /// The time of the latest output of any node.
     last_output: Nanos,
     retried_writes: u64,
-    /// Whether a run in real time is known to be violated, so that clients begin no further step.
-    has_violation: bool,
+    /// The cost at which the history was last checked.
+    cost_at_check: u64,
     /// The operation whose timeout is to be extended, because a node produced output just before it expired.
     extended_timeout: Option<OpId>,
 }
@@ -374,7 +372,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             was_quiescent: false,
             last_output: Nanos::ZERO,
             retried_writes: 0,
-            has_violation: false,
+            cost_at_check: 0,
             extended_timeout: None,
         }
     }
@@ -382,7 +380,10 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     fn run(&mut self) {
         self.start();
         while self.stage != Stage::Done && !self.nodes.failed() {
-            if self.cost() >= self.max_events || self.reached_stop_time() {
+            if self.cost() >= self.max_events
+                || self.reached_stop_time()
+                || self.fails_periodic_check()
+            {
                 return;
             }
             self.extend_starts();
@@ -442,14 +443,6 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 self.nodes.extend_start(node, until);
             }
         }
-    }
-
-    /// The cost of the run so far, in events. Bytes between nodes count too, since a faulty store may send ever larger
-    /// messages, and then few events could take hours.
-    fn cost(&self) -> u64 {
-        const BYTES_PER_EVENT: u64 = 64;
-        let events = self.simulation.events();
-        events.saturating_add(self.nodes.bytes_sent() / BYTES_PER_EVENT)
     }
 
     /// Whether the run has reached its stop time, `until`.
@@ -516,8 +509,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     fn finish(mut self) -> Recorded<W::Object> {
         let mut cut_short = None;
         if self.stage != Stage::Done {
-            // A node failed, or there were too many events, before the last round of final reads was
-            // complete.
+            // A failed node, a violation or the limit has ended the run before its last final read.
             self.demote_final_reads();
             self.planned = self.steps.len();
             self.first_final_read = self.history.operations.len();
@@ -603,7 +595,6 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 next,
             } => self.plan.clients[*steps]
                 .get(*next)
-                .filter(|_| !self.has_violation)
                 .map(|step| now + step.think_ns + backoff)
                 .filter(|at| self.nodes.time_limit().is_none_or(|limit| *at <= limit)),
             Work::FinalReads { next, .. } => {
@@ -1084,13 +1075,6 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         operation.completed = (status != Status::Info).then_some(now.0);
         let node = operation.node;
         self.clients[call.client].pending = None;
-        // At doubling lengths, so that all checks together cost as much as two of the whole history.
-        if self.stage == Stage::Working
-            && call.op.0 >= FIRST_EARLY_CHECK
-            && call.op.0.is_power_of_two()
-        {
-            self.has_violation |= self.can_end_early();
-        }
         match self
             .client_state
             .go_on(call, status, &self.history.operations)

@@ -29,7 +29,7 @@ impl<W: Workload> External<'_, W> {
         }
         let graceful = self.failure.is_none()
             && !self.transport.is_relayed()
-            && !self.quick
+            && !self.expense.is_hurried
             && !self.tolerated.ignores_eof();
         let mut processes: Vec<Process> = self
             .members
@@ -131,7 +131,7 @@ impl<W: Workload> External<'_, W> {
         };
         let mut lines = Vec::new();
         let settled = process.fire().and_then(|()| process.settle(&mut lines));
-        self.timers_fired += 1;
+        self.expense.timers += 1;
         self.storm.on_timer(node);
         self.handle_output(node, &lines, settled, out);
     }

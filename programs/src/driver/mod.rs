@@ -70,7 +70,7 @@ use sibcheck_campaign::{PREEMPTED_RUNS, SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_R
 use sibcheck_clocks::Actor;
 use sibcheck_process::{ExternalError, Leaks, Process, SpawnOptions, now};
 use sibcheck_simulator::{
-    nodes::{Grace, Nodes, Output},
+    nodes::{Expense, Grace, Nodes, Output},
     plans::{Plan, Time},
     simulation::{Address, Death, FaultRules, Nanos, Packets, Transition},
     workloads::{Codec, Request, Schema as _, Topology, Workload},
@@ -137,7 +137,7 @@ pub struct External<'p, W: Workload> {
     quiescence: Quiescence,
     storm: StormDetector,
     ids: MessageIds,
-    quick: bool,
+    pub(crate) expense: Expense,
     /// The time after which clients make no more requests.
     pub(crate) time_limit: Option<Nanos>,
     /// See [`Nodes::quiet_period`].
@@ -168,8 +168,6 @@ pub struct External<'p, W: Workload> {
     membership_requests: u64,
     /// The number of messages delivered to nodes, from clients and from nodes.
     pub delivered: u64,
-    /// The number of timers that fired in virtual time.
-    pub(crate) timers_fired: u64,
     /// How many messages of each type nodes have sent to each other.
     pub sent: BTreeMap<String, u64>,
     /// The first error that a client got, other than that a key is absent.
@@ -223,7 +221,7 @@ impl<'p, W: Workload> External<'p, W> {
             quiescence: Quiescence::default(),
             storm: StormDetector::new(nodes),
             ids: MessageIds::new(&program.dialect, false),
-            quick: false,
+            expense: Expense::default(),
             time_limit: None,
             quiet_period: None,
             began: now(),
@@ -242,7 +240,6 @@ impl<'p, W: Workload> External<'p, W> {
             services: Services::new(plan.network.seed),
             membership_requests: 0,
             delivered: 0,
-            timers_fired: 0,
             sent: BTreeMap::new(),
             first_error: None,
         }
@@ -265,7 +262,7 @@ impl<'p, W: Workload> External<'p, W> {
 
     /// Grants fewer gossip rounds to nodes that do not converge, and no time to exit, for callers that try many plans.
     pub fn hurry(&mut self) {
-        self.quick = true;
+        self.expense.is_hurried = true;
     }
 
     /// Stops the clients if their time limit has expired in real time but not in virtual time. Under Maelstrom, too, a
@@ -577,6 +574,10 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         out: &mut Vec<Output<Packet>>,
     ) -> bool {
         self.switch_work(node, is_instant, out)
+    }
+
+    fn expense(&self) -> Option<Expense> {
+        Some(self.expense)
     }
 
     fn failed(&self) -> bool {

@@ -51,6 +51,7 @@ impl<W: Workload> External<'_, W> {
 
     fn route_all(&mut self, node: u32, lines: &[Line], out: &mut Vec<Output<Packet>>) {
         for line in lines {
+            self.expense.bytes += line.bytes.len() as u64;
             self.route(node, line, out);
         }
     }

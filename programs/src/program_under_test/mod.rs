@@ -40,7 +40,8 @@ use sibcheck_base::{
     registry::lock,
 };
 use sibcheck_campaign::{
-    CampaignOn, CheckedRun, LOST_COMMITS, RunError, Subject, UNSEEN_TIMERS, check_run,
+    CampaignOn, CheckedRun, LOST_COMMITS, OVERSIZED_RUNS, RunError, Subject, UNSEEN_TIMERS,
+    check_run,
 };
 use sibcheck_checkers_core::{Claim, Outcome, calls, history::Status};
 use sibcheck_process::{self as process, CpuPin, Leaks};
@@ -56,6 +57,9 @@ use crate::driver::{BadNames, Deviation, External, FailureKind, NodeFailure, Nod
 
 /// How much later than a node this process may get the signal that ends their job.
 const MAX_SIGNAL_DELAY: Duration = Duration::from_millis(100);
+
+/// How often nodes may send each text of a plan before that counts towards the limit of bytes. Saved plans have no such limit.
+const FREE_COPIES: u64 = 1_000;
 
 /// A program under test and the observations from its runs.
 #[derive(Debug)]
@@ -319,6 +323,15 @@ impl ProgramUnderTest {
         nodes.use_machine(&self.machine, plan, is_probe);
         nodes.fault_rules.max_down = self.schedule.max_down.filter(|_| !is_probe);
         nodes.preempts_threads = self.preempts_threads && plan.allows_preemption();
+        nodes.expense.free_bytes = if self.is_replay {
+            u64::MAX
+        } else {
+            let lengths = plan
+                .values
+                .iter()
+                .filter_map(|value| Some(value.as_str()?.len() as u64));
+            FREE_COPIES * lengths.sum::<u64>()
+        };
         match purpose {
             Purpose::Search if !self.is_replay => nodes.time_limit = self.schedule.time_limit(plan),
             Purpose::Shrink => nodes.hurry(),
@@ -358,6 +371,10 @@ impl ProgramUnderTest {
         if nodes.has_unseen_timers() {
             recorded.run.situations.push((UNSEEN_TIMERS, 1));
         }
+        recorded
+            .run
+            .situations
+            .extend(recorded.run.cut_short.map(|_| (OVERSIZED_RUNS, 1)));
         // A steady schedule gets Maelstrom's verdict.
         if self.schedule.steady_for.is_some()
             && plan.claim == Claim::Eventual

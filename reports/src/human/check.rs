@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use sibcheck_campaign::{SLOW_RUNS, THROTTLED_RUNS};
+use sibcheck_campaign::{OVERSIZED_RUNS, SLOW_RUNS, THROTTLED_RUNS};
 use sibcheck_checkers::{
     Outcome,
     outside::{Outside, OutsideLines},
@@ -268,7 +268,7 @@ fn write_program(
     if let Some(text) = &checked.basis.broken_promises {
         writeln!(out, "{}", row("allowed", text, width))?;
     }
-    for situation in [THROTTLED_RUNS, SLOW_RUNS] {
+    for situation in [THROTTLED_RUNS, SLOW_RUNS, OVERSIZED_RUNS] {
         if let runs @ 1.. = checked.tally.situations.count(situation) {
             writeln!(
                 out,

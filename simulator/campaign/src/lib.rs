@@ -49,5 +49,7 @@ pub use search::{OnRun, Origin, Search};
 pub use shrink_limit::{MAX_SHRINK_TIME, ShrinkLimit};
 pub use sibcheck_search::{NoShard, Shard};
 pub use subject::{FirstFailure, Observed, Purpose, Subject, Traits};
-pub use tally::{Answers, Counts, FaultCount, SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS, Tally};
+pub use tally::{
+    Answers, Counts, FaultCount, OVERSIZED_RUNS, SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS, Tally,
+};
 pub use tally::{LOST_COMMITS, PREEMPTED_RUNS, UNSEEN_TIMERS, add_counts};

@@ -25,6 +25,10 @@ pub const THROTTLED_RUNS: &str = "runs whose clients stopped early because of he
 pub const SLOW_RUNS: &str =
     "runs whose clients stopped early because the program is slower than real time";
 
+/// The situation of a program's run that was cut short. It is listed only if it arose.
+#[doc(hidden)]
+pub const OVERSIZED_RUNS: &str = "runs that ended at their limit of messages and bytes";
+
 /// The statistics of a campaign.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Tally {

@@ -85,6 +85,21 @@ impl<M> Progress<M> {
     }
 }
 
+/// What the run of a program has cost, in measures that do not depend on the machine.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Expense {
+    /// The bytes that the nodes have written.
+    pub bytes: u64,
+    /// How many of them do not count towards the run's limit.
+    pub free_bytes: u64,
+    /// The timers that have fired in virtual time.
+    pub timers: u64,
+    /// Whether only the run's verdict is wanted, so that even a cheap run ends at its violation.
+    pub is_hurried: bool,
+}
+
 /// The nodes of one run, addressed by position from 0.
 pub trait Nodes<W: Workload = Siblings> {
     /// The type of messages on the network.
@@ -276,6 +291,12 @@ pub trait Nodes<W: Workload = Siblings> {
     /// The total size of the messages between nodes so far in bytes, if known.
     fn bytes_sent(&self) -> u64 {
         0
+    }
+
+    /// What their run has cost besides its events, if they are programs.
+    #[doc(hidden)]
+    fn expense(&self) -> Option<Expense> {
+        None
     }
 
     /// True when a node violated the protocol or died by itself: the run cannot continue.

@@ -64,13 +64,6 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         self.settle(span.max(self.quiet_period.unwrap_or_default()));
     }
 
-    /// Whether a run in real time, or of servers, is violated whatever follows. A regression test may expect further violations.
-    pub(super) fn can_end_early(&mut self) -> bool {
-        (self.plan.time == Time::Real || self.nodes.have_relayed_sockets())
-            && self.plan.expect.is_none()
-            && self.client_state.has_safety_violation(&self.history)
-    }
-
     fn end_without_final_reads(&mut self) {
         self.demote_final_reads();
         self.first_final_read = self.history.operations.len();

@@ -315,8 +315,14 @@ pub trait Clients<W: Workload> {
     }
 
     /// Whether this history is violated whatever later reads return.
-    fn has_safety_violation(&mut self, _history: &History<W::Object>) -> bool {
-        false
+    fn has_safety_violation(&mut self, history: &History<W::Object>) -> bool {
+        !self.safety_violations(history).is_empty()
+    }
+
+    /// The invariants that this history violates whatever later reads return.
+    #[doc(hidden)]
+    fn safety_violations(&mut self, _history: &History<W::Object>) -> Vec<Invariant> {
+        Vec::new()
     }
 
     /// Records that the request of an operation has reached its node.

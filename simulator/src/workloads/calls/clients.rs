@@ -194,11 +194,11 @@ impl workloads::Clients<Calls> for Clients {
             .any(|invariant| lagging.contains(invariant))
     }
 
-    fn has_safety_violation(&mut self, history: &History) -> bool {
+    fn safety_violations(&mut self, history: &History) -> Vec<Invariant> {
         let mut history = history.clone();
         history.tables = self.tables();
         self.take_back(&mut history.operations);
-        !violated(&history).is_empty()
+        violated(&history)
     }
 
     fn take_back(&mut self, final_reads: &mut [Operation]) {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 use sibcheck_checkers_core::{
+    Invariant,
     history::{self, Header, OpId, Status},
     numbers::make_numbers_exact,
     registers::{
@@ -118,7 +119,7 @@ impl workloads::Clients<Registers> for Clients {
         self.final_reads.clear();
     }
 
-    fn has_safety_violation(&mut self, history: &History) -> bool {
+    fn safety_violations(&mut self, history: &History) -> Vec<Invariant> {
         /// The run goes on meanwhile, so the search has to be short.
         const MAX_STEPS: u64 = 200_000;
         let mut history = history.clone();
@@ -133,7 +134,8 @@ impl workloads::Clients<Registers> for Clients {
             .header
             .claim
             .and_then(|claim| judge_claim(&history, claim, budget).ok());
-        verdict.is_some_and(|verdict| !verdict.violations.is_empty())
+        let violations = verdict.into_iter().flat_map(|verdict| verdict.violations);
+        violations.map(|violation| violation.invariant).collect()
     }
 
     fn shown(&self, action: &Action) -> String {

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 use sibcheck_base::sorting::Order;
 use sibcheck_checkers_core::{
-    Claim,
+    Claim, Invariant,
     history::{self, Action, Data, Header, History, OpId, Read, Status, Value, Write},
     judge,
 };
@@ -155,11 +155,14 @@ impl workloads::Clients<Siblings> for Clients {
         }
     }
 
-    fn has_safety_violation(&mut self, history: &History) -> bool {
+    fn safety_violations(&mut self, history: &History) -> Vec<Invariant> {
         let mut history = history.clone();
         self.take_back(&mut history.operations);
         let claim = history.header.claim.unwrap_or(Claim::Eventual);
-        judge(&history, claim).is_ok_and(|verdict| !verdict.violations.is_empty())
+        let violations = judge(&history, claim)
+            .into_iter()
+            .flat_map(|verdict| verdict.violations);
+        violations.map(|violation| violation.invariant).collect()
     }
 
     fn on_response_sent(&mut self, op: OpId, node: u32, knowledge: &impl Heard) {

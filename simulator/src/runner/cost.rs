@@ -1,0 +1,81 @@
+//! Measures what a run costs, and ends that of a program at a violation that nothing later can undo.
+//!
+//! The history is checked whenever the cost has doubled. So a run costs at most twice as much as up to its violation.
+
+use super::Runner;
+use crate::{
+    nodes::Nodes,
+    plans::Time,
+    workloads::{Clients, Workload},
+};
+
+/// So many bytes cost as much as one event.
+const BYTES_PER_EVENT: u64 = 64;
+
+/// The cost at which the first check is due. Cheaper runs go on to their final reads, which may show worse damage.
+const FIRST_CHECK: u64 = 4_096;
+
+/// The same for runs that are hurried or slow.
+const FIRST_EAGER_CHECK: u64 = 64;
+
+impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
+    /// The part of the cost that is limited, in events. Bytes count too, since a faulty store may send ever larger
+    /// messages, and then few events could take hours.
+    pub(super) fn cost(&self) -> u64 {
+        let bytes = match self.nodes.expense() {
+            Some(expense) => expense.bytes.saturating_sub(expense.free_bytes),
+            None => self.nodes.bytes_sent(),
+        };
+        self.simulation
+            .events()
+            .saturating_add(bytes / BYTES_PER_EVENT)
+    }
+
+    /// Checks the history if that is due, and returns whether the run should end.
+    pub(super) fn fails_periodic_check(&mut self) -> bool {
+        let Some(expense) = self.nodes.expense() else {
+            return false;
+        };
+        let cost = self.simulation.events() + expense.timers + expense.bytes / BYTES_PER_EVENT;
+        let first = if self.is_eager() {
+            FIRST_EAGER_CHECK
+        } else {
+            FIRST_CHECK
+        };
+        if cost < first.max(2 * self.cost_at_check) {
+            return false;
+        }
+        self.cost_at_check = cost;
+        self.is_violated_for_good()
+    }
+
+    /// Whether a run should end rather than begin a wait.
+    pub(super) fn can_end_early(&mut self) -> bool {
+        (self.is_eager() || self.cost_at_check > 0) && self.is_violated_for_good()
+    }
+
+    /// Whether the run is hurried, or slow however few events it has.
+    fn is_eager(&self) -> bool {
+        self.plan.time == Time::Real
+            || self.nodes.have_relayed_sockets()
+            || self
+                .nodes
+                .expense()
+                .is_some_and(|expense| expense.is_hurried)
+    }
+
+    /// Whether the invariant that the plan is known for, or else any, is violated whatever follows. A plan that names its
+    /// verdict may expect further violations.
+    fn is_violated_for_good(&mut self) -> bool {
+        if self.plan.expect.is_some() {
+            return false;
+        }
+        match self.plan.violated {
+            Some(name) => self
+                .client_state
+                .safety_violations(&self.history)
+                .contains(&name.0),
+            None => self.client_state.has_safety_violation(&self.history),
+        }
+    }
+}
