@@ -9,6 +9,7 @@ use clap::Args;
 use serde_json::Value as Json;
 use sibcheck_base::{
     files::{self, Temporary},
+    interrupt::Interrupt,
     random::stable_hash,
 };
 use sibcheck_campaign::kept::{KeptPlan, NODE_FAILURE, Reliability};
@@ -25,8 +26,9 @@ use super::{
     output,
     programs::Replayer,
     results::{FIRST_SEEN, ORIGINAL_PLAN_FILE, PLAN_FILE},
-    runs::processors,
+    runs::{RESULTS_FOLDER, processors},
     selection::{Selected, Selection, Subjects},
+    signals::listen,
 };
 use crate::{
     corpus::{SCRIPT_FILE, VERDICT_FILE},
@@ -114,9 +116,10 @@ pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
             files.len()
         )));
     }
+    let interrupt = listen(RESULTS_FOLDER.as_ref())?.interrupt;
     for file in &files {
         if arguments.library.is_none() && !is_script(file) {
-            keep_plan(arguments, file, &subjects)?;
+            keep_plan(arguments, file, &subjects, &interrupt)?;
         } else if let Some(library) = library_of(file, &subjects).or(subjects
             .libraries
             .first()
@@ -127,6 +130,9 @@ pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
             return Err(Failure::usage(
                 "this finding is about a library; add --library FILE",
             ));
+        }
+        if let Some(signal) = interrupt.signal() {
+            return Ok(Exit::Interrupted(signal));
         }
     }
     Ok(Exit::Holds)
@@ -212,7 +218,12 @@ fn has_passed(plan: &Path) -> bool {
 }
 
 /// Keeps a plan with its original, and says how reliably it fails.
-fn keep_plan(arguments: &Arguments, path: &Path, subjects: &Subjects) -> Result<(), Failure> {
+fn keep_plan(
+    arguments: &Arguments,
+    path: &Path,
+    subjects: &Subjects,
+    interrupt: &Interrupt,
+) -> Result<(), Failure> {
     let program = match &subjects.programs[..] {
         [] => None,
         [program] => Some(program),
@@ -264,7 +275,11 @@ fn keep_plan(arguments: &Arguments, path: &Path, subjects: &Subjects) -> Result<
         "plans",
         &selection,
     )?;
-    match read_kept(&case).and_then(|kept| kept.map(|kept| measure(kept, program)).transpose()) {
+    match read_kept(&case).and_then(|kept| {
+        kept.map(|kept| measure(kept, program, interrupt))
+            .transpose()
+    }) {
+        _ if interrupt.is_raised() => Ok(()),
         Ok(Some(reliability)) => report(reliability),
         Ok(None) => Ok(()),
         Err(failure) => {
@@ -278,7 +293,11 @@ fn keep_plan(arguments: &Arguments, path: &Path, subjects: &Subjects) -> Result<
 }
 
 /// Replays a plan on its store or on the program. The command in a plan's origin is never started.
-fn measure(mut kept: KeptPlan, program: Option<&Selected>) -> Result<Reliability, Failure> {
+fn measure(
+    mut kept: KeptPlan,
+    program: Option<&Selected>,
+    interrupt: &Interrupt,
+) -> Result<Reliability, Failure> {
     let reliability = match (kept.file.store, program) {
         _ if kept.file.setup.test.is_some() => {
             return Err(Failure::usage(
@@ -289,7 +308,7 @@ fn measure(mut kept: KeptPlan, program: Option<&Selected>) -> Result<Reliability
         (None, Some(program)) => {
             let folder = Temporary::of_process("keep");
             let subject = Replayer::new(program.profile.clone(), folder.path())?
-                .subject_for(&mut kept, |_| {})?;
+                .subject_for(&mut kept, |program| program.interrupt = interrupt.clone())?;
             kept.reliability(&subject, processors())
         }
         (None, None) => {
