@@ -62,7 +62,7 @@ fn a_check_of_one_run_reaches_rare_operations_and_starts() {
             .expect(0, &[]);
     }
     let earlier =
-        r#"sed 's/"revision": 3/"revision": 2/' of-trusts-tail/program-*/plan.json >earlier.json"#;
+        r#"sed 's/"revision": 4/"revision": 2/' of-trusts-tail/program-*/plan.json >earlier.json"#;
     folder
         .run(&format!(
             "{earlier}; sibcheck replay {} earlier.json",

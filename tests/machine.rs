@@ -141,20 +141,96 @@ fn a_node_that_reads_the_wall_clock_gets_virtual_time() {
 }
 
 #[test]
-fn the_configuration_of_a_shim_survives_a_power_loss() {
+fn what_the_first_start_has_written_survives_a_power_loss() {
     let Some(folder) = folder("configured") else {
         return;
     };
-    let check =
-        format!("{CHECK} {SERVER} --dialect echo --nodes 1 --ops 20 --runs 2 --faults power-loss");
+    for role in [NODE, SERVER] {
+        let node = bin("Configured");
+        let options = "--dialect echo --nodes 1 --ops 20 --runs 2 --faults power-loss";
+        run(&folder, &format!("{CHECK} {role} {options} {node}")).expect(0, &["VALID"]);
+    }
+}
+
+#[test]
+fn a_crash_strikes_before_any_change_of_a_file() {
+    let Some(folder) = folder("changes") else {
+        return;
+    };
+    for role in [NODE, SERVER] {
+        let check = format!(
+            "{CHECK} {role} --dialect unique-ids --nodes 1 --ops 20 --runs 4 --faults crash"
+        );
+        run(&folder, &format!("{check} {}", bin("Publisher"))).expect(0, &["VALID"]);
+        for call in ["sendfile", "copy_file_range", "linkat"] {
+            let node = bin(&format!("Publisher broken {call}"));
+            run(&folder, &format!("{check} {node}")).expect(1, &["Duplicate id"]);
+        }
+    }
+}
+
+#[test]
+fn a_file_that_a_power_loss_brings_back_keeps_its_time() {
+    only_the_broken_node_fails("Newest", "--faults power-loss --runs 6");
+}
+
+#[test]
+fn opening_stderr_again_keeps_the_log() {
+    let Some(folder) = folder("stderr") else {
+        return;
+    };
+    fs::write(
+        folder.join("logs"),
+        "echo first >&2; echo second >/dev/stderr; echo third >&2",
+    )
+    .unwrap();
+    for role in [NODE, SERVER] {
+        let node = bin("Command sh logs");
+        run(
+            &folder,
+            &format!("rm -rf out; {CHECK} {role} {ECHO} {node} --save-first --results out"),
+        )
+        .expect(0, &[]);
+        assert_eq!(saved(&folder, "out", "*.stderr"), "first\nsecond\nthird\n");
+    }
+}
+
+#[test]
+fn the_thread_that_starts_the_server_of_a_shim_lives_on() {
+    let Some(folder) = folder("embedded") else {
+        return;
+    };
+    let shim = "import shim, threading
+class Store(shim.Shim):
+    def start(self): self.owner = threading.current_thread()
+    def ready(self): return True
+    def on_echo(self, body): return {'echo': self.owner.is_alive() and body['echo']}
+Store().run()";
+    fs::write(folder.join("store.py"), shim).unwrap();
+    let check = format!("{CHECK} {SERVER} {ECHO} --bin 'python3 store.py'");
     run(
         &folder,
-        &format!(
-            "sibcheck init --shim unused.py && {check} {}",
-            bin("Configured")
-        ),
+        &format!("sibcheck init --shim unused.py && {check}"),
     )
     .expect(0, &["VALID"]);
+}
+
+#[test]
+fn an_interrupted_keep_leaves_no_temporary_folder() {
+    let Some(folder) = folder("keep") else { return };
+    fs::write(
+        folder.join("interrupt"),
+        "kill -TERM $(cat $TMPDIR/../pid); sleep 1",
+    )
+    .unwrap();
+    let script = format!(
+        "{CHECK} {NODE} {ECHO} {} --save-first --results out && mkdir tmp && export TMPDIR=$PWD/tmp &&
+        echo $$ >pid && exec sibcheck keep out/*/plan.json {}",
+        bin("Command true"),
+        bin("Command sh interrupt"),
+    );
+    run(&folder, &script).expect(143, &[]);
+    assert_eq!(fs::read_dir(folder.join("tmp")).unwrap().count(), 0);
 }
 
 #[test]
@@ -309,7 +385,7 @@ fn the_date_is_fixed_unless_it_is_given_and_plans_record_it() {
     for date in ["tomorrow", "2031-02-30", "1969-12-31", "2200-01-01"] {
         run(&folder, &format!("{CHECK} {node} --date {date}")).expect(2, &["1970 to 2199"]);
     }
-    run(&folder, &format!(r#"sed 's/"revision": 3/"revision": 9/' out/*/plan.json >plan.json; sibcheck replay {node} plan.json"#)).expect(2, &["revision is 9", "upgrade"]);
+    run(&folder, &format!(r#"sed 's/"revision": 4/"revision": 9/' out/*/plan.json >plan.json; sibcheck replay {node} plan.json"#)).expect(2, &["revision is 9", "upgrade"]);
 }
 
 #[test]

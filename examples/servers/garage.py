@@ -11,7 +11,6 @@ import hashlib
 import hmac
 import json
 import os
-import subprocess
 import sys
 import time
 from pathlib import Path
@@ -95,8 +94,6 @@ class Garage(shim.Shim):
             self.join(ids)
             self.create_bucket()
         self.on_get({"key": "ready"})
-        # Garage does not sync its identity, and cannot start without it.
-        subprocess.run(["sync", "-f", "."], check=True)
         shim.write_once("ids.json", json.dumps(ids))
 
     def join(self, ids: dict[str, str]) -> None:

@@ -60,7 +60,8 @@ class Postgres(shim.Shim):
             backup = [tool("pg_basebackup"), "-h", self.first, "-U", "postgres", "-NR", "-c", "fast", "-D", folder]
             while subprocess.run(backup).returncode != 0:  # until the primary is up
                 time.sleep(0.1)
-        subprocess.run(["sync", "-f", folder], check=True)  # much faster than a sync of each file
+            # A replica is also created after a disk loss. This is much faster than a sync of each file.
+            subprocess.run(["sync", "-f", folder], check=True)
 
     def start(self):
         if not os.path.exists("data"):

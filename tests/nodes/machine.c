@@ -13,7 +13,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/inotify.h>
 #include <sys/mman.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <sys/wait.h>
@@ -186,11 +189,71 @@ static void killed_peer(void) {
     }
 }
 
+static long in_nanos(struct timespec time) { return time.tv_sec * 1000 * MILLI + time.tv_nsec; }
+
+// The kernel takes the times of files from a clock that lags by up to a tick.
+static void assert_changed_since(const char *path, long start) {
+    struct stat status;
+    struct statx extended;
+    assert(stat(path, &status) == 0 && statx(AT_FDCWD, path, 0, STATX_BASIC_STATS, &extended) == 0);
+    long modified = in_nanos(status.st_mtim), changed = in_nanos(status.st_ctim), now = nanos(CLOCK_REALTIME);
+    assert(start - 20 * MILLI < modified && modified <= now && start - 20 * MILLI < changed && changed <= now);
+    assert(in_nanos(status.st_atim) <= now && extended.stx_ctime.tv_sec == status.st_ctim.tv_sec);
+    usleep(40000);
+    assert(stat(path, &status) == 0 && in_nanos(status.st_mtim) == modified);
+}
+
+#define CHANGES(path, call) do { long start = nanos(CLOCK_REALTIME); assert((call) >= 0); assert_changed_since(path, start); } while (0)
+
+static void file_times(void) {
+    int source = open("source", O_CREAT | O_TRUNC | O_RDWR, 0600), file;
+    CHANGES("source", write(source, block, 4096));
+    CHANGES(".", mkdir("folder", 0700));
+    CHANGES("folder", file = open("folder/file", O_CREAT | O_RDWR, 0600));
+    CHANGES("folder/file", sendfile(file, source, &(off_t){0}, 4096));
+    CHANGES("folder/file", copy_file_range(source, &(off64_t){0}, file, NULL, 4096, 0));
+    CHANGES("folder/file", truncate("folder/file", 4096));
+    CHANGES("folder/file", utimensat(AT_FDCWD, "folder/file", NULL, 0));
+    CHANGES("folder/file", futimens(file, NULL));
+    CHANGES("folder/file", open("folder/file", O_TRUNC | O_WRONLY));
+    CHANGES("folder", linkat(AT_FDCWD, "source", AT_FDCWD, "folder/link", 0));
+    CHANGES("folder", rename("folder/link", "moved"));
+    CHANGES("folder", unlink("folder/file"));
+    // A write through a redirected stdout is not traced.
+    int output = dup(1);
+    CHANGES("source", dup2(source, 1) + write(1, "a", 1) + dup2(output, 1));
+    struct stat status;
+    assert(futimens(source, (struct timespec[]){{1000, 0}, {1000, 0}}) == 0 && rename("source", "old") == 0);
+    assert(fstat(source, &status) == 0 && status.st_mtime == 1000);
+}
+
+static void *wait_forever(void *unused) {
+    poll(NULL, 0, -1);
+    return unused;
+}
+
+// The kernel takes a while to remove a watch, in whichever thread exits last.
+static void watcher_exits(void) {
+    for (int round = 0; round < 5; round++) {
+        pthread_t thread;
+        pid_t child = fork();
+        if (child == 0) {
+            assert(inotify_add_watch(inotify_init(), ".", IN_MODIFY) >= 0);
+            for (int i = 0; i < 3; i++) pthread_create(&thread, NULL, wait_forever, NULL);
+            usleep(1000);
+            _exit(0);
+        }
+        await_input(syscall(SYS_pidfd_open, child, 0));
+        assert(waitpid(child, NULL, 0) == child);
+    }
+}
+
 #define PROGRAM(name) {#name, name}
 static const struct { const char *name; void (*run)(void); } PROGRAMS[] = {
     PROGRAM(distinct_stamps), PROGRAM(tick_between_reads), PROGRAM(work_until_deadline),
     PROGRAM(receive_timeout), PROGRAM(send_timeout), PROGRAM(delayed_acknowledgement), PROGRAM(small_backlog),
-    PROGRAM(asynchronous_io), PROGRAM(file_calls), PROGRAM(killed_peer),
+    PROGRAM(asynchronous_io), PROGRAM(file_calls), PROGRAM(killed_peer), PROGRAM(file_times),
+    PROGRAM(watcher_exits),
 };
 
 int main(int count, char **arguments) {

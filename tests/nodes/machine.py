@@ -7,11 +7,13 @@ import json
 import mmap
 import os
 import random
+import shutil
 import socket
 import subprocess
 import sys
 import threading
 import time
+from pathlib import Path
 
 BROKEN = "broken" in sys.argv
 
@@ -139,15 +141,58 @@ class Siblings(Node):
 
 
 class Configured(Node):
-    """Reads a configuration that the module for shims has written."""
+    """Reads a configuration that its first start has written, without a sync."""
 
     def init(self, body):
-        import shim
-
-        shim.write_once("settings.json", "{}")
+        if not os.path.exists("settings.json"):
+            Path("settings.json").write_text("{}")
         os.fsync(os.open(".", os.O_RDONLY))
-        with open("settings.json") as file:
-            json.load(file)
+        json.loads(Path("settings.json").read_text())
+
+
+class Publisher(Node):
+    """Moves a counter into place by a rename. If it is broken, by the call that its last argument names."""
+
+    def init(self, body):
+        self.lock = threading.Lock()
+        self.last = int(Path("state").read_text() or 0) if os.path.exists("state") else 0
+
+    def generate(self, body):
+        with self.lock:
+            self.last += 1
+            Path("draft").write_text(str(self.last))
+            if BROKEN:
+                getattr(self, sys.argv[-1])()
+            else:
+                os.rename("draft", "state")
+            return {"id": self.last}
+
+    def sendfile(self):
+        shutil.copyfile("draft", "state")
+
+    def copy_file_range(self):
+        with open("draft") as draft, open("state", "w") as state:
+            os.copy_file_range(draft.fileno(), state.fileno(), 100)
+
+    def linkat(self):
+        Path("state").unlink(missing_ok=True)
+        os.link("draft", "state", src_dir_fd=os.open(".", os.O_RDONLY))
+        os.unlink("draft")
+
+
+class Newest(Node):
+    """Saves a counter in a new file each time, and loads the file that was modified last. If it is broken, first."""
+
+    def init(self, body):
+        self.lock = threading.Lock()
+        self.last = int((min if BROKEN else max)(os.listdir(), key=os.path.getmtime, default=0))
+
+    def generate(self, body):
+        with self.lock, open(str(self.last + 1), "w") as file:
+            os.fsync(file)
+            Path(str(self.last)).unlink(missing_ok=True)
+            self.last += 1
+            return {"id": self.last}
 
 
 class Command(Node):

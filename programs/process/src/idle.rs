@@ -281,11 +281,11 @@ impl IdleDetector {
     /// blocked and the CPU time of all is the same before and after, none has run to wake another.
     ///
     /// A thread that was woken from another CPU still shows its syscall until its own CPU has queued it. So unless the
-    /// caller shares its CPU with the program, the state of each thread is read too.
+    /// caller shares its CPU with the program, the state of each thread is read too. So it is during an exit.
     ///
     /// Returns `None` if it takes [`IdleDetector::check`] to tell.
     pub(super) fn check_traced(&mut self, tracer: &tracer::Tracer) -> Option<Activity> {
-        let shares_cpu = tracer.shares_cpu();
+        let syscalls_suffice = tracer.shares_cpu() && !tracer.may_have_exits();
         let root = self.root;
         let mut free = self
             .tracked
@@ -309,7 +309,7 @@ impl IdleDetector {
                 continue;
             }
             let awaits_event = |syscall, arguments| {
-                shares_cpu
+                syscalls_suffice
                     && tracer::awaits_event(syscall, arguments, tracer.reads_pipe(thread.process))
             };
             match thread.blocked_state(awaits_event).ok()? {

@@ -22,11 +22,14 @@ const GOMAXPROCS: &str = "GOMAXPROCS";
 /// How a program is started, besides what its [`Launch`] says.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct SpawnOptions {
     /// What it is to the tracer.
     pub role: Role,
     /// Whether it is traced by the first revision of the rules, for a plan that was saved with them.
     pub has_legacy_rules: bool,
+    /// Whether its files have the machine's times, and only some changes are crash points, as before the fourth revision.
+    pub has_legacy_files: bool,
     /// Whether a power loss can leave a part of an unsynced write.
     pub tears_writes: bool,
     /// Whether the sites of its file operations are recorded.

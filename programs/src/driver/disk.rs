@@ -77,7 +77,7 @@ fn file_names(folder: &Path) -> io::Result<Vec<std::ffi::OsString>> {
     }
 }
 
-/// Copies files, folders and links. Sockets and pipes are skipped: their process is gone when the copy is used.
+/// Copies files, folders and links, the first two with their times. Sockets and pipes are skipped: their process is gone when the copy is used.
 fn copy_all(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for name in file_names(from)? {
@@ -88,7 +88,10 @@ fn copy_all(from: &Path, to: &Path) -> io::Result<()> {
             copied => copied?,
         }
     }
-    Ok(())
+    match fs::metadata(from) {
+        Ok(folder) => File::open(to)?.set_modified(folder.modified()?),
+        Err(_) => Ok(()),
+    }
 }
 
 fn copy(from: &Path, to: &Path) -> io::Result<()> {
@@ -100,7 +103,9 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
     } else if kind.is_file() {
         let (mut from, mut to) = (File::open(from)?, File::create(to)?);
         sparse::copy(&mut from, &mut to)?;
-        to.set_permissions(from.metadata()?.permissions())?;
+        let metadata = from.metadata()?;
+        to.set_permissions(metadata.permissions())?;
+        to.set_modified(metadata.modified()?)?;
     }
     Ok(())
 }
@@ -141,13 +146,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_backup_keeps_holes() {
+    fn a_backup_keeps_holes_and_times() {
         let temporary = Temporary::of_process("backup");
         let [folder, backup] = ["node", "backup"].map(|name| temporary.path().join(name));
         fs::create_dir_all(&folder).unwrap();
         let file = File::create(folder.join("arena")).unwrap();
         file.write_all_at(b"a", 1 << 30).unwrap();
+        file.set_modified(std::time::UNIX_EPOCH).unwrap();
         copy_all(&folder, &backup).unwrap();
+        assert_eq!(fs::metadata(backup.join("arena")).unwrap().mtime(), 0);
         assert!(fs::metadata(backup.join("arena")).unwrap().blocks() < 1 << 12);
         assert_eq!(count_changed(&folder, &backup).unwrap(), 0);
         file.write_all_at(b"b", 1 << 29).unwrap();

@@ -83,6 +83,7 @@ impl<W: Workload> External<'_, W> {
 pub(super) fn spawn_options(machine: &Machine) -> SpawnOptions {
     let mut options = SpawnOptions::default();
     options.has_legacy_rules = machine.is_legacy();
+    options.has_legacy_files = machine.has_legacy_files();
     options.variables = machine.env.as_ref().map(|env| env.as_map().clone());
     options
 }

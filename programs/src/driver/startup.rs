@@ -94,7 +94,14 @@ impl<W: Workload> External<'_, W> {
             self.members[node as usize].greeting_pending = false;
             self.with_outbox(node, |this, out| this.send_service_responses(node, out));
             let member = &mut self.members[node as usize];
-            if let Some(process) = member.process.as_mut().filter(|_| member.paused) {
+            let Some(process) = &mut member.process else {
+                continue;
+            };
+            // A real cluster is older than the kernel's delay of writeback.
+            if !is_restart && !self.spawn_options.has_legacy_files {
+                process.sync_files();
+            }
+            if member.paused {
                 process.pause()?;
             }
         }

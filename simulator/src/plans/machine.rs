@@ -2,7 +2,11 @@
 //!
 //! # Earlier revisions
 //!
-//! In revision 2, no write is torn, and no crash strikes a file operation of a start. A server that is still shutting
+//! In revision 3, files have the times of the real machine. Only writes, syncs, renames, unlinks, `ftruncate` and `link` are
+//! crash points. A torn write may be followed by bytes that a truncation has removed, and a power loss may undo what the
+//! first start has written.
+//!
+//! In revision 2, in addition, no write is torn, and no crash strikes a file operation of a start. A server that is still shutting
 //! down is killed at its restart, and its leader is found from a whole second of traffic.
 //!
 //! A plan that names no revision has revision 1. In addition, its calls take no time, `msync` covers the whole file,
@@ -27,10 +31,11 @@ use super::{Plan, Time};
 
 /// The revision of plans that name none, and that of new plans.
 const FIRST_REVISION: u32 = 1;
-pub(super) const REVISION: u32 = 3;
+pub(super) const REVISION: u32 = 4;
 
-/// The first revision with today's rules for faults.
+/// The first revisions with today's rules for faults, and for files.
 const FAULTS_REVISION: u32 = 3;
+const FILES_REVISION: u32 = 4;
 
 /// The last second of the year 2199. Clocks count nanoseconds in 63 bits.
 const MAX_DATE: u64 = 7_258_118_399;
@@ -86,6 +91,12 @@ impl Machine {
     /// made for one fault at a time.
     pub const fn has_legacy_faults(&self) -> bool {
         self.revision < FAULTS_REVISION
+    }
+
+    /// Whether it has the earlier rules for files: for their times, their crash points, truncations and the first start.
+    #[doc(hidden)]
+    pub const fn has_legacy_files(&self) -> bool {
+        self.revision < FILES_REVISION
     }
 
     /// The clock of a node at the start of a run.

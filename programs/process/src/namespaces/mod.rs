@@ -48,6 +48,10 @@ pub const NAMESPACE_COMMAND: &str = "__namespaces";
 #[allow(dead_code, reason = "some builds have neither helpers nor a tracer")]
 pub(crate) const PRIVATE_FOLDER: &str = "/dev/shm";
 
+/// Where such a node sees its own files.
+#[allow(dead_code, reason = "some builds have neither helpers nor a tracer")]
+pub(crate) const NODE_FOLDER: &str = "/dev/shm/node";
+
 /// The largest packet on a relayed link.
 const MTU: u16 = u16::MAX;
 

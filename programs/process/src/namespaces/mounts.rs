@@ -8,7 +8,7 @@ use nix::{
     unistd::sethostname,
 };
 
-use super::{PRIVATE_FOLDER, address_of};
+use super::{NODE_FOLDER, PRIVATE_FOLDER, address_of};
 use crate::{DATA_DIR_VARIABLE, guardian::RUN_VARIABLE};
 
 const HOSTS: &str = "/etc/hosts";
@@ -56,14 +56,13 @@ pub(super) fn name_hosts(names: &[&str], hides_machine: bool) -> io::Result<()> 
 pub(super) fn hide_machine(name: &str, command: &mut Command) -> io::Result<()> {
     unshare(CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWUTS)?;
     sethostname(name).or_else(|_| sethostname("localhost"))?;
-    let folder = format!("{PRIVATE_FOLDER}/node");
     mount_private_folder()?;
-    fs::create_dir(&folder)?;
-    bind(".", &folder)?;
+    fs::create_dir(NODE_FOLDER)?;
+    bind(".", NODE_FOLDER)?;
     command
-        .env(DATA_DIR_VARIABLE, &folder)
-        .env("PWD", &folder)
+        .env(DATA_DIR_VARIABLE, NODE_FOLDER)
+        .env("PWD", NODE_FOLDER)
         .env_remove("OLDPWD")
         .env_remove(RUN_VARIABLE);
-    env::set_current_dir(folder)
+    env::set_current_dir(NODE_FOLDER)
 }

@@ -84,7 +84,7 @@ impl Process {
             .map_err(|source| self.system_error("wake the program", source))
     }
 
-    /// Sets a crash point: the program crashes just before its n-th write, sync, rename or removal of a file from now;
+    /// Sets a crash point: the program crashes just before its n-th change or sync of a file from now;
     /// `None` clears it. Returns false where this is not supported.
     pub fn doom(&mut self, nth: Option<u32>) -> bool {
         match &mut self.tracer {
@@ -110,6 +110,14 @@ impl Process {
     #[doc(hidden)]
     pub fn file_syncs(&self) -> u64 {
         self.tracer.as_ref().map_or(0, Tracer::file_syncs)
+    }
+
+    /// Lets all that a traced program has written so far survive a power loss.
+    #[doc(hidden)]
+    pub fn sync_files(&mut self) {
+        if let Some(tracer) = &mut self.tracer {
+            tracer.sync_files();
+        }
     }
 
     /// Whether a traced program has sent anything to a server outside it since the last call. The first call starts to watch.

@@ -85,6 +85,14 @@ impl Tracer {
         match *self {}
     }
 
+    pub(crate) fn sync_files(&mut self) {
+        match *self {}
+    }
+
+    pub(crate) const fn may_have_exits(&self) -> bool {
+        match *self {}
+    }
+
     pub(crate) fn take_outside_call(&mut self) -> bool {
         match *self {}
     }

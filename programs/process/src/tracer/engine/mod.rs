@@ -10,6 +10,7 @@ mod descriptors;
 mod device;
 mod epoll;
 mod exec;
+mod file_times;
 mod futexes;
 mod inject;
 mod launch;
@@ -35,7 +36,7 @@ mod x86_64;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fmt, io,
+    fmt, fs, io,
     path::Path,
     sync::Arc,
     time::Duration,
@@ -53,6 +54,7 @@ use crate::SpawnOptions;
 pub(crate) use cpu::cpu_time;
 use cpu::{FaultHandler, VISIBLE_CPU_MASK};
 use descriptors::Descriptors;
+use file_times::Folder;
 use futexes::Futexes;
 pub use launch::addresses_stay_random;
 pub(crate) use launch::command;
@@ -94,6 +96,8 @@ pub(crate) struct Tracer {
     pending_stops: BTreeMap<i32, Stop>,
     /// Whether a process may have left the root's process group.
     has_other_groups: bool,
+    /// Whether an exit has begun or a signal was sent since the program was last idle.
+    may_have_exits: bool,
     /// The wait status of the root process, once it has exited.
     status: Option<i32>,
 
@@ -120,6 +124,7 @@ pub(crate) struct Tracer {
     random_devices: RandomDevices,
     descriptors: Descriptors,
     sockets: Sockets,
+    folder: Folder,
     /// The durable state of its files, if its machine can lose power.
     storage: Option<Storage>,
     crash_point: CrashPoint,
@@ -138,6 +143,8 @@ impl Tracer {
         folder: &Path,
     ) -> io::Result<Self> {
         let root = i32::try_from(root).map_err(|_| io::ErrorKind::InvalidInput)?;
+        let mut rules = Rules::new(tracing, options);
+        rules.finds_files = rules.follows_files && fs::read_dir(folder)?.next().is_some();
         let begin = || {
             let mut copies = stderr_file.to_owned().into_os_string();
             copies.push(".synced");
@@ -145,10 +152,10 @@ impl Tracer {
             storage.tear_seed = options
                 .tears_writes
                 .then(|| mixed(tracing.seed, tracing.stream));
+            storage.restores_times = rules.follows_files;
             io::Result::Ok(storage)
         };
         let storage = tracing.storage.then(begin).transpose()?;
-        let rules = Rules::new(tracing, options);
         let cpu = launch::seize(Pid::from_raw(root), &syscalls::program_filter(&rules))?;
         let mut tracer = Self {
             root,
@@ -160,6 +167,7 @@ impl Tracer {
             spawned: Vec::new(),
             pending_stops: BTreeMap::new(),
             has_other_groups: false,
+            may_have_exits: false,
             status: None,
             progress: 0,
             traced_calls: 0,
@@ -179,6 +187,7 @@ impl Tracer {
             random_devices: RandomDevices::default(),
             descriptors: Descriptors::default(),
             sockets: Sockets::new(tracing.stream, options.tap.clone()),
+            folder: Folder::new(folder, rules.has_launcher)?,
             storage,
             crash_point: CrashPoint::None,
             sites: Sites::default(),
@@ -218,6 +227,16 @@ impl Tracer {
         self.storage
             .as_ref()
             .map_or(0, |storage| storage.file_syncs)
+    }
+
+    /// Makes all that the program has written so far durable.
+    pub(crate) fn sync_files(&mut self) {
+        self.with_storage(Storage::sync_all);
+    }
+
+    /// Whether a process may be exiting. Its threads then show their last syscall while they wait for the kernel.
+    pub(crate) const fn may_have_exits(&self) -> bool {
+        self.may_have_exits
     }
 
     /// Whether it has sent anything to a server outside it since the last call. The first call starts to watch for that.
@@ -303,6 +322,7 @@ impl Tracer {
     /// since it was last idle.
     pub(crate) fn on_idle(&mut self, inputs: usize, outputs: usize) {
         self.collect_ticks();
+        self.may_have_exits = false;
         self.run_queue.on_idle();
         let timeout_of = |tid| self.threads.get(&tid)?.timeout();
         self.pollers

@@ -32,7 +32,11 @@ pub(super) struct Rules {
     pub(super) hides_rdrand: bool,
     /// A crash point can be set before a change of a file.
     pub(super) file_operations: bool,
-    /// The sites of these changes are recorded.
+    /// Every change of a file is seen: it is a possible crash point, and gives the file the node's time.
+    pub(super) follows_files: bool,
+    /// Its files are followed, and it finds some at its start.
+    pub(super) finds_files: bool,
+    /// The sites of crash points are recorded.
     pub(super) records_sites: bool,
     /// Everything that makes data durable is recorded.
     pub(super) durability: bool,
@@ -70,6 +74,8 @@ impl Rules {
             read_budget: if is_current { 500 } else { 20_000 },
             hides_rdrand: is_current,
             file_operations: tracing.file_operations || tracing.storage,
+            follows_files: is_current && !options.has_legacy_files,
+            finds_files: false,
             records_sites: options.records_sites && tracing.file_operations,
             durability: tracing.storage,
             socket_timeouts: is_current || is_server,

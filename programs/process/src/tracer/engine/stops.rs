@@ -281,6 +281,7 @@ impl Tracer {
             .interrupted_wait
             .take_if(|_| has_signal_handler(tid, signal));
         thread.signal = signal;
+        self.may_have_exits = true;
         // The mask of its handler may pass other pending signals on to other threads.
         self.expect_signal()?;
         self.log(tid, format_args!("gets signal {signal}"));
@@ -384,6 +385,7 @@ impl Tracer {
         self.timers.remove_process(tid);
         self.random_devices.remove_process(tid);
         self.sockets.remove_thread(tid);
+        self.folder.filtered.remove(&tid);
         self.pages.remove(&tid);
         self.fault_handlers.remove(&tid);
         if tid == self.root {

@@ -13,9 +13,12 @@
 //!   changes (ext4, XFS). POSIX would allow more loss: of the name of a file that was synced, but whose
 //!   folder was not. Alternatively, as a journal may have been written just before, all names survive
 //!   and only contents are lost. A file may then keep its unsynced content up to some sector.
+//! - A file that was truncated since its last sync is as it was then, or has lost what the truncation removed. Later
+//!   writes survive only with the truncation.
+//! - A file that loses data has the modification time of its last sync.
 //! - Everything that a program finds when it starts counts as synced: writeback has completed by then.
 //!
-//! So only syscalls that sync matter, not how a file was written: by a syscall, through a mapping, or by the kernel on
+//! So only syscalls that sync or truncate matter, not how a file was written: by a syscall, through a mapping, or by the kernel on
 //! behalf of another. A syscall that cannot be tracked makes the durable state unknown. Then a power loss loses
 //! nothing, so that no program is blamed for losing data that a real disk might have kept.
 //!
@@ -37,8 +40,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use rustix::fs::{AtFlags, Timespec};
 use sibcheck_base::random::{mixed, stable_hash};
 
+use super::file_times::{set_modified, stamp_of};
 use crate::sparse::{copy, copy_bytes, copy_from, have_same_content};
 use change::Change;
 
@@ -56,12 +61,16 @@ enum Entry {
 /// All names, by path relative to the folder. A folder comes before its content.
 type Names = BTreeMap<PathBuf, Entry>;
 
+/// The stamps of files and folders, by the same paths. That of the folder itself is empty.
+type Times = BTreeMap<PathBuf, Timespec>;
+
 /// A file for which the content of its last sync is kept.
 #[derive(Debug)]
 struct SyncedFile {
     /// Kept open so that its inode number is not reused.
     file: File,
     mode: u32,
+    modified: Option<Timespec>,
     /// It had no links when it was synced, but may get one later.
     unlinked: bool,
 }
@@ -104,17 +113,22 @@ pub(super) struct Storage {
     copies: PathBuf,
     /// The names as of the last sync.
     names: Names,
+    times: Times,
     files: BTreeMap<u64, SyncedFile>,
     last_sync: SyncId,
     /// The number of finished syncs that covered a file in the folder.
     pub(super) file_syncs: u64,
     /// What the syncs in flight will make durable, oldest first.
     pending_files: Vec<Snapshot>,
-    pending_names: BTreeMap<SyncId, Names>,
+    pending_names: BTreeMap<SyncId, (Names, Times)>,
+    /// The least length of synced files by unsynced truncations, by inode and by the last sync that began before them.
+    truncations: BTreeMap<(u64, SyncId), u64>,
     /// Why the durable state is unknown, if it is.
     unknown: Option<String>,
     /// The seed that chooses which unsynced content survives with the names. Without one, none does.
     pub(super) tear_seed: Option<u64>,
+    /// Whether a power loss also reverts the times of what it reverts.
+    pub(super) restores_times: bool,
     /// What the power loss has changed.
     pub(super) reverted: BTreeMap<PathBuf, Change>,
 }
@@ -130,13 +144,16 @@ impl Storage {
             folder: folder.to_owned(),
             copies,
             names: Names::new(),
+            times: Times::new(),
             files: BTreeMap::new(),
             last_sync: SyncId::default(),
             file_syncs: 0,
             pending_files: Vec::new(),
             pending_names: BTreeMap::new(),
+            truncations: BTreeMap::new(),
             unknown: None,
             tear_seed: None,
+            restores_times: false,
             reverted: BTreeMap::new(),
         };
         storage.sync_all();
@@ -166,9 +183,21 @@ impl Storage {
     }
 
     /// The same for all files.
-    fn sync_all(&mut self) {
+    pub(super) fn sync_all(&mut self) {
         let sync = self.begin_sync_of_all();
         self.end_sync(sync);
+    }
+
+    /// Records that a file was set to a length.
+    pub(super) fn on_truncate(&mut self, inode: u64, length: u64) {
+        let is_pending = |snapshot: &Snapshot| snapshot.inode == inode;
+        if self.files.contains_key(&inode) || self.pending_files.iter().any(is_pending) {
+            let least = self
+                .truncations
+                .entry((inode, self.last_sync))
+                .or_insert(length);
+            *least = length.min(*least);
+        }
     }
 
     /// Begins a sync of files or folders, which includes all names. O(file sizes + names in the folder).
@@ -206,9 +235,11 @@ impl Storage {
     ) -> SyncId {
         self.last_sync.0 += 1;
         self.track(|storage| {
-            let names = scan(&storage.folder, storage.device)?;
+            let (names, times) = scan(&storage.folder, storage.device)?;
             take_snapshots(storage, &names)?;
-            storage.pending_names.insert(storage.last_sync, names);
+            storage
+                .pending_names
+                .insert(storage.last_sync, (names, times));
             Ok(())
         });
         self.last_sync
@@ -230,12 +261,12 @@ impl Storage {
         {
             self.track(|storage| storage.commit(snapshot));
         }
-        if let Some(names) = self.pending_names.remove(&sync) {
+        if let Some((names, times)) = self.pending_names.remove(&sync) {
             self.pending_names.retain(|other, _| *other > sync);
             let is_covered =
                 |entry: &Entry| matches!(entry, Entry::File(inode) if inodes.contains(inode));
             self.file_syncs += u64::from(names.values().any(is_covered));
-            self.names = names;
+            (self.names, self.times) = (names, times);
             self.forget_removed();
         }
     }
@@ -268,6 +299,7 @@ impl Storage {
         let source = SyncedFile {
             file,
             mode: metadata.mode(),
+            modified: stamp_of(&metadata),
             unlinked: metadata.nlink() == 0,
         };
         self.pending_files.push(Snapshot {
@@ -283,6 +315,7 @@ impl Storage {
     /// Makes a snapshot the durable content of its file, or of its range.
     fn commit(&mut self, snapshot: Snapshot) -> io::Result<()> {
         let durable = self.copy_path(snapshot.inode);
+        self.forget_truncations(snapshot.inode, snapshot.sync);
         let was_synced = self.files.insert(snapshot.inode, snapshot.source).is_some();
         if let Some(range) = snapshot.range.filter(|_| was_synced) {
             copy_range(
@@ -295,6 +328,14 @@ impl Storage {
         // ext4 writes a file to the disk when it replaces another. A new one stays in memory.
         let _ = fs::remove_file(&durable);
         fs::rename(snapshot.path, durable)
+    }
+
+    /// Forgets the truncations of a file that came before a sync began.
+    fn forget_truncations(&mut self, inode: u64, sync: SyncId) {
+        let earlier = (inode, SyncId::default())..(inode, sync);
+        self.truncations
+            .extract_if(earlier, |_, _| true)
+            .for_each(drop);
     }
 
     /// Forgets files that are gone, which limits the number of open files.
@@ -312,6 +353,7 @@ impl Storage {
         let gone: Vec<u64> = self.files.iter().filter_map(gone).collect();
         for inode in gone {
             self.files.remove(&inode);
+            self.forget_truncations(inode, SyncId(u64::MAX));
             let _ = fs::remove_file(self.copy_path(inode));
         }
     }
@@ -327,11 +369,14 @@ impl Storage {
             return Ok(None);
         }
         fs::create_dir_all(&self.folder)?;
-        let present = scan(&self.folder, self.device)?;
-        let names = if keeps_names {
-            present.clone()
+        let (present, present_times) = scan(&self.folder, self.device)?;
+        let (names, times) = if keeps_names {
+            (present.clone(), present_times)
         } else {
-            std::mem::take(&mut self.names)
+            (
+                std::mem::take(&mut self.names),
+                std::mem::take(&mut self.times),
+            )
         };
         let mut reverted = BTreeMap::new();
         // Remove the content of a folder before the folder itself.
@@ -381,7 +426,27 @@ impl Storage {
             reverted.insert(path.clone(), change);
         }
         self.reverted = reverted;
+        if self.restores_times {
+            self.restore_times(&names, &times);
+        }
         Ok(Some(self.reverted.len() as u64))
+    }
+
+    /// Gives the reverted files and their folders their durable times.
+    fn restore_times(&self, names: &Names, times: &Times) {
+        let paths = self
+            .reverted
+            .keys()
+            .flat_map(|path| path.ancestors().take(2));
+        for path in paths {
+            let synced = match names.get(path) {
+                Some(Entry::File(inode)) => self.files.get(inode).and_then(|file| file.modified),
+                _ => None,
+            };
+            if let Some(time) = synced.or_else(|| times.get(path).copied()) {
+                set_modified(&self.folder.join(path), time, AtFlags::SYMLINK_NOFOLLOW);
+            }
+        }
     }
 
     /// The length of a file in the folder; 0 for anything else.
@@ -412,13 +477,12 @@ impl Storage {
         // A read-only file is made writable temporarily.
         fs::set_permissions(&full_path, Permissions::from_mode(metadata.mode() | 0o600))?;
         let file = OpenOptions::new().read(true).write(true).open(&full_path)?;
-        let kept = match tear_seed {
-            Some(seed) => tear::surviving_prefix(
-                &file,
-                synced.as_ref(),
-                mixed(seed, stable_hash(&path.to_string_lossy())),
-            )?,
-            None => 0,
+        let seed = tear_seed.map(|seed| mixed(seed, stable_hash(&path.to_string_lossy())));
+        let kept = match seed {
+            Some(seed) if self.keeps_truncation(inode, synced.as_ref(), seed)? => {
+                tear::surviving_prefix(&file, synced.as_ref(), seed)?
+            }
+            _ => 0,
         };
         let mut change = None;
         if kept == 0 || kept < metadata.len() {
@@ -429,7 +493,24 @@ impl Storage {
             }
         }
         fs::set_permissions(&full_path, metadata.permissions())?;
-        Ok(change)
+        Ok(change.filter(|change| !change.is_empty()))
+    }
+
+    /// Chooses whether the unsynced truncations of a file have reached the disk, and if so applies them to its durable
+    /// content. True if there were none.
+    fn keeps_truncation(&self, inode: u64, synced: Option<&File>, seed: u64) -> io::Result<bool> {
+        let all = (inode, SyncId::default())..(inode, SyncId(u64::MAX));
+        let least = self.truncations.range(all).map(|(_, length)| *length).min();
+        match synced.zip(least) {
+            Some((synced, length)) if length < synced.metadata()?.len() => {
+                if seed.is_multiple_of(4) {
+                    return Ok(false);
+                }
+                let durable = OpenOptions::new().write(true).open(self.copy_path(inode))?;
+                durable.set_len(length).map(|()| true)
+            }
+            _ => Ok(true),
+        }
     }
 
     /// Recreates a file that no longer has a name.
@@ -465,8 +546,10 @@ fn inodes(names: &Names) -> impl Iterator<Item = u64> {
 }
 
 /// Lists the names in a folder and below. Names removed meanwhile may be missing.
-fn scan(folder: &Path, device: u64) -> io::Result<Names> {
-    let mut names = Names::new();
+fn scan(folder: &Path, device: u64) -> io::Result<(Names, Times)> {
+    let (mut names, mut times) = (Names::new(), Times::new());
+    let own_time = fs::metadata(folder).ok().as_ref().and_then(stamp_of);
+    times.extend(own_time.map(|time| (PathBuf::new(), time)));
     let mut pending = vec![PathBuf::new()];
     while let Some(relative) = pending.pop() {
         let entries = match fs::read_dir(folder.join(&relative)) {
@@ -494,10 +577,11 @@ fn scan(folder: &Path, device: u64) -> io::Result<Names> {
             } else {
                 Entry::Other
             };
+            times.extend(stamp_of(&metadata).map(|time| (path.clone(), time)));
             names.insert(path, entry);
         }
     }
-    Ok(names)
+    Ok((names, times))
 }
 
 fn remove(path: &Path, entry: &Entry) -> io::Result<()> {

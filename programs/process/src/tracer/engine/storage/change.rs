@@ -33,6 +33,11 @@ impl Change {
             after,
         })
     }
+
+    /// Whether it leaves the file as it is.
+    pub(super) const fn is_empty(self) -> bool {
+        matches!(self, Self::Content { lost: 0, before, after } if before == after)
+    }
 }
 
 impl fmt::Display for Change {

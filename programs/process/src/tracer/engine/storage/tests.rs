@@ -486,3 +486,52 @@ fn unsynced_content_survives_up_to_a_sector() {
     assert_eq!(appended, [600, 1_024, 1_536, 1_600].into());
     assert_eq!(overwritten, appended);
 }
+
+#[test]
+fn a_truncated_file_is_old_or_empty_or_a_new_prefix() {
+    use std::{collections::BTreeSet, os::unix::fs::MetadataExt};
+    let mut found = BTreeSet::new();
+    for seed in 0..80 {
+        let mut disk = Disk::new("truncated");
+        disk.append("log", &"s".repeat(3_000));
+        // The sync began before the truncation, and so does not cover it.
+        let sync = disk.begin_sync("log", None);
+        let file = File::create(disk.path("log")).unwrap();
+        disk.storage()
+            .on_truncate(file.metadata().unwrap().ino(), 0);
+        disk.storage().end_sync(sync);
+        disk.append("log", &"u".repeat(1_000));
+        disk.storage().tear_seed = Some(seed);
+        found.insert(disk.lose_power(true)["log"].clone());
+    }
+    let states = [("s", 3_000), ("u", 0), ("u", 512), ("u", 1_000)];
+    assert_eq!(found, states.map(|(byte, count)| byte.repeat(count)).into());
+}
+
+#[test]
+fn reverted_files_get_their_durable_times() {
+    use std::time::{Duration, UNIX_EPOCH};
+    let mut disk = Disk::new("times");
+    let time = |seconds| UNIX_EPOCH + Duration::from_secs(seconds);
+    let names = [("changed", 1), ("removed", 2), ("unsynced", 3), ("", 4)];
+    for (name, seconds) in names {
+        if !name.is_empty() {
+            disk.append(name, "old");
+        }
+        File::open(disk.path(name))
+            .unwrap()
+            .set_modified(time(seconds))
+            .unwrap();
+    }
+    disk.sync("changed");
+    disk.sync("removed");
+    disk.append("changed", "new");
+    fs::remove_file(disk.path("removed")).unwrap();
+    fs::remove_file(disk.path("unsynced")).unwrap();
+    disk.storage().restores_times = true;
+    disk.lose_power(false);
+    for (name, seconds) in names {
+        let modified = fs::metadata(disk.path(name)).unwrap().modified().unwrap();
+        assert_eq!(modified, time(seconds), "{name}");
+    }
+}

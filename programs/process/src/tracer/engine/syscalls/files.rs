@@ -1,11 +1,13 @@
 //! Syscalls that change or sync files. They are the possible crash points, and tell [`Storage`] what is durable.
 //!
 //! A call first takes its time, and may then be a crash point. Real syncs are skipped: during a run power is lost only in
-//! simulation. Writes to files that were opened for synchronous writes are recorded at syscall exit.
+//! simulation. What a change has done is recorded at syscall exit.
 
 use std::{
+    cell::LazyCell,
     fs::{self, File},
     ops::Range,
+    os::unix::fs::MetadataExt,
 };
 
 use nix::libc;
@@ -15,10 +17,13 @@ use super::{
     super::{
         Tracer,
         descriptors::{self, Descriptor},
+        preemption::CLOCK_TICK,
         storage::{Extent, Storage, SyncId},
         vdso::PAGE_BYTES,
     },
-    Action, Call, Decision, sites,
+    Action, Call, Decision,
+    operands::{Change, Effect, Operand},
+    sites, status,
 };
 
 /// Where a program is to crash.
@@ -57,7 +62,10 @@ impl Tracer {
 
     /// Calls `action` with the storage, if its durable state is tracked and known, and records a leak when that becomes
     /// unknown.
-    pub(super) fn with_storage<T>(&mut self, action: impl FnOnce(&mut Storage) -> T) -> Option<T> {
+    pub(in super::super) fn with_storage<T>(
+        &mut self,
+        action: impl FnOnce(&mut Storage) -> T,
+    ) -> Option<T> {
         let storage = self.storage.as_mut()?;
         if storage.unknown().is_some() {
             return None;
@@ -71,51 +79,126 @@ impl Tracer {
     }
 }
 
-/// A write to a descriptor, which need not be a file. With `syncs`, the call itself asks for durability.
-pub(super) fn write(tracer: &mut Tracer, call: &Call, syncs: bool) -> Decision {
-    let (times, number) = (tracer.rules.work_times, call.syscall.int(0));
-    if times.write.max(times.sync) > 0
-        && !tracer.work.has_begun(call.tid)
-        && tracer.descriptor(call) == Descriptor::File
-        && !tracer.work.is_stderr(call.tid, number)
-    {
-        let longest = if syncs || is_synchronous(call.tid, number) {
-            times.sync
-        } else {
-            times.write
-        };
-        if let Some(until) = tracer.begin_work(call.tid, longest, None) {
-            return Ok(Action::Hold(until));
+/// The calls that were no crash points under the legacy rules for files, although they stopped.
+const LEGACY_OMISSIONS: [&str; 4] = ["sendfile", "splice", "copy_file_range", "fallocate"];
+
+/// Handles every call that changes a file: it takes its time, may be the crash point, and is recorded at its exit.
+pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
+    let change = Change::of(call);
+    let is_operation = tracer.rules.follows_files || !LEGACY_OMISSIONS.contains(&call.name);
+    let descriptor = match change.file {
+        Operand::Descriptor(number) if change.effect != Effect::Times => Some(number),
+        _ => None,
+    };
+    let is_synced = LazyCell::new(|| {
+        descriptor.is_some_and(|number| asks_for_sync(call) || is_synchronous(call.tid, number))
+    });
+    if let Some(number) = descriptor.filter(|_| change.effect == Effect::Data) {
+        if tracer.descriptor_at(call, number) != Descriptor::File {
+            return Ok(Action::Pass);
+        }
+        let times = tracer.rules.work_times;
+        if is_operation
+            && times.write.max(times.sync) > 0
+            && !tracer.work.has_begun(call.tid)
+            && !tracer.work.is_stderr(call.tid, number)
+        {
+            let longest = if *is_synced { times.sync } else { times.write };
+            if let Some(until) = tracer.begin_work(call.tid, longest, None) {
+                return Ok(Action::Hold(until));
+            }
         }
     }
-    if tracer.rules.file_operations
-        && tracer.descriptor(call) == Descriptor::File
-        && tracer.crashes_before(call)
+    if is_operation && tracer.rules.file_operations && tracer.crashes_before(call) {
+        return Ok(Action::Crash);
+    }
+    let synced = descriptor
+        .filter(|number| {
+            tracer.rules.durability && *is_synced && Descriptor::of(call.tid, *number).is_on_disk()
+        })
+        .and_then(|number| tracer.with_storage(|storage| open(storage, call.tid, number))?);
+    let is_own = tracer.rules.follows_files && prepare(tracer, call, &change);
+    if !is_own && synced.is_none() {
+        return Ok(Action::Pass);
+    }
+    Ok(Action::inspect(call, move |tracer, call| {
+        if call.registers.result() < 0 {
+            return Ok(None);
+        }
+        if is_own {
+            record(tracer, call, &change)?;
+        }
+        if let Some(file) = synced {
+            tracer.with_storage(|storage| storage.sync(file));
+        }
+        Ok(None)
+    }))
+}
+
+/// Whether a call that opens a file with these flags creates or empties one in the node's folder.
+pub(super) fn changes_by_opening(tracer: &Tracer, call: &Call, flags: i32) -> bool {
+    if flags & (libc::O_CREAT | libc::O_TRUNC) == 0 {
+        return false;
+    }
+    let file = Change::of(call).file;
+    let is_own = |file: &Operand| file.within(&tracer.folder, call.tid).is_some();
+    if is_own(&file) {
+        flags & libc::O_TRUNC != 0
+    } else {
+        flags & libc::O_CREAT != 0 && file.parent().is_some_and(|parent| is_own(&parent))
+    }
+}
+
+/// Whether a write itself asks for durability.
+fn asks_for_sync(call: &Call) -> bool {
+    call.name == "pwritev2"
+        && call.syscall.int(5).cast_signed() & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0
+}
+
+/// Returns whether a change may concern the node's folder. A rename would hide an unseen change, so its file is stamped.
+fn prepare(tracer: &Tracer, call: &Call, change: &Change) -> bool {
+    if let Some(old_name) = &change.old_name
+        && let Some(file) = old_name.within(&tracer.folder, call.tid)
     {
-        return Ok(Action::Crash);
+        tracer.stamp(&file);
     }
-    change_file(tracer, call, call.syscall.int(0), syncs)
+    matches!(change.effect, Effect::Name | Effect::Open)
+        || change.file.within(&tracer.folder, call.tid).is_some()
 }
 
-pub(super) fn ftruncate(tracer: &mut Tracer, call: &Call) -> Decision {
-    if tracer.crashes_before(call) {
-        return Ok(Action::Crash);
+/// Stamps the file and the folders that a call has changed, and notes a truncation.
+fn record(tracer: &mut Tracer, call: &Call, change: &Change) -> nix::Result<()> {
+    let opened = u32::try_from(call.registers.result())
+        .ok()
+        .filter(|_| change.effect == Effect::Open)
+        .map(Operand::Descriptor);
+    let file = opened.as_ref().unwrap_or(&change.file);
+    if let Some(file) = file.within(&tracer.folder, call.tid) {
+        tracer.stamp(&file);
+        if matches!(change.effect, Effect::Length | Effect::Open) {
+            tracer.with_storage(|storage| {
+                if let Some(file) = file.metadata() {
+                    storage.on_truncate(file.ino(), file.len());
+                }
+            });
+        }
+        // The next change gets a later time.
+        tracer.advance_to(tracer.now + CLOCK_TICK);
+        status::watch(tracer, call)?;
     }
-    change(tracer, call)
-}
-
-/// A call that changes the file of its first argument, and is no crash point.
-pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
-    change_file(tracer, call, call.syscall.int(0), false)
-}
-
-/// The same for its third argument.
-pub(super) fn copy(tracer: &mut Tracer, call: &Call) -> Decision {
-    change_file(tracer, call, call.syscall.int(2), false)
+    if matches!(change.effect, Effect::Name | Effect::Open) {
+        let names = change.old_name.iter().chain([&change.file]);
+        for parent in names.filter_map(Operand::parent) {
+            if let Some(parent) = parent.within(&tracer.folder, call.tid) {
+                tracer.stamp(&parent);
+            }
+        }
+    }
+    Ok(())
 }
 
 /// A call that matters only as a crash point.
-pub(super) fn crash_point(tracer: &mut Tracer, call: &Call) -> Decision {
+fn crash_point(tracer: &mut Tracer, call: &Call) -> Decision {
     Ok(if tracer.crashes_before(call) {
         Action::Crash
     } else {
@@ -203,26 +286,6 @@ pub(super) fn is_synchronous(tid: i32, number: u32) -> bool {
     // `O_SYNC` includes this flag. `O_DIRECT` alone does not flush the disk's own cache, and neither does
     // `sync_file_range`, so what they write may be lost.
     descriptors::flags(tid, number) & libc::O_DSYNC != 0
-}
-
-/// Records a sync at the exit of a call that changes a file, if the call or the file's flags ask for one.
-fn change_file(tracer: &mut Tracer, call: &Call, number: u32, syncs: bool) -> Decision {
-    let is_durable = tracer.rules.durability
-        && (syncs || is_synchronous(call.tid, number))
-        && Descriptor::of(call.tid, number).is_on_disk();
-    if !is_durable {
-        return Ok(Action::Pass);
-    }
-    let file = tracer.with_storage(|storage| open(storage, call.tid, number));
-    let Some(file) = file.flatten() else {
-        return Ok(Action::Pass);
-    };
-    Ok(Action::inspect(call, move |tracer, call| {
-        if call.registers.result() >= 0 {
-            tracer.with_storage(|storage| storage.sync(file));
-        }
-        Ok(None)
-    }))
 }
 
 /// Opens a file or folder that a thread has open. If it cannot be read, the durable state becomes unknown.

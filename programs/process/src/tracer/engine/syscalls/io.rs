@@ -16,15 +16,27 @@ pub(super) const FIOASYNC: u32 = 0x5452;
 /// No path that the tracer looks for is longer.
 const MAX_PATH_BYTES: usize = 256;
 
+/// The paths that open a descriptor again, with its number.
+const STANDARD_OUTPUTS: [(&str, u32); 6] = [
+    ("/dev/stdout", 1),
+    ("/dev/fd/1", 1),
+    ("/proc/self/fd/1", 1),
+    ("/dev/stderr", 2),
+    ("/dev/fd/2", 2),
+    ("/proc/self/fd/2", 2),
+];
+
 pub(super) fn open(tracer: &mut Tracer, call: &Call) -> Decision {
-    open_path(tracer, call, call.syscall.arguments[0])
+    open_path(tracer, call, 0)
 }
 
 pub(super) fn openat(tracer: &mut Tracer, call: &Call) -> Decision {
-    open_path(tracer, call, call.syscall.arguments[1])
+    open_path(tracer, call, 1)
 }
 
-fn open_path(tracer: &Tracer, call: &Call, address: u64) -> Decision {
+/// A call that has a path at this position, and flags at the next.
+fn open_path(tracer: &mut Tracer, call: &Call, position: usize) -> Decision {
+    let address = call.syscall.arguments[position];
     let path = call
         .memory
         .read_c_string(address, MAX_PATH_BYTES)
@@ -42,6 +54,21 @@ fn open_path(tracer: &Tracer, call: &Call, address: u64) -> Decision {
             tracer.hide_rdrand(call.tid, call.registers.syscall_address())?;
             Ok(None)
         }));
+    }
+    if !tracer.rules.follows_files {
+        return Ok(Action::Pass);
+    }
+    let flags = call.syscall.int(position + 1).cast_signed();
+    let opens_log = STANDARD_OUTPUTS
+        .iter()
+        .any(|(name, number)| path == name.as_bytes() && tracer.work.is_stderr(call.tid, *number));
+    if opens_log {
+        // The log is a file, but behaves like the pipe or terminal that programs expect.
+        let flags = (flags & !libc::O_TRUNC | libc::O_APPEND).cast_unsigned();
+        return Ok(Action::with_argument(call, position + 1, flags.into()));
+    }
+    if files::changes_by_opening(tracer, call, flags) {
+        return files::change(tracer, call);
     }
     Ok(Action::Pass)
 }
@@ -102,7 +129,7 @@ pub(super) fn transfer(tracer: &mut Tracer, _: &Call) -> Decision {
 
 pub(super) fn splice(tracer: &mut Tracer, call: &Call) -> Decision {
     tracer.wakeups.on_output(Channel::Any);
-    files::copy(tracer, call)
+    files::change(tracer, call)
 }
 
 pub(super) fn fcntl(tracer: &mut Tracer, call: &Call) -> Decision {
@@ -137,7 +164,7 @@ pub(super) fn write(tracer: &mut Tracer, call: &Call) -> Decision {
         {
             sockets::sendto(tracer, call)
         } else {
-            files::write(tracer, call, false)
+            files::change(tracer, call)
         }
     })
 }
@@ -149,20 +176,19 @@ pub(super) fn writev(tracer: &mut Tracer, call: &Call) -> Decision {
         {
             sockets::send(tracer, call)
         } else {
-            files::write(tracer, call, false)
+            files::change(tracer, call)
         }
     })
 }
 
 pub(super) fn pwrite(tracer: &mut Tracer, call: &Call) -> Decision {
-    write_or(tracer, call, |tracer| files::write(tracer, call, false))
+    write_or(tracer, call, |tracer| files::change(tracer, call))
 }
 
 pub(super) fn pwritev2(tracer: &mut Tracer, call: &Call) -> Decision {
     // With an offset of -1, it writes to pipes and sockets too.
     tracer.wakeups.on_io(Channel::Any);
-    let syncs = call.syscall.int(5).cast_signed() & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0;
-    write_or(tracer, call, |tracer| files::write(tracer, call, syncs))
+    pwrite(tracer, call)
 }
 
 /// Preempts a write if that is due, and passes one to stdout or stderr. `otherwise` decides on any other.
@@ -185,7 +211,8 @@ fn write_or(
 }
 
 pub(super) fn sendfile(tracer: &mut Tracer, call: &Call) -> Decision {
-    if tracer.rules.strict_turns {
+    let copies_file = tracer.rules.follows_files && tracer.descriptor(call) == Descriptor::File;
+    if tracer.rules.strict_turns && !copies_file {
         sockets::send(tracer, call)
     } else {
         files::change(tracer, call)

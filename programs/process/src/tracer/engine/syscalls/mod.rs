@@ -12,12 +12,14 @@ mod filter;
 mod futex;
 mod io;
 mod machine;
+mod operands;
 mod random;
 mod row;
 mod signals;
 mod sites;
 mod socket_options;
 mod sockets;
+mod status;
 mod table;
 mod timers;
 mod waits;
@@ -106,6 +108,16 @@ impl Action {
     /// Lets the kernel execute the call, and calls `handler` at its exit.
     fn inspect(call: &Call, handler: impl AtExit) -> Self {
         Self::Inspect(call.syscall, ExitHandler(Box::new(handler)))
+    }
+
+    /// Lets the kernel execute the call with another argument, which the program does not see.
+    fn with_argument(call: &Call, position: usize, value: u64) -> Self {
+        let original = call.syscall;
+        let restore = move |_: &mut Tracer, call: &Call| call.replace(original).map(|()| None);
+        Self::Inspect(
+            original.with_argument(position, value),
+            ExitHandler(Box::new(restore)),
+        )
     }
 
     /// Lets the kernel execute `first`, whose arguments `room` holds. The thread then makes its own call again.
@@ -329,14 +341,26 @@ impl Tracer {
 
     /// What the first argument of a call refers to.
     fn descriptor(&mut self, call: &Call) -> Descriptor {
-        *call.descriptor.get_or_init(|| {
-            let number = call.syscall.int(0);
-            if self.wakeups.are_untracked() {
-                Descriptor::of(call.tid, number)
-            } else {
-                self.descriptors.get(call.process, call.tid, number)
-            }
-        })
+        *call
+            .descriptor
+            .get_or_init(|| self.look_up(call, call.syscall.int(0)))
+    }
+
+    /// What any descriptor of a call refers to.
+    fn descriptor_at(&mut self, call: &Call, number: u32) -> Descriptor {
+        if number == call.syscall.int(0) {
+            self.descriptor(call)
+        } else {
+            self.look_up(call, number)
+        }
+    }
+
+    fn look_up(&mut self, call: &Call, number: u32) -> Descriptor {
+        if self.wakeups.are_untracked() {
+            Descriptor::of(call.tid, number)
+        } else {
+            self.descriptors.get(call.process, call.tid, number)
+        }
     }
 }
 

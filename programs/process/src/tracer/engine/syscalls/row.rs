@@ -25,15 +25,18 @@ pub(super) struct Row {
 }
 
 impl Row {
-    /// Whether a call has stopped only for [`Scope::Watch`] or [`Scope::Signals`]. Such a stop does not count towards the length of a turn.
+    /// Whether a call has stopped only for [`Scope::Watch`], [`Scope::Signals`] or [`Scope::FileStatus`].
+    /// Such a stop does not count towards the length of a turn.
     pub(super) fn is_only_watched(&self, syscall: &Syscall, rules: &Rules) -> bool {
+        let applies = |scope: Scope| scope == Scope::FileStatus || scope.includes(rules);
         let reasons = self
             .stops
             .iter()
-            .filter(|(scope, condition)| scope.includes(rules) && condition.holds(syscall));
+            .filter(|(scope, condition)| applies(*scope) && condition.holds(syscall));
         let mut scopes = reasons.map(|(scope, _)| *scope).peekable();
         scopes.peek().is_some()
-            && scopes.all(|scope| matches!(scope, Scope::Watch | Scope::Signals))
+            && scopes
+                .all(|scope| matches!(scope, Scope::Watch | Scope::Signals | Scope::FileStatus))
     }
 }
 
@@ -50,6 +53,10 @@ pub(super) enum Scope {
     WakerFirst,
     Preemption,
     FileOperations,
+    /// Those whose files are followed.
+    Files,
+    /// Those of them that have found a file at their start, or have changed one.
+    FileStatus,
     Durability,
     SlowDisk,
     SocketTimeouts,
@@ -72,6 +79,8 @@ impl Scope {
             Self::WakerFirst => !rules.woken_runs_first,
             Self::Preemption => rules.preempts_at_writes,
             Self::FileOperations => rules.file_operations,
+            Self::Files => rules.follows_files,
+            Self::FileStatus => rules.finds_files,
             Self::Durability => rules.durability,
             Self::SocketTimeouts => rules.socket_timeouts,
             Self::SlowDisk => rules.work_times.write > 0 || rules.work_times.sync > 0,

@@ -12,6 +12,7 @@ pub(super) fn kill(tracer: &mut Tracer, call: &Call) -> Decision {
 
 /// A call that causes a signal.
 pub(super) fn send(tracer: &mut Tracer, _: &Call) -> Decision {
+    tracer.may_have_exits = true;
     tracer.expect_signal()?;
     Ok(Action::Pass)
 }

@@ -8,10 +8,13 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use nix::libc;
 use sibcheck_base::random::{mixed, stable_hash};
 
-use super::{super::descriptors, Call};
+use super::{
+    super::descriptors,
+    Call,
+    operands::{Change, Operand},
+};
 use crate::sparse::SECTOR_BYTES;
 
 /// The most sites that wait to be taken.
@@ -54,7 +57,8 @@ impl Sites {
 pub(super) fn describe(call: &Call) -> String {
     let (path, _) = file_of(call);
     let relation = match call.name {
-        "link" | "rename" | "renameat" | "renameat2" => "to",
+        "link" | "linkat" | "rename" | "renameat" | "renameat2" | "sendfile" | "splice"
+        | "copy_file_range" => "to",
         "fsync" | "fdatasync"
             if Path::new(&descriptors::path(call.tid, call.syscall.int(0))).is_dir() =>
         {
@@ -70,26 +74,15 @@ pub(super) fn describe(call: &Call) -> String {
 
 /// The file that a call changes, or its new name. The length is known if the file is open.
 fn file_of(call: &Call) -> (PathBuf, Option<u64>) {
-    let argument = match call.name {
-        "unlink" => 0,
-        "rename" | "link" | "unlinkat" => 1,
-        "renameat" | "renameat2" => 3,
-        "msync" | "io_submit" => return (PathBuf::new(), None),
-        _ => {
-            let link = descriptors::path(call.tid, call.syscall.int(0));
+    match Change::of(call).file {
+        _ if matches!(call.name, "msync" | "io_submit") => (PathBuf::new(), None),
+        Operand::Path(_, path) => (path, None),
+        Operand::Descriptor(number) => {
+            let link = descriptors::path(call.tid, number);
             let length = fs::metadata(&link).map(|file| file.len());
-            return (fs::read_link(link).unwrap_or_default(), length.ok());
+            (fs::read_link(link).unwrap_or_default(), length.ok())
         }
-    };
-    let path = call
-        .memory
-        .read_c_string(call.syscall.arguments[argument], libc::PATH_MAX as usize);
-    (
-        String::from_utf8_lossy(&path.unwrap_or_default())
-            .into_owned()
-            .into(),
-        None,
-    )
+    }
 }
 
 /// A file's name without the words that look numbered or random.

@@ -13,7 +13,7 @@ use super::{
         Condition::{Always, Equals, Futex, Millis, NonNull, NotStdio, TimedFutexWait},
         FUTEX_WAITS, FUTEX_WAKES, Row, Scope, Sleep,
     },
-    signals, socket_options, sockets, timers, waits,
+    signals, socket_options, sockets, status, timers, waits,
 };
 
 /// Builds rows from lines of the form `name number handler, [Scope: Condition, …], Sleep;`. The last column is optional.
@@ -45,7 +45,7 @@ static TABLE: &[Row] = rows! {
     read                0 io::read,               [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio], Read;
     write               1 io::write,              [Preemption: Always, StrictTurns: NotStdio, WokenFirst: NotStdio,
                                                    FileOperations: NotStdio, Watch: Always, SlowDisk: NotStdio,
-                                                   Sockets: NotStdio];
+                                                   Sockets: NotStdio, Files: NotStdio];
 
     // Waits.
     epoll_wait        232 waits::epoll_wait,      [All: Millis(3), StrictTurns: Always], Event;
@@ -119,13 +119,13 @@ static TABLE: &[Row] = rows! {
     close               3 io::close,              [StrictTurns: Always];
     readv              19 io::readv,              [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio], Read;
     writev             20 io::writev,             [Preemption: Always, StrictTurns: Always, FileOperations: NotStdio,
-                                                   SlowDisk: NotStdio, Sockets: NotStdio];
-    pwrite64           18 io::pwrite,             [Preemption: Always, FileOperations: NotStdio, SlowDisk: NotStdio];
-    pwritev           296 io::pwrite,             [Preemption: Always, FileOperations: NotStdio, SlowDisk: NotStdio];
+                                                   SlowDisk: NotStdio, Sockets: NotStdio, Files: NotStdio];
+    pwrite64           18 io::pwrite,             [Preemption: Always, FileOperations: NotStdio, SlowDisk: NotStdio, Files: NotStdio];
+    pwritev           296 io::pwrite,             [Preemption: Always, FileOperations: NotStdio, SlowDisk: NotStdio, Files: NotStdio];
     pwritev2          328 io::pwritev2,           [Preemption: Always, FileOperations: NotStdio, Watch: Always,
-                                                   SlowDisk: NotStdio];
-    sendfile           40 io::sendfile,           [StrictTurns: Always, Durability: Always];
-    splice            275 io::splice,             [Durability: Always, Watch: Always];
+                                                   SlowDisk: NotStdio, Files: NotStdio];
+    sendfile           40 io::sendfile,           [StrictTurns: Always, Durability: Always, Files: Always];
+    splice            275 io::splice,             [Durability: Always, Watch: Always, Files: Always];
     dup2               33 io::dup2,               [RandomDevice: Always, Watch: Always];
     dup3              292 io::dup2,               [RandomDevice: Always, Watch: Always];
     fcntl              72 io::fcntl,              [RandomDevice: Always, Watch: Equals(1, F_SETFL)];
@@ -141,15 +141,32 @@ static TABLE: &[Row] = rows! {
     sync              162 files::sync,            [All: Always];
     syncfs            306 files::syncfs,          [Durability: Always, NoKernelWork: Always];
     msync              26 files::msync,           [FileOperations: Always, SlowDisk: Always];
-    ftruncate          77 files::ftruncate,       [FileOperations: Always];
-    rename             82 files::crash_point,     [FileOperations: Always];
-    renameat          264 files::crash_point,     [FileOperations: Always];
-    renameat2         316 files::crash_point,     [FileOperations: Always];
-    link               86 files::crash_point,     [FileOperations: Always];
-    unlink             87 files::crash_point,     [FileOperations: Always];
-    unlinkat          263 files::crash_point,     [FileOperations: Always];
-    fallocate         285 files::change,          [Durability: Always];
-    copy_file_range   326 files::copy,            [Durability: Always];
+    ftruncate          77 files::change,          [FileOperations: Always, Files: Always];
+    rename             82 files::change,          [FileOperations: Always, Files: Always];
+    renameat          264 files::change,          [FileOperations: Always, Files: Always];
+    renameat2         316 files::change,          [FileOperations: Always, Files: Always];
+    link               86 files::change,          [FileOperations: Always, Files: Always];
+    unlink             87 files::change,          [FileOperations: Always, Files: Always];
+    unlinkat          263 files::change,          [FileOperations: Always, Files: Always];
+    fallocate         285 files::change,          [Durability: Always, Files: Always];
+    copy_file_range   326 files::change,          [Durability: Always, Files: Always];
+    truncate           76 files::change,          [Files: Always];
+    creat              85 files::change,          [Files: Always];
+    linkat            265 files::change,          [Files: Always];
+    symlink            88 files::change,          [Files: Always];
+    symlinkat         266 files::change,          [Files: Always];
+    mkdir              83 files::change,          [Files: Always];
+    mkdirat           258 files::change,          [Files: Always];
+    rmdir              84 files::change,          [Files: Always];
+    utime             132 files::change,          [Files: Always];
+    utimes            235 files::change,          [Files: Always];
+    futimesat         261 files::change,          [Files: Always];
+    utimensat         280 files::change,          [Files: Always];
+    stat                4 status::stat,           [FileStatus: Always];
+    lstat               6 status::stat,           [FileStatus: Always];
+    fstat               5 status::fstat,          [FileStatus: Always];
+    newfstatat        262 status::fstatat,        [FileStatus: Always];
+    statx             332 status::statx,          [FileStatus: Always];
 
     // Asynchronous I/O.
     io_submit         209 aio::submit,            [Durability: Always, NoKernelWork: Always];
@@ -213,8 +230,17 @@ pub(super) fn descriptor_filter(descriptor: u32) -> Filter {
 
 /// A further filter, which stops a program at the calls that may use a socket.
 pub(super) fn socket_filter() -> Filter {
+    filter_of(Scope::Sockets)
+}
+
+/// A further filter, which stops a program at the calls that read the status of a file.
+pub(super) fn status_filter() -> Filter {
+    filter_of(Scope::FileStatus)
+}
+
+fn filter_of(added: Scope) -> Filter {
     Filter::new(TABLE, |scope, condition| {
-        (scope == Scope::Sockets).then_some(condition)
+        (scope == added).then_some(condition)
     })
 }
 
@@ -310,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_stops_at_timeouts_and_syncs_but_not_at_plain_io() {
+    fn a_node_stops_at_timeouts_and_changes_of_files_but_not_at_plain_io() {
         let filter = program_filter(&rules(Role::Node, 0, false));
         for (number, arguments, stops) in [
             (libc::SYS_epoll_wait, [3, 8, 1, 0], true),
@@ -325,8 +351,10 @@ mod tests {
             (libc::SYS_fdatasync, [3; 4], true),
             (libc::SYS_sync, [0; 4], true),
             (libc::SYS_read, [0; 4], false),
-            (libc::SYS_write, [3; 4], false),
-            (libc::SYS_rename, [8; 4], false),
+            (libc::SYS_write, [1; 4], false),
+            (libc::SYS_newfstatat, [3; 4], false),
+            (libc::SYS_write, [3; 4], true),
+            (libc::SYS_rename, [8; 4], true),
         ] {
             assert_eq!(
                 filter.stops(Syscall::new(number, arguments)),
