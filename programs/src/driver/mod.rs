@@ -106,7 +106,6 @@ struct SentRequest<Q> {
 }
 
 /// The nodes of one run.
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct External<'p, W: Workload> {
     program: &'p Program,
     tolerated: &'p Tolerated,

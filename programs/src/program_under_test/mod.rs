@@ -368,13 +368,7 @@ impl ProgramUnderTest {
         let (mut recorded, trace) = runner::drive_recorded(plan, &mut nodes);
         let history = &recorded.history;
         nodes.check_final_reads(&history.operations, recorded.run.first_final_read);
-        if nodes.has_unseen_timers() {
-            recorded.run.situations.push((UNSEEN_TIMERS, 1));
-        }
-        recorded
-            .run
-            .situations
-            .extend(recorded.run.cut_short.map(|_| (OVERSIZED_RUNS, 1)));
+        add_limits(&mut recorded.run, nodes.has_unseen_timers());
         // A steady schedule gets Maelstrom's verdict.
         if self.schedule.steady_for.is_some()
             && plan.claim == Claim::Eventual
@@ -473,6 +467,16 @@ impl Drop for ProgramUnderTest {
     fn drop(&mut self) {
         // This fails if something was kept in the folder, which is intended.
         let _ = fs::remove_dir(&self.program.folder);
+    }
+}
+
+/// Adds the situations that limit what a run has shown.
+fn add_limits(run: &mut runner::Run, has_unseen_timers: bool) {
+    if has_unseen_timers {
+        run.situations.push((UNSEEN_TIMERS, 1));
+    }
+    if run.cut_short.is_some() {
+        run.situations.push((OVERSIZED_RUNS, 1));
     }
 }
 
