@@ -65,7 +65,7 @@ impl Language {
                 .into(),
             Self::JavaScript => {
                 let source = include_str!("hosts/host.mjs").replace(
-                    "import { Misuse, deepCopy, toJson } from \"./values.mjs\";",
+                    "import { Misuse, deepCopy, replaceRandom, toJson } from \"./values.mjs\";",
                     JAVASCRIPT_VALUES,
                 ) + "//# sourceURL=[eval]";
                 ["--trace-sigint", "-e", IMPORT, &source]

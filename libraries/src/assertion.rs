@@ -84,6 +84,8 @@ pub(crate) enum Test {
     SameOrder(usize, [Json; 2]),
     /// It has this element or key, or does not.
     Has(String, bool),
+    /// It is a text without the code unit of this escape sequence.
+    Lacks(String),
     /// It has this value at least and at most so many times.
     Count(Json, usize, usize),
     /// The value of this key is among these.

@@ -31,6 +31,9 @@ pub(crate) const OPTIONS_OF_EDITION_2: [&str; 10] = [
 /// The function with which a built-in host prints a value as its library does.
 pub(crate) const SHOW: &str = "__show__";
 
+/// The function with which a host seeds its language's global generator.
+pub(crate) const SEED: &str = "__seed__";
+
 /// The kind of data type.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

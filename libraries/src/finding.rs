@@ -21,6 +21,9 @@ use crate::{
 /// How often a shrunk script is run again, since libraries use time and randomness.
 const REPLAYS: u32 = 5;
 
+/// A script loses its seed if it fails alike in so many runs without it.
+const UNSEEDED_RUNS: u32 = 10;
+
 /// How often a script is run before it is kept, to measure how often it fails.
 const MEASURED_RUNS: u16 = 50;
 
@@ -68,6 +71,7 @@ impl Run {
         program: &Program<'_>,
         expects_hang: bool,
     ) -> Result<Self, LibraryError> {
+        machine.seed(program.seed);
         let execution = machine.execute(&program.calls, expects_hang)?;
         let (mut results, model) = (execution.results, machine.contract().model);
         for (at, (call, assertion)) in program.assertions.iter().enumerate().take(results.len()) {
@@ -349,13 +353,33 @@ impl Finding {
         }
     }
 
+    /// Whether so many runs of a script all fail as this finding does, with the same last result.
+    fn repeats_as(&self, machine: &mut dyn Machine, script: &Script, runs: u32) -> bool {
+        (0..runs).all(|_| {
+            let again = self.attempt(machine, script, false).ok().flatten();
+            again.is_some_and(|again| again.results.last() == self.results.last())
+        })
+    }
+
     /// Shrinks it, and replays it in a new process.
     #[must_use]
     pub(crate) fn confirmed(self, machine: &mut dyn Machine, is_over: &dyn Fn() -> bool) -> Self {
         let is_hang = self.is_hang();
-        let smallest = self.minimized(machine, is_over);
-        machine.restart();
         let runs = if is_hang { 1 } else { REPLAYS };
+        let mut first = self.clone();
+        // A seed is of no use with other randomness, and does harm if it names storage that a second run finds in use.
+        if !is_hang && self.script.seed.is_some() && !self.repeats_as(machine, &self.script, 1) {
+            first.script.seed = None;
+        }
+        let mut smallest = first.minimized(machine, is_over);
+        machine.restart();
+        let mut unseeded = smallest.script.clone();
+        if unseeded.seed.take().is_some()
+            && !is_hang
+            && smallest.repeats_as(machine, &unseeded, UNSEEDED_RUNS)
+        {
+            smallest.script = unseeded;
+        }
         let again =
             (0..runs).filter_map(|_| self.attempt(machine, &smallest.script, false).transpose());
         let Ok(again) = again.collect::<Result<Vec<_>, _>>() else {

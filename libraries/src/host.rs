@@ -16,7 +16,7 @@ use sibcheck_base::outside;
 
 use crate::{
     adapter::{Adapter, Language},
-    contract::{Contract, OPTIONS_OF_EDITION_2},
+    contract::{Contract, OPTIONS_OF_EDITION_2, SEED},
     output::{lossless, panic_in},
     process::Process,
     program::{Argument, Call, Crash, Execution, LibraryError, Machine, Origin, Target},
@@ -60,6 +60,8 @@ pub struct Host {
     /// The options that it sets in vain, since they need edition 2.
     pub ignored: Vec<&'static str>,
     process: Option<Process>,
+    /// The seed for the next execution.
+    seed: Option<u32>,
     /// The compiled host, which outlives the process.
     build: Option<Arc<Build>>,
 }
@@ -131,6 +133,7 @@ impl Host {
             ignored,
             build,
             process: Some(process),
+            seed: None,
         })
     }
 
@@ -161,6 +164,7 @@ impl Host {
                 variables: Vec::new(),
                 ignored: Vec::new(),
                 process: Some(process),
+                seed: None,
             },
             functions,
         ))
@@ -203,6 +207,7 @@ impl Host {
             variables: Vec::new(),
             ignored: Vec::new(),
             process: None,
+            seed: None,
         };
         let mut pool: Vec<_> = (1..size).map(other).collect();
         pool.insert(0, self);
@@ -242,9 +247,14 @@ impl Host {
     fn run(
         &mut self,
         calls: &[Call<'_>],
+        seed: Option<u32>,
         singly: bool,
         timeout: Duration,
     ) -> Result<Execution, LibraryError> {
+        if let Some(seed) = seed.filter(|_| self.contract.has(SEED)) {
+            let call = Call::new(SEED, Target::Discard, &[Argument::value(seed)]);
+            self.request(&[call], &[], self.adapter.timeout)?;
+        }
         let mut all = Execution::default();
         let mut done = 0;
         while done < calls.len() {
@@ -389,9 +399,9 @@ impl Machine for Host {
     ) -> Result<Execution, LibraryError> {
         self.process
             .take_if(|process| process.started.elapsed() > LIFETIME);
-        let mut exit = None;
+        let (seed, mut exit) = (self.seed.take(), None);
         if !expects_hang {
-            let execution = self.run(calls, false, self.adapter.timeout)?;
+            let execution = self.run(calls, seed, false, self.adapter.timeout)?;
             match execution.crash {
                 Some(crash) if crash.origin.is_none() => {
                     exit = Some(crash).filter(|crash| crash.kind != "hang");
@@ -401,13 +411,17 @@ impl Machine for Host {
         }
         // Single calls show which one crashes or hangs, or that they were only slow together.
         let timeout = self.adapter.timeout / if expects_hang { 16 } else { 1 };
-        let mut execution = self.run(calls, true, timeout)?;
+        let mut execution = self.run(calls, seed, true, timeout)?;
         // An exit counts even if it does not repeat.
         execution.crash = execution.crash.or(exit.map(|crash| Crash {
             call: calls.len() - 1,
             ..crash
         }));
         Ok(execution)
+    }
+
+    fn seed(&mut self, seed: Option<u32>) {
+        self.seed = seed;
     }
 
     fn restart(&mut self) {

@@ -140,6 +140,8 @@ pub(crate) struct Program<'c> {
     pub(crate) calls: Vec<Call<'c>>,
     /// Each with the position of its call.
     pub(crate) assertions: Vec<(usize, Assertion)>,
+    /// The seed of its script.
+    pub(crate) seed: Option<u32>,
     /// The steps that were left out, since the contract does not allow them.
     pub(crate) skipped: Vec<usize>,
     /// The number of assertions that involve concurrent updates.
@@ -240,6 +242,10 @@ pub trait Machine {
         calls: &[Call<'_>],
         expects_hang: bool,
     ) -> Result<Execution, LibraryError>;
+
+    /// Sets the seed of the random numbers in the next execution, where that is possible.
+    #[doc(hidden)]
+    fn seed(&mut self, _seed: Option<u32>) {}
 
     /// Discards the library's global state, where that is possible.
     fn restart(&mut self) {}

@@ -28,7 +28,7 @@ const VERSION: u32 = 1;
 /// # File format
 ///
 /// A script has up to 64 replicas, 4 keys and 512 steps. With a top-level `"repeats": N`, a replay
-/// runs the script up to N times.
+/// runs the script up to N times. With `"seed": N`, the host first seeds its language's global generator.
 ///
 /// | action | what the replica does |
 /// | --- | --- |
@@ -59,6 +59,9 @@ pub struct Script {
     /// How often a replay runs it, if it fails only sometimes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) repeats: Option<u16>,
+    /// The seed of the host's random numbers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) seed: Option<u32>,
 }
 
 /// Something that happens at one replica.
@@ -207,6 +210,7 @@ impl Script {
             model,
             steps,
             repeats: None,
+            seed: None,
         }
     }
 
@@ -283,8 +287,11 @@ impl Script {
         let repeats = self
             .repeats
             .map_or_else(String::new, |repeats| format!("\"repeats\": {repeats}, "));
+        let seed = self
+            .seed
+            .map_or_else(String::new, |seed| format!("\"seed\": {seed}, "));
         format!(
-            "{{\"sibcheck_script\": {VERSION}, \"model\": \"{}\", {repeats}\"steps\": [\n{}\n]}}\n",
+            "{{\"sibcheck_script\": {VERSION}, \"model\": \"{}\", {repeats}{seed}\"steps\": [\n{}\n]}}\n",
             self.model,
             steps.join(",\n")
         )
@@ -317,6 +324,9 @@ impl Script {
             positions.push(is_kept.then_some(steps.len()));
             steps.extend(is_kept.then_some(step));
         }
-        Self::new(self.model, steps)
+        Self {
+            seed: self.seed,
+            ..Self::new(self.model, steps)
+        }
     }
 }

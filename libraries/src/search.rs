@@ -13,7 +13,7 @@ use sibcheck_search::{
 };
 
 use crate::{
-    contract::Contract,
+    contract::{Contract, SEED},
     finding::{Finding, Run},
     generate::{COVERING_RUNS, Choose, DEFAULT_RUNS, Enumerated, Size, generate, seeded},
     misuse::{require_change_in_place, require_empty_replicas, require_independent_copies},
@@ -108,13 +108,20 @@ impl Statistics {
 
 type Trial = Result<(Statistics, Option<Finding>), LibraryError>;
 
+/// The number of seeds for the random numbers of a host.
+const SEEDS: usize = 1 << 31;
+
 fn run_script(
     machine: &mut dyn Machine,
     contract: &Contract,
     choose: Choose<'_>,
     size: Size,
 ) -> Trial {
-    let (script, program) = generate(contract, choose, size);
+    let (mut script, mut program) = generate(contract, choose, size);
+    if contract.has(SEED) {
+        script.seed = u32::try_from(choose(SEEDS)).ok();
+        program.seed = script.seed;
+    }
     let run = Run::of(machine, &program, false)?;
     let checked = program.assertions.iter().take(run.results.len());
     let has_passed = run.failure.is_none();

@@ -85,6 +85,13 @@ pub(crate) fn check(model: Model, reads: &[Read], results: &[Json]) -> Result<()
                 ..Mismatch::new(GARBAGE_READ, why, json!({"element": item, "times": 0}))
             }));
         }
+        if let Some(half) = lone_surrogate(actual) {
+            let why = format!("half of a surrogate pair, {half}, is there: a character was split");
+            return Err(wrong(Mismatch {
+                test: Test::Lacks(half.to_owned()),
+                ..Mismatch::new(GARBAGE_READ, why, json!("whole characters"))
+            }));
+        }
         if !read.splices.is_empty() {
             let before = read.before.map_or(&Json::Null, |at| &results[at]);
             let expected = other_plain_effect(before, &read.splices, actual);
@@ -134,6 +141,12 @@ fn elements(result: &Json) -> Vec<&str> {
         Json::Array(items) => items.iter().filter_map(Json::as_str).collect(),
         other => characters(other.as_str().unwrap_or_default()),
     }
+}
+
+/// The first lone surrogate in a text, as the escape sequence that has replaced it. No script inserts a backslash.
+fn lone_surrogate(result: &Json) -> Option<&str> {
+    let text = result.as_str()?;
+    text[text.find("\\ud")?..].get(..6)
 }
 
 /// The values that were joined to a text. Each begins with a `v`.

@@ -8,6 +8,7 @@ import (
 	_list "container/list"
 	_json "encoding/json"
 	_fmt "fmt"
+	_rand "math/rand"
 	_os "os"
 	_filepath "path/filepath"
 	_reflect "reflect"
@@ -275,8 +276,9 @@ func sibcheckCopy(value any) any {
 func init() {
 	host := sibcheckHost{map[string]_reflect.Value{}, map[_json.Number]_reflect.Value{}, Adapter["model"]}
 	host.functions["__show__"] = _reflect.ValueOf(func(value any) string { return _fmt.Sprintf("%+v", value) })
+	host.functions["__seed__"] = _reflect.ValueOf(_rand.Seed)
 	host.functions["copy"] = _reflect.ValueOf(sibcheckCopy)
-	contract, names := map[string]any{}, []string{"__show__"}
+	contract, names := map[string]any{}, []string{"__show__", "__seed__"}
 	for name, entry := range Adapter {
 		if value := _reflect.ValueOf(entry); value.Kind() == _reflect.Func {
 			host.functions[name], names = value, append(names, name)

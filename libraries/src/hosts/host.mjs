@@ -5,7 +5,7 @@ import { resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { pathToFileURL } from "node:url";
 import { inspect } from "node:util";
-import { Misuse, deepCopy, toJson } from "./values.mjs";
+import { Misuse, deepCopy, replaceRandom, toJson } from "./values.mjs";
 
 // The adapter should not notice that this runs under `node -e`.
 const path = process.argv.pop() ?? "";
@@ -66,6 +66,7 @@ const packagesOf = (file, seen = new Set()) => {
   });
 };
 
+const seedRandom = replaceRandom();
 const isTypeScript = /\.[cm]?ts$/i.test(path);
 const loader = isTypeScript && manifestOf("tsx", path) ? pathToFileURL(createRequire(path).resolve("tsx")).href : null;
 if (loader) await import(loader);
@@ -82,6 +83,7 @@ adapter.__show__ = (value) =>
   typeof value === "object" && !Array.isArray(value) && ![undefined, Object.prototype.toString].includes(value?.toString)
     ? String(value)
     : inspect(value, { breakLength: Infinity, compact: true, depth: 4 });
+adapter.__seed__ = seedRandom;
 const entries = Object.entries(adapter);
 const options = entries.filter(([, value]) => ["string", "boolean"].includes(typeof value) || Number.isFinite(value));
 const functions = entries.filter(([, value]) => typeof value === "function").map(([name]) => name);

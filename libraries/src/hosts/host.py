@@ -11,6 +11,7 @@ import io
 import json
 import os
 import pickle
+import random
 import re
 import signal
 import sys
@@ -206,6 +207,7 @@ def serve(adapter: dict[str, Any]) -> None:
     if functions.get("copy") is copy.copy:
         del functions["copy"]
     functions["__show__"] = show
+    functions["__seed__"] = random.seed
     options = {name: value for name, value in adapter.items() if type(value) in (str, int, bool)}
     responses = open(3, "w", buffering=1, closefd=False)
     print(encode({**options, "operations": adapter.get("operations", []), "functions": [*functions]}), file=responses)

@@ -39,3 +39,16 @@ export const toJson = (value) =>
     const named = entries.map(([key, own]) => [typeof key === "object" ? toJson(key) : String(key), own]);
     return entries.length === 0 || item instanceof String ? item : Object.fromEntries(named.sort(([a], [b]) => (a < b ? -1 : 1)));
   }) ?? "null";
+
+/** Replaces `Math.random` by a generator that can be seeded, and returns the function that seeds it. */
+export const replaceRandom = () => {
+  let state = Math.floor(Math.random() * 2 ** 32);
+  const next = () => {
+    state = (state + 0x9e3779b9) | 0;
+    const first = Math.imul(state ^ (state >>> 16), 0x85ebca6b);
+    const second = Math.imul(first ^ (first >>> 13), 0xc2b2ae35);
+    return (second ^ (second >>> 16)) >>> 0;
+  };
+  Math.random = () => (next() * 2 ** 21 + (next() >>> 11)) / 2 ** 53;
+  return (seed = 0) => void (state = seed);
+};

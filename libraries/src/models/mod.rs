@@ -292,5 +292,6 @@ pub(crate) fn compile_as<'c>(
             compiler.out.program.skipped.push(at);
         }
     }
+    compiler.out.program.seed = script.seed;
     compiler.finish()
 }

@@ -11,7 +11,7 @@ use crate::{
     contract::Model,
 };
 
-/// The names of the paragraphs of [`JAVASCRIPT_VALUES`].
+/// The names of the first paragraphs of [`JAVASCRIPT_VALUES`].
 const SHARED: [&str; 3] = ["Misuse(", "deepCopy(", "toJson("];
 
 const HELPERS: [(&str, &str); 4] = [
@@ -60,8 +60,26 @@ pub(super) fn forms(case: &Case<'_>) -> (&'static str, Vec<String>) {
     let linked = format!(
         "const loaded = await import({path});\nconst {name} = loaded.default?.default ?? loaded.default ?? loaded;"
     );
-    let form = |adapter| format!("{}{adapter}\n\n{}", case.header("//"), test(case, name));
+    // It comes first, since a library may keep a reference to `Math.random`.
+    let seeding = case.finding.script.seed.and(shared_values().last());
+    let seeding = seeding.map_or_else(String::new, |code| {
+        format!("{}\nconst seedRandom = replaceRandom();\n", code.trim_end())
+    });
+    let form = |adapter| {
+        format!(
+            "{}{seeding}{adapter}\n\n{}",
+            case.header("//"),
+            test(case, name)
+        )
+    };
     (file, vec![form(included), form(linked)])
+}
+
+/// The definitions in [`JAVASCRIPT_VALUES`].
+fn shared_values() -> impl Iterator<Item = &'static str> {
+    JAVASCRIPT_VALUES
+        .split("\n\n")
+        .filter_map(|paragraph| Some(paragraph.split_once("export ")?.1))
 }
 
 /// Lets relative imports start from the test's folder.
@@ -80,7 +98,12 @@ fn with_moved_imports(case: &Case<'_>, mut source: String) -> String {
 
 /// A block with the calls on the adapter of this name.
 fn test(case: &Case<'_>, name: &str) -> String {
-    let mut lines = Vec::new();
+    let mut lines = Vec::from_iter(
+        case.finding
+            .script
+            .seed
+            .map(|seed| format!("seedRandom({seed})")),
+    );
     let mut variables = BTreeSet::new();
     for statement in case.statements(Language::JavaScript, &format!("{name}.")) {
         let body = statement.body.join(", ");
@@ -110,10 +133,11 @@ fn test(case: &Case<'_>, name: &str) -> String {
         lines.push(assertion(mismatch, case.contract.model));
     }
     let code = lines.join(";\n") + ";";
-    let shared = JAVASCRIPT_VALUES
-        .split("\n\n")
-        .filter_map(|paragraph| Some(paragraph.split_once("export ")?.1));
-    let helpers: Vec<_> = SHARED.into_iter().zip(shared).chain(HELPERS).collect();
+    let helpers: Vec<_> = SHARED
+        .into_iter()
+        .zip(shared_values())
+        .chain(HELPERS)
+        .collect();
     let block = [used_helpers(&helpers, &code), vec![&code]]
         .concat()
         .join("\n");
@@ -146,6 +170,7 @@ fn assertion(
                 json!((*least..=*most).collect::<Vec<_>>())
             )
         }
+        Test::Lacks(escape) => format!("![...actual].includes(\"{escape}\")"),
         Test::Has(key, has) if model == Model::Set => {
             format!("actual.includes({}) === {has}", json!(key))
         }

@@ -82,6 +82,7 @@ impl StandaloneTest {
         let contract = machine.contract().clone();
         let (calls, earlier) = needed_calls(finding, &contract, machine);
         let source = files::read(&adapter.path, files::Kind::Plan)?;
+        machine.seed(finding.script.seed);
         let case = Case {
             finding,
             contract: &contract,
@@ -183,6 +184,7 @@ fn needed_calls<'c>(
         .filter(is_needed)
         .map(|at| program.calls[at].clone())
         .collect();
+    machine.seed(finding.script.seed);
     let mut execution = machine
         .execute(&short, finding.is_hang())
         .unwrap_or_default();

@@ -102,6 +102,9 @@ fn test(case: &Case<'_>) -> String {
         }
     };
     let mut lines = Vec::new();
+    if let Some(seed) = case.finding.script.seed {
+        lines.extend(["import random".to_owned(), format!("random.seed({seed})")]);
+    }
     for statement in case.statements(Language::Python, "") {
         if !statement.body.is_empty() {
             lines.push(format!(
@@ -161,6 +164,7 @@ fn assertion(
             "{least} <= [repr(item) for item in actual or []].count(repr({})) <= {most}",
             literal(value)
         ),
+        Test::Lacks(escape) => format!("\"{escape}\" not in actual"),
         Test::Has(key, has) => {
             format!("{} {}in actual", json!(key), if *has { "" } else { "not " })
         }
