@@ -71,3 +71,12 @@ fn an_error_names_its_file_and_line() {
         verify("errors", [WRITES, second], "--join").expect(2, &[problem]);
     }
 }
+
+#[test]
+fn clients_of_two_files_with_one_name_are_two_owners() {
+    let holder = "thread,f,key,start,end\n0,acquire,a,1,2\n0,acquire,b,10,20\n";
+    for (start, code) in [(11, 1), (21, 0)] {
+        let other = format!("thread,f,key,start,end\n0,release,a,{start},22\n");
+        verify("owners", [holder, &other], "--join --model owned-mutex").expect(code, &[]);
+    }
+}

@@ -19,6 +19,7 @@ mod field_roles;
 mod findings;
 mod fuzz;
 mod guide;
+mod jepsen;
 mod join;
 mod layouts;
 mod libraries;

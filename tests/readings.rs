@@ -565,3 +565,28 @@ fn a_users_model_sees_a_missing_key_without_a_repeated_function() {
         run_line(&folder, "verify history --model m.py").expect(code, &[]);
     }
 }
+
+#[test]
+fn a_claim_about_sessions_needs_a_client_with_two_operations() {
+    let folder = empty_folder("readings-sessions");
+    for (read, named) in [("off", 0), ("on", 1)] {
+        let rows = format!(
+            "conn,op,key,value,start,end\na,put,k,on,1,2\na,put,k,off,3,4\na,get,k,{read},5,6\n"
+        );
+        fs::write(folder.join("rows.csv"), rows).unwrap();
+        for claim in ["session", "read-your-writes", "causal"] {
+            let verify =
+                |flags| run_line(&folder, &format!("verify rows.csv --claim {claim} {flags}"));
+            verify("").expect(3, &["--field client="]);
+            verify("--field client=conn").expect(named, &[]);
+        }
+    }
+}
+
+#[test]
+fn a_value_of_a_refused_cas_is_not_said_to_come_from_nobody() {
+    let folder = empty_folder("readings-refused");
+    let rows = "client,op,value,expected,swapped,start,end\na,put,1,,,1,2\na,cas,18,5,false,3,4\na,get,18,,,5,6\n";
+    fs::write(folder.join("rows.csv"), rows).unwrap();
+    run_line(&folder, "verify rows.csv --initial null").expect(1, &["only a refused cas had sent"]);
+}

@@ -51,6 +51,11 @@ impl Remark {
     pub(crate) const UNKNOWN_RESULT: &str = "unknown_result";
     /// The kind of the remark that no value was written or read.
     pub(crate) const NO_VALUES: &str = "no_values";
+    /// The kind of the remark that the sets in transactions were read as sorted lists.
+    pub(crate) const SORTED_SETS: &str = "sorted_sets";
+    /// The kind of the remarks on the events of Jepsen's nemesis near a proof.
+    #[doc(hidden)]
+    pub const NEMESIS: &str = "nemesis";
     /// How the list of ignored fields names the numbers that the additions of a counter return.
     pub(crate) const SUMS: &str = "the results of additions";
     /// How it names other values than their own in the completions of writes.
@@ -83,6 +88,11 @@ impl Remark {
     pub(crate) fn no_values() -> Self {
         let text = "all values are null".to_owned();
         Self::new(Self::NO_VALUES, Self::NOT_CHECKED, text)
+    }
+
+    pub(crate) fn sorted_sets(line: u64) -> Self {
+        let text = format!("sets, as in line {line}, were read as sorted lists");
+        Self::new(Self::SORTED_SETS, "assumed", text)
     }
 
     /// The remark on an assumption, with the reading that could replace it.

@@ -192,6 +192,21 @@ impl Paired {
         Ok((history, notes))
     }
 
+    /// Interprets the operations as transactions, or as those of a bank.
+    fn transactions(
+        &mut self,
+        is_bank: bool,
+        settings: &Settings<'_>,
+        remarks: &mut Vec<Remark>,
+    ) -> crate::transactions::History {
+        if is_bank {
+            transactions::unquote_balances(&mut self.operations);
+        } else {
+            remarks.extend(self.extras.first_set.map(Remark::sorted_sets));
+        }
+        transactions::interpret(&mut self.operations, is_bank, settings)
+    }
+
     /// A remark on the fields of events that an object does not use.
     fn unused_fields(&self, object: Object) -> Option<Remark> {
         let is_used = |column: &Column| match column {
@@ -277,7 +292,8 @@ pub(crate) fn interpret(
         .map_err(|error| paired.extras.in_own_words(error))?;
     let mut notes = order(operations, format)?;
     let places = Place::of_all(operations);
-    let mut remarks = Vec::from_iter(records::no_read_values(operations));
+    let mut remarks =
+        Vec::from_iter(records::no_read_values(operations).filter(|_| object != Object::Siblings));
     remarks.extend(word_remarks::remarks(operations, &paired.layout));
     let (history, is_empty) = match object {
         Object::Registers => {
@@ -300,13 +316,10 @@ pub(crate) fn interpret(
             (AnyHistory::Calls(history), operations.list.is_empty())
         }
         Object::Transactions | Object::Bank => {
-            if object == Object::Bank {
-                transactions::unquote_balances(operations);
-            }
-            let history = transactions::interpret(operations, object == Object::Bank, &settings);
+            let history = paired.transactions(object == Object::Bank, &settings, &mut remarks);
             (
                 AnyHistory::Transactions(history),
-                operations.list.is_empty(),
+                paired.operations.list.is_empty(),
             )
         }
     };
@@ -332,7 +345,7 @@ pub(crate) fn interpret(
         source,
         remarks,
         hints: paired.extras.hints,
-        places: Places::new(places, paired.operations),
+        places: Places::new(places, paired.operations, paired.extras.nemesis),
     })
 }
 
@@ -375,7 +388,7 @@ pub(crate) fn keep_verbatim(
         source,
         remarks,
         hints: extras.hints,
-        places: Places::new(places, operations),
+        places: Places::new(places, operations, extras.nemesis),
     })
 }
 

@@ -14,7 +14,7 @@ use super::{
     diagram::write_picture,
     judged::write_judged,
     strongest::{write_claims, write_strongest},
-    text::wrapped,
+    text::{row, wrapped},
 };
 
 pub(super) fn write_verified(
@@ -34,12 +34,19 @@ pub(super) fn write_verified(
     let Some(source) = &judgement.source else {
         return Ok(());
     };
+    let (faults, others): (Vec<_>, Vec<_>) = source
+        .remarks(remarks)
+        .into_iter()
+        .partition(|remark| remark.kind == Remark::NEMESIS);
+    for Remark { label, text, .. } in faults {
+        writeln!(out, "{}", row(label, &text, width))?;
+    }
     write!(out, "  read as {}", source.format)?;
     match &source.fault {
         Some(fault) => writeln!(out, ", but only up to the error in line {}", fault.line)?,
         None => writeln!(out)?,
     }
-    for Remark { label, text, .. } in source.remarks(remarks) {
+    for Remark { label, text, .. } in others {
         writeln!(
             out,
             "{}",

@@ -170,10 +170,14 @@ fn of_file(verified: &Verified, remarks: &[Remark], at: usize) -> Part {
         .source
         .as_ref()
         .and_then(|source| source.fault.as_ref());
+    let (faults, remarks): (Vec<_>, Vec<_>) = remarks
+        .iter()
+        .cloned()
+        .partition(|remark| remark.kind == Remark::NEMESIS);
     let source = html! {
         @if let Some(source) = &judgement.source {
             p { "Read as " (source.format) "." }
-            ul { @for note in source.remarks(remarks) {
+            ul { @for note in source.remarks(&remarks) {
                 li { (note.label) ": " (note.text) }
             } }
         }
@@ -210,7 +214,13 @@ fn of_file(verified: &Verified, remarks: &[Remark], at: usize) -> Part {
             Outcome::Unknown => "Inconclusive: not enough was tested".to_owned(),
         }),
         outcome: Some(outcome),
-        content: html! { (content) (source) },
+        content: html! {
+            @if !faults.is_empty() {
+                p { "The nemesis, near the steps of this proof:" }
+                ul { @for fault in &faults { li { (fault.text) } } }
+            }
+            (content) (source)
+        },
     }
 }
 

@@ -132,6 +132,8 @@ impl Advice {
             .find(|field| Function::named(&field.value.as_name()).is_some());
         let times: &[Column] = if kind.is_some() {
             &[Type, Time]
+        } else if named(Type).any(|field| Kind::of(field.value).is_some()) {
+            &[Type, Start, End]
         } else {
             &[Start, End]
         };

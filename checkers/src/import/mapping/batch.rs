@@ -10,6 +10,7 @@ use super::{
     fields::Fields,
     hints::{Hints, Names},
     layout::Layout,
+    nemesis::NemesisEvent,
     numbering::Numbering,
     outcome::Source,
     outcome_words::{DECLARED_SUCCESS, is_result_field},
@@ -41,6 +42,10 @@ pub(crate) enum Syntax {
 pub(crate) struct Extras {
     /// The number of lines and events that do not come from clients.
     pub(crate) skipped: u64,
+    /// Those of them that come from the nemesis.
+    pub(crate) nemesis: Vec<NemesisEvent>,
+    /// The first line whose value has a set of several elements.
+    pub(crate) first_set: Option<u64>,
     /// Whether a tag marked a value as a key and a value.
     pub(crate) tuples: bool,
     /// The known fields that events of clients have.
@@ -55,6 +60,8 @@ pub(crate) struct Extras {
 impl Extras {
     pub(crate) fn add(&mut self, other: &Self) {
         self.skipped += other.skipped;
+        self.nemesis.extend_from_slice(&other.nemesis);
+        self.first_set = self.first_set.or(other.first_set);
         self.tuples |= other.tuples;
         self.hints.add(&other.hints);
         for (function, word) in &other.words {
@@ -125,10 +132,15 @@ impl Batch {
         }
     }
 
+    /// Notes an event that does not come from a client.
+    pub(super) fn skip(&mut self, line: u64, fields: &Fields) {
+        self.extras.skipped += 1;
+        self.extras.nemesis.extend(NemesisEvent::of(line, fields));
+    }
+
     fn push_as_named(&mut self, line: u64, fields: &mut Fields) {
         if is_nemesis(fields, self.is_edn()) {
-            self.extras.skipped += 1;
-            return;
+            return self.skip(line, fields);
         }
         // The format of EDN does not say what its maps are.
         self.of_records |= self.syntax == Syntax::Edn

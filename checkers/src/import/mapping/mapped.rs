@@ -134,7 +134,7 @@ impl Sink<'_> {
             self.paired.header = Some(header?);
             return Ok(());
         } else if is_of_nemesis(output) {
-            self.batch.extras.skipped += 1;
+            self.batch.skip(self.batch.line, &Fields::of(output));
             return Ok(());
         }
         let text = self.checked(output)?;

@@ -16,6 +16,7 @@ pub(crate) mod members;
 pub(crate) mod micro_ops;
 pub(crate) mod misfits;
 pub(crate) mod moment;
+pub(crate) mod nemesis;
 pub(crate) mod numbering;
 pub(crate) mod outcome;
 pub(crate) mod outcome_words;

@@ -288,7 +288,15 @@ pub(crate) fn interpret(operations: &mut Operations, are_pairs: bool) -> History
                 ),
                 None => (None, event.0.into()),
             };
-        let (key, request) = unpair(request);
+        // A model takes the client for the owner of a lock.
+        let with_own_client = all
+            .file_of_client(recorded)
+            .zip(request.field("process"))
+            .map(|(file, name)| {
+                let name = serde_json::json!(format!("{}@{file}", name.as_name())).to_string();
+                merged(&[("process", Some(Raw(&name)))], None, request)
+            });
+        let (key, request) = unpair(with_own_client.as_deref().map_or(request, Raw));
         if are_pairs && key.is_none() && recorded.status != Status::Fail {
             return Err(recorded.bad_request(
                 "expected the pair of a key and a value",

@@ -169,6 +169,8 @@ pub(crate) struct Operations {
     states: Vec<Client>,
     /// The files that are joined, each with the position of its first event.
     pub(crate) files: Vec<(Position, String)>,
+    /// Whether equal names in two of them are different clients.
+    has_names_per_file: bool,
     /// The line of each event.
     lines: Vec<u64>,
     /// The time of each event, as long as all have one.

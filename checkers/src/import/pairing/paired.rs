@@ -9,13 +9,13 @@ use crate::import::{
     FieldRole, Format, ImportError, Remark,
     mapping::{
         batch::{Batch, Extras, Syntax},
-        event::{Text, malformed},
+        event::{Text, has_steps, malformed},
         layout::Layout,
         records,
     },
     objects::object::Functions,
     syntax::{
-        encoding, json,
+        edn, encoding, json,
         plain::{self, HeaderLine},
         scan::scan,
         table::Table,
@@ -121,6 +121,8 @@ impl Paired {
             Format::JepsenLog => Syntax::Log,
             _ => json::syntax(beginning),
         };
+        let has_records = format == Format::Records
+            || format == Format::JepsenEdn && begins_with_typed_record(beginning, &layout);
         if format == Format::Records
             && !is_json
             && let Some(table) = Table::find(beginning, &layout)
@@ -139,11 +141,9 @@ impl Paired {
             self.header = Some(header.map_err(|problem| malformed(lines + 1, problem))?);
             reader.consume(end);
         }
-        scan(
-            (reader, lines),
-            (syntax, format == Format::Records, &layout),
-            |batch| self.take(batch),
-        )
+        scan((reader, lines), (syntax, has_records, &layout), |batch| {
+            self.take(batch)
+        })
     }
 
     pub(crate) fn take(&mut self, batch: Batch) -> Result<(), ImportError> {
@@ -165,6 +165,17 @@ impl Paired {
         }
         Ok(())
     }
+}
+
+/// Whether the first map of some EDN has the type of a completion, and also the start and the end of its operation. Elle's
+/// transactions need no invocations, and so remain events.
+fn begins_with_typed_record(beginning: &[u8], layout: &Layout) -> bool {
+    let start = memchr::memchr(b'{', beginning).unwrap_or(0);
+    let Ok(Some((first, _))) = edn::split(&beginning[start..], 1, true) else {
+        return false;
+    };
+    let mut fields = layout.fields();
+    fields.read_json(&first).is_ok() && records::is_typed_record(&fields) && !has_steps(&fields)
 }
 
 /// The format that a JSON object shows in the roles that the user gives to its fields.

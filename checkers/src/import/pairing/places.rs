@@ -1,7 +1,7 @@
 //! Finds the lines of an operation in its file. A history does not keep them, but keeps the times that they gave it.
 
 use super::{Operations, Position};
-use crate::{AnyJudged, history::OpId};
+use crate::{AnyJudged, history::OpId, import::mapping::nemesis::NemesisEvent};
 
 /// The client and the events of an operation.
 pub(crate) struct Place {
@@ -35,14 +35,21 @@ pub(crate) struct Places {
     list: Vec<Place>,
     /// The lines and times of all events, without the operations.
     events: Box<Operations>,
+    /// The events of the nemesis, in the order of their lines.
+    pub(crate) nemesis: Vec<NemesisEvent>,
 }
 
 impl Places {
-    pub(crate) fn new(list: Vec<Place>, mut events: Operations) -> Self {
+    pub(crate) fn new(
+        list: Vec<Place>,
+        mut events: Operations,
+        nemesis: Vec<NemesisEvent>,
+    ) -> Self {
         events.list = Vec::new();
         Self {
             list,
             events: Box::new(events),
+            nemesis,
         }
     }
 

@@ -35,7 +35,8 @@ impl Lanes {
 impl Operations {
     /// Gives sorted operations their clients. One without a name has its own, and a name that is used twice at a time is several.
     pub(super) fn assign_clients(&mut self) {
-        if self.has_name_in_two_files_at_once() {
+        self.has_names_per_file = self.has_name_in_two_files_at_once();
+        if self.has_names_per_file {
             self.rename(|all, operation, name| match name {
                 "" => String::new(),
                 _ => format!("{name}@{}", all.files[all.file_of(operation)].1),
@@ -55,6 +56,12 @@ impl Operations {
                 (_, lane) => format!("{name}~{lane}"),
             }
         });
+    }
+
+    /// What follows the name of an operation's client, if each file has its own names.
+    pub(crate) fn file_of_client(&self, operation: &Operation) -> Option<&str> {
+        self.has_names_per_file
+            .then(|| self.files[self.file_of(operation)].1.as_str())
     }
 
     /// Whether operations of two files have one client's name and overlap. Each file then has its own names.

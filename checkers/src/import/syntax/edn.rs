@@ -91,6 +91,9 @@ pub(crate) fn scan(batch: &mut Batch, bytes: &[u8], is_last: bool) {
             flaw.at -= start;
             batch.fault(flaw.fault(batch.line, &bytes[start..]));
         } else {
+            if reader.has_set && !is_nemesis(&fields, true) {
+                batch.extras.first_set.get_or_insert(batch.line);
+            }
             batch.push(batch.line, &mut fields);
         }
         end = reader.at;
@@ -145,6 +148,8 @@ pub(crate) struct Reader<'t> {
     at: usize,
     /// Whether a tag marked a vector as a key and a value.
     pub(crate) tuples: bool,
+    /// Whether the value of the latest event has a set of several elements.
+    pub(crate) has_set: bool,
     /// The first flaw since this was last taken.
     pub(crate) flaw: Option<Error>,
     /// Where the items of the sets and maps that are open begin in the output.
@@ -175,6 +180,7 @@ impl<'t> Reader<'t> {
             text,
             at: 0,
             tuples: false,
+            has_set: false,
             flaw: None,
             starts: Vec::new(),
             strips_colons: false,
@@ -209,6 +215,7 @@ impl<'t> Reader<'t> {
         }
         let (start, mut flaw, mut other) = (self.at, None, String::new());
         fields.clear();
+        let mut value_has_set = false;
         if self.byte(0) != Some(b'{') {
             return self.form(&mut other, 0).map(|()| Some((start, None)));
         }
@@ -225,16 +232,18 @@ impl<'t> Reader<'t> {
                 return Err(self.error("expected a value for every key of a map"));
             }
             let column = fields.column_of(name);
-            self.flaw = None;
+            (self.flaw, self.has_set) = (None, false);
             if !fields.add_with(name, column, |out| self.form(out, 1))? {
                 self.flaw = Some(self.error("expected each key of a map once"));
             }
+            value_has_set |= self.has_set && matches!(column, Some((Column::Value, _)));
             if column
                 .is_some_and(|(column, _)| column != Column::Error && !Columns::ASIDES.has(column))
             {
                 flaw = flaw.or(self.flaw.take());
             }
         }
+        self.has_set = value_has_set;
         Ok(Some((start, flaw)))
     }
 
@@ -388,6 +397,7 @@ impl<'t> Reader<'t> {
         if is_map && items.len() % 2 == 1 {
             self.note_flaw("expected a value for every key of a map");
         }
+        self.has_set |= !is_map && items.len() > 1;
         let mut entries: Vec<&[&str]> = items.chunks_exact(1 + usize::from(is_map)).collect();
         // This is the order of natural numbers.
         entries.sort_unstable_by_key(|entry| (entry[0].len(), entry[0]));

@@ -19,6 +19,7 @@ use crate::{
             event::{Function, not_utf8},
             fields::Fields,
             moment::Moment,
+            nemesis::NemesisEvent,
         },
     },
     outside::Outside,
@@ -85,7 +86,15 @@ fn beginning_of_event(line: &[u8]) -> Option<&str> {
 /// Scans a line. Those without an event are counted.
 pub(crate) fn scan(batch: &mut Batch, text: &[u8], fields: &mut Fields) {
     let line = batch.line;
-    let Some(words) = words(text).filter(|[process, ..]| !process.starts_with(b":")) else {
+    let words = words(text);
+    if let Some([b":nemesis", _, function, rest]) = words {
+        let [function, rest] = [function, rest].map(String::from_utf8_lossy);
+        batch
+            .extras
+            .nemesis
+            .push(NemesisEvent::new(line, &function, &rest));
+    }
+    let Some(words) = words.filter(|[process, ..]| !process.starts_with(b":")) else {
         if !text.ends_with(b"\n")
             && let Some(fault) =
                 beginning_of_event(text).and_then(|kind| cut_off(line, "", kind, None))
@@ -129,6 +138,9 @@ pub(crate) fn scan(batch: &mut Batch, text: &[u8], fields: &mut Fields) {
     }
     value.map(|value| fields.add("value", value));
     batch.extras.tuples |= reader.tuples;
+    if reader.has_set {
+        batch.extras.first_set.get_or_insert(line);
+    }
     // An error may be any text.
     json.clear();
     if reader.next_form(&mut json).is_ok_and(|has_error| has_error) {

@@ -53,7 +53,9 @@ pub(super) fn unchecked(reading: &Reading<'_>) -> Option<String> {
     {
         "the conditions of puts were not checked; give --model revisioned to check them, or --object register to ignore them"
     } else if reading.is_violated() {
-        return None;
+        let why =
+            "reads return sets, which do not show the order of appends; record them as vectors";
+        has(Remark::SORTED_SETS).then_some(why)?
     } else if !reading.is_valid() {
         let why = "the results of additions were not checked; give --model counter if the counter is linearizable";
         (options.allows_detection() && reading.unused().contains(&Remark::SUMS)).then_some(why)?
