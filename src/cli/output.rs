@@ -39,7 +39,7 @@ pub(super) fn print(report: &str) -> Result<(), Failure> {
 
 /// Prints a text for people, with commands that they can paste.
 pub(super) fn advise(text: &str) -> Result<(), Failure> {
-    print(&as_started(text))
+    print(&without_runner_commands(&as_started(text)))
 }
 
 /// Writes a whole report into a file, without colours, and says so on stderr.
@@ -54,7 +54,8 @@ pub(super) fn save(path: &Path, report: &str) -> Result<(), Failure> {
 
 /// Writes a line to stderr immediately. Errors are ignored, since a closed stderr must not end a campaign.
 pub(super) fn tell(line: &str) {
-    let _ = BARS.suspend(|| writeln!(anstream::stderr(), "{}", harmless(line)));
+    let line = without_runner_commands(&harmless(line));
+    let _ = BARS.suspend(|| writeln!(anstream::stderr(), "{line}"));
     end_silence();
 }
 
@@ -103,6 +104,19 @@ fn harmless(text: &str) -> String {
     }
     let _ = write!(harmless, "{}", OutsideLines(rest));
     harmless
+}
+
+/// Escapes what a GitHub runner takes for a command: `::` after any indentation, and `##[` anywhere.
+fn without_runner_commands(text: &str) -> String {
+    let escape = |line: &str| {
+        if line.trim_start().starts_with("::") {
+            line.replacen("::", "\\u003a:", 1)
+        } else {
+            line.to_owned()
+        }
+    };
+    let text: String = text.split_inclusive('\n').map(escape).collect();
+    text.replace("##[", "#\\u0023[")
 }
 
 /// Red and bold, for what must not be overlooked.
@@ -174,6 +188,14 @@ mod tests {
             ["C", "POSIX", "de_DE.ISO-8859-1"]
                 .into_iter()
                 .all(|locale| !is_unicode(locale))
+        );
+    }
+
+    #[test]
+    fn no_line_is_a_command_for_a_runner() {
+        assert_eq!(
+            without_runner_commands("  ::error::x\nstd::io ##[group]\n"),
+            "  \\u003a:error::x\nstd::io #\\u0023[group]\n"
         );
     }
 

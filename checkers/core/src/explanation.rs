@@ -84,10 +84,7 @@ impl<A: Object> Violation<A> {
     /// The name of the anomaly, one sentence, details, and the usual cause.
     pub fn explanation(&self, history: &History<A>) -> Explanation {
         let mut explanation = A::explain(history, self);
-        // Any other history may lack nodes and faults.
-        if history.header.origin.starts_with("sibcheck check ") {
-            explanation.rule_out_causes(history.nodes.len(), &history.faults);
-        }
+        explanation.name_causes(&history.faults);
         explanation
     }
 
@@ -114,7 +111,7 @@ impl<A: Object> Violation<A> {
             "key": history.key_name(self.key),
             "sentence": explanation.to_string(),
             "details": explanation.details,
-            "usual_cause": explanation.usual_cause,
+            "usual_cause": explanation.kind.usual_cause,
             "evidence": evidence,
             "evidence_left_out": self.evidence.len() - evidence.len(),
             "links": self.links(history),

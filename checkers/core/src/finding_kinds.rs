@@ -12,38 +12,32 @@ pub struct FindingKind {
     pub name: &'static str,
     /// The bugs that usually cause it, in one sentence; empty if they are not known.
     pub usual_cause: &'static str,
-    /// The clauses of that sentence, each with what a run needs for it.
-    causes: &'static [(&'static str, &'static [Circumstance])],
+    /// The clauses of that sentence, each with its evidence, if a run can show any.
+    causes: &'static [(&'static str, &'static [Evidence])],
 }
 
-/// Something without which a cause is ruled out.
+/// What a run has to show before a cause is named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Circumstance {
-    Peers,
+enum Evidence {
     Restart,
     LostMessage,
+    RepeatedMessage,
 }
 
-impl Circumstance {
-    /// Whether it can have occurred in a run with so many nodes and these faults.
-    fn is_possible(self, nodes: usize, faults: &[Fault]) -> bool {
-        use FaultKind::{
-            Clock, Crash, DiskLoss, Duplicate, OldDisk, PowerLoss, Reorder, ServiceLoss, Stop,
-        };
-        let mut kinds = faults.iter().map(|fault| &fault.kind);
+impl Evidence {
+    /// Whether a fault has had this effect.
+    fn is_given_by(self, fault: &Fault) -> bool {
+        use FaultKind::{Crash, Duplicate, Loss, Partition, PowerLoss, ServiceLoss, Stop};
         match self {
-            Self::Peers => nodes > 1,
-            Self::Restart => kinds.any(|kind| {
-                matches!(
-                    kind,
-                    Crash(_) | PowerLoss(_) | DiskLoss(_) | OldDisk(_) | Stop(_)
-                )
-            }),
-            Self::LostMessage => kinds.any(|kind| match kind {
-                Reorder | Duplicate | Clock { .. } => false,
-                ServiceLoss => true,
-                _ => nodes > 1,
-            }),
+            Self::Restart => fault.may_have_forgotten(),
+            Self::LostMessage => {
+                let loses = matches!(
+                    fault.kind,
+                    Loss | ServiceLoss | Partition(_) | Crash(_) | PowerLoss(_) | Stop(_)
+                );
+                loses && fault.messages > 0
+            }
+            Self::RepeatedMessage => fault.kind == Duplicate && fault.messages > 0,
         }
     }
 }
@@ -58,7 +52,7 @@ pub struct Explanation {
     pub summary: String,
     /// Why that is a violation, one sentence each.
     pub details: Vec<String>,
-    /// The usual causes that the run does not rule out, in one sentence; empty if there are none.
+    /// The usual causes for which the run has evidence, in one sentence; empty if there are none.
     pub usual_cause: String,
 }
 
@@ -84,19 +78,20 @@ impl FindingKind {
             kind: self,
             summary: summary.into() + ".",
             details: Vec::new(),
-            usual_cause: self.usual_cause.to_owned(),
+            usual_cause: String::new(),
         }
     }
 }
 
 impl Explanation {
-    /// Leaves out the causes that a run with so many nodes and these faults rules out.
-    pub(crate) fn rule_out_causes(&mut self, nodes: usize, faults: &[Fault]) {
+    /// Names the causes for which these faults are evidence.
+    pub(crate) fn name_causes(&mut self, faults: &[Fault]) {
+        let is_shown = |evidence: &Evidence| faults.iter().any(|fault| evidence.is_given_by(fault));
         let causes = self
             .kind
             .causes
             .iter()
-            .filter(|(_, needs)| needs.iter().all(|need| need.is_possible(nodes, faults)));
+            .filter(|(_, evidence)| evidence.iter().any(is_shown));
         self.usual_cause = match &causes.map(|(cause, _)| *cause).collect::<Vec<_>>()[..] {
             [] => String::new(),
             [only] => format!("{only}."),
@@ -140,7 +135,7 @@ macro_rules! kinds {
         $(pub(crate) const $constant: FindingKind = FindingKind {
             name: $name,
             usual_cause: sentence!($($cause),+),
-            causes: &[$(($cause, &[$(Circumstance::$need)?])),+],
+            causes: &[$(($cause, &[$(Evidence::$need)?])),+],
         };)*
 
         impl FindingKind {
@@ -154,13 +149,13 @@ kinds! {
     LOST_WRITE = "Lost write",
         "the write is acknowledged before it is durable" if Restart,
         "a lost message is not resent" if LostMessage,
-        "replication overwrites it" if Peers;
+        "replication overwrites it";
     STALE_READ = "Stale read",
-        "a lagging replica or a deposed leader serves the read" if Peers,
+        "a lagging replica or a deposed leader serves the read",
         "the write was acknowledged too early",
         "an old write ran twice";
     NON_MONOTONIC_READ = "Non-monotonic read",
-        "the later read reached a replica that lags" if Peers,
+        "the later read reached a replica that lags",
         "a restart lost state" if Restart;
     DIVERGENCE = "Divergence",
         "a lost replication message is never resent" if LostMessage,
@@ -172,24 +167,25 @@ kinds! {
     FUTURE_READ = "Future read",
         "a response is matched with the wrong request, or the recorded times are wrong";
     REORDERED_WRITES = "Reordered writes",
-        "replicas apply a write without waiting for the earlier ones" if Peers;
+        "replicas apply a write without waiting for the earlier ones";
     CAUSALITY_VIOLATION = "Causality violation",
-        "a replica exposes a write before the writes that it depends on have arrived" if Peers;
+        "a replica exposes a write before the writes that it depends on have arrived";
     CROSSED_READS = "Crossed reads",
-        "two replicas serve reads from their own state while writes are still being replicated" if Peers;
+        "two replicas serve reads from their own state while writes are still being replicated";
     LOST_UPDATE = "Lost update",
         "the check and the write are not atomic",
-        "two nodes accept writes at the same time" if Peers,
+        "two nodes accept writes at the same time",
         "a restart loses a write" if Restart;
     NOT_LINEARIZABLE = "Not linearizable",
-        "a replica lags" if Peers,
-        "two nodes act as leader" if Peers,
+        "a replica lags",
+        "two nodes act as leader",
         "a retry runs twice",
         "a restart loses a write" if Restart,
-        "a new leader drops committed entries" if Peers;
+        "a new leader drops committed entries";
 
     DROPPED_SIBLING = "Dropped sibling",
-        "a merge keeps one version (last writer wins) instead of all concurrent ones, or the only copy was lost";
+        "a merge keeps one version (last writer wins) instead of all concurrent ones",
+        "the only copy was lost" if Restart;
     SUPERSEDED_SIBLING = "Superseded sibling",
         "a write ignores part of its context, or a merge does not remove dominated versions";
     DUPLICATE_SIBLING = "Duplicate sibling",
@@ -199,7 +195,7 @@ kinds! {
     UNEXPECTED_SIBLINGS = "Unexpected siblings",
         "the store keeps concurrent writes, so it is no atomic register; check a weaker claim";
     RESURRECTED_VALUE = "Resurrected value",
-        "a tombstone is dropped before all replicas have it" if Peers,
+        "a tombstone is dropped before all replicas have it",
         "old state overwrites newer state";
     REUSED_VERSION = "Reused version",
         "a counter is lost in a restart" if Restart,
@@ -209,7 +205,7 @@ kinds! {
         "a counter is not durable" if Restart,
         "versions follow a wall clock";
     CHANGED_VERSION = "Changed version",
-        "replication increments or merges the clock of a stored value" if Peers,
+        "replication increments or merges the clock of a stored value",
         "a read changes a stored clock";
     FALSE_DOMINANCE = "False dominance",
         "the new clock is derived from the stored clock instead of the client's context";
@@ -227,18 +223,18 @@ kinds! {
     ALTERED_ECHO = "Altered echo",
         "the payload is re-encoded, or a response goes to the wrong request";
     DUPLICATE_ID = "Duplicate id",
-        "ids lack the node's name" if Peers,
+        "ids lack the node's name",
         "a counter restarts after a crash" if Restart;
     DUPLICATE_ELEMENT = "Duplicate element",
-        "a retried or duplicated message is applied each time that it arrives";
+        "a retried or duplicated message is applied each time that it arrives" if RepeatedMessage;
     WRONG_SUM = "Wrong sum",
         "an increment is lost or applied twice, or a read is served from a stale copy";
     OFFSET_CONFLICT = "Offset conflict",
-        "several nodes assign offsets without a single owner or a compare-and-set" if Peers;
+        "several nodes assign offsets without a single owner or a compare-and-set";
     OFFSETS_OUT_OF_ORDER = "Offsets out of order",
         "offsets come from separate counters, or a poll does not sort and filter its messages";
     SKIPPED_MESSAGE = "Skipped message",
-        "a poll is served by a replica with a gap in its log" if Peers;
+        "a poll is served by a replica with a gap in its log";
     UNCOMMITTED_OFFSET = "Uncommitted offset",
         "the last offset of the log, or a default, is returned in place of the committed one";
 
@@ -251,18 +247,18 @@ kinds! {
     FRACTURED_READ = "Fractured read",
         "the writes of a transaction become visible one by one";
     LONG_FORK = "Long fork",
-        "replicas apply committed transactions in different orders" if Peers;
+        "replicas apply committed transactions in different orders";
     WRITE_SKEW = "Write skew",
         "a commit validates the keys that it writes but not those that it read, as in snapshot isolation";
     NOT_SERIALIZABLE = "Not serializable",
-        "replicas run transactions on their own" if Peers,
+        "replicas run transactions on their own",
         "transactions interleave without concurrency control";
     INTERMEDIATE_READ = "Intermediate read",
         "writes are applied in place before their transaction commits";
     INTERNAL_INCONSISTENCY = "Internal inconsistency",
         "reads bypass the transaction's write buffer or its snapshot";
     INCOMPATIBLE_ORDER = "Incompatible order",
-        "replicas apply appends in the order of their arrival" if Peers;
+        "replicas apply appends in the order of their arrival";
     MISMATCHED_RESPONSE = "Mismatched response",
         "the response omits or reorders micro-operations, or goes to the wrong request";
     NEGATIVE_BALANCE = "Negative balance",

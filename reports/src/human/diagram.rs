@@ -405,8 +405,8 @@ impl<'p> Drawing<'p> {
 
     fn fault(&self, place: usize, span: &Span) -> Vec<Row> {
         let (first, last) = self.ends();
-        let name = span.kind.name();
-        let text = match span.detail.as_str() {
+        let (name, detail) = span.name_and_detail();
+        let text = match detail {
             "" => name.to_owned(),
             detail => format!("{name}, {detail}"),
         };

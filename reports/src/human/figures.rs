@@ -231,11 +231,12 @@ pub(crate) fn messages(tally: &Tally) -> String {
     }
 }
 
-/// The faults by kind: how many affected something, and how many were planned.
+/// The kinds of faults that had an effect: how many affected something, and how many were planned.
 fn faults(tally: &Tally) -> String {
     let told: Vec<String> = FaultName::ALL
         .into_iter()
         .filter_map(|name| Some((name.name(), tally.faults.get(&name)?)))
+        .filter(|(_, faults)| faults.exercised > 0)
         .map(|(name, faults)| {
             let exercised = thousands(faults.exercised);
             if faults.exercised == faults.planned {
@@ -245,8 +246,10 @@ fn faults(tally: &Tally) -> String {
             }
         })
         .collect();
-    if told.is_empty() {
+    if tally.faults.is_empty() {
         "none".to_owned()
+    } else if told.is_empty() {
+        "none had an effect".to_owned()
     } else {
         told.join(", ")
     }

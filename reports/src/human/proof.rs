@@ -118,7 +118,7 @@ pub(super) fn write_notes(out: &mut String, notes: &[String], width: usize) -> f
 /// Writes what the proof was shrunk from, and where it is saved.
 fn write_origin(out: &mut String, proof: &Proof, checked: &Checked, width: usize) -> fmt::Result {
     write_notes(out, &proof.notes, width)?;
-    if proof.shrunk.tries > 0 {
+    if proof.shrunk.tries > 0 && proof.shrunk.plan.operations() > 0 {
         let before = count(proof.original as u64, "operation");
         let sizes = match proof.shrunk.plan.operations() {
             after if after == proof.original => format!("not below {before}"),

@@ -55,7 +55,7 @@ fn found(checked: &Checked, proof: &Proof, at: usize) -> Markup {
         (proof::judged(&*proof.judged.told, &proof.trace, at))
         h2 { "Reproduce it" }
         p {
-            @if proof.shrunk.tries > 0 {
+            @if proof.shrunk.tries > 0 && proof.shrunk.plan.operations() > 0 {
                 "Shrunk from " (count(proof.original as u64, "operation")) " to " (proof.shrunk.plan.operations())
                 " in " (count(proof.shrunk.tries, "run")) "."
             }

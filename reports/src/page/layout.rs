@@ -364,7 +364,8 @@ impl Placer<'_> {
             .filter(|end| *end <= last)
             .map(|end| (end, Phase::Fault, 2 * at + 1));
         self.rows.separate(begin, end.unwrap_or(begin), 18);
-        let name = format!("{} {}", span.label, span.kind.name());
+        let (name, detail) = span.name_and_detail();
+        let name = format!("{} {name}", span.label);
         if let Some((left, there, back)) = span.walls(self.lanes.len()).next() {
             let direction = [" ↚", " ↛", ""][usize::from(there) + usize::from(there && back)];
             let place = (gap(left), self.lanes[left] + NODE / 2, Anchor::Middle);
@@ -381,7 +382,7 @@ impl Placer<'_> {
                 begin,
                 place.clone(),
                 LabelKind::Fault,
-                &format!("{name}\n{}", span.detail),
+                &format!("{name}\n{detail}"),
                 8,
             );
             if let Some(end) = end.filter(|_| span.kind.restarts()) {

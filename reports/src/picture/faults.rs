@@ -8,7 +8,12 @@ use sibcheck_checkers::{
     history::{self, FaultKind, Party, TimeNs},
 };
 
+use crate::words::count;
+
 use super::steps::Steps;
+
+/// How the detail of a power loss begins. [`SpanKind`] is released, and so has no variant for it.
+const POWER_LOSS: &str = "power loss";
 
 /// A fault on the lanes of the nodes that it hit.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,6 +35,14 @@ pub struct Span {
 }
 
 impl Span {
+    /// What happened in a word or two, and the rest of its detail.
+    pub(crate) fn name_and_detail(&self) -> (&'static str, &str) {
+        match self.detail.strip_prefix(POWER_LOSS) {
+            Some(rest) => (POWER_LOSS, rest.trim_start_matches(", ")),
+            None => (self.kind.name(), &self.detail),
+        }
+    }
+
     /// The lanes after which a partition has a wall, each with whether it blocks what goes to the right, and to the
     /// left.
     pub fn walls(&self, lanes: usize) -> impl Iterator<Item = (usize, bool, bool)> + '_ {
@@ -137,16 +150,13 @@ pub(super) fn of<'j>(
 
 /// What a node lost when it ended, or how wrong its clock was.
 fn detail(fault: &history::Fault) -> String {
-    let counted = |number: u64, what: &str| {
-        let plural = if number == 1 { "" } else { "s" };
-        format!("{number} {what}{plural} lost")
-    };
     match (&fault.kind, fault.unsynced) {
         (FaultKind::Crash(_), Some(0)) => "nothing lost".to_owned(),
-        (FaultKind::Crash(_), Some(records)) => counted(records, "record"),
+        (FaultKind::Crash(_), Some(records)) => format!("{} lost", count(records, "record")),
         (FaultKind::PowerLoss(_), Some(files)) if files > 0 => {
-            format!("{files} files rolled back")
+            format!("{POWER_LOSS}, {} rolled back", count(files, "file"))
         }
+        (FaultKind::PowerLoss(_), _) => POWER_LOSS.to_owned(),
         (FaultKind::Clock { jump_ns, .. }, _) if *jump_ns != 0 => {
             let sign = if *jump_ns < 0 { '-' } else { '+' };
             format!("{sign}{:?}", Duration::from_nanos(jump_ns.unsigned_abs()))

@@ -159,7 +159,35 @@ fn content(message: &str, envelope: &Envelope<'_>, kind: &str) -> (Category, Str
         format!(
             "[{socket} :{}] {}",
             body["port"],
-            body["text"].as_str().unwrap_or(kind)
+            with_counted_zeros(body["text"].as_str().unwrap_or(kind))
         ),
     )
+}
+
+/// A payload in which each long run of zero bytes is written as one, with their number: `\x00{512}`.
+fn with_counted_zeros(mut payload: &str) -> String {
+    const ZERO: &str = "\\x00";
+    const MIN_RUN: usize = 3;
+    let mut text = String::new();
+    while let Some(start) = payload.find(ZERO) {
+        let rest = payload[start..].trim_start_matches(ZERO);
+        let end = payload.len() - rest.len();
+        match (end - start) / ZERO.len() {
+            zeros @ MIN_RUN.. => text.extend([&payload[..start], &format!("{ZERO}{{{zeros}}}")]),
+            _ => text.push_str(&payload[..end]),
+        }
+        payload = rest;
+    }
+    text + payload
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_runs_of_zero_bytes_are_counted() {
+        let payload = format!(r"\x00\x00a{}b\x00", r"\x00".repeat(512));
+        assert_eq!(with_counted_zeros(&payload), r"\x00\x00a\x00{512}b\x00");
+    }
 }

@@ -42,6 +42,10 @@ pub(super) fn list_unchecked(
     else {
         return;
     };
+    if spoken.is_empty() {
+        let warning = "further dialects were not looked for; name one with --dialect";
+        basis.warnings.push(warning.to_owned());
+    }
     let (unfinished, unchecked): (Vec<_>, Vec<_>) = dialects
         .into_iter()
         .partition(|named| begun.contains(&named.name));

@@ -173,6 +173,16 @@ impl Explainer<'_> {
                 .with("If that write only timed out, it may have taken effect: record it as info");
         }
         let read = self.op(op);
+        let is_refused_cas = |other: &Operation| {
+            other.key == read.key
+                && read.completed.is_none_or(|ended| other.invoked <= ended)
+                && matches!(other.action, Action::CompareAndSet { new, swapped: false, .. } if new == value)
+        };
+        if let Some((cas, _)) = history.numbered().find(|(_, other)| is_refused_cas(other)) {
+            return kinds::GARBAGE_READ
+                .explain(format!("{observation}, which only a refused cas had sent"))
+                .with(format!("That was {}", history.describe(cas)));
+        }
         let is_whole = |write: &Operation| match write.action {
             Action::Write(written) | Action::CompareAndSet { new: written, .. } => {
                 write.key == read.key
