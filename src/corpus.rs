@@ -57,11 +57,15 @@ pub const PROGRAMS_FILE: &str = "programs.toml";
 /// The file in which `check` saves the script of a finding in a library.
 pub(crate) const SCRIPT_FILE: &str = "script.json";
 
+/// The file beside it that names the adapter.
+pub(crate) const ADAPTER_FILE: &str = "adapter.txt";
+
 /// The files with the timeline of a saved run, and with the packets of its servers.
 pub(crate) const TIMELINE_FILE: &str = "timeline.txt";
 pub(crate) const TRAFFIC_FILE: &str = "traffic.pcap";
 /// Files in the corpus that are not cases.
-const FOR_PEOPLE: [&str; 11] = [
+const FOR_PEOPLE: [&str; 12] = [
+    ADAPTER_FILE,
     TIMELINE_FILE,
     TRAFFIC_FILE,
     "repro.py",

@@ -18,20 +18,20 @@ use sibcheck_search::KeptCase;
 
 use super::{
     Exit, Failure,
-    kept_plans::{read_kept, read_plan},
+    kept_plans::{original_of, read_kept, read_plan},
     library::{
-        ADAPTER_FILE, LibraryFlags, SelectedLibrary,
+        LibraryFlags, SelectedLibrary,
         replay::{ScriptRunner, read_script},
     },
     output,
     programs::Replayer,
-    results::{FIRST_SEEN, ORIGINAL_PLAN_FILE, PLAN_FILE},
+    results::{FIRST_SEEN, PLAN_FILE},
     runs::{RESULTS_FOLDER, processors},
     selection::{Selected, Selection, Subjects},
     signals::listen,
 };
 use crate::{
-    corpus::{SCRIPT_FILE, VERDICT_FILE},
+    corpus::{ADAPTER_FILE, SCRIPT_FILE, VERDICT_FILE},
     profile::PLANS_FOLDER,
     settings::Options,
 };
@@ -238,15 +238,7 @@ fn keep_plan(
             + "\nkeep takes a plan or a script; for a recorded history, run sibcheck verify in CI",
         ..failure
     })?;
-    let original = if path.ends_with(PLAN_FILE) {
-        path.with_file_name(ORIGINAL_PLAN_FILE)
-    } else {
-        KeptCase {
-            path: path.to_owned(),
-            known: None,
-        }
-        .original()
-    };
+    let original = original_of(path);
     let original = original
         .exists()
         .then(|| read_plan(&original))

@@ -1,6 +1,6 @@
 //! Reads kept plans, and decides which of them the search in a store or a dialect runs first, and on what.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use sibcheck_base::files;
 use sibcheck_campaign::{
@@ -13,7 +13,13 @@ use sibcheck_search::{KeptCase, Replay};
 use sibcheck_simulator::plans::PlanFile;
 use sibcheck_stores::Store;
 
-use super::{Failure, flag, programs::Replayer, selection::Selected, session::Session};
+use super::{
+    Failure, flag,
+    programs::Replayer,
+    results::{ORIGINAL_PLAN_FILE, PLAN_FILE},
+    selection::Selected,
+    session::Session,
+};
 use crate::{profile::PLANS_FOLDER, settings::Settings};
 
 /// Returns the subject for a plan, and adapts the plan to it; `None` if the plan is for another one.
@@ -92,13 +98,26 @@ pub(super) fn read_plan(path: &Path) -> Result<(String, PlanFile), Failure> {
     Ok((text, file))
 }
 
+/// The file of a plan before shrinking, in the folder of a finding or beside a kept case. It need not exist.
+pub(super) fn original_of(plan: &Path) -> PathBuf {
+    let of_finding = plan.with_file_name(ORIGINAL_PLAN_FILE);
+    if plan.ends_with(PLAN_FILE) && of_finding.exists() {
+        return of_finding;
+    }
+    KeptCase {
+        path: plan.to_owned(),
+        known: None,
+    }
+    .original()
+}
+
 /// Reads a kept plan with its original. Returns `None` for a file of another kind.
 pub(super) fn read_kept(case: &KeptCase) -> Result<Option<KeptPlan>, Failure> {
     let text = crate::text_file::read_text(&case.path, files::Kind::Plan);
     if text.is_ok_and(|text| !text.contains("\"sibcheck_plan\"")) {
         return Ok(None);
     }
-    let (file, path) = (read_plan(&case.path)?.1, case.original());
+    let (file, path) = (read_plan(&case.path)?.1, original_of(&case.path));
     let original = path
         .exists()
         .then(|| read_plan(&path))

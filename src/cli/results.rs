@@ -6,7 +6,7 @@ use std::{
 };
 
 use sibcheck_base::files;
-use sibcheck_campaign::{Subject, annotation};
+use sibcheck_campaign::{Subject, annotation, kept};
 use sibcheck_checkers::outside;
 use sibcheck_programs::program_under_test::Observed;
 use sibcheck_reports::{Report, ReportContent, json, page, timeline};
@@ -195,7 +195,11 @@ fn files_of(
         violated: observed.judged.gravest().map(InvariantName),
         ..plan.clone()
     };
-    files_of_run(&plan_file(plan, assumes, subject), observed)
+    let mut file = plan_file(plan, assumes, subject);
+    file.setup.idle_faults = observed.is_finding()
+        && !file.plan.faults.is_empty()
+        && !kept::has_effective_fault(&observed.judged);
+    files_of_run(&file, observed)
 }
 
 /// The files of a plan and its run.

@@ -23,6 +23,7 @@ mod evidence;
 mod files;
 mod first_hour;
 mod first_runs;
+mod fixes;
 mod formats;
 mod hosts;
 mod kept;

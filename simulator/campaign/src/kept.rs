@@ -247,8 +247,10 @@ impl KeptPlan {
             )));
         }
         let runs: Vec<_> = all.iter().map(|(_, observed)| &observed.judged).collect();
-        Ok(why_stale(&self.file.plan, &runs)
-            .map_or(Replay::Passed, |why| Replay::Stale(why.to_owned())))
+        Ok(
+            why_stale(&self.file, &runs)
+                .map_or(Replay::Passed, |why| Replay::Stale(why.to_owned())),
+        )
     }
 
     /// Runs the plan several times, and each of the others once.
@@ -287,17 +289,21 @@ impl KeptPlan {
     }
 }
 
+/// Whether a fault has affected a run, or may have.
+pub fn has_effective_fault(run: &CheckedRun) -> bool {
+    run.run.faults.iter().any(|fault| fault.affected() > 0)
+        || run.told.faults().iter().any(Fault::may_have_affected)
+}
+
 /// Why the runs of a case prove nothing although none has failed, if they do not.
-fn why_stale(plan: &Plan, runs: &[&CheckedRun]) -> Option<&'static str> {
+fn why_stale(
+    PlanFile { plan, setup, .. }: &PlanFile,
+    runs: &[&CheckedRun],
+) -> Option<&'static str> {
     let has_success = |run: &&CheckedRun| {
         run.operations()
             .take(run.run.planned)
             .any(|operation| operation.status == Status::Ok)
-    };
-    let has_effect = |run: &&CheckedRun| {
-        let mut faults = run.told.faults().iter();
-        run.run.faults.iter().any(|fault| fault.affected() > 0)
-            || faults.any(Fault::may_have_affected)
     };
     let has_verdict = |run: &&CheckedRun| {
         run.told.outcome() == Outcome::Valid
@@ -305,9 +311,10 @@ fn why_stale(plan: &Plan, runs: &[&CheckedRun]) -> Option<&'static str> {
                 .violated
                 .is_some_and(|violated| run.has_tested(violated.0))
     };
+    let needs_faults = !plan.faults.is_empty() && !setup.idle_faults;
     if !runs.iter().any(has_success) {
         Some("no request succeeds")
-    } else if !plan.faults.is_empty() && !runs.iter().any(has_effect) {
+    } else if needs_faults && !runs.iter().copied().any(has_effective_fault) {
         Some("no fault touches a message, in the plan or in a neighbour")
     } else if !runs.iter().any(has_verdict) {
         Some("no run tests enough for a verdict")

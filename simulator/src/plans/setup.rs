@@ -17,6 +17,7 @@ use crate::simulation::FaultName;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Setup {
     /// How the messages between nodes travel.
     pub network: NetworkKind,
@@ -35,6 +36,10 @@ pub struct Setup {
     /// Whether the seed preempts the threads of a program.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub preempts_threads: bool,
+    /// Whether its faults had no effect in the run that was saved with it, so that its failure does not need one.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub idle_faults: bool,
     /// The most nodes of a program that are down at once, as for `--max-down`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_down: Option<NonZeroU32>,

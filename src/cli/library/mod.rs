@@ -22,9 +22,6 @@ use sibcheck_process::{GUARD_COMMAND, Guardian};
 use super::{Exit, Failure, flag, output};
 use crate::{profile::values, settings::Profile};
 
-/// The file in the folder of a finding that has the path of its adapter.
-pub(super) const ADAPTER_FILE: &str = "adapter.txt";
-
 /// The time after which a call is a hang, unless the command line gives one.
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 

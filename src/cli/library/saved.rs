@@ -6,10 +6,10 @@ use sibcheck_checkers::outside;
 use sibcheck_libraries::{Adapter, Finding, Host, Language, Script, StandaloneTest};
 use sibcheck_reports::{LibraryFinding, page, words::count};
 
-use super::{ADAPTER_FILE, SelectedLibrary};
+use super::SelectedLibrary;
 use crate::{
     cli::{output, results::write_folder},
-    corpus::{PAGE_FILE, SCRIPT_FILE},
+    corpus::{ADAPTER_FILE, PAGE_FILE, SCRIPT_FILE},
 };
 
 /// The failures with one cause: the first, and shrunk scripts with other steps, which may show other bugs.

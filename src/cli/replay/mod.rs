@@ -42,8 +42,8 @@ use worker::{Case, Source, Worker, to_failure};
 #[derive(Debug, Args)]
 #[command(after_help = "\
 A case passes if it is valid, or if it gets the verdict that its file expects. A kept case also runs \
-its plan as it was before shrinking, and variations of its timing. To run one plan alone, name its file. \
-That run, and any that fails, is saved in sibcheck-results/replays.
+its plan as it was before shrinking, and variations of its timing. To run one plan alone, name its file; \
+only a race then still gets its variations. That run, and any that fails, is saved in sibcheck-results/replays.
 
 Examples:
   sibcheck replay

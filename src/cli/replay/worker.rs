@@ -171,7 +171,7 @@ impl<'a> Worker<'a> {
                     .filter(|_| case.source.is_kept && case.saved.kind == Kind::Plan);
                 let verdict = as_kept
                     .and_then(|kept| self.judge_kept(kept, &case.source.programs).transpose());
-                (verdict.unwrap_or_else(|| self.judge_file(case)), None)
+                (verdict.unwrap_or_else(|| self.judge_with_race(case)), None)
             }
         };
         let verdict = match kept {
@@ -276,6 +276,26 @@ impl<'a> Worker<'a> {
             trace: observed.trace,
             ..judged
         })
+    }
+
+    /// Judges a file. If the plan of a race passes, it is also run as a kept case is: any edit may move the preemption.
+    fn judge_with_race(&mut self, case: &Case<'_>) -> Result<Judged, Failure> {
+        let judged = self.judge_file(case)?;
+        let is_race = |(file, _): &mut (PlanFile, Observed)| {
+            file.setup.preempts_threads && file.plan.violated.is_some()
+        };
+        let has_passed = judged.outcome == Outcome::Valid;
+        let Some(run) = self.run.take_if(|run| has_passed && is_race(run)) else {
+            return Ok(judged);
+        };
+        let kept = KeptCase {
+            path: case.saved.path.clone(),
+            known: None,
+        };
+        let varied = self.judge_kept(&kept, &case.source.programs)?;
+        let failed = varied.filter(|varied| varied.outcome == Outcome::Violated);
+        self.run = failed.is_none().then_some(run);
+        Ok(failed.unwrap_or(judged))
     }
 
     fn judge_file(&mut self, case: &Case<'_>) -> Result<Judged, Failure> {
