@@ -1,11 +1,11 @@
 //! Checks a history by the rules of its object: siblings, registers, collections or transactions.
 
-use std::{collections::BTreeSet, fmt::Display, sync::Arc};
+use std::{fmt::Display, sync::Arc};
 
 use super::{Claimed, Error, Found, Options};
 use crate::{
-    AnyJudged, Claim, History, Judged, Outcome, Promise, calls, format::AnyHistory, history::OpId,
-    import, judge, judged::Conditional, registers, strongest, transactions,
+    Claim, History, Judged, Promise, calls, format::AnyHistory, import, judge, registers,
+    strongest, transactions,
 };
 
 /// Judges a history by the rules of its object.
@@ -18,18 +18,6 @@ pub(super) fn check(options: &Options<'_>, history: AnyHistory) -> Result<Found,
         _ => Err("no checker supports its data type".to_owned()),
     };
     found.map_err(Error::Invalid)
-}
-
-/// Withholds a valid verdict on a claim about sessions if no client has a second operation, and so nothing could break it.
-fn unless_without_sessions(judged: Box<dyn AnyJudged>) -> Found {
-    let mut clients = BTreeSet::new();
-    let has_session =
-        OpId::all(judged.operations()).any(|op| !clients.insert(judged.operation(op).client));
-    if has_session || judged.outcome() != Outcome::Valid {
-        return Found::Judged(judged);
-    }
-    let why = "no client has two operations, so there is no session to check; name the clients with --field client=PATH";
-    Found::Judged(Box::new(Conditional::new(judged, why.to_owned())))
 }
 
 /// Checks transactions for the claimed isolation level, or for every level.
@@ -49,15 +37,9 @@ fn isolation(options: &Options<'_>, history: transactions::History) -> Result<Fo
         .or(options.default_level)
         .filter(|_| !options.strongest);
     let judged = transactions::check_with_repeats(history, level, options.budget.steps);
-    let judged = Box::new(judged.map_err(|repeated| repeated.to_string())?);
-    Ok(match options.claim {
-        Some(Claimed::Claim(claim))
-            if Claim::Session.implies(claim) && !claim.adds().is_empty() =>
-        {
-            unless_without_sessions(judged)
-        }
-        _ => Found::Judged(judged),
-    })
+    Ok(Found::Judged(Box::new(
+        judged.map_err(|repeated| repeated.to_string())?,
+    )))
 }
 
 /// Judges a history of siblings.
@@ -107,8 +89,9 @@ fn registers(options: &Options<'_>, mut history: registers::History) -> Result<F
     let claim = claim.unwrap_or(Claim::Linearizable);
     if !registers::CLAIMS.contains(&claim) {
         let judged = transactions::check_registers(&history, claim, options.budget.steps);
-        let judged = judged.map_err(|why| format!("--claim {claim}: {why}"))?;
-        return Ok(unless_without_sessions(Box::new(judged)));
+        return Ok(Found::Judged(Box::new(
+            judged.map_err(|why| format!("--claim {claim}: {why}"))?,
+        )));
     }
     let verdict = registers::judge_claim(&history, claim, options.budget).map_err(contradicts)?;
     let history = Arc::new(history);

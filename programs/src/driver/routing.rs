@@ -51,8 +51,13 @@ impl<W: Workload> External<'_, W> {
 
     fn route_all(&mut self, node: u32, lines: &[Line], out: &mut Vec<Output<Packet>>) {
         for line in lines {
-            self.expense.bytes += line.bytes.len() as u64;
+            let (bytes, earlier) = (line.bytes.len() as u64, out.len());
             self.route(node, line, out);
+            self.expense.bytes += bytes;
+            // The number of requests limits that of responses.
+            if let [Output::Send(Address::Client(_), _)] = out[earlier..] {
+                self.expense.free_bytes = self.expense.free_bytes.saturating_add(bytes);
+            }
         }
     }
 
