@@ -160,15 +160,17 @@ impl CrashSites {
 
     /// The next such plan, and the syscalls of the run that it repeats.
     ///
-    /// In the first plan for a site's run, all nodes go down and no write follows, so that nothing repairs the damage. Then
-    /// there is one for each allowed outage. The sites take turns: first those that were not hit, and of these the rarest.
+    /// A site's run gets a plan for each allowed outage, and one in which all nodes go down and no write follows. That one comes
+    /// first if there are peers, which would repair the damage. The sites take turns: first those that were not hit, and of
+    /// these the rarest.
     fn next_plan(&mut self, shape: &Shape) -> Option<(Plan, u64)> {
         let mut outages = Outage::allowed(shape);
         outages.retain(|outage| *outage != Outage::Stop);
         let mildest = *outages
             .iter()
             .min_by_key(|outage| **outage != Outage::Crash)?;
-        outages.insert(0, mildest);
+        let all_down_at = if shape.nodes > 1 { 0 } else { outages.len() };
+        outages.insert(all_down_at, mildest);
         self.plans += 1;
         let prefers_starts = self.plans.is_multiple_of(START_PLANS);
         let open = self.sites.values_mut().filter(|site| {
@@ -184,7 +186,7 @@ impl CrashSites {
                 site.count,
             )
         })?;
-        let hits_all = site.tries.is_multiple_of(outages.len());
+        let hits_all = site.tries % outages.len() == all_down_at;
         let ending = Ending {
             outage: outages[site.tries % outages.len()],
             hits_all,

@@ -80,7 +80,7 @@ impl Outage {
 /// What follows the restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sequel {
-    /// Only reads.
+    /// Only reads, if the workload has any.
     Reads,
     /// Reads, and then writes.
     Writes,
@@ -171,7 +171,7 @@ impl Ending {
                 let write = spare
                     .writes
                     .pop_front()
-                    .filter(|_| self.sequel != Sequel::Reads);
+                    .filter(|_| self.sequel != Sequel::Reads || spare.read.is_none());
                 let read = spare
                     .read
                     .clone()
