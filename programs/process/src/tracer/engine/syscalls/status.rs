@@ -6,7 +6,7 @@ use std::mem::offset_of;
 
 use nix::libc;
 
-use super::{super::Tracer, Action, Call, Decision, operands::Operand, table::status_filter};
+use super::{super::Tracer, Action, Call, Decision, operands::Operand, status_filter};
 
 /// The offsets of the modification time in a result, and of the other times. Each has 16 bytes.
 type Layout = (usize, &'static [usize]);
