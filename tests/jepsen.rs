@@ -76,6 +76,6 @@ fn records_may_have_a_type() {
             "{{:process 0 :type {kind} :f :write :value 2 :start 1 :end 2}}
             {{:process 1 :type :ok :f :read :value 2 :start 3 :end 4}}\n"
         );
-        verify("records", &history, "").expect(code, &["read as records"]);
+        verify("records", &history, "--initial null").expect(code, &["read as records"]);
     }
 }

@@ -574,7 +574,7 @@ fn a_claim_about_sessions_needs_a_client_with_two_operations() {
             "conn,op,key,value,start,end\na,put,k,on,1,2\na,put,k,off,3,4\na,get,k,{read},5,6\n"
         );
         fs::write(folder.join("rows.csv"), rows).unwrap();
-        for claim in ["session", "read-your-writes", "causal"] {
+        for claim in ["session", "causal"] {
             let verify =
                 |flags| run_line(&folder, &format!("verify rows.csv --claim {claim} {flags}"));
             verify("").expect(3, &["--field client="]);

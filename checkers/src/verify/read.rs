@@ -1,14 +1,19 @@
 //! Decides who checks a file: an object, a built-in model, or the user's model.
 
+use std::collections::BTreeSet;
+
 use super::{
-    Error, Input, Options,
+    Claimed, Error, Found, Input, Options,
     files::{self, Content},
     models, objects,
     reading::Reading,
 };
 use crate::{
+    AnyJudged, Claim, Outcome,
     format::AnyHistory,
+    history::OpId,
     import::{Remark, Role, mapping::hints::Hint, pipeline::Read},
+    judged::Conditional,
 };
 
 impl<'a> Reading<'a> {
@@ -55,7 +60,11 @@ impl<'a> Reading<'a> {
                 .push(Remark::new(Remark::IGNORED_CONDITIONS, "ignored", text));
         }
         file.remarks.extend(unused_options(&options, &file.history));
-        let found = objects::check(&options, file.history)?;
+        let is_about_sessions = is_about_sessions(&options, &file.history);
+        let found = match objects::check(&options, file.history)? {
+            Found::Judged(judged) if is_about_sessions => Found::Judged(with_sessions(judged)),
+            found => found,
+        };
         Ok(Self {
             remarks: file.remarks,
             hints: file.hints,
@@ -63,6 +72,27 @@ impl<'a> Reading<'a> {
             ..Self::new(input, options, found, Some(file.source))
         })
     }
+}
+
+/// Whether the claim adds only guarantees for sessions. Transactions can break causality without any.
+fn is_about_sessions(options: &Options<'_>, history: &AnyHistory) -> bool {
+    match options.claim {
+        Some(Claimed::Claim(Claim::Causal)) => matches!(history, AnyHistory::Registers(_)),
+        Some(Claimed::Claim(claim)) => Claim::Session.implies(claim) && !claim.adds().is_empty(),
+        _ => false,
+    }
+}
+
+/// Withholds a valid verdict on such a claim if no client has a second operation, since nothing could have broken it.
+fn with_sessions(judged: Box<dyn AnyJudged>) -> Box<dyn AnyJudged> {
+    let mut clients = BTreeSet::new();
+    let has_session =
+        OpId::all(judged.operations()).any(|op| !clients.insert(judged.operation(op).client));
+    if has_session || judged.outcome() != Outcome::Valid {
+        return judged;
+    }
+    let why = "no client has two operations, so there is no session to check; name the clients with --field client=PATH";
+    Box::new(Conditional::new(judged, why.to_owned()))
 }
 
 /// Whether an object could not read all of a file, or has left a condition unused.
