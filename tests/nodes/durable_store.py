@@ -23,11 +23,12 @@ def send(dest, body):
 
 
 if os.path.exists(path):
-    with open(path) as log:
-        for line in log:
-            # What was cut off was never acknowledged.
-            if line.endswith("\n"):
-                apply(*json.loads(line))
+    with open(path, "rb") as log:
+        # What was cut off was never acknowledged.
+        whole = [line for line in log if line.endswith(b"\n")]
+    os.truncate(path, sum(map(len, whole)))
+    for line in whole:
+        apply(*json.loads(line))
 log = open(path, "a")
 for line in sys.stdin:
     message = json.loads(line)

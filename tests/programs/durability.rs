@@ -30,7 +30,11 @@ fn a_store_that_syncs_and_forgets_has_one_conditional_finding() {
         ("SetIgnoresJournal", "--dialect g-set --nodes 1"),
     ] {
         let said = run(BRIEF, class, options).expect(3, &["needs the fault crash", "synced"]);
-        assert_eq!(said.stdout.matches("to disclaim").count(), 1, "{said:?}");
+        assert_eq!(
+            said.stdout.matches("fails only under").count(),
+            1,
+            "{said:?}"
+        );
     }
     run("init", "IgnoresJournal", PLAIN)
         .expect(0, &["TODO: add \"crash\"", "TODO: add \"power-loss\""]);

@@ -329,7 +329,10 @@ fn handlers_that_race_are_seen_in_bursts_only() {
     }
     fs::write(folder("race").join("node.py"), RACING_NODE).unwrap();
     let check = [&CHECK_NODE[..], &["3"]].concat();
+    // Virtual time preempts a thread only at a system call, and this race has none.
     let brief = [
+        "--time",
+        "lockstep",
         "--faults",
         "none",
         "--leave-out",

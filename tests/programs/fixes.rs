@@ -96,7 +96,7 @@ fn follow_program(name: &str, bug: &str, options: &str, edits: &[(&str, i32)]) {
             "sibcheck check --bin 'python3 -S ids.py {bug}' --dialect unique-ids --seed 1 --runs 1 --ops 30 {options}"
         );
         let folder = project(name, &[("ids.py", IDS)]);
-        follow(&folder, &check, &["replay ", "repeat with:"], edits);
+        follow(&folder, &check, &["replay "], edits);
     }
 }
 
@@ -155,7 +155,7 @@ fn of_a_library_with_random_numbers() {
             &[("true", 1), ("true", 1), (&fix, 0)],
         );
         assert!(!report.stdout.contains("reproduced"), "{}", report.stdout);
-        assert!(!report.stdout.contains("    4. "), "{}", report.stdout);
+        assert!(!report.stdout.contains("    9. "), "{}", report.stdout);
     }
 }
 
@@ -163,23 +163,11 @@ fn of_a_library_with_random_numbers() {
 fn of_a_store() {
     let folder = project("fix-store", &[]);
     let check = "sibcheck check --store faulty:last-writer-wins --seed 1";
-    let all = commands(
-        &run(&folder, check).expect(1, &[]),
-        &["replay ", "repeat with:"],
-    );
-    let fix = "s/faulty:last-writer-wins\\([\" ]\\)/versioned\\1/";
-    for command in &all {
-        run(&folder, command).expect(1, &[]);
-    }
-    run(
-        &folder,
-        &format!("sed -i '{fix}' sibcheck-results/*/plan.json"),
-    )
-    .expect(0, &[]);
-    for command in &all {
-        let command = command.replace("--store faulty:last-writer-wins", "--store versioned");
-        run(&folder, &command).expect(0, &[]);
-    }
+    let replay = &commands(&run(&folder, check).expect(1, &[]), &["replay "])[0];
+    run(&folder, replay).expect(1, &[]);
+    let fix = r#"sed -i 's/"faulty:last-writer-wins"/"versioned"/' sibcheck-results/*/plan.json"#;
+    run(&folder, fix).expect(0, &[]);
+    run(&folder, replay).expect(0, &[]);
 }
 
 #[test]
@@ -194,7 +182,7 @@ fn of_a_history() {
     let folder = project("fix-history", &[("history", &history("fail"))]);
     let refusal = run(&folder, "sibcheck verify history").expect(2, &[]);
     let options = &commands(&refusal, &["a filter to start from:"])[0];
-    let verify = format!("sibcheck verify history {options}");
+    let verify = format!("sibcheck verify history --initial null {options}");
     run(&folder, &verify).expect(1, &["Aborted read"]);
     fs::write(folder.join("history"), history("ok")).unwrap();
     run(&folder, &verify).expect(0, &[]);

@@ -78,7 +78,10 @@ fn every_request_has_the_fields_of_its_description() {
             let message: Json = serde_json::from_str(line).unwrap();
             let mut body = message["body"].as_object().unwrap().clone();
             let kind = body.remove("type").unwrap();
-            if kind == "init" || !message["src"].as_str().unwrap().starts_with('c') {
+            if kind == "init"
+                || kind == "topology"
+                || !message["src"].as_str().unwrap().starts_with('c')
+            {
                 continue;
             }
             body.remove("msg_id");

@@ -34,7 +34,7 @@ fn program(said: &Said) -> Json {
 }
 
 #[test]
-fn a_program_with_timers_is_run_in_virtual_time_and_others_in_lockstep() {
+fn a_program_is_run_in_virtual_time_with_the_period_of_its_timers() {
     if !have("python3") {
         return;
     }
@@ -45,7 +45,7 @@ fn a_program_with_timers_is_run_in_virtual_time_and_others_in_lockstep() {
     for (options, time, period) in [
         ("--gossip 0.25", "virtual", Json::from(250_000_000)),
         ("--gossip 5", "virtual", Json::from(5_000_000_000_u64)),
-        ("", "lockstep", Json::Null),
+        ("", "virtual", Json::Null),
     ] {
         let said = check_gossip(&folder, options, &brief);
         assert_eq!(said.code, Some(0), "{said:?}");

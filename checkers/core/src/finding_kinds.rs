@@ -152,6 +152,7 @@ kinds! {
         "replication overwrites it";
     STALE_READ = "Stale read",
         "a lagging replica or a deposed leader serves the read",
+        "a restart lost the write" if Restart,
         "the write was acknowledged too early",
         "an old write ran twice";
     NON_MONOTONIC_READ = "Non-monotonic read",
