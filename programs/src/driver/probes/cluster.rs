@@ -16,10 +16,13 @@ use std::{
 use serde_json::{Map, Value as Json, json};
 use sibcheck_clocks::Actor;
 use sibcheck_process::{
-    ExternalError, Idle, Launch, Line, Namespaces, Process, Unsettled, WaitOutcome, await_any,
-    await_startup, now,
+    ExternalError, Idle, Launch, Line, Namespaces, Process, Unsettled, WaitOutcome, WorkTimes,
+    await_any, await_startup, now,
 };
-use sibcheck_simulator::{plans::Machine, simulation::Leadership};
+use sibcheck_simulator::{
+    plans::Machine,
+    simulation::{Leadership, Nanos},
+};
 
 use crate::driver::failures;
 use crate::{
@@ -124,7 +127,7 @@ impl Cluster {
     ) -> Result<Self, ProbeError> {
         let mut options = spawn_options(machine);
         if watches_syncs {
-            options.work_times = super::durability::slow_syncs();
+            options.work_times = slow_syncs();
         }
         let names: Vec<Actor> = (0..nodes).map(|node| program.names.of(node)).collect();
         let stderr_file = |name: &Actor| folder.join(format!("{name}.stderr"));
@@ -585,4 +588,12 @@ impl Cluster {
 
 fn to_u32(node: usize) -> u32 {
     u32::try_from(node).unwrap_or(u32::MAX)
+}
+
+/// Syncs take time, so that a response that does not wait for one comes before its end.
+fn slow_syncs() -> WorkTimes {
+    let mut times = WorkTimes::default();
+    times.sync = Nanos::from_micros(100).0;
+    times.busy_period = Nanos::from_millis(2).0;
+    times
 }

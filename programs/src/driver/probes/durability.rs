@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use sibcheck_process::WorkTimes;
 use sibcheck_simulator::{
-    simulation::Nanos,
     with_words,
     workloads::{Schema as _, Topology, Workload},
 };
@@ -16,14 +14,6 @@ const SYNCED_WRITES: u32 = 3;
 
 /// The pause before each. It outlasts the work on the previous write, but not the interval of a lazy sync.
 const PAUSE: Duration = Duration::from_millis(3);
-
-/// Syncs take time, so that a response that does not wait for one comes before its end.
-pub(super) fn slow_syncs() -> WorkTimes {
-    let mut times = WorkTimes::default();
-    times.sync = Nanos::from_micros(100).0;
-    times.busy_period = Nanos::from_millis(2).0;
-    times
-}
 
 impl Prober {
     /// Whether some node syncs one of its files between each write and its acknowledgement.
