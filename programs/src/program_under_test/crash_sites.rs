@@ -28,7 +28,7 @@ const RUNS_PER_SITE: usize = 3;
 const START_PLANS: usize = 3;
 
 /// The most plans in one draw, and the number of traced syscalls in their runs after which none is added.
-const PLANS_PER_DRAW: usize = 12;
+const PLANS_PER_DRAW: usize = 14;
 const CALLS_PER_DRAW: u64 = 40_000;
 
 /// A run in which a site was reached.
