@@ -44,7 +44,8 @@ impl<W: Workload> External<'_, W> {
             .iter_mut()
             .filter(|process| graceful && process.is_traced())
         {
-            if matches!(process.settle(&mut Vec::new()), Ok(Idle::Never(_))) {
+            let idle = process.settle_until(now() + GRACE, &mut Vec::new());
+            if matches!(idle, Ok(Idle::Never(_))) {
                 break;
             }
         }

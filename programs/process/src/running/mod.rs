@@ -396,7 +396,9 @@ impl Process {
         self.signal(Signal::CONT)
     }
 
-    fn settle_until(
+    /// Like [`Process::settle`], with a deadline in place of the idle timeout.
+    #[doc(hidden)]
+    pub fn settle_until(
         &mut self,
         deadline: Instant,
         out: &mut Vec<Line>,
