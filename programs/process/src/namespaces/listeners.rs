@@ -35,6 +35,17 @@ pub(crate) fn keepalive_ports(process: u32) -> BTreeSet<(u16, u16)> {
     })
 }
 
+/// The local and remote port of the TCP socket with this inode, in the network namespace of a process.
+pub(crate) fn ports(process: u32, inode: u64) -> Option<[u16; 2]> {
+    let mut ports = sockets(process, |row| match row {
+        [_, local, remote, _, _, _, _, _, _, own, ..] if own.parse() == Ok(inode) => {
+            Some([address(local)?.port(), address(remote)?.port()])
+        }
+        _ => None,
+    });
+    ports.pop_first()
+}
+
 /// Collects what `select` returns for the columns of each socket.
 fn sockets<T: Ord>(process: u32, select: impl Fn(&[&str]) -> Option<T>) -> BTreeSet<T> {
     let tables =

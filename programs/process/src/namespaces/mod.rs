@@ -21,7 +21,7 @@ mod tap;
 
 #[cfg(all(target_os = "linux", feature = "namespaces"))]
 pub use helpers::run_namespace_helper;
-pub(crate) use listeners::{keepalive_ports, listeners};
+pub(crate) use listeners::{keepalive_ports, listeners, ports};
 pub use tap::Tap;
 
 use std::{

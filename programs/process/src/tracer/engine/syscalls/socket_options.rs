@@ -11,7 +11,7 @@ use nix::{
     libc,
     sys::socket::{getsockopt, sockopt::PeerCredentials},
 };
-use rustix::net::{AddressFamily, SocketAddrAny, SocketType, getpeername, getsockname, sockopt};
+use rustix::net::{AddressFamily, SocketType, getpeername, getsockname, sockopt};
 use sibcheck_base::random::mixed;
 use sibcheck_ptrace::take_dropped_packets;
 
@@ -169,26 +169,27 @@ impl Sockets {
 }
 
 /// Whether the socket of a call is a stream to a process outside the program. `None` if that is unknown.
-pub(super) fn leads_outside(tracer: &Tracer, call: &Call) -> Option<bool> {
+pub(super) fn leads_outside(tracer: &mut Tracer, call: &Call) -> Option<bool> {
+    if let Some(ports) = tcp_ports(tracer, call) {
+        let listening = &tracer.sockets.listening_ports;
+        return Some(!ports.iter().any(|port| listening.contains(port)));
+    }
     let socket = descriptors::duplicate(call.process, call.syscall.int(0))?;
-    if sockopt::socket_type(&socket).ok()? != SocketType::STREAM {
+    if sockopt::socket_type(&socket).ok()? != SocketType::STREAM
+        || getsockname(&socket).ok()?.address_family() != AddressFamily::UNIX
+    {
         return Some(false);
     }
-    let own = getsockname(&socket).ok()?;
-    if own.address_family() == AddressFamily::UNIX {
-        let peer = getsockopt(&socket, PeerCredentials).ok()?.pid();
-        return Some(tracer.threads.state(peer).is_none());
-    }
-    let ports = [port_of(own)?, port_of(getpeername(&socket).ok()??)?];
-    Some(
-        !ports
-            .iter()
-            .any(|port| tracer.sockets.listening_ports.contains(port)),
-    )
+    let peer = getsockopt(&socket, PeerCredentials).ok()?.pid();
+    Some(tracer.threads.state(peer).is_none())
 }
 
-fn port_of(address: SocketAddrAny) -> Option<u16> {
-    Some(SocketAddr::try_from(address).ok()?.port())
+/// The local and remote port of a call's TCP socket. They come from `/proc`, since containers refuse to duplicate it.
+fn tcp_ports(tracer: &mut Tracer, call: &Call) -> Option<[u16; 2]> {
+    match tracer.descriptor(call) {
+        Descriptor::Socket(inode) => crate::namespaces::ports(call.process.cast_unsigned(), inode),
+        _ => None,
+    }
 }
 
 /// Makes sure that the calls on a new socket are traced, and chooses the port that it gets unless it is bound to another.
@@ -277,12 +278,9 @@ pub(super) fn listen(_: &mut Tracer, call: &Call) -> Decision {
     let original = call.syscall;
     let restore = move |tracer: &mut Tracer, call: &Call| {
         if tracer.sockets.has_called_outside.is_some()
-            && let Some(socket) = descriptors::duplicate(call.process, original.int(0))
+            && let Some([port, _]) = tcp_ports(tracer, call)
         {
-            tracer
-                .sockets
-                .listening_ports
-                .extend(getsockname(socket).ok().and_then(port_of));
+            tracer.sockets.listening_ports.insert(port);
         }
         call.replace(original).map(|()| None)
     };
