@@ -38,20 +38,22 @@ fn a_check_of_one_run_reaches_rare_operations_and_starts() {
     let Some(folder) = Folder::new("sweep") else {
         return;
     };
-    for (mistake, fault, code) in [
-        ("early-response", "crash", 1),
-        ("checkpoint", "crash", 1),
-        ("start", "crash", 1),
-        ("keeps-tail", "crash", 1),
-        ("trusts-tail", "power-loss", 4),
+    // One run reaches the append across a sector once, and a power loss tears it for three seeds of four.
+    for (mistake, fault, seed, code) in [
+        ("early-response", "crash", 4, 1),
+        ("checkpoint", "crash", 4, 1),
+        ("start", "crash", 4, 1),
+        ("keeps-tail", "crash", 4, 1),
+        ("trusts-tail", "power-loss", 2, 4),
     ] {
+        let check = CHECK.replace("--seed 4", &format!("--seed {seed}"));
         let (broken, plan) = (
             bin(&format!("journal {mistake}")),
             format!("of-{mistake}/program-*/plan.json"),
         );
         folder
             .run(&format!(
-                "{CHECK} {broken} --nodes 1 --ops 100 --faults {fault} --results of-{mistake}"
+                "{check} {broken} --nodes 1 --ops 100 --faults {fault} --results of-{mistake}"
             ))
             .expect(code, &[]);
         folder

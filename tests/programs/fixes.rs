@@ -104,7 +104,7 @@ const FIX: (&str, i32) = (r#"sed -i 's/"[a-z]*" in sys.argv/False/g' ids.py"#, 0
 
 #[test]
 fn of_a_node() {
-    follow_program("fix-node", "broken", "--nodes 2 --faults none", &[FIX]);
+    follow_program("fix-ids", "broken", "--nodes 2 --faults none", &[FIX]);
 }
 
 #[test]

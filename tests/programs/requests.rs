@@ -71,8 +71,12 @@ fn every_request_has_the_fields_of_its_description() {
             "store-regions",
         ];
         let is_combined = name.starts_with("store-2pc") || name == "store-mixed";
-        let tables = parts.into_iter().filter(|_| is_combined).chain([name]);
-        let messages: BTreeMap<_, _> = tables.flat_map(described).collect();
+        let all = Dialect::all().iter().map(Dialect::name);
+        let mixed = all.filter(|other| name == "store-mixed" && other.starts_with("store-"));
+        let tables = (parts.into_iter().filter(|_| is_combined))
+            .chain(mixed)
+            .chain([name]);
+        let messages: Vec<_> = tables.flat_map(described).collect();
         let mut requests = 0;
         for line in fs::read_to_string(log).unwrap().lines() {
             let message: Json = serde_json::from_str(line).unwrap();
@@ -85,8 +89,13 @@ fn every_request_has_the_fields_of_its_description() {
                 continue;
             }
             body.remove("msg_id");
-            let fits = messages.get(kind.as_str().unwrap()).is_some_and(|fields| {
-                body.keys().all(|field| fields.contains_key(field))
+            // Any of its writes may be retried.
+            if name == "store-mixed" && kind != "write" && kind != "cas" {
+                body.retain(|field, _| field != "client_id" && field != "seq");
+            }
+            let fits = messages.iter().any(|(described, fields)| {
+                kind == *described
+                    && body.keys().all(|field| fields.contains_key(field))
                     && fields
                         .iter()
                         .all(|(field, is_required)| !is_required || body.contains_key(field))
