@@ -45,11 +45,21 @@ impl<'a> Evidence<'a> {
 
     /// What was requested but not exercised.
     pub fn gaps(&self) -> Vec<Gap> {
-        let is_optional = |fault| self.optional_faults.contains(&fault);
+        let are_optional = |faults: &[FaultName]| {
+            !faults.is_empty()
+                && faults
+                    .iter()
+                    .all(|fault| self.optional_faults.contains(fault))
+        };
         let mut gaps = self.coverage.gaps();
-        gaps.retain(
-            |gap| !matches!(gap, Gap::Faults(_, faults) if faults.iter().copied().all(is_optional)),
-        );
+        gaps.retain(|gap| match gap {
+            Gap::Faults(_, faults) => !are_optional(faults),
+            Gap::Level(name) => {
+                let mut levels = self.coverage.levels.iter();
+                !levels.any(|level| level.name == *name && are_optional(&level.own))
+            }
+            _ => true,
+        });
         gaps
     }
 
