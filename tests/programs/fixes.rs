@@ -58,6 +58,20 @@ export default {
 };
 "#;
 
+/// A clock that now and then fails to advance.
+const CLOCK_IN_JAVA: &str = r#"
+public class Clock {
+    public static String model = "process-clock";
+    public static int edition = 2;
+    public static boolean detectsConcurrency = false, broken = true;
+    long time;
+    public static Clock create(String node) { return new Clock(); }
+    public static long tick(Clock clock) { return broken && Math.random() < 0.02 ? clock.time : ++clock.time; }
+    public static long receive(Clock clock, long stamp) { return clock.time = Math.max(clock.time, stamp) + 1; }
+    public static String compare(long a, long b) { return a < b ? "before" : a > b ? "after" : "equal"; }
+}
+"#;
+
 fn run(folder: &Path, script: &str) -> Said {
     Said::by(&mut shell(folder, script))
 }
@@ -130,6 +144,16 @@ fn of_a_server() {
     let options = "--nodes 2 --faults none --network namespaces --time virtual --shrink-for 0s";
     if have("unshare") && run(Path::new("."), "unshare -rn true || exit 1").code == Some(0) {
         follow_program("fix-server", "broken", options, &[FIX]);
+    }
+}
+
+#[test]
+fn of_a_java_library_with_random_numbers() {
+    if have("javac") {
+        let folder = project("fix-java", &[("Clock.java", CLOCK_IN_JAVA)]);
+        let check = "sibcheck check --library Clock.java --seed 1 --runs 100";
+        let fix = "sed -i 's/broken = true/broken = false/' Clock.java";
+        follow(&folder, check, &["replay "], &[(fix, 0)]);
     }
 }
 

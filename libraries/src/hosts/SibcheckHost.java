@@ -26,6 +26,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Random;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.TreeMap;
@@ -108,6 +109,7 @@ public final class SibcheckHost {
     private final Map<Object, Object> variables = new HashMap<>();
     private final Object unsafe;
     private final Method allocate;
+    private final Random generator;
 
     private SibcheckHost(Class<?> adapter) throws ReflectiveOperationException {
         Field instance = Class.forName("sun.misc.Unsafe").getDeclaredField("theUnsafe");
@@ -129,7 +131,24 @@ public final class SibcheckHost {
         }
         List<String> names = new ArrayList<>(methods.keySet());
         names.add("__show__");
+        generator = globalGenerator();
+        if (generator != null) {
+            names.add("__seed__");
+        }
         contract.put("functions", names);
+    }
+
+    /** The generator of {@code Math.random}, or null if this JDK hides it. */
+    private Random globalGenerator() {
+        try {
+            Field field = Class.forName("java.lang.Math$RandomNumberGeneratorHolder").getDeclaredField("randomNumberGenerator");
+            Class<?> type = unsafe.getClass();
+            Object base = type.getMethod("staticFieldBase", Field.class).invoke(unsafe, field);
+            Object offset = type.getMethod("staticFieldOffset", Field.class).invoke(unsafe, field);
+            return (Random) type.getMethod("getObject", Object.class, long.class).invoke(unsafe, base, offset);
+        } catch (ReflectiveOperationException | ClassCastException hidden) {
+            return null;
+        }
     }
 
     private static String snakeCase(String name) {
@@ -291,6 +310,10 @@ public final class SibcheckHost {
 
     /** Calls a method, which may leave out the last parameters. */
     private Object call(String name, List<?> given) throws ReflectiveOperationException {
+        if (name.equals("__seed__")) {
+            generator.setSeed((Long) ((List<?>) given.get(0)).get(0));
+            return null;
+        }
         Method method = methods.get(name);
         if (method == null) {
             Object value = variables.get(given.get(0));
