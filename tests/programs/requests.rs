@@ -76,7 +76,11 @@ fn every_request_has_the_fields_of_its_description() {
         let tables = (parts.into_iter().filter(|_| is_combined))
             .chain(mixed)
             .chain([name]);
-        let messages: Vec<_> = tables.flat_map(described).collect();
+        let mut messages: Vec<_> = tables.flat_map(described).collect();
+        if name != "store-mixed" {
+            // A later table replaces the message of an earlier one.
+            messages = BTreeMap::from_iter(messages).into_iter().collect();
+        }
         let mut requests = 0;
         for line in fs::read_to_string(log).unwrap().lines() {
             let message: Json = serde_json::from_str(line).unwrap();
