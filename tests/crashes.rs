@@ -38,7 +38,7 @@ fn a_check_of_one_run_reaches_rare_operations_and_starts() {
     let Some(folder) = Folder::new("sweep") else {
         return;
     };
-    // One run reaches the append across a sector once, and a power loss tears it for three seeds of four.
+    // One run reaches the append across a sector once, and a power loss tears it for about every second seed.
     for (mistake, fault, seed, code) in [
         ("early-response", "crash", 4, 1),
         ("checkpoint", "crash", 4, 1),

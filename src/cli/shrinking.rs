@@ -25,6 +25,6 @@ impl Shrinking {
         }
         let operations = count(smallest as u64, "operation");
         self.task
-            .describe(format!("shrinking: {operations} after {tries} tries"));
+            .describe(format!("shrinking: {operations} after try {tries}"));
     }
 }

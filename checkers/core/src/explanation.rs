@@ -138,6 +138,9 @@ impl Unknown {
             Reason::NoFinalRead { write, left_out } => {
                 let write = A::told(history, write);
                 match left_out {
+                    None if self.key.is_none() => {
+                        format!("no final read followed {write}, so a lost update would not show")
+                    }
                     None => format!(
                         "no final read of {key} followed {write}, so a lost update would not show"
                     ),
