@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use crate::{Engine, Mode, Progress, StopRule, Target};
+use crate::{Engine, Mode, Progress, Shard, StopRule, Target};
 
 /// The number of runs that the probes of a dialect are assumed to cost.
 const OPENING_RUNS: u64 = 16;
@@ -46,14 +46,16 @@ pub struct Slot {
     pub dialect: usize,
     /// Its runs are inversely proportional to this.
     rank: u64,
-    /// Whether it gets a result however short the time is.
+    /// Whether it is covered before others get a turn, and has no time limit once it has begun.
     is_required: bool,
+    /// Whether it begins however short the time is.
+    always_begins: bool,
 }
 
 impl Slot {
     /// The slot of a subject's dialect. A check treats all dialects alike. An open search has many more, of which the first
-    /// few cover most of the others.
-    pub fn new(mode: Mode, subject: usize, dialect: usize) -> Self {
+    /// few cover most of the others. All shards of a check have to list the same dialects.
+    pub fn new(mode: Mode, shard: Shard, subject: usize, dialect: usize) -> Self {
         let is_required = mode == Mode::Check || dialect == 0;
         let rank = match dialect {
             _ if is_required => 1,
@@ -65,6 +67,7 @@ impl Slot {
             dialect,
             rank,
             is_required,
+            always_begins: dialect == 0 || is_required && shard != Shard::WHOLE,
         }
     }
 }
@@ -123,7 +126,7 @@ fn next_slot(rule: &StopRule, slots: &[Slot], targets: &[Option<Progress>]) -> O
     let is_active = |at: &usize| match targets[*at] {
         Some(target) => !target.is_finished,
         None if rule.interrupt.signal().is_some() => slots[*at].dialect == 0,
-        None => slots[*at].is_required || !rule.is_over(),
+        None => slots[*at].always_begins || !rule.is_over(),
     };
     let time_of = |subject| -> Duration {
         let own = slots

@@ -174,6 +174,17 @@ fn after_the_limit_there_are_only_the_runs_for_a_verdict() {
 }
 
 #[test]
+fn after_the_limit_no_further_dialect_begins() {
+    let Some(folder) = project("dialects") else {
+        return;
+    };
+    let command = "sibcheck check --bin 'sibcheck node --store raft' --nodes 1 --faults none --seed 1 --for 0s";
+    let passed = report(&folder, command, 0);
+    assert_eq!(passed["stores"].as_array().unwrap().len(), 1);
+    assert!(passed.to_string().contains("dialects not checked: "));
+}
+
+#[test]
 fn the_account_has_every_start_of_a_program() {
     let Some(folder) = project("account") else {
         return;

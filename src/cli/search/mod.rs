@@ -104,7 +104,8 @@ fn search(
     let mut slots = Vec::new();
     for (at, subject) in subjects.iter_mut().enumerate() {
         let dialects = subject.begin(session, rule, results)?;
-        slots.extend((0..dialects).map(|dialect| Slot::new(mode, at, dialect)));
+        slots
+            .extend((0..dialects).map(|dialect| Slot::new(mode, session.job.share(), at, dialect)));
     }
     let mut lanes: Vec<_> = slots.iter().map(|_| None).collect();
     let mut status = (mode == Mode::Fuzz).then(|| Status::new(rule.started));

@@ -146,7 +146,8 @@ impl<'p> ProgramSearch<'p> {
         dialect: &NamedDialect,
         results: &mut Results,
     ) -> Result<bool, Failure> {
-        if self.begun.borrow().contains(&dialect.name) {
+        let is_over = || rule.is_over() && !rule.interrupt.is_raised();
+        if self.begun.borrow().contains(&dialect.name) || is_over() {
             return Ok(true);
         }
         let has_runs = !session.runs_or(self.program.profile.runs).is_empty();
@@ -155,7 +156,7 @@ impl<'p> ProgramSearch<'p> {
         });
         let mut seed = session.job.seed;
         for prepared in &sizes.map_err(bin::refusal(&self.program.profile))? {
-            if rule.is_over() && !rule.interrupt.is_raised() {
+            if is_over() {
                 break;
             }
             let kept = KeptPlans::of_program(session, self.program, &prepared.subject, false)?;
