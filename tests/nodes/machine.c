@@ -12,12 +12,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/time.h>
 #include <sys/uio.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -248,12 +250,54 @@ static void watcher_exits(void) {
     }
 }
 
+static void on_signal(int signal) { (void)signal; }
+
+// The exit of a child raises a signal that is ignored, and only a signal with a handler ends a wait.
+static void interrupted_waits(void) {
+    int epoll = epoll_create1(0), event = eventfd(0, 0);
+    struct epoll_event ready = {EPOLLIN, {.u64 = 1UL << 40 | 7}};
+    assert(epoll_ctl(epoll, EPOLL_CTL_ADD, event, &ready) == 0);
+    for (int timeout = -1; timeout < 60000; timeout += 30000) {
+        for (int child = 1; child <= 2; child++) {
+            if (fork() != 0) continue;
+            usleep(child * 20000);
+            _exit(child == 2 && eventfd_write(event, 1));
+        }
+        ready.data.u64 = 0;
+        assert(epoll_wait(epoll, &ready, 1, timeout) == 1 && ready.data.u64 == (1UL << 40 | 7));
+        assert(eventfd_read(event, &(eventfd_t){0}) == 0 && wait(NULL) > 0 && wait(NULL) > 0);
+    }
+    struct timespec left = {0};
+    assert(sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_signal}, NULL) == 0);
+    setitimer(ITIMER_REAL, &(struct itimerval){{0, 20000}, {0, 20000}}, NULL);
+    assert(epoll_wait(epoll, &ready, 1, -1) == -1 && errno == EINTR);
+    assert(nanosleep(&(struct timespec){30, 0}, &left) == -1 && errno == EINTR && left.tv_sec > 0);
+    setitimer(ITIMER_REAL, &(struct itimerval){{0, 0}, {0, 0}}, NULL);
+}
+
+static unsigned long counter(void) {
+#ifdef __aarch64__
+    unsigned long count;
+    __asm__ volatile("mrs %0, cntvct_el0" : "=r"(count));
+    return count;
+#else
+    return __builtin_ia32_rdtsc();
+#endif
+}
+
+// No processor's counter is slower than a megahertz.
+static void counter_follows_sleep(void) {
+    unsigned long before = counter();
+    usleep(200000);
+    assert(counter() - before >= 200000);
+}
+
 #define PROGRAM(name) {#name, name}
 static const struct { const char *name; void (*run)(void); } PROGRAMS[] = {
     PROGRAM(distinct_stamps), PROGRAM(tick_between_reads), PROGRAM(work_until_deadline),
     PROGRAM(receive_timeout), PROGRAM(send_timeout), PROGRAM(delayed_acknowledgement), PROGRAM(small_backlog),
     PROGRAM(asynchronous_io), PROGRAM(file_calls), PROGRAM(killed_peer), PROGRAM(file_times),
-    PROGRAM(watcher_exits),
+    PROGRAM(watcher_exits), PROGRAM(interrupted_waits), PROGRAM(counter_follows_sleep),
 };
 
 int main(int count, char **arguments) {

@@ -2,7 +2,7 @@
 //!
 //! The safe wrappers of ptrace support only signals with names, so they cannot pass on the real-time
 //! signals that thread libraries use. They also lack `PTRACE_LISTEN` and signals that carry a timer's
-//! data. This crate adds that, time slices, socket statistics, an alarm, shared memory and an allocator, and holds
+//! data. This crate adds that, register sets, time slices, socket statistics, an alarm, shared memory and an allocator, and holds
 //! all the `unsafe` code of this repository.
 #![cfg(target_os = "linux")]
 //!
@@ -52,6 +52,49 @@ pub fn resume(thread: i32, how: Resume, signal: i32) -> io::Result<()> {
     // that the caller does not trace, the kernel returns an error.
     let result = unsafe { libc::ptrace(request, thread, nowhere, data) };
     check(result)
+}
+
+/// Reads a register set of a stopped thread as far as it fits, and returns the number of bytes.
+///
+/// # Errors
+///
+/// `ESRCH` as for [`resume`]; `EINVAL` if the thread has no such set, or the buffer ends within a register.
+pub fn read_registers(thread: i32, set: u32, buffer: &mut [u8]) -> io::Result<usize> {
+    let mut vector = libc::iovec {
+        iov_base: buffer.as_mut_ptr().cast(),
+        iov_len: buffer.len(),
+    };
+    // SAFETY: the kernel writes at most `iov_len` bytes, which `buffer` has, and then their number to `vector` (ptrace(2)).
+    let result = unsafe {
+        libc::ptrace(
+            libc::PTRACE_GETREGSET,
+            thread,
+            set as usize,
+            &raw mut vector,
+        )
+    };
+    check(result).map(|()| vector.iov_len)
+}
+
+/// Replaces a register set of a stopped thread.
+///
+/// # Errors
+///
+/// As for [`read_registers`], and `EINVAL` for values that the kernel rejects.
+pub fn write_registers(thread: i32, set: u32, bytes: &[u8]) -> io::Result<()> {
+    let mut vector = libc::iovec {
+        iov_base: bytes.as_ptr().cast_mut().cast(),
+        iov_len: bytes.len(),
+    };
+    // SAFETY: the kernel only reads the `iov_len` bytes, and writes their number to `vector` (ptrace(2)).
+    check(unsafe {
+        libc::ptrace(
+            libc::PTRACE_SETREGSET,
+            thread,
+            set as usize,
+            &raw mut vector,
+        )
+    })
 }
 
 /// Sets the niceness and the time slice of a thread and its future children; 0 is the calling thread. Kernels before 6.12

@@ -45,7 +45,7 @@ impl Tracer {
     ) -> io::Result<Self> {
         Err(io::Error::new(
             io::ErrorKind::Unsupported,
-            "virtual time needs Linux on x86-64 and the feature virtual-time",
+            "virtual time needs Linux on x86-64 or 64-bit ARM, and the feature virtual-time",
         ))
     }
 

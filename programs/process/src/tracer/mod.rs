@@ -19,9 +19,17 @@
 //! - A thread stays stopped until its stop is handled. All stops are handled while someone waits for
 //!   the program; between two waits it is idle.
 
-#[cfg(all(feature = "virtual-time", target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(
+    feature = "virtual-time",
+    target_os = "linux",
+    any(target_arch = "x86_64", target_arch = "aarch64")
+))]
 mod engine;
-#[cfg(not(all(feature = "virtual-time", target_os = "linux", target_arch = "x86_64")))]
+#[cfg(not(all(
+    feature = "virtual-time",
+    target_os = "linux",
+    any(target_arch = "x86_64", target_arch = "aarch64")
+)))]
 #[path = "absent.rs"]
 mod engine;
 

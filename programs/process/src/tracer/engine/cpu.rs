@@ -7,9 +7,9 @@ use nix::{
 use sibcheck_base::node_clock::ClockKind;
 
 use super::{
-    Tracer, cpuid,
+    Tracer,
     memory::{Borrowed, Memory},
-    x86_64::{Registers, Syscall},
+    processor::{Registers, Syscall, Trap},
 };
 use crate::threads::has_signal_handler;
 
@@ -54,25 +54,29 @@ impl Tracer {
         }
     }
 
-    /// Emulates `rdtsc` or `cpuid`, if that raised the thread's `SIGSEGV`, and returns its name.
+    /// Makes instructions trap in a thread, and in those that it spawns. `instruction` is that of a syscall.
+    pub(super) fn set_trap(&mut self, tid: i32, instruction: u64, trap: Trap) -> nix::Result<()> {
+        if self.inject(tid, instruction, trap.syscall)?.is_none() {
+            self.leaks.calls.extend(trap.leak);
+        }
+        Ok(())
+    }
+
+    /// Emulates the instruction that has raised the thread's `SIGSEGV`, if we made it trap, and returns its name.
     pub(super) fn emulate_instruction(
         &mut self,
         tid: i32,
         before: Registers,
     ) -> nix::Result<Option<&'static str>> {
         let memory = Memory(Pid::from_raw(tid));
-        let mut code = [0; 3];
-        // The last byte may lie on a page that is not mapped.
+        let mut code = [0; 4];
+        // The last bytes may lie on a page that is not mapped.
         memory.read_some(before.instruction_pointer(), &mut code)?;
         let mut registers = before;
-        let name =
-            if registers.emulate_rdtsc(code, || self.read_clock(tid, &before, ClockKind::Steady)) {
-                "rdtsc"
-            } else if registers.emulate_cpuid(code, cpuid::without_rdrand) {
-                "cpuid"
-            } else {
-                return Ok(None);
-            };
+        let counter = || self.read_clock(tid, &before, ClockKind::Steady);
+        let Some(name) = registers.emulate(code, counter) else {
+            return Ok(None);
+        };
         registers.store(tid)?;
         let handler = self
             .threads

@@ -13,11 +13,14 @@ use rustix::{
 
 use super::{
     memory::Memory,
-    x86_64::{Syscall, failure},
+    processor::{Syscall, failure},
 };
 
 /// A wait for more events than this is left to the kernel.
 pub(super) const MAX_EVENTS: u32 = 1 << 16;
+
+/// The size of an event's flags and data.
+const PACKED_EVENT_BYTES: usize = 12;
 
 /// Our duplicate of an epoll instance. A thread that waits for it has a clone.
 #[derive(Clone, Debug)]
@@ -47,6 +50,11 @@ impl Epoll {
         let mut bytes = Vec::with_capacity(size_of_val(&*events));
         for epoll::Event { flags, data } in events {
             bytes.extend(flags.bits().to_le_bytes());
+            // Some processors align the data.
+            bytes.resize(
+                bytes.len() + size_of::<epoll::Event>() - PACKED_EVENT_BYTES,
+                0,
+            );
             bytes.extend(data.u64().to_le_bytes());
         }
         Some(

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use nix::{errno::Errno, libc, unistd::Pid};
 
 use super::{
-    COMPAT_SYSCALLS, Tracer, cpuid,
-    memory::Memory,
+    COMPAT_SYSCALLS, Tracer,
+    memory::{Memory, page_bytes},
+    processor::{self, Registers, Syscall},
     vdso::{self, ClockPage},
-    x86_64::{Registers, Syscall},
 };
 
 const AT_IGNORE: u64 = 1;
@@ -42,7 +42,12 @@ impl Tracer {
                 0 => break,
                 AT_SYSINFO_EHDR => vdso = Some((address, word(address + 8)?)),
                 AT_RANDOM => memory.write(word(address + 8)?, &self.randomness.bytes(16))?,
-                _ => {}
+                entry => {
+                    let hidden = processor::hidden_features(entry);
+                    if hidden != 0 && self.rules.hides_rdrand {
+                        memory.write_words(address + 8, &[word(address + 8)? & !hidden])?;
+                    }
+                }
             }
             address += 16;
         }
@@ -62,20 +67,23 @@ impl Tracer {
         const READ_WRITE_EXECUTE: u64 = 7;
         const PRIVATE_ANONYMOUS: u64 = 0x22;
         const SHARED_FIXED: u64 = 0x11;
-        let image = vdso::image(tid, vdso).ok();
-        let Some(offsets) = image.and_then(|image| vdso::offsets(&image)) else {
+        let image = vdso::image(tid, vdso).unwrap_or_default();
+        let Some(instruction) = vdso::syscall_offset(&image).map(|offset| vdso + offset) else {
             return Ok(false);
         };
         self.complete_syscall(tid)?;
-        if self.rules.hides_rdrand && cpuid::is_used_by_executable(tid) {
-            self.hide_rdrand(tid, vdso + offsets.syscall)?;
+        if let Some(trap) = processor::trap_at_exec(tid, self.rules.hides_rdrand) {
+            self.set_trap(tid, instruction, trap)?;
         }
-        let mut call = |number, arguments| {
-            self.inject(tid, vdso + offsets.syscall, Syscall { number, arguments })
+        let Some(offsets) = vdso::offsets(&image) else {
+            return Ok(false);
         };
+        let mut call =
+            |number, arguments| self.inject(tid, instruction, Syscall { number, arguments });
+        // The data page and the code page.
         let private = [
             0,
-            vdso::MAPPING_BYTES,
+            2 * page_bytes(),
             READ_WRITE_EXECUTE,
             PRIVATE_ANONYMOUS,
             u64::MAX,
@@ -91,7 +99,7 @@ impl Tracer {
         let page = ClockPage::share(tid, file);
         let shared = call(
             libc::SYS_mmap,
-            [address, vdso::PAGE_BYTES, READ_WRITE, SHARED_FIXED, file, 0],
+            [address, page_bytes(), READ_WRITE, SHARED_FIXED, file, 0],
         )?;
         call(libc::SYS_close, [file, 0, 0, 0, 0, 0])?;
         let (Ok(page), Some(_)) = (page, shared) else {

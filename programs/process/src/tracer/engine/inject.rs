@@ -7,8 +7,8 @@ use sibcheck_ptrace::{Resume, resume};
 
 use super::{
     Tracer, errno,
+    processor::{Registers, Syscall},
     stops::{Stop, wait_for_stop},
-    x86_64::{Registers, Syscall},
 };
 
 /// The outcome of an injected syscall.

@@ -3,8 +3,8 @@
 //! A shell is started in place of the program. It stops itself, and later executes the program. While it is stopped it
 //! is seized, and syscalls are injected through the instruction in which it stopped: they disable address
 //! randomisation, make reads of the time stamp counter trap, disallow new privileges (which the kernel requires), and
-//! install the seccomp filter. All these settings are inherited, also across `exec`, so they need not be repeated for
-//! child processes. With a shell, users of this library need no code of their own in the child process.
+//! install the seccomp filter. Child processes inherit these settings, and `exec` keeps all that the
+//! tracer does not repeat there. With a shell, users of this library need no code of their own in the child process.
 
 use std::{ffi::OsStr, io, path::Path, process::Command};
 
@@ -24,10 +24,10 @@ use super::{
     inject::{InjectionOutcome, inject_syscall},
     log::LOG_VARIABLE,
     memory::Memory,
+    processor::{Registers, SYSCALL_INSTRUCTION, Syscall, TRAP_COUNTER},
     scheduling,
     stops::{Stop, wait_for_stop},
     wakeups::ORACLE_VARIABLE,
-    x86_64::{Registers, SYSCALL_INSTRUCTION, Syscall},
 };
 
 /// The shell stops itself; once resumed, it executes the program.
@@ -37,8 +37,6 @@ const SHELL: &str = "/bin/sh";
 
 /// The `personality` flag that disables address randomisation.
 const ADDR_NO_RANDOMIZE: u64 = 0x0004_0000;
-/// `PR_SET_TSC`, `PR_TSC_SIGSEGV`.
-const TRAP_TSC_READS: [u64; 2] = [26, 2];
 /// `PR_SET_NO_NEW_PRIVS`.
 const SET_NO_NEW_PRIVILEGES: [u64; 2] = [38, 1];
 
@@ -112,7 +110,7 @@ fn prepare(root: Pid, filter: &Filter) -> io::Result<()> {
     };
     // Docker refuses this personality, and some virtual machines have no accessible counter. Time is virtual without them.
     inject(Syscall::new(libc::SYS_personality, [ADDR_NO_RANDOMIZE]))?;
-    inject(Syscall::new(libc::SYS_prctl, TRAP_TSC_READS))?;
+    inject(Syscall::new(libc::SYS_prctl, TRAP_COUNTER))?;
     let install = filter.write(memory, (registers.stack_pointer() - SCRATCH_OFFSET) & !15)?;
     for required in [
         Syscall::new(libc::SYS_prctl, SET_NO_NEW_PRIVILEGES),

@@ -9,11 +9,16 @@ use nix::{
 };
 use sibcheck_base::node_clock::SECOND;
 
-use super::x86_64::Registers;
+use super::processor::Registers;
 
 /// The memory of the thread with this id.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Memory(pub(super) Pid);
+
+/// The size of a page of memory.
+pub(super) fn page_bytes() -> u64 {
+    rustix::param::page_size() as u64
+}
 
 fn remote_iovec(base: u64, len: usize) -> Result<RemoteIoVec, Errno> {
     let base = usize::try_from(base).map_err(|_| Errno::EFAULT)?;

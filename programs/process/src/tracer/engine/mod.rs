@@ -5,7 +5,6 @@
 //! knows when all threads have blocked.
 
 mod cpu;
-mod cpuid;
 mod descriptors;
 mod device;
 mod epoll;
@@ -18,6 +17,7 @@ mod log;
 mod memory;
 mod polling;
 mod preemption;
+mod processor;
 mod randomness;
 mod rules;
 mod scheduling;
@@ -32,7 +32,6 @@ mod timers;
 mod vdso;
 mod wakeups;
 mod work;
-mod x86_64;
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -14,10 +14,10 @@ use sibcheck_ptrace::{Resume, resume};
 use super::{
     Tracer, errno, ignore_esrch,
     memory::Memory,
+    processor::{Registers, VFORK},
     scheduling::Switch,
     thread::{Channel, State, Thread},
     timeout,
-    x86_64::Registers,
 };
 use crate::threads::{TaskStatus, has_signal_handler};
 
@@ -245,7 +245,7 @@ impl Tracer {
     /// Lets a stopped thread go on in this state.
     pub(super) fn resume(&mut self, tid: i32, state: State) -> nix::Result<()> {
         let how = match state {
-            State::Finishing(_) | State::Blocked(_) => Resume::ToSyscall,
+            State::Finishing { .. } | State::Blocked(_) => Resume::ToSyscall,
             _ => Resume::Run,
         };
         self.set_state(tid, state);
@@ -261,7 +261,7 @@ impl Tracer {
     }
 
     fn on_signal(&mut self, tid: i32, signal: i32) -> nix::Result<()> {
-        let mut registers = Registers::of(tid)?;
+        let registers = Registers::of(tid)?;
         let before = self.now;
         if signal == SIGSEGV
             && let Ok(Some(instruction)) = self.emulate_instruction(tid, registers)
@@ -273,9 +273,7 @@ impl Tracer {
                     .then_some(Switch::Yielded),
             );
         }
-        if timeout::restart_unless_handled(&mut registers) {
-            registers.store(tid)?;
-        }
+        timeout::restart_unless_handled(tid, registers)?;
         let thread = self.threads.get_mut(tid).ok_or(Errno::ESRCH)?;
         thread
             .interrupted_wait
@@ -369,7 +367,7 @@ impl Tracer {
             // It was killed meanwhile, which was handled already.
             Err(Errno::ESRCH) => return Ok(()),
             Err(_) => {
-                self.leaks.calls.insert("a program that is not for x86-64");
+                self.leaks.calls.insert("a program for another processor");
             }
         }
         self.resume(tid, State::Running)
@@ -406,7 +404,7 @@ fn clone_flags(tid: i32) -> nix::Result<u64> {
         libc::SYS_clone3 => Memory(Pid::from_raw(tid))
             .read(call.arguments[0])
             .map(u64::from_le_bytes),
-        libc::SYS_vfork => Ok(libc::CLONE_VM as u64),
+        number if Some(number) == VFORK => Ok(libc::CLONE_VM as u64),
         _ => Ok(0),
     }
 }

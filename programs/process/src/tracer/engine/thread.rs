@@ -13,8 +13,8 @@ use super::{
     ExitHandler,
     descriptors::Descriptor,
     epoll::Epoll,
+    processor::{Registers, Syscall},
     timeout::{InterruptedWait, Timeout},
-    x86_64::{Registers, Syscall},
 };
 use crate::threads::Blocking;
 
@@ -26,7 +26,11 @@ pub(super) enum State {
     /// It was resumed. It may be blocked in a syscall that is not traced.
     Running,
     /// It is in a syscall that does not block, and stops again at the exit.
-    Finishing(ExitHandler),
+    Finishing {
+        handler: ExitHandler,
+        /// On some processors, the result overwrites it.
+        first_argument: u64,
+    },
     /// It is in a syscall that may block, and stops again at the exit.
     Blocked(Wait),
     /// It is in the run queue.

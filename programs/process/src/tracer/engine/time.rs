@@ -11,12 +11,12 @@ use sibcheck_base::node_clock::{ClockKind, NodeClock, Run};
 
 use super::{
     Tracer, ignore_esrch, preemption,
+    processor::Registers,
     scheduling::Switch,
     steps::{BUSY_WAIT_STEP, Steps},
     thread::{Channel, End, State, Thread},
     timers::TimerId,
     vdso::ClockPage,
-    x86_64::Registers,
 };
 use crate::tracer::FORCED_STEPS;
 

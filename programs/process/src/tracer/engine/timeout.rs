@@ -9,7 +9,7 @@ use sibcheck_base::node_clock::{ClockKind, NodeClock, Reading, Run};
 
 use super::{
     memory::{Memory, TimeValue},
-    x86_64::{Registers, Syscall, failure},
+    processor::{EPOLL_WAIT, Registers, Syscall, failure},
 };
 
 /// Kernel-internal results that never reach a program: the syscall is restarted, or returns `EINTR`.
@@ -138,19 +138,20 @@ impl Timeout {
 }
 
 /// Turns the `EINTR` of a syscall that the kernel never restarts into a restart. A traced thread is interrupted even by
-/// signals that it ignores, which it would never notice otherwise. Returns whether the registers have changed.
-pub(super) fn restart_unless_handled(registers: &mut Registers) -> bool {
-    let is_interrupted = registers.result() == failure(Errno::EINTR)
-        && matches!(
-            registers.syscall().number,
-            libc::SYS_epoll_wait
-                | libc::SYS_epoll_pwait
+/// signals that it ignores, which it would never notice otherwise.
+pub(super) fn restart_unless_handled(tid: i32, mut registers: Registers) -> nix::Result<()> {
+    let number = registers.syscall().number;
+    let never_restarts = Some(number) == EPOLL_WAIT
+        || matches!(
+            number,
+            libc::SYS_epoll_pwait
                 | libc::SYS_epoll_pwait2
                 | libc::SYS_io_getevents
                 | libc::SYS_rt_sigtimedwait
         );
-    if is_interrupted {
+    if never_restarts && registers.result() == failure(Errno::EINTR) {
         registers.set_result(ERESTARTNOHAND);
+        registers.store(tid)?;
     }
-    is_interrupted
+    Ok(())
 }

@@ -18,7 +18,7 @@
 //! A *tick* is a read of the wall clock that takes time. The code advances both clocks itself, and the tracer catches up
 //! at the thread's next stop.
 //!
-//! The code is on the following page, and the three functions of the vDSO jump to it. When the budget is exhausted, or
+//! The code is on the following page, and the clock functions of the vDSO jump to it. When the budget is exhausted, or
 //! a clock is requested that is not on the page, the code makes the syscall, and the filter stops it. The kernel allows
 //! a tracer to write to the vDSO, for the sake of debuggers; the process then gets its own copy of it. If any of this
 //! fails, the vDSO is hidden, and each read is a syscall.
@@ -33,7 +33,15 @@ use std::{
 use sibcheck_base::node_clock::{ClockKind, NodeClock, Run, SECOND};
 use sibcheck_ptrace::SharedWords;
 
-use super::{preemption::CLOCK_TICK, rules::Rules};
+use super::{
+    memory::page_bytes,
+    preemption::CLOCK_TICK,
+    processor::{
+        CLOCK_FUNCTIONS, INSTRUCTION_ALIGNMENT, RANDOM_FUNCTION, RETURN_ENOSYS,
+        SYSCALL_INSTRUCTION, clock_code, jump_to,
+    },
+    rules::Rules,
+};
 
 /// The word with the number of ticks that are left, and the most that the words after it can record.
 const TICKS: usize = 8;
@@ -42,34 +50,11 @@ const MAX_TICKS: u32 = 500;
 /// The maximum number of bytes read of a vDSO, which has a few pages.
 const MAX_IMAGE_BYTES: usize = 16 << 10;
 
-/// The data page and the code page.
-pub(super) const MAPPING_BYTES: u64 = 2 * PAGE_BYTES;
-pub(super) const PAGE_BYTES: u64 = 4096;
-
-/// The ids of wall clocks, as a bit set: `REALTIME`, `REALTIME_COARSE`, `REALTIME_ALARM`, `TAI`.
-const WALL_CLOCKS: [u8; 4] = [0x21, 0x09, 0, 0];
-
-/// The functions that are replaced.
-const FUNCTIONS: [&[u8]; 3] = [
-    b"__vdso_clock_gettime",
-    b"__vdso_gettimeofday",
-    b"__vdso_time",
-];
-
-/// A function that generates random bytes from a state which the program keeps. It is replaced by one that fails, so
-/// that programs fall back to the syscall. Only recent kernels have it.
-const RANDOM_FUNCTION: &[u8] = b"__vdso_getrandom";
-
-/// `mov rax, -ENOSYS; ret`
-const RETURN_ENOSYS: [u8; 8] = [0x48, 0xc7, 0xc0, 0xda, 0xff, 0xff, 0xff, 0xc3];
-
 /// Offsets in a vDSO.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(super) struct Offsets {
-    functions: [u64; 3],
+    functions: Vec<u64>,
     random: Option<u64>,
-    /// A `syscall` instruction. The replaced code may overwrite it, but it is used before that.
-    pub(super) syscall: u64,
 }
 
 /// The page from which a program reads the simulated clock.
@@ -140,7 +125,7 @@ impl ClockPage {
     }
 }
 
-/// Writes the code and the jumps to it. `address` is that of the [`MAPPING_BYTES`], and `vdso` that of the vDSO.
+/// Writes the code and the jumps to it. `address` is that of the data page, and `vdso` that of the vDSO.
 /// If the wall clock ticks, each precise read of it is a tick, or else a syscall.
 pub(super) fn install(
     process: i32,
@@ -152,8 +137,12 @@ pub(super) fn install(
     let memory = OpenOptions::new()
         .write(true)
         .open(format!("/proc/{process}/mem"))?;
-    let mut code_address = address + PAGE_BYTES;
-    for (function, code) in offsets.functions.into_iter().zip(code(address, rules)) {
+    let mut code_address = address + page_bytes();
+    for (function, code) in offsets
+        .functions
+        .into_iter()
+        .zip(clock_code(address, rules))
+    {
         memory.write_all_at(&code, code_address)?;
         memory.write_all_at(&jump_to(code_address), vdso + function)?;
         code_address += code.len() as u64;
@@ -161,129 +150,6 @@ pub(super) fn install(
     offsets.random.map_or(Ok(()), |random| {
         memory.write_all_at(&RETURN_ENOSYS, vdso + random)
     })
-}
-
-/// `mov rax, address; jmp rax`.
-fn jump_to(address: u64) -> Vec<u8> {
-    [&[0x48, 0xb8][..], &address.to_le_bytes(), &[0xff, 0xe0]].concat()
-}
-
-/// `mov eax, number; syscall; ret`.
-const fn syscall(number: u8) -> [u8; 8] {
-    [0xb8, number, 0, 0, 0, 0x0f, 0x05, 0xc3]
-}
-
-/// The length of [`tick`].
-const TICK_BYTES: u8 = 53;
-
-/// Code that takes a tick from the page in `rax`. If none is left, it makes this syscall and returns.
-fn tick(number: u8, read_budget: u32) -> Vec<u8> {
-    const { assert!(CLOCK_TICK == 1_000, "the code adds one microsecond") };
-    let nanoseconds = &CLOCK_TICK.to_le_bytes()[..4];
-    [
-        // mov rcx, [rax+64]; test rcx, rcx; jg take; call
-        &[0x48, 0x8b, 0x48, 64, 0x48, 0x85, 0xc9, 0x7f, 8][..],
-        &syscall(number),
-        // take: mov [rax+64+8*rcx], rsp; dec qword [rax+64]
-        &[0x48, 0x89, 0x64, 0xc8, 64, 0x48, 0xff, 0x48, 64],
-        // add qword [rax+16], nanoseconds; add qword [rax+32], nanoseconds
-        &[0x48, 0x81, 0x40, 16],
-        nanoseconds,
-        &[0x48, 0x81, 0x40, 32],
-        nanoseconds,
-        // inc qword [rax+40]; mov qword [rax], budget
-        &[0x48, 0xff, 0x40, 40, 0x48, 0xc7, 0x00],
-        &read_budget.to_le_bytes(),
-    ]
-    .concat()
-}
-
-/// Returns the machine code of each function, for a page at this address.
-fn code(page: u64, rules: &Rules) -> [Vec<u8>; 3] {
-    let Rules {
-        wall_clock_ticks,
-        read_budget,
-        ..
-    } = *rules;
-    // mov rax, page; dec qword [rax]; js, whose offset follows
-    let prologue = [
-        &[0x48, 0xb8][..],
-        &page.to_le_bytes(),
-        &[0x48, 0xff, 0x08, 0x78],
-    ]
-    .concat();
-    let [bit_0, bit_1, bit_2, bit_3] = WALL_CLOCKS;
-    let to_wall = if wall_clock_ticks { 44 } else { 14 };
-    let clock_gettime = [
-        &prologue[..],
-        &[51],
-        // cmp edi, 11; ja call
-        &[0x83, 0xff, 11, 0x77, 46],
-        // mov ecx, wall clocks; bt ecx, edi; jc wall, or tick
-        &[
-            0xb9, bit_0, bit_1, bit_2, bit_3, 0x0f, 0xa3, 0xf9, 0x72, to_wall,
-        ],
-        // mov rcx, [rax+8]; mov rdx, [rax+16]; inc qword [rax+56]; jmp store
-        &[0x48, 0x8b, 0x48, 8, 0x48, 0x8b, 0x50, 16],
-        &[0x48, 0xff, 0x40, 56, 0xeb, 12],
-        // wall: mov rcx, [rax+24]; mov rdx, [rax+32]; inc qword [rax+48]
-        &[
-            0x48, 0x8b, 0x48, 24, 0x48, 0x8b, 0x50, 32, 0x48, 0xff, 0x40, 48,
-        ],
-        // store: mov [rsi], rcx; mov [rsi+8], rdx; xor eax, eax; ret
-        &[0x48, 0x89, 0x0e, 0x48, 0x89, 0x56, 8, 0x31, 0xc0, 0xc3],
-        &syscall(228),
-        // tick: …; jmp wall
-        &tick(228, read_budget),
-        &[0xeb, 0_u8.wrapping_sub(TICK_BYTES + 32)],
-    ]
-    .concat();
-    let gettimeofday = [
-        &prologue[..],
-        &[32],
-        // test rdi, rdi; jz zone
-        &[0x48, 0x85, 0xff, 0x74, 19],
-        // mov rcx, [rax+24]; mov rdx, [rax+40]; inc qword [rax+48]; mov [rdi], rcx; mov [rdi+8], rdx
-        &[
-            0x48, 0x8b, 0x48, 24, 0x48, 0x8b, 0x50, 40, 0x48, 0xff, 0x40, 48,
-        ],
-        &[0x48, 0x89, 0x0f, 0x48, 0x89, 0x57, 8],
-        // zone: test rsi, rsi; jnz call; xor eax, eax; ret
-        &[0x48, 0x85, 0xf6, 0x75, 3, 0x31, 0xc0, 0xc3],
-        &syscall(96),
-    ]
-    .concat();
-    let ticking_gettimeofday = [
-        // test rsi, rsi; jz page; call
-        &[0x48, 0x85, 0xf6, 0x74, 8][..],
-        &syscall(96),
-        // page: mov rax, page
-        &prologue[..10],
-        &tick(96, read_budget),
-        // What follows the prologue and its offset.
-        &gettimeofday[prologue.len() + 1..],
-    ]
-    .concat();
-    let time = [
-        &prologue[..],
-        &[17],
-        // inc qword [rax+48]; mov rax, [rax+24]; test rdi, rdi; jz done; mov [rdi], rax; done: ret
-        &[
-            0x48, 0xff, 0x40, 48, 0x48, 0x8b, 0x40, 24, 0x48, 0x85, 0xff, 0x74, 3, 0x48, 0x89,
-            0x07, 0xc3,
-        ],
-        &syscall(201),
-    ]
-    .concat();
-    [
-        clock_gettime,
-        if wall_clock_ticks {
-            ticking_gettimeofday
-        } else {
-            gettimeofday
-        },
-        time,
-    ]
 }
 
 /// Finds the offsets in a vDSO image. `None` if it is not as expected, or a function has no room for a jump.
@@ -330,24 +196,26 @@ pub(super) fn offsets(image: &[u8]) -> Option<Offsets> {
             })
             .and_then(|offset| Some((word(offset + 8)?.checked_sub(base)?, word(offset + 16)?)))
     };
-    let mut functions = [0; 3];
-    for (slot, name) in functions.iter_mut().zip(FUNCTIONS) {
+    let mut functions = Vec::new();
+    for name in CLOCK_FUNCTIONS {
         let (offset, size) = find(name)?;
         if size < jump_to(0).len() as u64 {
             return None;
         }
-        *slot = offset;
+        functions.push(offset);
     }
-    let instruction = super::x86_64::SYSCALL_INSTRUCTION;
-    let syscall = image
-        .windows(instruction.len())
-        .position(|bytes| bytes == instruction)?;
     let random = find(RANDOM_FUNCTION).filter(|(_, size)| *size >= RETURN_ENOSYS.len() as u64);
     Some(Offsets {
         functions,
         random: random.map(|(offset, _)| offset),
-        syscall: syscall as u64,
     })
+}
+
+/// The offset of a syscall instruction in a vDSO image. The replaced code may overwrite it, but it is used before that.
+pub(super) fn syscall_offset(image: &[u8]) -> Option<u64> {
+    let mut offsets = (0..image.len()).step_by(INSTRUCTION_ALIGNMENT);
+    let found = offsets.find(|offset| image[*offset..].starts_with(&SYSCALL_INSTRUCTION));
+    found.map(|offset| offset as u64)
 }
 
 /// Reads the vDSO up to its end.

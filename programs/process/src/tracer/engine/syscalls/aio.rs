@@ -9,9 +9,9 @@ use super::{
     super::{
         Tracer, descriptors,
         memory::{Borrowed, Memory, TimeValue},
+        processor::Syscall,
         thread::Waker,
         timeout::Kind,
-        x86_64::Syscall,
     },
     Action, Call, Decision, files,
     waits::{self, Limit, Request},

@@ -3,7 +3,7 @@
 use sibcheck_base::node_clock::{ClockKind, SECOND};
 
 use super::{
-    super::{Tracer, timeout::clock_kind, x86_64::failure},
+    super::{Tracer, processor::failure, timeout::clock_kind},
     Action, Call, Decision,
 };
 

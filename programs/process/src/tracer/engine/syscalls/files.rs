@@ -17,9 +17,9 @@ use super::{
     super::{
         Tracer,
         descriptors::{self, Descriptor},
+        memory::page_bytes,
         preemption::CLOCK_TICK,
         storage::{Extent, Storage, SyncId},
-        vdso::PAGE_BYTES,
     },
     Action, Call, Decision,
     operands::{Change, Effect, Operand},
@@ -241,7 +241,7 @@ pub(super) fn msync(tracer: &mut Tracer, call: &Call) -> Decision {
     }
     let end = address
         .saturating_add(length)
-        .checked_next_multiple_of(PAGE_BYTES)
+        .checked_next_multiple_of(page_bytes())
         .unwrap_or(address);
     let syncs_ranges = tracer.rules.syncs_ranges;
     let begin = |storage: &mut Storage| {

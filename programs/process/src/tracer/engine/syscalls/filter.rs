@@ -9,7 +9,7 @@ use nix::{errno::Errno, libc};
 use super::{
     super::{
         memory::Memory,
-        x86_64::{ARCHITECTURE, Syscall},
+        processor::{ARCHITECTURE, Syscall},
     },
     row::{Condition, FUTEX_OPERATION_BITS, FUTEX_WAITS, Row, Scope},
 };
@@ -130,9 +130,11 @@ impl Filter {
             let mut block: Vec<_> = conditions
                 .flat_map(|condition| only_if(condition, vec![statement(RETURN, TRACE)]))
                 .collect();
-            if !block.is_empty() {
+            if let Some(number) = row.number
+                && !block.is_empty()
+            {
                 block.push(statement(RETURN, ALLOW));
-                program.push(jump(JUMP_EQUAL, row.number, 0, distance(&block)));
+                program.push(jump(JUMP_EQUAL, number, 0, distance(&block)));
                 program.extend(block);
             }
         }

@@ -3,7 +3,7 @@
 use nix::libc;
 
 use super::{
-    super::{Tracer, cpuid, descriptors::Descriptor, preemption, thread::Channel},
+    super::{Tracer, descriptors::Descriptor, preemption, processor, thread::Channel},
     Action, Call, Decision, files, machine, open_instead, random,
     row::Condition,
     signals, sockets, waits,
@@ -49,9 +49,11 @@ fn open_path(tracer: &mut Tracer, call: &Call, position: usize) -> Decision {
     {
         return open_instead(call, &copy, libc::O_CLOEXEC as u64, None);
     }
-    if tracer.rules.hides_rdrand && cpuid::is_used_by_library(call.tid, &path) {
-        return Ok(Action::inspect(call, |tracer, call| {
-            tracer.hide_rdrand(call.tid, call.registers.syscall_address())?;
+    if tracer.rules.hides_rdrand
+        && let Some(trap) = processor::trap_at_open(call.tid, &path)
+    {
+        return Ok(Action::inspect(call, move |tracer, call| {
+            tracer.set_trap(call.tid, call.registers.syscall_address(), trap)?;
             Ok(None)
         }));
     }

@@ -37,9 +37,9 @@ use super::{
     COMPAT_SYSCALLS, Tracer,
     descriptors::Descriptor,
     memory::{Borrowed, Memory},
+    processor::{Registers, Syscall, failure},
     scheduling::Switch,
     thread::{State, Wait, Waker},
-    x86_64::{Registers, Syscall, failure},
 };
 pub(super) use files::CrashPoint;
 pub(super) use filter::Filter;
@@ -199,7 +199,7 @@ impl Tracer {
     /// Handles a thread that is about to make a syscall that the filter selects.
     pub(super) fn on_seccomp_stop(&mut self, tid: i32) -> nix::Result<()> {
         self.traced_calls += 1;
-        let call = self.current_call(tid)?;
+        let call = self.current_call(tid, Registers::of(tid)?)?;
         if !table::find(call.syscall.number)
             .is_some_and(|row| row.is_only_watched(&call.syscall, &self.rules))
         {
@@ -210,7 +210,7 @@ impl Tracer {
 
     /// Handles the syscall at whose entry a thread was kept.
     pub(super) fn on_syscall_entry(&mut self, tid: i32) -> nix::Result<()> {
-        let call = self.current_call(tid)?;
+        let call = self.current_call(tid, Registers::of(tid)?)?;
         self.dispatch(call)
     }
 
@@ -251,7 +251,14 @@ impl Tracer {
             Action::Block(syscall, wait) => self.begin_wait(call, syscall, wait),
             Action::Inspect(syscall, handler) => {
                 call.replace(syscall)?;
-                self.resume(tid, State::Finishing(handler))
+                let first_argument = syscall.arguments[0];
+                self.resume(
+                    tid,
+                    State::Finishing {
+                        handler,
+                        first_argument,
+                    },
+                )
             }
             Action::Hold(until) => {
                 self.set_state(tid, State::Held(until));
@@ -303,8 +310,11 @@ impl Tracer {
     pub(super) fn on_syscall_exit(&mut self, tid: i32) -> nix::Result<()> {
         match self.set_state(tid, State::Running) {
             Some(State::Blocked(wait)) => self.finish_wait(tid, &wait),
-            Some(State::Finishing(ExitHandler(handler))) => {
-                let call = self.current_call(tid)?;
+            Some(State::Finishing {
+                handler: ExitHandler(handler),
+                first_argument,
+            }) => {
+                let call = self.current_call(tid, Registers::at_exit(tid, first_argument)?)?;
                 let switch = handler(self, &call)?;
                 self.go_on(tid, switch)
             }
@@ -312,8 +322,7 @@ impl Tracer {
         }
     }
 
-    fn current_call(&mut self, tid: i32) -> nix::Result<Call> {
-        let registers = Registers::of(tid)?;
+    fn current_call(&mut self, tid: i32, registers: Registers) -> nix::Result<Call> {
         let syscall = registers.syscall();
         let thread = self.threads.get_mut(tid).ok_or(Errno::ESRCH)?;
         let interrupted = thread

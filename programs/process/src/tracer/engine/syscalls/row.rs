@@ -1,7 +1,11 @@
 //! The columns of the table of syscalls.
 
 use super::{
-    super::{Tracer, rules::Rules, x86_64::Syscall},
+    super::{
+        Tracer,
+        processor::{RESTARTS_BEFORE_SIGNALS, Syscall},
+        rules::Rules,
+    },
     Call, Decision,
 };
 
@@ -17,7 +21,8 @@ pub(super) const FUTEX_WAKES: &[u32] = &[1, 10, 5];
 /// What the tracer knows of a syscall.
 pub(super) struct Row {
     pub(super) name: &'static str,
-    pub(super) number: u32,
+    /// `None` if this processor lacks the call.
+    pub(super) number: Option<u32>,
     pub(super) handler: fn(&mut Tracer, &Call) -> Decision,
     /// A thread stops at the call if any of these pairs applies.
     pub(super) stops: &'static [(Scope, Condition)],
@@ -49,6 +54,8 @@ pub(super) enum Scope {
     Watch,
     /// All, but only so that parked threads can receive a signal.
     Signals,
+    /// All, if only a stop at the exit can restart a call that the kernel never restarts.
+    Restart,
     WokenFirst,
     WakerFirst,
     Preemption,
@@ -75,6 +82,7 @@ impl Scope {
         match self {
             Self::All | Self::Signals => true,
             Self::StrictTurns | Self::Watch => rules.strict_turns,
+            Self::Restart => RESTARTS_BEFORE_SIGNALS,
             Self::WokenFirst => rules.woken_runs_first,
             Self::WakerFirst => !rules.woken_runs_first,
             Self::Preemption => rules.preempts_at_writes,

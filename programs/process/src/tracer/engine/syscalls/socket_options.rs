@@ -20,8 +20,8 @@ use super::{
         Tracer,
         descriptors::{self, Descriptor},
         memory::{Borrowed, TimeValue},
+        processor::{Registers, Syscall},
         thread::Channel,
-        x86_64::{Registers, Syscall},
     },
     Action, Call, Decision, ExitHandler, socket_filter,
 };

@@ -1,11 +1,14 @@
-//! Every syscall that the tracer handles, with its number on x86-64. The seccomp filters are built from these rows.
+//! Every syscall that the tracer handles, with its numbers on x86-64 and on 64-bit ARM. The seccomp filters are built from these rows.
 
 use std::sync::LazyLock;
 
 use nix::libc;
 
 use super::{
-    super::{rules::Rules, x86_64::Syscall},
+    super::{
+        processor::{NUMBER_COLUMN, Syscall},
+        rules::Rules,
+    },
     aio, clock, files,
     filter::Filter,
     futex, io, machine, random,
@@ -16,14 +19,17 @@ use super::{
     signals, socket_options, sockets, status, timers, waits,
 };
 
-/// Builds rows from lines of the form `name number handler, [Scope: Condition, …], Sleep;`. The last column is optional.
+/// Builds rows from lines of the form `name number number handler, [Scope: Condition, …], Sleep;`. The last column is
+/// optional, and `_` stands for a call that a processor lacks.
 macro_rules! rows {
     (@sleep) => { Sleep::Unknown };
     (@sleep $sleep:ident) => { Sleep::$sleep };
-    ($($name:ident $number:literal $handler:path, [$($scope:ident: $condition:expr),+] $(, $sleep:ident)?;)*) => {
+    (@number _) => { None };
+    (@number $number:literal) => { Some($number) };
+    ($($name:ident $first:tt $second:tt $handler:path, [$($scope:ident: $condition:expr),+] $(, $sleep:ident)?;)*) => {
         &[$(Row {
             name: stringify!($name),
-            number: $number,
+            number: [rows!(@number $first), rows!(@number $second)][NUMBER_COLUMN],
             handler: $handler,
             stops: &[$((Scope::$scope, $condition)),+],
             sleep: rows!(@sleep $($sleep)?),
@@ -40,175 +46,175 @@ const ITIMER_REAL: u32 = libc::ITIMER_REAL.cast_unsigned();
 
 /// Frequent calls come first, as the filter checks them one by one.
 static TABLE: &[Row] = rows! {
-    futex             202 futex::futex,           [All: TimedFutexWait, WakerFirst: Futex(FUTEX_WAITS),
-                                                   WokenFirst: Futex(FUTEX_WAKES), Watch: Always], Event;
-    read                0 io::read,               [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio], Read;
-    write               1 io::write,              [Preemption: Always, StrictTurns: NotStdio, WokenFirst: NotStdio,
-                                                   FileOperations: NotStdio, Watch: Always, SlowDisk: NotStdio,
-                                                   Sockets: NotStdio, Files: NotStdio];
+    futex             202  98 futex::futex,           [All: TimedFutexWait, WakerFirst: Futex(FUTEX_WAITS),
+                                                       WokenFirst: Futex(FUTEX_WAKES), Watch: Always], Event;
+    read                0  63 io::read,               [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio], Read;
+    write               1  64 io::write,              [Preemption: Always, StrictTurns: NotStdio, WokenFirst: NotStdio,
+                                                       FileOperations: NotStdio, Watch: Always, SlowDisk: NotStdio,
+                                                       Sockets: NotStdio, Files: NotStdio];
 
     // Waits.
-    epoll_wait        232 waits::epoll_wait,      [All: Millis(3), StrictTurns: Always], Event;
-    epoll_pwait       281 waits::epoll_wait,      [All: Millis(3), StrictTurns: Always], Event;
-    epoll_pwait2      441 waits::epoll_pwait2,    [All: NonNull(3), StrictTurns: Always], Event;
-    poll                7 waits::poll,            [All: Millis(2), StrictTurns: Always], Event;
-    ppoll             271 waits::ppoll,           [All: NonNull(2), StrictTurns: Always], Event;
-    select             23 waits::select,          [All: NonNull(4), StrictTurns: Always], Event;
-    pselect6          270 waits::pselect,         [All: NonNull(4), StrictTurns: Always], Event;
-    nanosleep          35 waits::nanosleep,       [All: Always];
-    clock_nanosleep   230 waits::clock_nanosleep, [All: Always];
-    sched_yield        24 waits::sched_yield,     [All: Always];
-    futex_waitv       449 futex::futex_waitv,     [All: NonNull(3), Watch: Always];
-    futex_wait        455 futex::futex_wait,      [All: NonNull(4), Watch: Always];
-    futex_wake        454 futex::in_kernel,       [Watch: Always];
-    futex_requeue     456 futex::in_kernel,       [Watch: Always];
-    rt_sigtimedwait   128 waits::sigtimedwait,    [All: NonNull(2), StrictTurns: Always];
-    rt_sigsuspend     130 waits::for_signal,      [StrictTurns: Always];
-    pause              34 waits::for_signal,      [StrictTurns: Always], External;
-    wait4              61 waits::for_signal,      [StrictTurns: Always], Event;
-    waitid            247 waits::for_signal,      [StrictTurns: Always], Event;
-    semop              65 waits::for_lock,        [StrictTurns: Always];
-    flock              73 waits::for_lock,        [StrictTurns: Always];
-    mq_timedsend      242 waits::in_real_time,    [All: NonNull(4)];
-    mq_timedreceive   243 waits::in_real_time,    [All: NonNull(4)];
-    semtimedop        220 waits::in_real_time,    [All: NonNull(3)];
+    epoll_wait        232   _ waits::epoll_wait,      [All: Millis(3), StrictTurns: Always, Restart: Always], Event;
+    epoll_pwait       281  22 waits::epoll_wait,      [All: Millis(3), StrictTurns: Always, Restart: Always], Event;
+    epoll_pwait2      441 441 waits::epoll_pwait2,    [All: NonNull(3), StrictTurns: Always, Restart: Always], Event;
+    poll                7   _ waits::poll,            [All: Millis(2), StrictTurns: Always], Event;
+    ppoll             271  73 waits::ppoll,           [All: NonNull(2), StrictTurns: Always], Event;
+    select             23   _ waits::select,          [All: NonNull(4), StrictTurns: Always], Event;
+    pselect6          270  72 waits::pselect,         [All: NonNull(4), StrictTurns: Always], Event;
+    nanosleep          35 101 waits::nanosleep,       [All: Always];
+    clock_nanosleep   230 115 waits::clock_nanosleep, [All: Always];
+    sched_yield        24 124 waits::sched_yield,     [All: Always];
+    futex_waitv       449 449 futex::futex_waitv,     [All: NonNull(3), Watch: Always];
+    futex_wait        455 455 futex::futex_wait,      [All: NonNull(4), Watch: Always];
+    futex_wake        454 454 futex::in_kernel,       [Watch: Always];
+    futex_requeue     456 456 futex::in_kernel,       [Watch: Always];
+    rt_sigtimedwait   128 137 waits::sigtimedwait,    [All: NonNull(2), StrictTurns: Always, Restart: Always];
+    rt_sigsuspend     130 133 waits::for_signal,      [StrictTurns: Always];
+    pause              34   _ waits::for_signal,      [StrictTurns: Always], External;
+    wait4              61 260 waits::for_signal,      [StrictTurns: Always], Event;
+    waitid            247  95 waits::for_signal,      [StrictTurns: Always], Event;
+    semop              65 193 waits::for_lock,        [StrictTurns: Always];
+    flock              73  32 waits::for_lock,        [StrictTurns: Always];
+    mq_timedsend      242 182 waits::in_real_time,    [All: NonNull(4)];
+    mq_timedreceive   243 183 waits::in_real_time,    [All: NonNull(4)];
+    semtimedop        220 192 waits::in_real_time,    [All: NonNull(3)];
 
     // Clocks.
-    clock_gettime     228 clock::clock_gettime,   [All: Always];
-    gettimeofday       96 clock::gettimeofday,    [All: Always];
-    time              201 clock::time,            [All: Always];
-    times             100 clock::times,           [All: Always];
-    sysinfo            99 clock::sysinfo,         [All: Always];
+    clock_gettime     228 113 clock::clock_gettime,   [All: Always];
+    gettimeofday       96 169 clock::gettimeofday,    [All: Always];
+    time              201   _ clock::time,            [All: Always];
+    times             100 153 clock::times,           [All: Always];
+    sysinfo            99 179 clock::sysinfo,         [All: Always];
 
     // Sockets.
-    recvfrom           45 sockets::recvfrom,      [StrictTurns: Always, Sockets: Always], External;
-    recvmsg            47 sockets::recvmsg,       [StrictTurns: Always, Sockets: Always], External;
-    recvmmsg          299 sockets::recvmmsg,      [All: NonNull(4), StrictTurns: Always, Sockets: Always], External;
-    accept             43 sockets::accept,        [StrictTurns: Always, Sockets: Always], External;
-    accept4           288 sockets::accept,        [StrictTurns: Always, Sockets: Always], External;
-    sendto             44 sockets::sendto,        [StrictTurns: Always, WokenFirst: Always, Sockets: Always];
-    sendmsg            46 sockets::send,          [StrictTurns: Always, Sockets: Always];
-    sendmmsg          307 sockets::send,          [StrictTurns: Always, Sockets: Always];
-    connect            42 sockets::connect,       [StrictTurns: Always, Sockets: Always];
-    shutdown           48 sockets::notify,        [StrictTurns: Always];
-    epoll_ctl         233 sockets::notify,        [StrictTurns: Always];
-    socket             41 socket_options::socket, [SocketTimeouts: Always];
-    socketpair         53 socket_options::socket, [InheritedTimeouts: Always];
-    listen             50 socket_options::listen, [NoKernelWork: Always];
-    setsockopt         54 socket_options::set,    [SocketTimeouts: Always];
-    getsockopt         55 socket_options::get,    [InheritedTimeouts: Equals(2, SO_RCVTIMEO),
-                                                   InheritedTimeouts: Equals(2, SO_SNDTIMEO)];
+    recvfrom           45 207 sockets::recvfrom,      [StrictTurns: Always, Sockets: Always], External;
+    recvmsg            47 212 sockets::recvmsg,       [StrictTurns: Always, Sockets: Always], External;
+    recvmmsg          299 243 sockets::recvmmsg,      [All: NonNull(4), StrictTurns: Always, Sockets: Always], External;
+    accept             43 202 sockets::accept,        [StrictTurns: Always, Sockets: Always], External;
+    accept4           288 242 sockets::accept,        [StrictTurns: Always, Sockets: Always], External;
+    sendto             44 206 sockets::sendto,        [StrictTurns: Always, WokenFirst: Always, Sockets: Always];
+    sendmsg            46 211 sockets::send,          [StrictTurns: Always, Sockets: Always];
+    sendmmsg          307 269 sockets::send,          [StrictTurns: Always, Sockets: Always];
+    connect            42 203 sockets::connect,       [StrictTurns: Always, Sockets: Always];
+    shutdown           48 210 sockets::notify,        [StrictTurns: Always];
+    epoll_ctl         233  21 sockets::notify,        [StrictTurns: Always];
+    socket             41 198 socket_options::socket, [SocketTimeouts: Always];
+    socketpair         53 199 socket_options::socket, [InheritedTimeouts: Always];
+    listen             50 201 socket_options::listen, [NoKernelWork: Always];
+    setsockopt         54 208 socket_options::set,    [SocketTimeouts: Always];
+    getsockopt         55 209 socket_options::get,    [InheritedTimeouts: Equals(2, SO_RCVTIMEO),
+                                                       InheritedTimeouts: Equals(2, SO_SNDTIMEO)];
 
     // Signals, and other events that the kernel sends.
-    kill               62 signals::kill,          [StrictTurns: Always, Signals: Always];
-    tgkill            234 signals::kill,          [StrictTurns: Always, Signals: Always];
-    tkill             200 signals::send,          [Signals: Always];
-    rt_sigqueueinfo   129 signals::send,          [Signals: Always];
-    rt_tgsigqueueinfo 297 signals::send,          [Signals: Always];
-    pidfd_send_signal 424 signals::send,          [Signals: Always];
-    exit_group        231 signals::send,          [Signals: Always];
-    signalfd          282 signals::signalfd,      [Watch: Always];
-    signalfd4         289 signals::signalfd,      [Watch: Always];
-    inotify_add_watch 254 signals::subscribe,     [Watch: Always];
-    io_setup          206 signals::subscribe,     [Watch: Always];
-    mq_open           240 signals::subscribe,     [Watch: Always];
+    kill               62 129 signals::kill,          [StrictTurns: Always, Signals: Always];
+    tgkill            234 131 signals::kill,          [StrictTurns: Always, Signals: Always];
+    tkill             200 130 signals::send,          [Signals: Always];
+    rt_sigqueueinfo   129 138 signals::send,          [Signals: Always];
+    rt_tgsigqueueinfo 297 240 signals::send,          [Signals: Always];
+    pidfd_send_signal 424 424 signals::send,          [Signals: Always];
+    exit_group        231  94 signals::send,          [Signals: Always];
+    signalfd          282   _ signals::signalfd,      [Watch: Always];
+    signalfd4         289  74 signals::signalfd,      [Watch: Always];
+    inotify_add_watch 254  27 signals::subscribe,     [Watch: Always];
+    io_setup          206   0 signals::subscribe,     [Watch: Always];
+    mq_open           240 180 signals::subscribe,     [Watch: Always];
 
     // Descriptors of any kind.
-    open                2 io::open,               [All: Always];
-    openat            257 io::openat,             [All: Always];
-    close               3 io::close,              [StrictTurns: Always];
-    readv              19 io::readv,              [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio], Read;
-    writev             20 io::writev,             [Preemption: Always, StrictTurns: Always, FileOperations: NotStdio,
-                                                   SlowDisk: NotStdio, Sockets: NotStdio, Files: NotStdio];
-    pwrite64           18 io::pwrite,             [Preemption: Always, FileOperations: NotStdio, SlowDisk: NotStdio, Files: NotStdio];
-    pwritev           296 io::pwrite,             [Preemption: Always, FileOperations: NotStdio, SlowDisk: NotStdio, Files: NotStdio];
-    pwritev2          328 io::pwritev2,           [Preemption: Always, FileOperations: NotStdio, Watch: Always,
-                                                   SlowDisk: NotStdio, Files: NotStdio];
-    sendfile           40 io::sendfile,           [StrictTurns: Always, Durability: Always, Files: Always];
-    splice            275 io::splice,             [Durability: Always, Watch: Always, Files: Always];
-    dup2               33 io::dup2,               [RandomDevice: Always, Watch: Always];
-    dup3              292 io::dup2,               [RandomDevice: Always, Watch: Always];
-    fcntl              72 io::fcntl,              [RandomDevice: Always, Watch: Equals(1, F_SETFL)];
-    tee               276 io::transfer,           [Watch: Always];
-    vmsplice          278 io::transfer,           [Watch: Always];
-    close_range       436 io::close_range,        [Watch: Always];
-    unshare           272 io::unshare,            [Watch: Always];
-    ioctl              16 io::ioctl,              [Watch: Equals(1, io::FIONBIO), Watch: Equals(1, io::FIOASYNC)];
+    open                2   _ io::open,               [All: Always];
+    openat            257  56 io::openat,             [All: Always];
+    close               3  57 io::close,              [StrictTurns: Always];
+    readv              19  65 io::readv,              [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio], Read;
+    writev             20  66 io::writev,             [Preemption: Always, StrictTurns: Always, FileOperations: NotStdio,
+                                                       SlowDisk: NotStdio, Sockets: NotStdio, Files: NotStdio];
+    pwrite64           18  68 io::pwrite,             [Preemption: Always, FileOperations: NotStdio, SlowDisk: NotStdio, Files: NotStdio];
+    pwritev           296  70 io::pwrite,             [Preemption: Always, FileOperations: NotStdio, SlowDisk: NotStdio, Files: NotStdio];
+    pwritev2          328 287 io::pwritev2,           [Preemption: Always, FileOperations: NotStdio, Watch: Always,
+                                                       SlowDisk: NotStdio, Files: NotStdio];
+    sendfile           40  71 io::sendfile,           [StrictTurns: Always, Durability: Always, Files: Always];
+    splice            275  76 io::splice,             [Durability: Always, Watch: Always, Files: Always];
+    dup2               33   _ io::dup2,               [RandomDevice: Always, Watch: Always];
+    dup3              292  24 io::dup2,               [RandomDevice: Always, Watch: Always];
+    fcntl              72  25 io::fcntl,              [RandomDevice: Always, Watch: Equals(1, F_SETFL)];
+    tee               276  77 io::transfer,           [Watch: Always];
+    vmsplice          278  75 io::transfer,           [Watch: Always];
+    close_range       436 436 io::close_range,        [Watch: Always];
+    unshare           272  97 io::unshare,            [Watch: Always];
+    ioctl              16  29 io::ioctl,              [Watch: Equals(1, io::FIONBIO), Watch: Equals(1, io::FIOASYNC)];
 
     // Files. Calls that only wait for a disk always stop, so that they can be skipped.
-    fsync              74 files::fsync,           [All: Always];
-    fdatasync          75 files::fsync,           [All: Always];
-    sync              162 files::sync,            [All: Always];
-    syncfs            306 files::syncfs,          [Durability: Always, NoKernelWork: Always];
-    msync              26 files::msync,           [FileOperations: Always, SlowDisk: Always];
-    ftruncate          77 files::change,          [FileOperations: Always, Files: Always];
-    rename             82 files::change,          [FileOperations: Always, Files: Always];
-    renameat          264 files::change,          [FileOperations: Always, Files: Always];
-    renameat2         316 files::change,          [FileOperations: Always, Files: Always];
-    link               86 files::change,          [FileOperations: Always, Files: Always];
-    unlink             87 files::change,          [FileOperations: Always, Files: Always];
-    unlinkat          263 files::change,          [FileOperations: Always, Files: Always];
-    fallocate         285 files::change,          [Durability: Always, Files: Always];
-    copy_file_range   326 files::change,          [Durability: Always, Files: Always];
-    truncate           76 files::change,          [Files: Always];
-    creat              85 files::change,          [Files: Always];
-    linkat            265 files::change,          [Files: Always];
-    symlink            88 files::change,          [Files: Always];
-    symlinkat         266 files::change,          [Files: Always];
-    mkdir              83 files::change,          [Files: Always];
-    mkdirat           258 files::change,          [Files: Always];
-    rmdir              84 files::change,          [Files: Always];
-    utime             132 files::change,          [Files: Always];
-    utimes            235 files::change,          [Files: Always];
-    futimesat         261 files::change,          [Files: Always];
-    utimensat         280 files::change,          [Files: Always];
-    stat                4 status::stat,           [FileStatus: Always];
-    lstat               6 status::stat,           [FileStatus: Always];
-    fstat               5 status::fstat,          [FileStatus: Always];
-    newfstatat        262 status::fstatat,        [FileStatus: Always];
-    statx             332 status::statx,          [FileStatus: Always];
+    fsync              74  82 files::fsync,           [All: Always];
+    fdatasync          75  83 files::fsync,           [All: Always];
+    sync              162  81 files::sync,            [All: Always];
+    syncfs            306 267 files::syncfs,          [Durability: Always, NoKernelWork: Always];
+    msync              26 227 files::msync,           [FileOperations: Always, SlowDisk: Always];
+    ftruncate          77  46 files::change,          [FileOperations: Always, Files: Always];
+    rename             82   _ files::change,          [FileOperations: Always, Files: Always];
+    renameat          264  38 files::change,          [FileOperations: Always, Files: Always];
+    renameat2         316 276 files::change,          [FileOperations: Always, Files: Always];
+    link               86   _ files::change,          [FileOperations: Always, Files: Always];
+    unlink             87   _ files::change,          [FileOperations: Always, Files: Always];
+    unlinkat          263  35 files::change,          [FileOperations: Always, Files: Always];
+    fallocate         285  47 files::change,          [Durability: Always, Files: Always];
+    copy_file_range   326 285 files::change,          [Durability: Always, Files: Always];
+    truncate           76  45 files::change,          [Files: Always];
+    creat              85   _ files::change,          [Files: Always];
+    linkat            265  37 files::change,          [Files: Always];
+    symlink            88   _ files::change,          [Files: Always];
+    symlinkat         266  36 files::change,          [Files: Always];
+    mkdir              83   _ files::change,          [Files: Always];
+    mkdirat           258  34 files::change,          [Files: Always];
+    rmdir              84   _ files::change,          [Files: Always];
+    utime             132   _ files::change,          [Files: Always];
+    utimes            235   _ files::change,          [Files: Always];
+    futimesat         261   _ files::change,          [Files: Always];
+    utimensat         280  88 files::change,          [Files: Always];
+    stat                4   _ status::stat,           [FileStatus: Always];
+    lstat               6   _ status::stat,           [FileStatus: Always];
+    fstat               5  80 status::fstat,          [FileStatus: Always];
+    newfstatat        262  79 status::fstatat,        [FileStatus: Always];
+    statx             332 291 status::statx,          [FileStatus: Always];
 
     // Asynchronous I/O.
-    io_submit         209 aio::submit,            [Durability: Always, NoKernelWork: Always];
-    io_getevents      208 aio::get_events,        [All: NonNull(4), NoKernelWork: Always];
-    io_pgetevents     333 aio::get_events,        [All: NonNull(4), NoKernelWork: Always];
+    io_submit         209   2 aio::submit,            [Durability: Always, NoKernelWork: Always];
+    io_getevents      208   4 aio::get_events,        [All: NonNull(4), NoKernelWork: Always, Restart: Always];
+    io_pgetevents     333 292 aio::get_events,        [All: NonNull(4), NoKernelWork: Always];
 
     // Randomness.
-    getrandom         318 random::getrandom,      [All: Always];
-    pread64            17 random::read,           [RandomDevice: Always];
-    preadv            295 random::readv,          [RandomDevice: Always];
-    preadv2           327 random::readv,          [RandomDevice: Always];
-    dup                32 random::dup,            [RandomDevice: Always];
+    getrandom         318 278 random::getrandom,      [All: Always];
+    pread64            17  67 random::read,           [RandomDevice: Always];
+    preadv            295  69 random::readv,          [RandomDevice: Always];
+    preadv2           327 286 random::readv,          [RandomDevice: Always];
+    dup                32  23 random::dup,            [RandomDevice: Always];
 
     // Timers. The other interval timers measure CPU time.
-    timerfd_create    283 timers::timerfd_create,  [All: Always];
-    timerfd_settime   286 timers::timerfd_settime, [All: Always];
-    timerfd_gettime   287 timers::timerfd_gettime, [All: Always];
-    setitimer          38 timers::setitimer,      [All: Equals(0, ITIMER_REAL)];
-    getitimer          36 timers::getitimer,      [All: Equals(0, ITIMER_REAL)];
-    alarm              37 timers::alarm,          [All: Always];
-    timer_create      222 timers::timer_create,   [All: Always];
-    timer_settime     223 timers::timer_settime,  [All: Always];
-    timer_gettime     224 timers::timer_gettime,  [All: Always];
-    timer_delete      226 timers::timer_delete,   [All: Always];
+    timerfd_create    283  85 timers::timerfd_create,  [All: Always];
+    timerfd_settime   286  86 timers::timerfd_settime, [All: Always];
+    timerfd_gettime   287  87 timers::timerfd_gettime, [All: Always];
+    setitimer          38 103 timers::setitimer,      [All: Equals(0, ITIMER_REAL)];
+    getitimer          36 102 timers::getitimer,      [All: Equals(0, ITIMER_REAL)];
+    alarm              37   _ timers::alarm,          [All: Always];
+    timer_create      222 107 timers::timer_create,   [All: Always];
+    timer_settime     223 110 timers::timer_settime,  [All: Always];
+    timer_gettime     224 108 timers::timer_gettime,  [All: Always];
+    timer_delete      226 111 timers::timer_delete,   [All: Always];
 
     // The machine and its processes.
-    sched_getaffinity 204 machine::get_affinity,  [All: Always];
-    sched_setaffinity 203 machine::set_affinity,  [All: Always];
-    getrusage          98 machine::getrusage,     [HiddenUsage: Always];
-    rt_sigaction       13 machine::sigaction,     [All: Equals(0, SIGSEGV)];
-    prctl             157 machine::set_dumpable,  [All: Equals(0, SET_DUMPABLE)];
-    io_uring_setup    425 machine::unavailable,   [All: Always];
-    setpgid           109 machine::change_group,  [All: Always];
-    setsid            112 machine::change_group,  [All: Always];
+    sched_getaffinity 204 123 machine::get_affinity,  [All: Always];
+    sched_setaffinity 203 122 machine::set_affinity,  [All: Always];
+    getrusage          98 165 machine::getrusage,     [HiddenUsage: Always];
+    rt_sigaction       13 134 machine::sigaction,     [All: Equals(0, SIGSEGV)];
+    prctl             157 167 machine::set_dumpable,  [All: Equals(0, SET_DUMPABLE)];
+    io_uring_setup    425 425 machine::unavailable,   [All: Always];
+    setpgid           109 154 machine::change_group,  [All: Always];
+    setsid            112 157 machine::change_group,  [All: Always];
 };
 
 /// Returns the row of a syscall.
 pub(super) fn find(number: i64) -> Option<&'static Row> {
     static BY_NUMBER: LazyLock<Vec<Option<&Row>>> = LazyLock::new(|| {
-        let last = TABLE.iter().map(|row| row.number).max().unwrap_or(0);
+        let last = TABLE.iter().filter_map(|row| row.number).max().unwrap_or(0);
         (0..=last)
-            .map(|number| TABLE.iter().find(|row| row.number == number))
+            .map(|number| TABLE.iter().find(|row| row.number == Some(number)))
             .collect()
     });
     *BY_NUMBER.get(usize::try_from(number).ok()?)?
@@ -271,7 +277,7 @@ mod tests {
     use sibcheck_base::{node_clock::NodeClock, random::mixed};
 
     use super::*;
-    use crate::{Role, SpawnOptions, Tracing};
+    use crate::{Role, SpawnOptions, Tracing, tracer::engine::processor::RESTARTS_BEFORE_SIGNALS};
 
     fn rules(role: Role, seed: u64, storage: bool) -> Rules {
         let tracing = Tracing {
@@ -293,7 +299,9 @@ mod tests {
     #[test]
     fn each_call_has_one_row() {
         for row in TABLE {
-            assert_eq!(find(row.number.into()).unwrap().name, row.name);
+            if let Some(number) = row.number {
+                assert_eq!(find(number.into()).unwrap().name, row.name);
+            }
         }
     }
 
@@ -339,10 +347,12 @@ mod tests {
     fn a_node_stops_at_timeouts_and_changes_of_files_but_not_at_plain_io() {
         let filter = program_filter(&rules(Role::Node, 0, false));
         for (number, arguments, stops) in [
-            (libc::SYS_epoll_wait, [3, 8, 1, 0], true),
-            (libc::SYS_epoll_wait, [3, 8, 1, 0xffff_ffff], false),
-            (libc::SYS_poll, [8, 1, 1, 0], true),
-            (libc::SYS_poll, [8, 1, u64::MAX, 0], false),
+            (libc::SYS_epoll_pwait, [3, 8, 1, 0], true),
+            (
+                libc::SYS_epoll_pwait,
+                [3, 8, 1, 0xffff_ffff],
+                RESTARTS_BEFORE_SIGNALS,
+            ),
             (libc::SYS_ppoll, [8, 1, 1 << 32, 0], true),
             (libc::SYS_ppoll, [8, 1, 0, 0], false),
             (libc::SYS_futex, [8, 393, 0, 8], true),
@@ -354,7 +364,7 @@ mod tests {
             (libc::SYS_write, [1; 4], false),
             (libc::SYS_newfstatat, [3; 4], false),
             (libc::SYS_write, [3; 4], true),
-            (libc::SYS_rename, [8; 4], true),
+            (libc::SYS_renameat2, [8; 4], true),
         ] {
             assert_eq!(
                 filter.stops(Syscall::new(number, arguments)),
@@ -381,8 +391,10 @@ mod tests {
             (0xffff_ffff, false),
             (1, true),
         ] {
-            assert_eq!(filter.stops(call(libc::SYS_epoll_wait, 3, timeout)), stops);
-            assert_eq!(filter.stops(call(libc::SYS_poll, 2, timeout)), stops);
+            assert_eq!(filter.stops(call(libc::SYS_epoll_pwait, 3, timeout)), stops);
+            if let Some(poll) = TABLE.iter().find(|row| row.name == "poll").unwrap().number {
+                assert_eq!(filter.stops(call(poll.into(), 2, timeout)), stops);
+            }
         }
         for (pointer, stops) in [(0, false), (1, true), (1 << 32, true), (u64::MAX, true)] {
             assert_eq!(filter.stops(call(libc::SYS_ppoll, 2, pointer)), stops);
@@ -397,17 +409,29 @@ mod tests {
         }
         let stops = |number, argument| filter.stops(Syscall::new(number, [argument; 6]));
         assert!(stops(libc::SYS_clock_gettime, 0) && stops(libc::SYS_getrandom, 0));
-        // read, write to stdout, close, mmap.
-        assert!([0, 1, 3, 9].iter().all(|number| !stops(*number, 1)));
-        // write to a file, fsync, rename, sync.
-        assert!([1, 74, 82, 162].iter().all(|number| stops(*number, 3)));
+        for number in [
+            libc::SYS_read,
+            libc::SYS_write,
+            libc::SYS_close,
+            libc::SYS_mmap,
+        ] {
+            assert!(!stops(number, 1));
+        }
+        for number in [
+            libc::SYS_write,
+            libc::SYS_fsync,
+            libc::SYS_renameat2,
+            libc::SYS_sync,
+        ] {
+            assert!(stops(number, 3));
+        }
     }
 
     #[test]
     fn the_filter_of_a_descriptor_leaves_others_alone() {
         let stops =
             |number, descriptor| descriptor_filter(5).stops(Syscall::new(number, [descriptor]));
-        assert!(stops(libc::SYS_read, 5) && stops(libc::SYS_dup2, 5));
+        assert!(stops(libc::SYS_read, 5) && stops(libc::SYS_dup3, 5));
         assert!(!stops(libc::SYS_read, 6) && !stops(libc::SYS_write, 5));
     }
 }

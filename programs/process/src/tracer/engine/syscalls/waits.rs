@@ -10,9 +10,9 @@ use super::{
         epoll::MAX_EVENTS,
         memory::{Memory, TimeValue},
         polling::PollKind,
+        processor::{RESTARTS_BEFORE_SIGNALS, Registers, Syscall, pause},
         thread::{Channel, End, Wait, Waker},
-        timeout::{ERESTARTNOHAND, ERESTARTSYS, Kind, Timeout, clock_kind},
-        x86_64::{Registers, Syscall},
+        timeout::{ERESTARTNOHAND, ERESTARTSYS, Kind, Timeout, clock_kind, restart_unless_handled},
     },
     Action, Call, Decision,
 };
@@ -259,7 +259,7 @@ impl<'c> Request<'c> {
 
     /// Waits until the tracer ends the wait.
     pub(super) fn pause(mut self, tracer: &Tracer) -> Decision {
-        self.untimed = Syscall::new(libc::SYS_pause, []);
+        self.untimed = pause(self.call.syscall);
         let waker = Waker::Tracer(self.call.syscall);
         self.block(tracer, waker)
     }
@@ -307,7 +307,7 @@ impl Tracer {
                     registers.set_result(ERESTARTNOHAND);
                     registers
                 }
-                None => Registers::of(tid)?,
+                None => Registers::at_exit(tid, syscall.arguments[0])?,
             };
             registers.set_syscall(syscall);
             if let Some(End::Returns(result)) = wait.end {
@@ -325,6 +325,9 @@ impl Tracer {
                 registers.set_result(ERESTARTSYS);
             }
             registers.store(tid)?;
+        }
+        if RESTARTS_BEFORE_SIGNALS && wait.end.is_none() {
+            restart_unless_handled(tid, Registers::of(tid)?)?;
         }
         self.go_on_after_wait(tid, timed_out)
     }

@@ -16,7 +16,7 @@ use std::{
 use memchr::memmem;
 use nix::libc;
 
-use super::{Tracer, x86_64::Syscall};
+use crate::tracer::engine::processor::{Syscall, Trap};
 
 const CLASS_NAME: &[u8] = b"random_device";
 
@@ -31,16 +31,11 @@ const CHUNK_BYTES: u64 = 1 << 20;
 /// The device, inode and time of change of a file.
 type FileVersion = (u64, u64, i64, i64);
 
-impl Tracer {
-    /// Makes `cpuid` trap in a thread, and in those that it spawns. `instruction` is that of a syscall.
-    pub(super) fn hide_rdrand(&mut self, tid: i32, instruction: u64) -> nix::Result<()> {
-        let trap = Syscall::new(libc::SYS_arch_prctl, [ARCH_SET_CPUID, 0]);
-        if self.inject(tid, instruction, trap)?.is_none() {
-            self.leaks
-                .calls
-                .insert("std::random_device on this processor");
-        }
-        Ok(())
+/// Makes `cpuid` trap in a thread, and in those that it spawns.
+fn trap() -> Trap {
+    Trap {
+        syscall: Syscall::new(libc::SYS_arch_prctl, [ARCH_SET_CPUID, 0]),
+        leak: Some("std::random_device on this processor"),
     }
 }
 
@@ -63,18 +58,18 @@ pub(super) fn without_rdrand(leaf: u32, subleaf: u32) -> [u32; 4] {
     [result.eax, result.ebx, result.ecx, result.edx]
 }
 
-/// Whether the executable of a process names the class.
-pub(super) fn is_used_by_executable(process: i32) -> bool {
-    is_used_by(&format!("/proc/{process}/exe")).unwrap_or(false)
+/// The trap for a process whose new executable names the class.
+pub(crate) fn trap_at_exec(process: i32, hides_generator: bool) -> Option<Trap> {
+    (hides_generator && is_used_by(&format!("/proc/{process}/exe")).unwrap_or(false)).then(trap)
 }
 
-/// Whether a path that a thread opens is a library that names the class, other than the one that defines it.
-pub(super) fn is_used_by_library(tid: i32, path: &[u8]) -> bool {
+/// The trap for a thread that opens a library that names the class, other than the one that defines it.
+pub(crate) fn trap_at_open(tid: i32, path: &[u8]) -> Option<Trap> {
     let path = String::from_utf8_lossy(path);
     let is_library =
         path.split('.').skip(1).any(|extension| extension == "so") && !path.contains("libstdc++");
     let start = if path.starts_with('/') { "root" } else { "cwd" };
-    is_library && is_used_by(&format!("/proc/{tid}/{start}/{path}")).unwrap_or(false)
+    (is_library && is_used_by(&format!("/proc/{tid}/{start}/{path}")).unwrap_or(false)).then(trap)
 }
 
 /// Each file is read once.
