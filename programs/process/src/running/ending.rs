@@ -109,14 +109,14 @@ impl Process {
             let tracer = self.tracer.as_ref();
             return tracer.is_some_and(|tracer| tracer.status().is_some());
         }
+        let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
         self.reaped
-            || !matches!(
-                waitid(
-                    WaitId::Pid(self.group),
-                    WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT,
-                ),
-                Ok(None) | Err(Errno::INTR)
-            )
+            || match waitid(WaitId::Pid(self.group), options) {
+                // macOS also reports a child that is only stopped.
+                Ok(Some(status)) => status.exited() || status.killed() || status.dumped(),
+                Ok(None) | Err(Errno::INTR) => false,
+                Err(_) => true,
+            }
     }
 
     fn await_exit(&mut self, timeout: Duration) -> bool {
