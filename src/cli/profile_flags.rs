@@ -60,7 +60,7 @@ pub(super) struct ProfileFlags {
 
     /// How time passes for the program [default: auto, or real with --network namespaces]
     ///
-    /// virtual: its clocks and timers follow the simulation (Linux on x86-64).
+    /// virtual: its clocks and timers follow the simulation (Linux only).
     ///
     /// lockstep: it handles one message at a time, and its clock is not controlled.
     ///
@@ -76,7 +76,7 @@ pub(super) struct ProfileFlags {
     period: Option<Period>,
 
     /// How long the program takes to replace a leader, as in 300ms, or none; faults then hit the leader and last longer
-    /// [default: measured in virtual time]
+    /// [default: measured by a probe]
     #[arg(long, group = "program", value_name = "TIME")]
     recovery: Option<Period>,
 

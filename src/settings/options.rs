@@ -115,9 +115,9 @@ impl Options {
         self.network().supports(fault) || self.time() == Some(Time::Virtual)
     }
 
-    /// Removes the time, and what was measured in it. The failover time of servers is never measured.
+    /// Removes the time, and the failover time, which only servers use without virtual time.
     pub(crate) fn forget_time(&mut self, has_servers: bool) {
-        (self.time, self.period, self.agrees_first) = (None, None, None);
+        self.time = None;
         self.recovery = self.recovery.filter(|_| has_servers);
     }
 

@@ -508,11 +508,9 @@ impl Probes {
         shape.period = declared.period.map_or(shape.period, |period| period.0);
         shape.recovery = declared.recovery.map_or(shape.recovery, |time| time.0);
         let evidence = match &draft.clock_refused {
+            _ if shape.has_leader() => "measured from heartbeats and failovers".to_owned(),
+            _ if shape.period.is_some() => "measured from the messages that timers sent".to_owned(),
             Some(why) => format!("unknown, since the clock cannot be virtualized: {why}"),
-            None if shape.has_leader() => "measured from heartbeats and failovers".to_owned(),
-            None if shape.period.is_some() => {
-                "measured from the messages that timers sent".to_owned()
-            }
             None => "no timer sent a message".to_owned(),
         };
         Ok((is_virtual || requested.is_none()).then_some(evidence))

@@ -53,7 +53,7 @@ pub use status::{ClusterStatus, StartingNode, take_probe_deaths};
 #[doc(hidden)]
 pub use timers::why_no_virtual_time;
 pub use timers::{IsolatedBehaviour, PERIODS, probe_isolated};
-pub(crate) use timers::{MAX_IDLE_PERIOD, Observation, has_real_timers, observe_isolated};
+pub(crate) use timers::{MAX_IDLE_PERIOD, Observation, observe_in_real_time, observe_isolated};
 use wire::Packet;
 pub use wire::Wire;
 

@@ -11,7 +11,7 @@ use std::{fs, sync::OnceLock, time::Duration};
 use serde_json::{Map, Value as Json, json};
 use sibcheck_base::files::Temporary;
 use sibcheck_base::time::nanos;
-use sibcheck_process::{ExternalError, Idle, Launch, Line, Process, now};
+use sibcheck_process::{ExternalError, Idle, Launch, Line, Process, Unsettled, now};
 use sibcheck_simulator::{
     plans::Machine,
     simulation::Nanos,
@@ -46,6 +46,12 @@ const MAX_SILENT_WAKEUPS: u32 = 2_000;
 
 /// The real-time limit of that observation.
 const MAX_REAL_TIME: Duration = Duration::from_secs(5);
+
+/// The timestamps that are collected on the machine's clock.
+const REAL_SAMPLES: usize = 4;
+
+/// How long a response is awaited on a system that does not show whether a node is idle.
+const RESPONSE_TIME: Duration = Duration::from_millis(200);
 
 /// How long after a message a runtime may still be handling it. In virtual time Go needs 3 ms to start a handler.
 const MAX_REACTION_TIME: Duration = Duration::from_millis(10);
@@ -129,12 +135,16 @@ pub fn why_no_virtual_time() -> Option<&'static str> {
     reason.as_deref()
 }
 
-/// Whether an isolated node on the machine's clock writes something by itself, or may do so because it is never idle.
-pub(crate) fn has_real_timers(program: &Program, machine: &Machine, nodes: u32) -> bool {
+/// Observes an isolated node on the machine's clock. `None` if it is never idle.
+pub(crate) fn observe_in_real_time(
+    program: &Program,
+    machine: &Machine,
+    nodes: u32,
+) -> Option<Observation> {
     let folder = program.folder.join("timers");
     let found = with_words!(program.dialect.words(), W, schema => observe::<W>(program, machine, schema, nodes, &folder, false));
     let _ = fs::remove_dir_all(&folder);
-    found.is_ok_and(|found| found.is_none_or(|observation| observation.timestamps.len() > 1))
+    found.unwrap_or(Some(Observation::NONE))
 }
 
 /// The observations of an isolated node.
@@ -201,8 +211,19 @@ fn exchange(
 ) -> Result<Option<Vec<Line>>, ExternalError> {
     let mut lines = Vec::new();
     let line = json!({"src": client, "dest": node, "body": body}).to_string();
-    if let Idle::Never(_) = process.deliver(&environment.ids.stamp(&line), &mut lines)? {
-        return Ok(None);
+    match process.deliver(&environment.ids.stamp(&line), &mut lines)? {
+        Idle::Never(Unsettled::Unobservable) if lines.is_empty() => {
+            process.wait(
+                if client == INITIATOR {
+                    timeout
+                } else {
+                    RESPONSE_TIME
+                },
+                &mut lines,
+            )?;
+        }
+        Idle::Never(Unsettled::Unobservable) | Idle::Reached | Idle::Paused => {}
+        Idle::Never(_) => return Ok(None),
     }
     serve_requests(process, environment, node, &mut lines)?;
     // Advance the time, in case the node waits for a timer before it responds.
@@ -336,8 +357,23 @@ fn observe_timers(
     let mut timestamps = vec![idle_since];
     let mut lines = Vec::new();
     if !process.is_traced() {
-        process.wait(MAX_REAL_TIME, &mut lines)?;
-        timestamps.extend(lines.first().map(|_| now() - began));
+        while timestamps.len() < REAL_SAMPLES
+            && let Some(left) = MAX_REAL_TIME.checked_sub(now() - began)
+        {
+            process.wait(left, &mut lines)?;
+            if lines.is_empty() {
+                break;
+            }
+            let timestamp = now() - began;
+            if timestamps
+                .last()
+                .is_some_and(|last| timestamp > *last + MAX_REACTION_TIME)
+            {
+                timestamps.push(timestamp);
+            }
+            handle_responses(&lines);
+            lines.clear();
+        }
         return Ok(Some(timestamps));
     }
     let mut last_input = idle_since;

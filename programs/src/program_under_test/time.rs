@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use sibcheck_checkers_core::Claim;
+use sibcheck_process::supported;
 use sibcheck_simulator::{
     plans::{Machine, Shape, Time},
     simulation::{FaultName, Nanos},
@@ -11,7 +12,9 @@ use sibcheck_simulator::{
 };
 
 use super::{ProgramUnderTest, experiments::works_only_in_lockstep};
-use crate::driver::{Followers, Observation, Prober, Program, has_real_timers, observe_isolated};
+use crate::driver::{
+    Followers, Observation, Prober, Program, observe_in_real_time, observe_isolated,
+};
 
 /// The requested faults need virtual time, which is not available.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -86,6 +89,9 @@ pub fn settle_time_on(
             let why = format!("--time {} was given", time.name());
             return Err(unavailable(why));
         }
+        if time == Time::Real && shape.nodes > 1 && program.dialect.has_shared_state() {
+            measure_real_period(program, machine, shape);
+        }
         return Ok(None);
     }
     let is_required = needs_virtual || requested.is_some();
@@ -111,7 +117,10 @@ pub fn settle_time_on(
             // These programs often have timeouts and backoffs that only contention or a lost message starts.
             let has_hidden_timers =
                 program.dialect.is_maelstrom_workload() && program.dialect.has_shared_state();
-            if !is_required && (has_hidden_timers || has_real_timers(program, machine, shape.nodes))
+            if !is_required
+                && (measure_real_period(program, machine, shape)
+                    || has_hidden_timers
+                    || !supported())
             {
                 shape.time = Time::Real;
             }
@@ -138,6 +147,18 @@ pub fn settle_time_on(
         program.timer_patience /= NO_TIMERS_DIVISOR;
     }
     Ok(None)
+}
+
+/// Gives a shape that has no period the one that the machine's clock shows. Returns whether the program may have timers.
+fn measure_real_period(program: &Program, machine: &Machine, shape: &mut Shape) -> bool {
+    if shape.period.is_none() {
+        let Some(isolated) = observe_in_real_time(program, machine, shape.nodes) else {
+            return true;
+        };
+        shape.period = isolated.period();
+        shape.agrees_first |= shape.period.is_some() && !isolated.acknowledged;
+    }
+    shape.period.is_some()
 }
 
 /// Whether a program depends on something that virtual time does not control. Runs decide only if its isolated node has left
