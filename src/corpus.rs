@@ -335,6 +335,18 @@ impl Saved {
                     ..judged
                 }
             }
+            Some(InvariantName(violated))
+                if judged.outcome == Outcome::Valid
+                    && !told
+                        .exercised()
+                        .into_iter()
+                        .any(|(each, times)| each == violated && times > 0) =>
+            {
+                Judged {
+                    found: format!("{}, but this run could not check {violated}", judged.found),
+                    ..judged
+                }
+            }
             _ => judged,
         })
     }
