@@ -386,6 +386,9 @@ fn timers_go_off_while_requests_keep_coming() {
 
 #[test]
 fn crashes_lose_nothing_in_virtual_time() {
+    if !support::has_virtual_time() {
+        return;
+    }
     let folder = support::empty_folder("durable-virtual");
     let bin = format!("{} node --store dynamo", env!("CARGO_BIN_EXE_sibcheck"));
     let check = |bin: &str, expected: i32| {

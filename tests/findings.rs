@@ -98,7 +98,7 @@ fn each_kind_of_finding_has_an_example() {
             writeln!(page, "{text}").unwrap();
         }
     }
-    crate::documents::compare(
+    crate::support::blocks::compare(
         &root.join("docs/reference/findings.md"),
         "findings",
         &page,

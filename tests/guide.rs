@@ -70,7 +70,7 @@ fn the_table_of_what_is_tolerated_is_the_codes() {
         ]
         .concat();
     }
-    crate::documents::compare(
+    crate::support::blocks::compare(
         &guide("troubleshooting"),
         "deviations",
         &table,

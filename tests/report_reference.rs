@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, fmt::Write, fs, path::Path};
 
-use crate::documents::compare;
+use crate::support::blocks::compare;
 
 /// The files with the types.
 const SOURCES: [&str; 8] = [

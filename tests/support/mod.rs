@@ -2,6 +2,7 @@
 #![allow(dead_code, reason = "no test program needs all of it")]
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
+pub(crate) mod blocks;
 pub(crate) mod search;
 pub(crate) mod skip;
 
@@ -107,6 +108,15 @@ pub(crate) fn have(program: &str) -> bool {
         skip(program);
     }
     have
+}
+
+/// Whether this machine has virtual time. If not, prints that the test is skipped.
+pub(crate) fn has_virtual_time() -> bool {
+    let has = sibcheck_programs::driver::why_no_virtual_time().is_none();
+    if !has {
+        skip("virtual time");
+    }
+    has
 }
 
 /// The value of `PATH` for programs. Its first folder has a Python that starts fast, since tests start it
