@@ -57,7 +57,7 @@ const MAX_TRACED_SLEEP: Duration = Duration::from_micros(40);
 const MAX_EXTENSION_FACTOR: u32 = 9;
 /// The maximum time from SIGSTOP until all threads are stopped.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
-const TRACE_REMEDY: &str = "it needs /proc, ptrace and seccomp (Docker's default profile allows them); without them: `--time real`, or `--time lockstep` for a program without timers";
+const TRACE_REMEDY: &str = "it needs ptrace and seccomp (Docker's default profile allows both); without them: `--time real`, or `--time lockstep` for a program without timers";
 const OPEN_LOG: &str = "create the tracer's log";
 const LOG_REMEDY: &str = "set SIBCHECK_TRACER_LOG to a folder that can be written, or unset it";
 const CONFIRM: &str = "confirm that all threads are blocked";
@@ -202,7 +202,7 @@ impl Process {
         if let Some(tracing) = launch.tracing {
             let tracer = if cfg!(target_os = "linux") && !crate::supported() {
                 Err(io::Error::other(
-                    "/proc does not show whether a program is idle",
+                    "/proc is missing, or does not show whether a program is idle",
                 ))
             } else {
                 Tracer::seize(process.id(), tracing, options, &launch.stderr_file, &folder)
