@@ -84,7 +84,13 @@ fn a_correct_node_holds_in_real_time() {
 
 #[test]
 fn a_faulty_node_is_caught_in_real_time() {
-    let node = NODE.replace("[o for o in old if not covers(vc, o[\"vc\"])]", "[]");
+    // Its clocks must not rest on the siblings that it drops, or a run may end at a reused one.
+    let node = NODE
+        .replace("[o for o in old if not covers(vc, o[\"vc\"])]", "[]")
+        .replace(
+            r#"max([vc.get(m["src"], 0)] + [o["vc"].get(m["src"], 0) for o in old]) + 1"#,
+            r#"b["msg_id"]"#,
+        );
     let flags = [
         "--time",
         "real",
