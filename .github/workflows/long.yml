@@ -20,7 +20,8 @@ jobs:
       - id: list
         shell: bash
         run: |
-          slices=$(.ci/long --list | jq --raw-input --null-input --compact-output '[inputs]')
+          # The slice arm needs Debian's packages.
+          slices=$(.ci/long --list | grep -vx arm | jq --raw-input --null-input --compact-output '[inputs]')
           echo "slices=$slices" >>"$GITHUB_OUTPUT"
   search:
     needs: list
