@@ -19,6 +19,9 @@ pub struct Basis {
     /// A sentence on the stronger promises that probes saw broken, with the flags that demand them.
     #[serde(default)]
     pub broken_promises: Option<String>,
+    /// The dialects of the program that have no result.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_dialects: Vec<String>,
     /// Whether a program ran in virtual time with random memory addresses.
     #[serde(default)]
     pub has_random_addresses: bool,

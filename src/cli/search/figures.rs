@@ -46,6 +46,10 @@ pub(super) fn list_unchecked(
         let warning = "further dialects were not looked for; name one with --dialect";
         basis.warnings.push(warning.to_owned());
     }
+    basis.other_dialects = dialects
+        .iter()
+        .map(|named| named.dialect.name().to_owned())
+        .collect();
     let (unfinished, unchecked): (Vec<_>, Vec<_>) = dialects
         .into_iter()
         .partition(|named| begun.contains(&named.name));
