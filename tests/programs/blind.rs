@@ -221,7 +221,8 @@ fn leader_schedules_reveal_wrong_commits_of_a_raft_without_no_op_entries() {
         ];
         of_each(&cases, |(bug, code, verdict)| {
             let node = format!("python3 {ROOT}/tests/nodes/raft_without_no_op.py {bug}");
-            let options = "--runs 150 --ops 100 --dialect lin-kv --faults partition,pause,reorder";
+            // About one run in a hundred shows `stale-acks`.
+            let options = "--runs 300 --ops 100 --dialect lin-kv --faults partition,pause,reorder";
             fuzz(&format!("no-op-{bug}"), &node, options).expect(*code, &[verdict]);
         });
     }
