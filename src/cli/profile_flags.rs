@@ -70,13 +70,13 @@ pub(super) struct ProfileFlags {
     #[arg(long, group = "program")]
     time: Option<TimeMode>,
 
-    /// The period of the program's timers, as in 200ms, or none; runs are made long enough for it [default: measured in
-    /// virtual time]
+    /// The period of the program's timers, as in 200ms, or none; runs are made long enough for it [default: measured by
+    /// a probe]
     #[arg(long, group = "program", value_name = "TIME")]
     period: Option<Period>,
 
     /// How long the program takes to replace a leader, as in 300ms, or none; faults then hit the leader and last longer
-    /// [default: measured by a probe]
+    /// [default: measured in virtual time]
     #[arg(long, group = "program", value_name = "TIME")]
     recovery: Option<Period>,
 
