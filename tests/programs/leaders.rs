@@ -189,7 +189,8 @@ fn the_command_for_details_demands_no_fault_that_was_only_inferred() {
     if !have("python3") {
         return;
     }
-    let said = check("durable_store", &["--runs", "1", "--ops", "6"]).expect(0, &["not tested: "]);
+    let said =
+        check("durable_store", &["--runs", "1", "--ops", "6"]).expect(0, &["not tested: crashes"]);
     assert!(!said.stdout.contains("--faults"), "{said:?}");
 }
 
