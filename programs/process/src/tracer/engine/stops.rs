@@ -16,8 +16,8 @@ use super::{
     memory::Memory,
     processor::{Registers, VFORK},
     scheduling::Switch,
+    syscalls::restart_unless_handled,
     thread::{Channel, State, Thread},
-    timeout,
 };
 use crate::threads::{TaskStatus, has_signal_handler};
 
@@ -273,7 +273,7 @@ impl Tracer {
                     .then_some(Switch::Yielded),
             );
         }
-        timeout::restart_unless_handled(tid, registers)?;
+        restart_unless_handled(tid, registers)?;
         let thread = self.threads.get_mut(tid).ok_or(Errno::ESRCH)?;
         thread
             .interrupted_wait

@@ -4,12 +4,12 @@
 //! as usual. At its deadline it is interrupted, and the syscall returns the result of a timeout. In both cases the
 //! registers whose timeout was removed are restored, since programs may rely on them.
 
-use nix::{errno::Errno, libc};
+use nix::errno::Errno;
 use sibcheck_base::node_clock::{ClockKind, NodeClock, Reading, Run};
 
 use super::{
     memory::{Memory, TimeValue},
-    processor::{EPOLL_WAIT, Registers, Syscall, failure},
+    processor::{Registers, Syscall, failure},
 };
 
 /// Kernel-internal results that never reach a program: the syscall is restarted, or returns `EINTR`.
@@ -135,23 +135,4 @@ impl Timeout {
         }
         0
     }
-}
-
-/// Turns the `EINTR` of a syscall that the kernel never restarts into a restart. A traced thread is interrupted even by
-/// signals that it ignores, which it would never notice otherwise.
-pub(super) fn restart_unless_handled(tid: i32, mut registers: Registers) -> nix::Result<()> {
-    let number = registers.syscall().number;
-    let never_restarts = Some(number) == EPOLL_WAIT
-        || matches!(
-            number,
-            libc::SYS_epoll_pwait
-                | libc::SYS_epoll_pwait2
-                | libc::SYS_io_getevents
-                | libc::SYS_rt_sigtimedwait
-        );
-    if never_restarts && registers.result() == failure(Errno::EINTR) {
-        registers.set_result(ERESTARTNOHAND);
-        registers.store(tid)?;
-    }
-    Ok(())
 }

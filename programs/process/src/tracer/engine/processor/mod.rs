@@ -7,9 +7,9 @@ mod native;
 use nix::errno::Errno;
 
 pub(crate) use native::{
-    ARCHITECTURE, CLOCK_FUNCTIONS, EPOLL_WAIT, INSTRUCTION_ALIGNMENT, NUMBER_COLUMN,
-    RANDOM_FUNCTION, RESTARTS_BEFORE_SIGNALS, RETURN_ENOSYS, Registers, SYSCALL_INSTRUCTION, VFORK,
-    clock_code, hidden_features, jump_to, pause, trap_at_exec, trap_at_open,
+    ARCHITECTURE, CLOCK_FUNCTIONS, INSTRUCTION_ALIGNMENT, NUMBER_COLUMN, RANDOM_FUNCTION,
+    RESTARTS_BEFORE_SIGNALS, RETURN_ENOSYS, Registers, SYSCALL_INSTRUCTION, VFORK, clock_code,
+    hidden_features, jump_to, pause, trap_at_exec, trap_at_open,
 };
 
 /// A system call with its arguments.

@@ -48,7 +48,8 @@ pub(super) use sites::Sites;
 pub(super) use socket_options::Sockets;
 pub(super) use table::program_filter;
 pub(crate) use table::{awaits_event, blocks_indefinitely};
-use table::{descriptor_filter, socket_filter, status_filter};
+use table::{descriptor_filter, never_restarts, socket_filter, status_filter};
+pub(super) use waits::restart_unless_handled;
 
 /// The name in reports for what a program gets that cannot open our pipes.
 const NO_DEVICES: &str = "timerfd after a change of user or root folder";

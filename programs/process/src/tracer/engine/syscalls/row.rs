@@ -54,8 +54,8 @@ pub(super) enum Scope {
     Watch,
     /// All, but only so that parked threads can receive a signal.
     Signals,
-    /// All, if only a stop at the exit can restart a call that the kernel never restarts.
-    Restart,
+    /// Marks a call that the kernel never restarts. It stops all programs if the tracer can restart it only at its exit.
+    NeverRestarts,
     WokenFirst,
     WakerFirst,
     Preemption,
@@ -82,7 +82,7 @@ impl Scope {
         match self {
             Self::All | Self::Signals => true,
             Self::StrictTurns | Self::Watch => rules.strict_turns,
-            Self::Restart => RESTARTS_BEFORE_SIGNALS,
+            Self::NeverRestarts => RESTARTS_BEFORE_SIGNALS,
             Self::WokenFirst => rules.woken_runs_first,
             Self::WakerFirst => !rules.woken_runs_first,
             Self::Preemption => rules.preempts_at_writes,

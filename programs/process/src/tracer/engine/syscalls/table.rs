@@ -54,9 +54,9 @@ static TABLE: &[Row] = rows! {
                                                        Sockets: NotStdio, Files: NotStdio];
 
     // Waits.
-    epoll_wait        232   _ waits::epoll_wait,      [All: Millis(3), StrictTurns: Always, Restart: Always], Event;
-    epoll_pwait       281  22 waits::epoll_wait,      [All: Millis(3), StrictTurns: Always, Restart: Always], Event;
-    epoll_pwait2      441 441 waits::epoll_pwait2,    [All: NonNull(3), StrictTurns: Always, Restart: Always], Event;
+    epoll_wait        232   _ waits::epoll_wait,      [All: Millis(3), StrictTurns: Always, NeverRestarts: Always], Event;
+    epoll_pwait       281  22 waits::epoll_wait,      [All: Millis(3), StrictTurns: Always, NeverRestarts: Always], Event;
+    epoll_pwait2      441 441 waits::epoll_pwait2,    [All: NonNull(3), StrictTurns: Always, NeverRestarts: Always], Event;
     poll                7   _ waits::poll,            [All: Millis(2), StrictTurns: Always], Event;
     ppoll             271  73 waits::ppoll,           [All: NonNull(2), StrictTurns: Always], Event;
     select             23   _ waits::select,          [All: NonNull(4), StrictTurns: Always], Event;
@@ -68,7 +68,7 @@ static TABLE: &[Row] = rows! {
     futex_wait        455 455 futex::futex_wait,      [All: NonNull(4), Watch: Always];
     futex_wake        454 454 futex::in_kernel,       [Watch: Always];
     futex_requeue     456 456 futex::in_kernel,       [Watch: Always];
-    rt_sigtimedwait   128 137 waits::sigtimedwait,    [All: NonNull(2), StrictTurns: Always, Restart: Always];
+    rt_sigtimedwait   128 137 waits::sigtimedwait,    [All: NonNull(2), StrictTurns: Always, NeverRestarts: Always];
     rt_sigsuspend     130 133 waits::for_signal,      [StrictTurns: Always];
     pause              34   _ waits::for_signal,      [StrictTurns: Always], External;
     wait4              61 260 waits::for_signal,      [StrictTurns: Always], Event;
@@ -176,7 +176,7 @@ static TABLE: &[Row] = rows! {
 
     // Asynchronous I/O.
     io_submit         209   2 aio::submit,            [Durability: Always, NoKernelWork: Always];
-    io_getevents      208   4 aio::get_events,        [All: NonNull(4), NoKernelWork: Always, Restart: Always];
+    io_getevents      208   4 aio::get_events,        [All: NonNull(4), NoKernelWork: Always, NeverRestarts: Always];
     io_pgetevents     333 292 aio::get_events,        [All: NonNull(4), NoKernelWork: Always];
 
     // Randomness.
@@ -218,6 +218,15 @@ pub(super) fn find(number: i64) -> Option<&'static Row> {
             .collect()
     });
     *BY_NUMBER.get(usize::try_from(number).ok()?)?
+}
+
+/// Whether a signal always ends this syscall with `EINTR`, even if it has no handler.
+pub(super) fn never_restarts(number: i64) -> bool {
+    find(number).is_some_and(|row| {
+        row.stops
+            .iter()
+            .any(|(scope, _)| *scope == Scope::NeverRestarts)
+    })
 }
 
 /// The filter of a new program.

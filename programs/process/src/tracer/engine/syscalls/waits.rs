@@ -10,11 +10,11 @@ use super::{
         epoll::MAX_EVENTS,
         memory::{Memory, TimeValue},
         polling::PollKind,
-        processor::{RESTARTS_BEFORE_SIGNALS, Registers, Syscall, pause},
+        processor::{RESTARTS_BEFORE_SIGNALS, Registers, Syscall, failure, pause},
         thread::{Channel, End, Wait, Waker},
-        timeout::{ERESTARTNOHAND, ERESTARTSYS, Kind, Timeout, clock_kind, restart_unless_handled},
+        timeout::{ERESTARTNOHAND, ERESTARTSYS, Kind, Timeout, clock_kind},
     },
-    Action, Call, Decision,
+    Action, Call, Decision, never_restarts,
 };
 
 /// The `clock_nanosleep` flag for an absolute time.
@@ -331,4 +331,17 @@ impl Tracer {
         }
         self.go_on_after_wait(tid, timed_out)
     }
+}
+
+/// Turns the `EINTR` of a syscall that the kernel never restarts into a restart. A traced thread is interrupted even by
+/// signals that it ignores, which it would never notice otherwise.
+pub(in super::super) fn restart_unless_handled(
+    tid: i32,
+    mut registers: Registers,
+) -> nix::Result<()> {
+    if never_restarts(registers.syscall().number) && registers.result() == failure(Errno::EINTR) {
+        registers.set_result(ERESTARTNOHAND);
+        registers.store(tid)?;
+    }
+    Ok(())
 }

@@ -25,8 +25,7 @@ pub(crate) const INSTRUCTION_ALIGNMENT: usize = 4;
 /// The column of the table of syscalls that has its numbers.
 pub(crate) const NUMBER_COLUMN: usize = 1;
 
-/// These syscalls do not exist here.
-pub(crate) const EPOLL_WAIT: Option<i64> = None;
+/// This syscall does not exist here.
 pub(crate) const VFORK: Option<i64> = None;
 
 /// Whether the kernel decides on the restart of an interrupted syscall before it reports the signal.

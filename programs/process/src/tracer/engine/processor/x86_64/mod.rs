@@ -25,8 +25,7 @@ pub(crate) const INSTRUCTION_ALIGNMENT: usize = 1;
 /// The column of the table of syscalls that has its numbers.
 pub(crate) const NUMBER_COLUMN: usize = 0;
 
-/// The numbers of two calls that newer processors lack.
-pub(crate) const EPOLL_WAIT: Option<i64> = Some(libc::SYS_epoll_wait);
+/// Some processors lack this syscall.
 pub(crate) const VFORK: Option<i64> = Some(libc::SYS_vfork);
 
 /// Whether the kernel decides on the restart of an interrupted syscall before it reports the signal.
