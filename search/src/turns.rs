@@ -48,8 +48,8 @@ pub struct Slot {
     rank: u64,
     /// Whether it is covered before others get a turn, and has no time limit once it has begun.
     is_required: bool,
-    /// Whether it begins however short the time is.
-    always_begins: bool,
+    /// Whether it begins even if the time is over.
+    begins_after_limit: bool,
 }
 
 impl Slot {
@@ -67,7 +67,7 @@ impl Slot {
             dialect,
             rank,
             is_required,
-            always_begins: dialect == 0 || is_required && shard != Shard::WHOLE,
+            begins_after_limit: dialect == 0 || is_required && shard != Shard::WHOLE,
         }
     }
 }
@@ -126,7 +126,7 @@ fn next_slot(rule: &StopRule, slots: &[Slot], targets: &[Option<Progress>]) -> O
     let is_active = |at: &usize| match targets[*at] {
         Some(target) => !target.is_finished,
         None if rule.interrupt.signal().is_some() => slots[*at].dialect == 0,
-        None => slots[*at].always_begins || !rule.is_over(),
+        None => slots[*at].begins_after_limit || !rule.is_over(),
     };
     let time_of = |subject| -> Duration {
         let own = slots

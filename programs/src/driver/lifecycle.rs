@@ -29,7 +29,7 @@ impl<W: Workload> External<'_, W> {
         }
         let graceful = self.failure.is_none()
             && !self.transport.is_relayed()
-            && !self.expense.is_hurried
+            && !self.usage.needs_only_verdict
             && !self.tolerated.ignores_eof();
         let mut processes: Vec<Process> = self
             .members
@@ -132,7 +132,7 @@ impl<W: Workload> External<'_, W> {
         };
         let mut lines = Vec::new();
         let settled = process.fire().and_then(|()| process.settle(&mut lines));
-        self.expense.timers += 1;
+        self.usage.timers += 1;
         self.storm.on_timer(node);
         self.handle_output(node, &lines, settled, out);
     }

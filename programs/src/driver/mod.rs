@@ -70,7 +70,7 @@ use sibcheck_campaign::{PREEMPTED_RUNS, SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_R
 use sibcheck_clocks::Actor;
 use sibcheck_process::{ExternalError, Leaks, Process, SpawnOptions, now};
 use sibcheck_simulator::{
-    nodes::{Expense, Grace, Nodes, Output},
+    nodes::{Grace, Nodes, Output, Usage},
     plans::{Plan, Time},
     simulation::{Address, Death, FaultRules, Nanos, Packets, Transition},
     workloads::{Codec, Request, Schema as _, Topology, Workload},
@@ -136,7 +136,7 @@ pub struct External<'p, W: Workload> {
     quiescence: Quiescence,
     storm: StormDetector,
     ids: MessageIds,
-    pub(crate) expense: Expense,
+    pub(crate) usage: Usage,
     /// The time after which clients make no more requests.
     pub(crate) time_limit: Option<Nanos>,
     /// See [`Nodes::quiet_period`].
@@ -220,7 +220,7 @@ impl<'p, W: Workload> External<'p, W> {
             quiescence: Quiescence::default(),
             storm: StormDetector::new(nodes),
             ids: MessageIds::new(&program.dialect, false),
-            expense: Expense::default(),
+            usage: Usage::default(),
             time_limit: None,
             quiet_period: None,
             began: now(),
@@ -261,7 +261,7 @@ impl<'p, W: Workload> External<'p, W> {
 
     /// Grants fewer gossip rounds to nodes that do not converge, and no time to exit, for callers that try many plans.
     pub fn hurry(&mut self) {
-        self.expense.is_hurried = true;
+        self.usage.needs_only_verdict = true;
     }
 
     /// Stops the clients if their time limit has expired in real time but not in virtual time. Under Maelstrom, too, a
@@ -575,8 +575,8 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         self.switch_work(node, is_instant, out)
     }
 
-    fn expense(&self) -> Option<Expense> {
-        Some(self.expense)
+    fn usage(&self) -> Option<Usage> {
+        Some(self.usage)
     }
 
     fn failed(&self) -> bool {

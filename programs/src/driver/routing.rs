@@ -53,10 +53,10 @@ impl<W: Workload> External<'_, W> {
         for line in lines {
             let (bytes, earlier) = (line.bytes.len() as u64, out.len());
             self.route(node, line, out);
-            self.expense.bytes += bytes;
+            self.usage.bytes += bytes;
             // The number of requests limits that of responses.
             if let [Output::Send(Address::Client(_), _)] = out[earlier..] {
-                self.expense.free_bytes = self.expense.free_bytes.saturating_add(bytes);
+                self.usage.free_bytes = self.usage.free_bytes.saturating_add(bytes);
             }
         }
     }

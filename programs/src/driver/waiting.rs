@@ -85,7 +85,7 @@ impl<W: Workload> External<'_, W> {
     /// Lets the nodes' timers run. `changed` tells whether the last round changed the final reads.
     pub(super) fn wait_for_gossip(&mut self, changed: bool) -> Option<Grace<Packet>> {
         let is_slow = self.time.is_real() || self.transport.is_relayed();
-        if self.expense.is_hurried && is_slow && self.expectations.fails_before_convergence {
+        if self.usage.needs_only_verdict && is_slow && self.expectations.fails_before_convergence {
             return None;
         }
         if let Some(sockets) = self.transport.relayed_mut() {
@@ -94,12 +94,12 @@ impl<W: Workload> External<'_, W> {
         if let Some(time) = self.time.simulated_mut() {
             let mut processes = member::processes(&self.members);
             let has_timers = processes.any(|process| process.due().is_some());
-            return (has_timers && time.grant_round(changed, self.expense.is_hurried)).then(|| {
-                Grace {
+            return (has_timers && time.grant_round(changed, self.usage.needs_only_verdict)).then(
+                || Grace {
                     outputs: Vec::new(),
                     settle: Nanos::ZERO,
-                }
-            });
+                },
+            );
         }
         if let Transport::Routed(network) = &mut self.transport {
             return network.next_round(self.members.iter().any(|member| member.starting.is_some()));
@@ -111,7 +111,7 @@ impl<W: Workload> External<'_, W> {
         let no_timers = !self.time.is_real() && self.tolerated.no_timers.load(Ordering::Relaxed);
         let is_quiescent =
             self.quiescence
-                .is_reached(self.names.len(), timeout, self.expense.is_hurried);
+                .is_reached(self.names.len(), timeout, self.usage.needs_only_verdict);
         if self.rounds >= MAX_ROUNDS || is_quiescent || no_timers {
             return None;
         }

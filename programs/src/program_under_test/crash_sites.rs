@@ -8,7 +8,7 @@ use sibcheck_campaign::CheckedRun;
 use sibcheck_simulator::{
     plans::{
         Plan, Position, Shape,
-        restarts::{CrashPoint, Ending, Outage, Sequel},
+        restarts::{AfterRestart, CrashPoint, Ending, Outage},
     },
     simulation::Nanos,
 };
@@ -190,10 +190,10 @@ impl CrashSites {
         let ending = Ending {
             outage: outages[site.tries % outages.len()],
             hits_all,
-            sequel: if hits_all {
-                Sequel::Reads
+            after_restart: if hits_all {
+                AfterRestart::Reads
             } else {
-                Sequel::SecondOutage
+                AfterRestart::SecondOutage
             },
         };
         let point = site.points[site.tries % POINTS_PER_SITE];

@@ -323,7 +323,7 @@ impl ProgramUnderTest {
         nodes.use_machine(&self.machine, plan, is_probe);
         nodes.fault_rules.max_down = self.schedule.max_down.filter(|_| !is_probe);
         nodes.preempts_threads = self.preempts_threads && plan.allows_preemption();
-        nodes.expense.free_bytes = if self.is_replay {
+        nodes.usage.free_bytes = if self.is_replay {
             u64::MAX
         } else {
             let lengths = plan

@@ -55,7 +55,7 @@ impl Shown {
     pub(super) fn of_nodes<W: Workload>(nodes: &External<'_, W>) -> Self {
         Self {
             delivered: nodes.delivered,
-            timers_fired: nodes.expense.timers,
+            timers_fired: nodes.usage.timers,
             sent: nodes.sent.clone(),
             saw_opaque_clock: nodes.heard_opaque(),
             uses_services: nodes.used_services(),

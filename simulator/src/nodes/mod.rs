@@ -89,7 +89,7 @@ impl<M> Progress<M> {
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
-pub struct Expense {
+pub struct Usage {
     /// The bytes that the nodes have written.
     pub bytes: u64,
     /// How many of them do not count towards the run's limit.
@@ -97,7 +97,7 @@ pub struct Expense {
     /// The timers that have fired in virtual time.
     pub timers: u64,
     /// Whether only the run's verdict is wanted, so that even a cheap run ends at its violation.
-    pub is_hurried: bool,
+    pub needs_only_verdict: bool,
 }
 
 /// The nodes of one run, addressed by position from 0.
@@ -295,7 +295,7 @@ pub trait Nodes<W: Workload = Siblings> {
 
     /// What their run has cost besides its events, if they are programs.
     #[doc(hidden)]
-    fn expense(&self) -> Option<Expense> {
+    fn usage(&self) -> Option<Usage> {
         None
     }
 

@@ -7,7 +7,7 @@ use super::{
     durability::expose_losses,
     generate::{LOCAL, MAX_HEALTHY_LATENCY, generate_mix},
     leaders::RECOVERIES_TO_START,
-    restarts::{Ending, Outage, Sequel},
+    restarts::{AfterRestart, Ending, Outage},
     rotation::in_order_of_time,
 };
 use crate::{
@@ -226,7 +226,7 @@ pub fn restarts(shape: &Shape, seed: u64) -> Vec<Plan> {
         let ending = Ending {
             outage: first,
             hits_all: false,
-            sequel: Sequel::SecondOutage,
+            after_restart: AfterRestart::SecondOutage,
         };
         ending.after_steps(&mut plan, shape, node_of(turn), STEPS_BEFORE_RESTART);
         plan
@@ -246,7 +246,7 @@ pub fn restarts(shape: &Shape, seed: u64) -> Vec<Plan> {
         let ending = Ending {
             outage,
             hits_all: true,
-            sequel: Sequel::Writes,
+            after_restart: AfterRestart::Writes,
         };
         ending.after_steps(&mut plan, shape, node_of(0), steps);
         plan

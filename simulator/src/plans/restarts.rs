@@ -79,7 +79,7 @@ impl Outage {
 
 /// What follows the restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Sequel {
+pub enum AfterRestart {
     /// Only reads, if the workload has any.
     Reads,
     /// Reads, and then writes.
@@ -96,7 +96,7 @@ pub struct Ending {
     /// Whether the other nodes go down with it.
     pub hits_all: bool,
     /// What the node gets afterwards.
-    pub sequel: Sequel,
+    pub after_restart: AfterRestart,
 }
 
 impl Ending {
@@ -154,7 +154,7 @@ impl Ending {
 
     /// Adds the outages from a time on, and the requests that follow each.
     fn add(self, plan: &mut Plan, node: u32, mut begin_ns: Nanos, keys: &[u32], spare: &mut Spare) {
-        let is_repeated = self.sequel == Sequel::SecondOutage;
+        let is_repeated = self.after_restart == AfterRestart::SecondOutage;
         // A read shows what a write would replace. But it may also repair a forgotten version, so some plans have none.
         let reads_first = plan.workload() != WorkloadName::Siblings || !is_repeated;
         for _ in 0..=u32::from(is_repeated) {
@@ -171,7 +171,7 @@ impl Ending {
                 let write = spare
                     .writes
                     .pop_front()
-                    .filter(|_| self.sequel != Sequel::Reads || spare.read.is_none());
+                    .filter(|_| self.after_restart != AfterRestart::Reads || spare.read.is_none());
                 let read = spare
                     .read
                     .clone()
@@ -259,10 +259,10 @@ pub fn restart_quickly(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     let ending = Ending {
         outage,
         hits_all: random.below(3) == 0,
-        sequel: match random.below(4) {
-            0 => Sequel::Reads,
-            1 => Sequel::Writes,
-            _ => Sequel::SecondOutage,
+        after_restart: match random.below(4) {
+            0 => AfterRestart::Reads,
+            1 => AfterRestart::Writes,
+            _ => AfterRestart::SecondOutage,
         },
     };
     let (node, steps) = (

@@ -16,14 +16,14 @@ const BYTES_PER_EVENT: u64 = 64;
 const FIRST_CHECK: u64 = 4_096;
 
 /// The same for runs that are hurried or slow.
-const FIRST_EAGER_CHECK: u64 = 64;
+const FIRST_EARLY_CHECK: u64 = 64;
 
 impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// The part of the cost that is limited, in events. Bytes count too, since a faulty store may send ever larger
     /// messages, and then few events could take hours.
     pub(super) fn cost(&self) -> u64 {
-        let bytes = match self.nodes.expense() {
-            Some(expense) => expense.bytes.saturating_sub(expense.free_bytes),
+        let bytes = match self.nodes.usage() {
+            Some(usage) => usage.bytes.saturating_sub(usage.free_bytes),
             None => self.nodes.bytes_sent(),
         };
         self.simulation
@@ -33,12 +33,12 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     /// Checks the history if that is due, and returns whether the run should end.
     pub(super) fn fails_periodic_check(&mut self) -> bool {
-        let Some(expense) = self.nodes.expense() else {
+        let Some(usage) = self.nodes.usage() else {
             return false;
         };
-        let cost = self.simulation.events() + expense.timers + expense.bytes / BYTES_PER_EVENT;
-        let first = if self.is_eager() {
-            FIRST_EAGER_CHECK
+        let cost = self.simulation.events() + usage.timers + usage.bytes / BYTES_PER_EVENT;
+        let first = if self.checks_early() {
+            FIRST_EARLY_CHECK
         } else {
             FIRST_CHECK
         };
@@ -51,17 +51,17 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     /// Whether a run should end rather than begin a wait.
     pub(super) fn can_end_early(&mut self) -> bool {
-        (self.is_eager() || self.cost_at_check > 0) && self.is_violated_for_good()
+        (self.checks_early() || self.cost_at_check > 0) && self.is_violated_for_good()
     }
 
-    /// Whether the run is hurried, or slow however few events it has.
-    fn is_eager(&self) -> bool {
+    /// Whether only the verdict is wanted, or the run is slow however few events it has.
+    fn checks_early(&self) -> bool {
         self.plan.time == Time::Real
             || self.nodes.have_relayed_sockets()
             || self
                 .nodes
-                .expense()
-                .is_some_and(|expense| expense.is_hurried)
+                .usage()
+                .is_some_and(|usage| usage.needs_only_verdict)
     }
 
     /// Whether the invariant that the plan is known for, or else any, is violated whatever follows. A plan that names its

@@ -44,7 +44,7 @@ impl Tracer {
                 AT_RANDOM => memory.write(word(address + 8)?, &self.randomness.bytes(16))?,
                 entry => {
                     let hidden = processor::hidden_features(entry);
-                    if hidden != 0 && self.rules.hides_rdrand {
+                    if hidden != 0 && self.rules.hides_hardware_random {
                         memory.write_words(address + 8, &[word(address + 8)? & !hidden])?;
                     }
                 }
@@ -72,7 +72,7 @@ impl Tracer {
             return Ok(false);
         };
         self.complete_syscall(tid)?;
-        if let Some(trap) = processor::trap_at_exec(tid, self.rules.hides_rdrand) {
+        if let Some(trap) = processor::trap_at_exec(tid, self.rules.hides_hardware_random) {
             self.set_trap(tid, instruction, trap)?;
         }
         let Some(offsets) = vdso::offsets(&image) else {

@@ -143,7 +143,7 @@ impl Tracer {
     ) -> io::Result<Self> {
         let root = i32::try_from(root).map_err(|_| io::ErrorKind::InvalidInput)?;
         let mut rules = Rules::new(tracing, options);
-        rules.finds_files = rules.follows_files && fs::read_dir(folder)?.next().is_some();
+        rules.starts_with_files = rules.follows_files && fs::read_dir(folder)?.next().is_some();
         let begin = || {
             let mut copies = stderr_file.to_owned().into_os_string();
             copies.push(".synced");

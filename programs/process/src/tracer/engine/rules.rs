@@ -29,13 +29,13 @@ pub(super) struct Rules {
     /// How often the threads of a process may read the clock without a stop while time stands still.
     pub(super) read_budget: u32,
     /// The processor seems to have no generator of random numbers.
-    pub(super) hides_rdrand: bool,
+    pub(super) hides_hardware_random: bool,
     /// A crash point can be set before a change of a file.
     pub(super) file_operations: bool,
     /// Every change of a file is seen: it is a possible crash point, and gives the file the node's time.
     pub(super) follows_files: bool,
     /// Its files are followed, and it finds some at its start.
-    pub(super) finds_files: bool,
+    pub(super) starts_with_files: bool,
     /// The sites of crash points are recorded.
     pub(super) records_sites: bool,
     /// Everything that makes data durable is recorded.
@@ -72,10 +72,10 @@ impl Rules {
             syncs_ranges: is_current,
             growing_steps: is_current,
             read_budget: if is_current { 500 } else { 20_000 },
-            hides_rdrand: is_current,
+            hides_hardware_random: is_current,
             file_operations: tracing.file_operations || tracing.storage,
             follows_files: is_current && !options.has_legacy_files,
-            finds_files: false,
+            starts_with_files: false,
             records_sites: options.records_sites && tracing.file_operations,
             durability: tracing.storage,
             socket_timeouts: is_current || is_server,

@@ -49,7 +49,7 @@ fn open_path(tracer: &mut Tracer, call: &Call, position: usize) -> Decision {
     {
         return open_instead(call, &copy, libc::O_CLOEXEC as u64, None);
     }
-    if tracer.rules.hides_rdrand
+    if tracer.rules.hides_hardware_random
         && let Some(trap) = processor::trap_at_open(call.tid, &path)
     {
         return Ok(Action::inspect(call, move |tracer, call| {

@@ -88,7 +88,7 @@ impl Scope {
             Self::Preemption => rules.preempts_at_writes,
             Self::FileOperations => rules.file_operations,
             Self::Files => rules.follows_files,
-            Self::FileStatus => rules.finds_files,
+            Self::FileStatus => rules.starts_with_files,
             Self::Durability => rules.durability,
             Self::SocketTimeouts => rules.socket_timeouts,
             Self::SlowDisk => rules.work_times.write > 0 || rules.work_times.sync > 0,

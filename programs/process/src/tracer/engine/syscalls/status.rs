@@ -41,7 +41,7 @@ pub(super) fn statx(tracer: &mut Tracer, call: &Call) -> Decision {
 
 /// Makes these calls stop in the process of a thread that is at the exit of a call, unless they already do.
 pub(super) fn watch(tracer: &mut Tracer, call: &Call) -> nix::Result<()> {
-    if !tracer.rules.finds_files
+    if !tracer.rules.starts_with_files
         && tracer.folder.filtered.insert(call.process)
         && !tracer.add_filter(call, &status_filter())?
     {
