@@ -8,7 +8,7 @@ use std::{
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::WantedFaults;
 use sibcheck_checkers::outside;
-use sibcheck_programs::driver::{FailureKind, Program, take_probe_deaths, why_no_virtual_time};
+use sibcheck_programs::driver::{FailureKind, Program, why_no_virtual_time};
 use sibcheck_simulator::{plans::Time, simulation::FaultName, workloads::Dialect};
 
 use super::{Exit, Failure, output, progress::Task};
@@ -201,13 +201,17 @@ pub(super) fn dialects(
 }
 
 /// Runs probes in one dialect, shows progress, and reports the nodes that die in them.
-pub(super) fn probing<T>(dialect: &NamedDialect, probe: impl FnOnce() -> T) -> T {
+pub(super) fn probing<T>(
+    probes: &mut Probes,
+    dialect: &NamedDialect,
+    probe: impl FnOnce(&mut Probes) -> T,
+) -> T {
     let _task = Task::begin(format!(
         "probing the dialect {}",
         outside::Outside(&dialect.name)
     ));
-    let result = probe();
-    for death in take_probe_deaths() {
+    let result = probe(probes);
+    for death in probes.deaths.take() {
         output::tell(&format!(
             "warning: {}",
             outside::OutsideLines(death.trim_end())

@@ -109,7 +109,9 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
     let (mut names, mut prepared) = (Vec::new(), Vec::new());
     for dialect in bin::dialects(&mut probes, &profile)? {
         output::tell(&format!("probing the dialect {}", Outside(&dialect.name)));
-        prepared.push(bin::probing(&dialect, || probes.prepare(&dialect, None))?);
+        prepared.push(bin::probing(&mut probes, &dialect, |probes| {
+            probes.prepare(&dialect, None)
+        })?);
         if let [first] = &prepared[..]
             && (profile.only_dialect.is_some() || profile.shared.has_namespaces())
         {

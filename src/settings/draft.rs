@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use sibcheck_campaign::schedule::{Request, SMALL_RUN};
 use sibcheck_programs::{
-    driver::{Program, Vocabulary},
+    driver::{ProbeDeaths, Program, Vocabulary},
     program_under_test::{Logging, ProgramUnderTest, pace_clients},
 };
 use sibcheck_simulator::{
@@ -72,10 +72,11 @@ impl Draft {
     }
 
     /// Probes whether its clients have to slow down, unless the size or the time of runs is declared.
-    pub(super) fn pace_clients(&mut self) {
+    pub(super) fn pace_clients(&mut self, deaths: &ProbeDeaths) {
         if self.has_free_size() && self.declared.time().is_none() {
             let mut subject = ProgramUnderTest::new(self.program.clone());
             subject.machine = self.declared.machine();
+            subject.probe_deaths = deaths.clone();
             let period = self.shape.period;
             pace_clients(&subject, &mut self.shape);
             self.is_paced = self.shape.period != period;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use sibcheck_campaign::schedule::{Request, Sizes};
 use sibcheck_checkers::{Claim, sorting::Order};
 use sibcheck_programs::{
-    driver::{Inconclusive, NodeNames, Prober, Program, Undetected, Vocabulary, take_probe_deaths},
+    driver::{Inconclusive, NodeNames, ProbeDeaths, Prober, Program, Undetected, Vocabulary},
     program_under_test::{
         Experiment, Logging, ProgramUnderTest, may_follow_leader, settle_time_on,
     },
@@ -39,6 +39,8 @@ pub(crate) struct Probes {
     depth: Depth,
     program: Program,
     prober: Prober,
+    /// The nodes that have died since these were last reported.
+    pub(crate) deaths: ProbeDeaths,
     /// The dialects that it speaks, once they are known.
     pub(crate) spoken: Vec<NamedDialect>,
     /// The evidence for the extensions among them.
@@ -77,10 +79,12 @@ impl Probes {
             let created = program.create_namespaces(nodes.min(2), &program.folder);
             created.map_err(|error| SettingsError::Machine(error.to_string()))?;
         }
+        let deaths = ProbeDeaths::default();
         let mut probes = Self {
             profile: profile.clone(),
             depth,
-            prober: Prober::on(&program, &options.machine(), nodes),
+            prober: Prober::on(&program, &options.machine(), nodes, &deaths),
+            deaths,
             program,
             spoken: profile
                 .only_dialect
@@ -108,7 +112,7 @@ impl Probes {
         }
         let dialect = self.prober.first_with_shared_state()?;
         // Many programs die on a request that they do not know.
-        take_probe_deaths();
+        self.deaths.clear();
         program_bounds(&self.profile.options(Some(&dialect)), Some(&dialect)).ok()?;
         Some(dialect.into())
     }
@@ -141,7 +145,7 @@ impl Probes {
             prober.add_combined_tasks(&mut found);
         }
         // Many programs die on a request that they do not know.
-        take_probe_deaths();
+        self.deaths.clear();
         // A program may fail under the names that were tried first.
         let timeout = prober
             .take_inconclusive()
@@ -316,13 +320,18 @@ impl Probes {
             self.prober.speak(dialect.clone());
             self.observe(&mut draft, Topic::Values, Self::values)?;
         }
-        draft.pace_clients();
+        draft.pace_clients(&self.deaths);
         draft.replicates = matches!(self.depth, Depth::Check | Depth::Measure)
             && draft.declared.nodes.is_none()
             && draft.shape.nodes == 1
             && dialect.has_shared_state()
-            && Prober::on(&draft.program, &draft.declared.machine(), Shape::NODES)
-                .talk_to_each_other();
+            && Prober::on(
+                &draft.program,
+                &draft.declared.machine(),
+                Shape::NODES,
+                &self.deaths,
+            )
+            .talk_to_each_other();
         let prepared = self.complete(draft, named, logging, false)?;
         self.has_idle_periods |= prepared.settings.shape.time == Time::Virtual;
         self.replaces_disks |= prepared.settings.replaces_disks;
@@ -338,7 +347,8 @@ impl Probes {
         is_small: bool,
     ) -> Result<Prepared, SettingsError> {
         let dialect = &named.dialect;
-        let subject = draft.subject(self.profile.command_line(), named, logging);
+        let mut subject = draft.subject(self.profile.command_line(), named, logging);
+        subject.probe_deaths = self.deaths.clone();
         let mut options = draft.options();
         let own = self.profile.by_dialect.get(dialect.name());
         options.replace_disks = self
@@ -496,14 +506,16 @@ impl Probes {
             draft.is_restless = true;
             return Ok(Some("the nodes never became idle".to_owned()));
         } else {
-            draft.clock_refused = settle_time_on(program, &declared.machine(), requested, shape)
-                .map_err(|needed| {
-                    let faults: Vec<_> = needed.faults.iter().map(|fault| fault.name()).collect();
-                    SettingsError::Usage(format!(
-                        "{needed}; leave {} out of --faults",
-                        faults.join(" and ")
-                    ))
-                })?;
+            draft.clock_refused =
+                settle_time_on(program, &declared.machine(), requested, shape, &self.deaths)
+                    .map_err(|needed| {
+                        let faults: Vec<_> =
+                            needed.faults.iter().map(|fault| fault.name()).collect();
+                        SettingsError::Usage(format!(
+                            "{needed}; leave {} out of --faults",
+                            faults.join(" and ")
+                        ))
+                    })?;
         }
         shape.period = declared.period.map_or(shape.period, |period| period.0);
         shape.recovery = declared.recovery.map_or(shape.recovery, |time| time.0);

@@ -21,6 +21,7 @@ mod member;
 mod message_class;
 mod names;
 mod parse;
+mod probe_deaths;
 mod probes;
 mod program;
 mod quiescence;
@@ -42,6 +43,8 @@ pub use conversation::converse;
 pub use deviations::{Deviation, Tolerated};
 pub(crate) use file_operations::FileOperations;
 pub use names::{BadNames, NodeNames};
+#[doc(hidden)]
+pub use probe_deaths::ProbeDeaths;
 pub use probes::{
     Followers, Inconclusive, Prober, Survey, Uncheckable, Undetected, UnknownRequest,
     UnsupportedKind, Vocabulary,
@@ -49,7 +52,7 @@ pub use probes::{
 pub use program::Program;
 pub use sibcheck_campaign::{FailureKind, NodeFailure};
 #[doc(hidden)]
-pub use status::{ClusterStatus, StartingNode, take_probe_deaths};
+pub use status::{ClusterStatus, StartingNode};
 #[doc(hidden)]
 pub use timers::why_no_virtual_time;
 pub use timers::{IsolatedBehaviour, PERIODS, probe_isolated};

@@ -1,7 +1,6 @@
 //! What the clusters of this process are doing, for progress lines. No run depends on it.
 
 use std::{
-    cell::RefCell,
     fmt,
     path::PathBuf,
     sync::{
@@ -17,22 +16,13 @@ use sibcheck_base::{
     stopwatch::Stopwatch,
 };
 
-use super::{FailureKind, NodeFailure, deviations::excerpt};
-
 /// A cluster may be spinning if it has made no step for this long. A step is as much simulated time, the end of a start, or
 /// [`REQUESTS_PER_STEP`] requests.
 const SPINNING_TIME: Duration = Duration::from_secs(8);
 const REQUESTS_PER_STEP: usize = 20;
 
-/// The most deaths in probes that are remembered.
-const MAX_DEATHS: usize = 2;
-
 static CLUSTERS: Registry<ClusterStatus> = Registry::new();
 static STARTED: AtomicU64 = AtomicU64::new(0);
-
-thread_local! {
-    static PROBE_DEATHS: RefCell<Vec<String>> = RefCell::default();
-}
 
 /// A node that has not responded to its `init` yet.
 #[derive(Clone, Debug)]
@@ -169,28 +159,8 @@ impl StatusWriter {
         }
     }
 
-    /// Calls [`record_probe_failure`] with the cluster's last request.
-    pub(crate) fn on_probe_failure(&self, failure: &NodeFailure) {
-        record_probe_failure(failure, lock(&self.0).last_request.as_deref());
+    /// The last request since a node was started.
+    pub(crate) fn last_request(&self) -> Option<String> {
+        lock(&self.0).last_request.clone()
     }
-}
-
-/// Remembers the failure of a probe for [`take_probe_deaths`], if a node has died.
-pub(super) fn record_probe_failure(failure: &NodeFailure, last_request: Option<&str>) {
-    let when = match last_request {
-        Some(request) => format!("after the request {}", excerpt(request)),
-        None => "before its first request".to_owned(),
-    };
-    let failure_text = failure.clone().without_place().to_string();
-    PROBE_DEATHS.with_borrow_mut(|deaths| {
-        let is_new = !deaths.iter().any(|death| death.ends_with(&failure_text));
-        if failure.kind() == FailureKind::Death && is_new && deaths.len() < MAX_DEATHS {
-            deaths.push(format!("a node died in a probe, {when}\n{failure_text}"));
-        }
-    });
-}
-
-/// Describes the first nodes that have died in this thread's probes since the last call, with their requests and logs.
-pub fn take_probe_deaths() -> Vec<String> {
-    PROBE_DEATHS.take()
 }

@@ -69,7 +69,12 @@ impl Experiment {
     pub fn run(self, subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {
         let stop = |node| FaultKind::Stop { node };
         let probe = |probe: fn(&mut Prober) -> bool| {
-            let mut prober = Prober::on(&subject.program, &subject.machine, shape.nodes);
+            let mut prober = Prober::on(
+                &subject.program,
+                &subject.machine,
+                shape.nodes,
+                &subject.probe_deaths,
+            );
             let answer = probe(&mut prober);
             prober
                 .take_inconclusive()

@@ -53,7 +53,9 @@ use sibcheck_simulator::{
     workloads::{Dialect, Schema as _, Workload},
 };
 
-use crate::driver::{BadNames, Deviation, External, FailureKind, NodeFailure, NodeNames, Program};
+use crate::driver::{
+    BadNames, Deviation, External, FailureKind, NodeFailure, NodeNames, ProbeDeaths, Program,
+};
 
 /// How much later than a node this process may get the signal that ends their job.
 const MAX_SIGNAL_DELAY: Duration = Duration::from_millis(100);
@@ -83,6 +85,9 @@ pub struct ProgramUnderTest {
     /// The machine of its nodes.
     #[doc(hidden)]
     pub machine: Machine,
+    /// The nodes that have died in its experiments.
+    #[doc(hidden)]
+    pub probe_deaths: ProbeDeaths,
     logging: Option<Logging>,
     /// Whether its traces have annotations.
     is_annotated: bool,
@@ -120,6 +125,7 @@ impl ProgramUnderTest {
             schedule: Schedule::default(),
             localhost_ports: LocalhostPorts::default(),
             machine: Machine::default(),
+            probe_deaths: ProbeDeaths::default(),
             logging: None,
             is_annotated: false,
             watched: Mutex::default(),
@@ -390,7 +396,8 @@ impl ProgramUnderTest {
             .is_some_and(|failure| failure.kind() == FailureKind::BusyMachine);
         let failure = failure.filter(|_| !recorded.run.machine_was_busy);
         if let Some(failure) = failure.as_ref().filter(|_| stats.is_probe) {
-            nodes.status.on_probe_failure(failure);
+            self.probe_deaths
+                .record(failure, nodes.status.last_request());
         }
         let kind = failure.as_ref().map(|each| self.kind_of(each, purpose));
         // The trace needs the names of the history.

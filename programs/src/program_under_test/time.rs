@@ -13,7 +13,7 @@ use sibcheck_simulator::{
 
 use super::{ProgramUnderTest, experiments::works_only_in_lockstep};
 use crate::driver::{
-    Followers, Observation, Prober, Program, observe_in_real_time, observe_isolated,
+    Followers, Observation, ProbeDeaths, Prober, Program, observe_in_real_time, observe_isolated,
 };
 
 /// The requested faults need virtual time, which is not available.
@@ -42,11 +42,16 @@ pub fn may_follow_leader(dialect: &Dialect) -> bool {
 }
 
 /// Probes how the nodes of a cluster fail over, if they need consensus to respond.
-fn followers(program: &Program, machine: &Machine, nodes: u32) -> Option<Followers> {
+fn followers(
+    program: &Program,
+    machine: &Machine,
+    nodes: u32,
+    deaths: &ProbeDeaths,
+) -> Option<Followers> {
     if nodes < 2 || !may_follow_leader(&program.dialect) {
         return None;
     }
-    let found = Prober::on(program, machine, nodes).followers()?;
+    let found = Prober::on(program, machine, nodes, deaths).followers()?;
     // Stores of transactions may well have no leader.
     let has_failover = found.recovery.is_some() && !found.at_once;
     (has_failover || program.dialect.transactions().is_none()).then_some(found)
@@ -68,16 +73,23 @@ pub fn settle_time(
     requested: Option<Time>,
     shape: &mut Shape,
 ) -> Result<Option<String>, NeedsVirtualTime> {
-    settle_time_on(program, &Machine::default(), requested, shape)
+    settle_time_on(
+        program,
+        &Machine::default(),
+        requested,
+        shape,
+        &ProbeDeaths::default(),
+    )
 }
 
-/// Does the same as [`settle_time`] for nodes on a machine.
+/// Does the same as [`settle_time`] for nodes on a machine. Those that die are added to `deaths`.
 #[doc(hidden)]
 pub fn settle_time_on(
     program: &mut Program,
     machine: &Machine,
     requested: Option<Time>,
     shape: &mut Shape,
+    deaths: &ProbeDeaths,
 ) -> Result<Option<String>, NeedsVirtualTime> {
     let faults = shape.faults.iter().copied();
     let dependent = faults.filter_map(|fault| Some((fault, fault.in_virtual_time()?)));
@@ -103,7 +115,8 @@ pub fn settle_time_on(
     }
     // Nodes that may diverge temporarily need no leader.
     let is_leaderless = |found: &Followers| found.at_once && shape.claim != Claim::Linearizable;
-    let followers = followers(program, machine, shape.nodes).filter(|found| !is_leaderless(found));
+    let followers =
+        followers(program, machine, shape.nodes, deaths).filter(|found| !is_leaderless(found));
     if let Some(found) = followers.filter(|found| found.period.is_some()) {
         shape.time = Time::Virtual;
         shape.period = shape.period.or(found.period);
@@ -141,7 +154,7 @@ pub fn settle_time_on(
             .or(isolated.period())
             .or(has_service_loss.then_some(SERVICE_RETRY_INTERVAL));
     }
-    if is_required || !needs_lockstep(program, machine, shape, &isolated) {
+    if is_required || !needs_lockstep(program, machine, shape, &isolated, deaths) {
         shape.time = Time::Virtual;
     } else if shape.period.is_none() {
         program.timer_patience /= NO_TIMERS_DIVISOR;
@@ -168,6 +181,7 @@ fn needs_lockstep(
     machine: &Machine,
     shape: &Shape,
     isolated: &Observation,
+    deaths: &ProbeDeaths,
 ) -> bool {
     if isolated.calls_outside {
         return true;
@@ -181,5 +195,6 @@ fn needs_lockstep(
     }
     let mut subject = ProgramUnderTest::new(program.clone());
     subject.machine = machine.clone();
+    subject.probe_deaths = deaths.clone();
     works_only_in_lockstep(&subject, shape)
 }

@@ -152,7 +152,9 @@ impl<'p> ProgramSearch<'p> {
         }
         let has_runs = !session.runs_or(self.program.profile.runs).is_empty();
         let sizes = self.probe(rule, |probes| {
-            bin::probing(dialect, || probes.prepare_small(dialect, has_runs))
+            bin::probing(probes, dialect, |probes| {
+                probes.prepare_small(dialect, has_runs)
+            })
         });
         let mut seed = session.job.seed;
         for prepared in &sizes.map_err(bin::refusal(&self.program.profile))? {
@@ -245,7 +247,9 @@ impl Searched for ProgramSearch<'_> {
     ) -> Result<Box<dyn Lane + 's>, Failure> {
         let (dialect, place) = &self.dialects[at];
         let prepared = self.probe(rule, |probes| {
-            bin::probing(dialect, || probes.prepare(dialect, session.logging))
+            bin::probing(probes, dialect, |probes| {
+                probes.prepare(dialect, session.logging)
+            })
         });
         let prepared = prepared.map_err(bin::refusal(&self.program.profile))?;
         let prepared = place.get_or_init(|| prepared);

@@ -35,10 +35,7 @@ use sibcheck_simulator::{
     workloads::Dialect,
 };
 
-use super::{
-    FailureKind, NodeFailure, NodeNames, Program, envelope::MessageIds,
-    status::record_probe_failure,
-};
+use super::{FailureKind, NodeFailure, NodeNames, ProbeDeaths, Program, envelope::MessageIds};
 use cluster::Cluster;
 use detect::Detection;
 use error::ProbeError;
@@ -66,6 +63,7 @@ pub struct Prober {
     #[doc(hidden)]
     pub localhost_ports: LocalhostPorts,
     machine: Machine,
+    deaths: ProbeDeaths,
     /// Whether the program was observed never to become idle.
     never_idle: bool,
     /// Whether the program was observed to busy-poll for input.
@@ -91,12 +89,12 @@ pub struct Prober {
 impl Prober {
     /// Creates a prober for a program that will be checked on this many nodes. Nothing is started yet.
     pub fn new(program: &Program, nodes: u32) -> Self {
-        Self::on(program, &Machine::default(), nodes)
+        Self::on(program, &Machine::default(), nodes, &ProbeDeaths::default())
     }
 
-    /// The same for nodes on a machine.
+    /// The same for nodes on a machine. Those that die are added to `deaths`.
     #[doc(hidden)]
-    pub fn on(program: &Program, machine: &Machine, nodes: u32) -> Self {
+    pub fn on(program: &Program, machine: &Machine, nodes: u32, deaths: &ProbeDeaths) -> Self {
         let folder = program.folder.join("trials");
         Self {
             program: Program {
@@ -109,6 +107,7 @@ impl Prober {
             network: NetworkKind::Simulated,
             localhost_ports: LocalhostPorts::default(),
             machine: machine.clone(),
+            deaths: deaths.clone(),
             never_idle: false,
             is_busy_polling: false,
             misaddressed: false,
@@ -199,14 +198,16 @@ impl Prober {
                 }
                 match &result {
                     Ok(_) => self.cluster = Some(cluster),
-                    Err(ProbeError::Failed(failure)) => cluster.status.on_probe_failure(failure),
+                    Err(ProbeError::Failed(failure)) => {
+                        self.deaths.record(failure, cluster.status.last_request())
+                    }
                     Err(_) => {}
                 }
                 result
             });
             match &result {
                 Err(ProbeError::NotStarted(failure)) => {
-                    record_probe_failure(failure, None);
+                    self.deaths.record(failure, None);
                     self.inconclusive = Some(Inconclusive::NodeFailure);
                 }
                 Err(ProbeError::Failed(failure)) if failure.kind() == FailureKind::BusyMachine => {

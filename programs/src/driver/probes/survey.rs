@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use sibcheck_simulator::{with_words, workloads::Workload};
 
-use crate::driver::{NodeNames, take_probe_deaths};
+use crate::driver::NodeNames;
 
 use super::{
     Prober,
@@ -66,7 +66,7 @@ impl Prober {
         let second = self.survey();
         if (second.clean, second.available) > (first.clean, first.available) {
             // Nodes that died had the wrong names.
-            take_probe_deaths();
+            self.deaths.clear();
             return second;
         }
         self.set_cluster(names, self.nodes);
