@@ -7,7 +7,7 @@ use sibcheck_checkers::{Claim, sorting::Order};
 use sibcheck_programs::{
     driver::{Inconclusive, NodeNames, ProbeDeaths, Prober, Program, Undetected, Vocabulary},
     program_under_test::{
-        Experiment, Logging, ProgramUnderTest, may_follow_leader, settle_time_on,
+        Experiment, Logging, ProgramUnderTest, may_follow_leader, settle_real_time, settle_time_on,
     },
 };
 use sibcheck_search::{Job, Mode, Shard};
@@ -497,13 +497,21 @@ impl Probes {
             .faults
             .iter()
             .any(|fault| fault.in_virtual_time().is_some());
-        if is_virtual && declared.period.and(declared.recovery).is_some() {
+        let is_declared = match requested {
+            Some(Time::Virtual) => declared.period.and(declared.recovery).is_some(),
+            Some(Time::Real) => declared.period.is_some() && !needs_virtual,
+            _ => false,
+        };
+        if is_declared {
             return Ok(None);
         } else if let Some(earlier) = earlier.filter(|_| is_virtual || requested.is_none()) {
             (shape.time, shape.period, shape.recovery) =
                 (earlier.time, earlier.period, earlier.recovery);
         } else if self.prober.is_restless() && requested.is_none() && !needs_virtual {
             draft.is_restless = true;
+            if declared.period.is_none() {
+                settle_real_time(program, &declared.machine(), shape);
+            }
             return Ok(Some("the nodes never became idle".to_owned()));
         } else {
             draft.clock_refused =

@@ -7,7 +7,7 @@ use std::{fs, path::PathBuf, process::Output};
 
 use serde_json::Value as Json;
 
-use crate::support::{CHECK_NODE, empty_folder, have, sibcheck};
+use crate::support::{CHECK_NODE, check_test_node, empty_folder, have, search, sibcheck};
 
 /// A correct `vc` store for one node, with places where tests add code.
 const NODE: &str = r#"
@@ -148,6 +148,23 @@ fn a_program_that_never_rests_is_judged_in_real_time_and_the_report_says_so() {
         !folder.join("sibcheck-results").exists(),
         "nothing is left behind"
     );
+}
+
+#[test]
+fn runs_in_real_time_outlast_the_first_round_of_gossip() {
+    if !have("python3") {
+        return;
+    }
+    let options = "--dialect g-counter --nodes 2 --ops 40 --runs 2 --faults none --leave-out all --shrink-for 0s";
+    for (name, words, time) in
+        search::sample(1, [("asked", "", "--time real"), ("spins", "spin", "")])
+    {
+        let folder = empty_folder(&format!("real-time-gossip-{name}"));
+        for (bug, code) in [("double", 1), ("", 0)] {
+            let node = format!("tally.py {words} {bug}");
+            check_test_node(&folder, &node, &format!("{options} {time}")).expect(code, &[]);
+        }
+    }
 }
 
 #[test]

@@ -22,7 +22,9 @@ pub use sibcheck_campaign::{
     Effort, FaultLevel, FirstFailure, Observed, Purpose, Repeats, Reproduction, WantedFaults,
     fault_levels, had_no_effect, reproduce_and_shrink, single_level,
 };
-pub use time::{NeedsVirtualTime, may_follow_leader, settle_time, settle_time_on};
+pub use time::{
+    NeedsVirtualTime, may_follow_leader, settle_real_time, settle_time, settle_time_on,
+};
 
 use std::{
     any::Any,

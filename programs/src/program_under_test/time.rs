@@ -101,8 +101,8 @@ pub fn settle_time_on(
             let why = format!("--time {} was given", time.name());
             return Err(unavailable(why));
         }
-        if time == Time::Real && shape.nodes > 1 && program.dialect.has_shared_state() {
-            measure_real_period(program, machine, shape);
+        if time == Time::Real {
+            settle_real_time(program, machine, shape);
         }
         return Ok(None);
     }
@@ -160,6 +160,14 @@ pub fn settle_time_on(
         program.timer_patience /= NO_TIMERS_DIVISOR;
     }
     Ok(None)
+}
+
+/// Detects the period of a program that will run in real time, if its nodes have to replicate and the shape has none.
+#[doc(hidden)]
+pub fn settle_real_time(program: &Program, machine: &Machine, shape: &mut Shape) {
+    if shape.nodes > 1 && program.dialect.has_shared_state() {
+        measure_real_period(program, machine, shape);
+    }
 }
 
 /// Gives a shape that has no period the one that the machine's clock shows. Returns whether the program may have timers.
