@@ -336,11 +336,7 @@ impl Saved {
                 }
             }
             Some(InvariantName(violated))
-                if judged.outcome == Outcome::Valid
-                    && !told
-                        .exercised()
-                        .into_iter()
-                        .any(|(each, times)| each == violated && times > 0) =>
+                if judged.outcome == Outcome::Valid && !observed.judged.has_exercised(violated) =>
             {
                 Judged {
                     found: format!("{}, but this run could not check {violated}", judged.found),

@@ -145,10 +145,16 @@ impl CheckedRun {
         violated.any(|violated| invariant.is_none_or(|wanted| violated == wanted))
     }
 
+    /// Whether the history had anything to which an invariant applies.
+    #[doc(hidden)]
+    pub fn has_exercised(&self, invariant: Invariant) -> bool {
+        let mut counts = self.told.exercised().into_iter();
+        counts.any(|(each, times)| each == invariant && times > 0)
+    }
+
     /// Whether a run tested an invariant and found no violation, and lacks nothing but more operations for
     /// a verdict. All requests must have succeeded: a store that refuses some may hide the bug.
     pub fn has_tested(&self, invariant: Invariant) -> bool {
-        let tested = |(each, times): (Invariant, u64)| each == invariant && times > 0;
         let lacks_operations = |unknown: &Unknown| {
             matches!(
                 unknown.reason,
@@ -156,7 +162,7 @@ impl CheckedRun {
             )
         };
         self.told.outcome() == Outcome::Unknown
-            && self.told.exercised().into_iter().any(tested)
+            && self.has_exercised(invariant)
             && self.told.unknown().iter().all(lacks_operations)
             && self
                 .operations()
