@@ -19,9 +19,12 @@ pub struct Basis {
     /// A sentence on the stronger promises that probes saw broken, with the flags that demand them.
     #[serde(default)]
     pub broken_promises: Option<String>,
-    /// The dialects of the program that have no result.
+    /// The dialects of the program that have had runs, but have no result.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub other_dialects: Vec<String>,
+    pub unfinished_dialects: Vec<String>,
+    /// Those that have had no runs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unchecked_dialects: Vec<String>,
     /// Whether a program ran in virtual time with random memory addresses.
     #[serde(default)]
     pub has_random_addresses: bool,
@@ -82,6 +85,17 @@ impl Basis {
                 crate::words::count(all as u64, "distinct file operation")
             )
         })
+    }
+
+    /// The warnings on dialects without a result.
+    pub(super) fn other_dialects(&self) -> impl Iterator<Item = String> {
+        [
+            ("finished", &self.unfinished_dialects),
+            ("checked", &self.unchecked_dialects),
+        ]
+        .into_iter()
+        .filter(|(_, names)| !names.is_empty())
+        .map(|(state, names)| format!("dialects not {state}: {}", names.join(", ")))
     }
 
     /// A phrase that follows the number of runs, if there were others.

@@ -22,6 +22,7 @@ pub const NO_VIRTUAL_TIME: &str = "there is no virtual time on this machine, so 
 /// All caveats of a result.
 pub(super) fn caveats(checked: &Checked) -> Vec<String> {
     let mut caveats = weaknesses(checked);
+    caveats.extend(checked.basis.other_dialects());
     caveats.extend(
         checked
             .basis

@@ -182,7 +182,7 @@ fn after_the_limit_no_further_dialect_begins() {
     let passed = report(&folder, command, 0);
     assert_eq!(passed["stores"].as_array().unwrap().len(), 1);
     assert!(passed.to_string().contains("dialects not checked: "));
-    Said::by(&mut shell(&folder, command)).expect(0, &["not checked the dialects"]);
+    Said::by(&mut shell(&folder, command)).expect(0, &["warning dialects not checked: "]);
 }
 
 #[test]

@@ -87,9 +87,8 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
         if let Some(unchecked) = Unchecked::of_runs(checked).summary() {
             writeln!(text, "{}", row("not checked", &unchecked, width))?;
         }
-        if !checked.basis.other_dialects.is_empty() {
-            let dialects = format!("the dialects {}", checked.basis.other_dialects.join(", "));
-            writeln!(text, "{}", row("not checked", &dialects, width))?;
+        for dialects in checked.basis.other_dialects() {
+            writeln!(text, "{}", row("warning", &dialects, width))?;
         }
         out.push_str(&text);
     }

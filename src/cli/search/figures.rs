@@ -46,10 +46,6 @@ pub(super) fn list_unchecked(
         let warning = "further dialects were not looked for; name one with --dialect";
         basis.warnings.push(warning.to_owned());
     }
-    basis.other_dialects = dialects
-        .iter()
-        .map(|named| named.dialect.name().to_owned())
-        .collect();
     let (unfinished, unchecked): (Vec<_>, Vec<_>) = dialects
         .into_iter()
         .partition(|named| begun.contains(&named.name));
@@ -65,14 +61,9 @@ pub(super) fn list_unchecked(
             fault_names(&faults).join(", ")
         ));
     }
-    for (state, dialects) in [("finished", unfinished), ("checked", unchecked)] {
-        let names: Vec<_> = dialects.iter().map(|named| named.dialect.name()).collect();
-        if !names.is_empty() {
-            basis
-                .warnings
-                .push(format!("dialects not {state}: {}", names.join(", ")));
-        }
-    }
+    let name = |named: &&NamedDialect| named.dialect.name().to_owned();
+    basis.unfinished_dialects = unfinished.iter().map(name).collect();
+    basis.unchecked_dialects = unchecked.iter().map(name).collect();
 }
 
 /// A sentence on the promises that probes saw broken, and that no run has demanded.
