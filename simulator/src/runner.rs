@@ -17,7 +17,7 @@ mod inspection;
 mod trace;
 
 pub use behaviours::Behaviours;
-pub use trace::Trace;
+pub use trace::{Trace, sends_omitted_message};
 
 use compact_str::format_compact;
 use sibcheck_checkers_core::{

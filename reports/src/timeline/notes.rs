@@ -13,9 +13,8 @@ const MAX_NOTE_LENGTH: usize = 400;
 pub fn notes(judged: &dyn AnyJudged, trace: &str) -> Vec<String> {
     let mut notes = on_files(judged, trace);
     notes.extend(annotation::of_kind(trace, Kind::Limit).map(|limit| limit.text));
-    let is_abridged =
-        |line: &&str| line.contains(r#""event":"sent""#) && line.ends_with(" bytes omitted)\"}\n");
-    let abridged = annotation::events(trace).filter(is_abridged).count() as u64;
+    let omitted = annotation::events(trace).filter(|line| annotation::sends_omitted_message(line));
+    let abridged = omitted.count() as u64;
     notes.extend((abridged > 0).then(|| {
         format!(
             "the trace is full, so the text of {} was cut",

@@ -3,6 +3,7 @@
 //! A log may have pids, paths and added prints. So traces are compared and saved without their annotations.
 
 use serde::{Deserialize, Serialize};
+pub use sibcheck_simulator::runner::sends_omitted_message;
 
 /// How the line of an annotation begins.
 const PREFIX: &str = r#"{"annotation":"#;

@@ -17,12 +17,23 @@ const FULL_TEXT_BYTES: usize = 32 << 20;
 /// The longest message that is never omitted.
 const SHORT_MESSAGE_BYTES: usize = 256;
 
-/// The JSON of a message as it is added to a text of this length.
+/// The last field of an event whose message is omitted. No message ends like this, since it is one JSON value.
+const OMITTED_FIELD: &str = r#","is_omitted":true"#;
+
+/// The JSON of a message as it is added to a text of this length, with the field that follows it.
 fn abridged(message: String, written: usize) -> String {
     if written > FULL_TEXT_BYTES && message.len() > SHORT_MESSAGE_BYTES {
-        return format!(r#""({} bytes omitted)""#, message.len());
+        return format!(r#""({} bytes omitted)"{OMITTED_FIELD}"#, message.len());
     }
     message
+}
+
+/// Whether a line of a trace sends a message that it omits.
+#[doc(hidden)]
+pub fn sends_omitted_message(line: &str) -> bool {
+    let fields = line.trim_end().strip_suffix('}');
+    fields.is_some_and(|fields| fields.ends_with(OMITTED_FIELD))
+        && serde_json::from_str::<Json>(line).is_ok_and(|event| event["event"] == "sent")
 }
 
 /// A trace of all messages, and of all starts and stops of nodes.
@@ -118,6 +129,13 @@ mod tests {
         let long = Json::from("x".repeat(998)).to_string();
         assert_eq!(abridged(long.clone(), FULL_TEXT_BYTES), long);
         assert_eq!(abridged("{}".into(), usize::MAX), "{}");
-        assert_eq!(abridged(long, usize::MAX), r#""(1000 bytes omitted)""#);
+        let line = |event, shown| format!("{{\"event\":\"{event}\",\"message\":{shown}}}\n");
+        let omitted = abridged(long, usize::MAX);
+        assert!(omitted.starts_with(r#""(1000 bytes omitted)""#));
+        assert!(sends_omitted_message(&line("sent", omitted.as_str())));
+        assert!(!sends_omitted_message(&line("delivered", omitted.as_str())));
+        for own in [r#""(9 bytes omitted)""#, r#"{"a":1,"is_omitted":true}"#] {
+            assert!(!sends_omitted_message(&line("sent", own)));
+        }
     }
 }
