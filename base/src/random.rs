@@ -46,6 +46,13 @@ pub fn stable_hash(text: &str) -> u64 {
     })
 }
 
+/// A hash of bytes that is as stable, and whose low bits are well mixed.
+pub fn hash_of_bytes(bytes: &[u8]) -> u64 {
+    bytes
+        .iter()
+        .fold(0, |hash, byte| mixed(hash, (*byte).into()))
+}
+
 /// A stream of random numbers for one purpose.
 #[derive(Debug)]
 pub struct Random(ChaCha8Rng);

@@ -55,9 +55,11 @@ pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<(Judgement, Ve
     #[cfg(feature = "foreign-formats")]
     let reading = reading.map_err(|error| files::with_advice(error, input, options));
     let mut reading = reading?;
+    let with_own_versions = questions::with_own_versions(&reading);
+    reading.fits_own_versions = with_own_versions.is_some();
     let mut withheld = questions::reason_to_withhold(&reading)?;
     if withheld.is_none()
-        && let Some(other) = questions::with_own_versions(&reading)
+        && let Some(other) = with_own_versions
     {
         withheld = questions::reason_to_withhold(&other)?;
         reading = other;

@@ -25,6 +25,8 @@ pub(super) struct Reading<'a> {
     pub(super) places: Places,
     /// The built-in model, if one has checked the file.
     pub(super) model: Option<(BuiltIn, Checked)>,
+    /// Whether the file fits that model better if the store chooses its own versions.
+    pub(super) fits_own_versions: bool,
 }
 
 impl<'a> Reading<'a> {
@@ -42,6 +44,7 @@ impl<'a> Reading<'a> {
             hints: Hints::default(),
             places: Places::default(),
             model: None,
+            fits_own_versions: false,
         }
     }
 

@@ -7,7 +7,7 @@ mod orders;
 mod scopes;
 
 pub(crate) use scopes::Enumerated;
-use sibcheck_base::random::{Purpose, Random, mixed};
+use sibcheck_base::random::{Purpose, Random, hash_of_bytes};
 
 use crate::{
     contract::{Contract, DEFAULT_MAX_COUNTER, MAX_KEYS, MAX_REPLICAS, Model, Values},
@@ -66,10 +66,7 @@ impl Size {
     /// The size of the script for the input of a fuzzer. Its hash picks the few that may be large: otherwise the fuzzer
     /// would breed large scripts, which cover more of sibcheck's own code.
     pub(crate) fn of_input(bytes: &[u8]) -> Self {
-        let hash = bytes
-            .iter()
-            .fold(0, |hash, byte| mixed(hash, (*byte).into()));
-        if hash.is_multiple_of(INPUTS_PER_LARGE_SCRIPT) {
+        if hash_of_bytes(bytes).is_multiple_of(INPUTS_PER_LARGE_SCRIPT) {
             Self::UpTo(bytes.len() * 4)
         } else {
             Self::UpTo(bytes.len().min(SHORT_STEPS))

@@ -3,7 +3,7 @@
 use std::net::SocketAddrV4;
 
 use serde_json::{Value as Json, json};
-use sibcheck_base::{random::mixed, readable};
+use sibcheck_base::{random::hash_of_bytes, readable};
 
 use super::{
     EndId,
@@ -107,10 +107,7 @@ impl Message {
             Payload::Datagram => json!({"type": self.kind, "port": self.flow.remote.port()}),
         };
         if !self.data.is_empty() {
-            let hash = self
-                .data
-                .iter()
-                .fold(0, |hash, byte| mixed(hash, (*byte).into()));
+            let hash = hash_of_bytes(&self.data);
             let ending = if self.data.len() < self.length {
                 "…"
             } else {

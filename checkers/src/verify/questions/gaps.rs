@@ -30,7 +30,7 @@ pub(super) fn unfit_model(reading: &Reading<'_>) -> Option<String> {
         .as_ref()
         .filter(|_| reading.options.model.is_none())?;
     let violation = reading.headline()?;
-    let why = if checked.fails_at_once() && with_own_versions(reading).is_none() {
+    let why = if checked.fails_at_once() && !reading.fits_own_versions {
         "starts empty"
     } else if model.is_lock() && !reading.named(Hint::Lease).is_empty() {
         "never expires"

@@ -113,8 +113,21 @@ impl Action {
 
     /// Lets the kernel execute the call with another argument, which the program does not see.
     fn with_argument(call: &Call, position: usize, value: u64) -> Self {
+        Self::with_argument_then(call, position, value, |_, _| {})
+    }
+
+    /// Does the same, and calls `then` at the exit.
+    fn with_argument_then(
+        call: &Call,
+        position: usize,
+        value: u64,
+        then: fn(&mut Tracer, &Call),
+    ) -> Self {
         let original = call.syscall;
-        let restore = move |_: &mut Tracer, call: &Call| call.replace(original).map(|()| None);
+        let restore = move |tracer: &mut Tracer, call: &Call| {
+            then(tracer, call);
+            call.replace(original).map(|()| None)
+        };
         Self::Inspect(
             original.with_argument(position, value),
             ExitHandler(Box::new(restore)),

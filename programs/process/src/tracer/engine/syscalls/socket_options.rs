@@ -23,7 +23,7 @@ use super::{
         processor::{Registers, Syscall},
         thread::Channel,
     },
-    Action, Call, Decision, ExitHandler, socket_filter,
+    Action, Call, Decision, socket_filter,
 };
 use crate::Tap;
 
@@ -275,18 +275,18 @@ pub(super) fn get(tracer: &mut Tracer, call: &Call) -> Decision {
 
 /// Asks for the longest backlog. The kernel would repeat the handshake for a full one by its own clock.
 pub(super) fn listen(_: &mut Tracer, call: &Call) -> Decision {
-    let original = call.syscall;
-    let restore = move |tracer: &mut Tracer, call: &Call| {
+    let record_port = |tracer: &mut Tracer, call: &Call| {
         if tracer.sockets.has_called_outside.is_some()
             && let Some([port, _]) = tcp_ports(tracer, call)
         {
             tracer.sockets.listening_ports.insert(port);
         }
-        call.replace(original).map(|()| None)
     };
-    Ok(Action::Inspect(
-        original.with_argument(1, i32::MAX as u64),
-        ExitHandler(Box::new(restore)),
+    Ok(Action::with_argument_then(
+        call,
+        1,
+        i32::MAX as u64,
+        record_port,
     ))
 }
 
