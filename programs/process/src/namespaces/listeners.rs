@@ -36,6 +36,7 @@ pub(crate) fn keepalive_ports(process: u32) -> BTreeSet<(u16, u16)> {
 }
 
 /// The local and remote port of the TCP socket with this inode, in the network namespace of a process.
+#[allow(dead_code, reason = "some platforms lack the tracer")]
 pub(crate) fn ports(process: u32, inode: u64) -> Option<[u16; 2]> {
     let mut ports = sockets(process, |row| match row {
         [_, local, remote, _, _, _, _, _, _, own, ..] if own.parse() == Ok(inode) => {

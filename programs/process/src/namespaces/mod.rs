@@ -21,7 +21,9 @@ mod tap;
 
 #[cfg(all(target_os = "linux", feature = "namespaces"))]
 pub use helpers::run_namespace_helper;
-pub(crate) use listeners::{keepalive_ports, listeners, ports};
+#[allow(unused_imports, reason = "some platforms lack the tracer")]
+pub(crate) use listeners::ports;
+pub(crate) use listeners::{keepalive_ports, listeners};
 pub use tap::Tap;
 
 use std::{
