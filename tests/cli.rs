@@ -202,6 +202,26 @@ fn a_fixed_store_passes_the_plan_on_which_it_had_failed() {
 }
 
 #[test]
+fn a_replay_says_if_it_could_not_check_what_its_plan_had_violated() {
+    let folder = folder("unchecked-invariant");
+    let check = "check --store dotted --seed 1 --runs 1 --faults none --save-first";
+    assert_eq!(
+        code(&sibcheck(&folder, &Vec::from_iter(check.split(' ')))),
+        0
+    );
+    let path = folder.join("sibcheck-results/dotted-seed-1/plan.json");
+    let mut plan: Json = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    // This store makes no claim of regular reads.
+    for (invariant, is_unchecked) in [("regular reads", true), ("no lost update", false)] {
+        plan["violated"] = invariant.into();
+        fs::write(&path, plan.to_string()).unwrap();
+        let told = stdout(&sibcheck(&folder, &["replay", path.to_str().unwrap()]));
+        let caveat = format!("could not check {invariant}");
+        assert_eq!(told.contains(&caveat), is_unchecked, "{told}");
+    }
+}
+
+#[test]
 fn a_fault_belongs_to_the_proof_and_to_the_history() {
     let folder = folder("fault");
     let store = "faulty:ack-before-durable";

@@ -9,7 +9,7 @@ use std::{
 use rustix::{
     event::{PollFd, PollFlags, Timespec, poll},
     io::Errno,
-    process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid},
+    process::{Pid, Signal, WaitId, WaitIdOptions, WaitIdStatus, kill_process_group, waitid},
 };
 
 use super::{ExternalError, Line, MAX_SLEEP, MAX_TRACED_SLEEP, MIN_SLEEP, Process, Tracer, now};
@@ -110,13 +110,7 @@ impl Process {
             return tracer.is_some_and(|tracer| tracer.status().is_some());
         }
         let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
-        self.reaped
-            || match waitid(WaitId::Pid(self.group), options) {
-                // macOS also reports a child that is only stopped.
-                Ok(Some(status)) => status.exited() || status.killed() || status.dumped(),
-                Ok(None) | Err(Errno::INTR) => false,
-                Err(_) => true,
-            }
+        self.reaped || is_exit(&waitid(WaitId::Pid(self.group), options))
     }
 
     fn await_exit(&mut self, timeout: Duration) -> bool {
@@ -257,6 +251,15 @@ impl Drop for Process {
     }
 }
 
+/// Whether the result of `waitid` means that the child has ended. macOS also reports a child that is only stopped.
+fn is_exit(result: &Result<Option<WaitIdStatus>, Errno>) -> bool {
+    match result {
+        Ok(Some(status)) => status.exited() || status.killed() || status.dumped(),
+        Ok(None) | Err(Errno::INTR) => false,
+        Err(_) => true,
+    }
+}
+
 #[cfg(any(target_os = "linux", target_os = "android"))]
 pub(super) fn open_pidfd(process: Pid) -> Option<OwnedFd> {
     use rustix::process::{PidfdFlags, pidfd_open};
@@ -284,3 +287,24 @@ fn kill_process(thread: &crate::threads::Thread) {
 
 #[cfg(not(any(target_os = "linux", target_os = "android")))]
 fn kill_process(_thread: &crate::threads::Thread) {}
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+
+    use super::*;
+
+    #[test]
+    fn a_stopped_child_has_not_exited() {
+        let mut child = Command::new("sleep").arg("60").spawn().unwrap();
+        let pid = Pid::from_child(&child);
+        let wait = |options| waitid(WaitId::Pid(pid), options | WaitIdOptions::NOWAIT);
+        rustix::process::kill_process(pid, Signal::STOP).unwrap();
+        let stopped = wait(WaitIdOptions::STOPPED);
+        child.kill().unwrap();
+        let killed = wait(WaitIdOptions::EXITED);
+        child.wait().unwrap();
+        assert!(matches!(stopped, Ok(Some(_))) && !is_exit(&stopped));
+        assert!(is_exit(&killed));
+    }
+}
