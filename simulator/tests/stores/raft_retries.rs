@@ -6,7 +6,7 @@ use sibcheck_checkers::{Invariant, Object, Outcome, transactions::from_calls};
 use sibcheck_simulator::{
     nodes::InProcess,
     plans::{Plan, SeededChoices, Shape, generate},
-    runner::{Recorded, drive, run_registers, run_transactions},
+    runner::{RETRIED_WRITES, Recorded, drive, run_registers, run_transactions},
     stores::{StoreName, raft::Raft},
     workloads::Registers,
 };
@@ -45,10 +45,15 @@ fn transactions_of_the_correct_store_are_whole() {
 fn what_clients_send_again_is_carried_out_once() {
     let store = "raft".parse().unwrap();
     let shape = Shape::new(store);
+    let mut runs_with_retries = 0;
     for seed in 0..60 {
         let plan = plan(&shape, seed);
         let mut nodes = InProcess::<Registers, Raft>::new(store, &plan).asked_again();
-        let (outcome, violated) = judged(&plan, &drive(&plan, &mut nodes));
+        let recorded = drive(&plan, &mut nodes);
+        let (outcome, violated) = judged(&plan, &recorded);
         assert_eq!(outcome, Outcome::Valid, "seed {seed}: {violated:?}");
+        let mut situations = recorded.run.situations.iter();
+        runs_with_retries += u32::from(situations.any(|(name, _)| *name == RETRIED_WRITES));
     }
+    assert!(runs_with_retries >= 10, "{runs_with_retries} of 60 runs");
 }
