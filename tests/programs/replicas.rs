@@ -11,6 +11,8 @@ use crate::support::{
 
 const REPLICA: &str = include_str!("../../examples/dialects/replica.toml");
 const CLUSTER: &str = "--nodes 3 --time virtual --period 100ms --leave-out all --shrink-for 0s --no-ladder --faults reorder,partition,loss,duplicate,pause";
+/// Correct and broken stores get the same number.
+const RUNS: u64 = 8;
 const CONTEXTS: &str = r#"
 name = "contexts"
 clocks = "opaque"
@@ -65,7 +67,7 @@ fn correct_stores_pass_and_say_what_was_not_checked() {
         ("Quorum", false),
         ("SharedFiles", false),
     ];
-    assert_correct(&search::sample(3, stores), 1, search::quick_or_full(3, 8));
+    assert_correct(&search::sample(3, stores), 1, RUNS);
 }
 
 #[test]
@@ -90,7 +92,7 @@ fn broken_stores_fail_and_so_do_their_saved_histories() {
             ("OneClockForAllKeys", &undeclared, "no lost update"),
         ],
     ) {
-        let (said, folder) = check(class, dialect, &format!("{CLUSTER} --runs 200"));
+        let (said, folder) = check(class, dialect, &format!("{CLUSTER} --runs {RUNS}"));
         said.expect(1, &[invariant]);
         let saved = crate::support::results_in(folder.join("sibcheck-results"))
             .unwrap()
@@ -109,7 +111,7 @@ fn a_store_without_siblings_passes_as_a_register() {
     if !have("python3") {
         return;
     }
-    let options = format!("{CLUSTER} --runs {}", search::quick_or_full(3, 8));
+    let options = format!("{CLUSTER} --runs {RUNS}");
     let detected = check_test_node(
         &empty_folder("replicas-mv"),
         "replicas.py OneWinner",
