@@ -16,7 +16,7 @@ jobs:
     outputs:
       slices: ${{ steps.list.outputs.slices }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - id: list
         shell: bash
         run: |
@@ -36,18 +36,18 @@ jobs:
       SIBCHECK_SIZE: ${{ inputs.size }}
       SLICE: ${{ matrix.slice }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - run: rustup toolchain install 1.95.0 && rustup default 1.95.0
       - name: Allow user namespaces
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - if: matrix.slice == 'server-bugs'
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
       - run: .ci/long --build "$SLICE"
         timeout-minutes: 30
       - run: .ci/long "$SLICE"
         timeout-minutes: ${{ inputs.size && 300 || 60 }}
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.slice }}
           path: |

@@ -14,7 +14,7 @@ jobs:
         runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
     runs-on: ${{ matrix.runner }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - run: rustup toolchain install 1.95.0 && rustup default 1.95.0
       - run: pipx install maturin
       - run: python3 packaging/build.py
@@ -31,7 +31,7 @@ jobs:
       - name: Keep one copy of what every platform builds
         if: matrix.runner != 'ubuntu-24.04'
         run: rm dist/*-npm.tgz* dist/registry/sibcheck-[0-9]*
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.runner }}
           path: dist
@@ -41,9 +41,9 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - run: rustup toolchain install 1.95.0 && rustup default 1.95.0
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with:
           path: dist
           merge-multiple: true
