@@ -23,8 +23,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "DIR")]
     corpus: Option<PathBuf>,
 
-    /// Rerun plans that reached rare behaviour with different latencies and client timing. It has not found our
-    /// planted bugs sooner, so it is off by default
+    /// Rerun plans that reached rare behaviour with different latencies and client timing
     #[arg(long, conflicts_with = "no_feedback")]
     mutate: bool,
 
