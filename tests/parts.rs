@@ -10,7 +10,7 @@ use std::{fs, path::Path};
 
 use serde_json::Value as Json;
 
-use crate::support::{Said, empty_folder, of_each, python, search, sibcheck};
+use crate::support::{Said, empty_folder, has_virtual_time, of_each, python, search, sibcheck};
 
 /// The report without what depends on the speed of the machine.
 fn timeless(report: &str) -> Json {
@@ -78,6 +78,10 @@ fn parts_of_a_check_make_up_the_whole() {
 
 #[test]
 fn parts_of_a_check_of_a_program_make_up_the_whole() {
+    // In real time, runs do not repeat.
+    if !has_virtual_time() {
+        return;
+    }
     let folder = empty_folder("parts-program");
     let node = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/nodes/python/vc_store.py");
     let bin = python(node.to_str().unwrap(), &[]).join(" ");

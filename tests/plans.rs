@@ -6,9 +6,7 @@ use std::{fs, path::PathBuf};
 
 use sibcheck::{
     campaign::run_and_judge,
-    nodes::external::Program,
     plans::{Plan, SeededChoices, Shape, generate, read_plan, write_plan},
-    program_under_test::{ProgramUnderTest, Purpose},
     runner,
     simulation::Nanos,
     stores::StoreName,
@@ -16,7 +14,7 @@ use sibcheck::{
 use sibcheck_checkers::{
     Outcome,
     format::{read_history, write_history},
-    history::{Action, History},
+    history::History,
 };
 
 fn saved(name: &str) -> PathBuf {
@@ -67,6 +65,12 @@ fn plans_of_version_1_for_stores_run_as_they_did() {
 #[cfg(target_os = "linux")]
 #[test]
 fn plans_of_version_1_for_programs_run_as_they_did() {
+    use sibcheck::{
+        nodes::external::Program,
+        program_under_test::{ProgramUnderTest, Purpose},
+    };
+    use sibcheck_checkers::history::Action;
+
     if std::process::Command::new("python3")
         .arg("--version")
         .output()

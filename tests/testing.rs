@@ -19,8 +19,6 @@ mod register_node;
 
 use data_types::{DottedMap, RegisterMap};
 
-use crate::support::search;
-
 #[test]
 fn a_correct_type_holds_and_one_for_other_uses_is_caught_with_a_proof() {
     for nodes in [1, 3] {
@@ -97,7 +95,7 @@ fn a_history_is_held_to_an_isolation_level() {
 fn a_program_is_held_to_an_isolation_level_and_may_fail() {
     let node = [env!("CARGO_BIN_EXE_sibcheck"), "node", "--store", "raft"];
     let dialect: Dialect = "store-2pc-snapshots".parse().unwrap();
-    let check = Check::new().runs(search::quick_or_full(3, 8));
+    let check = Check::new().runs(crate::support::search::quick_or_full(3, 8));
     check.program(node, dialect.clone()).unwrap();
     let problem = check
         .isolation(Level::STRICT_SERIALIZABLE)
