@@ -76,7 +76,7 @@ pub(super) struct ProfileFlags {
     period: Option<Period>,
 
     /// How long the program takes to replace a leader, as in 300ms, or none; faults then hit the leader and last longer
-    /// [default: measured in virtual time]
+    /// [default: measured in virtual time; 2s for servers]
     #[arg(long, group = "program", value_name = "TIME")]
     recovery: Option<Period>,
 
