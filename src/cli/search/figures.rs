@@ -43,7 +43,7 @@ pub(super) fn list_unchecked(
         return;
     };
     if spoken.is_empty() {
-        let warning = "further dialects were not looked for; name one with --dialect";
+        let warning = "the check ended before it looked for other dialects";
         basis.warnings.push(warning.to_owned());
     }
     let (unfinished, unchecked): (Vec<_>, Vec<_>) = dialects
