@@ -11,7 +11,7 @@ use std::{fs, sync::OnceLock, time::Duration};
 use serde_json::{Map, Value as Json, json};
 use sibcheck_base::files::Temporary;
 use sibcheck_base::time::nanos;
-use sibcheck_process::{ExternalError, Idle, Launch, Line, Process, Unsettled, now};
+use sibcheck_process::{ExternalError, Idle, Launch, Line, Process, now};
 use sibcheck_simulator::{
     plans::Machine,
     simulation::Nanos,
@@ -50,7 +50,7 @@ const MAX_REAL_TIME: Duration = Duration::from_secs(5);
 /// The timestamps that are collected on the machine's clock.
 const REAL_SAMPLES: usize = 4;
 
-/// How long a response is awaited on a system that does not show whether a node is idle.
+/// How long a response is awaited in real time, if the node is not seen to be idle.
 const RESPONSE_TIME: Duration = Duration::from_millis(200);
 
 /// How long after a message a runtime may still be handling it. In virtual time Go needs 3 ms to start a handler.
@@ -135,7 +135,7 @@ pub fn why_no_virtual_time() -> Option<&'static str> {
     reason.as_deref()
 }
 
-/// Observes an isolated node on the machine's clock. `None` if it is never idle.
+/// Observes an isolated node on the machine's clock. `None` if its dialect has no write.
 pub(crate) fn observe_in_real_time(
     program: &Program,
     machine: &Machine,
@@ -197,7 +197,11 @@ fn start(
         ..program.launch(node, folder.join("data"), folder.join("stderr"))
     };
     let mut process = Process::spawn_with(&launch, &spawn_options(machine))?;
-    process.set_patience(program.start_patience);
+    process.set_patience(if is_virtual {
+        program.start_patience
+    } else {
+        RESPONSE_TIME
+    });
     Ok(process)
 }
 
@@ -212,7 +216,8 @@ fn exchange(
     let mut lines = Vec::new();
     let line = json!({"src": client, "dest": node, "body": body}).to_string();
     match process.deliver(&environment.ids.stamp(&line), &mut lines)? {
-        Idle::Never(Unsettled::Unobservable) if lines.is_empty() => {
+        Idle::Never(_) if process.is_traced() => return Ok(None),
+        Idle::Never(_) if lines.is_empty() => {
             process.wait(
                 if client == INITIATOR {
                     timeout
@@ -222,8 +227,7 @@ fn exchange(
                 &mut lines,
             )?;
         }
-        Idle::Never(Unsettled::Unobservable) | Idle::Reached | Idle::Paused => {}
-        Idle::Never(_) => return Ok(None),
+        Idle::Never(_) | Idle::Reached | Idle::Paused => {}
     }
     serve_requests(process, environment, node, &mut lines)?;
     // Advance the time, in case the node waits for a timer before it responds.

@@ -7,6 +7,7 @@ use sibcheck_search::Mode;
 use sibcheck_simulator::{
     plans::{Plan, Shape, Time},
     runner::Behaviours,
+    simulation::Nanos,
 };
 
 use crate::{
@@ -126,8 +127,9 @@ pub(super) fn drop_unreached_steps(plan: &mut Plan, observed: &Observed) {
     }
 }
 
-/// Turns bounds into those for plans in real time.
-pub(super) const fn use_real_time(shape: &mut Shape) {
+/// Turns bounds into those for plans in real time. These do not wait for slow timers.
+pub(super) fn use_real_time(shape: &mut Shape) {
+    const MAX_PERIOD: Nanos = Nanos::from_millis(5_000);
     shape.time = Time::Real;
-    shape.period = None;
+    shape.period = shape.period.filter(|period| *period <= MAX_PERIOD);
 }
