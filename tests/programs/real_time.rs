@@ -6,6 +6,11 @@
 use std::{fs, path::PathBuf, process::Output};
 
 use serde_json::Value as Json;
+use sibcheck::{
+    plans::{SeededChoices, Shape, Step, Time, generate},
+    simulation::{FaultName, Nanos},
+    workloads::Dialect,
+};
 
 use crate::support::{CHECK_NODE, check_test_node, empty_folder, have, search, sibcheck};
 
@@ -156,14 +161,35 @@ fn runs_in_real_time_outlast_the_first_round_of_gossip() {
         return;
     }
     let options = "--dialect g-counter --nodes 2 --ops 40 --runs 2 --faults none --leave-out all --shrink-for 0s";
-    for (name, words, time) in
-        search::sample(1, [("asked", "", "--time real"), ("spins", "spin", "")])
-    {
+    let cases = [("asked", "", "--time real"), ("spins", "spin", "")];
+    for (name, words, time) in &cases[..search::quick_or_full(1, 2)] {
         let folder = empty_folder(&format!("real-time-gossip-{name}"));
         for (bug, code) in [("double", 1), ("", 0)] {
             let node = format!("tally.py {words} {bug}");
             check_test_node(&folder, &node, &format!("{options} {time}")).expect(code, &[]);
         }
+    }
+}
+
+#[test]
+fn a_plan_in_real_time_takes_only_a_few_periods() {
+    let period = Nanos::from_millis(5_000);
+    for (seed, operations) in (0..40).zip([30, 100, 300, 1_000].into_iter().cycle()) {
+        let shape = Shape {
+            time: Time::Real,
+            period: Some(period),
+            operations,
+            faults: vec![FaultName::Reorder, FaultName::Partition],
+            ..Shape::of_program(Dialect::Vc, 5)
+        };
+        let plan = generate(&shape, &mut SeededChoices::new(seed), String::new());
+        let pauses = |steps: &Vec<Step>| steps.iter().map(|step| step.think_ns.0).sum::<u64>();
+        let longest = plan.clients.iter().map(pauses).max().unwrap();
+        assert!(longest > period.0, "seed {seed}: {longest}");
+        assert!(
+            longest + plan.settle_ns.0 < period.times(8).0,
+            "seed {seed}: {longest}"
+        );
     }
 }
 

@@ -38,7 +38,7 @@ impl Plan {
         };
         plan.be_patient();
         if let Some(period) = store.period() {
-            plan.outlast(period);
+            plan.outlast(period, plan.time);
         }
         plan
     }

@@ -2,12 +2,15 @@
 
 use sibcheck_checkers_core::Claim;
 
-use super::{Shape, Step, Stratum};
+use super::{Shape, Step, Stratum, Time};
 use crate::{
     choices::{Choices, narrow},
     simulation::{FaultName, Nanos, Purpose},
     workloads::{Act, Acts, Dialect, Drawing, Values, Workload, calls::TransactionOptions},
 };
+
+/// How many periods the operations of a plan take in real time. Some of them then follow a round of gossip.
+const REAL_PERIODS: u64 = 2;
 
 /// The behaviour of the clients in one plan.
 pub(super) struct Ways {
@@ -71,6 +74,12 @@ impl Ways {
         };
     }
 
+    /// Lengthens the pauses of clients so that their operations take about this long in all.
+    fn span(&mut self, length: Nanos, shape: &Shape) {
+        let steps = shape.operations.div_ceil(shape.clients.max(1)).max(1);
+        self.think_ns = self.think_ns.max(length.times(2).0 / u64::from(steps));
+    }
+
     /// Lengthens the pauses of clients so that several leaders follow one another during their operations, and
     /// each client does something while there are two. In between, requests come so close together that the
     /// next one arrives while nodes still agree on the one before.
@@ -121,6 +130,9 @@ impl<W: Workload> Group<W> {
         }
         match (shape.recovery, shape.period) {
             (Some(recovery), _) => ways.keep_on(recovery),
+            (None, Some(period)) if shape.time == Time::Real => {
+                ways.span(period.times(REAL_PERIODS), shape)
+            }
             (None, Some(period)) => ways.stretch(period),
             (None, None) => {}
         }

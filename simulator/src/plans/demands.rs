@@ -166,7 +166,7 @@ fn plan<W: Workload>(
     };
     plan.be_patient();
     if let Some(period) = shape.period {
-        plan.outlast(period);
+        plan.outlast(period, shape.time);
     }
     plan
 }

@@ -294,7 +294,7 @@ impl Plan {
     fn wait_for(&mut self, shape: &Shape) {
         self.be_patient();
         if let Some(period) = shape.period {
-            self.outlast(period);
+            self.outlast(period, shape.time);
         }
         if let Some(recovery) = shape.recovery {
             self.settle_ns = self.settle_ns + recovery.times(leaders::RECOVERIES_TO_START);
@@ -329,11 +329,12 @@ fn strata(groups: u32, shape: &Shape, choices: &impl Choices) -> Vec<Stratum> {
 
 /// Latencies of up to four periods, with which messages of one period overtake those of an earlier one. If nodes
 /// exchange messages before they answer, latencies stay below a quarter of a period, so that they can still answer.
+/// So they do in real time, where waiting is not free.
 fn overtaking<W: Workload>(shape: &Shape, period: Nanos) -> Latency {
     let agrees = W::AGREES_FIRST && (shape.claim == Claim::Linearizable || shape.has_leader());
     Latency::Uniform {
         min_ns: Nanos::ZERO,
-        max_ns: if shape.agrees_first || agrees {
+        max_ns: if shape.agrees_first || agrees || shape.time == Time::Real {
             Nanos(period.0 / 4)
         } else {
             period.times(4)
@@ -360,8 +361,12 @@ pub(super) const PERIODS_TO_SETTLE: u64 = 3;
 /// How many nodes these are. Each further one makes the way between two nodes longer by one step at most.
 const FEW_NODES: u64 = 8;
 
-/// How many periods a cluster of this size gets to settle.
-fn periods_to_settle(nodes: u32) -> u64 {
+/// How many periods a cluster of this size gets to settle. In real time it gets those of one node, and then more for as long as
+/// its final reads differ.
+fn periods_to_settle(nodes: u32, time: Time) -> u64 {
+    if time == Time::Real {
+        return PERIODS_TO_SETTLE;
+    }
     let (nodes, few) = (u64::from(nodes), u64::from(nodes).min(FEW_NODES));
     PERIODS_TO_SETTLE * few + (nodes - few)
 }
@@ -371,8 +376,8 @@ const PERIODS_TO_ANSWER: u64 = 2;
 
 impl Plan {
     /// Lengthens the timeout and the time to settle for nodes with timers of this period.
-    pub(super) fn outlast(&mut self, period: Nanos) {
-        self.settle_ns = self.settle_ns + period.times(periods_to_settle(self.nodes));
+    pub(super) fn outlast(&mut self, period: Nanos, time: Time) {
+        self.settle_ns = self.settle_ns + period.times(periods_to_settle(self.nodes, time));
         self.timeout_ns = self.timeout_ns + period.times(PERIODS_TO_ANSWER);
     }
 

@@ -10,7 +10,7 @@ use sibcheck_programs::program_under_test::ProgramUnderTest;
 use sibcheck_reports::{Checked, Proof};
 use sibcheck_search::Job;
 use sibcheck_simulator::{
-    plans::{Guarantee, Shape},
+    plans::{Guarantee, Shape, Time},
     workloads::WorkloadName,
 };
 
@@ -143,6 +143,14 @@ fn with_flags(
     if size.is_none() {
         // The flag would keep the size from varying.
         options = options.replacen(&flag("ops", &shape.operations.to_string()), "", 1);
+    }
+    if details
+        .declared
+        .period
+        .is_some_and(|period| period.0.is_none())
+        && shape.time == Time::Real
+    {
+        options += " --period none";
     }
     let is_fault = |guarantee| matches!(guarantee, Guarantee::Survives(_));
     // A fault that is named must have an effect, or the result is inconclusive.
