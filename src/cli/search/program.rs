@@ -257,7 +257,6 @@ impl Searched for ProgramSearch<'_> {
             self.announce(prepared);
         }
         let mut request = prepared.request.clone();
-        request.dialect = at;
         request.runs = session.runs_or(self.program.profile.runs);
         runs::check(
             &request.runs,

@@ -29,8 +29,6 @@ pub struct Request {
     pub replaces_disks: bool,
     /// Whether the plans of the pool are changed.
     pub mutates: bool,
-    /// The position of the dialect among those of its program.
-    pub dialect: usize,
     /// Whether another dialect of the program has the idle periods.
     pub omits_idle_periods: bool,
 }
@@ -42,14 +40,10 @@ impl Request {
             .share(self.runs.iter().max().copied().unwrap_or(u64::MAX))
     }
 
-    /// The number of rounds by which directed runs come later. An open search may have a dozen further dialects, in which they
-    /// mostly test the same code again.
+    /// The number of rounds by which directed runs come later. A round of an open search has a single random run, so they
+    /// would otherwise take most of its first minute.
     pub(super) fn delay(&self) -> u64 {
-        if self.mode == Mode::Fuzz && self.dialect > 0 {
-            STRATA
-        } else {
-            0
-        }
+        if self.mode == Mode::Fuzz { STRATA } else { 0 }
     }
 
     /// The number of rounds after which every source has had its opening draws.
