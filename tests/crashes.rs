@@ -95,7 +95,7 @@ fn a_correct_journal_survives_a_crash_at_each_operation() {
 }
 
 #[test]
-fn a_short_search_aims_more_crashes_in_its_first_dialect() {
+fn a_short_search_hits_every_file_operation_in_each_dialect() {
     let Some(folder) = Folder::new("dialects") else {
         return;
     };
@@ -112,7 +112,7 @@ fn a_short_search_aims_more_crashes_in_its_first_dialect() {
         };
         count("file_operations_hit") == count("file_operations")
     });
-    assert_eq!(has_hit_all, [true, false], "{report}");
+    assert_eq!(has_hit_all, [true, true], "{report}");
 }
 
 #[test]

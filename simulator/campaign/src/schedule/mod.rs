@@ -172,9 +172,12 @@ impl Schedule {
         if first >= OPENING_ROUNDS.min(self.end) && self.pool.saved.is_some() {
             return self.draw_saved(campaign);
         }
-        let length = match first {
-            ..OPENING_ROUNDS => 1,
-            _ => ((first - self.request.rounds().start) / 4).clamp(MIN_BATCH, MAX_BATCH),
+        // An opening draw builds on the runs before it, as when a crash shows the file operations of a restart.
+        let delayed_opening = self.request.delay()..self.request.opening_rounds();
+        let length = if first < OPENING_ROUNDS || delayed_opening.contains(&first) {
+            1
+        } else {
+            ((first - self.request.rounds().start) / 4).clamp(MIN_BATCH, MAX_BATCH)
         };
         for round in (first..self.end).take_while(|round| round - first < length) {
             self.draw_levels(campaign, round);
