@@ -329,19 +329,16 @@ fn strata(groups: u32, shape: &Shape, choices: &impl Choices) -> Vec<Stratum> {
 
 /// Latencies of up to four periods, with which messages of one period overtake those of an earlier one. If nodes
 /// exchange messages before they answer, latencies stay below a quarter of a period, so that they can still answer.
-/// Waiting is not free in real time, so there they reach two periods, and only at the fault level of reordering.
+/// So they do in real time, where waiting is not free.
 fn overtaking<W: Workload>(shape: &Shape, period: Nanos) -> Latency {
     let agrees = W::AGREES_FIRST && (shape.claim == Claim::Linearizable || shape.has_leader());
-    let is_real = shape.time == Time::Real;
-    let max_ns = if shape.agrees_first || agrees || is_real && shape.faults != [FaultName::Reorder]
-    {
-        Nanos(period.0 / 4)
-    } else {
-        period.times(if is_real { 2 } else { 4 })
-    };
     Latency::Uniform {
         min_ns: Nanos::ZERO,
-        max_ns,
+        max_ns: if shape.agrees_first || agrees || shape.time == Time::Real {
+            Nanos(period.0 / 4)
+        } else {
+            period.times(4)
+        },
     }
 }
 

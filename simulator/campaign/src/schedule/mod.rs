@@ -229,8 +229,9 @@ impl Schedule {
             level.planned = level.done();
         }
         for (at, level) in campaign.rungs.iter().enumerate() {
-            let needs_more =
-                self.request.may_add_runs() && level.done() > 0 && !level.idle().is_empty();
+            let needs_more = self.request.may_add_runs(&campaign.shape)
+                && level.done() > 0
+                && !level.idle().is_empty();
             let is_allowed = needs_more
                 || self
                     .request

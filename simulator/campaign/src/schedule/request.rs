@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use sibcheck_search::{Mode, Shard};
-use sibcheck_simulator::plans::STRATA;
+use sibcheck_simulator::plans::{STRATA, Shape, Time};
 
 use super::sizes::Sizes;
 
@@ -53,8 +53,11 @@ impl Request {
 
     /// Whether a level whose faults have had no effect may get more runs than were given. The user has not chosen their size
     /// then, and they are cheap.
-    pub(crate) fn may_add_runs(&self) -> bool {
-        self.shard == Shard::WHOLE && !matches!(self.sizes, Sizes::Fixed | Sizes::Servers)
+    pub(crate) fn may_add_runs(&self, shape: &Shape) -> bool {
+        let waits_for_timers = shape.time == Time::Real && shape.period.is_some();
+        self.shard == Shard::WHOLE
+            && !matches!(self.sizes, Sizes::Fixed | Sizes::Servers)
+            && !waits_for_timers
     }
 
     /// The round before which the runs of a level end, if their number is given.

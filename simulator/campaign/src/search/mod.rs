@@ -205,7 +205,8 @@ impl<'a, S: Subject> Search<'a, S> {
             .clone()
             .abandoning(overtime, || self.run_queue(are_required, on_run));
         // After the time is over, the verdict may still need a run that was abandoned.
-        let may_add_runs = self.needs_verdict() && self.request().may_add_runs();
+        let may_add_runs =
+            self.needs_verdict() && self.request().may_add_runs(&self.campaign.shape);
         self.has_ended |= self.schedule.is_finished() && !self.rule.is_over() && !may_add_runs;
         failures
     }
