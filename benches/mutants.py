@@ -45,20 +45,21 @@ class Mutant:
 
 def replacements(node: ast.AST) -> Iterator[ast.AST]:
     """What a mutant may have in place of a node of the syntax tree."""
-    match node:
-        case ast.Expr(ast.Call()) | ast.AugAssign() | ast.Assign([ast.Attribute() | ast.Subscript()]):
-            yield ast.Pass()
-        case ast.If(test, body, orelse):
-            yield ast.If(ast.UnaryOp(ast.Not(), test), body, orelse)
-        case ast.Compare(left, [operator], right) if type(operator) in OPERATORS:
-            yield ast.Compare(left, [OPERATORS[type(operator)]()], right)
-        case ast.BoolOp(connective, values):
-            yield ast.BoolOp(ast.Or() if isinstance(connective, ast.And) else ast.And(), values)
-        case ast.Name(name) if name in FUNCTIONS:
-            yield ast.Name(FUNCTIONS[name], ast.Load())
-        case ast.Constant(int(number)) if not isinstance(number, bool):
-            yield ast.Constant(number + 1)
-            yield ast.Constant(number - 1)
+    is_call = isinstance(node, ast.Expr) and isinstance(node.value, ast.Call)
+    sets_field = isinstance(node, ast.Assign) and isinstance(node.targets[0], (ast.Attribute, ast.Subscript))
+    if is_call or sets_field or isinstance(node, ast.AugAssign):
+        yield ast.Pass()
+    elif isinstance(node, ast.If):
+        yield ast.If(ast.UnaryOp(ast.Not(), node.test), node.body, node.orelse)
+    elif isinstance(node, ast.Compare) and type(node.ops[0]) in OPERATORS:
+        yield ast.Compare(node.left, [OPERATORS[type(node.ops[0])](), *node.ops[1:]], node.comparators)
+    elif isinstance(node, ast.BoolOp):
+        yield ast.BoolOp(ast.Or() if isinstance(node.op, ast.And) else ast.And(), node.values)
+    elif isinstance(node, ast.Name) and node.id in FUNCTIONS:
+        yield ast.Name(FUNCTIONS[node.id], ast.Load())
+    elif isinstance(node, ast.Constant) and type(node.value) is int:
+        yield ast.Constant(node.value + 1)
+        yield ast.Constant(node.value - 1)
 
 
 def mutants(source: str) -> Iterator[Mutant]:
@@ -108,7 +109,7 @@ def main() -> None:
             unchanged, *verdicts = pool.map(partial(check, arguments.sibcheck.resolve(), arguments.seed), sources)
             counts = Counter(verdicts)
             print(f"| `{store.name}` | {unchanged} |", " | ".join(str(counts[name]) for name in columns), "|", flush=True)
-            for mutant, verdict in zip(sample, verdicts, strict=True):
+            for mutant, verdict in zip(sample, verdicts):
                 if verdict not in ("VIOLATED", "FAILED"):
                     uncaught.append(f"- {verdict}: {store.name}, {mutant.change}")
     print("", *uncaught, sep="\n")

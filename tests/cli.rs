@@ -206,7 +206,7 @@ fn a_replay_says_if_it_could_not_check_what_its_plan_had_violated() {
     let folder = folder("unchecked-invariant");
     let check = "check --store dotted --seed 1 --runs 1 --faults none --save-first";
     assert_eq!(
-        code(&sibcheck(&folder, &Vec::from_iter(check.split(' ')))),
+        code(&sibcheck(&folder, &check.split(' ').collect::<Vec<_>>())),
         0
     );
     let path = folder.join("sibcheck-results/dotted-seed-1/plan.json");

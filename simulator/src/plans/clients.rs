@@ -131,7 +131,7 @@ impl<W: Workload> Group<W> {
         match (shape.recovery, shape.period) {
             (Some(recovery), _) => ways.keep_on(recovery),
             (None, Some(period)) if shape.time == Time::Real => {
-                ways.span(period.times(REAL_PERIODS), shape)
+                ways.span(period.times(REAL_PERIODS), shape);
             }
             (None, Some(period)) => ways.stretch(period),
             (None, None) => {}

@@ -199,7 +199,7 @@ impl Prober {
                 match &result {
                     Ok(_) => self.cluster = Some(cluster),
                     Err(ProbeError::Failed(failure)) => {
-                        self.deaths.record(failure, cluster.status.last_request())
+                        self.deaths.record(failure, cluster.status.last_request());
                     }
                     Err(_) => {}
                 }
