@@ -54,24 +54,14 @@ pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<(Judgement, Ve
     let reading = Reading::of(input, options.clone());
     #[cfg(feature = "foreign-formats")]
     let reading = reading.map_err(|error| files::with_advice(error, input, options));
-    let mut reading = reading?;
-    let with_own_versions = questions::with_own_versions(&reading);
-    reading.fits_own_versions = with_own_versions.is_some();
-    let mut withheld = questions::reason_to_withhold(&reading)?;
-    if withheld.is_none()
-        && let Some(other) = with_own_versions
-    {
-        withheld = questions::reason_to_withhold(&other)?;
-        reading = other;
-    }
+    let (mut reading, mut withheld) = questioned(reading?)?;
     if reading.judged().is_none() && reading.may_raise_questions() {
         // A question is about one claim, so the usual claim stands for all.
         let mut options = options.clone();
         options.strongest = false;
-        let usual = Reading::of(input, options)?;
-        withheld = questions::reason_to_withhold(&usual)?;
-        if withheld.is_some() {
-            reading = usual;
+        let usual = questioned(Reading::of(input, options)?)?;
+        if usual.1.is_some() {
+            (reading, withheld) = usual;
         }
     }
     let mut remarks = reading.remarks.clone();
@@ -93,4 +83,18 @@ pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<(Judgement, Ve
         judgement.found = Found::Judged(Box::new(Conditional::new(judged, why)));
     }
     Ok((judgement, remarks))
+}
+
+/// The reading whose verdict counts, and the reason to withhold that verdict, if there is one.
+fn questioned(mut reading: Reading<'_>) -> Result<(Reading<'_>, Option<String>), Error> {
+    let with_own_versions = questions::with_own_versions(&reading);
+    reading.fits_own_versions = with_own_versions.is_some();
+    let mut withheld = questions::reason_to_withhold(&reading)?;
+    if withheld.is_none()
+        && let Some(other) = with_own_versions
+    {
+        withheld = questions::reason_to_withhold(&other)?;
+        reading = other;
+    }
+    Ok((reading, withheld))
 }
