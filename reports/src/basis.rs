@@ -71,6 +71,25 @@ impl Basis {
     /// The label of the row that explains a condition.
     pub(super) const UNDECLARED: &str = "undeclared";
 
+    /// Adds what another shard has seen and left out.
+    pub(super) fn add(&mut self, other: &Self) {
+        self.has_random_addresses |= other.has_random_addresses;
+        for (site, is_hit) in &other.crash_sites {
+            *self.crash_sites.entry(*site).or_default() |= is_hit;
+        }
+        for (own, others) in [
+            (&mut self.warnings, &other.warnings),
+            (&mut self.unfinished_dialects, &other.unfinished_dialects),
+            (&mut self.unchecked_dialects, &other.unchecked_dialects),
+        ] {
+            for text in others {
+                if !own.contains(text) {
+                    own.push(text.clone());
+                }
+            }
+        }
+    }
+
     /// The number of distinct file operations at which a node crashed.
     pub(super) fn crash_sites_hit(&self) -> usize {
         self.crash_sites.values().filter(|is_hit| **is_hit).count()
@@ -130,5 +149,22 @@ impl Basis {
             .rows()
             .map(|(label, text)| format!("{label}: {text}\n"));
         lines.collect::<Vec<_>>().concat()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shards_together_name_each_dialect_that_any_left_out() {
+        let leaving_out = |names: &[&str]| Basis {
+            unchecked_dialects: names.iter().map(ToString::to_string).collect(),
+            ..Basis::default()
+        };
+        let mut all = leaving_out(&["store-txn"]);
+        all.add(&leaving_out(&["lin-kv", "store-txn"]));
+        let warnings: Vec<_> = all.other_dialects().collect();
+        assert_eq!(warnings, ["dialects not checked: store-txn, lin-kv"]);
     }
 }

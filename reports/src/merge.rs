@@ -203,15 +203,7 @@ fn store(parts: &[Read], position: usize, whole: &Report) -> (Json, Exit) {
         if at < end {
             checked.tally.add(&part.tally);
             checked.elapsed += part.elapsed;
-            checked.basis.has_random_addresses |= part.basis.has_random_addresses;
-            for (site, is_hit) in &part.basis.crash_sites {
-                *checked.basis.crash_sites.entry(*site).or_default() |= is_hit;
-            }
-            for warning in &part.basis.warnings {
-                if !checked.basis.warnings.contains(warning) {
-                    checked.basis.warnings.push(warning.clone());
-                }
-            }
+            checked.basis.add(&part.basis);
         }
         if let (Some(figures), Some(more), true) = (&mut checked.program, &part.program, at > 0) {
             figures.add(more, at < end);
