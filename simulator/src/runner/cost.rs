@@ -15,7 +15,7 @@ const BYTES_PER_EVENT: u64 = 64;
 /// The cost at which the first check is due. Cheaper runs go on to their final reads, which may show worse damage.
 const FIRST_CHECK: u64 = 4_096;
 
-/// The same for runs that are hurried or slow.
+/// The same for runs that are slow, or whose verdict alone is wanted.
 const FIRST_EARLY_CHECK: u64 = 64;
 
 impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
