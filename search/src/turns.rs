@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::{Engine, Mode, Progress, Shard, StopRule, Target};
 
 /// The number of runs that the probes of a dialect are assumed to cost.
-const OPENING_RUNS: u64 = 16;
+const OPENING_RUNS: u64 = 8;
 
 /// The bounds of a turn, which grows with the search. Some processors are idle during its last runs.
 const MIN_TURN: Duration = Duration::from_millis(100);
