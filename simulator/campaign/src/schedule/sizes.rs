@@ -32,7 +32,7 @@ pub enum Sizes {
     Servers,
     /// Runs have up to 30 groups.
     Groups,
-    /// Runs seldom have more than three groups, since each request needs consensus or real time.
+    /// Runs are a third as large and mostly have one group, since each request waits for other nodes or in real time.
     FewGroups,
     /// Runs are longer but keep the usual clients, since more of them might starve each other.
     Contended,
@@ -52,6 +52,7 @@ impl Sizes {
         // Without a leader, concurrent proposals abort each other.
         let has_rivals =
             needs_consensus && shape.claim == Claim::Linearizable && !shape.has_leader();
+        let waits_for_peers = needs_consensus || shape.nodes > 1 && shape.agrees_first;
         if subject.has_long_runs() {
             Self::Servers
         } else if !dialect.has_shared_state() {
@@ -60,7 +61,7 @@ impl Sizes {
             Self::OneObject
         } else if shape.time != Time::Real && has_rivals {
             Self::Contended
-        } else if shape.time == Time::Real || needs_consensus {
+        } else if shape.time == Time::Real || waits_for_peers {
             Self::FewGroups
         } else {
             Self::Groups
@@ -82,8 +83,7 @@ impl Sizes {
             Self::Servers if number == 0 => 1,
             Self::Fixed | Self::Servers => return shape,
             Self::Stateless => MEDIUM,
-            Self::FewGroups if planned <= MEDIUM => planned.max(1),
-            Self::FewGroups => planned / MEDIUM,
+            Self::FewGroups => (planned / MEDIUM).max(1),
             _ if planned == 0 => {
                 return Shape {
                     operations: SMALL_RUN,
