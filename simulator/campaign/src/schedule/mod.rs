@@ -173,8 +173,7 @@ impl Schedule {
             return self.draw_saved(campaign);
         }
         // An opening draw builds on the runs before it, as when a crash shows the file operations of a restart.
-        let delayed_opening = self.request.delay()..self.request.opening_rounds();
-        let length = if first < OPENING_ROUNDS || delayed_opening.contains(&first) {
+        let length = if first < self.request.opening_rounds() {
             1
         } else {
             ((first - self.request.rounds().start) / 4).clamp(MIN_BATCH, MAX_BATCH)
@@ -313,8 +312,8 @@ impl Schedule {
     fn draw_sources<S: Subject>(&mut self, campaign: &CampaignOn<'_, S>, round: u64) {
         for (at, source) in SOURCES.iter().enumerate() {
             let delay = match source.kind {
-                Kind::Scenario | Kind::Race => 0,
-                Kind::Directed | Kind::Aimed | Kind::Idle => self.request.delay(),
+                Kind::Scenario => 0,
+                Kind::Directed | Kind::Race | Kind::Aimed | Kind::Idle => self.request.delay(),
             };
             let Some(round) = round.checked_sub(delay) else {
                 continue;
