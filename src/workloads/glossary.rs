@@ -1,6 +1,9 @@
 //! Documentation of the built-in dialects, generated from the values with which programs are spoken to.
 
-use std::fmt::{self, Write};
+use std::{
+    collections::BTreeMap,
+    fmt::{self, Write},
+};
 
 use serde_json::Value as Json;
 use sibcheck_simulator::{
@@ -10,20 +13,25 @@ use sibcheck_simulator::{
 
 use super::samples::{Sample, samples_of};
 
-/// The messages of every built-in dialect, their fields and one exchange each, as Markdown.
+/// The type of a message, and its fields.
+type Message = (String, Vec<Field>);
+
+/// The messages of every built-in dialect, their fields and one exchange each, as Markdown. Requests that an earlier dialect
+/// has in the same form refer to it.
 pub fn glossary() -> String {
     let mut text = String::new();
-    // Writing to a string cannot fail.
-    let _ = Dialect::all()
-        .iter()
-        .try_for_each(|dialect| write_dialect(&mut text, dialect));
+    let dialects = Dialect::all();
+    for (at, dialect) in dialects.iter().enumerate() {
+        // Writing to a string cannot fail.
+        let _ = write_dialect(&mut text, dialect, &dialects[..at]);
+    }
     text
 }
 
 /// The messages of a dialect with their fields, and one exchange, as plain text.
 pub fn messages(dialect: &Dialect) -> String {
     let mut text = format!("{dialect}\n");
-    for (kind, fields) in with_words!(dialect.words(), W, words => words.messages()) {
+    for (kind, fields) in messages_of(dialect) {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "  {kind}");
         for (name, form, meaning) in fields {
@@ -37,14 +45,35 @@ pub fn messages(dialect: &Dialect) -> String {
     text
 }
 
-fn write_dialect(out: &mut String, dialect: &Dialect) -> fmt::Result {
+/// Each request of a dialect, followed by its response.
+fn messages_of(dialect: &Dialect) -> Vec<Message> {
+    with_words!(dialect.words(), W, words => words.messages())
+}
+
+fn write_dialect(out: &mut String, dialect: &Dialect, earlier: &[Dialect]) -> fmt::Result {
     writeln!(out, "### `{dialect}`\n")?;
-    writeln!(out, "| message | field | type | what it is |")?;
-    writeln!(out, "| --- | --- | --- | --- |")?;
-    for (kind, fields) in with_words!(dialect.words(), W, words => words.messages()) {
-        write_message(out, &kind, &fields)?;
+    let mut rows = String::new();
+    let mut shared: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for pair in messages_of(dialect).chunks(2) {
+        let has_pair = |other: &&Dialect| messages_of(other).chunks(2).any(|its| its == pair);
+        if let Some(other) = earlier.iter().find(has_pair) {
+            let request = format!("`{}`", pair[0].0);
+            shared.entry(other.name()).or_default().push(request);
+        } else {
+            for (kind, fields) in pair {
+                write_message(&mut rows, kind, fields)?;
+            }
+        }
     }
-    writeln!(out, "\n```text")?;
+    for (other, requests) in shared {
+        let requests = requests.join(", ");
+        writeln!(out, "As in [`{other}`](#{other}): {requests}.\n")?;
+    }
+    if !rows.is_empty() {
+        writeln!(out, "| message | field | type | what it is |")?;
+        writeln!(out, "| --- | --- | --- | --- |\n{rows}")?;
+    }
+    writeln!(out, "```text")?;
     if let Some(sample) = sample(dialect) {
         for (arrow, line) in exchange(sample.text) {
             writeln!(out, "{arrow} {line}")?;
@@ -101,7 +130,10 @@ mod tests {
     #[test]
     fn every_exchange_has_the_fields_of_its_dialect() {
         for dialect in Dialect::all() {
-            let told = with_words!(dialect.words(), W, words => words.messages());
+            let told = messages_of(dialect);
+            for pair in told.chunks(2) {
+                assert_eq!(pair[1].0, format!("{}_ok", pair[0].0));
+            }
             let sample = sample(dialect).unwrap();
             let mut met = 0;
             for (arrow, line) in exchange(sample.text) {
