@@ -60,6 +60,19 @@ fn a_program_is_run_in_virtual_time_with_the_period_of_its_timers() {
 }
 
 #[test]
+fn a_declined_period_is_in_the_command_that_repeats_a_check_in_real_time() {
+    if !have("python3") {
+        return;
+    }
+    let flags = "--time real --period none --runs 1 --faults none --ops 9 --format json";
+    let flags: Vec<_> = flags.split(' ').collect();
+    let said = check_gossip(&empty_folder("time-declined"), "", &flags);
+    let report: Json = serde_json::from_str(&said.stdout).unwrap();
+    let command = report["command"].as_str().unwrap();
+    assert!(command.contains(" --period none"), "{said:?}");
+}
+
+#[test]
 fn timers_fire_on_time_while_messages_are_lost() {
     if have("python3") {
         let bin = format!("python3 {NODES}/punctual.py");
