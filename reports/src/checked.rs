@@ -290,10 +290,19 @@ impl Checked {
         if gaps.contains(&Gap::BigValues) {
             return Some("try smaller values: lower --big-values".to_owned());
         }
-        let only_clock =
-            |gap: &Gap| matches!(gap, Gap::Faults(_, faults) if *faults == [FaultName::Clock]);
-        if gaps.iter().all(only_clock) {
+        let lacks_only = |fault| {
+            gaps.iter()
+                .all(|gap| matches!(gap, Gap::Faults(_, faults) if *faults == [fault]))
+        };
+        if lacks_only(FaultName::Clock) {
             return Some("if the store reads no clock, leave clock out of --faults".to_owned());
+        }
+        if lacks_only(FaultName::Reorder) && time == Some(Time::Real) && self.shape.period.is_some()
+        {
+            return Some(
+                "in real time, gossip is too rare to be reordered: leave reorder out, as in --faults partition"
+                    .to_owned(),
+            );
         }
         let timers = format!(
             "in lockstep, faults end before any timer fires, so if \

@@ -99,6 +99,18 @@ fn faults_that_affect_nothing_are_not_held_against() {
 }
 
 #[test]
+fn gossip_in_real_time_gets_the_advice_to_leave_reordering_out() {
+    if !have("python3") {
+        return;
+    }
+    // This node sends all writes of so short a run in one message, which no other can overtake.
+    let node = "gossip_store.py --gossip 1 --bug delta";
+    let flags = "--dialect vc --leave-out all --nodes 2 --time real --period 100ms --faults reorder --runs 1 --ops 8 --keys 1";
+    let flags: Vec<_> = flags.split(' ').collect();
+    check(&folder("rare-gossip"), node, &flags).expect(3, &["leave reorder out"]);
+}
+
+#[test]
 fn a_named_fault_that_affects_nothing_leaves_stores_inside_unknown_too() {
     let folder = folder("named");
     let one_run = |seed, faults: &[&str]| {
