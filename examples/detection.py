@@ -4,7 +4,7 @@
     python3 examples/detection.py target/release/sibcheck [SEEDS [CHECK_SEEDS [STORE...]]]
 
 Each store is served as a program, and searched for a minute on one core: once with only its number of nodes, and once with
-the profile of its correct store. That is the one of `init`, with the store's claim and, where nodes can join, replaced disks
+the profile of its correct store. That is the one of `init`, with the store's claim and, where it survives them, replaced disks
 declared. Cells are medians over SEEDS seeds (default 1), or the worst result for a correct store. Seconds include probing,
 but not shrinking. CHECK_SEEDS (default 0) adds a column for a default `check` without a profile.
 
@@ -26,6 +26,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 QUORUMS = "3-1-1 3-1-2 3-2-1 3-1-3 3-3-1 3-2-2-sloppy 3-2-2-blocking 3-2-2-sloppy-blocking 3-2-2-background 3-2-2-swim"
 CORRECT = ["versioned", "dotted", "dynamo", *(f"dynamo:{name}" for name in QUORUMS.split()), "raft", "raft:log", "raft:lease"]
+# With W = 1, a new disk may lose a write (docs/stores/overview.md). With R = 1 and the claim quorum, a read may hit that disk.
+NEED_THEIR_DISKS = ["dynamo:3-1-1", "dynamo:3-2-1", "dynamo:3-3-1", "dynamo:3-1-3"]
 VERDICTS = ["VIOLATED", "FAILED", "conditional", "UNKNOWN", "VALID"]
 SECONDS, MAX_RUNS, SEEDS_IN_PROCESS = 60, 5000, 5
 
@@ -65,8 +67,7 @@ def runs_to_detection(store):
 
 def profile(store):
     path, known = f"{scratch.name}/{store}.toml", in_process(store, 1)
-    # A read of one replica may hit the replaced disk.
-    disks = ["--replace-disks"] * (store.startswith(("dynamo", "raft")) and store != "dynamo:3-1-3")
+    disks = ["--replace-disks"] * (store.startswith(("dynamo", "raft")) and store not in NEED_THEIR_DISKS)
     output("init", *served(store), "--nodes", str(known["nodes"]), "--claim", known["claim"], *disks, "--profile", path)
     return path
 

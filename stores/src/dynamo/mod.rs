@@ -70,7 +70,9 @@
 //! its old actor names.
 //!
 //! If the copy predates the last membership change or tombstone removal, it may contain deleted values. The node then
-//! also discards its data and fetches everything again.
+//! also discards its data and fetches everything again. It keeps only what it has written since this start, so a write
+//! with W = 1 is lost if the node restarts once more before it has the current view. With a larger W, the other owners
+//! would have refused that write.
 //!
 //! While a member is down, no restarted node can confirm its disk. Each restart then adds an actor name to the clocks
 //! of the keys that the node writes. Remove dead members to stop this growth.
