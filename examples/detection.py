@@ -60,8 +60,8 @@ def in_process(store, runs, seed=1):
 def runs_to_detection(store):
     runs = []
     for seed in spread(SEEDS_IN_PROCESS):
-        violation = in_process(store, MAX_RUNS, seed)["violation"]
-        runs.append(violation["seed"] - seed + 1 if violation else math.inf)
+        result = in_process(store, MAX_RUNS, seed)
+        runs.append(sum(result["runs"].values()) if result["violation"] else math.inf)
     return statistics.median(runs)
 
 
