@@ -17,8 +17,15 @@ fn described(dialect: &str) -> BTreeMap<String, BTreeMap<String, bool>> {
     let manual = include_str!("../../docs/reference/messages.md");
     let (_, section) = manual.split_once(&format!("### `{dialect}`\n\n")).unwrap();
     let mut messages = BTreeMap::<_, BTreeMap<_, _>>::new();
+    let (description, _) = section.split_once("```").unwrap();
+    for line in description.lines().filter(|line| line.starts_with("As in")) {
+        let mut names = line.split('`').skip(1).step_by(2);
+        let other = described(names.next().unwrap());
+        messages.extend(names.map(|kind| (kind.to_owned(), other[kind].clone())));
+    }
     let mut kind = "";
-    for row in section.lines().skip(2).take_while(|row| !row.is_empty()) {
+    let rows = description.lines().filter(|line| line.starts_with('|'));
+    for row in rows.skip(2) {
         let cells: Vec<_> = row
             .split('|')
             .map(|cell| cell.trim_matches([' ', '`']))
