@@ -372,7 +372,7 @@ impl Probes {
         let mut request = Request::default();
         request.is_small = is_small;
         request.replaces_disks = settings.replaces_disks;
-        request.omits_idle_periods = self.has_idle_periods;
+        request.is_later_dialect = self.has_idle_periods;
         // Measurements need runs of one size.
         if !is_small && self.depth != Depth::Measure && draft.has_free_size() {
             request.sizes = Sizes::of(&subject, &settings.shape);

@@ -313,6 +313,7 @@ impl Schedule {
         for (at, source) in SOURCES.iter().enumerate() {
             let delay = match source.kind {
                 Kind::Scenario => 0,
+                Kind::Race if !self.request.is_later_dialect => 0,
                 Kind::Directed | Kind::Race | Kind::Aimed | Kind::Idle => self.request.delay(),
             };
             let Some(round) = round.checked_sub(delay) else {

@@ -29,8 +29,8 @@ pub struct Request {
     pub replaces_disks: bool,
     /// Whether the plans of the pool are changed.
     pub mutates: bool,
-    /// Whether another dialect of the program has the idle periods.
-    pub omits_idle_periods: bool,
+    /// Whether an earlier dialect of the program runs in virtual time. That one has the idle periods, and races from its start.
+    pub is_later_dialect: bool,
 }
 
 impl Request {
