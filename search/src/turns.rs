@@ -147,3 +147,27 @@ fn next_slot(rule: &StopRule, slots: &[Slot], targets: &[Option<Progress>]) -> O
         )
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use sibcheck_base::interrupt::Interrupt;
+
+    use super::*;
+
+    #[test]
+    fn the_second_dialect_of_an_open_search_begins_after_a_few_runs_of_the_first() {
+        let rule = StopRule::until_finding(Interrupt::default());
+        let slots = [0, 1].map(|dialect| Slot::new(Mode::Fuzz, Shard::WHOLE, 0, dialect));
+        let next = |runs, is_covered| {
+            let first = Progress {
+                runs,
+                is_covered,
+                ..Progress::default()
+            };
+            next_slot(&rule, &slots, &[Some(first), None])
+        };
+        assert_eq!(next(8, true), Some(0));
+        assert_eq!(next(9, true), Some(1));
+        assert_eq!(next(100, false), Some(0));
+    }
+}

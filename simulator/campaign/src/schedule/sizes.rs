@@ -114,3 +114,27 @@ impl Sizes {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use sibcheck_simulator::workloads::Dialect;
+    use sibcheck_stores::Store;
+
+    use super::*;
+
+    #[test]
+    fn nodes_that_wait_for_their_peers_get_smaller_runs() {
+        let subject: Store = "dotted".parse().unwrap();
+        let groups = |agrees_first| {
+            let shape = Shape {
+                agrees_first,
+                time: Time::Virtual,
+                ..Shape::of_program(Dialect::Dvv, 3)
+            };
+            let sizes = Sizes::of(&subject, &shape);
+            [0, 1, 2, 3, 12].map(|number| sizes.of_run(shape.clone(), number).groups)
+        };
+        assert_eq!(groups(false), [1, 3, 3, 10, 30]);
+        assert_eq!(groups(true), [1, 1, 1, 3, 10]);
+    }
+}
