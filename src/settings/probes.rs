@@ -54,8 +54,8 @@ pub(crate) struct Probes {
     with_leader: Option<Shape>,
     /// Whether an earlier dialect replaces disks. Later ones may have smaller quorums than the nodes are built for.
     replaces_disks: bool,
-    /// Whether an earlier dialect runs in virtual time, and so has the idle periods.
-    has_idle_periods: bool,
+    /// Whether an earlier dialect runs in virtual time.
+    has_virtual_dialect: bool,
 }
 
 impl Probes {
@@ -96,7 +96,7 @@ impl Probes {
             with_leader: None,
             drafts: Vec::new(),
             replaces_disks: false,
-            has_idle_periods: false,
+            has_virtual_dialect: false,
         };
         probes.prober.use_network(options.network());
         probes.prober.localhost_ports = options.localhost_ports.clone().unwrap_or_default();
@@ -333,7 +333,7 @@ impl Probes {
             )
             .talk_to_each_other();
         let prepared = self.complete(draft, named, logging, false)?;
-        self.has_idle_periods |= prepared.settings.shape.time == Time::Virtual;
+        self.has_virtual_dialect |= prepared.settings.shape.time == Time::Virtual;
         self.replaces_disks |= prepared.settings.replaces_disks;
         Ok(prepared)
     }
@@ -372,7 +372,7 @@ impl Probes {
         let mut request = Request::default();
         request.is_small = is_small;
         request.replaces_disks = settings.replaces_disks;
-        request.is_later_dialect = self.has_idle_periods;
+        request.follows_virtual_dialect = self.has_virtual_dialect;
         // Measurements need runs of one size.
         if !is_small && self.depth != Depth::Measure && draft.has_free_size() {
             request.sizes = Sizes::of(&subject, &settings.shape);

@@ -127,7 +127,7 @@ impl Schedule {
                 None if is_default => MAX_DEFAULT_ROUNDS,
                 Some(all @ 1..) if rounds.start == 0 => rounds
                     .end
-                    .max((*all).clamp(MIN_ROUNDS, OPENING_ROUNDS) + request.delay()),
+                    .max((*all).clamp(MIN_ROUNDS, OPENING_ROUNDS) + request.delay(Kind::Directed)),
                 _ => rounds.end,
             },
             level_draws: vec![rounds.start; campaign.rungs.len()],
@@ -311,12 +311,7 @@ impl Schedule {
 
     fn draw_sources<S: Subject>(&mut self, campaign: &CampaignOn<'_, S>, round: u64) {
         for (at, source) in SOURCES.iter().enumerate() {
-            let delay = match source.kind {
-                Kind::Scenario => 0,
-                Kind::Race if !self.request.is_later_dialect => 0,
-                Kind::Directed | Kind::Race | Kind::Aimed | Kind::Idle => self.request.delay(),
-            };
-            let Some(round) = round.checked_sub(delay) else {
+            let Some(round) = round.checked_sub(self.request.delay(source.kind)) else {
                 continue;
             };
             for number in source.draws_before(round)..source.draws_before(round + 1) {

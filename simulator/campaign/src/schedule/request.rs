@@ -5,7 +5,7 @@ use std::ops::Range;
 use sibcheck_search::{Mode, Shard};
 use sibcheck_simulator::plans::{STRATA, Shape, Time};
 
-use super::sizes::Sizes;
+use super::{sizes::Sizes, sources::Kind};
 
 /// The number of rounds before the weights of the sources apply.
 pub(super) const OPENING_ROUNDS: u64 = 4;
@@ -29,8 +29,8 @@ pub struct Request {
     pub replaces_disks: bool,
     /// Whether the plans of the pool are changed.
     pub mutates: bool,
-    /// Whether an earlier dialect of the program runs in virtual time. That one has the idle periods, and races from its start.
-    pub is_later_dialect: bool,
+    /// Whether an earlier dialect of the program runs in virtual time. That one has the idle periods and the early races.
+    pub follows_virtual_dialect: bool,
 }
 
 impl Request {
@@ -40,15 +40,24 @@ impl Request {
             .share(self.runs.iter().max().copied().unwrap_or(u64::MAX))
     }
 
-    /// The number of rounds by which directed runs come later. A round of an open search has a single random run, so they
-    /// would otherwise take most of its first minute.
-    pub(super) fn delay(&self) -> u64 {
-        if self.mode == Mode::Fuzz { STRATA } else { 0 }
+    /// The number of rounds by which the sources of a kind come later. A round of an open search has a single random run, so
+    /// directed runs would otherwise take most of its first minute.
+    pub(super) fn delay(&self, kind: Kind) -> u64 {
+        let comes_early = match kind {
+            Kind::Scenario => true,
+            Kind::Race => !self.follows_virtual_dialect,
+            Kind::Directed | Kind::Aimed | Kind::Idle => false,
+        };
+        if self.mode == Mode::Check || comes_early {
+            0
+        } else {
+            STRATA
+        }
     }
 
     /// The number of rounds after which every source has had its opening draws.
     pub(super) fn opening_rounds(&self) -> u64 {
-        OPENING_ROUNDS + self.delay()
+        OPENING_ROUNDS + self.delay(Kind::Directed)
     }
 
     /// Whether a level whose faults have had no effect may get more runs than were given. The user has not chosen their size
@@ -64,5 +73,25 @@ impl Request {
     pub(super) fn end_of_level(&self, level: usize) -> Option<u64> {
         let runs = self.runs.get(level).or(self.runs.last())?;
         Some(self.rounds().end.min(*runs))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_open_search_delays_all_but_scenarios_and_its_first_races() {
+        let delays = |mode, follows_virtual_dialect| {
+            let request = Request {
+                mode,
+                follows_virtual_dialect,
+                ..Request::default()
+            };
+            [Kind::Scenario, Kind::Race, Kind::Aimed].map(|kind| request.delay(kind))
+        };
+        assert_eq!(delays(Mode::Check, true), [0, 0, 0]);
+        assert_eq!(delays(Mode::Fuzz, false), [0, 0, 8]);
+        assert_eq!(delays(Mode::Fuzz, true), [0, 8, 8]);
     }
 }

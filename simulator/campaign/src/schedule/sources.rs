@@ -181,7 +181,7 @@ pub(crate) const SOURCES: &[Source] = &[
         name: "idle periods", kind: Idle, opening: [0, 1, 1, 1], weight: 1,
         effect: "The nodes get no request for a long time, so that slow timers fire.",
         needs: "virtual time; only a program's first such dialect",
-        applies: |draw| !draw.request.is_later_dialect,
+        applies: |draw| !draw.request.follows_virtual_dialect,
         plans: idle_period,
     },
     Source {
