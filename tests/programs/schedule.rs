@@ -70,11 +70,15 @@ fn bursts_come_early_and_keep_coming() {
     let Some(folder) = project("bursts") else {
         return;
     };
-    for command in ["check", "fuzz --first"] {
+    // Two opening draws, and one in five rounds after the check's first pass of eight or the four opening rounds.
+    for (command, bursts) in [("check", 4), ("fuzz --first", 5)] {
         let search =
             |mode| format!("sibcheck {command} --bin 'python3 -S ids.py {mode}' {IDS} --runs 20");
         assert!(runs_of(&report(&folder, &search("racy"), 1), "random runs") <= 4);
-        assert_eq!(runs_of(&report(&folder, &search("locked"), 0), "bursts"), 5);
+        assert_eq!(
+            runs_of(&report(&folder, &search("locked"), 0), "bursts"),
+            bursts
+        );
     }
 }
 

@@ -248,7 +248,7 @@ impl Schedule {
     pub(crate) fn left_out<S: Subject>(&self, campaign: &CampaignOn<'_, S>) -> Vec<&'static str> {
         let is_left_out = |at: &usize| {
             self.first_events[*at].is_none()
-                && SOURCES[*at].draws_before(OPENING_ROUNDS) > 0
+                && SOURCES[*at].draws_before(OPENING_ROUNDS, OPENING_ROUNDS) > 0
                 && !self.source_tasks(campaign, *at, 0).is_empty()
         };
         (0..SOURCES.len())
@@ -310,11 +310,13 @@ impl Schedule {
     }
 
     fn draw_sources<S: Subject>(&mut self, campaign: &CampaignOn<'_, S>, round: u64) {
+        let first_weighted = self.request.first_weighted_round(&campaign.shape);
         for (at, source) in SOURCES.iter().enumerate() {
             let Some(round) = round.checked_sub(self.request.delay(source.kind)) else {
                 continue;
             };
-            for number in source.draws_before(round)..source.draws_before(round + 1) {
+            let draws_before = |round| source.draws_before(round, first_weighted);
+            for number in draws_before(round)..draws_before(round + 1) {
                 for task in self.source_tasks(campaign, at, number) {
                     self.enqueue(task);
                 }

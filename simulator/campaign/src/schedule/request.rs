@@ -7,7 +7,7 @@ use sibcheck_simulator::plans::{STRATA, Shape, Time};
 
 use super::{sizes::Sizes, sources::Kind};
 
-/// The number of rounds before the weights of the sources apply.
+/// The number of rounds in which the sources have their opening draws.
 pub(super) const OPENING_ROUNDS: u64 = 4;
 
 /// All that decides the sequence of runs, besides the campaign's seed, bounds and fault levels.
@@ -58,6 +58,15 @@ impl Request {
     /// The number of rounds after which every source has had its opening draws.
     pub(super) fn opening_rounds(&self) -> u64 {
         OPENING_ROUNDS + self.delay(Kind::Directed)
+    }
+
+    /// The round from which the weights of the sources apply. A check always completes its first pass, so that has only the
+    /// opening draws.
+    pub(super) fn first_weighted_round(&self, shape: &Shape) -> u64 {
+        match self.mode {
+            Mode::Check => self.sizes.fewest_runs(shape),
+            Mode::Fuzz => OPENING_ROUNDS,
+        }
     }
 
     /// Whether a level whose faults have had no effect may get more runs than were given. The user has not chosen their size

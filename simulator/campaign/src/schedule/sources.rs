@@ -14,7 +14,7 @@ use sibcheck_simulator::{
     },
 };
 
-use super::{draw::Draw, request::OPENING_ROUNDS};
+use super::draw::Draw;
 use Kind::{Aimed, Directed, Idle, Race, Scenario};
 
 /// The number of opening rounds whose draws even a search of one run gets.
@@ -52,7 +52,7 @@ pub(crate) struct Source {
     pub(crate) kind: Kind,
     /// Its draws in each opening round. A seed repeats a failure only if one of them is within [`MIN_ROUNDS`].
     opening: [u64; 4],
-    /// Its draws in 100 later rounds.
+    /// Its draws in 100 rounds after the first pass.
     weight: u64,
     effect: &'static str,
     needs: &'static str,
@@ -194,12 +194,12 @@ pub(crate) const SOURCES: &[Source] = &[
 ];
 
 impl Source {
-    /// The number of its draws before a round.
-    pub(super) fn draws_before(&self, round: u64) -> u64 {
+    /// The number of its draws before a round, if its weight applies from the round `first_weighted`.
+    pub(super) fn draws_before(&self, round: u64, first_weighted: u64) -> u64 {
         let opening: u64 = (0..round).zip(self.opening).map(|(_, draws)| draws).sum();
         opening
             + round
-                .saturating_sub(OPENING_ROUNDS)
+                .saturating_sub(first_weighted)
                 .saturating_mul(self.weight)
                 / 100
     }
