@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use sibcheck_campaign::{
     Search,
-    schedule::{Request, STORE_RUNS},
+    schedule::{Request, store_runs},
 };
 use sibcheck_reports::Checked;
 use sibcheck_search::{Job, StopRule};
@@ -91,7 +91,7 @@ impl Searched for StoreSearch {
         rule: &StopRule,
         _: usize,
     ) -> Result<Box<dyn Lane + 's>, Failure> {
-        let runs = session.runs_or(Some(STORE_RUNS));
+        let runs = session.runs_or(Some(store_runs(&self.settings.shape)));
         let mut request = Request::default();
         // The last number applies to all stores that follow.
         request.runs.extend(runs.get(self.position).or(runs.last()));

@@ -37,15 +37,17 @@ const LEADER_LEVEL_TIME: Duration = Duration::from_secs(25);
 /// The most rounds in that time.
 const MAX_DEFAULT_ROUNDS: u64 = 500;
 
-/// The runs of a built-in store's check, which has no default time.
-pub const STORE_RUNS: u64 = 2_000;
-
 /// The bounds of the rounds in a batch after the opening. Batches grow with the search, since threads idle at their ends.
 const MIN_BATCH: u64 = 4;
 const MAX_BATCH: u64 = 256;
 
 /// The most saved plans in a batch.
 const SAVED_BATCH: usize = 64;
+
+/// The random runs of a built-in store's check, which has no default time. With a leader, about two scenarios follow each.
+pub const fn store_runs(shape: &Shape) -> u64 {
+    if shape.has_leader() { 700 } else { 2_000 }
+}
 
 /// Where the plan of a run comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
