@@ -300,7 +300,7 @@ impl Checked {
         if lacks_only(FaultName::Reorder) && time == Some(Time::Real) && self.shape.period.is_some()
         {
             return Some(
-                "in real time, gossip is too rare to be reordered: leave reorder out, as in --faults partition"
+                "in real time, messages on timers are too rare to be reordered: leave reorder out, as in --faults partition"
                     .to_owned(),
             );
         }
