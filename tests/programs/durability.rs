@@ -3,7 +3,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use crate::support::{Said, empty_folder, have, run_line};
+use crate::support::{Said, empty_folder, have, run_line, search};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const PLAIN: &str = "--dialect lin-kv --nodes 1 --leave-out all,cas";
@@ -97,15 +97,17 @@ fn a_stale_read_of_a_probe_is_reported() {
 fn old_keys_and_long_values_show_a_damaged_file() {
     if have("python3") {
         let options = "--dialect lin-kv --nodes 1";
-        run(
-            LONGER,
-            "OverwritesSnapshot",
-            &format!("{PLAIN} --faults crash"),
-        )
-        .expect(1, &[]);
-        run(LONGER, "TrustsTail", options).expect(4, &["power-loss"]);
-        run(LONGER, "Synced", options).expect(0, &["--faults crash,power-loss"]);
-        run(BRIEF, "Set", "--dialect g-set --nodes 1").expect(0, &["crash, power-loss"]);
+        let crashes = format!("{PLAIN} --faults crash");
+        let set = "--dialect g-set --nodes 1";
+        let cases: [(_, _, _, _, &[&str]); 4] = [
+            (LONGER, "OverwritesSnapshot", crashes.as_str(), 1, &[]),
+            (LONGER, "TrustsTail", options, 4, &["power-loss"]),
+            (LONGER, "Synced", options, 0, &["--faults crash,power-loss"]),
+            (BRIEF, "Set", set, 0, &["crash, power-loss"]),
+        ];
+        for (command, class, options, code, words) in search::sample(2, cases) {
+            run(command, class, options).expect(code, words);
+        }
     }
 }
 
@@ -114,7 +116,8 @@ fn a_restart_without_a_write_shows_what_was_never_sent() {
     if have("python3") {
         let options =
             "--dialect lin-kv --claim eventual --nodes 3 --leave-out all,cas --faults crash";
-        run(LONGER, "SilentAfterStart", options).expect(1, &[]);
-        run(LONGER, "GossipsChanges", options).expect(0, &[]);
+        for (class, code) in search::sample(2, [("SilentAfterStart", 1), ("GossipsChanges", 0)]) {
+            run(LONGER, class, options).expect(code, &[]);
+        }
     }
 }

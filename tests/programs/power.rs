@@ -38,7 +38,7 @@ fn what_is_synced_before_it_is_acknowledged_is_not_lost() {
         "sqlite-extra",
         "sqlite-wal",
     ];
-    of_each(&search::sample(2, ways), |way| {
+    of_each(&search::sample(3, ways), |way| {
         let said = check(way, &python(way), "power-loss", &FLAGS);
         assert_eq!(said.code, Some(0), "{said:?}");
     });
@@ -60,7 +60,7 @@ fn what_is_not_synced_before_it_is_acknowledged_is_lost() {
         "sqlite-normal",
         "sqlite-off",
     ];
-    of_each(&search::sample(2, ways), |way| {
+    of_each(&search::sample(3, ways), |way| {
         let said = check(way, &python(way), "power-loss", &FLAGS);
         assert_eq!(said.code, Some(1), "{said:?}");
         assert!(said.stdout.contains("n1 lost power"), "{said:?}");

@@ -67,7 +67,7 @@ fn correct_stores_pass_and_say_what_was_not_checked() {
         ("Quorum", false),
         ("SharedFiles", false),
     ];
-    assert_correct(&search::sample(3, stores), 1, RUNS);
+    assert_correct(&search::sample(5, stores), 1, RUNS);
 }
 
 #[test]
