@@ -9,6 +9,7 @@
 //! on the number of threads. A shard is a range of rounds; the first shard makes all draws of the opening rounds.
 
 mod draw;
+pub(crate) mod kind;
 pub(crate) mod plan_pool;
 mod request;
 mod sizes;
@@ -25,8 +26,9 @@ use sibcheck_simulator::plans::{Plan, Shape, Time, condense};
 
 use crate::{CampaignOn, FaultLevel, Subject};
 use draw::{Draw, random_of, with_mixed_faults};
+use kind::Kind;
 use request::OPENING_ROUNDS;
-use sources::{Kind, MIN_ROUNDS, SOURCES};
+use sources::{MIN_ROUNDS, SOURCES};
 
 /// The time for the runs of a check, unless a time or their number is given.
 const DEFAULT_TIME: Duration = Duration::from_secs(10);

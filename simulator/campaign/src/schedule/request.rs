@@ -5,7 +5,7 @@ use std::ops::Range;
 use sibcheck_search::{Mode, Shard};
 use sibcheck_simulator::plans::{STRATA, Shape, Time};
 
-use super::{sizes::Sizes, sources::Kind};
+use super::{kind::Kind, sizes::Sizes};
 
 /// The number of rounds in which the sources have their opening draws.
 pub(super) const OPENING_ROUNDS: u64 = 4;

@@ -14,8 +14,10 @@ use sibcheck_simulator::{
     },
 };
 
-use super::draw::Draw;
-use Kind::{Aimed, Directed, Idle, Race, Scenario};
+use super::{
+    draw::Draw,
+    kind::Kind::{self, Aimed, Directed, Idle, Race, Scenario},
+};
 
 /// The number of opening rounds whose draws even a search of one run gets.
 pub(super) const MIN_ROUNDS: u64 = 3;
@@ -26,21 +28,6 @@ const MIN_IDLE_PERIOD: Nanos = Nanos::from_millis(10_000);
 /// The number of timers and messages for which the second one may last, and each later one.
 const IDLE_EVENTS: u64 = 1_000;
 const LONG_IDLE_EVENTS: u64 = 10_000;
-
-/// How the plans of a source are made. All kinds but the first are directed: only programs get them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
-    /// By reshaping a random plan.
-    Scenario,
-    /// From a seed, for one situation.
-    Directed,
-    /// The same, but they are short and need no probe, so they also follow the small runs.
-    Race,
-    /// From the plans of earlier runs.
-    Aimed,
-    /// From the cost of the source's own first run. No other source learns from them, since most dialects omit them.
-    Idle,
-}
 
 /// A supplier of plans.
 #[cfg_attr(

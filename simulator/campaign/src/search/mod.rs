@@ -13,10 +13,7 @@ use sibcheck_simulator::plans::{Plan, Shape, Time};
 
 use crate::{
     CampaignOn, FaultLevel, FirstFailure, Observed, Purpose, RunError, Subject, Tally,
-    schedule::{
-        PlanPool, Request, Schedule, Supplier, Task,
-        sources::{Kind, SOURCES},
-    },
+    schedule::{PlanPool, Request, Schedule, Supplier, Task, kind::Kind, sources::SOURCES},
 };
 use trial::{Executor, Outcome, Trial, drop_unreached_steps, use_real_time};
 

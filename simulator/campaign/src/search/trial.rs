@@ -12,7 +12,7 @@ use sibcheck_simulator::{
 
 use crate::{
     FaultLevel, Observed, Purpose, RunError, Subject, Tally,
-    schedule::{Supplier, Task, plan_pool::add_outcomes, sources::Kind},
+    schedule::{Supplier, Task, kind::Kind, plan_pool::add_outcomes},
 };
 
 /// A task and what came of it.

@@ -1,0 +1,16 @@
+//! The kinds of sources.
+
+/// How the plans of a source are made. All kinds but the first are directed: only programs get them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    /// By reshaping a random plan.
+    Scenario,
+    /// From a seed, for one situation.
+    Directed,
+    /// The same, but they are short and need no probe, so they also follow the small runs.
+    Race,
+    /// From the plans of earlier runs.
+    Aimed,
+    /// From the cost of the source's own first run. No other source learns from them, since most dialects omit them.
+    Idle,
+}
