@@ -84,6 +84,13 @@ impl Sizes {
             Self::Fixed | Self::Servers => return shape,
             Self::Stateless => MEDIUM,
             Self::FewGroups => (planned / MEDIUM).max(1),
+            Self::Contended => {
+                let operations = (planned / MEDIUM).max(MEDIUM) * Shape::OPERATIONS;
+                return Shape {
+                    operations,
+                    ..shape
+                };
+            }
             _ if planned == 0 => {
                 return Shape {
                     operations: SMALL_RUN,
@@ -92,13 +99,6 @@ impl Sizes {
             }
             Self::Groups => planned,
             Self::OneObject => (planned / MEDIUM).clamp(1, MEDIUM),
-            Self::Contended => {
-                let operations = (planned / MEDIUM).max(MEDIUM) * Shape::OPERATIONS;
-                return Shape {
-                    operations,
-                    ..shape
-                };
-            }
         };
         let groups = if matches!(self, Self::OneObject | Self::Stateless) {
             1
@@ -136,5 +136,16 @@ mod tests {
         };
         assert_eq!(groups(false), [1, 3, 3, 10, 30]);
         assert_eq!(groups(true), [1, 1, 1, 3, 10]);
+    }
+
+    #[test]
+    fn all_runs_of_rival_proposers_are_long() {
+        let shape = Shape::of_program(Dialect::LinKv, 3);
+        for number in 0..STRATA {
+            assert_eq!(
+                Sizes::Contended.of_run(shape.clone(), number).operations,
+                300
+            );
+        }
     }
 }
