@@ -155,7 +155,7 @@ fn a_store_without_compare_and_set_is_checked_without_it() {
 
 #[test]
 #[ignore = "long; quick: blind::a_raft_that_syncs_its_votes_but_not_its_log_is_crashed"]
-fn nodes_that_keep_what_was_written_also_crash() {
+fn nodes_that_sync_also_crash() {
     if !have("python3") {
         return;
     }
@@ -164,7 +164,10 @@ fn nodes_that_keep_what_was_written_also_crash() {
     let text = std::fs::read_to_string(&node).unwrap();
     let forgets = text.replace("\"a+b\"", "\"w+b\"");
     std::fs::write(folder.join("forgets.py"), forgets).unwrap();
-    for (node, crashes) in [(node.as_str(), true), ("forgets.py", false)] {
+    for (node, code, words) in [
+        (node.as_str(), 0, "distinct file operations"),
+        ("forgets.py", 3, "a file was synced"),
+    ] {
         let bin = format!("python3 {node}");
         let check = ["check", "--bin", &bin, "--nodes", "3", "--seed", "1"];
         let brief = [
@@ -176,11 +179,12 @@ fn nodes_that_keep_what_was_written_also_crash() {
             "20",
             "--leave-out",
             "all",
+            "--shrink-for",
+            "0s",
         ];
         let said = Said::by(&mut sibcheck(&folder, &[&check[..], &brief].concat()));
-        assert_eq!(said.code, Some(0), "{said:?}");
-        let repeats = said.stdout.contains("--faults reorder,partition,crash");
-        assert_eq!(repeats, crashes, "{said:?}");
+        let said = said.expect(code, &[words, "power-loss"]);
+        assert!(!said.stdout.contains("without any fault"), "{said:?}");
     }
 }
 

@@ -21,7 +21,7 @@ use sibcheck_programs::{
 use sibcheck_search::Work;
 use sibcheck_simulator::plans::{Kind, Shape, Time};
 
-use crate::{Checked, ProgramFigures, Proof, Report, caveats::caveats, writer::Canvas};
+use crate::{Checked, ProgramFigures, Report, caveats::caveats, writer::Canvas};
 
 use crate::{
     levels::Levels,
@@ -180,7 +180,9 @@ fn write_checked(
     }
     if let Some(program) = &checked.program {
         let proof = checked.proof.as_ref();
-        let faultless = proof.is_some_and(Proof::is_faultless);
+        // A crash loses the node's state, even if it affects no message.
+        let faultless =
+            proof.is_some_and(|proof| proof.is_faultless() && proof.shrunk.plan.faults.is_empty());
         write_program(out, program, (checked, faultless, verbose), width)?;
     }
     if !checked.tally.outcomes.is_empty() {
