@@ -18,7 +18,7 @@ use sibcheck_simulator::{
     simulation::{Fault, FaultKind, Nanos},
 };
 
-use crate::support::{Said, compiled, empty_folder, have, shell};
+use crate::support::{Said, compiled, empty_folder, have, search, shell};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const CHECK: &str = "sibcheck check --seed 1 --shrink-for 0s --all-faults-at-once";
@@ -95,7 +95,7 @@ fn small_programs_agree_natively_as_nodes_and_as_servers() {
         .lines()
     {
         run(&folder, &format!("./node {name} <<<'{init}'")).expect(0, &["init_ok"]);
-        for role in [NODE, SERVER] {
+        for role in search::sample(2, [NODE, SERVER]) {
             let check = format!(
                 "{CHECK} {role} --dialect echo --nodes 1 --faults none --ops 2 --runs 3 --bin './node {name}' --verbose"
             );
@@ -157,12 +157,12 @@ fn a_crash_strikes_before_any_change_of_a_file() {
     let Some(folder) = folder("changes") else {
         return;
     };
-    for role in [NODE, SERVER] {
+    for role in search::sample(2, [NODE, SERVER]) {
         let check = format!(
             "{CHECK} {role} --dialect unique-ids --nodes 1 --ops 20 --runs 4 --faults crash"
         );
         run(&folder, &format!("{check} {}", bin("Publisher"))).expect(0, &["VALID"]);
-        for call in ["sendfile", "copy_file_range", "linkat"] {
+        for call in search::sample(3, ["sendfile", "copy_file_range", "linkat"]) {
             let node = bin(&format!("Publisher broken {call}"));
             run(&folder, &format!("{check} {node}")).expect(1, &["Duplicate id"]);
         }

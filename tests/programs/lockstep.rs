@@ -23,7 +23,7 @@ use sibcheck::{
 };
 use sibcheck_checkers::Outcome;
 
-use crate::support::{self, SHRINK_FULLY, have};
+use crate::support::{self, SHRINK_FULLY, have, search};
 
 /// An empty folder of the test's own.
 fn folder(name: &str) -> PathBuf {
@@ -481,7 +481,7 @@ fn the_rust_example_is_judged_right() {
 #[test]
 fn this_programs_own_nodes_can_be_checked_from_outside() {
     let folder = folder("own");
-    for store in ["versioned", "dotted"] {
+    for store in search::sample(2, ["versioned", "dotted"]) {
         let bin = format!("{} node --store {store}", env!("CARGO_BIN_EXE_sibcheck"));
         let output = sibcheck(
             &folder,

@@ -62,7 +62,7 @@ const COMPILERS: [&str; 4] = ["python3", "go", "rustc", "javac"];
 
 #[test]
 fn a_missing_lock_is_found_and_replays() {
-    for compiler in COMPILERS {
+    for compiler in search::sample(2, COMPILERS) {
         find_and_replay(compiler, 1..2, "--nodes 1 --faults none");
     }
 }

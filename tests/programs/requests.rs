@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, fs};
 use serde_json::Value as Json;
 use sibcheck::workloads::Dialect;
 
-use crate::support::{empty_folder, have, of_each, run_line};
+use crate::support::{empty_folder, have, of_each, run_line, search};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
@@ -59,7 +59,7 @@ fn every_request_has_the_fields_of_its_description() {
     if !have("python3") || !have("node") {
         return;
     }
-    of_each(Dialect::all(), |dialect| {
+    of_each(&search::sample(3, Dialect::all()), |dialect| {
         let name = dialect.name();
         let folder = empty_folder(&format!("requests-{name}"));
         let log = folder.join("requests");

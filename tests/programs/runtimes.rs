@@ -60,7 +60,7 @@ fn a_race_that_needs_preemption_is_found_and_replays() {
         return;
     }
     let options = "--dialect echo --time virtual --nodes 1 --faults none --leave-out all --runs 8 --ops 5 --seed 1";
-    for how in ["wake", "spawn"] {
+    for how in search::sample(2, ["wake", "spawn"]) {
         run_line(
             &folder,
             &format!("check --bin './node {how} locked' {options}"),
