@@ -1,10 +1,11 @@
 """A correct lin-kv store on one node with habits of other languages:
 --floats writes every number as a float, as Lua does; --identity finds no two arrays or objects equal, as
-JavaScript does; --dumb answers no read."""
+JavaScript does; --dumb answers no read. With --inverted or --unseen, its cas is broken."""
 import json, sys
 
 held = {}
 floats, identity, dumb = ("--" + flag in sys.argv for flag in ("floats", "identity", "dumb"))
+inverted, unseen = "--inverted" in sys.argv, "--unseen" in sys.argv
 
 
 def said(value):
@@ -34,13 +35,13 @@ def answer(body):
     if kind == "write":
         held[key] = body["value"]
         return {"type": "write_ok"}
-    if key not in held:
+    if key not in held or (unseen and kind == "cas"):
         return {"type": "error", "code": said(20)}
     if kind == "read":
         return {"type": "read_ok", "value": held[key]}
     if kind != "cas":
         return {"type": "error", "code": said(10)}
-    if not equal(held[key], body["from"]):
+    if equal(held[key], body["from"]) == inverted:
         return {"type": "error", "code": said(22)}
     held[key] = body["to"]
     return {"type": "cas_ok"}

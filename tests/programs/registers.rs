@@ -363,6 +363,22 @@ fn a_raft_store_is_linearizable_in_virtual_time() {
     assert!(told.contains("VALID (claim linearizable"), "{told}");
 }
 
+#[test]
+fn a_cas_that_rejects_the_current_value_is_checked() {
+    if !have("python3") {
+        return;
+    }
+    for flag in ["--inverted", "--unseen"] {
+        let folder = empty_folder(&format!("registers-cas{flag}"));
+        let node = bin(&format!("tests/nodes/odd_registers.py {flag}"));
+        let check = ["check", "--bin", &node, "--seed", "1", "--shrink-for", "0s"];
+        let (code, told) = said(&folder, &check);
+        assert_eq!(code, Some(1), "{told}");
+        assert!(told.contains("linearizability"), "{told}");
+        assert!(!told.contains("--leave-out cas"), "{told}");
+    }
+}
+
 /// Differences between languages in numbers and equality are not faults of a store. If no read was ever
 /// answered with a value, the report says so.
 #[test]

@@ -21,6 +21,7 @@ use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_checkers_core::{numbers::make_numbers_exact, shown};
 use sibcheck_simulator::{
     plans::{Kind, Table},
+    protocol::ErrorCode,
     with_words,
     workloads::{Codec, Request, Workload},
 };
@@ -239,9 +240,10 @@ pub(super) struct ProbeClient<'p, W: Workload> {
     requests: u32,
     /// Whether the optional request is made, too.
     sends_optional: bool,
-    /// The step of the last request, and its type.
+    /// The step of the last request, its type, and the error code of its response.
     step: &'static str,
     request_type: String,
+    error: Option<ErrorCode>,
 }
 
 /// The result of a request, or a short description of why it failed.
@@ -260,6 +262,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
             sends_optional: true,
             step: "",
             request_type: String::new(),
+            error: None,
         }
     }
 
@@ -417,6 +420,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         key: Option<Key>,
         position: usize,
     ) -> ProbeResult<()> {
+        let is_plain = key.is_none() && position == 0;
         let key = key.unwrap_or_else(|| W::plain_key(FIRST_FRESH_KEY + self.requests as usize));
         let value = &self.values[position];
         let position = u32::try_from(position).unwrap_or(u32::MAX);
@@ -426,6 +430,8 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
             }
             let returned = match self.request(cluster, step, key.clone(), ask)? {
                 Ok(returned) => returned,
+                // The program supports the request. The runs judge whether it compares correctly.
+                Err(_) if is_plain && self.got_mismatch() => continue,
                 Err(how) => return Ok(Err(how)),
             };
             if step == "read"
@@ -435,6 +441,15 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
             }
         }
         Ok(Ok(()))
+    }
+
+    /// Whether the last request was a compare-and-set that found another value, or none.
+    fn got_mismatch(&self) -> bool {
+        self.step == OPTIONAL
+            && matches!(
+                self.error,
+                Some(ErrorCode::PreconditionFailed | ErrorCode::KeyDoesNotExist)
+            )
     }
 
     /// Sends a request, and returns the values in the response.
@@ -456,7 +471,9 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         self.requests += 1;
         self.step = step;
         self.codec.kind(&context).clone_into(&mut self.request_type);
-        let Some(response) = cluster.request(self.target, &body, self.timeout)? else {
+        let response = cluster.request(self.target, &body, self.timeout)?;
+        self.error = response.as_ref().and_then(ErrorCode::of);
+        let Some(response) = response else {
             return Ok(Err("got no response".to_owned()));
         };
         Ok(match self.codec.understand(&context, &response) {
