@@ -41,6 +41,10 @@ mod as_of_46f726c;
 #[path = "released/as_of_7261660.rs"]
 mod as_of_7261660;
 
+#[rustfmt::skip]
+#[path = "released/as_of_4c22779.rs"]
+mod as_of_4c22779;
+
 // The other classes run in `tests/programs/`, to which continuous integration refuses namespaces.
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #[test]

@@ -101,3 +101,14 @@ fn the_options_of_the_machine_work_as_released() {
 fn raw_input_and_the_commit_of_shims_work_as_released() {
     pinned("7261660", "Portable");
 }
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn a_kept_plan_of_revision_4_fails_until_the_fix() {
+    pinned("4c22779", "Kept");
+}
+
+#[test]
+fn seeds_of_scripts_and_reports_of_shards_work_as_released() {
+    pinned("4c22779", "Portable");
+}
