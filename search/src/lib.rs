@@ -13,6 +13,7 @@ mod engine;
 mod findings;
 mod job;
 mod kept;
+mod policy;
 pub mod pool;
 #[doc(hidden)]
 pub mod rust_test;
@@ -25,6 +26,7 @@ pub use engine::{Engine, Progress, Replay, ShouldStop, Target};
 pub use findings::{FailureClass, Group, Identity};
 pub use job::{Job, Mode};
 pub use kept::{KNOWN_EXTENSION, KeptCase, KeptResult, KeptState};
+pub use policy::{Inference, Policy, Replication};
 pub use shard::{NoShard, Shard};
 pub use stop_rule::StopRule;
 pub use turns::{Slot, Turns, take_turns};

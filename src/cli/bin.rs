@@ -9,12 +9,13 @@ use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::WantedFaults;
 use sibcheck_checkers::outside;
 use sibcheck_programs::driver::{FailureKind, Program, why_no_virtual_time};
+use sibcheck_search::Policy;
 use sibcheck_simulator::{plans::Time, simulation::FaultName, workloads::Dialect};
 
 use super::{Exit, Failure, output, progress::Task};
 use crate::{
     profile::in_own_words,
-    settings::{Depth, NamedDialect, Options, Probes, Profile, SettingsError},
+    settings::{NamedDialect, Options, Probes, Profile, SettingsError},
 };
 
 /// Whether anything has had to do without virtual time.
@@ -162,7 +163,7 @@ fn for_this_machine(profile: &Profile) -> Profile {
 pub(super) fn probes(
     profile: &Profile,
     folder: &Path,
-    depth: Depth,
+    policy: Policy,
     interrupt: &Interrupt,
 ) -> Result<Probes, Failure> {
     let program = Program {
@@ -174,7 +175,7 @@ pub(super) fn probes(
     } else {
         profile.clone()
     };
-    Probes::new(&own, program, depth).map_err(refusal(profile))
+    Probes::new(&own, program, policy).map_err(refusal(profile))
 }
 
 /// As [`Probes::first_dialect`], and shows progress.

@@ -17,6 +17,7 @@ use sibcheck_reports::{
     ReportContent,
     conform::{CaseResult, Conformed, Ran, Report},
 };
+use sibcheck_search::Policy;
 use sibcheck_simulator::{
     plans::{Kinds, Shape, Step, demands},
     protocol::Case,
@@ -24,7 +25,7 @@ use sibcheck_simulator::{
 };
 
 use crate::{
-    settings::{Depth, NamedDialect, Options, Probes, Profile},
+    settings::{NamedDialect, Options, Probes, Profile},
     workloads::samples_of,
 };
 
@@ -119,7 +120,7 @@ pub(super) fn conform(arguments: &Arguments) -> Result<Exit, Failure> {
         let mut probes = bin::probes(
             &profile,
             folder.path(),
-            Depth::Declared,
+            Policy::CONFORM,
             &listening.interrupt,
         )?;
         if cases.is_empty() {

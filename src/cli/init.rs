@@ -7,6 +7,7 @@ use sibcheck_base::files::IfEmpty;
 use sibcheck_campaign::{Purpose, RunError, Subject as _};
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_libraries::Model;
+use sibcheck_search::Policy;
 use sibcheck_simulator::plans::{Shape, Time};
 
 use super::{
@@ -15,7 +16,7 @@ use super::{
 };
 use crate::{
     profile::{FILE_NAME, template, values::is_dialect_file},
-    settings::{Depth, Options, Prepared, Profile, SettingsError, TimeMode},
+    settings::{Options, Prepared, Profile, SettingsError, TimeMode},
 };
 
 /// Write sibcheck.toml for a program, or an adapter or shim to edit
@@ -105,7 +106,7 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
         IfEmpty::goes(&folder),
         listen(Path::new(RESULTS_FOLDER))?.interrupt,
     );
-    let mut probes = bin::probes(&profile, &folder, Depth::Init, &interrupt)?;
+    let mut probes = bin::probes(&profile, &folder, Policy::INIT, &interrupt)?;
     let (mut names, mut prepared) = (Vec::new(), Vec::new());
     for dialect in bin::dialects(&mut probes, &profile)? {
         output::tell(&format!("probing the dialect {}", Outside(&dialect.name)));

@@ -7,7 +7,7 @@ use sibcheck_base::files::IfEmpty;
 use sibcheck_checkers::outside;
 use sibcheck_programs::program_under_test::Logging;
 use sibcheck_reports::Report;
-use sibcheck_search::{Job, KeptCase, Mode, StopRule};
+use sibcheck_search::{Job, KeptCase, Mode, Policy, StopRule};
 
 use super::{
     Failure,
@@ -85,6 +85,15 @@ impl<'a> Session<'a> {
                 IfEmpty::goes(&budget.results),
             ],
         })
+    }
+
+    /// The policy of its command.
+    pub(super) fn policy(&self) -> Policy {
+        match self.job.mode {
+            Mode::Fuzz => Policy::FUZZ,
+            Mode::Check if self.budget.limits.is_some() => Policy::MEASURE,
+            Mode::Check => Policy::CHECK,
+        }
     }
 
     /// The runs that were asked for. A check without a flag for either limit has this default.

@@ -26,7 +26,7 @@ pub(crate) use {
     options::{NamedDialect, Options, Period, Profile, StartDate, TimeMode, promise_alike},
     probes::Probes,
     resolved::Settings,
-    rules::{Depth, Rule},
+    rules::Rule,
     sibcheck_checkers::verify::Claimed,
 };
 

@@ -10,7 +10,7 @@ use sibcheck_programs::{
         Experiment, Logging, ProgramUnderTest, may_follow_leader, settle_real_time, settle_time_on,
     },
 };
-use sibcheck_search::{Job, Mode, Shard};
+use sibcheck_search::{Inference, Policy, Replication};
 use sibcheck_simulator::{
     plans::{Shape, Time},
     workloads::{Dialect, WorkloadName},
@@ -23,7 +23,7 @@ use super::{
     facts::{Fact, Facts, Topic},
     options::{NamedDialect, Options, Profile},
     resolved::Settings,
-    rules::{Case, Depth},
+    rules::Case,
     validation::validate_names,
 };
 
@@ -36,7 +36,7 @@ type Probe = fn(&mut Probes, &mut Draft) -> Result<Option<String>, SettingsError
 /// A program, and what its dialects have in common.
 pub(crate) struct Probes {
     profile: Profile,
-    depth: Depth,
+    policy: Policy,
     program: Program,
     prober: Prober,
     /// The nodes that have died since these were last reported.
@@ -63,7 +63,7 @@ impl Probes {
     pub(crate) fn new(
         profile: &Profile,
         mut program: Program,
-        depth: Depth,
+        policy: Policy,
     ) -> Result<Self, SettingsError> {
         let options = profile.options(None);
         let nodes = program_bounds(&options, None)?.nodes;
@@ -82,7 +82,7 @@ impl Probes {
         let deaths = ProbeDeaths::default();
         let mut probes = Self {
             profile: profile.clone(),
-            depth,
+            policy,
             prober: Prober::on(&program, &options.machine(), nodes, &deaths),
             deaths,
             program,
@@ -129,7 +129,7 @@ impl Probes {
         // For real servers, each further dialect would take a new cluster.
         let (prober, is_cheap) = (&mut self.prober, !options.has_namespaces());
         let found = prober.dialects(
-            is_cheap && self.depth > Depth::Declared,
+            is_cheap && self.policy.inference > Inference::Nothing,
             is_cheap && options.node_names.is_none(),
         );
         let mut found = found.map_err(|undetected| match undetected {
@@ -138,7 +138,7 @@ impl Probes {
         })?;
         if is_cheap {
             prober.add_tasks(&mut found);
-            if self.depth >= Depth::Fuzz {
+            if self.policy.inference == Inference::Full {
                 self.extensions = prober.add_register_options(&mut found);
                 prober.add_quorum_options(&mut found);
             }
@@ -206,7 +206,7 @@ impl Probes {
                 .map(|_| fitting);
         };
         fitting.retain(|named| self.profile.overrides.claim.is_none() || promise(named) == first);
-        if matches!(self.depth, Depth::Check | Depth::Measure) {
+        if self.policy.ends_at_failure {
             // A check ends at its first finding, and these have most bugs.
             fitting.order_by_key(|named| !named.dialect.has_shared_state());
         }
@@ -277,14 +277,6 @@ impl Probes {
         Ok(())
     }
 
-    /// Whether a job begins with small runs. Kept plans are likelier to fail, and shards and measurements need runs of one size.
-    pub(crate) fn begins_small(&self, job: &Job, has_kept_plans: bool) -> bool {
-        job.mode == Mode::Check
-            && job.shard == Shard::WHOLE
-            && self.depth == Depth::Check
-            && !has_kept_plans
-    }
-
     /// Finds out only what the small runs of a dialect need, and returns their settings for each size. There are none if both
     /// the number and the size of runs are given.
     pub(crate) fn prepare_small(
@@ -299,7 +291,7 @@ impl Probes {
         let variants = self.draft(&named.dialect)?.small_variants();
         variants
             .into_iter()
-            .map(|draft| self.complete(draft, named, None, true))
+            .map(|draft| self.complete(draft, named, None, Policy::SMALL_RUNS))
             .collect()
     }
 
@@ -321,7 +313,7 @@ impl Probes {
             self.observe(&mut draft, Topic::Values, Self::values)?;
         }
         draft.pace_clients(&self.deaths);
-        draft.replicates = matches!(self.depth, Depth::Check | Depth::Measure)
+        draft.replicates = self.policy.replication == Replication::Report
             && draft.declared.nodes.is_none()
             && draft.shape.nodes == 1
             && dialect.has_shared_state()
@@ -332,7 +324,7 @@ impl Probes {
                 &self.deaths,
             )
             .talk_to_each_other();
-        let prepared = self.complete(draft, named, logging, false)?;
+        let prepared = self.complete(draft, named, logging, self.policy)?;
         self.has_virtual_dialect |= prepared.settings.shape.time == Time::Virtual;
         self.replaces_disks |= prepared.settings.replaces_disks;
         Ok(prepared)
@@ -344,7 +336,7 @@ impl Probes {
         draft: Draft,
         named: &NamedDialect,
         logging: Option<Logging>,
-        is_small: bool,
+        policy: Policy,
     ) -> Result<Prepared, SettingsError> {
         let dialect = &named.dialect;
         let mut subject = draft.subject(self.profile.command_line(), named, logging);
@@ -365,16 +357,16 @@ impl Probes {
             facts.experiments.remove(&Experiment::Kill);
             facts.experiments.remove(&Experiment::SyncsFiles);
         }
-        if !is_small {
+        if !policy.is_small {
             self.run_experiments(&subject, &mut facts, &draft.shape);
         }
-        let settings = Settings::new(&facts, dialect, self.depth)?;
+        let settings = Settings::new(&facts, dialect, policy)?;
         let mut request = Request::default();
-        request.is_small = is_small;
+        request.policy = policy;
+        request.runs.extend(policy.is_small.then_some(1));
         request.replaces_disks = settings.replaces_disks;
         request.follows_virtual_dialect = self.has_virtual_dialect;
-        // Measurements need runs of one size.
-        if !is_small && self.depth != Depth::Measure && draft.has_free_size() {
+        if policy.varies_size && draft.has_free_size() {
             request.sizes = Sizes::of(&subject, &settings.shape);
         }
         Ok(Prepared {
@@ -399,11 +391,11 @@ impl Probes {
         let may_grow = shape.nodes == 1
             && declared.nodes.is_none()
             && (has_registers
-                || self.depth == Depth::Init
+                || self.policy.replication == Replication::Adopt
                     && dialect.has_shared_state()
                     && declared.claim != Some(Claimed::Claim(Claim::Linearizable)));
         let may_rename = declared.node_names.is_none()
-            && self.depth > Depth::Declared
+            && self.policy.inference > Inference::Nothing
             && (dialect.is_maelstrom_workload() || *dialect.base() == Dialect::LinKv);
         if may_rename && dialect.is_maelstrom_workload() {
             program.names = NodeNames::from_zero();
@@ -539,7 +531,7 @@ impl Probes {
     /// Runs the experiments that the rules ask for.
     fn run_experiments(&mut self, subject: &ProgramUnderTest, facts: &mut Facts, shape: &Shape) {
         let (options, results) = (&facts.options, &mut facts.experiments);
-        let is_affordable = self.depth >= Depth::Check
+        let is_affordable = self.policy.inference >= Inference::Cheap
             && subject.real_time_because().is_none()
             && shape.time != Time::Real;
         let is_store = shape.workload() != WorkloadName::Calls;
@@ -570,7 +562,7 @@ impl Probes {
             shape,
             experiment,
         }
-        .infer(self.depth);
+        .infer(self.policy.inference);
         self.storage
             .extend(results.iter().filter(|(experiment, _)| {
                 experiment.is_about_storage() && (is_store || shape.has_leader())

@@ -2,6 +2,7 @@
 
 use sibcheck_campaign::{Assumptions, FaultLevel, WantedFaults, fault_levels, single_level};
 use sibcheck_checkers::{Claim, sorting::Order};
+use sibcheck_search::Policy;
 use sibcheck_simulator::{
     plans::{Guarantee, Shape},
     simulation::FaultName,
@@ -12,7 +13,7 @@ use super::{
     SettingsError,
     bounds::program_bounds,
     facts::Facts,
-    rules::{Case, Depth, Rule},
+    rules::{Case, Rule},
 };
 
 /// All that decides the plans of a campaign, apart from its seed and the subject's schedule.
@@ -46,7 +47,7 @@ impl Settings {
     pub(super) fn new(
         facts: &Facts,
         dialect: &Dialect,
-        depth: Depth,
+        policy: Policy,
     ) -> Result<Self, SettingsError> {
         let options = &facts.options;
         let mut shape = program_bounds(options, Some(dialect))?;
@@ -57,7 +58,7 @@ impl Settings {
             shape: &shape,
             experiment,
         }
-        .infer(depth);
+        .infer(policy.inference);
         let wanted = options.faults.as_ref().or(options.survives.as_ref());
         let mut faults = wanted.unwrap_or(&WantedFaults::Usual).of(&shape.faults);
         let mut replaces_disks = options.replace_disks == Some(true) && shape.nodes > 1;
@@ -77,8 +78,8 @@ impl Settings {
             faults,
             replaces_disks,
             inferred,
-            // A search mixes the faults by itself.
-            has_levels: !options.no_ladder && depth < Depth::Fuzz,
+
+            has_levels: !options.no_ladder && !policy.mixes_faults,
             bursts: options.bursts,
         })
     }

@@ -5,6 +5,7 @@
 //! causes a warning, whereas a declared one makes the check inconclusive.
 
 use sibcheck_programs::program_under_test::Experiment;
+use sibcheck_search::Inference::{self, Cheap, Full, Neutral};
 use sibcheck_simulator::{
     plans::{
         Guarantee::{self, Quorum, ReplacedDisks, Survives},
@@ -21,21 +22,6 @@ use sibcheck_simulator::{
 
 use super::{bounds::can_occur, options::Options};
 
-/// How much is inferred.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Depth {
-    /// Nothing.
-    Declared,
-    /// What does not distort a measurement of costs.
-    Measure,
-    /// What a short check has time for.
-    Check,
-    /// Everything.
-    Fuzz,
-    /// Everything, including whether a store that defaults to one node is replicated.
-    Init,
-}
-
 /// A reason to demand a guarantee that was not declared.
 #[derive(Debug)]
 pub(crate) struct Rule {
@@ -44,7 +30,8 @@ pub(crate) struct Rule {
     /// conditional.
     pub(crate) is_guess: bool,
     pub(crate) evidence: &'static str,
-    depth: Depth,
+    /// The lowest level of inference that has it.
+    level: Inference,
     applies: fn(&mut Case<'_>) -> bool,
 }
 
@@ -55,109 +42,109 @@ const SYNCS: &str = "a file was synced before each write was acknowledged";
 #[rustfmt::skip]
 const RULES: &[Rule] = &[
     Rule {
-        guarantee: Survives(Crash), is_guess: false, depth: Depth::Measure,
+        guarantee: Survives(Crash), is_guess: false, level: Neutral,
         evidence: "writes survived a kill of all nodes right after their acknowledgement",
         applies: |case| case.is_durable(),
     },
     Rule {
-        guarantee: Survives(Crash), is_guess: true, depth: Depth::Check,
+        guarantee: Survives(Crash), is_guess: true, level: Cheap,
         evidence: "a write survived a clean restart of all nodes, but some writes did not survive a kill",
         applies: |case| case.is_persistent(),
     },
     Rule {
-        guarantee: Survives(Crash), is_guess: true, depth: Depth::Check,
+        guarantee: Survives(Crash), is_guess: true, level: Cheap,
         evidence: SYNCS,
         applies: |case| case.passes(Experiment::SyncsFiles),
     },
     Rule {
-        guarantee: Survives(Stop), is_guess: false, depth: Depth::Check,
+        guarantee: Survives(Stop), is_guess: false, level: Cheap,
         evidence: "writes survived a clean restart right after their acknowledgement, but did not survive a kill",
         applies: |case| !case.is_durable() && case.is_persistent() && case.passes(Experiment::Restart),
     },
     Rule {
-        guarantee: Survives(PowerLoss), is_guess: false, depth: Depth::Fuzz,
+        guarantee: Survives(PowerLoss), is_guess: false, level: Full,
         evidence: "writes survived a power loss of all nodes right after their acknowledgement",
         applies: |case| case.is_durable() && case.passes(Experiment::PowerLoss),
     },
     Rule {
-        guarantee: Survives(PowerLoss), is_guess: false, depth: Depth::Check,
+        guarantee: Survives(PowerLoss), is_guess: false, level: Cheap,
         evidence: "a file was synced before each write was acknowledged, and writes survived a power loss",
         applies: |case| case.is_durable() && case.passes(Experiment::PowerLoss) && case.passes(Experiment::SyncsFiles),
     },
     Rule {
-        guarantee: Survives(PowerLoss), is_guess: true, depth: Depth::Check,
+        guarantee: Survives(PowerLoss), is_guess: true, level: Cheap,
         evidence: SYNCS,
         applies: |case| case.passes(Experiment::SyncsFiles),
     },
     Rule {
-        guarantee: Survives(PowerLoss), is_guess: true, depth: Depth::Fuzz,
+        guarantee: Survives(PowerLoss), is_guess: true, level: Full,
         evidence: "the nodes follow a leader and persist their state, and consensus is safe only if that state is synced",
         applies: |case| case.shape.has_leader() && case.is_persistent(),
     },
     Rule {
-        guarantee: Survives(PowerLoss), is_guess: true, depth: Depth::Fuzz,
+        guarantee: Survives(PowerLoss), is_guess: true, level: Full,
         evidence: "a write survived a power loss long after its acknowledgement",
         applies: |case| case.is_persistent() && case.passes(Experiment::LatePowerLoss),
     },
     Rule {
-        guarantee: Survives(ClientLoss), is_guess: false, depth: Depth::Measure,
+        guarantee: Survives(ClientLoss), is_guess: false, level: Neutral,
         evidence: "nodes deduplicate retried writes",
         applies: |case| case.dialect.retries_writes(),
     },
     Rule {
-        guarantee: Survives(Duplicate), is_guess: false, depth: Depth::Measure,
+        guarantee: Survives(Duplicate), is_guess: false, level: Neutral,
         evidence: "nodes deduplicate retried writes",
         applies: |case| case.dialect.retries_writes(),
     },
     Rule {
-        guarantee: Survives(Clock), is_guess: false, depth: Depth::Check,
+        guarantee: Survives(Clock), is_guess: false, level: Cheap,
         evidence: "the store keeps siblings, and a node read its clock during a write",
         applies: |case| case.is(Siblings) && case.passes(Experiment::ReadsClock),
     },
     Rule {
-        guarantee: Survives(Leave), is_guess: false, depth: Depth::Check,
+        guarantee: Survives(Leave), is_guess: false, level: Cheap,
         evidence: "a node accepted the request to join",
         applies: |case| case.passes(Experiment::Join),
     },
     Rule {
-        guarantee: Survives(Duplicate), is_guess: false, depth: Depth::Fuzz,
+        guarantee: Survives(Duplicate), is_guess: false, level: Full,
         evidence: "real networks lose and duplicate messages, and this dialect is not a Maelstrom workload",
         applies: |case| !case.dialect.is_maelstrom_workload(),
     },
     Rule {
-        guarantee: Survives(Loss), is_guess: false, depth: Depth::Fuzz,
+        guarantee: Survives(Loss), is_guess: false, level: Full,
         evidence: "real networks lose and duplicate messages, and this dialect is not a Maelstrom workload",
         applies: |case| !case.dialect.is_maelstrom_workload(),
     },
     Rule {
-        guarantee: Survives(Pause), is_guess: false, depth: Depth::Fuzz,
+        guarantee: Survives(Pause), is_guess: false, level: Full,
         evidence: "any process can be paused",
         applies: |_| true,
     },
     Rule {
-        guarantee: Survives(Pause), is_guess: false, depth: Depth::Check,
+        guarantee: Survives(Pause), is_guess: false, level: Cheap,
         evidence: "any process can be paused, and pauses can choose the leader of these registers",
         applies: |case| case.is(Registers) && case.shape.has_leader() && case.shape.nodes > 2
             && case.shape.time == Time::Virtual && !case.options.has_namespaces(),
     },
     Rule {
-        guarantee: ReplacedDisks, is_guess: true, depth: Depth::Fuzz,
+        guarantee: ReplacedDisks, is_guess: true, level: Full,
         evidence: "the store persists siblings, and new nodes can join",
         applies: |case| case.is(Siblings) && case.is_persistent() && case.passes(Experiment::Join),
     },
     Rule {
-        guarantee: ReplacedDisks, is_guess: true, depth: Depth::Fuzz,
+        guarantee: ReplacedDisks, is_guess: true, level: Full,
         evidence: "the nodes follow a leader, new nodes can join, and a write survived the loss of each disk in turn",
         applies: |case| case.shape.has_leader() && case.shape.nodes > 2 && case.is_persistent()
             && case.passes(Experiment::Join) && case.passes(Experiment::DiskLosses),
     },
     Rule {
-        guarantee: Quorum, is_guess: true, depth: Depth::Check,
+        guarantee: Quorum, is_guess: true, level: Cheap,
         evidence: "reads saw all acknowledged writes, both without faults and in a partition",
         applies: |case| case.passes(Experiment::Quorum) && case.passes(Experiment::QuorumInPartition),
     },
     Rule {
-        guarantee: Quorum, is_guess: true, depth: Depth::Fuzz,
+        guarantee: Quorum, is_guess: true, level: Full,
         evidence: "reads saw all acknowledged writes without faults, though not in a partition",
         applies: |case| case.passes(Experiment::Quorum),
     },
@@ -174,9 +161,9 @@ pub(super) struct Case<'a> {
 
 impl Case<'_> {
     /// The rules that apply.
-    pub(super) fn infer(mut self, depth: Depth) -> Vec<&'static Rule> {
+    pub(super) fn infer(mut self, level: Inference) -> Vec<&'static Rule> {
         let mut inferred: Vec<&Rule> = Vec::new();
-        for rule in RULES.iter().filter(|rule| rule.depth <= depth) {
+        for rule in RULES.iter().filter(|rule| rule.level <= level) {
             let is_new = inferred
                 .iter()
                 .all(|earlier| earlier.guarantee != rule.guarantee);
@@ -242,11 +229,7 @@ mod tests {
     #[test]
     fn the_manual_has_the_table_of_rules() {
         let row = |rule: &Rule| {
-            let by = if rule.depth < Depth::Fuzz {
-                "both"
-            } else {
-                "`fuzz`"
-            };
+            let by = if rule.level < Full { "both" } else { "`fuzz`" };
             let failure = if rule.is_guess {
                 "conditional"
             } else {

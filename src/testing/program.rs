@@ -7,10 +7,11 @@ use sibcheck_programs::{
     driver::{Program, why_no_virtual_time},
     program_under_test::ProgramUnderTest,
 };
+use sibcheck_search::Policy;
 use sibcheck_simulator::plans::{Kinds, PlanFile, Shape, Time};
 
 use super::{Check, Dialect, Outcome, Problem, ProblemKind};
-use crate::settings::{Claimed, Depth, NamedDialect, Options, Prepared, Probes, Profile};
+use crate::settings::{Claimed, NamedDialect, Options, Prepared, Probes, Profile};
 
 /// The usual number of runs of a program under each kind of fault.
 const USUAL_RUNS_OF_PROGRAMS: u64 = 10;
@@ -67,7 +68,7 @@ impl Check {
             },
             ..Profile::default()
         };
-        let prepared = Probes::new(&profile, program.clone(), Depth::Declared)
+        let prepared = Probes::new(&profile, program.clone(), Policy::RUST_TEST)
             .and_then(|mut probes| probes.prepare(&dialect, None));
         let Prepared {
             subject, settings, ..

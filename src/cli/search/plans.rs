@@ -54,7 +54,6 @@ impl<'s, S: Subject> PlanTarget<'s, S> {
         mut request: Request,
         kept: KeptPlans<'s, S>,
     ) -> Result<Box<dyn Lane + 's>, Failure> {
-        request.mode = session.job.mode;
         request.shard = session.job.share();
         request.mutates = session.mutates;
         if let Some(rounds) = request.runs.iter().max() {
@@ -101,7 +100,7 @@ fn announcement<S: Subject>(search: &Search<'_, S>) -> String {
     let CampaignOn { shape, rungs, .. } = &search.campaign;
     let request = search.request();
     let mut runs = match search.planned_runs() {
-        runs if request.is_small => count(runs, "small run"),
+        runs if request.policy.is_small => count(runs, "small run"),
         _ if request.runs.is_empty() => "runs until the time is over".to_owned(),
         runs => count(runs, "run"),
     };
@@ -195,7 +194,10 @@ impl<S: Subject> PlanLane<'_, S> {
             let search = &self.engine.target.search;
             let repeat = (self.target.complete)(search, &mut checked);
             self.repeat.get_or_insert(repeat);
-            if checked.proof.is_none() && search.error.is_none() && !search.request().is_small {
+            if checked.proof.is_none()
+                && search.error.is_none()
+                && !search.request().policy.is_small
+            {
                 self.complete_passed(&mut checked);
             }
             if search.request().shard == Shard::WHOLE {

@@ -25,7 +25,7 @@ use crate::{
     cli::{
         Failure, bin, kept_plans::KeptPlans, output, runs, selection::Selected, session::Session,
     },
-    settings::{Depth, NamedDialect, Prepared, Probes},
+    settings::{NamedDialect, Prepared, Probes},
 };
 
 /// A program, and what its dialects share.
@@ -49,15 +49,10 @@ impl<'p> ProgramSearch<'p> {
         program: &'p Selected,
         is_alone: bool,
     ) -> Result<Self, Failure> {
-        let depth = match (session.job.mode, session.budget.limits) {
-            (Mode::Fuzz, _) => Depth::Fuzz,
-            (Mode::Check, None) => Depth::Check,
-            (Mode::Check, Some(_)) => Depth::Measure,
-        };
         let probes = bin::probes(
             &program.profile,
             &session.budget.nodes_folder(),
-            depth,
+            session.policy(),
             &session.listening.interrupt,
         )?;
         Ok(Self {
@@ -102,7 +97,7 @@ impl<'p> ProgramSearch<'p> {
             figures.replicates = has_passed && prepared.details.replicates;
             // Small runs alone would be a much weaker check.
             if session.job.mode == Mode::Fuzz
-                || prepared.request.is_small && checked.proof.is_none()
+                || prepared.request.policy.is_small && checked.proof.is_none()
             {
                 return session.job.clone();
             }
@@ -211,10 +206,8 @@ impl Searched for ProgramSearch<'_> {
             return Ok(0);
         }
         let has_kept_plans = !session.kept_cases(&self.program.plans())?.is_empty();
-        let begins_small = self
-            .probes
-            .borrow()
-            .begins_small(&session.job, has_kept_plans);
+        let begins_small =
+            session.policy().begins_small && session.job.shard == Shard::WHOLE && !has_kept_plans;
         if begins_small
             && let Some(first) = self.probe(rule, bin::first_dialect)
             && !self.passes_small_runs(session, rule, &first, results)?

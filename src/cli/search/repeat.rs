@@ -30,14 +30,12 @@ pub(super) fn of_dialect(
     search: &Search<'_, ProgramUnderTest>,
     checked: &mut Checked,
 ) -> Job {
-    let Request {
-        is_small, sizes, ..
-    } = prepared.request;
+    let Request { policy, sizes, .. } = prepared.request;
     let shape = &search.campaign.shape;
     let job = Job {
         seed: match &checked.proof {
             // Each small run has a seed of its own.
-            Some(proof) if is_small => proof.seed,
+            Some(proof) if policy.is_small => proof.seed,
             _ => job.seed,
         },
         runs: search.runs_to_repeat(),
@@ -71,7 +69,7 @@ fn with_profile(
     prepared: &Prepared,
     size: Option<&Shape>,
 ) -> Job {
-    let is_small = prepared.request.is_small;
+    let is_small = prepared.request.policy.is_small;
     let declared = &prepared.details.declared;
     let size = if declared.has_size() && !is_small {
         None

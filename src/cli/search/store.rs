@@ -93,6 +93,7 @@ impl Searched for StoreSearch {
     ) -> Result<Box<dyn Lane + 's>, Failure> {
         let runs = session.runs_or(Some(store_runs(&self.settings.shape)));
         let mut request = Request::default();
+        request.policy = session.policy();
         // The last number applies to all stores that follow.
         request.runs.extend(runs.get(self.position).or(runs.last()));
         let complete = |search: &Search<'_, Store>, checked: &mut Checked| {

@@ -1,7 +1,7 @@
 //! What a source gets in order to make its plans.
 
 use sibcheck_base::random::mixed;
-use sibcheck_search::Mode;
+use sibcheck_search::Policy;
 use sibcheck_simulator::{
     plans::{Plan, Shape},
     simulation::{FaultName, Purpose, Random},
@@ -68,7 +68,7 @@ impl Draw<'_> {
         scenario: impl FnOnce(&mut Plan, &Shape, &mut Random),
     ) -> Vec<Plan> {
         let random = &mut self.random();
-        let shape = with_mixed_faults(self.bounds.clone(), self.request.mode, random);
+        let shape = with_mixed_faults(self.bounds.clone(), self.request.policy, random);
         let original = self.subject.random(self.seed, &shape);
         let mut plan = original.clone();
         scenario(&mut plan, self.bounds, random);
@@ -93,8 +93,8 @@ impl Draw<'_> {
 
 /// Leaves some faults out for half of the seeds of an open search, since faults hide each other (swarm testing). A check has
 /// fault levels instead, and the plans of built-in stores have mixes of their own.
-pub(super) fn with_mixed_faults(mut shape: Shape, mode: Mode, random: &mut Random) -> Shape {
-    if mode == Mode::Fuzz && shape.store.is_none() && random.below(2) == 0 {
+pub(super) fn with_mixed_faults(mut shape: Shape, policy: Policy, random: &mut Random) -> Shape {
+    if policy.mixes_faults && shape.store.is_none() && random.below(2) == 0 {
         shape.faults.retain(|_| random.below(2) == 0);
     }
     shape

@@ -21,7 +21,6 @@ pub use sizes::{SMALL_RUN, Sizes};
 
 use std::{collections::VecDeque, time::Duration};
 
-use sibcheck_search::Mode;
 use sibcheck_simulator::plans::{Plan, Shape, Time, condense};
 
 use crate::{CampaignOn, FaultLevel, Subject};
@@ -114,13 +113,11 @@ impl Schedule {
     /// The schedule of a campaign. `has_time` tells whether the user has limited its time.
     pub(crate) fn new<S: Subject>(
         campaign: &mut CampaignOn<'_, S>,
-        mut request: Request,
+        request: Request,
         has_time: bool,
     ) -> Self {
-        let is_default = request.mode == Mode::Check && request.runs.is_empty() && !has_time;
-        if request.is_small {
-            request.runs = vec![1];
-        }
+        let is_default = request.policy.plans_runs && request.runs.is_empty() && !has_time;
+
         let rounds = request.rounds();
         let schedule = Self {
             queue: VecDeque::new(),
@@ -135,9 +132,10 @@ impl Schedule {
                 _ => rounds.end,
             },
             level_draws: vec![rounds.start; campaign.rungs.len()],
-            runs_left: match request.mode {
-                Mode::Check => u64::MAX,
-                Mode::Fuzz => rounds.end,
+            runs_left: if request.policy.plans_runs {
+                u64::MAX
+            } else {
+                rounds.end
             },
             request,
         };
@@ -219,7 +217,7 @@ impl Schedule {
             .filter(|task| is_obsolete(task))
             .count();
         self.queue.retain(|task| !is_obsolete(task));
-        if self.request.mode == Mode::Fuzz && counted > 0 {
+        if !self.request.policy.plans_runs && counted > 0 {
             self.runs_left += counted as u64;
             self.end = u64::MAX;
         }
@@ -268,24 +266,23 @@ impl Schedule {
         level: usize,
         number: u64,
     ) -> Task {
-        let Request {
-            mode,
-            sizes,
-            is_small,
-            ..
-        } = self.request;
+        let Request { policy, sizes, .. } = self.request;
         // A single round has to vary the workload, too.
-        let offset = if is_small { level as u64 } else { number };
+        let offset = if policy.is_small {
+            level as u64
+        } else {
+            number
+        };
         let seed = campaign.seed.wrapping_add(offset);
         // Each size is first tried at the lowest level, where it costs least.
         let size = number.saturating_sub(u64::from(level > 0));
         let mut bounds = with_mixed_faults(
             sizes.of_run(campaign.level_shape(level), size),
-            mode,
+            policy,
             &mut random_of(seed),
         );
         let mut plan = None;
-        if mode == Mode::Fuzz && number == 0 && bounds.store.is_none() {
+        if policy.mixes_faults && number == 0 && bounds.store.is_none() {
             // An open search has no level without faults. Its first run has none, and so need not wait for elections.
             bounds.faults.clear();
             condense(plan.insert(campaign.subject.plan(seed, &bounds)), &bounds);
@@ -358,7 +355,7 @@ impl Schedule {
             traits.is_program && !(subject.has_long_runs() && campaign.shape.time == Time::Real);
         if traits.is_steady
             || !is_scenario && !can_be_directed
-            || self.request.is_small && source.kind != Kind::Race
+            || self.request.policy.is_small && source.kind != Kind::Race
         {
             return Vec::new();
         }
@@ -388,7 +385,7 @@ impl Schedule {
         }
         let task = |plan| Task {
             supplier: Supplier::Source(at),
-            level: (is_scenario && self.request.mode == Mode::Fuzz).then_some(level),
+            level: (is_scenario && !self.request.policy.plans_runs).then_some(level),
             seed,
             bounds: bounds.clone(),
             plan: Some(plan),
@@ -412,7 +409,7 @@ impl Schedule {
         at: usize,
         rounds: u64,
     ) -> u64 {
-        if self.request.mode == Mode::Fuzz {
+        if !self.request.policy.plans_runs {
             return rounds;
         }
         self.request.end_of_level(at).unwrap_or_else(|| {
@@ -433,7 +430,7 @@ impl Schedule {
 
     /// Tells each level of a check how many runs it is to get, as far as that is known.
     fn update_planned<S: Subject>(&self, campaign: &mut CampaignOn<'_, S>) {
-        if self.request.mode == Mode::Check {
+        if self.request.policy.plans_runs {
             let rounds = self
                 .request
                 .sizes
@@ -451,7 +448,7 @@ impl Schedule {
         &self,
         campaign: &CampaignOn<'_, S>,
     ) -> Option<Duration> {
-        if self.request.mode == Mode::Fuzz || !self.request.runs.is_empty() {
+        if !self.request.policy.plans_runs || !self.request.runs.is_empty() {
             return None;
         }
         Some(

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use sibcheck_search::{Mode, Shard};
+use sibcheck_search::{Policy, Shard};
 use sibcheck_simulator::plans::{STRATA, Shape, Time};
 
 use super::{kind::Kind, sizes::Sizes};
@@ -13,18 +13,15 @@ pub(super) const OPENING_ROUNDS: u64 = 4;
 /// All that decides the sequence of runs, besides the campaign's seed, bounds and fault levels.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Request {
-    /// A check counts only the runs of its fault levels, and ends at a failure. An open search also counts scenarios.
-    pub mode: Mode,
+    /// That of the command, or of its small runs.
+    pub policy: Policy,
     /// The number of counted runs at each fault level; the last one applies to all that follow. Empty if only time limits them.
     pub runs: Vec<u64>,
     /// Which part of these runs is made.
     pub shard: Shard,
     /// How their size varies.
     pub sizes: Sizes,
-    /// Whether these are the small runs before the remaining probes: one at each level, and the races.
-    pub is_small: bool,
     /// Whether some plans replace a disk, at a time when the other nodes have its acknowledged writes.
     pub replaces_disks: bool,
     /// Whether the plans of the pool are changed.
@@ -40,18 +37,18 @@ impl Request {
             .share(self.runs.iter().max().copied().unwrap_or(u64::MAX))
     }
 
-    /// The number of rounds by which the sources of a kind come later. A round of an open search has a single random run, so
-    /// directed runs would otherwise take most of its first minute.
+    /// The number of rounds by which the sources of a kind come later. Without fault levels a round has a single random run, so
+    /// directed runs would otherwise take most of the first minute.
     pub(super) fn delay(&self, kind: Kind) -> u64 {
         let comes_early = match kind {
             Kind::Scenario => true,
             Kind::Race => !self.follows_virtual_dialect,
             Kind::Directed | Kind::Aimed | Kind::Idle => false,
         };
-        if self.mode == Mode::Check || comes_early {
-            0
-        } else {
+        if self.policy.mixes_faults && !comes_early {
             STRATA
+        } else {
+            0
         }
     }
 
@@ -63,9 +60,10 @@ impl Request {
     /// The round from which the weights of the sources apply. A check always completes its first pass, so that has only the
     /// opening draws.
     pub(super) fn first_weighted_round(&self, shape: &Shape) -> u64 {
-        match self.mode {
-            Mode::Check => self.sizes.fewest_runs(shape),
-            Mode::Fuzz => OPENING_ROUNDS,
+        if self.policy.plans_runs {
+            self.sizes.fewest_runs(shape)
+        } else {
+            OPENING_ROUNDS
         }
     }
 
@@ -91,16 +89,16 @@ mod tests {
 
     #[test]
     fn an_open_search_delays_all_but_scenarios_and_its_first_races() {
-        let delays = |mode, follows_virtual_dialect| {
+        let delays = |policy, follows_virtual_dialect| {
             let request = Request {
-                mode,
+                policy,
                 follows_virtual_dialect,
                 ..Request::default()
             };
             [Kind::Scenario, Kind::Race, Kind::Aimed].map(|kind| request.delay(kind))
         };
-        assert_eq!(delays(Mode::Check, true), [0, 0, 0]);
-        assert_eq!(delays(Mode::Fuzz, false), [0, 0, 8]);
-        assert_eq!(delays(Mode::Fuzz, true), [0, 8, 8]);
+        assert_eq!(delays(Policy::CHECK, true), [0, 0, 0]);
+        assert_eq!(delays(Policy::FUZZ, false), [0, 0, 8]);
+        assert_eq!(delays(Policy::FUZZ, true), [0, 8, 8]);
     }
 }

@@ -8,7 +8,7 @@ mod trial;
 use std::time::Duration;
 
 use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_search::{Mode, Progress, Shard, StopRule, pool};
+use sibcheck_search::{Policy, Progress, Shard, StopRule, pool};
 use sibcheck_simulator::plans::{Plan, Shape, Time};
 
 use crate::{
@@ -74,6 +74,10 @@ impl<'a, S: Subject> Search<'a, S> {
         &self.schedule.request
     }
 
+    const fn policy(&self) -> Policy {
+        self.schedule.request.policy
+    }
+
     /// Its plan pool.
     pub const fn pool(&mut self) -> &mut PlanPool {
         &mut self.schedule.pool
@@ -101,7 +105,7 @@ impl<'a, S: Subject> Search<'a, S> {
     /// The runs at each level with which a check gets at least as far.
     pub fn runs_to_repeat(&self) -> Vec<u64> {
         match &self.origin {
-            _ if self.request().shard != Shard::WHOLE || self.request().is_small => {
+            _ if self.request().shard != Shard::WHOLE || self.policy().is_small => {
                 self.request().runs.clone()
             }
             Some(origin) => origin.runs.clone(),
@@ -124,7 +128,7 @@ impl<'a, S: Subject> Search<'a, S> {
             runs: self.runs,
             behaviours: self.schedule.pool.behaviours,
             is_covered: self.has_ended || self.is_covered(),
-            needs_turn: self.needs_verdict(),
+            needs_turn: self.policy().needs_verdict,
             default_time: self.schedule.default_time(&self.campaign),
             is_finished: self.has_ended || self.error.is_some(),
             ..Progress::default()
@@ -136,7 +140,7 @@ impl<'a, S: Subject> Search<'a, S> {
     pub fn narrow(&mut self, shape: &Shape, levels: Vec<FaultLevel>, replaces_disks: bool) {
         self.campaign.shape.claim = shape.claim;
         self.schedule.request.replaces_disks = replaces_disks;
-        if self.request().mode == Mode::Check {
+        if self.policy().plans_runs {
             self.campaign.shape.faults.clone_from(&shape.faults);
             self.campaign.rungs = levels;
             self.campaign.tally = Tally::default();
@@ -181,7 +185,7 @@ impl<'a, S: Subject> Search<'a, S> {
     /// Runs the rest of a batch or the next one, up to a failure. Returns the runs that have failed.
     pub(crate) fn take_turn(&mut self, on_run: OnRun) -> Vec<FirstFailure> {
         let is_first = !self.schedule.has_begun();
-        let is_for_verdict = self.needs_verdict()
+        let is_for_verdict = self.policy().needs_verdict
             && (is_first || self.rule.is_over() || self.schedule.is_finished());
         if is_for_verdict && !is_first {
             self.schedule.draw_for_verdict(&mut self.campaign);
@@ -191,19 +195,19 @@ impl<'a, S: Subject> Search<'a, S> {
         }
         let overtime = if is_for_verdict {
             Duration::MAX
-        } else if is_first && self.request().mode == Mode::Fuzz {
+        } else if is_first && !self.policy().is_small {
             OVERTIME_OF_FIRST_RUN
         } else {
             OVERTIME
         };
-        let are_required = is_for_verdict || is_first && !self.request().is_small;
+        let are_required = is_for_verdict || is_first && !self.policy().is_small;
         let failures = self
             .rule
             .clone()
             .abandoning(overtime, || self.run_queue(are_required, on_run));
         // After the time is over, the verdict may still need a run that was abandoned.
         let may_add_runs =
-            self.needs_verdict() && self.request().may_add_runs(&self.campaign.shape);
+            self.policy().needs_verdict && self.request().may_add_runs(&self.campaign.shape);
         self.has_ended |= self.schedule.is_finished() && !self.rule.is_over() && !may_add_runs;
         failures
     }
@@ -211,17 +215,13 @@ impl<'a, S: Subject> Search<'a, S> {
     /// Whether a check has had its first pass, or an open search the runs that a verdict needs.
     fn is_covered(&self) -> bool {
         let coverage = self.campaign.coverage();
-        match self.request().mode {
-            Mode::Check => self.schedule.is_past_first_pass(&self.campaign.shape),
-            Mode::Fuzz => !coverage
-                .levels
-                .iter()
-                .any(|level| coverage.may_gain_from_runs(level)),
+        if self.policy().plans_runs {
+            return self.schedule.is_past_first_pass(&self.campaign.shape);
         }
-    }
-
-    fn needs_verdict(&self) -> bool {
-        self.request().mode == Mode::Check && !self.request().is_small
+        !coverage
+            .levels
+            .iter()
+            .any(|level| coverage.may_gain_from_runs(level))
     }
 
     /// Runs the queued tasks. Unless they `are_required`, none starts after the time is over.
@@ -231,7 +231,7 @@ impl<'a, S: Subject> Search<'a, S> {
             subject: self.campaign.subject,
             known: self.campaign.subject.known(),
             levels: self.campaign.rungs.clone(),
-            mode: self.request().mode,
+            records_behaviours: self.policy().records_behaviours,
         };
         let time = self.campaign.shape.time;
         // Runs in real time would disturb each other.
@@ -275,7 +275,7 @@ impl<'a, S: Subject> Search<'a, S> {
     /// The name under which the account has the runs of a supplier.
     const fn name_of(&self, supplier: Supplier) -> &'static str {
         match supplier {
-            Supplier::Level(_) if self.request().is_small => "small runs",
+            Supplier::Level(_) if self.policy().is_small => "small runs",
             Supplier::Level(_) => "random runs",
             Supplier::Source(source) => SOURCES[source].name,
             Supplier::Saved => "plan pool",
@@ -308,13 +308,13 @@ impl<'a, S: Subject> Search<'a, S> {
             behaviours,
             failure,
         } = outcome;
-        let mode = self.request().mode;
+        let policy = self.policy();
         self.learn(&task, learned);
         self.runs += 1;
         if let Some((level, (tally, result))) = task.level.zip(counts) {
             self.campaign.tally.add(&tally);
             let level = &mut self.campaign.rungs[level];
-            level.planned += u64::from(mode == Mode::Fuzz || level.planned == level.done());
+            level.planned += u64::from(!policy.plans_runs || level.planned == level.done());
             level.add(result);
         } else if failure.is_none() {
             self.other_runs += 1;
@@ -346,7 +346,7 @@ impl<'a, S: Subject> Search<'a, S> {
         if task.level.is_none() {
             self.campaign.count_failure(&failure);
         }
-        self.has_ended |= mode == Mode::Check;
+        self.has_ended |= policy.ends_at_failure;
         Some(failure)
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_search::Mode;
+
 use sibcheck_simulator::{
     plans::{Plan, Shape, Time},
     runner::Behaviours,
@@ -41,7 +41,7 @@ pub(super) struct Executor<'a, S: Subject> {
     /// What was known of the subject when the turn began.
     pub(super) known: S::Shown,
     pub(super) levels: Vec<FaultLevel>,
-    pub(super) mode: Mode,
+    pub(super) records_behaviours: bool,
 }
 
 impl<S: Subject> Executor<'_, S> {
@@ -60,9 +60,9 @@ impl<S: Subject> Executor<'_, S> {
         let Self { subject, known, .. } = self;
         let mut plan = task.take_plan(*subject);
         let mut behaviours = None;
-        let run = match (task.supplier.kind(), self.mode) {
-            (None, Mode::Check) => Some(subject.attempt(&plan, Purpose::Search, number, known)?),
-            (None | Some(Kind::Scenario), Mode::Fuzz) => {
+        let run = match (task.supplier.kind(), self.records_behaviours) {
+            (None, false) => Some(subject.attempt(&plan, Purpose::Search, number, known)?),
+            (None | Some(Kind::Scenario), true) => {
                 let (observed, learned, mut seen) = subject.explore(&plan, number, known)?;
                 add_outcomes(&mut seen, &observed.judged);
                 behaviours = (!observed.is_finding()).then_some(seen);

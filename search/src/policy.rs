@@ -1,0 +1,123 @@
+//! All that differs between the commands that probe or search. Other code asks for a field, and never for the command.
+
+/// How much is inferred about a program that nobody has declared.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Inference {
+    /// Nothing.
+    Nothing,
+    /// What does not distort a measurement of costs.
+    Neutral,
+    /// What a short check has time for.
+    Cheap,
+    /// Everything, including optional requests.
+    Full,
+}
+
+/// What is done about a store that gets one node by default, although it may replicate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Replication {
+    /// Nothing.
+    Ignore,
+    /// The report says whether several nodes would talk to each other.
+    Report,
+    /// It gets three nodes if these talk to each other.
+    Adopt,
+}
+
+/// How a command probes and searches.
+#[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+pub struct Policy {
+    /// What the probes of a program infer.
+    pub inference: Inference,
+    /// What they do about replication.
+    pub replication: Replication,
+    /// Whether each fault level is to get a number of random runs, which has a default and which shards divide. Otherwise the
+    /// search is open: scenarios count like random runs, and each shard and dialect has seeds of its own.
+    pub plans_runs: bool,
+    /// Whether each plan has its own mix of the faults, instead of those of a fault level.
+    pub mixes_faults: bool,
+    /// Whether a failure ends the search in its subject. Subjects are then searched one after the other.
+    pub ends_at_failure: bool,
+    /// Whether the runs that a verdict lacks are made even after the time is over.
+    pub needs_verdict: bool,
+    /// Whether the behaviours of runs are recorded for the plan pool.
+    pub records_behaviours: bool,
+    /// Whether the runs of a program vary in size, unless one is declared.
+    pub varies_size: bool,
+    /// Whether the search in a program begins with small runs.
+    pub begins_small: bool,
+    /// Whether these are the small runs: one at each level, and the races. Only a failure gives them a result.
+    pub is_small: bool,
+}
+
+impl Policy {
+    /// That of `check` and `test`.
+    pub const CHECK: Self = Self {
+        inference: Inference::Cheap,
+        replication: Replication::Report,
+        plans_runs: true,
+        mixes_faults: false,
+        ends_at_failure: true,
+        needs_verdict: true,
+        records_behaviours: false,
+        varies_size: true,
+        begins_small: true,
+        is_small: false,
+    };
+
+    /// That of the small runs with which they begin.
+    pub const SMALL_RUNS: Self = Self {
+        needs_verdict: false,
+        varies_size: false,
+        is_small: true,
+        ..Self::CHECK
+    };
+
+    /// That of `check --limits`, whose measurements need runs of one size.
+    pub const MEASURE: Self = Self {
+        inference: Inference::Neutral,
+        varies_size: false,
+        begins_small: false,
+        ..Self::CHECK
+    };
+
+    /// That of a Rust test, which has to do the same on every machine.
+    pub const RUST_TEST: Self = Self {
+        inference: Inference::Nothing,
+        replication: Replication::Ignore,
+        ..Self::MEASURE
+    };
+
+    /// That of the probes of `conform`.
+    pub const CONFORM: Self = Self {
+        ends_at_failure: false,
+        ..Self::RUST_TEST
+    };
+
+    /// That of `fuzz`.
+    pub const FUZZ: Self = Self {
+        inference: Inference::Full,
+        replication: Replication::Ignore,
+        plans_runs: false,
+        mixes_faults: true,
+        ends_at_failure: false,
+        needs_verdict: false,
+        records_behaviours: true,
+        varies_size: true,
+        begins_small: false,
+        is_small: false,
+    };
+
+    /// That of the probes of `init`.
+    pub const INIT: Self = Self {
+        replication: Replication::Adopt,
+        ..Self::FUZZ
+    };
+}
+
+impl Default for Policy {
+    fn default() -> Self {
+        Self::CHECK
+    }
+}
