@@ -55,7 +55,7 @@ pub use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
 
 use std::{marker::PhantomData, path::PathBuf, time::Duration};
 
-use sibcheck_campaign::{Assumptions, CampaignOn, Observed, Purpose, Subject, single_level};
+use sibcheck_campaign::{Assumptions, CampaignState, Observed, Purpose, Subject, single_level};
 use sibcheck_checkers::{
     AnyJudged,
     verify::{self, Claimed},
@@ -246,8 +246,8 @@ impl Check {
             .retain(|fault| *fault != FaultName::Clock && !fault.loses_disks());
         let shape = self.within(shape);
         let levels = single_level(shape.faults.clone(), false);
-        let campaign = CampaignOn::new(&subject, shape, levels, 1);
-        self.campaign(campaign, USUAL_RUNS, &|_| {
+        let campaign = CampaignState::new(shape, levels, 1);
+        self.campaign(&subject, campaign, USUAL_RUNS, &|_| {
             Ok(Cluster {
                 like,
                 test: subject.test.clone(),

@@ -4,7 +4,7 @@ use std::{path::Path, time::Duration};
 
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{
-    CampaignOn, Evidence, Origin, Search, Subject, Tally,
+    CampaignState, Evidence, Origin, Search, Subject, Tally,
     kept::{KeptFailure, KeptPlan},
     schedule::Request,
     target::{Frontend, Plans, ShrunkFailure},
@@ -107,7 +107,8 @@ impl Check {
     /// Runs the kept plans, each on the subject that `subject_for` makes for it, and then a campaign.
     pub(super) fn campaign<S: Subject>(
         &self,
-        mut campaign: CampaignOn<'_, S>,
+        subject: &S,
+        mut campaign: CampaignState,
         usual_runs: u64,
         subject_for: SubjectFor<'_, S>,
     ) -> Result<Tally, Problem> {
@@ -119,23 +120,27 @@ impl Check {
             .map_err(Problem::unknown)?
             .or(self.seed)
             .unwrap_or(campaign.seed);
-        campaign.jobs = std::thread::available_parallelism().map_or(1, usize::from);
+        let jobs = std::thread::available_parallelism().map_or(1, usize::from);
         let mut request = Request::default();
         request.runs = vec![runs];
         let test = Test {
             check: self,
             shape: campaign.shape.clone(),
             seed: campaign.seed,
-            jobs: campaign.jobs,
+            jobs,
             subject_for,
         };
         let rule = StopRule::until_finding(Interrupt::default());
-        let mut plans = Plans::new(Search::new(campaign, request, rule), test);
+        let mut plans = Plans::new(
+            subject,
+            Search::new(subject, campaign, request, rule, jobs),
+            test,
+        );
         plans.shrink_for = self.shrink_for.or(Some(SHRINKING));
-        let campaign = match self.folders.search(plans, Problem::unknown)? {
+        let search = match self.folders.search(plans, Problem::unknown)? {
             Ending::Passed(plans) => match plans.search.error {
                 Some(why) => return Err(Problem::unknown(why)),
-                None => plans.search.campaign,
+                None => plans.search,
             },
             Ending::Found(kept, problem) => {
                 return Err(Problem {
@@ -145,6 +150,7 @@ impl Check {
             }
             Ending::Outdated(kept) => return Err(Problem::new(Outcome::Unknown, kept)),
         };
+        let campaign = search.campaign();
         let optional: &[_] = if self.faults.is_some() {
             &[]
         } else {
@@ -152,10 +158,10 @@ impl Check {
         };
         let evidence = Evidence::new(campaign.coverage(), optional);
         if evidence.outcome() == Outcome::Valid {
-            return Ok(campaign.tally);
+            return Ok(campaign.tally.clone());
         }
         let mut reasons = evidence.untested();
-        reasons.extend(campaign.tally.unknown.into_keys());
+        reasons.extend(campaign.tally.unknown.keys().cloned());
         Err(Problem::unknown(reasons.join("; ")))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use sibcheck_campaign::{CampaignOn, Tally, WantedFaults};
+use sibcheck_campaign::{CampaignState, Tally, WantedFaults};
 use sibcheck_programs::{
     driver::{Program, why_no_virtual_time},
     program_under_test::ProgramUnderTest,
@@ -73,8 +73,8 @@ impl Check {
         let Prepared {
             subject, settings, ..
         } = prepared.map_err(Problem::unknown)?;
-        let campaign = CampaignOn::new(&subject, settings.shape.clone(), settings.levels(), 1);
-        self.campaign(campaign, USUAL_RUNS_OF_PROGRAMS, &|kept| {
+        let campaign = CampaignState::new(settings.shape.clone(), settings.levels(), 1);
+        self.campaign(&subject, campaign, USUAL_RUNS_OF_PROGRAMS, &|kept| {
             kept.original
                 .iter_mut()
                 .chain([&mut kept.file])

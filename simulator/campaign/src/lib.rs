@@ -32,10 +32,12 @@ mod tally;
 pub mod target;
 
 pub use assumptions::Assumptions;
-pub use campaign::{CampaignOn, Effort};
+#[doc(hidden)]
+pub use campaign::CampaignState;
 pub use checked_run::{CheckedRun, RunError, check_run, judged};
 #[cfg(feature = "stores")]
 pub use compat::stores::{Campaign, Failure, run_and_judge, run_and_judge_traced, shrink_failure};
+pub use compat::{CampaignOn, Effort};
 pub use coverage::{Coverage, Gap};
 pub use efficiency::PERCENTILES;
 pub use efficiency::{Delays, Efficiency, Limits, NoLimit};

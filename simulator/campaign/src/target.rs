@@ -27,7 +27,7 @@ pub trait Frontend<S: Subject> {
     fn replay(&self, case: &KeptCase) -> Result<Replay<(KeptFailure, S)>, Self::Error>;
 
     /// Returns what follows the runs of a turn.
-    fn on_turn(&self, _search: &Search<'_, S>) -> OnRun {
+    fn on_turn(&self, _search: &Search) -> OnRun {
         Box::new(|_, _| {})
     }
 
@@ -146,7 +146,9 @@ fn why_not_shrunk(
 /// The plans of a store, or of one dialect of a program.
 pub struct Plans<'s, S: Subject, F> {
     /// Which of them are run.
-    pub search: Search<'s, S>,
+    pub search: Search,
+    /// What they are run on.
+    pub subject: &'s S,
     /// What gets their findings.
     pub frontend: F,
     /// What they demand although it was not declared.
@@ -161,9 +163,10 @@ pub struct Plans<'s, S: Subject, F> {
 
 impl<'s, S: Subject, F> Plans<'s, S, F> {
     /// Plans that assume nothing.
-    pub fn new(search: Search<'s, S>, frontend: F) -> Self {
+    pub fn new(subject: &'s S, search: Search, frontend: F) -> Self {
         Self {
             search,
+            subject,
             frontend,
             assumptions: Assumptions::default(),
             shrink_for: None,
@@ -193,7 +196,9 @@ impl<S: Subject, F: Frontend<S>> Target for Plans<'_, S, F> {
 
     /// Runs a batch, however long that takes: a turn that time ends would change the order of runs.
     fn run(&mut self, _: ShouldStop<'_>) -> Result<Vec<Self::Failure>, F::Error> {
-        let mut failures = self.search.take_turn(self.frontend.on_turn(&self.search));
+        let mut failures = self
+            .search
+            .take_turn(self.subject, self.frontend.on_turn(&self.search));
         for failure in &mut failures {
             if let Some(command) = self.frontend.command(self.search.origin.as_ref()) {
                 failure.command = command;
@@ -204,7 +209,7 @@ impl<S: Subject, F: Frontend<S>> Target for Plans<'_, S, F> {
 
     fn identify(&mut self, PlanFailure { first, needs, kept }: &mut Self::Failure) -> Identity {
         if kept.is_none() {
-            let subject = self.search.campaign.subject;
+            let subject = self.subject;
             *needs = self
                 .assumptions
                 .needed_by(subject, &mut first.plan, &mut first.observed);
@@ -224,16 +229,16 @@ impl<S: Subject, F: Frontend<S>> Target for Plans<'_, S, F> {
         let mut shrink_for = self.shrink_for;
         let (which, own_subject) = kept.unzip();
         if which.is_some() {
-            self.search.campaign.count_failure(&first);
+            self.search.count_failure(&first);
             // The case was shrunk before it was kept.
             shrink_for = Some(Duration::ZERO);
         }
-        let subject = own_subject.as_ref().unwrap_or(self.search.campaign.subject);
+        let subject = own_subject.as_ref().unwrap_or(self.subject);
         self.frontend.on_failure(subject, &first, &needs);
         let progress = &mut |tries, operations| self.frontend.on_shrinking(tries, operations);
         let mut shrunk = ShrunkFailure::new(
             subject,
-            self.search.campaign.jobs,
+            self.search.jobs,
             first,
             needs,
             shrink_for,

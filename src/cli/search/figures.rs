@@ -1,8 +1,8 @@
 //! Adds what is known about a program to its results.
 
-use sibcheck_campaign::WantedFaults;
+use sibcheck_campaign::{CampaignState, WantedFaults};
 use sibcheck_checkers::Claim;
-use sibcheck_programs::program_under_test::{Experiment, ProgramCampaign};
+use sibcheck_programs::program_under_test::Experiment;
 use sibcheck_reports::{Checked, NO_VIRTUAL_TIME, Oddity, ProgramFigures};
 use sibcheck_simulator::{plans::Time, simulation::FaultName};
 
@@ -67,7 +67,7 @@ pub(super) fn list_unchecked(
 }
 
 /// A sentence on the promises that probes saw broken, and that no run has demanded.
-fn broken_promises(prepared: &Prepared, campaign: &ProgramCampaign<'_>) -> Option<String> {
+fn broken_promises(prepared: &Prepared, campaign: &CampaignState) -> Option<String> {
     let Prepared {
         facts, settings, ..
     } = prepared;
@@ -119,7 +119,7 @@ pub(super) fn add_figures<'c>(
     checked: &'c mut Checked,
     program: &Selected,
     prepared: &Prepared,
-    campaign: &ProgramCampaign<'_>,
+    campaign: &CampaignState,
 ) -> &'c mut ProgramFigures {
     let Prepared {
         subject,
@@ -191,7 +191,7 @@ pub(super) fn add_figures<'c>(
         clock_refused: details.clock_refused.clone(),
         leaks: subject.leaks(),
         real_time_because: subject.real_time_because(),
-        rungs: campaign.rungs.clone(),
+        rungs: campaign.levels.clone(),
         nodes_because,
         messages: subject.delivered(),
         sent: subject.sent(),

@@ -3,7 +3,7 @@
 use std::{cell::RefCell, path::PathBuf, rc::Rc, time::Duration};
 
 use sibcheck_campaign::{
-    CampaignOn, Search, Subject,
+    CampaignState, Search, Subject,
     schedule::{Request, Sizes},
 };
 use sibcheck_checkers::outside::Outside;
@@ -29,7 +29,7 @@ use crate::{
 };
 
 /// Adds what is known of the subject to a result, and returns the job that repeats it.
-type Complete<'s, S> = Box<dyn Fn(&Search<'_, S>, &mut Checked) -> Job + 's>;
+type Complete<'s> = Box<dyn Fn(&Search, &mut Checked) -> Job + 's>;
 
 /// A store, or one dialect of a program.
 pub(super) struct PlanTarget<'s, S: Subject> {
@@ -42,7 +42,7 @@ pub(super) struct PlanTarget<'s, S: Subject> {
     pub(super) command_line: &'s str,
     /// The guesses that findings in any dialect need.
     pub(super) refuted: Rc<RefCell<Vec<Guarantee>>>,
-    pub(super) complete: Complete<'s, S>,
+    pub(super) complete: Complete<'s>,
 }
 
 impl<'s, S: Subject> PlanTarget<'s, S> {
@@ -65,14 +65,14 @@ impl<'s, S: Subject> PlanTarget<'s, S> {
             )));
         }
         let settings = self.settings;
-        let mut campaign = CampaignOn::new(
+        let campaign = CampaignState::new(settings.shape.clone(), settings.levels(), self.seed);
+        let search = Search::new(
             self.subject,
-            settings.shape.clone(),
-            settings.levels(),
-            self.seed,
+            campaign,
+            request,
+            rule.clone(),
+            session.budget.jobs(),
         );
-        campaign.jobs = session.budget.jobs();
-        let search = Search::new(campaign, request, rule.clone());
         let title = match self.command_line {
             "" => self.name.clone(),
             command => format!("{} (dialect {})", Outside(command), Outside(&self.name)),
@@ -81,7 +81,7 @@ impl<'s, S: Subject> PlanTarget<'s, S> {
             output::tell(&format!("checking {title}: {}", announcement(&search)));
         }
         let mut lane = PlanLane {
-            engine: terminal::engine(session, settings, search, kept, title),
+            engine: terminal::engine(session, settings, self.subject, search, kept, title),
             target: self,
             session,
             withdrawn: Vec::new(),
@@ -96,16 +96,16 @@ impl<'s, S: Subject> PlanTarget<'s, S> {
 }
 
 /// A phrase on how much a check will run.
-fn announcement<S: Subject>(search: &Search<'_, S>) -> String {
-    let CampaignOn { shape, rungs, .. } = &search.campaign;
+fn announcement(search: &Search) -> String {
+    let CampaignState { shape, levels, .. } = search.campaign();
     let request = search.request();
     let mut runs = match search.planned_runs() {
         runs if request.policy.is_small => count(runs, "small run"),
         _ if request.runs.is_empty() => "runs until the time is over".to_owned(),
         runs => count(runs, "run"),
     };
-    if rungs.len() > 1 {
-        runs = format!("{runs}, at {} fault levels", rungs.len());
+    if levels.len() > 1 {
+        runs = format!("{runs}, at {} fault levels", levels.len());
     }
     let size = match request.sizes {
         Sizes::Fixed => format!(
@@ -142,7 +142,7 @@ impl<S: Subject> PlanLane<'_, S> {
         } = &self.target;
         let search = &mut self.engine.target.search;
         if self.session.budget.save_first {
-            subject.watch(search.first_plan());
+            subject.watch(search.first_plan(*subject));
         }
         if let Some(root) = &self.session.job.corpus {
             let corpus = Corpus::open(root, (name, command_line), subject.built_in(), settings)?;
@@ -182,10 +182,12 @@ impl<S: Subject> PlanLane<'_, S> {
         }
         let rest = self.target.settings.without(&refuted);
         self.withdrawn = refuted;
-        self.engine
-            .target
-            .search
-            .narrow(&rest.shape, rest.levels(), rest.replaces_disks);
+        self.engine.target.search.narrow(
+            self.target.subject,
+            &rest.shape,
+            rest.levels(),
+            rest.replaces_disks,
+        );
         self.open_files(&rest)
     }
 
@@ -215,7 +217,7 @@ impl<S: Subject> PlanLane<'_, S> {
     /// Completes the result of runs that have passed.
     fn complete_passed(&self, checked: &mut Checked) {
         let search = &self.engine.target.search;
-        let left_out = search.left_out();
+        let left_out = search.left_out(self.target.subject);
         if !left_out.is_empty() {
             checked
                 .basis
@@ -231,7 +233,9 @@ impl<S: Subject> PlanLane<'_, S> {
     /// Saves the first run of the lowest fault level.
     fn save_first(&self) -> Result<PathBuf, String> {
         let search = &self.engine.target.search;
-        let (plan, observed) = search.first_run().map_err(|error| error.to_string())?;
+        let (plan, observed) = search
+            .first_run(self.target.subject)
+            .map_err(|error| error.to_string())?;
         let first = (&plan, &observed, &[][..]);
         let runs = SavedRuns {
             first,

@@ -88,11 +88,11 @@ impl<'p> ProgramSearch<'p> {
         seed: u64,
     ) -> PlanTarget<'s, ProgramUnderTest> {
         self.begun.borrow_mut().push(dialect.name.clone());
-        let complete = move |search: &Search<'_, ProgramUnderTest>, checked: &mut Checked| {
+        let complete = move |search: &Search, checked: &mut Checked| {
             let has_passed = checked.proof.is_none()
                 && search.error.is_none()
                 && !search.rule.interrupt.is_raised();
-            let figures = add_figures(checked, self.program, prepared, &search.campaign);
+            let figures = add_figures(checked, self.program, prepared, search.campaign());
             figures.refused.clone_from(&search.error);
             figures.replicates = has_passed && prepared.details.replicates;
             // Small runs alone would be a much weaker check.

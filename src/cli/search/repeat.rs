@@ -6,7 +6,7 @@ use sibcheck_campaign::{
     Search, WantedFaults,
     schedule::{Request, Sizes},
 };
-use sibcheck_programs::program_under_test::ProgramUnderTest;
+
 use sibcheck_reports::{Checked, Proof};
 use sibcheck_search::Job;
 use sibcheck_simulator::{
@@ -27,11 +27,11 @@ pub(super) fn of_dialect(
     program: &Selected,
     dialect: &str,
     prepared: &Prepared,
-    search: &Search<'_, ProgramUnderTest>,
+    search: &Search,
     checked: &mut Checked,
 ) -> Job {
     let Request { policy, sizes, .. } = prepared.request;
-    let shape = &search.campaign.shape;
+    let shape = &search.campaign().shape;
     let job = Job {
         seed: match &checked.proof {
             // Each small run has a seed of its own.

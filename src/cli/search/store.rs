@@ -96,7 +96,7 @@ impl Searched for StoreSearch {
         request.policy = session.policy();
         // The last number applies to all stores that follow.
         request.runs.extend(runs.get(self.position).or(runs.last()));
-        let complete = |search: &Search<'_, Store>, checked: &mut Checked| {
+        let complete = |search: &Search, checked: &mut Checked| {
             checked.asked.clone_from(&self.asked);
             Job {
                 runs: search.runs_to_repeat(),

@@ -42,7 +42,7 @@ impl<S: Subject> Frontend<S> for Terminal<'_, S> {
     type Error = Failure;
     type Finding = PlanFinding;
 
-    fn on_turn(&self, search: &Search<'_, S>) -> OnRun {
+    fn on_turn(&self, search: &Search) -> OnRun {
         let is_planned = self.session.job.mode == Mode::Check && !search.request().runs.is_empty();
         let counter = RunCounter::new(
             self.title.clone(),
@@ -83,7 +83,8 @@ impl<S: Subject> Frontend<S> for Terminal<'_, S> {
 pub(super) fn engine<'s, S: Subject>(
     session: &'s Session<'s>,
     settings: &'s Settings,
-    search: Search<'s, S>,
+    subject: &'s S,
+    search: Search,
     mut kept: KeptPlans<'s, S>,
     title: String,
 ) -> PlanEngine<'s, S> {
@@ -102,7 +103,7 @@ pub(super) fn engine<'s, S: Subject>(
         handling,
         shrinking: None,
     };
-    let mut plans = Plans::new(search, terminal);
+    let mut plans = Plans::new(subject, search, terminal);
     plans.assumptions = settings.assumptions();
     plans.shrink_for = handling.shrink_for;
     Engine::new(plans, rule, cases)
@@ -111,9 +112,9 @@ pub(super) fn engine<'s, S: Subject>(
 /// The results for the report, without the figures of a program: one for each finding, or one if there is none.
 pub(super) fn take_results<S: Subject>(engine: &mut PlanEngine<'_, S>) -> Vec<Checked> {
     let (elapsed, plans) = (engine.progress().elapsed, &engine.target);
-    let campaign = &plans.search.campaign;
+    let campaign = plans.search.campaign();
     let summary = || Checked {
-        store: campaign.subject.built_in(),
+        store: plans.subject.built_in(),
         shape: campaign.shape.clone(),
         runs: plans.search.planned_runs(),
         tally: campaign.tally.clone(),

@@ -3,12 +3,86 @@
 #[cfg(feature = "stores")]
 pub(crate) mod stores;
 
+use std::time::Duration;
+
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_search::{Progress, StopRule};
+use sibcheck_simulator::plans::{Plan, Shape};
 
-use crate::{CampaignOn, Effort, FirstFailure, RunError, Search, Subject, schedule::Request};
+use crate::{
+    CampaignState, Coverage, FaultLevel, FirstFailure, RunError, Search, Subject, Tally,
+    schedule::Request,
+};
 
-impl<S: Subject> CampaignOn<'_, S> {
+/// The number of runs of a campaign.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Effort {
+    /// The first pass, and then as many as fit in the default time of a check.
+    #[default]
+    Usual,
+    /// As many as fit in this time.
+    For(Duration),
+    /// As many as planned for each level.
+    Planned,
+}
+
+/// Many runs of one subject.
+#[derive(Debug)]
+pub struct CampaignOn<'a, S: Subject> {
+    /// The store or program.
+    pub subject: &'a S,
+    /// The bounds of the plans. Each level replaces the faults.
+    pub shape: Shape,
+    /// The fault levels, with their results.
+    pub rungs: Vec<FaultLevel>,
+    /// The seed of the first run of each level.
+    pub seed: u64,
+    /// The number of runs.
+    pub effort: Effort,
+    /// The maximum number of parallel runs. In real time there is only one.
+    pub jobs: usize,
+    /// Statistics over the runs.
+    pub tally: Tally,
+}
+
+impl<'a, S: Subject> CampaignOn<'a, S> {
+    /// Creates a sequential campaign with the default number of runs.
+    pub fn new(subject: &'a S, shape: Shape, levels: Vec<FaultLevel>, seed: u64) -> Self {
+        Self {
+            subject,
+            shape,
+            rungs: levels,
+            seed,
+            effort: Effort::default(),
+            jobs: 1,
+            tally: Tally::default(),
+        }
+    }
+
+    /// The coverage of the runs so far.
+    pub fn coverage(&self) -> Coverage<'_> {
+        Coverage {
+            shape: &self.shape,
+            tally: &self.tally,
+            levels: &self.rungs,
+            faults: &[],
+        }
+    }
+
+    /// The plan of a level for a seed.
+    pub fn plan(&self, level: usize, seed: u64) -> Plan {
+        self.subject.plan(seed, &self.state().level_shape(level))
+    }
+
+    fn state(&self) -> CampaignState {
+        CampaignState {
+            shape: self.shape.clone(),
+            levels: self.rungs.clone(),
+            seed: self.seed,
+            tally: self.tally.clone(),
+        }
+    }
+
     /// Runs until a run violates its claim, a node fails, all runs are done, or `interrupt` is raised.
     /// `progress` gets the number of finished runs and the planned total.
     ///
@@ -45,17 +119,12 @@ impl<S: Subject> CampaignOn<'_, S> {
                 request.runs = self.rungs.iter().map(|level| level.planned).collect();
             }
         }
-        let campaign = Self {
-            shape: self.shape.clone(),
-            rungs: self.rungs.clone(),
-            tally: self.tally.clone(),
-            ..*self
-        };
-        let mut search = Search::new(campaign, request, rule.clone());
+        let mut search = Search::new(self.subject, self.state(), request, rule.clone(), self.jobs);
+        let mut failure = None;
         while !search.progress().is_finished && !interrupt.is_raised() {
-            if let Some(failure) = search.take_turn(Box::new(|_, _| {})).pop() {
-                *self = search.campaign;
-                return Ok(Some(failure));
+            failure = search.take_turn(self.subject, Box::new(|_, _| {})).pop();
+            if failure.is_some() {
+                break;
             }
             rule.observe(&[Progress {
                 elapsed: rule.started.elapsed(),
@@ -65,9 +134,13 @@ impl<S: Subject> CampaignOn<'_, S> {
                 break;
             }
         }
-        *self = search.campaign;
-        search
-            .error
-            .map_or(Ok(None), |why| Err(RunError::Machine(why)))
+        let state = search.campaign();
+        self.shape = state.shape.clone();
+        self.rungs.clone_from(&state.levels);
+        self.tally = state.tally.clone();
+        match search.error {
+            Some(why) if failure.is_none() => Err(RunError::Machine(why)),
+            _ => Ok(failure),
+        }
     }
 }

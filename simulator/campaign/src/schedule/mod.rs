@@ -23,7 +23,7 @@ use std::{collections::VecDeque, time::Duration};
 
 use sibcheck_simulator::plans::{Plan, Shape, Time, condense};
 
-use crate::{CampaignOn, FaultLevel, Subject};
+use crate::{CampaignState, FaultLevel, Subject};
 use draw::{Draw, random_of, with_mixed_faults};
 use kind::Kind;
 use request::OPENING_ROUNDS;
@@ -94,11 +94,14 @@ impl Task {
 /// How far the sequence has been drawn.
 pub(crate) struct Schedule {
     pub(crate) request: Request,
+    pub(crate) campaign: CampaignState,
     /// The runs of the batch that have not started.
     pub(crate) queue: VecDeque<Task>,
     pub(crate) pool: PlanPool,
     /// The number of messages and timers in the first run of each source.
     pub(crate) first_events: Vec<Option<u64>>,
+    /// As [`Subject::has_long_runs`].
+    has_long_runs: bool,
     /// The next round, or `None` before the first batch.
     round: Option<u64>,
     /// The round before which the sequence ends.
@@ -111,15 +114,16 @@ pub(crate) struct Schedule {
 
 impl Schedule {
     /// The schedule of a campaign. `has_time` tells whether the user has limited its time.
-    pub(crate) fn new<S: Subject>(
-        campaign: &mut CampaignOn<'_, S>,
+    pub(crate) fn new(
+        subject: &impl Subject,
+        campaign: CampaignState,
         request: Request,
         has_time: bool,
     ) -> Self {
         let is_default = request.policy.plans_runs && request.runs.is_empty() && !has_time;
 
         let rounds = request.rounds();
-        let schedule = Self {
+        let mut schedule = Self {
             queue: VecDeque::new(),
             pool: PlanPool::default(),
             first_events: vec![None; SOURCES.len()],
@@ -131,21 +135,18 @@ impl Schedule {
                     .max((*all).clamp(MIN_ROUNDS, OPENING_ROUNDS) + request.delay(Kind::Directed)),
                 _ => rounds.end,
             },
-            level_draws: vec![rounds.start; campaign.rungs.len()],
+            level_draws: vec![rounds.start; campaign.levels.len()],
             runs_left: if request.policy.plans_runs {
                 u64::MAX
             } else {
                 rounds.end
             },
+            has_long_runs: subject.has_long_runs(),
             request,
+            campaign,
         };
-        schedule.update_planned(campaign);
+        schedule.update_planned();
         schedule
-    }
-
-    /// Whether any batch has been drawn.
-    pub(crate) const fn has_begun(&self) -> bool {
-        self.round.is_some()
     }
 
     /// Whether all runs before this round have started.
@@ -154,8 +155,13 @@ impl Schedule {
     }
 
     /// Whether all runs of the first pass have started.
-    pub(crate) fn is_past_first_pass(&self, shape: &Shape) -> bool {
-        self.has_reached(self.request.sizes.fewest_runs(shape).min(self.end))
+    pub(crate) fn is_past_first_pass(&self) -> bool {
+        self.has_reached(
+            self.request
+                .sizes
+                .fewest_runs(&self.campaign.shape)
+                .min(self.end),
+        )
     }
 
     /// Whether all runs have started.
@@ -164,15 +170,15 @@ impl Schedule {
     }
 
     /// Draws the next batch.
-    pub(crate) fn draw_batch<S: Subject>(&mut self, campaign: &mut CampaignOn<'_, S>) {
+    pub(crate) fn draw_batch(&mut self, subject: &impl Subject) {
         let Some(first) = self.round else {
             // The first runs show which sources apply.
             let first = self.request.rounds().start;
             self.round = Some(first);
-            return self.draw_levels(campaign, first);
+            return self.draw_levels(subject, first);
         };
         if first >= OPENING_ROUNDS.min(self.end) && self.pool.saved.is_some() {
-            return self.draw_saved(campaign);
+            return self.draw_saved();
         }
         // An opening draw builds on the runs before it, as when a crash shows the file operations of a restart.
         let length = if first < self.request.opening_rounds() {
@@ -181,9 +187,9 @@ impl Schedule {
             ((first - self.request.rounds().start) / 4).clamp(MIN_BATCH, MAX_BATCH)
         };
         for round in (first..self.end).take_while(|round| round - first < length) {
-            self.draw_levels(campaign, round);
+            self.draw_levels(subject, round);
             if round >= OPENING_ROUNDS || self.request.shard.number() == 1 {
-                self.draw_sources(campaign, round);
+                self.draw_sources(subject, round);
             }
             self.round = Some(round + 1);
             if self.runs_left == 0 && round + 1 >= self.request.opening_rounds() {
@@ -191,7 +197,7 @@ impl Schedule {
                 break;
             }
         }
-        self.update_planned(campaign);
+        self.update_planned();
     }
 
     /// Discards the plans that were drawn or kept, after the bounds have changed. An unfinished opening begins again.
@@ -224,13 +230,13 @@ impl Schedule {
     }
 
     /// Replaces the rest of the sequence by a run of the first size at each level that a verdict still lacks.
-    pub(crate) fn draw_for_verdict<S: Subject>(&mut self, campaign: &mut CampaignOn<'_, S>) {
+    pub(crate) fn draw_for_verdict(&mut self, subject: &impl Subject) {
         self.queue.clear();
-        for level in &mut campaign.rungs {
+        for level in &mut self.campaign.levels {
             level.planned = level.done();
         }
-        for (at, level) in campaign.rungs.iter().enumerate() {
-            let needs_more = self.request.may_add_runs(&campaign.shape)
+        for (at, level) in self.campaign.levels.iter().enumerate() {
+            let needs_more = self.request.may_add_runs(&self.campaign.shape)
                 && level.done() > 0
                 && !level.idle().is_empty();
             let is_allowed = needs_more
@@ -238,20 +244,20 @@ impl Schedule {
                     .request
                     .end_of_level(at)
                     .is_none_or(|end| level.done() < end);
-            if is_allowed && campaign.coverage().may_gain_from_runs(level) {
-                let mut task = self.level_task(campaign, at, level.done());
-                task.bounds = self.request.sizes.of_run(campaign.level_shape(at), 0);
+            if is_allowed && self.campaign.coverage().may_gain_from_runs(level) {
+                let mut task = self.level_task(subject, at, level.done());
+                task.bounds = self.request.sizes.of_run(self.campaign.level_shape(at), 0);
                 self.queue.push_back(task);
             }
         }
     }
 
     /// The names of the sources that have plans for the first pass, but have had no run.
-    pub(crate) fn left_out<S: Subject>(&self, campaign: &CampaignOn<'_, S>) -> Vec<&'static str> {
+    pub(crate) fn left_out(&self, subject: &impl Subject) -> Vec<&'static str> {
         let is_left_out = |at: &usize| {
             self.first_events[*at].is_none()
                 && SOURCES[*at].draws_before(OPENING_ROUNDS, OPENING_ROUNDS) > 0
-                && !self.source_tasks(campaign, *at, 0).is_empty()
+                && !self.source_tasks(subject, *at, 0).is_empty()
         };
         (0..SOURCES.len())
             .filter(is_left_out)
@@ -260,12 +266,7 @@ impl Schedule {
     }
 
     /// The run of a level with this number.
-    pub(crate) fn level_task<S: Subject>(
-        &self,
-        campaign: &CampaignOn<'_, S>,
-        level: usize,
-        number: u64,
-    ) -> Task {
+    pub(crate) fn level_task(&self, subject: &impl Subject, level: usize, number: u64) -> Task {
         let Request { policy, sizes, .. } = self.request;
         // A single round has to vary the workload, too.
         let offset = if policy.is_small {
@@ -273,11 +274,11 @@ impl Schedule {
         } else {
             number
         };
-        let seed = campaign.seed.wrapping_add(offset);
+        let seed = self.campaign.seed.wrapping_add(offset);
         // Each size is first tried at the lowest level, where it costs least.
         let size = number.saturating_sub(u64::from(level > 0));
         let mut bounds = with_mixed_faults(
-            sizes.of_run(campaign.level_shape(level), size),
+            sizes.of_run(self.campaign.level_shape(level), size),
             policy,
             &mut random_of(seed),
         );
@@ -285,7 +286,7 @@ impl Schedule {
         if policy.mixes_faults && number == 0 && bounds.store.is_none() {
             // An open search has no level without faults. Its first run has none, and so need not wait for elections.
             bounds.faults.clear();
-            condense(plan.insert(campaign.subject.plan(seed, &bounds)), &bounds);
+            condense(plan.insert(subject.plan(seed, &bounds)), &bounds);
         }
         Task {
             supplier: Supplier::Level(level),
@@ -297,41 +298,37 @@ impl Schedule {
     }
 
     /// Draws the runs that the levels lack up to this round.
-    fn draw_levels<S: Subject>(&mut self, campaign: &CampaignOn<'_, S>, round: u64) {
-        for level in 0..campaign.rungs.len() {
-            while self.level_draws[level]
-                < self
-                    .runs_of_level(campaign, level, round + 1)
-                    .min(round + 1)
-            {
-                self.enqueue(self.level_task(campaign, level, self.level_draws[level]));
+    fn draw_levels(&mut self, subject: &impl Subject, round: u64) {
+        for level in 0..self.campaign.levels.len() {
+            while self.level_draws[level] < self.runs_of_level(level, round + 1).min(round + 1) {
+                self.enqueue(self.level_task(subject, level, self.level_draws[level]));
                 self.level_draws[level] += 1;
             }
         }
     }
 
-    fn draw_sources<S: Subject>(&mut self, campaign: &CampaignOn<'_, S>, round: u64) {
-        let first_weighted = self.request.first_weighted_round(&campaign.shape);
+    fn draw_sources(&mut self, subject: &impl Subject, round: u64) {
+        let first_weighted = self.request.first_weighted_round(&self.campaign.shape);
         for (at, source) in SOURCES.iter().enumerate() {
             let Some(round) = round.checked_sub(self.request.delay(source.kind)) else {
                 continue;
             };
             let draws_before = |round| source.draws_before(round, first_weighted);
             for number in draws_before(round)..draws_before(round + 1) {
-                for task in self.source_tasks(campaign, at, number) {
+                for task in self.source_tasks(subject, at, number) {
                     self.enqueue(task);
                 }
             }
         }
     }
 
-    fn draw_saved<S: Subject>(&mut self, campaign: &CampaignOn<'_, S>) {
+    fn draw_saved(&mut self) {
         let plans = self.pool.saved.iter_mut().flatten().take(SAVED_BATCH);
         self.queue.extend(plans.map(|plan| Task {
             supplier: Supplier::Saved,
-            level: Some(campaign.highest_level()),
+            level: Some(self.campaign.highest_level()),
             seed: plan.network.seed,
-            bounds: campaign.shape.clone(),
+            bounds: self.campaign.shape.clone(),
             plan: Some(plan),
         }));
         if self.queue.is_empty() {
@@ -340,36 +337,31 @@ impl Schedule {
     }
 
     /// The runs of a source's draw with this number.
-    fn source_tasks<S: Subject>(
-        &self,
-        campaign: &CampaignOn<'_, S>,
-        at: usize,
-        number: u64,
-    ) -> Vec<Task> {
+    fn source_tasks(&self, subject: &impl Subject, at: usize, number: u64) -> Vec<Task> {
         let source = &SOURCES[at];
-        let subject = campaign.subject;
+
         let traits = subject.traits();
         let is_scenario = source.kind == Kind::Scenario;
         // Directed plans do not wait for servers in real time.
-        let can_be_directed =
-            traits.is_program && !(subject.has_long_runs() && campaign.shape.time == Time::Real);
+        let can_be_directed = traits.is_program
+            && !(subject.has_long_runs() && self.campaign.shape.time == Time::Real);
         if traits.is_steady
             || !is_scenario && !can_be_directed
             || self.request.policy.is_small && source.kind != Kind::Race
         {
             return Vec::new();
         }
-        let Some(level) =
-            (0..campaign.rungs.len()).rfind(|level| self.request.runs.get(*level) != Some(&0))
+        let Some(level) = (0..self.campaign.levels.len())
+            .rfind(|level| self.request.runs.get(*level) != Some(&0))
         else {
             return Vec::new();
         };
-        let mut bounds = campaign.level_shape(level);
+        let mut bounds = self.campaign.level_shape(level);
         // Many small scenarios test more failovers than a few large ones.
         if is_scenario && !bounds.has_leader() {
             bounds = self.request.sizes.of_run(bounds, number);
         }
-        let seed = campaign.seed.wrapping_add(number);
+        let seed = self.campaign.seed.wrapping_add(number);
         let draw = Draw {
             subject,
             traits,
@@ -403,23 +395,18 @@ impl Schedule {
 
     /// The number of a level's runs in so many rounds, or else the number that was given. A level that is unlikely to find
     /// anything gets one run. One whose faults had no messages to affect catches up as soon as a run has any.
-    fn runs_of_level<S: Subject>(
-        &self,
-        campaign: &CampaignOn<'_, S>,
-        at: usize,
-        rounds: u64,
-    ) -> u64 {
+    fn runs_of_level(&self, at: usize, rounds: u64) -> u64 {
         if !self.request.policy.plans_runs {
             return rounds;
         }
         self.request.end_of_level(at).unwrap_or_else(|| {
-            let level = &campaign.rungs[at];
+            let level = &self.campaign.levels[at];
             // Among long runs, those without faults are the short ones, and have the most contention.
-            let spares_leader = campaign.shape.has_leader()
+            let spares_leader = self.campaign.shape.has_leader()
                 && !hits_leaders(level)
-                && at < campaign.highest_level()
-                && !campaign.subject.has_long_runs();
-            let has_no_effect = at > 0 && campaign.coverage().has_nothing_to_affect(level);
+                && at < self.campaign.highest_level()
+                && !self.has_long_runs;
+            let has_no_effect = at > 0 && self.campaign.coverage().has_nothing_to_affect(level);
             if spares_leader || has_no_effect {
                 1
             } else {
@@ -429,36 +416,34 @@ impl Schedule {
     }
 
     /// Tells each level of a check how many runs it is to get, as far as that is known.
-    fn update_planned<S: Subject>(&self, campaign: &mut CampaignOn<'_, S>) {
+    fn update_planned(&mut self) {
         if self.request.policy.plans_runs {
             let rounds = self
                 .request
                 .sizes
-                .fewest_runs(&campaign.shape)
+                .fewest_runs(&self.campaign.shape)
                 .max(self.round.unwrap_or(0));
-            for at in 0..campaign.rungs.len() {
-                let end = self.runs_of_level(campaign, at, rounds);
-                campaign.rungs[at].planned = end.saturating_sub(self.request.rounds().start);
+            for at in 0..self.campaign.levels.len() {
+                let end = self.runs_of_level(at, rounds);
+                self.campaign.levels[at].planned = end.saturating_sub(self.request.rounds().start);
             }
         }
     }
 
     /// The time for the runs of a check whose number is not given.
-    pub(crate) fn default_time<S: Subject>(
-        &self,
-        campaign: &CampaignOn<'_, S>,
-    ) -> Option<Duration> {
+    pub(crate) fn default_time(&self) -> Option<Duration> {
         if !self.request.policy.plans_runs || !self.request.runs.is_empty() {
             return None;
         }
         Some(
-            match campaign
-                .rungs
+            match self
+                .campaign
+                .levels
                 .iter()
                 .filter(|level| hits_leaders(level))
                 .count()
             {
-                _ if !campaign.shape.has_leader() => DEFAULT_TIME,
+                _ if !self.campaign.shape.has_leader() => DEFAULT_TIME,
                 0 | 1 => LEADER_LEVEL_TIME,
                 _ => 2 * LEADER_LEVEL_TIME,
             },

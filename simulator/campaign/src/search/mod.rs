@@ -12,7 +12,7 @@ use sibcheck_search::{Policy, Progress, Shard, StopRule, pool};
 use sibcheck_simulator::plans::{Plan, Shape, Time};
 
 use crate::{
-    CampaignOn, FaultLevel, FirstFailure, Observed, Purpose, RunError, Subject, Tally,
+    CampaignState, FaultLevel, FirstFailure, Observed, Purpose, RunError, Subject,
     schedule::{PlanPool, Request, Schedule, Supplier, Task, kind::Kind, sources::SOURCES},
 };
 use trial::{Executor, Outcome, Trial, drop_unreached_steps, use_real_time};
@@ -36,37 +36,67 @@ pub struct Origin {
     pub runs: Vec<u64>,
 }
 
-/// The search in one store, or in one dialect of a program.
-pub struct Search<'a, S: Subject> {
-    /// The subject, the bounds of its plans, and the results so far.
-    pub campaign: CampaignOn<'a, S>,
+/// Which runs a search is making.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Phase {
+    /// None yet.
+    New,
+    /// The first run of each level, without which there is nothing to report.
+    FirstRuns,
+    /// The rounds of the schedule.
+    Rounds,
+    /// The runs that a verdict lacks, once the rounds or the time are over.
+    Verdict,
+    /// None any more: a check has failed or has its verdict, or no round is left.
+    Ended,
+}
+
+/// The search in one store, or in one dialect of a program. Its methods all have to get the same subject.
+pub struct Search {
     /// What repeats the latest failure.
     pub origin: Option<Origin>,
     /// The error of the operating system that has ended it, if any.
     pub error: Option<String>,
     /// What ends it.
     pub rule: StopRule,
+    /// The maximum number of parallel runs. In real time there is only one.
+    pub jobs: usize,
     schedule: Schedule,
+    phase: Phase,
     /// The number of finished runs, and of those that no fault level counts.
     runs: u64,
     other_runs: u64,
-    /// Whether a check has failed, or has its verdict after the time was over.
-    has_ended: bool,
 }
 
-impl<'a, S: Subject> Search<'a, S> {
+impl Search {
     /// A search without any run yet.
-    pub fn new(mut campaign: CampaignOn<'a, S>, request: Request, rule: StopRule) -> Self {
+    pub fn new(
+        subject: &impl Subject,
+        campaign: CampaignState,
+        request: Request,
+        rule: StopRule,
+        jobs: usize,
+    ) -> Self {
         Self {
-            schedule: Schedule::new(&mut campaign, request, rule.duration.is_some()),
-            campaign,
+            phase: Phase::New,
+            schedule: Schedule::new(subject, campaign, request, rule.duration.is_some()),
             origin: None,
             error: None,
             rule,
+            jobs,
             runs: 0,
             other_runs: 0,
-            has_ended: false,
         }
+    }
+
+    /// The bounds of its plans, and the results so far.
+    pub const fn campaign(&self) -> &CampaignState {
+        &self.schedule.campaign
+    }
+
+    /// Counts the failure of a kept case.
+    pub fn count_failure(&mut self, failure: &FirstFailure) {
+        self.schedule.campaign.count_failure(failure);
     }
 
     /// What was asked of it.
@@ -99,7 +129,11 @@ impl<'a, S: Subject> Search<'a, S> {
     }
 
     fn planned_by_level(&self) -> impl Iterator<Item = u64> {
-        self.campaign.rungs.iter().map(|level| level.planned)
+        self.schedule
+            .campaign
+            .levels
+            .iter()
+            .map(|level| level.planned)
     }
 
     /// The runs at each level with which a check gets at least as far.
@@ -114,9 +148,9 @@ impl<'a, S: Subject> Search<'a, S> {
     }
 
     /// The names of the sources that the time has left without a run.
-    pub fn left_out(&self) -> Vec<&'static str> {
+    pub fn left_out(&self, subject: &impl Subject) -> Vec<&'static str> {
         if self.rule.is_over() {
-            self.schedule.left_out(&self.campaign)
+            self.schedule.left_out(subject)
         } else {
             Vec::new()
         }
@@ -127,44 +161,58 @@ impl<'a, S: Subject> Search<'a, S> {
         Progress {
             runs: self.runs,
             behaviours: self.schedule.pool.behaviours,
-            is_covered: self.has_ended || self.is_covered(),
+            is_covered: self.phase == Phase::Ended || self.is_covered(),
             needs_turn: self.policy().needs_verdict,
-            default_time: self.schedule.default_time(&self.campaign),
-            is_finished: self.has_ended || self.error.is_some(),
+            default_time: self.schedule.default_time(),
+            is_finished: self.phase == Phase::Ended || self.error.is_some(),
             ..Progress::default()
         }
     }
 
     /// Goes on within narrower bounds, after a finding has refuted a guess. A check begins again, since its verdict is about
     /// these bounds alone.
-    pub fn narrow(&mut self, shape: &Shape, levels: Vec<FaultLevel>, replaces_disks: bool) {
-        self.campaign.shape.claim = shape.claim;
-        self.schedule.request.replaces_disks = replaces_disks;
-        if self.policy().plans_runs {
-            self.campaign.shape.faults.clone_from(&shape.faults);
-            self.campaign.rungs = levels;
-            self.campaign.tally = Tally::default();
-            let request = self.request().clone();
-            self.schedule =
-                Schedule::new(&mut self.campaign, request, self.rule.duration.is_some());
-            self.origin = None;
-            self.runs = 0;
-            self.other_runs = 0;
-        } else {
-            for (level, narrower) in self.campaign.rungs.iter_mut().zip(levels) {
-                level.faults = narrower.faults;
-                level.own = narrower.own;
-            }
-            self.schedule.redraw();
+    pub fn narrow(
+        &mut self,
+        subject: &impl Subject,
+        shape: &Shape,
+        levels: Vec<FaultLevel>,
+        replaces_disks: bool,
+    ) {
+        let Schedule {
+            request, campaign, ..
+        } = &mut self.schedule;
+        campaign.shape.claim = shape.claim;
+        request.replaces_disks = replaces_disks;
+        if request.policy.plans_runs {
+            campaign.shape.faults.clone_from(&shape.faults);
+            let state = CampaignState::new(campaign.shape.clone(), levels, campaign.seed);
+            *self = Self {
+                error: self.error.take(),
+                ..Self::new(
+                    subject,
+                    state,
+                    self.request().clone(),
+                    self.rule.clone(),
+                    self.jobs,
+                )
+            };
+            return;
         }
-        self.has_ended = false;
+        for (level, narrower) in campaign.levels.iter_mut().zip(levels) {
+            level.faults = narrower.faults;
+            level.own = narrower.own;
+        }
+        self.schedule.redraw();
+        if self.phase == Phase::Ended {
+            self.phase = Phase::Rounds;
+        }
     }
 
     /// The plan of the first run of the lowest fault level.
-    pub fn first_plan(&self) -> Plan {
+    pub fn first_plan(&self, subject: &impl Subject) -> Plan {
         self.schedule
-            .level_task(&self.campaign, 0, self.request().rounds().start)
-            .take_plan(self.campaign.subject)
+            .level_task(subject, 0, self.request().rounds().start)
+            .take_plan(subject)
     }
 
     /// That run, which the subject may have kept, and the plan that repeats it.
@@ -172,51 +220,60 @@ impl<'a, S: Subject> Search<'a, S> {
     /// # Errors
     ///
     /// As [`Subject::run`].
-    pub fn first_run(&self) -> Result<(Plan, Observed), RunError> {
-        let mut plan = self.first_plan();
-        let observed = match self.campaign.subject.take_watched() {
+    pub fn first_run(&self, subject: &impl Subject) -> Result<(Plan, Observed), RunError> {
+        let mut plan = self.first_plan(subject);
+        let observed = match subject.take_watched() {
             Some(observed) => observed,
-            None => self.campaign.subject.run(&plan, Purpose::Repeat)?,
+            None => subject.run(&plan, Purpose::Repeat)?,
         };
         drop_unreached_steps(&mut plan, &observed);
         Ok((plan, observed))
     }
 
     /// Runs the rest of a batch or the next one, up to a failure. Returns the runs that have failed.
-    pub(crate) fn take_turn(&mut self, on_run: OnRun) -> Vec<FirstFailure> {
-        let is_first = !self.schedule.has_begun();
-        let is_for_verdict = self.policy().needs_verdict
-            && (is_first || self.rule.is_over() || self.schedule.is_finished());
-        if is_for_verdict && !is_first {
-            self.schedule.draw_for_verdict(&mut self.campaign);
-            self.has_ended = self.schedule.queue.is_empty();
+    pub fn take_turn(&mut self, subject: &impl Subject, on_run: OnRun) -> Vec<FirstFailure> {
+        self.phase = self.next_phase();
+        if self.phase == Phase::Verdict {
+            self.schedule.draw_for_verdict(subject);
+            if self.schedule.queue.is_empty() {
+                self.phase = Phase::Ended;
+            }
         } else if self.schedule.queue.is_empty() {
-            self.schedule.draw_batch(&mut self.campaign);
+            self.schedule.draw_batch(subject);
         }
-        let overtime = if is_for_verdict {
-            Duration::MAX
-        } else if is_first && !self.policy().is_small {
-            OVERTIME_OF_FIRST_RUN
-        } else {
-            OVERTIME
+        let needs_verdict = self.policy().needs_verdict;
+        let overtime = match self.phase {
+            Phase::New | Phase::Ended => return Vec::new(),
+            Phase::Rounds => OVERTIME,
+            Phase::FirstRuns if !needs_verdict => OVERTIME_OF_FIRST_RUN,
+            Phase::FirstRuns | Phase::Verdict => Duration::MAX,
         };
-        let are_required = is_for_verdict || is_first && !self.policy().is_small;
-        let failures = self
-            .rule
-            .clone()
-            .abandoning(overtime, || self.run_queue(are_required, on_run));
+        let rule = self.rule.clone();
+        let failures = rule.abandoning(overtime, || self.run_queue(subject, on_run));
         // After the time is over, the verdict may still need a run that was abandoned.
         let may_add_runs =
-            self.policy().needs_verdict && self.request().may_add_runs(&self.campaign.shape);
-        self.has_ended |= self.schedule.is_finished() && !self.rule.is_over() && !may_add_runs;
+            needs_verdict && self.request().may_add_runs(&self.schedule.campaign.shape);
+        if self.schedule.is_finished() && !rule.is_over() && !may_add_runs {
+            self.phase = Phase::Ended;
+        }
         failures
+    }
+
+    fn next_phase(&self) -> Phase {
+        let has_no_rounds_left = self.rule.is_over() || self.schedule.is_finished();
+        match self.phase {
+            Phase::Ended => Phase::Ended,
+            Phase::New if !self.policy().is_small => Phase::FirstRuns,
+            _ if has_no_rounds_left && self.policy().needs_verdict => Phase::Verdict,
+            _ => Phase::Rounds,
+        }
     }
 
     /// Whether a check has had its first pass, or an open search the runs that a verdict needs.
     fn is_covered(&self) -> bool {
-        let coverage = self.campaign.coverage();
+        let coverage = self.schedule.campaign.coverage();
         if self.policy().plans_runs {
-            return self.schedule.is_past_first_pass(&self.campaign.shape);
+            return self.schedule.is_past_first_pass();
         }
         !coverage
             .levels
@@ -224,27 +281,27 @@ impl<'a, S: Subject> Search<'a, S> {
             .any(|level| coverage.may_gain_from_runs(level))
     }
 
-    /// Runs the queued tasks. Unless they `are_required`, none starts after the time is over.
-    fn run_queue(&mut self, are_required: bool, on_run: OnRun) -> Vec<FirstFailure> {
+    /// Runs the queued tasks. Those of a round do not start after the time is over.
+    fn run_queue<S: Subject>(&mut self, subject: &S, on_run: OnRun) -> Vec<FirstFailure> {
         let watch = Stopwatch::start();
         let executor = Executor {
-            subject: self.campaign.subject,
-            known: self.campaign.subject.known(),
-            levels: self.campaign.rungs.clone(),
+            subject,
+            known: subject.known(),
+            levels: self.schedule.campaign.levels.clone(),
             records_behaviours: self.policy().records_behaviours,
         };
-        let time = self.campaign.shape.time;
+        let time = self.schedule.campaign.shape.time;
         // Runs in real time would disturb each other.
         let is_parallel = time != Time::Real && !S::was_in_real_time(&executor.known);
         let threads = if is_parallel {
-            self.campaign.jobs.min(self.schedule.queue.len())
+            self.jobs.min(self.schedule.queue.len())
         } else {
             1
         };
         let mut turn = Turn {
             search: self,
+            subject,
             on_run,
-            are_required,
             time,
             failures: Vec::new(),
             costs: Vec::new(),
@@ -283,9 +340,9 @@ impl<'a, S: Subject> Search<'a, S> {
     }
 
     /// Takes what a run has shown of the subject.
-    fn learn(&mut self, task: &Task, learned: S::Shown) {
-        if S::was_in_real_time(&learned) && self.campaign.shape.time != Time::Real {
-            use_real_time(&mut self.campaign.shape);
+    fn learn<S: Subject>(&mut self, subject: &S, task: &Task, learned: S::Shown) {
+        if S::was_in_real_time(&learned) && self.schedule.campaign.shape.time != Time::Real {
+            use_real_time(&mut self.schedule.campaign.shape);
             // Plans that were made for virtual time have waits that would take minutes.
             self.schedule.discard(|task| task.plan.is_some());
             for task in &mut self.schedule.queue {
@@ -293,14 +350,19 @@ impl<'a, S: Subject> Search<'a, S> {
             }
         }
         if task.level.is_some() {
-            self.campaign.subject.learn(learned);
+            subject.learn(learned);
         } else if task.supplier.kind() != Some(Kind::Idle) {
-            self.campaign.subject.learn_uncounted(learned);
+            subject.learn_uncounted(learned);
         }
     }
 
     /// Counts a run, and returns its failure if it has one.
-    fn count(&mut self, task: Task, outcome: Outcome<S>) -> Option<FirstFailure> {
+    fn count<S: Subject>(
+        &mut self,
+        subject: &S,
+        task: Task,
+        outcome: Outcome<S>,
+    ) -> Option<FirstFailure> {
         let Outcome {
             plan,
             learned,
@@ -309,11 +371,11 @@ impl<'a, S: Subject> Search<'a, S> {
             failure,
         } = outcome;
         let policy = self.policy();
-        self.learn(&task, learned);
+        self.learn(subject, &task, learned);
         self.runs += 1;
         if let Some((level, (tally, result))) = task.level.zip(counts) {
-            self.campaign.tally.add(&tally);
-            let level = &mut self.campaign.rungs[level];
+            self.schedule.campaign.tally.add(&tally);
+            let level = &mut self.schedule.campaign.levels[level];
             level.planned += u64::from(!policy.plans_runs || level.planned == level.done());
             level.add(result);
         } else if failure.is_none() {
@@ -328,10 +390,7 @@ impl<'a, S: Subject> Search<'a, S> {
             }
             return None;
         };
-        let command = self
-            .campaign
-            .subject
-            .command_of_run(task.seed, &task.bounds);
+        let command = subject.command_of_run(task.seed, &task.bounds);
         let failure = FirstFailure {
             seed: task.seed,
             plan,
@@ -344,9 +403,11 @@ impl<'a, S: Subject> Search<'a, S> {
             runs: self.planned_by_level().collect(),
         });
         if task.level.is_none() {
-            self.campaign.count_failure(&failure);
+            self.schedule.campaign.count_failure(&failure);
         }
-        self.has_ended |= policy.ends_at_failure;
+        if policy.ends_at_failure {
+            self.phase = Phase::Ended;
+        }
         Some(failure)
     }
 }
@@ -359,32 +420,32 @@ struct Cost {
 }
 
 /// A search while the pool runs its tasks.
-struct Turn<'t, 'a, S: Subject> {
-    search: &'t mut Search<'a, S>,
+struct Turn<'t, S: Subject> {
+    search: &'t mut Search,
+    subject: &'t S,
     on_run: OnRun,
-    are_required: bool,
     /// The kind of time for which the number of threads was chosen.
     time: Time,
     failures: Vec<FirstFailure>,
     costs: Vec<Cost>,
 }
 
-impl<S: Subject> pool::Schedule for Turn<'_, '_, S> {
+impl<S: Subject> pool::Schedule for Turn<'_, S> {
     type Task = (Task, u64);
     type Trial = Trial<S>;
 
     fn next_task(&mut self) -> Option<Self::Task> {
         let Search {
             rule,
-            campaign,
             schedule,
+            phase,
             ..
         } = &mut *self.search;
-        let is_stopped = rule.interrupt.is_raised() || !self.are_required && rule.is_over();
-        if is_stopped || !self.failures.is_empty() || campaign.shape.time != self.time {
+        let is_stopped = rule.interrupt.is_raised() || *phase == Phase::Rounds && rule.is_over();
+        if is_stopped || !self.failures.is_empty() || schedule.campaign.shape.time != self.time {
             return None;
         }
-        Some((schedule.queue.pop_front()?, campaign.subject.next_run()))
+        Some((schedule.queue.pop_front()?, self.subject.next_run()))
     }
 
     fn observe(
@@ -396,7 +457,7 @@ impl<S: Subject> pool::Schedule for Turn<'_, '_, S> {
         }: Trial<S>,
     ) {
         let search = &mut *self.search;
-        if search.has_ended {
+        if search.phase == Phase::Ended {
             return;
         }
         self.costs.push(Cost {
@@ -413,16 +474,16 @@ impl<S: Subject> pool::Schedule for Turn<'_, '_, S> {
                     search.schedule.first_events[source].get_or_insert(events);
                 }
                 self.failures
-                    .extend(outcome.and_then(|outcome| search.count(task, outcome)));
+                    .extend(outcome.and_then(|outcome| search.count(self.subject, task, outcome)));
                 (self.on_run)(search.counted_runs(), search.other_runs);
             }
             Err(RunError::Interrupted) => {}
             Err(RunError::Machine(why)) => {
                 search.error = Some(why);
-                search.has_ended = true;
+                search.phase = Phase::Ended;
             }
         }
-        if search.has_ended {
+        if search.phase == Phase::Ended {
             search.rule.interrupt.cancel();
         }
     }
