@@ -194,7 +194,7 @@ impl<S: Subject, F: Frontend<S>> Target for Plans<'_, S, F> {
         }))
     }
 
-    /// Runs a batch, however long that takes: a turn that time ends would change the order of runs.
+    /// Runs the queued rounds, however long that takes: a turn that time ends would change the order of runs.
     fn run(&mut self, _: ShouldStop<'_>) -> Result<Vec<Self::Failure>, F::Error> {
         let mut failures = self
             .search

@@ -1,18 +1,18 @@
 //! The sequence of a search's runs. The seed and the settings determine it, and time decides only how far it gets.
 //!
-//! It consists of *rounds*. A round has a random run at each fault level, and then the plans of the sources that are due.
-//! Draw `n` of a level or a source has the seed `seed + n`, so a search of one run from that seed repeats it. In the four
-//! *opening* rounds, every source that applies has its turn. The *first pass* lasts until the levels have also varied their
-//! workload.
+//! It consists of *rounds*. A round has a random run at each fault level, and then calls the *sources* that are due for their
+//! plans. Run `n` of a level and call `n` of a source have the seed `seed + n`, so a search of one run from that seed repeats
+//! them. The *first pass* calls every source that applies in its first four rounds, and lasts until the levels have also
+//! varied their workload.
 //!
-//! Rounds are drawn in *batches*, and a batch relies only on what earlier batches have shown. So the sequence does not depend
-//! on the number of threads. A shard is a range of rounds; the first shard makes all draws of the opening rounds.
+//! Several rounds are queued at once, and rely only on what the runs before them have shown. So the sequence does not depend on
+//! the number of threads. A shard is a range of rounds; only the first shard calls the sources in the first four.
 
-mod draw;
 pub(crate) mod kind;
 pub(crate) mod plan_pool;
 mod request;
 mod sizes;
+mod source_input;
 pub(crate) mod sources;
 
 pub use plan_pool::PlanPool;
@@ -24,9 +24,9 @@ use std::{collections::VecDeque, time::Duration};
 use sibcheck_simulator::plans::{Plan, Shape, Time, condense};
 
 use crate::{CampaignState, FaultLevel, Subject};
-use draw::{Draw, random_of, with_mixed_faults};
 use kind::Kind;
-use request::OPENING_ROUNDS;
+use request::FIRST_ROUNDS;
+use source_input::{SourceInput, random_of, with_mixed_faults};
 use sources::{MIN_ROUNDS, SOURCES};
 
 /// The time for the runs of a check, unless a time or their number is given.
@@ -38,12 +38,12 @@ const LEADER_LEVEL_TIME: Duration = Duration::from_secs(25);
 /// The most rounds in that time.
 const MAX_DEFAULT_ROUNDS: u64 = 500;
 
-/// The bounds of the rounds in a batch after the opening. Batches grow with the search, since threads idle at their ends.
-const MIN_BATCH: u64 = 4;
-const MAX_BATCH: u64 = 256;
+/// How many later rounds are queued at once. That grows with the search, since threads idle at the end of the queue.
+const MIN_QUEUED_ROUNDS: u64 = 4;
+const MAX_QUEUED_ROUNDS: u64 = 256;
 
-/// The most saved plans in a batch.
-const SAVED_BATCH: usize = 64;
+/// The most saved plans that are queued at once.
+const MAX_QUEUED_PLANS: usize = 64;
 
 /// The random runs of a built-in store's check, which has no default time. With a leader, about two scenarios follow each.
 pub const fn store_runs(shape: &Shape) -> u64 {
@@ -91,24 +91,24 @@ impl Task {
     }
 }
 
-/// How far the sequence has been drawn.
+/// How far the sequence has been queued.
 pub(crate) struct Schedule {
     pub(crate) request: Request,
     pub(crate) campaign: CampaignState,
-    /// The runs of the batch that have not started.
+    /// The queued runs that have not started.
     pub(crate) queue: VecDeque<Task>,
     pub(crate) pool: PlanPool,
     /// The number of messages and timers in the first run of each source.
     pub(crate) first_events: Vec<Option<u64>>,
     /// As [`Subject::has_long_runs`].
     has_long_runs: bool,
-    /// The next round, or `None` before the first batch.
+    /// The next round, or `None` before the first is queued.
     round: Option<u64>,
     /// The round before which the sequence ends.
     end: u64,
-    /// The number of the next draw of each level.
-    level_draws: Vec<u64>,
-    /// The number of counted runs that may still be drawn.
+    /// The number of the next run of each level.
+    next_runs: Vec<u64>,
+    /// The number of counted runs that may still be queued.
     runs_left: u64,
 }
 
@@ -132,10 +132,10 @@ impl Schedule {
                 None if is_default => MAX_DEFAULT_ROUNDS,
                 Some(all @ 1..) if rounds.start == 0 => rounds
                     .end
-                    .max((*all).clamp(MIN_ROUNDS, OPENING_ROUNDS) + request.delay(Kind::Directed)),
+                    .max((*all).clamp(MIN_ROUNDS, FIRST_ROUNDS) + request.delay(Kind::Directed)),
                 _ => rounds.end,
             },
-            level_draws: vec![rounds.start; campaign.levels.len()],
+            next_runs: vec![rounds.start; campaign.levels.len()],
             runs_left: if request.policy.plans_runs {
                 u64::MAX
             } else {
@@ -169,30 +169,30 @@ impl Schedule {
         self.has_reached(self.end) && self.pool.saved.is_none()
     }
 
-    /// Draws the next batch.
-    pub(crate) fn draw_batch(&mut self, subject: &impl Subject) {
+    /// Queues the next rounds.
+    pub(crate) fn queue_rounds(&mut self, subject: &impl Subject) {
         let Some(first) = self.round else {
             // The first runs show which sources apply.
             let first = self.request.rounds().start;
             self.round = Some(first);
-            return self.draw_levels(subject, first);
+            return self.queue_levels(subject, first);
         };
-        if first >= OPENING_ROUNDS.min(self.end) && self.pool.saved.is_some() {
-            return self.draw_saved();
+        if first >= FIRST_ROUNDS.min(self.end) && self.pool.saved.is_some() {
+            return self.queue_saved();
         }
-        // An opening draw builds on the runs before it, as when a crash shows the file operations of a restart.
-        let length = if first < self.request.opening_rounds() {
+        // An early call of a source builds on the runs before it, as when a crash shows the file operations of a restart.
+        let length = if first < self.request.end_of_first_calls() {
             1
         } else {
-            ((first - self.request.rounds().start) / 4).clamp(MIN_BATCH, MAX_BATCH)
+            ((first - self.request.rounds().start) / 4).clamp(MIN_QUEUED_ROUNDS, MAX_QUEUED_ROUNDS)
         };
         for round in (first..self.end).take_while(|round| round - first < length) {
-            self.draw_levels(subject, round);
-            if round >= OPENING_ROUNDS || self.request.shard.number() == 1 {
-                self.draw_sources(subject, round);
+            self.queue_levels(subject, round);
+            if round >= FIRST_ROUNDS || self.request.shard.number() == 1 {
+                self.queue_sources(subject, round);
             }
             self.round = Some(round + 1);
-            if self.runs_left == 0 && round + 1 >= self.request.opening_rounds() {
+            if self.runs_left == 0 && round + 1 >= self.request.end_of_first_calls() {
                 self.end = round + 1;
                 break;
             }
@@ -200,20 +200,20 @@ impl Schedule {
         self.update_planned();
     }
 
-    /// Discards the plans that were drawn or kept, after the bounds have changed. An unfinished opening begins again.
-    pub(crate) fn redraw(&mut self) {
+    /// Discards the queued and the kept plans, after the bounds have changed. If the first rounds are not over, they begin again.
+    pub(crate) fn discard_plans(&mut self) {
         self.discard(|_| true);
         self.pool.discard_plans();
         if self
             .round
-            .is_some_and(|round| round <= self.request.opening_rounds())
+            .is_some_and(|round| round <= self.request.end_of_first_calls())
         {
             self.round = Some(0);
         }
         self.end = u64::MAX;
     }
 
-    /// Removes some runs from the batch. Later runs make up for the counted ones.
+    /// Removes some runs from the queue. Later runs make up for the counted ones.
     pub(crate) fn discard(&mut self, is_obsolete: impl Fn(&Task) -> bool) {
         let is_counted = |task: &&Task| task.level.is_some() && task.supplier != Supplier::Saved;
         let counted = self
@@ -230,7 +230,7 @@ impl Schedule {
     }
 
     /// Replaces the rest of the sequence by a run of the first size at each level that a verdict still lacks.
-    pub(crate) fn draw_for_verdict(&mut self, subject: &impl Subject) {
+    pub(crate) fn queue_for_verdict(&mut self, subject: &impl Subject) {
         self.queue.clear();
         for level in &mut self.campaign.levels {
             level.planned = level.done();
@@ -256,7 +256,7 @@ impl Schedule {
     pub(crate) fn left_out(&self, subject: &impl Subject) -> Vec<&'static str> {
         let is_left_out = |at: &usize| {
             self.first_events[*at].is_none()
-                && SOURCES[*at].draws_before(OPENING_ROUNDS, OPENING_ROUNDS) > 0
+                && SOURCES[*at].calls_before(FIRST_ROUNDS, FIRST_ROUNDS) > 0
                 && !self.source_tasks(subject, *at, 0).is_empty()
         };
         (0..SOURCES.len())
@@ -297,24 +297,24 @@ impl Schedule {
         }
     }
 
-    /// Draws the runs that the levels lack up to this round.
-    fn draw_levels(&mut self, subject: &impl Subject, round: u64) {
+    /// Queues the runs that the levels lack up to this round.
+    fn queue_levels(&mut self, subject: &impl Subject, round: u64) {
         for level in 0..self.campaign.levels.len() {
-            while self.level_draws[level] < self.runs_of_level(level, round + 1).min(round + 1) {
-                self.enqueue(self.level_task(subject, level, self.level_draws[level]));
-                self.level_draws[level] += 1;
+            while self.next_runs[level] < self.runs_of_level(level, round + 1).min(round + 1) {
+                self.enqueue(self.level_task(subject, level, self.next_runs[level]));
+                self.next_runs[level] += 1;
             }
         }
     }
 
-    fn draw_sources(&mut self, subject: &impl Subject, round: u64) {
+    fn queue_sources(&mut self, subject: &impl Subject, round: u64) {
         let first_weighted = self.request.first_weighted_round(&self.campaign.shape);
         for (at, source) in SOURCES.iter().enumerate() {
             let Some(round) = round.checked_sub(self.request.delay(source.kind)) else {
                 continue;
             };
-            let draws_before = |round| source.draws_before(round, first_weighted);
-            for number in draws_before(round)..draws_before(round + 1) {
+            let calls_before = |round| source.calls_before(round, first_weighted);
+            for number in calls_before(round)..calls_before(round + 1) {
                 for task in self.source_tasks(subject, at, number) {
                     self.enqueue(task);
                 }
@@ -322,8 +322,8 @@ impl Schedule {
         }
     }
 
-    fn draw_saved(&mut self) {
-        let plans = self.pool.saved.iter_mut().flatten().take(SAVED_BATCH);
+    fn queue_saved(&mut self) {
+        let plans = self.pool.saved.iter_mut().flatten().take(MAX_QUEUED_PLANS);
         self.queue.extend(plans.map(|plan| Task {
             supplier: Supplier::Saved,
             level: Some(self.campaign.highest_level()),
@@ -336,7 +336,7 @@ impl Schedule {
         }
     }
 
-    /// The runs of a source's draw with this number.
+    /// The runs of a source's call with this number.
     fn source_tasks(&self, subject: &impl Subject, at: usize, number: u64) -> Vec<Task> {
         let source = &SOURCES[at];
 
@@ -362,7 +362,7 @@ impl Schedule {
             bounds = self.request.sizes.of_run(bounds, number);
         }
         let seed = self.campaign.seed.wrapping_add(number);
-        let draw = Draw {
+        let input = SourceInput {
             subject,
             traits,
             request: &self.request,
@@ -372,7 +372,7 @@ impl Schedule {
             seed,
             first_events: self.first_events[at],
         };
-        if !(source.applies)(&draw) {
+        if !(source.applies)(&input) {
             return Vec::new();
         }
         let task = |plan| Task {
@@ -382,10 +382,10 @@ impl Schedule {
             bounds: bounds.clone(),
             plan: Some(plan),
         };
-        (source.plans)(&draw).into_iter().map(task).collect()
+        (source.plans)(&input).into_iter().map(task).collect()
     }
 
-    /// Adds a run to the batch, unless it would be counted and there are enough.
+    /// Adds a run to the queue, unless it would be counted and there are enough.
     fn enqueue(&mut self, task: Task) {
         if let Some(left) = self.runs_left.checked_sub(task.level.is_some().into()) {
             self.runs_left = left;

@@ -24,7 +24,7 @@ struct Kept {
 /// The pool of a search.
 #[derive(Default)]
 pub struct PlanPool {
-    /// The plans of earlier searches, until all of them are drawn.
+    /// The plans of earlier searches, until all of them are queued.
     pub saved: Option<Box<dyn Iterator<Item = Plan> + Send>>,
     /// The plans that were added, until they are taken to be saved.
     pub added: Vec<Plan>,
@@ -66,7 +66,7 @@ impl PlanPool {
         self.plans.clear();
     }
 
-    /// Draws a plan to change, most likely one whose behaviour has stayed rare.
+    /// Chooses a plan to change, most likely one whose behaviour has stayed rare.
     pub(super) fn parent(&self, random: &mut Random) -> Option<&Plan> {
         if self.runs < WARM_UP_RUNS {
             return None;

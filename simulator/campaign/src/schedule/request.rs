@@ -7,8 +7,8 @@ use sibcheck_simulator::plans::{STRATA, Shape, Time};
 
 use super::{kind::Kind, sizes::Sizes};
 
-/// The number of rounds in which the sources have their opening draws.
-pub(super) const OPENING_ROUNDS: u64 = 4;
+/// The number of rounds in which every source that applies is called.
+pub(super) const FIRST_ROUNDS: u64 = 4;
 
 /// All that decides the sequence of runs, besides the campaign's seed, bounds and fault levels.
 #[derive(Clone, Debug, Default)]
@@ -52,18 +52,18 @@ impl Request {
         }
     }
 
-    /// The number of rounds after which every source has had its opening draws.
-    pub(super) fn opening_rounds(&self) -> u64 {
-        OPENING_ROUNDS + self.delay(Kind::Directed)
+    /// The number of rounds after which every source has had its first calls.
+    pub(super) fn end_of_first_calls(&self) -> u64 {
+        FIRST_ROUNDS + self.delay(Kind::Directed)
     }
 
     /// The round from which the weights of the sources apply. A check always completes its first pass, so that has only the
-    /// opening draws.
+    /// first calls.
     pub(super) fn first_weighted_round(&self, shape: &Shape) -> u64 {
         if self.policy.plans_runs {
             self.sizes.fewest_runs(shape)
         } else {
-            OPENING_ROUNDS
+            FIRST_ROUNDS
         }
     }
 

@@ -15,11 +15,11 @@ use sibcheck_simulator::{
 };
 
 use super::{
-    draw::Draw,
     kind::Kind::{self, Aimed, Directed, Idle, Race, Scenario},
+    source_input::SourceInput,
 };
 
-/// The number of opening rounds whose draws even a search of one run gets.
+/// The number of rounds whose calls of sources even a search of one run gets.
 pub(super) const MIN_ROUNDS: u64 = 3;
 
 /// The length of the first idle period, which also shows what a longer one costs.
@@ -37,154 +37,157 @@ const LONG_IDLE_EVENTS: u64 = 10_000;
 pub(crate) struct Source {
     pub(crate) name: &'static str,
     pub(crate) kind: Kind,
-    /// Its draws in each opening round. A seed repeats a failure only if one of them is within [`MIN_ROUNDS`].
-    opening: [u64; 4],
-    /// Its draws in 100 rounds after the first pass.
+    /// Its calls in each of the first rounds. A seed repeats a failure only if one of them is within [`MIN_ROUNDS`].
+    first_calls: [u64; 4],
+    /// Its calls in 100 rounds after the first pass.
     weight: u64,
     effect: &'static str,
     needs: &'static str,
     /// Tests what `plans` does not test itself, or only at the cost of a plan.
-    pub(super) applies: fn(&Draw<'_>) -> bool,
-    /// The plans of a draw; none if it has nothing new.
-    pub(super) plans: fn(&Draw<'_>) -> Vec<Plan>,
+    pub(super) applies: fn(&SourceInput<'_>) -> bool,
+    /// The plans of a call; none if it has nothing new.
+    pub(super) plans: fn(&SourceInput<'_>) -> Vec<Plan>,
 }
 
 /// All sources, in the order of a round: the cheap ones first.
 #[rustfmt::skip]
 pub(crate) const SOURCES: &[Source] = &[
     Source {
-        name: "contention", kind: Scenario, opening: [0, 1, 0, 0], weight: 50,
+        name: "contention", kind: Scenario, first_calls: [0, 1, 0, 0], weight: 50,
         effect: "There are no faults, and clients hardly pause.",
         needs: "transactions with a leader",
-        applies: |draw| draw.bounds.has_leader() && draw.bounds.has_transactions(),
-        plans: |draw| draw.reshape(|plan, bounds, _| condense(plan, bounds)),
+        applies: |input| input.bounds.has_leader() && input.bounds.has_transactions(),
+        plans: |input| input.reshape(|plan, bounds, _| condense(plan, bounds)),
     },
     Source {
-        name: "slow writer", kind: Race, opening: [0, 1, 0, 0], weight: 10,
+        name: "slow writer", kind: Race, first_calls: [0, 1, 0, 0], weight: 10,
         effect: "One writer's messages to the services stall, so that others meet its writes half done.",
         needs: "a service, several nodes and clients, neither `--latency` nor `--rate`",
-        applies: |draw| draw.traits.uses_services,
-        plans: |draw| draw.directed(directed::slow_writer),
+        applies: |input| input.traits.uses_services,
+        plans: |input| input.directed(directed::slow_writer),
     },
     Source {
-        name: "bursts", kind: Race, opening: [0, 1, 0, 1], weight: 20,
+        name: "bursts", kind: Race, first_calls: [0, 1, 0, 1], weight: 20,
         effect: "All clients use one key at one node, which shows a missing lock.",
         needs: "several threads and clients, a machine with virtual time, neither `--time real` nor `--rate`",
-        applies: |draw| draw.traits.has_threads,
-        plans: |draw| draw.directed(directed::bursts),
+        applies: |input| input.traits.has_threads,
+        plans: |input| input.directed(directed::bursts),
     },
     Source {
-        name: "unusual values", kind: Directed, opening: [0, 1, 0, 0], weight: 1,
+        name: "unusual values", kind: Directed, first_calls: [0, 1, 0, 0], weight: 1,
         effect: "Each value gets its own key, which shows a lost `0` or `false`.",
         needs: "values that `--leave-out` does not exclude",
         applies: |_| true,
-        plans: |draw| draw.directed(directed::unusual_values),
+        plans: |input| input.directed(directed::unusual_values),
     },
     Source {
-        name: "new keys", kind: Scenario, opening: [0, 1, 0, 1], weight: 70,
+        name: "new keys", kind: Scenario, first_calls: [0, 1, 0, 1], weight: 70,
         effect: "Transactions race for two new keys, without faults.",
         needs: "a program whose transactions get new keys",
-        applies: |draw| draw.traits.is_program && draw.bounds.has_transactions(),
-        plans: |draw| draw.reshape(race_for_new_keys),
+        applies: |input| input.traits.is_program && input.bounds.has_transactions(),
+        plans: |input| input.reshape(race_for_new_keys),
     },
     Source {
-        name: "stalled commits", kind: Scenario, opening: [0, 1, 0, 1], weight: 100,
+        name: "stalled commits", kind: Scenario, first_calls: [0, 1, 0, 1], weight: 100,
         effect: "Clients hardly pause, while one node after the other is briefly paused.",
         needs: "transactions with a leader, `pause`",
-        applies: |draw| draw.bounds.has_leader() && draw.bounds.has_transactions() && draw.allows(Pause),
-        plans: |draw| draw.reshape(stall_commits),
+        applies: |input| input.bounds.has_leader() && input.bounds.has_transactions() && input.allows(Pause),
+        plans: |input| input.reshape(stall_commits),
     },
     Source {
-        name: "restarts", kind: Directed, opening: [0, 1, 0, 0], weight: 3,
+        name: "restarts", kind: Directed, first_calls: [0, 1, 0, 0], weight: 3,
         effect: "Each node, and then all nodes, restart quickly after a run without other faults.",
         needs: "`stop`, `crash` or `power-loss`, virtual time",
         applies: |_| true,
-        plans: |draw| draw.directed(directed::restarts),
+        plans: |input| input.directed(directed::restarts),
     },
     Source {
-        name: "leader schedule", kind: Scenario, opening: [0, 0, 1, 1], weight: 120,
+        name: "leader schedule", kind: Scenario, first_calls: [0, 0, 1, 1], weight: 120,
         effect: "Faults choose each leader, to stage cases such as figure 8 of the Raft paper.",
         needs: "registers with a leader, at least three nodes, `partition` and `pause`",
-        applies: |draw| draw.bounds.has_leader() && !draw.bounds.has_transactions(),
-        plans: |draw| draw.reshape(|plan, bounds, random| schedule_leaders(plan, bounds, draw.seed, random)),
+        applies: |input| input.bounds.has_leader() && !input.bounds.has_transactions(),
+        plans: |input| input.reshape(|plan, bounds, random| schedule_leaders(plan, bounds, input.seed, random)),
     },
     Source {
-        name: "held messages", kind: Scenario, opening: [0, 0, 1, 0], weight: 40,
+        name: "held messages", kind: Scenario, first_calls: [0, 0, 1, 0], weight: 40,
         effect: "Single messages are delayed until a later term.",
         needs: "a leader, `reorder`, no `--latency`",
-        applies: |draw| draw.bounds.has_leader(),
-        plans: |draw| draw.reshape(hold_messages),
+        applies: |input| input.bounds.has_leader(),
+        plans: |input| input.reshape(hold_messages),
     },
     Source {
-        name: "late retries", kind: Scenario, opening: [0, 0, 1, 0], weight: 50,
+        name: "late retries", kind: Scenario, first_calls: [0, 0, 1, 0], weight: 50,
         effect: "Clients retry after many other writes, and after a failover or a restart of all nodes.",
         needs: "registers with a leader and retries, `client-loss`",
-        applies: |draw| draw.bounds.has_leader() && !draw.bounds.has_transactions() && draw.allows(ClientLoss),
-        plans: |draw| draw.reshape(delay_retries),
+        applies: |input| input.bounds.has_leader() && !input.bounds.has_transactions() && input.allows(ClientLoss),
+        plans: |input| input.reshape(delay_retries),
     },
     Source {
-        name: "quick restart", kind: Scenario, opening: [0, 0, 1, 0], weight: 25,
+        name: "quick restart", kind: Scenario, first_calls: [0, 0, 1, 0], weight: 25,
         effect: "A node restarts at once and takes the last requests of a random run.",
         needs: "`stop`, `crash` or `power-loss`, virtual time",
-        applies: |draw| draw.bounds.time == Time::Virtual,
-        plans: |draw| draw.reshape(restart_quickly),
+        applies: |input| input.bounds.time == Time::Virtual,
+        plans: |input| input.reshape(restart_quickly),
     },
     Source {
-        name: "late minority", kind: Scenario, opening: [0, 0, 1, 1], weight: 30,
+        name: "late minority", kind: Scenario, first_calls: [0, 0, 1, 1], weight: 30,
         effect: "All nodes go down, a majority returns long before the rest, and further faults follow.",
         needs: "`stop`, `crash` or `power-loss`, at least three nodes, virtual time",
-        applies: |draw| draw.bounds.time == Time::Virtual,
-        plans: |draw| draw.reshape(delay_minority),
+        applies: |input| input.bounds.time == Time::Virtual,
+        plans: |input| input.reshape(delay_minority),
     },
     Source {
-        name: "lost disk", kind: Scenario, opening: [0, 0, 1, 0], weight: 40,
+        name: "lost disk", kind: Scenario, first_calls: [0, 0, 1, 0], weight: 40,
         effect: "A node loses its disk while another node lags and the leader is cut off.",
         needs: "a leader, `--replace-disks`",
-        applies: |draw| draw.request.replaces_disks && draw.bounds.has_leader(),
+        applies: |input| input.request.replaces_disks && input.bounds.has_leader(),
         plans: lost_disk,
     },
     Source {
-        name: "replaced disk", kind: Scenario, opening: [0, 0, 1, 1], weight: 50,
+        name: "replaced disk", kind: Scenario, first_calls: [0, 0, 1, 1], weight: 50,
         effect: "A node with an empty or old disk takes writes before it hears from the others.",
         needs: "neither a leader nor transactions, `--replace-disks`",
-        applies: |draw| draw.request.replaces_disks && !draw.bounds.has_leader() && !draw.bounds.has_transactions(),
-        plans: |draw| draw.reshape(|plan, _, random| replace_disk(plan, random)),
+        applies: |input| input.request.replaces_disks && !input.bounds.has_leader() && !input.bounds.has_transactions(),
+        plans: |input| input.reshape(|plan, _, random| replace_disk(plan, random)),
     },
     Source {
-        name: "crash sites", kind: Aimed, opening: [0, 0, 1, 3], weight: 50,
+        name: "crash sites", kind: Aimed, first_calls: [0, 0, 1, 3], weight: 50,
         effect: "Nodes crash at the distinct file operations of earlier runs, until none is left.",
         needs: "`crash` or `power-loss`, virtual time",
         applies: |_| true,
-        plans: |draw| draw.subject.aimed(draw.bounds),
+        plans: |input| input.subject.aimed(input.bounds),
     },
     Source {
-        name: "isolated reads", kind: Directed, opening: [0, 0, 1, 0], weight: 2,
+        name: "isolated reads", kind: Directed, first_calls: [0, 0, 1, 0], weight: 2,
         effect: "Each node in turn is isolated and gets only reads, which shows a deposed leader that reads locally.",
         needs: "a leader, at least three nodes, `partition`, virtual time, a claim other than `eventual`",
         applies: |_| true,
-        plans: |draw| draw.directed(directed::isolated_reads),
+        plans: |input| input.directed(directed::isolated_reads),
     },
     Source {
-        name: "idle periods", kind: Idle, opening: [0, 1, 1, 1], weight: 1,
+        name: "idle periods", kind: Idle, first_calls: [0, 1, 1, 1], weight: 1,
         effect: "The nodes get no request for a long time, so that slow timers fire.",
         needs: "virtual time; only a program's first such dialect",
-        applies: |draw| !draw.request.follows_virtual_dialect,
+        applies: |input| !input.request.follows_virtual_dialect,
         plans: idle_period,
     },
     Source {
-        name: "mutations", kind: Scenario, opening: [0, 0, 0, 0], weight: 33,
+        name: "mutations", kind: Scenario, first_calls: [0, 0, 0, 0], weight: 33,
         effect: "A plan of the pool runs again with other latencies and client timing.",
         needs: "`fuzz --mutate`",
-        applies: |draw| draw.request.mutates,
+        applies: |input| input.request.mutates,
         plans: mutation,
     },
 ];
 
 impl Source {
-    /// The number of its draws before a round, if its weight applies from the round `first_weighted`.
-    pub(super) fn draws_before(&self, round: u64, first_weighted: u64) -> u64 {
-        let opening: u64 = (0..round).zip(self.opening).map(|(_, draws)| draws).sum();
-        opening
+    /// The number of its calls before a round, if its weight applies from the round `first_weighted`.
+    pub(super) fn calls_before(&self, round: u64, first_weighted: u64) -> u64 {
+        let first_calls: u64 = (0..round)
+            .zip(self.first_calls)
+            .map(|(_, calls)| calls)
+            .sum();
+        first_calls
             + round
                 .saturating_sub(first_weighted)
                 .saturating_mul(self.weight)
@@ -192,24 +195,24 @@ impl Source {
     }
 }
 
-fn lost_disk(draw: &Draw<'_>) -> Vec<Plan> {
+fn lost_disk(input: &SourceInput<'_>) -> Vec<Plan> {
     // Another disk has each acknowledged write only as long as all nodes are members.
-    let mut shape = draw.bounds.clone();
+    let mut shape = input.bounds.clone();
     shape.faults.retain(|fault| *fault == Partition);
     shape.faults.push(DiskLoss);
-    vec![draw.subject.random(draw.seed, &shape)]
+    vec![input.subject.random(input.seed, &shape)]
 }
 
-fn idle_period(draw: &Draw<'_>) -> Vec<Plan> {
+fn idle_period(input: &SourceInput<'_>) -> Vec<Plan> {
     let lasting = |events: u64| {
         let factor = events
-            .checked_div(draw.first_events.unwrap_or(0))
+            .checked_div(input.first_events.unwrap_or(0))
             .unwrap_or(0);
         MIN_IDLE_PERIOD
             .times(factor.max(1))
-            .min(draw.traits.max_idle_period)
+            .min(input.traits.max_idle_period)
     };
-    let (length, previous) = match draw.number {
+    let (length, previous) = match input.number {
         0 => (MIN_IDLE_PERIOD, None),
         1 => (lasting(IDLE_EVENTS), Some(MIN_IDLE_PERIOD)),
         2 => (lasting(LONG_IDLE_EVENTS), Some(lasting(IDLE_EVENTS))),
@@ -218,14 +221,14 @@ fn idle_period(draw: &Draw<'_>) -> Vec<Plan> {
     if previous == Some(length) {
         return Vec::new();
     }
-    draw.directed(|bounds, seed| directed::idle_period(bounds, seed, length))
+    input.directed(|bounds, seed| directed::idle_period(bounds, seed, length))
 }
 
-fn mutation(draw: &Draw<'_>) -> Vec<Plan> {
-    let Some(mut plan) = draw.pool.parent(&mut draw.random()).cloned() else {
+fn mutation(input: &SourceInput<'_>) -> Vec<Plan> {
+    let Some(mut plan) = input.pool.parent(&mut input.random()).cloned() else {
         return Vec::new();
     };
-    mutate(&mut plan, draw.seed);
+    mutate(&mut plan, input.seed);
     vec![plan]
 }
 

@@ -1,6 +1,6 @@
 //! Runs the schedule of one store or dialect on all threads, for `check`, `fuzz` and Rust tests alike.
 //!
-//! A turn is one batch, whose results are counted in order. When the time is over, nothing more starts, and runs that go on for
+//! The results of the queued runs are counted in order. When the time is over, nothing more starts, and runs that go on for
 //! long are abandoned. A check then still makes the runs without which it would have no verdict.
 
 mod trial;
@@ -202,7 +202,7 @@ impl Search {
             level.faults = narrower.faults;
             level.own = narrower.own;
         }
-        self.schedule.redraw();
+        self.schedule.discard_plans();
         if self.phase == Phase::Ended {
             self.phase = Phase::Rounds;
         }
@@ -230,16 +230,16 @@ impl Search {
         Ok((plan, observed))
     }
 
-    /// Runs the rest of a batch or the next one, up to a failure. Returns the runs that have failed.
+    /// Runs the rest of the queue, or the next rounds, up to a failure. Returns the runs that have failed.
     pub fn take_turn(&mut self, subject: &impl Subject, on_run: OnRun) -> Vec<FirstFailure> {
         self.phase = self.next_phase();
         if self.phase == Phase::Verdict {
-            self.schedule.draw_for_verdict(subject);
+            self.schedule.queue_for_verdict(subject);
             if self.schedule.queue.is_empty() {
                 self.phase = Phase::Ended;
             }
         } else if self.schedule.queue.is_empty() {
-            self.schedule.draw_batch(subject);
+            self.schedule.queue_rounds(subject);
         }
         let needs_verdict = self.policy().needs_verdict;
         let overtime = match self.phase {

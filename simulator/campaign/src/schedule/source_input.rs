@@ -38,22 +38,22 @@ impl<S: Subject> Planner for S {
     }
 }
 
-/// One turn of a source.
-pub(super) struct Draw<'a> {
+/// The input of one call of a source.
+pub(super) struct SourceInput<'a> {
     pub(super) subject: &'a dyn Planner,
     pub(super) traits: Traits,
     pub(super) request: &'a Request,
     pub(super) pool: &'a PlanPool,
     /// The bounds of the highest fault level.
     pub(super) bounds: &'a Shape,
-    /// The number of the source's earlier draws.
+    /// The number of the source's earlier calls.
     pub(super) number: u64,
     pub(super) seed: u64,
     /// The number of messages and timers in the source's first run, once that is over.
     pub(super) first_events: Option<u64>,
 }
 
-impl Draw<'_> {
+impl SourceInput<'_> {
     pub(super) fn allows(&self, fault: FaultName) -> bool {
         self.bounds.faults.contains(&fault)
     }
