@@ -25,6 +25,19 @@
 pub mod cli;
 mod compat;
 #[cfg(feature = "command-line")]
+mod conform;
+#[cfg(feature = "command-line")]
+mod finding;
+#[cfg(feature = "command-line")]
+mod observer;
+#[cfg(feature = "command-line")]
+mod replay;
+#[cfg(feature = "command-line")]
+mod results;
+#[cfg(feature = "command-line")]
+mod subjects;
+
+#[cfg(feature = "command-line")]
 #[doc(hidden)]
 pub mod corpus;
 #[cfg(feature = "command-line")]

@@ -17,6 +17,11 @@ pub trait Schedule: Send {
     fn observe(&mut self, trial: Self::Trial);
 }
 
+/// The number of processors.
+pub fn processors() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
 /// Executes the tasks of a schedule, with a thread for each worker. The first worker gets the calling thread.
 pub fn run<S: Schedule, W: Send>(
     schedule: &mut S,

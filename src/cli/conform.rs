@@ -1,41 +1,20 @@
 //! `sibcheck conform`: checks what every store of a dialect has to do, and runs scripted cases.
 
-use std::{
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::path::{Path, PathBuf};
 
 use clap::Args;
-use sibcheck_base::files::{self, Temporary};
-use sibcheck_campaign::{RunError, WantedFaults};
-use sibcheck_checkers::outside;
-use sibcheck_programs::{
-    driver::{FailureKind, NodeNames, Program, converse},
-    program_under_test::{ProgramUnderTest, Purpose},
-};
-use sibcheck_reports::{
-    ReportContent,
-    conform::{CaseResult, Conformed, Ran, Report},
-};
-use sibcheck_search::Policy;
-use sibcheck_simulator::{
-    plans::{Kinds, Shape, Step, demands},
-    protocol::Case,
-    workloads::{Act, AnySchema, Dialect, Schema as _},
-};
-
-use crate::{
-    settings::{NamedDialect, Options, Probes, Profile},
-    workloads::samples_of,
-};
+use sibcheck_base::{files, outside};
+use sibcheck_programs::driver::NodeNames;
+use sibcheck_reports::ReportContent;
+use sibcheck_simulator::{protocol::Case, workloads::Dialect};
 
 use super::{
-    Exit, Failure, bin,
-    format::GivenFormat,
-    library::LibraryFlags,
-    lists,
-    selection::{Selected, Selection},
-    signals::listen,
+    Exit, Failure, bin, format::GivenFormat, library::LibraryFlags, lists, runs::RESULTS_FOLDER,
+    selection::Selection, terminal::Terminal,
+};
+use crate::{
+    conform::{self, parse},
+    settings::{NamedDialect, Options},
 };
 
 /// Run a few fixed cases against a program, as a smoke test
@@ -102,172 +81,12 @@ pub(super) fn conform(arguments: &Arguments) -> Result<Exit, Failure> {
     }
     let cases = arguments.files.iter().map(|file| read(file));
     let cases = cases.collect::<Result<Vec<_>, _>>()?;
-    let (listening, folder) = (
-        listen(super::runs::RESULTS_FOLDER.as_ref())?,
-        Temporary::of_process("conform"),
-    );
-    let mut report = Report::default();
-    for Selected { mut profile, .. } in programs {
-        let first = report.cases.len();
-        // The cases have their own operations, and no faults.
-        let flags = &mut profile.overrides;
-        (flags.ops, flags.faults) = (
-            Some(Shape::OPERATIONS),
-            Some(WantedFaults::Named(Vec::new())),
-        );
-        profile.shared.leave_out.get_or_insert(Kinds::NONE);
-        profile.shared.nodes.get_or_insert(1);
-        let mut probes = bin::probes(
-            &profile,
-            folder.path(),
-            Policy::CONFORM,
-            &listening.interrupt,
-        )?;
-        if cases.is_empty() {
-            check_dialects(&mut probes, &profile, &mut report)?;
-        }
-        for (number, (name, case)) in cases.iter().enumerate() {
-            let result = run_case(probes.program(), case, number, &mut report)?;
-            report.cases.push(Conformed {
-                name: name.clone(),
-                result,
-            });
-        }
-        prefix(&mut report.cases[first..], profile.name.as_deref());
-    }
-    if let Some(signal) = listening.interrupt.signal() {
-        return Err(Failure {
-            exit: Exit::Interrupted(signal),
-            message: "interrupted before all requests were sent".to_owned(),
-        });
-    }
+    let terminal = Terminal::listen(RESULTS_FOLDER)?;
+    let report = conform::run(programs, &cases, &terminal)?;
     arguments
         .format
         .print(false, ReportContent::Conform(&report))?;
     Ok(report.exit())
-}
-
-/// Puts the name of a program or dialect before those of its cases.
-fn prefix(cases: &mut [Conformed], name: Option<&str>) {
-    for (case, name) in cases.iter_mut().zip(name.iter().cycle()) {
-        case.name = format!("{name}: {}", case.name);
-    }
-}
-
-/// Runs the fixed cases of each dialect. The tasks of a store come after `lin-kv`.
-fn check_dialects(
-    probes: &mut Probes,
-    profile: &Profile,
-    report: &mut Report,
-) -> Result<(), Failure> {
-    let mut dialects = bin::dialects(probes, profile)?;
-    dialects.sort_by_key(|named| named.dialect != Dialect::LinKv);
-    for named in dialects {
-        let (prepared, first) = (
-            probes
-                .prepare(&named, None)
-                .map_err(bin::refusal(profile))?,
-            report.cases.len(),
-        );
-        let (shape, name) = (&prepared.settings.shape, named.dialect.name());
-        report.nodes = report.nodes.max(shape.nodes);
-        check_demands(&prepared.subject, shape, report)?;
-        let is_other = report.dialect.get_or_insert_with(|| name.to_owned()) != name;
-        prefix(&mut report.cases[first..], is_other.then_some(name));
-        if shape.nodes == 1 && !prepared.facts.options.has_namespaces() {
-            compare_samples(&prepared.details.program, report)?;
-        }
-    }
-    Ok(())
-}
-
-/// Checks everything that a store of the dialect has to do. Stops after a failure that does not depend on the requests.
-fn check_demands(
-    subject: &ProgramUnderTest,
-    shape: &Shape,
-    report: &mut Report,
-) -> Result<(), Failure> {
-    let mut demands = demands(subject.dialect(), shape);
-    if let (AnySchema::Registers(schema), true) =
-        (subject.dialect().words(), shape.left_out.has_cas())
-    {
-        let schema = schema.without_cas();
-        let is_cas =
-            |step: &Step| matches!(step.act, Act::Registers(act) if schema.lacks(act).is_some());
-        demands.retain(|demand| !demand.plan.clients.iter().flatten().any(is_cas));
-    }
-    for demand in demands {
-        let observed = match subject.run(&demand.plan, Purpose::Repeat) {
-            Ok(observed) => observed,
-            Err(RunError::Machine(why)) => return Err(Failure::machine(why)),
-            Err(RunError::Interrupted) => return Ok(()),
-        };
-        let name = demand.what.to_owned();
-        let hopeless = observed.fails_whatever_is_asked();
-        if observed.judged.run.machine_was_busy {
-            report.machine_was_busy = true;
-            let told = &observed.judged.told;
-            let why = told.unknown().first().map(|unknown| told.why(unknown));
-            let result = CaseResult::Failed(why.unwrap_or_default());
-            report.cases.push(Conformed { name, result });
-            break;
-        }
-        let Some(failure) = observed.failure else {
-            let ran = Ran::new(&demand, observed.judged, &observed.trace);
-            let result = CaseResult::Run(Box::new(ran));
-            report.cases.push(Conformed { name, result });
-            continue;
-        };
-        report.service_missing |= failure.kind() == FailureKind::Service;
-        let result = CaseResult::Failed(failure.without_place().to_string());
-        report.cases.push(Conformed { name, result });
-        if hopeless {
-            break;
-        }
-    }
-    Ok(())
-}
-
-/// Compares a program with the published samples of its dialect. Differences are only notes, unless `--strict`
-/// makes them failures.
-fn compare_samples(program: &Program, report: &mut Report) -> Result<(), Failure> {
-    if !report.is_met() {
-        return Ok(());
-    }
-    let name = program.dialect.to_string();
-    let built_in = program.dialect.is_built_in();
-    let samples = samples_of(&name).filter(|_| built_in);
-    for (number, sample) in samples.enumerate() {
-        let (name, script) = parse(sample.name, sample.text)?;
-        let result = run_case(program, &script, number, report)?;
-        if program.strict {
-            report.cases.push(Conformed { name, result });
-        } else {
-            report.note(&name, &result);
-        }
-    }
-    Ok(())
-}
-
-fn run_case(
-    program: &Program,
-    case: &Case,
-    number: usize,
-    report: &mut Report,
-) -> Result<CaseResult, Failure> {
-    let program = Program {
-        folder: program.folder.join(format!("case-{number}")),
-        ..program.clone()
-    };
-    let patience = Duration::from_millis(case.timeout_ms);
-    match converse(&program, &case.input, case.expected.len(), patience) {
-        Ok(lines) => Ok(CaseResult::Lines(case.difference(&lines))),
-        Err(failure) if failure.is_of_machine() => Err(Failure::machine(failure.to_string())),
-        Err(failure) => {
-            report.machine_was_busy |= failure.kind() == FailureKind::BusyMachine;
-            Ok(CaseResult::Failed(failure.without_place().to_string()))
-        }
-    }
 }
 
 fn read(file: &Path) -> Result<(String, Case), Failure> {
@@ -282,9 +101,4 @@ fn read(file: &Path) -> Result<(String, Case), Failure> {
         message: failure.message + &hint,
         ..failure
     })
-}
-
-fn parse(name: &str, text: &str) -> Result<(String, Case), Failure> {
-    let case = Case::parse(text).map_err(|error| Failure::usage(format!("{name}: {error}")))?;
-    Ok((name.to_owned(), case))
 }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Command, builder::Resettable};
 use sibcheck_search::Mode;
 
-use super::{Exit, Failure, check::flags, results::print_report, search, session::Session, shard};
+use super::{Exit, Failure, check::flags, check::print_report, search, session::Session, shard};
 
 /// Search for rare bugs until stopped, with more kinds of faults
 #[derive(Debug, Args)]

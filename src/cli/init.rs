@@ -4,19 +4,20 @@ use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args};
 use sibcheck_base::files::IfEmpty;
-use sibcheck_campaign::{Purpose, RunError, Subject as _};
+
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_libraries::Model;
 use sibcheck_search::Policy;
-use sibcheck_simulator::plans::{Shape, Time};
+use sibcheck_simulator::plans::Time;
 
 use super::{
-    Exit, Failure, bin, flag, library::library_flag, output, profile_flags::ProfileFlags,
-    progress::Task, runs::RESULTS_FOLDER, signals::listen,
+    Exit, Failure, output, profile_flags::ProfileFlags, runs::RESULTS_FOLDER, terminal::Terminal,
 };
 use crate::{
+    observer::Observer,
     profile::{FILE_NAME, template, values::is_dialect_file},
-    settings::{Options, Prepared, Profile, SettingsError, TimeMode},
+    settings::{Options, Profile, TimeMode},
+    subjects::{flag, library::library_flag, program},
 };
 
 /// Write sibcheck.toml for a program, or an adapter or shim to edit
@@ -102,21 +103,23 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
     };
     // The folder stays if a node has failed in it.
     let folder = std::env::temp_dir().join(format!("sibcheck-init-{}", std::process::id()));
-    let (_nodes, interrupt) = (
-        IfEmpty::goes(&folder),
-        listen(Path::new(RESULTS_FOLDER))?.interrupt,
-    );
-    let mut probes = bin::probes(&profile, &folder, Policy::INIT, &interrupt)?;
+    let _nodes = IfEmpty::goes(&folder);
+    let terminal = Terminal::listen(RESULTS_FOLDER)?;
+    let interrupt = terminal.interrupt();
+    let mut probes = program::probes(&profile, &folder, Policy::INIT, &interrupt, &terminal)?;
     let (mut names, mut prepared) = (Vec::new(), Vec::new());
-    for dialect in bin::dialects(&mut probes, &profile)? {
+    for dialect in program::dialects(&mut probes, &profile, &terminal)? {
         output::tell(&format!("probing the dialect {}", Outside(&dialect.name)));
-        prepared.push(bin::probing(&mut probes, &dialect, |probes| {
-            probes.prepare(&dialect, None)
-        })?);
+        prepared.push(program::probing(
+            &mut probes,
+            &dialect,
+            &terminal,
+            |probes| probes.prepare(&dialect, None),
+        )?);
         if let [first] = &prepared[..]
             && (profile.only_dialect.is_some() || profile.shared.has_namespaces())
         {
-            require_start(first)?;
+            program::require_start(first, &terminal)?;
         }
         names.push(if is_dialect_file(&dialect.name) {
             from_folder_of(path, &dialect.name)
@@ -189,27 +192,6 @@ fn write_adapter(path: &Path, model: Model, overwrites: bool) -> Result<Exit, Fa
         Outside(library_flag(path))
     ));
     Ok(Exit::Holds)
-}
-
-/// Refuses a program that fails on its first request, of which the probes have learned nothing.
-fn require_start(
-    Prepared {
-        subject, settings, ..
-    }: &Prepared,
-) -> Result<(), SettingsError> {
-    let _task = Task::begin("trying a first request");
-    let shape = Shape {
-        operations: 1,
-        faults: Vec::new(),
-        ..settings.shape.clone()
-    };
-    match subject.run(&subject.plan(0, &shape), Purpose::Repeat) {
-        Ok(run) => run
-            .failure
-            .map_or(Ok(()), |failure| Err(SettingsError::Node(failure))),
-        Err(RunError::Machine(why)) if subject.has_long_runs() => Err(SettingsError::Machine(why)),
-        Err(_) => Ok(()),
-    }
 }
 
 /// Rewrites a path from the working directory as one from the folder of a file.

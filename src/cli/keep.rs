@@ -7,33 +7,31 @@ use std::{
 
 use clap::Args;
 use serde_json::Value as Json;
-use sibcheck_base::{
-    files::{self, Temporary},
-    interrupt::Interrupt,
-    random::stable_hash,
-};
-use sibcheck_campaign::kept::{KeptPlan, NODE_FAILURE, Reliability};
+use sibcheck_base::{files, random::stable_hash};
+use sibcheck_campaign::kept::{NODE_FAILURE, Reliability};
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_search::KeptCase;
 
 use super::{
     Exit, Failure,
-    kept_plans::{original_of, read_kept, read_plan},
-    library::{
-        LibraryFlags, SelectedLibrary,
-        replay::{ScriptRunner, read_script},
-    },
+    library::LibraryFlags,
     output,
-    programs::Replayer,
-    results::{FIRST_SEEN, PLAN_FILE},
-    runs::{RESULTS_FOLDER, processors},
-    selection::{Selected, Selection, Subjects},
-    signals::listen,
+    runs::RESULTS_FOLDER,
+    selection::{Selection, Subjects},
+    terminal::Terminal,
 };
 use crate::{
     corpus::{ADAPTER_FILE, SCRIPT_FILE, VERDICT_FILE},
+    observer::Observer,
     profile::PLANS_FOLDER,
+    replay::{reliability::measure, script::ScriptRunner},
+    results::FIRST_SEEN,
     settings::Options,
+    subjects::{
+        kept::{PLAN_FILE, original_of, read_kept, read_plan},
+        library::{SelectedLibrary, read_script},
+        program::Selected,
+    },
 };
 
 /// The warning for a case that has passed every replay.
@@ -116,22 +114,22 @@ pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
             files.len()
         )));
     }
-    let interrupt = listen(RESULTS_FOLDER.as_ref())?.interrupt;
+    let terminal = Terminal::listen(RESULTS_FOLDER)?;
     for file in &files {
         if arguments.library.is_none() && !is_script(file) {
-            keep_plan(arguments, file, &subjects, &interrupt)?;
+            keep_plan(arguments, file, &subjects, &terminal)?;
         } else if let Some(library) = library_of(file, &subjects).or(subjects
             .libraries
             .first()
             .filter(|_| subjects.libraries.len() == 1))
         {
-            keep_script(arguments, file, library)?;
+            keep_script(arguments, file, library, &terminal)?;
         } else {
             return Err(Failure::usage(
                 "this finding is about a library; add --library FILE",
             ));
         }
-        if let Some(signal) = interrupt.signal() {
+        if let Some(signal) = terminal.interrupt().signal() {
             return Ok(Exit::Interrupted(signal));
         }
     }
@@ -222,7 +220,7 @@ fn keep_plan(
     arguments: &Arguments,
     path: &Path,
     subjects: &Subjects,
-    interrupt: &Interrupt,
+    terminal: &Terminal,
 ) -> Result<(), Failure> {
     let program = match &subjects.programs[..] {
         [] => None,
@@ -268,10 +266,10 @@ fn keep_plan(
         &selection,
     )?;
     match read_kept(&case).and_then(|kept| {
-        kept.map(|kept| measure(kept, program, interrupt))
+        kept.map(|kept| measure(kept, program, terminal))
             .transpose()
     }) {
-        _ if interrupt.is_raised() => Ok(()),
+        _ if terminal.interrupt().is_raised() => Ok(()),
         Ok(Some(reliability)) => report(reliability),
         Ok(None) => Ok(()),
         Err(failure) => {
@@ -282,34 +280,6 @@ fn keep_plan(
             Ok(())
         }
     }
-}
-
-/// Replays a plan on its store or on the program. The command in a plan's origin is never started.
-fn measure(
-    mut kept: KeptPlan,
-    program: Option<&Selected>,
-    interrupt: &Interrupt,
-) -> Result<Reliability, Failure> {
-    let reliability = match (kept.file.store, program) {
-        _ if kept.file.setup.test.is_some() => {
-            return Err(Failure::usage(
-                "it is for a Rust test, which keeps it under SIBCHECK_KEEP=1",
-            ));
-        }
-        (Some(store), _) => kept.reliability(&store, processors()),
-        (None, Some(program)) => {
-            let folder = Temporary::of_process("keep");
-            let subject = Replayer::new(program.profile.clone(), folder.path())?
-                .subject_for(&mut kept, |program| program.interrupt = interrupt.clone())?;
-            kept.reliability(&subject, processors())
-        }
-        (None, None) => {
-            return Err(Failure::usage(
-                "to see how reliably it fails, add --bin COMMAND",
-            ));
-        }
-    };
-    reliability.map_err(|error| Failure::machine(error.to_string()))
 }
 
 /// Prints how often a case has failed, and warns if that is seldom.
@@ -333,6 +303,7 @@ fn keep_script(
     arguments: &Arguments,
     path: &Path,
     library: &SelectedLibrary,
+    terminal: &Terminal,
 ) -> Result<(), Failure> {
     let (mut script, source) = (read_script(path)?, outside::path(path));
     let target = path_in(
@@ -346,7 +317,7 @@ fn keep_script(
         script = read_script(&target)?;
     }
     // An adapter that cannot be loaded here does not prevent keeping. One that refuses the script does.
-    let label = match ScriptRunner::new(library) {
+    let label = match ScriptRunner::new(library, terminal) {
         Ok(mut runner) => {
             script = runner.measure(script);
             Ok(runner.failure(&script)?)

@@ -1,26 +1,23 @@
 //! Reads kept plans, and decides which of them the search in a store or a dialect runs first, and on what.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use sibcheck_base::files;
 use sibcheck_campaign::{
     RunError, Subject,
     kept::{KeptFailure, KeptPlan},
 };
-use sibcheck_checkers::outside;
+
 use sibcheck_programs::program_under_test::ProgramUnderTest;
 use sibcheck_search::{KeptCase, Replay};
-use sibcheck_simulator::plans::PlanFile;
+
 use sibcheck_stores::Store;
 
-use super::{
-    Failure, flag,
-    programs::Replayer,
-    results::{ORIGINAL_PLAN_FILE, PLAN_FILE},
-    selection::Selected,
-    session::Session,
+use super::{Failure, flag, session::Session};
+use crate::{
+    profile::PLANS_FOLDER,
+    settings::Settings,
+    subjects::{kept::read_kept, program::Selected, replayer::Replayer},
 };
-use crate::{profile::PLANS_FOLDER, settings::Settings};
 
 /// Returns the subject for a plan, and adapts the plan to it; `None` if the plan is for another one.
 type SubjectFor<'s, S> = Box<dyn Fn(&mut KeptPlan) -> Result<Option<S>, Failure> + 's>;
@@ -68,8 +65,8 @@ impl<'s> KeptPlans<'s, ProgramUnderTest> {
             }
             let replayer = Replayer::new(program.profile.clone(), &session.budget.nodes_folder())?;
             replayer
-                .subject_for(kept, |own| {
-                    own.interrupt = session.listening.interrupt.clone();
+                .subject_for(kept, &session.terminal, |own| {
+                    own.interrupt = session.rule.interrupt.clone();
                 })
                 .map(Some)
         };
@@ -86,56 +83,6 @@ impl<'s> KeptPlans<'s, ProgramUnderTest> {
             flags: program.flags_or_bin(),
         })
     }
-}
-
-/// Reads a plan.
-pub(super) fn read_plan(path: &Path) -> Result<(String, PlanFile), Failure> {
-    let source = outside::path(path);
-    let text = crate::text_file::read_text(path, files::Kind::Plan)
-        .map_err(|error| Failure::reading(&error, format!("failed to read {source}: {error}")))?;
-    let file =
-        PlanFile::read(&text).map_err(|error| Failure::usage(format!("{source}: {error}")))?;
-    Ok((text, file))
-}
-
-/// The file of a plan before shrinking, in the folder of a finding or beside a kept case. It need not exist.
-pub(super) fn original_of(plan: &Path) -> PathBuf {
-    let of_finding = plan.with_file_name(ORIGINAL_PLAN_FILE);
-    if plan.ends_with(PLAN_FILE) && of_finding.exists() {
-        return of_finding;
-    }
-    KeptCase {
-        path: plan.to_owned(),
-        known: None,
-    }
-    .original()
-}
-
-/// Reads a kept plan with its original. Returns `None` for a file of another kind.
-pub(super) fn read_kept(case: &KeptCase) -> Result<Option<KeptPlan>, Failure> {
-    let text = crate::text_file::read_text(&case.path, files::Kind::Plan);
-    if text.is_ok_and(|text| !text.contains("\"sibcheck_plan\"")) {
-        return Ok(None);
-    }
-    let (file, path) = (read_plan(&case.path)?.1, original_of(&case.path));
-    let original = path
-        .exists()
-        .then(|| read_plan(&path))
-        .transpose()?
-        .map(|(_, original)| original);
-    if original.as_ref().is_some_and(|original| {
-        (&original.plan.program, original.store) != (&file.plan.program, file.store)
-    }) {
-        return Err(Failure::usage(format!(
-            "{} is for another store or dialect than the plan beside it; remove it",
-            outside::path(&path)
-        )));
-    }
-    Ok(Some(KeptPlan {
-        file,
-        original,
-        known: case.known.clone(),
-    }))
 }
 
 impl<S: Subject> KeptPlans<'_, S> {

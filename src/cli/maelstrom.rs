@@ -18,7 +18,7 @@ use sibcheck_programs::program_under_test::Logging;
 use sibcheck_simulator::{simulation::Distribution, workloads::Topology};
 
 use super::{
-    Exit, Failure, check::flags, format::GivenFormat, output, results::print_report,
+    Exit, Failure, check::flags, check::print_report, format::GivenFormat, output,
     runs::fresh_seed, selection::no_profile_flag,
 };
 use crate::profile::values::MAX_OPERATIONS;

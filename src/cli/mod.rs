@@ -6,7 +6,7 @@ mod completions;
 mod conform;
 mod demo;
 mod dialects;
-mod finding;
+
 mod format;
 mod fuzz;
 mod generate;
@@ -23,12 +23,12 @@ mod node;
 mod output;
 mod overview;
 mod profile_flags;
-mod programs;
+
 mod progress;
 mod prompt;
 mod reaper;
 mod replay;
-mod results;
+
 mod ring;
 mod run_folder;
 mod runs;
@@ -38,9 +38,10 @@ mod session;
 mod shard;
 mod shim_files;
 mod short_help;
-mod shrinking;
+
 mod signals;
 mod stores;
+mod terminal;
 mod unready;
 mod verify;
 
@@ -56,6 +57,7 @@ use sibcheck_process::{
 };
 use sibcheck_reports::ReportContent;
 
+use crate::{results, subjects::flag};
 use format::{GivenFormat, tell_failure};
 
 pub use sibcheck_reports::exit::{Exit, Failure};
@@ -175,11 +177,6 @@ fn become_a_node() {
     output::tell(&format!("sibcheck: failed to start the node: {error}"));
     // The exit code with which a shell says that a program was found but could not be executed.
     std::process::exit(126);
-}
-
-/// A flag with its value, after a space.
-fn flag(name: &str, value: &str) -> String {
-    format!(" --{name} {}", shell_words::quote(value))
 }
 
 /// The command line of this process, for messages. Bytes that are not UTF-8 are replaced.

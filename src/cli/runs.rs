@@ -2,13 +2,14 @@
 
 use std::{
     hash::{BuildHasher, RandomState},
-    num::NonZeroUsize,
     ops::Range,
     path::PathBuf,
 };
 
 use clap::Args;
 use sibcheck_campaign::{Limits, Shard};
+
+use sibcheck_search::pool::processors;
 
 use super::{Failure, shard};
 
@@ -84,11 +85,6 @@ impl Budget {
     pub(super) fn nodes_folder(&self) -> PathBuf {
         self.results.join(format!("nodes-{}", std::process::id()))
     }
-}
-
-/// The number of processors.
-pub(super) fn processors() -> usize {
-    std::thread::available_parallelism().map_or(1, NonZeroUsize::get)
 }
 
 /// A random seed, short enough to be typed.

@@ -6,14 +6,11 @@ use clap::Args;
 use sibcheck_base::files;
 use sibcheck_checkers::outside::{self, Outside};
 
-use super::{
-    Failure, flag,
-    library::{LibraryFlags, SelectedLibrary},
-    output,
-};
+use super::{Failure, flag, library::LibraryFlags, output};
 use crate::{
-    profile::{self, FILE_NAME, PLANS_FOLDER, values},
+    profile::{self, FILE_NAME, values},
     settings::{NamedDialect, Options, Profile},
+    subjects::{library::SelectedLibrary, program::Selected},
 };
 
 /// The flags that select programs.
@@ -58,33 +55,6 @@ impl Subjects {
 
     pub(super) const fn is_empty(&self) -> bool {
         self.len() == 0
-    }
-}
-
-/// A program with all that is declared about it.
-#[derive(Debug)]
-pub(super) struct Selected {
-    pub(super) profile: Profile,
-    /// Whether a file declares it.
-    pub(super) has_file: bool,
-    /// The flags that select it again, each after a space, unless `--bin` alone does.
-    pub(super) flags: Option<String>,
-}
-
-impl Selected {
-    /// The flags that select it again, each after a space.
-    pub(super) fn flags_or_bin(&self) -> String {
-        self.flags
-            .clone()
-            .unwrap_or_else(|| flag("bin", self.profile.command_line()))
-    }
-
-    /// The folder of its kept plans.
-    pub(super) fn plans(&self) -> PathBuf {
-        self.profile
-            .plans
-            .clone()
-            .unwrap_or_else(|| PLANS_FOLDER.into())
     }
 }
 

@@ -11,11 +11,10 @@ use sibcheck_search::{Job, KeptCase, Mode, Policy, StopRule};
 
 use super::{
     Failure,
-    results::can_save,
     runs::{Budget, fresh_seed},
-    signals::{Listening, listen},
+    terminal::Terminal,
 };
-use crate::profile::values::NOW;
+use crate::{observer::Observer, profile::values::NOW, results::can_save};
 
 /// The flags that a job has as fields, or that change no result.
 const NO_OPTIONS: [&str; 8] = [
@@ -42,7 +41,7 @@ const NO_KEPT: &str = " --no-kept";
 pub(super) struct Session<'a> {
     pub(super) job: Job,
     pub(super) budget: &'a Budget,
-    pub(super) listening: Listening,
+    pub(super) terminal: Terminal,
     pub(super) rule: StopRule,
     /// What is printed of the runs of programs.
     pub(super) logging: Option<Logging>,
@@ -56,8 +55,8 @@ impl<'a> Session<'a> {
     /// Begins the job of this process's command line. `subject` has the flags that select its subjects.
     pub(super) fn begin(mode: Mode, subject: String, budget: &'a Budget) -> Result<Self, Failure> {
         can_save(&budget.results)?;
-        let listening = listen(&budget.results)?;
-        let mut rule = StopRule::until_finding(listening.interrupt.clone());
+        let terminal = Terminal::listen(&budget.results)?;
+        let mut rule = StopRule::until_finding(terminal.interrupt());
         rule.duration = budget.duration.map(Into::into);
         let mut omitted = [&NO_OPTIONS[..], &SUBJECT_FLAGS].concat();
         if mode == Mode::Check {
@@ -76,7 +75,7 @@ impl<'a> Session<'a> {
                 corpus: None,
             },
             budget,
-            listening,
+            terminal,
             rule,
             logging: None,
             mutates: false,
@@ -146,11 +145,7 @@ impl<'a> Session<'a> {
             command: commands.join(" && "),
             threads: self.budget.jobs(),
             // Ctrl-C is the normal end of a search without a limit.
-            interrupted: self
-                .listening
-                .interrupt
-                .signal()
-                .filter(|_| self.rule.has_limit),
+            interrupted: self.rule.interrupt.signal().filter(|_| self.rule.has_limit),
             shard: self.job.share(),
             ..report
         }

@@ -28,7 +28,7 @@ const COPY_DELAY: Duration = Duration::from_millis(10);
 
 /// The signal handler. The first signal raises the interrupt, so that findings so far are reported. The
 /// second ends this process immediately, with a last message.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Listening {
     /// Raised by the first signal.
     pub(super) interrupt: Interrupt,
@@ -88,10 +88,7 @@ pub(super) fn end_on_signal(results: &Path) -> Result<(), Failure> {
 ///
 /// When the handler cannot be installed.
 pub(super) fn listen(results: &Path) -> Result<Listening, Failure> {
-    let listening = Listening {
-        interrupt: Interrupt::default(),
-        found: Arc::default(),
-    };
+    let listening = Listening::default();
     let (here, results) = (listening.clone(), results.to_owned());
     let mut since_first: Option<Stopwatch> = None;
     on_signals(move |number| {

@@ -11,7 +11,7 @@ use sibcheck_stores::Store;
 use crate::cli::{
     Failure, flag,
     format::GivenFormat,
-    library::{LibraryFlags, library_flag},
+    library::LibraryFlags,
     lists,
     profile_flags::ProfileFlags,
     runs::Budget,
@@ -20,6 +20,7 @@ use crate::cli::{
 use crate::{
     profile::values::{self, MAX_OPERATIONS},
     settings::Options,
+    subjects::library::library_flag,
 };
 
 /// Test a program, a library or a built-in store under faults

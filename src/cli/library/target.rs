@@ -11,8 +11,11 @@ use sibcheck_libraries::{
 use sibcheck_reports::{CheckedLibrary, Report};
 use sibcheck_search::{Engine, Job, StopRule};
 
-use super::{SelectedLibrary, replay::read_script, saved::SavedFinding, start, to_failure};
 use crate::cli::{Failure, output, runs, session::Session};
+use crate::{
+    results::script::SavedFinding,
+    subjects::library::{SelectedLibrary, read_script, start, to_failure},
+};
 
 /// The engine for the scripts of a library.
 pub(in crate::cli) type ScriptEngine<'s> = Engine<Scripts<Host, LibraryRun<'s>>>;
@@ -33,10 +36,10 @@ impl<'s> LibraryRun<'s> {
         planned: Option<u64>,
         rule: StopRule,
     ) -> Result<ScriptEngine<'s>, Failure> {
-        library.adapter.interrupt = session.listening.interrupt.clone();
+        library.adapter.interrupt = session.rule.interrupt.clone();
         let runs = planned.map_or(Ok(0..u64::MAX), |all| runs::share(session.job.share(), all))?;
         let kept = session.kept_cases(&library.scripts_folder())?;
-        let hosts = start(&library.adapter)?.into_pool(session.budget.jobs());
+        let hosts = start(&library.adapter, &session.terminal)?.into_pool(session.budget.jobs());
         let search = Search::new(session.job.first_seed(), runs);
         let frontend = Self {
             session,
@@ -111,11 +114,12 @@ impl Frontend<Host> for LibraryRun<'_> {
             job.first_seed(),
             finding,
             host,
+            &self.session.terminal,
         )
         .kept_in(kept)
     }
 
     fn add_variant(&self, saved: &mut SavedFinding, script: Script) {
-        saved.add_variant(script);
+        saved.add_variant(script, &self.session.terminal);
     }
 }

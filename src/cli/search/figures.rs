@@ -7,9 +7,9 @@ use sibcheck_reports::{Checked, NO_VIRTUAL_TIME, Oddity, ProgramFigures};
 use sibcheck_simulator::{plans::Time, simulation::FaultName};
 
 use crate::{
-    cli::{bin, selection::Selected},
     profile::values::fault_names,
     settings::{Fact, NamedDialect, Prepared, Topic},
+    subjects::program::{self as bin, Selected},
 };
 
 /// Adds to a program's last result what none of them covers: dialects that it speaks, and faults that it declares.

@@ -10,14 +10,12 @@ use sibcheck_search::{Account, Mode, Progress, StopRule, Turns};
 use super::lane::{Lane, Results, Searched};
 use crate::cli::{
     Failure,
-    library::{
-        SelectedLibrary,
-        target::{LibraryRun, ScriptEngine},
-    },
+    library::target::{LibraryRun, ScriptEngine},
     output,
     progress::RunCounter,
     session::Session,
 };
+use crate::subjects::library::SelectedLibrary;
 
 /// The engine of a library.
 struct LibraryLane<'s> {

@@ -17,14 +17,8 @@ use super::{
     terminal::{self, PlanEngine},
 };
 use crate::{
-    cli::{
-        Failure,
-        kept_plans::KeptPlans,
-        output,
-        results::{SavedRuns, save},
-        runs,
-        session::Session,
-    },
+    cli::{Failure, kept_plans::KeptPlans, output, runs, session::Session},
+    observer::{Observer, SavedRuns},
     settings::Settings,
 };
 
@@ -174,7 +168,7 @@ impl<S: Subject> PlanLane<'_, S> {
             .append(&mut self.engine.target.refuted);
         let mut refuted = self.target.settings.guesses();
         refuted.retain(|guess| self.target.refuted.borrow().contains(guess));
-        if refuted == self.withdrawn || self.session.listening.interrupt.is_raised() {
+        if refuted == self.withdrawn || self.session.rule.interrupt.is_raised() {
             return Ok(());
         }
         if self.session.job.mode == Mode::Check && !self.engine.groups.is_empty() {
@@ -224,7 +218,7 @@ impl<S: Subject> PlanLane<'_, S> {
                 .warnings
                 .insert(0, format!("no time for: {}", left_out.join(", ")));
         }
-        if !self.session.listening.interrupt.is_raised() {
+        if !self.session.rule.interrupt.is_raised() {
             checked.basis.was_ended_by_time = search.progress().default_time.is_some();
             checked.saved_first = self.session.budget.save_first.then(|| self.save_first());
         }
@@ -236,22 +230,16 @@ impl<S: Subject> PlanLane<'_, S> {
         let (plan, observed) = search
             .first_run(self.target.subject)
             .map_err(|error| error.to_string())?;
-        let first = (&plan, &observed, &[][..]);
-        let runs = SavedRuns {
-            first,
-            is_repeatable: true,
-            smallest: Some(first),
-        };
         let seed = self
             .target
             .seed
             .wrapping_add(search.request().rounds().start);
-        save(
-            &self.session.budget.results,
+        self.session.terminal.save(&SavedRuns::single(
             self.target.subject,
             seed,
-            &runs,
-        )
+            &plan,
+            &observed,
+        ))
     }
 }
 

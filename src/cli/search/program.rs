@@ -22,10 +22,9 @@ use super::{
     terminal::inference,
 };
 use crate::{
-    cli::{
-        Failure, bin, kept_plans::KeptPlans, output, runs, selection::Selected, session::Session,
-    },
+    cli::{Failure, kept_plans::KeptPlans, output, runs, session::Session},
     settings::{NamedDialect, Prepared, Probes},
+    subjects::program::{self as bin, Selected},
 };
 
 /// A program, and what its dialects share.
@@ -53,7 +52,8 @@ impl<'p> ProgramSearch<'p> {
             &program.profile,
             &session.budget.nodes_folder(),
             session.policy(),
-            &session.listening.interrupt,
+            &session.rule.interrupt,
+            &session.terminal,
         )?;
         Ok(Self {
             program,
@@ -147,7 +147,7 @@ impl<'p> ProgramSearch<'p> {
         }
         let has_runs = !session.runs_or(self.program.profile.runs).is_empty();
         let sizes = self.probe(rule, |probes| {
-            bin::probing(probes, dialect, |probes| {
+            bin::probing(probes, dialect, &session.terminal, |probes| {
                 probes.prepare_small(dialect, has_runs)
             })
         });
@@ -209,12 +209,15 @@ impl Searched for ProgramSearch<'_> {
         let begins_small =
             session.policy().begins_small && session.job.shard == Shard::WHOLE && !has_kept_plans;
         if begins_small
-            && let Some(first) = self.probe(rule, bin::first_dialect)
+            && let Some(first) =
+                self.probe(rule, |probes| bin::first_dialect(probes, &session.terminal))
             && !self.passes_small_runs(session, rule, &first, results)?
         {
             return Ok(0);
         }
-        let dialects = self.probe(rule, |probes| bin::dialects(probes, &self.program.profile))?;
+        let dialects = self.probe(rule, |probes| {
+            bin::dialects(probes, &self.program.profile, &session.terminal)
+        })?;
         for evidence in &self.probes.borrow().extensions {
             output::tell(&format!(
                 "inferred {evidence}; use --dialect to choose the dialect yourself"
@@ -240,7 +243,7 @@ impl Searched for ProgramSearch<'_> {
     ) -> Result<Box<dyn Lane + 's>, Failure> {
         let (dialect, place) = &self.dialects[at];
         let prepared = self.probe(rule, |probes| {
-            bin::probing(probes, dialect, |probes| {
+            bin::probing(probes, dialect, &session.terminal, |probes| {
                 probes.prepare(dialect, session.logging)
             })
         });

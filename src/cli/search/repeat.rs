@@ -14,12 +14,8 @@ use sibcheck_simulator::{
     workloads::WorkloadName,
 };
 
-use crate::cli::{
-    flag,
-    selection::{Selected, no_profile_flag},
-    session::Session,
-};
-use crate::{profile::values::fault_names, settings::Prepared};
+use crate::cli::{flag, selection::no_profile_flag, session::Session};
+use crate::{profile::values::fault_names, settings::Prepared, subjects::program::Selected};
 
 /// Returns the job that repeats the check of a dialect, and gives its finding a command.
 pub(super) fn of_dialect(

@@ -12,14 +12,14 @@ use sibcheck_simulator::plans::{Guarantee, Shape};
 
 use crate::cli::{
     Failure,
-    finding::{Handling, PlanFinding},
     kept_plans::KeptPlans,
     output,
     progress::{RunCounter, Task},
     session::Session,
-    shrinking::Shrinking,
 };
 use crate::{
+    finding::{Handling, PlanFinding},
+    observer::Observer,
     profile::{list, values::fault_names},
     settings::{Rule, Settings},
 };
@@ -35,7 +35,7 @@ pub(super) struct Terminal<'s, S> {
     /// The subject's name in progress lines.
     title: String,
     handling: Handling<'s>,
-    shrinking: Option<Shrinking>,
+    shrinking: Option<Box<dyn FnMut(u64, usize)>>,
 }
 
 impl<S: Subject> Frontend<S> for Terminal<'_, S> {
@@ -64,12 +64,12 @@ impl<S: Subject> Frontend<S> for Terminal<'_, S> {
 
     fn on_failure(&mut self, subject: &S, first: &FirstFailure, needs: &Assumptions) {
         self.handling.begin(subject, first, needs);
-        self.shrinking = Some(Shrinking::begin());
+        self.shrinking = Some(self.session.terminal.begin_shrinking());
     }
 
     fn on_shrinking(&mut self, tries: u64, operations: usize) {
         if let Some(shrinking) = &mut self.shrinking {
-            shrinking.tell(tries, operations);
+            shrinking(tries, operations);
         }
     }
 
@@ -91,9 +91,8 @@ pub(super) fn engine<'s, S: Subject>(
     let rule = search.rule.clone();
     let cases = std::mem::take(&mut kept.cases);
     let handling = Handling {
-        results: &session.budget.results,
+        observer: &session.terminal,
         shrink_for: session.budget.shrink_for.map(Into::into),
-        listening: &session.listening,
     };
     let terminal = Terminal {
         kept,

@@ -27,12 +27,11 @@ use filter::Filter;
 use user_model::ModelFile;
 
 use super::{
-    Exit, Failure,
-    library::adapter,
-    output,
+    Exit, Failure, output,
     run_folder::{RunFolder, text_beside},
 };
 use crate::history_file::HistoryFile;
+use crate::subjects::library::adapter;
 
 /// Runs the command, on a thread with the stack for a filter if there is one.
 pub(super) fn verify(arguments: &Arguments) -> Result<Exit, Failure> {

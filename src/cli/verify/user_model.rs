@@ -11,7 +11,10 @@ use sibcheck_checkers::{
 };
 use sibcheck_libraries::{Adapter, Host, LibraryError};
 
-use crate::cli::{Exit, Failure, library::to_failure};
+use crate::{
+    cli::{Exit, Failure},
+    subjects::library::to_failure,
+};
 
 /// States, requests and responses are strings that only the host understands.
 struct UserModel {

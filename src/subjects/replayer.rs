@@ -9,31 +9,32 @@ use sibcheck_base::files;
 use sibcheck_campaign::kept::KeptPlan;
 use sibcheck_checkers::{Claim, outside};
 use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
+use sibcheck_reports::exit::Failure;
 use sibcheck_simulator::plans::{Guarantee, Machine, PlanFile, Time};
 
-use super::{
-    Failure,
-    bin::{self, falls_back},
+use super::program::{falls_back, look_up};
+use crate::{
+    observer::Observer,
+    settings::{Claimed, Options, Profile},
 };
-use crate::settings::{Claimed, Options, Profile};
 
 /// A program that runs saved plans.
 #[derive(Clone, Debug)]
-pub(super) struct Replayer {
+pub(crate) struct Replayer {
     program: Program,
     profile: Profile,
 }
 
 impl Replayer {
     /// Looks the profile's program up. Its nodes get folders in `folder`.
-    pub(super) fn new(profile: Profile, folder: &Path) -> Result<Self, Failure> {
-        let program = bin::program(&profile, folder)?;
+    pub(crate) fn new(profile: Profile, folder: &Path) -> Result<Self, Failure> {
+        let program = look_up(&profile, folder)?;
         Ok(Self { program, profile })
     }
 
     /// Applies the flags and the declarations to a saved plan, and returns the program for it. Only flags override what the
     /// plan says.
-    pub(super) fn adapt(&self, file: &mut PlanFile) -> Program {
+    pub(crate) fn adapt(&self, file: &mut PlanFile, observer: &dyn Observer) -> Program {
         let PlanFile { plan, setup, .. } = file;
         let flags = &self.profile.overrides;
         let changes_network = flags
@@ -57,7 +58,7 @@ impl Replayer {
             ..self.profile.options(plan.program.as_ref())
         };
         setup.max_down = options.max_down.or(setup.max_down);
-        let falls_back = plan.time == Time::Virtual && falls_back(flags);
+        let falls_back = plan.time == Time::Virtual && falls_back(flags, observer);
         match flags.time() {
             None if falls_back || options.has_namespaces() && changes_network => {
                 *plan = plan.in_real_time();
@@ -84,15 +85,16 @@ impl Replayer {
     }
 
     /// Adapts a kept plan and its original, and returns the subject for them, whose program `configure` may change.
-    pub(super) fn subject_for(
+    pub(crate) fn subject_for(
         &self,
         kept: &mut KeptPlan,
+        observer: &dyn Observer,
         configure: impl FnOnce(&mut Program),
     ) -> Result<ProgramUnderTest, Failure> {
         if let Some(original) = &mut kept.original {
-            self.adapt(original);
+            self.adapt(original, observer);
         }
-        let mut program = self.adapt(&mut kept.file);
+        let mut program = self.adapt(&mut kept.file, observer);
         configure(&mut program);
         ProgramUnderTest::for_replay(program, &kept.file)
             .map(ProgramUnderTest::annotated)
@@ -102,11 +104,11 @@ impl Replayer {
 
 /// Programs, each for the plans in a folder.
 #[derive(Debug, Default)]
-pub(super) struct Programs(pub(super) BTreeMap<PathBuf, Replayer>);
+pub(crate) struct Programs(pub(crate) BTreeMap<PathBuf, Replayer>);
 
 impl Programs {
     /// Reads a TOML file with a command line for each folder. Folders are given from where the file is.
-    pub(super) fn read(
+    pub(crate) fn read(
         path: &Path,
         make: impl Fn(&str) -> Result<Replayer, Failure>,
     ) -> Result<Self, Failure> {
@@ -146,7 +148,7 @@ impl Programs {
     }
 
     /// The program for a plan: that of the innermost folder around it.
-    pub(super) fn of(&self, plan: &Path) -> Option<&Replayer> {
+    pub(crate) fn of(&self, plan: &Path) -> Option<&Replayer> {
         let plan = plan.canonicalize().ok()?;
         plan.ancestors().find_map(|folder| self.0.get(folder))
     }

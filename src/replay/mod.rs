@@ -1,5 +1,9 @@
 //! Judges one saved case after the other, on a thread of the pool.
 
+pub(crate) mod evidence;
+pub(crate) mod reliability;
+pub(crate) mod script;
+
 use std::{
     cell::Cell,
     collections::{BTreeMap, btree_map::Entry},
@@ -18,44 +22,40 @@ use sibcheck_programs::program_under_test::ProgramUnderTest;
 use sibcheck_reports::{
     ReplayedRun,
     cases::{Judged, Kind},
+    exit::{Exit, Failure},
 };
 use sibcheck_search::{KeptCase, KeptState, Replay};
 use sibcheck_simulator::plans::{PlanFile, Time};
 
-use super::evidence::Evidence;
 use crate::{
-    cli::{
-        Exit, Failure,
-        finding::Handling,
-        kept_plans::{read_kept, read_plan},
-        library::{
-            SelectedLibrary,
-            replay::{ScriptRunner, read_script},
-        },
-        output,
-        programs::{Programs, Replayer},
-        progress::Task,
-        results::{PLAN_FILE, SavedRuns, save},
-    },
     corpus::{CorpusError, PlanRunner, Saved, compare, plain},
+    finding::Handling,
+    observer::{Observer, SavedRuns},
+    subjects::{
+        kept::{PLAN_FILE, read_kept, read_plan},
+        library::{SelectedLibrary, read_script},
+        replayer::{Programs, Replayer},
+    },
 };
+use evidence::Evidence;
+use script::ScriptRunner;
 
 /// A file or folder to replay, with the subjects of its cases.
-pub(super) struct Source {
-    pub(super) path: PathBuf,
-    pub(super) programs: Programs,
+pub(crate) struct Source {
+    pub(crate) path: PathBuf,
+    pub(crate) programs: Programs,
     /// The library for its scripts.
-    pub(super) library: Option<SelectedLibrary>,
+    pub(crate) library: Option<SelectedLibrary>,
     /// Whether each of its cases has to be a script.
-    pub(super) has_only_scripts: bool,
+    pub(crate) has_only_scripts: bool,
     /// Whether it is a folder of kept cases.
-    pub(super) is_kept: bool,
+    pub(crate) is_kept: bool,
 }
 
 /// A case of a source.
-pub(super) struct Case<'a> {
-    pub(super) saved: Saved,
-    pub(super) source: &'a Source,
+pub(crate) struct Case<'a> {
+    pub(crate) saved: Saved,
+    pub(crate) source: &'a Source,
 }
 
 impl<'a> Case<'a> {
@@ -75,36 +75,39 @@ impl<'a> Case<'a> {
 type Verdict = (Result<Judged, Failure>, Option<Finding>);
 
 /// What one thread needs to judge cases.
-pub(super) struct Worker<'a> {
+pub(crate) struct Worker<'a> {
     number: u16,
     /// Held by each run of a program, and exclusively by one in real time.
     machine: &'a RwLock<()>,
     evidence: Evidence<'a>,
+    observer: &'a dyn Observer,
     /// The run of the current case, if it is a plan.
     run: Option<(PlanFile, Observed)>,
     /// What the report says of the runs so far.
-    pub(super) runs: BTreeMap<PathBuf, ReplayedRun>,
+    pub(crate) runs: BTreeMap<PathBuf, ReplayedRun>,
     /// The number of threads for the neighbours of a plan.
     threads: usize,
     /// The hosts that it has started, by their adapters.
     runners: BTreeMap<PathBuf, ScriptRunner>,
     /// Whether it has run a program in virtual time.
-    pub(super) has_traced: bool,
+    pub(crate) has_traced: bool,
     /// Whether a plan has passed after a single run in real time.
-    pub(super) has_passed_in_real_time: bool,
+    pub(crate) has_passed_in_real_time: bool,
 }
 
 impl<'a> Worker<'a> {
-    pub(super) const fn new(
+    pub(crate) const fn new(
         number: u16,
         machine: &'a RwLock<()>,
         evidence: Evidence<'a>,
+        observer: &'a dyn Observer,
         threads: usize,
     ) -> Self {
         Self {
             number,
             machine,
             evidence,
+            observer,
             run: None,
             runs: BTreeMap::new(),
             threads,
@@ -115,25 +118,25 @@ impl<'a> Worker<'a> {
     }
 
     /// The host of a library, which is started if necessary.
-    pub(super) fn runner(
+    pub(crate) fn runner(
         &mut self,
         library: &SelectedLibrary,
     ) -> Result<&mut ScriptRunner, Failure> {
         Ok(match self.runners.entry(library.adapter.path.clone()) {
             Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => entry.insert(ScriptRunner::new(library)?),
+            Entry::Vacant(entry) => entry.insert(ScriptRunner::new(library, self.observer)?),
         })
     }
 
     /// Replaces a failing script, or a failing plan that was named, by a smaller one.
-    pub(super) fn shrink(
+    pub(crate) fn shrink(
         &mut self,
         case: &mut Case<'_>,
         handling: Handling<'_>,
     ) -> Result<(), Failure> {
-        let path = &case.saved.path;
+        let (path, results) = (&case.saved.path, self.evidence.results);
         let smaller = match (case.library(), case.source.programs.of(path)) {
-            (Some(library), _) => self.runner(library)?.shrink(path, handling),
+            (Some(library), _) => self.runner(library)?.shrink(path, results, handling),
             (_, Some(replayer)) if case.saved.kind == Kind::Plan && !case.is_in_folder() => {
                 shrink(path, replayer, handling).transpose()?
             }
@@ -146,8 +149,10 @@ impl<'a> Worker<'a> {
     }
 
     /// Judges a case. A known bug is expected to fail, unless its file was named.
-    pub(super) fn judge(&mut self, case: &Case<'_>) -> Verdict {
-        let _task = Task::begin(format!("replaying {}", outside::path(&case.saved.path)));
+    pub(crate) fn judge(&mut self, case: &Case<'_>) -> Verdict {
+        let _task = self
+            .observer
+            .begin_task(&format!("replaying {}", outside::path(&case.saved.path)));
         let kept = case
             .is_in_folder()
             .then(|| KeptCase::at(case.saved.path.clone()))
@@ -214,7 +219,7 @@ impl<'a> Worker<'a> {
                 self.run_kept(case, &kept, &store).map(Some)
             }
             (_, Some(replayer)) => {
-                let subject = replayer.subject_for(&mut kept, |program| {
+                let subject = replayer.subject_for(&mut kept, self.observer, |program| {
                     program.folder.push(self.number.to_string());
                 })?;
                 self.has_traced |= kept.file.plan.time == Time::Virtual;
@@ -247,14 +252,9 @@ impl<'a> Worker<'a> {
         self.run = variant
             .is_none()
             .then(|| (kept.file.clone(), first.observed.clone()));
-        let run = (&first.plan, &first.observed, &[][..]);
-        let runs = SavedRuns {
-            first: run,
-            is_repeatable: true,
-            smallest: Some(run),
-        };
         let which = variant.filter(|_| case.known.is_none()).map(|variant| {
-            match save(self.evidence.results, subject, first.seed, &runs) {
+            let runs = SavedRuns::single(subject, first.seed, &first.plan, &first.observed);
+            match self.observer.save(&runs) {
                 Ok(folder) => format!("; in {variant}, saved in {}", outside::path(&folder)),
                 Err(why) => format!("; in {variant}; {why}"),
             }
@@ -306,7 +306,7 @@ impl<'a> Worker<'a> {
             .or_else(|| programs.of(&case.source.path));
         let (time, machine) = (Cell::new(None), Cell::new(None));
         let program = &|file: &mut PlanFile| {
-            let mut program = replayer?.adapt(file);
+            let mut program = replayer?.adapt(file, self.observer);
             program.folder.push(self.number.to_string());
             time.set(Some(file.plan.time));
             machine.set(Some(self.reserve_machine(file.plan.time)));
@@ -381,8 +381,8 @@ fn shrink(
     let (_, mut file) = read_plan(path)
         .ok()
         .filter(|(_, file)| file.plan.program.is_some())?;
-    let mut program = replayer.adapt(&mut file);
-    program.interrupt = handling.listening.interrupt.clone();
+    let mut program = replayer.adapt(&mut file, handling.observer);
+    program.interrupt = handling.observer.interrupt();
     let subject = ProgramUnderTest::for_replay(program, &file)
         .ok()?
         .annotated();
@@ -401,7 +401,9 @@ fn shrink(
     };
     let proof = handling.follow_up(&subject, failure, needs).proof;
     let (before, after) = (proof.original, proof.shrunk.plan.operations());
-    output::tell(&format!("shrunk from {before} to {after} operations"));
+    handling
+        .observer
+        .note(&format!("shrunk from {before} to {after} operations"));
     Some(
         proof
             .saved
@@ -411,7 +413,7 @@ fn shrink(
 }
 
 /// The failure to report, with an exit code that says what was at fault.
-pub(super) fn to_failure(failed: CorpusError) -> Failure {
+pub(crate) fn to_failure(failed: CorpusError) -> Failure {
     let failed = match failed {
         CorpusError::Node { path, failure } => CorpusError::Node {
             path,

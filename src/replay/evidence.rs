@@ -10,15 +10,13 @@ use serde_json::Value as Json;
 use sibcheck_base::registry::lock;
 use sibcheck_campaign::Observed;
 use sibcheck_checkers::{AnyJudged, history::OpId, outside};
-use sibcheck_reports::{Replayed, ReplayedRun, cases::Kind, timeline};
+use sibcheck_reports::{ReplayedRun, cases::Kind, timeline};
 use sibcheck_simulator::plans::PlanFile;
 
 use crate::{
-    cli::{
-        output,
-        results::{HISTORY_FILE, PLAN_FILE, files_of_run, write_folder},
-    },
-    corpus::{Saved, TIMELINE_FILE},
+    corpus::Saved,
+    results::{HISTORY_FILE, files_of_run, write_folder},
+    subjects::kept::PLAN_FILE,
 };
 
 /// The fields of an operation that say nothing of its request and response, each with a pointer to its parent.
@@ -33,23 +31,23 @@ const IGNORED_FIELDS: [(&str, &str); 6] = [
 
 /// What becomes of the runs of plans.
 #[derive(Clone, Copy)]
-pub(super) struct Evidence<'a> {
+pub(crate) struct Evidence<'a> {
     /// The results folder.
-    pub(super) results: &'a Path,
+    pub(crate) results: &'a Path,
     /// Whether one file was named, whose run is saved even if it passes.
-    pub(super) is_single: bool,
+    pub(crate) is_single: bool,
     /// Whether timelines are printed.
-    pub(super) is_verbose: bool,
+    pub(crate) is_verbose: bool,
 }
 
 impl Evidence<'_> {
     /// The folder for the runs.
-    pub(super) fn folder(self) -> PathBuf {
+    pub(crate) fn folder(self) -> PathBuf {
         self.results.join("replays")
     }
 
     /// Saves the run of the plan at `path` if that is wanted, and returns what the report says of it.
-    pub(super) fn record(
+    pub(crate) fn record(
         self,
         path: &Path,
         (file, observed): &(PlanFile, Observed),
@@ -93,18 +91,6 @@ impl Evidence<'_> {
         let files = files_of_run(file, observed)?;
         let _saving = lock(&SAVING);
         write_folder(&self.folder(), &name.to_string_lossy(), &files, |_| false)
-    }
-}
-
-/// Says on stderr where the runs were saved. That differs from one replay to the next, which the report should not.
-pub(super) fn tell_folders(replayed: &Replayed) {
-    for (plan, run) in &replayed.runs {
-        if let Some(folder) = &run.saved {
-            let (plan, folder) = (outside::path(plan), outside::path(folder));
-            output::tell(&format!(
-                "saved the run of {plan}; see {folder}/{TIMELINE_FILE}"
-            ));
-        }
     }
 }
 

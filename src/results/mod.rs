@@ -1,50 +1,39 @@
 //! Saves findings in the results folder.
 
+pub(crate) mod script;
+
 use std::{
     io,
     path::{Path, PathBuf},
 };
 
 use sibcheck_base::files;
-use sibcheck_campaign::{Subject, annotation, kept};
+use sibcheck_campaign::{Observed, annotation, kept};
 use sibcheck_checkers::outside;
-use sibcheck_programs::program_under_test::Observed;
-use sibcheck_reports::{Report, ReportContent, json, page, timeline};
-use sibcheck_simulator::plans::{Guarantee, InvariantName, Plan, PlanFile};
+
+use sibcheck_reports::{exit::Failure, json, page, timeline};
+use sibcheck_simulator::plans::{InvariantName, PlanFile};
 
 use crate::corpus::{
     LOG_EXTENSION, PAGE_FILE, TIMELINE_FILE, TRACE_FILE, TRAFFIC_FILE, VERDICT_FILE,
 };
 
-use super::{Exit, Failure, format::GivenFormat, output};
+use crate::{
+    observer::{SavedRun, SavedRuns},
+    subjects::kept::{ORIGINAL_PLAN_FILE, PLAN_FILE},
+};
 
 /// A file's name and content.
 type File = (String, Vec<u8>);
 
 /// The subfolder of a finding with the files of its first run.
-pub(super) const FIRST_SEEN: &str = "first-seen";
+pub(crate) const FIRST_SEEN: &str = "first-seen";
 
-/// The files of a finding with its plan, after and before shrinking.
-pub(super) const PLAN_FILE: &str = "plan.json";
-pub(super) const ORIGINAL_PLAN_FILE: &str = "original-plan.json";
 /// The file with the history of the run of [`PLAN_FILE`].
-pub(super) const HISTORY_FILE: &str = "history.jsonl";
-
-/// A plan, a run of it, and the undeclared guarantees that its failure needs.
-type SavedRun<'a> = (&'a Plan, &'a Observed, &'a [Guarantee]);
-
-/// Everything that is saved of a finding.
-pub(super) struct SavedRuns<'a> {
-    /// The first run that showed it.
-    pub(super) first: SavedRun<'a>,
-    /// Whether that run's plan gives the same run again, so that the plan alone is kept.
-    pub(super) is_repeatable: bool,
-    /// The smallest run that shows it.
-    pub(super) smallest: Option<SavedRun<'a>>,
-}
+pub(crate) const HISTORY_FILE: &str = "history.jsonl";
 
 /// Refuses a folder for results that no file can be written to.
-pub(super) fn can_save(results: &Path) -> Result<(), Failure> {
+pub(crate) fn can_save(results: &Path) -> Result<(), Failure> {
     files::can_hold_files(results).map_err(|error| {
         let results = outside::path(results);
         Failure::machine(format!(
@@ -54,46 +43,9 @@ pub(super) fn can_save(results: &Path) -> Result<(), Failure> {
 }
 
 /// Saves a finding in the results folder and returns its own folder, or a message if that fails.
-pub(super) fn save(
-    results: &Path,
-    subject: &impl Subject,
-    seed: u64,
-    found: &SavedRuns<'_>,
-) -> Result<PathBuf, String> {
-    write(
-        results,
-        &format!("{}-seed-{seed}", subject.name()),
-        subject,
-        found,
-    )
-    .map_err(|error| format!("failed to save it in {}: {error}", outside::path(results)))
-}
-
-/// Writes the report of a check, completes the pages of its findings, and returns how to exit.
-pub(super) fn print_report(
-    report: &Report,
-    format: &GivenFormat,
-    verbose: bool,
-) -> Result<Exit, Failure> {
-    complete_pages(report);
-    format
-        .print(verbose, ReportContent::Check(report))
-        .map_err(|failure| Failure {
-            exit: failure.exit.and(report.exit()),
-            ..failure
-        })?;
-    Ok(report.exit())
-}
-
-/// Writes the pages of all findings anew, now that the check as a whole is known.
-fn complete_pages(report: &Report) {
-    for (folder, text) in page::of_findings(report) {
-        let path = folder.join(PAGE_FILE);
-        if let Err(error) = files::write(&path, |out| out.write_all(text.as_bytes())) {
-            let path = outside::path(&path);
-            output::complain(&format!("failed to write {path}: {error}"));
-        }
-    }
+pub(crate) fn save(results: &Path, found: &SavedRuns<'_>) -> Result<PathBuf, String> {
+    write(results, found)
+        .map_err(|error| format!("failed to save it in {}: {error}", outside::path(results)))
 }
 
 /// Writes plan, history, trace, verdict and page into their own folder under `results`, and returns its
@@ -103,34 +55,25 @@ fn complete_pages(report: &Report) {
 /// # Errors
 ///
 /// When a file cannot be read or written.
-fn write(
-    results: &Path,
-    name: &str,
-    subject: &impl Subject,
-    found: &SavedRuns<'_>,
-) -> io::Result<PathBuf> {
+fn write(results: &Path, found: &SavedRuns<'_>) -> io::Result<PathBuf> {
     let mut files: Vec<File> = Vec::new();
     if !found.is_repeatable {
-        for (file, content) in files_of(found.first, subject)? {
+        for (file, content) in files_of(&found.first)? {
             files.push((format!("{FIRST_SEEN}/{file}"), content));
         }
     }
-    if let Some(smallest) = found.smallest {
-        let (original, _, assumes) = found.first;
-        files.extend(files_of(smallest, subject)?);
-        files.push((
-            ORIGINAL_PLAN_FILE.to_owned(),
-            bytes_of(&plan_file(original.clone(), assumes, subject))?,
-        ));
+    if let Some(smallest) = &found.smallest {
+        files.extend(files_of(smallest)?);
+        files.push((ORIGINAL_PLAN_FILE.to_owned(), bytes_of(&found.first.file)?));
     }
     // A complete folder of another run gets no first run.
-    write_folder(results, name, &files, |folder| {
+    write_folder(results, &found.name, &files, |folder| {
         !found.is_repeatable && folder.join(PLAN_FILE).exists() && !folder.join(FIRST_SEEN).exists()
     })
 }
 
 /// Writes files into the first folder of this name, with or without a number, that holds nothing else under their names.
-pub(super) fn write_folder(
+pub(crate) fn write_folder(
     results: &Path,
     name: &str,
     files: &[File],
@@ -164,7 +107,7 @@ pub(super) fn write_folder(
 }
 
 /// Lets git ignore the default folder, if it exists. One that the user names may hold other files.
-pub(super) fn ignore_in_git() {
+pub(crate) fn ignore_in_git() {
     // It is a courtesy, and a file that is there already stays.
     let _ = std::fs::File::create_new("sibcheck-results/.gitignore")
         .and_then(|mut file| io::Write::write_all(&mut file, b"*\n"));
@@ -175,27 +118,15 @@ fn is_page(file: &str) -> bool {
     file.ends_with(PAGE_FILE)
 }
 
-fn plan_file(plan: Plan, assumes: &[Guarantee], subject: &impl Subject) -> PlanFile {
-    let mut file = subject.plan_file(plan);
-    file.setup.assumes = assumes.to_vec();
-    file
-}
-
 fn bytes_of(file: &PlanFile) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     file.write(&mut bytes)?;
     Ok(bytes)
 }
 
-fn files_of(
-    (plan, observed, assumes): SavedRun<'_>,
-    subject: &impl Subject,
-) -> io::Result<Vec<File>> {
-    let plan = Plan {
-        violated: observed.judged.gravest().map(InvariantName),
-        ..plan.clone()
-    };
-    let mut file = plan_file(plan, assumes, subject);
+fn files_of(SavedRun { file, observed }: &SavedRun<'_>) -> io::Result<Vec<File>> {
+    let mut file = file.clone();
+    file.plan.violated = observed.judged.gravest().map(InvariantName);
     file.setup.idle_faults = observed.is_finding()
         && !file.plan.faults.is_empty()
         && !kept::has_effective_fault(&observed.judged);
@@ -203,7 +134,7 @@ fn files_of(
 }
 
 /// The files of a plan and its run.
-pub(super) fn files_of_run(plan: &PlanFile, observed: &Observed) -> io::Result<Vec<File>> {
+pub(crate) fn files_of_run(plan: &PlanFile, observed: &Observed) -> io::Result<Vec<File>> {
     let Observed {
         judged,
         trace,

@@ -1,54 +1,48 @@
 //! Follows up a finding: announces it, shrinks it and saves it. What may not occur again is saved at once.
 
-use std::{path::Path, time::Duration};
+use std::time::Duration;
 
 use sibcheck_campaign::{Assumptions, CheckedRun, FirstFailure, Subject, target::ShrunkFailure};
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_reports::{Proof, causes, kept_by_both, timeline};
 use sibcheck_simulator::{plans::Shrunk, runner::SEVERAL_DOWN};
 
-use super::{
-    output,
-    results::{SavedRuns, save},
-    shrinking::Shrinking,
-    signals::Listening,
-};
+use crate::observer::{Observer, SavedRun, SavedRuns, folder_name};
 
 /// What becomes of findings.
 #[derive(Clone, Copy)]
-pub(super) struct Handling<'a> {
-    /// The folder in which they are saved.
-    pub(super) results: &'a Path,
+pub(crate) struct Handling<'a> {
+    pub(crate) observer: &'a dyn Observer,
     /// The time for shrinking, if not the usual one.
-    pub(super) shrink_for: Option<Duration>,
-    pub(super) listening: &'a Listening,
+    pub(crate) shrink_for: Option<Duration>,
 }
 
 /// A shrunk failure, and the undeclared guarantees that it needs.
-pub(super) struct PlanFinding {
-    pub(super) proof: Proof,
-    pub(super) needs: Assumptions,
+pub(crate) struct PlanFinding {
+    pub(crate) proof: Proof,
+    pub(crate) needs: Assumptions,
     /// Which plan of a kept case it is, if it is one.
-    pub(super) kept: Option<String>,
+    pub(crate) kept: Option<String>,
 }
 
 impl Handling<'_> {
     /// Announces a failure that `needs` some assumptions, and saves it if it may not occur again.
-    pub(super) fn begin<S: Subject>(
+    pub(crate) fn begin<S: Subject>(
         self,
         subject: &S,
         failure: &FirstFailure,
         needs: &Assumptions,
     ) {
         let runs = SavedRuns {
-            first: (&failure.plan, &failure.observed, &needs.guarantees),
+            name: folder_name(subject, failure.seed),
+            first: SavedRun::new(subject, &failure.plan, &failure.observed, &needs.guarantees),
             is_repeatable: false,
             smallest: None,
         };
         let how = if S::IS_DETERMINISTIC {
             format!("repeat with: {}", Outside(&failure.command))
         } else {
-            match save(self.results, subject, failure.seed, &runs) {
+            match self.observer.save(&runs) {
                 Ok(folder) => format!("saved in {}", outside::path(&folder)),
                 Err(why) => format!("not saved: {why}"),
             }
@@ -57,7 +51,7 @@ impl Handling<'_> {
     }
 
     /// Saves a failure with its smallest plan.
-    pub(super) fn end<S: Subject>(self, subject: &S, failure: ShrunkFailure) -> PlanFinding {
+    pub(crate) fn end<S: Subject>(self, subject: &S, failure: ShrunkFailure) -> PlanFinding {
         let ShrunkFailure {
             first,
             first_needs,
@@ -88,13 +82,14 @@ impl Handling<'_> {
             &*observed.judged.told,
         ));
         let runs = SavedRuns {
-            first: (&first.plan, &first.observed, &first_needs),
+            name: folder_name(subject, first.seed),
+            first: SavedRun::new(subject, &first.plan, &first.observed, &first_needs),
             is_repeatable: S::IS_DETERMINISTIC,
-            smallest: Some((&plan, &observed, &needs.guarantees)),
+            smallest: Some(SavedRun::new(subject, &plan, &observed, &needs.guarantees)),
         };
         let proof = Proof {
             original: first.plan.operations(),
-            saved: save(self.results, subject, first.seed, &runs),
+            saved: self.observer.save(&runs),
             seed: first.seed,
             command: first.command,
             judged: observed.judged,
@@ -111,15 +106,17 @@ impl Handling<'_> {
     }
 
     /// Announces, shrinks and saves a failure outside of a search.
-    pub(super) fn follow_up(
+    pub(crate) fn follow_up(
         self,
         subject: &impl Subject,
         first: FirstFailure,
         needs: Assumptions,
     ) -> PlanFinding {
         self.begin(subject, &first, &needs);
-        let (mut shrinking, interrupt) = (Shrinking::begin(), &self.listening.interrupt);
-        let progress = &mut |tries, operations| shrinking.tell(tries, operations);
+        let (interrupt, progress) = (
+            &self.observer.interrupt(),
+            &mut self.observer.begin_shrinking(),
+        );
         let shrunk = ShrunkFailure::new(
             subject,
             1,
@@ -141,15 +138,14 @@ impl Handling<'_> {
             .map(|violation| violation.anomaly.name);
         let (name, what) = (subject.name(), anomaly.unwrap_or("a node failed"));
         if let Some(guarantee) = needs.guarantees.first() {
-            output::tell(&format!(
+            self.observer.note(&format!(
                 "{name}: conditional finding ({what}), which needs {guarantee}; {how}"
             ));
         } else if anomaly.is_some() {
-            let line = format!("{name}: {} ({what}); {how}", output::bold_red("VIOLATED"));
-            output::tell(&line);
-            self.listening.found(line);
+            self.observer
+                .on_violation(&name, &format!("({what}); {how}"));
         } else {
-            output::tell(&format!("{name}: {what}; {how}"));
+            self.observer.note(&format!("{name}: {what}; {how}"));
         }
     }
 }

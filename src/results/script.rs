@@ -2,30 +2,32 @@
 
 use std::path::{Path, PathBuf};
 
-use sibcheck_checkers::outside;
+use sibcheck_base::{files, outside};
 use sibcheck_libraries::{Adapter, Finding, Host, Language, Script, StandaloneTest};
 use sibcheck_reports::{LibraryFinding, page, words::count};
 
-use super::SelectedLibrary;
+use super::write_folder;
 use crate::{
-    cli::{output, results::write_folder},
     corpus::{ADAPTER_FILE, PAGE_FILE, SCRIPT_FILE},
+    observer::Observer,
+    subjects::library::SelectedLibrary,
 };
 
 /// The failures with one cause: the first, and shrunk scripts with other steps, which may show other bugs.
-pub(in crate::cli) struct SavedFinding {
+pub(crate) struct SavedFinding {
     first: LibraryFinding,
     variants: Vec<Script>,
 }
 
 impl SavedFinding {
     /// Saves the script, the page and the standalone test of a finding.
-    pub(super) fn save(
+    pub(crate) fn save(
         results: &Path,
         library: &SelectedLibrary,
         seed: u64,
         mut finding: Finding,
         host: &mut Host,
+        observer: &dyn Observer,
     ) -> Self {
         let adapter = &library.adapter;
         let (path, language) = (adapter.path.to_string_lossy(), Language::of(&adapter.path));
@@ -51,7 +53,7 @@ impl SavedFinding {
         let mut rows = Vec::new();
         match &folder {
             Ok(folder) => {
-                output::tell(&format!("saved in {}", outside::path(folder)));
+                observer.note(&format!("saved in {}", outside::path(folder)));
                 rows.push(("report", quoted(&folder.join(PAGE_FILE))));
                 rows.extend(language.map(|language| {
                     match StandaloneTest::write(&finding, adapter, host, folder) {
@@ -81,7 +83,7 @@ impl SavedFinding {
     }
 
     /// Replaces the command that keeps it, if it is the script of this kept case.
-    pub(super) fn kept_in(mut self, case: Option<&Path>) -> Self {
+    pub(crate) fn kept_in(mut self, case: Option<&Path>) -> Self {
         if let Some(case) = case {
             self.first.rows.retain(|(label, _)| *label != "keep");
             self.first.rows.push((
@@ -93,7 +95,7 @@ impl SavedFinding {
     }
 
     /// Saves a further shrunk script, unless one with the same steps is known.
-    pub(super) fn add_variant(&mut self, script: Script) {
+    pub(crate) fn add_variant(&mut self, script: Script, observer: &dyn Observer) {
         let is_new = self
             .variants
             .iter()
@@ -102,16 +104,17 @@ impl SavedFinding {
         let Some(folder) = self.first.folder.as_ref().filter(|_| is_new) else {
             return;
         };
-        match output::write_file(
-            &folder.join(format!("variant-{}.json", self.variants.len() + 1)),
-            &script.to_json(),
-        ) {
+        let path = folder.join(format!("variant-{}.json", self.variants.len() + 1));
+        match files::write(&path, |out| out.write_all(script.to_json().as_bytes())) {
             Ok(()) => self.variants.push(script),
-            Err(failure) => output::complain(&failure.message),
+            Err(error) => observer.error(&format!(
+                "failed to write {}: {error}",
+                outside::path(&path)
+            )),
         }
     }
 
-    pub(super) fn finish(mut self) -> LibraryFinding {
+    pub(crate) fn finish(mut self) -> LibraryFinding {
         if !self.variants.is_empty() {
             let scripts = count(self.variants.len() as u64, "other shrunk script");
             self.first

@@ -2,40 +2,32 @@
 
 use std::path::{Path, PathBuf};
 
-use sibcheck_base::{files, stopwatch::Stopwatch};
+use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_checkers::{Outcome, outside};
 use sibcheck_libraries::{Finding, Host, Machine, Replay, Script, replay};
-use sibcheck_reports::cases::Judged;
-
-use super::{SelectedLibrary, saved::SavedFinding, start, to_failure};
-use crate::{
-    cli::{Exit, Failure, finding::Handling},
-    corpus::{SCRIPT_FILE, plain},
+use sibcheck_reports::{
+    cases::Judged,
+    exit::{Exit, Failure},
 };
 
-/// Reads a saved script.
-pub(in crate::cli) fn read_script(path: &Path) -> Result<Script, Failure> {
-    let file = outside::path(path);
-    let text = crate::text_file::read_text(path, files::Kind::Plan)
-        .map_err(|error| Failure::reading(&error, format!("failed to read {file}: {error}")))?;
-    if !Script::is_in(&text) {
-        return Err(Failure::usage(format!(
-            "{file} is not a script for a library; for other cases, leave --library out"
-        )));
-    }
-    Script::read(&text).map_err(|error| Failure::usage(format!("{file}: {error}")))
-}
+use crate::{
+    corpus::{SCRIPT_FILE, plain},
+    finding::Handling,
+    observer::Observer,
+    results::script::SavedFinding,
+    subjects::library::{SelectedLibrary, read_script, start, to_failure},
+};
 
 /// A loaded adapter.
-pub(in crate::cli) struct ScriptRunner {
+pub(crate) struct ScriptRunner {
     library: SelectedLibrary,
     host: Host,
 }
 
 impl ScriptRunner {
-    pub(in crate::cli) fn new(library: &SelectedLibrary) -> Result<Self, Failure> {
+    pub(crate) fn new(library: &SelectedLibrary, observer: &dyn Observer) -> Result<Self, Failure> {
         Ok(Self {
-            host: start(&library.adapter)?,
+            host: start(&library.adapter, observer)?,
             library: library.clone(),
         })
     }
@@ -54,12 +46,12 @@ impl ScriptRunner {
     }
 
     /// The script with as many repeats as it takes to fail in every replay.
-    pub(in crate::cli) fn measure(&mut self, script: Script) -> Script {
+    pub(crate) fn measure(&mut self, script: Script) -> Script {
         script.with_measured_repeats(&mut self.host)
     }
 
     /// How a script fails, if it does.
-    pub(in crate::cli) fn failure(&mut self, script: &Script) -> Result<Option<Finding>, Failure> {
+    pub(crate) fn failure(&mut self, script: &Script) -> Result<Option<Finding>, Failure> {
         Ok(match self.replay(script)? {
             Replay::Failed(finding) => Some(*finding),
             Replay::Passed | Replay::Inconclusive(_) => None,
@@ -67,10 +59,7 @@ impl ScriptRunner {
     }
 
     /// The verdict on a saved script, and its finding if it has failed.
-    pub(in crate::cli) fn judge(
-        &mut self,
-        path: &Path,
-    ) -> (Result<Judged, Failure>, Option<Finding>) {
+    pub(crate) fn judge(&mut self, path: &Path) -> (Result<Judged, Failure>, Option<Finding>) {
         let (outcome, found, finding) = match read_script(path)
             .and_then(|script| self.replay(&script))
         {
@@ -95,19 +84,27 @@ impl ScriptRunner {
     }
 
     /// Shrinks a script if it fails, saves it as a finding with its page and test, and returns the new script's path.
-    pub(in crate::cli) fn shrink(
+    pub(crate) fn shrink(
         &mut self,
         path: &Path,
+        results: &Path,
         handling: Handling<'_>,
     ) -> Option<PathBuf> {
         let finding = self.failure(&read_script(path).ok()?).ok()??;
         let watch = Stopwatch::start();
         let finding = finding.shrunk(&mut self.host, &|| {
             watch.elapsed() >= handling.shrink_for.unwrap_or(Finding::SHRINK_TIME)
-                || handling.listening.interrupt.is_raised()
+                || handling.observer.interrupt().is_raised()
         });
-        let saved = SavedFinding::save(handling.results, &self.library, 0, finding, &mut self.host)
-            .finish();
+        let saved = SavedFinding::save(
+            results,
+            &self.library,
+            0,
+            finding,
+            &mut self.host,
+            handling.observer,
+        )
+        .finish();
         Some(saved.folder?.join(SCRIPT_FILE))
     }
 }

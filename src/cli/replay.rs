@@ -1,8 +1,5 @@
 //! `sibcheck replay`: judges saved cases.
 
-mod evidence;
-mod worker;
-
 use std::{
     ops::ControlFlow,
     path::{Path, PathBuf},
@@ -18,25 +15,28 @@ use sibcheck_reports::{Replayed, ReportContent};
 use sibcheck_search::{KeptCase, pool};
 
 use super::{
-    Exit, Failure, bin,
-    finding::Handling,
+    Exit, Failure,
     format::GivenFormat,
     library::LibraryFlags,
     output,
     profile_flags::NetworkFlags,
-    programs::{Programs, Replayer},
     progress::Task,
-    runs::{RESULTS_FOLDER, processors},
-    selection::{Selected, Selection, Subjects},
-    signals::{end_on_signal, listen},
+    runs::RESULTS_FOLDER,
+    selection::{Selection, Subjects},
+    signals::end_on_signal,
+    terminal::Terminal,
 };
 use crate::{
-    corpus::find,
+    corpus::{TIMELINE_FILE, find},
+    finding::Handling,
     profile::PLANS_FOLDER,
+    replay::{Case, Source, Worker, evidence::Evidence, to_failure},
     settings::{Options, Profile, TimeMode},
+    subjects::{
+        program::{Selected, has_fallen_back},
+        replayer::{Programs, Replayer},
+    },
 };
-use evidence::Evidence;
-use worker::{Case, Source, Worker, to_failure};
 
 /// Rerun saved plans, histories, cases and fuzz inputs
 #[derive(Debug, Args)]
@@ -294,9 +294,10 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     let task = Task::begin("replaying");
     let (folder, machine) = (Temporary::of_process("replay"), RwLock::new(()));
     let sources = arguments.sources(folder.path())?;
-    let threads = arguments.jobs.map_or_else(processors, |_| 1);
+    let threads = arguments.jobs.map_or_else(pool::processors, |_| 1);
+    let terminal = Terminal::new(&arguments.results);
     let mut workers: Vec<_> = (0..arguments.jobs.unwrap_or(1))
-        .map(|number| Worker::new(number, &machine, arguments.evidence(), threads))
+        .map(|number| Worker::new(number, &machine, arguments.evidence(), &terminal, threads))
         .collect();
     // An adapter that cannot be loaded is one error, not one for each script.
     for source in sources.iter().filter(|source| source.has_only_scripts) {
@@ -307,7 +308,7 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
             .transpose()?;
     }
     let listening = if arguments.shrink {
-        Some(listen(&arguments.results)?)
+        Some(Terminal::listen(&arguments.results)?)
     } else {
         end_on_signal(&arguments.results)?;
         None
@@ -332,9 +333,8 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     let mut cases: Vec<_> = (0..).zip(cases).filter_map(here).collect();
     if let Some(listening) = &listening {
         let handling = Handling {
-            results: &arguments.results,
+            observer: listening,
             shrink_for: arguments.shrink_for.map(Into::into),
-            listening,
         };
         for case in &mut cases {
             workers[0].shrink(case, handling)?;
@@ -362,7 +362,7 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     replayed.has_random_addresses =
         workers.iter().any(|worker| worker.has_traced) && sibcheck_process::addresses_stay_random();
     replayed.has_passed_in_real_time = workers.iter().any(|worker| worker.has_passed_in_real_time);
-    replayed.has_fallen_back = bin::has_fallen_back();
+    replayed.has_fallen_back = has_fallen_back();
     let is_empty = replayed.judged.is_empty() && replayed.unreadable.is_empty();
     // There may be fewer cases than parts.
     if is_empty && arguments.shard == Shard::WHOLE {
@@ -382,6 +382,18 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     for (_, failure) in &replayed.unreadable {
         output::complain(&failure.message);
     }
-    evidence::tell_folders(&replayed);
+    tell_folders(&replayed);
     Ok(replayed.exit())
+}
+
+/// Says on stderr where the runs were saved. That differs from one replay to the next, which the report should not.
+fn tell_folders(replayed: &Replayed) {
+    for (plan, run) in &replayed.runs {
+        if let Some(folder) = &run.saved {
+            let (plan, folder) = (outside::path(plan), outside::path(folder));
+            output::tell(&format!(
+                "saved the run of {plan}; see {folder}/{TIMELINE_FILE}"
+            ));
+        }
+    }
 }

@@ -1,0 +1,95 @@
+//! What shows a search or a replay to its user, and saves its files. It decides nothing.
+
+use std::{any::Any, path::PathBuf};
+
+use sibcheck_base::interrupt::Interrupt;
+use sibcheck_campaign::{Observed, Subject};
+use sibcheck_simulator::plans::{Guarantee, Plan, PlanFile};
+
+/// The terminal, or a Rust test. By default it ignores everything.
+pub(crate) trait Observer: Sync {
+    /// What the user raises in order to stop the work.
+    fn interrupt(&self) -> Interrupt {
+        Interrupt::default()
+    }
+
+    /// Shows a line on the progress, or a warning.
+    fn note(&self, _line: &str) {}
+
+    /// Shows an error that does not end the command.
+    fn error(&self, _message: &str) {}
+
+    /// Shows some work until the result is dropped.
+    fn begin_task(&self, _description: &str) -> Box<dyn Any> {
+        Box::new(())
+    }
+
+    /// Shows shrinking until the result is dropped. That gets the number of tries, and of the operations that are left.
+    fn begin_shrinking(&self) -> Box<dyn FnMut(u64, usize)> {
+        Box::new(|_, _| {})
+    }
+
+    /// Shows a violation as soon as it is found.
+    fn on_violation(&self, _subject: &str, _details: &str) {}
+
+    /// Saves runs, and returns their folder or why there is none.
+    fn save(&self, _runs: &SavedRuns<'_>) -> Result<PathBuf, String> {
+        Err("there is no results folder".to_owned())
+    }
+}
+
+/// A plan and a run of it.
+#[derive(Clone)]
+pub(crate) struct SavedRun<'a> {
+    pub(crate) file: PlanFile,
+    pub(crate) observed: &'a Observed,
+}
+
+impl<'a> SavedRun<'a> {
+    /// A run on a subject, whose failure needs these undeclared guarantees.
+    pub(crate) fn new(
+        subject: &impl Subject,
+        plan: &Plan,
+        observed: &'a Observed,
+        assumes: &[Guarantee],
+    ) -> Self {
+        let mut file = subject.plan_file(plan.clone());
+        file.setup.assumes = assumes.to_vec();
+        Self { file, observed }
+    }
+}
+
+/// Everything that is saved of a finding.
+pub(crate) struct SavedRuns<'a> {
+    /// The name of its folder.
+    pub(crate) name: String,
+    /// The first run that showed it.
+    pub(crate) first: SavedRun<'a>,
+    /// Whether that run's plan gives the same run again, so that the plan alone is kept.
+    pub(crate) is_repeatable: bool,
+    /// The smallest run that shows it.
+    pub(crate) smallest: Option<SavedRun<'a>>,
+}
+
+impl<'a> SavedRuns<'a> {
+    /// A run that is not shrunk, and needs no undeclared guarantee.
+    pub(crate) fn single(
+        subject: &impl Subject,
+        seed: u64,
+        plan: &Plan,
+        observed: &'a Observed,
+    ) -> Self {
+        let run = SavedRun::new(subject, plan, observed, &[]);
+        Self {
+            name: folder_name(subject, seed),
+            first: run.clone(),
+            is_repeatable: true,
+            smallest: Some(run),
+        }
+    }
+}
+
+/// The name of the folder for the run with this seed.
+pub(crate) fn folder_name(subject: &impl Subject, seed: u64) -> String {
+    format!("{}-seed-{seed}", subject.name())
+}

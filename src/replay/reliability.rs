@@ -1,0 +1,42 @@
+//! Measures how reliably a kept plan fails.
+
+use sibcheck_base::files::Temporary;
+use sibcheck_campaign::kept::{KeptPlan, Reliability};
+use sibcheck_reports::exit::Failure;
+use sibcheck_search::pool::processors;
+
+use crate::{
+    observer::Observer,
+    subjects::{program::Selected, replayer::Replayer},
+};
+
+/// Replays a plan on its store or on the program. The command in a plan's origin is never started.
+pub(crate) fn measure(
+    mut kept: KeptPlan,
+    program: Option<&Selected>,
+    observer: &dyn Observer,
+) -> Result<Reliability, Failure> {
+    let reliability = match (kept.file.store, program) {
+        _ if kept.file.setup.test.is_some() => {
+            return Err(Failure::usage(
+                "it is for a Rust test, which keeps it under SIBCHECK_KEEP=1",
+            ));
+        }
+        (Some(store), _) => kept.reliability(&store, processors()),
+        (None, Some(program)) => {
+            let folder = Temporary::of_process("keep");
+            let subject = Replayer::new(program.profile.clone(), folder.path())?.subject_for(
+                &mut kept,
+                observer,
+                |program| program.interrupt = observer.interrupt(),
+            )?;
+            kept.reliability(&subject, processors())
+        }
+        (None, None) => {
+            return Err(Failure::usage(
+                "to see how reliably it fails, add --bin COMMAND",
+            ));
+        }
+    };
+    reliability.map_err(|error| Failure::machine(error.to_string()))
+}

@@ -1,0 +1,63 @@
+//! Reads saved plans, and the originals beside them.
+
+use std::path::{Path, PathBuf};
+
+use sibcheck_base::{files, outside};
+use sibcheck_campaign::kept::KeptPlan;
+use sibcheck_reports::exit::Failure;
+use sibcheck_search::KeptCase;
+use sibcheck_simulator::plans::PlanFile;
+
+/// The files of a finding with its plan, after and before shrinking.
+pub(crate) const PLAN_FILE: &str = "plan.json";
+pub(crate) const ORIGINAL_PLAN_FILE: &str = "original-plan.json";
+
+/// Reads a plan.
+pub(crate) fn read_plan(path: &Path) -> Result<(String, PlanFile), Failure> {
+    let source = outside::path(path);
+    let text = crate::text_file::read_text(path, files::Kind::Plan)
+        .map_err(|error| Failure::reading(&error, format!("failed to read {source}: {error}")))?;
+    let file =
+        PlanFile::read(&text).map_err(|error| Failure::usage(format!("{source}: {error}")))?;
+    Ok((text, file))
+}
+
+/// The file of a plan before shrinking, in the folder of a finding or beside a kept case. It need not exist.
+pub(crate) fn original_of(plan: &Path) -> PathBuf {
+    let of_finding = plan.with_file_name(ORIGINAL_PLAN_FILE);
+    if plan.ends_with(PLAN_FILE) && of_finding.exists() {
+        return of_finding;
+    }
+    KeptCase {
+        path: plan.to_owned(),
+        known: None,
+    }
+    .original()
+}
+
+/// Reads a kept plan with its original. Returns `None` for a file of another kind.
+pub(crate) fn read_kept(case: &KeptCase) -> Result<Option<KeptPlan>, Failure> {
+    let text = crate::text_file::read_text(&case.path, files::Kind::Plan);
+    if text.is_ok_and(|text| !text.contains("\"sibcheck_plan\"")) {
+        return Ok(None);
+    }
+    let (file, path) = (read_plan(&case.path)?.1, original_of(&case.path));
+    let original = path
+        .exists()
+        .then(|| read_plan(&path))
+        .transpose()?
+        .map(|(_, original)| original);
+    if original.as_ref().is_some_and(|original| {
+        (&original.plan.program, original.store) != (&file.plan.program, file.store)
+    }) {
+        return Err(Failure::usage(format!(
+            "{} is for another store or dialect than the plan beside it; remove it",
+            outside::path(&path)
+        )));
+    }
+    Ok(Some(KeptPlan {
+        file,
+        original,
+        known: case.known.clone(),
+    }))
+}

@@ -1,0 +1,298 @@
+//! A selected program: splits its command line, looks it up, and detects its dialect.
+
+use std::{
+    path::{Path, PathBuf},
+    sync::atomic::{AtomicBool, Ordering},
+};
+
+use sibcheck_base::interrupt::Interrupt;
+use sibcheck_campaign::{Purpose, RunError, Subject as _, WantedFaults};
+use sibcheck_checkers::outside;
+use sibcheck_programs::driver::{FailureKind, Program, why_no_virtual_time};
+use sibcheck_reports::exit::{Exit, Failure};
+use sibcheck_search::Policy;
+use sibcheck_simulator::{
+    plans::{Shape, Time},
+    simulation::FaultName,
+    workloads::Dialect,
+};
+
+use super::flag;
+use crate::{
+    observer::Observer,
+    profile::{PLANS_FOLDER, in_own_words},
+    settings::{NamedDialect, Options, Prepared, Probes, Profile, SettingsError},
+};
+
+/// Whether anything has had to do without virtual time.
+static HAS_FALLEN_BACK: AtomicBool = AtomicBool::new(false);
+
+/// The task of detection, in progress lines.
+const DETECTING: &str = "detecting the dialects";
+
+/// The flag that gives a command line.
+const FLAG: &str = "--bin";
+
+/// A program with all that is declared about it.
+#[derive(Debug)]
+pub(crate) struct Selected {
+    pub(crate) profile: Profile,
+    /// Whether a file declares it.
+    pub(crate) has_file: bool,
+    /// The flags that select it again, each after a space, unless `--bin` alone does.
+    pub(crate) flags: Option<String>,
+}
+
+impl Selected {
+    /// The flags that select it again, each after a space.
+    pub(crate) fn flags_or_bin(&self) -> String {
+        self.flags
+            .clone()
+            .unwrap_or_else(|| flag("bin", self.profile.command_line()))
+    }
+
+    /// The folder of its kept plans.
+    pub(crate) fn plans(&self) -> PathBuf {
+        self.profile
+            .plans
+            .clone()
+            .unwrap_or_else(|| PLANS_FOLDER.into())
+    }
+}
+
+/// The words of a command line, as a shell splits them. `key` is what gave it.
+fn words(command_line: &str, base: &Path, key: &str) -> Result<Vec<String>, Failure> {
+    let words = shell_words::split(command_line)
+        .map_err(|error| Failure::usage(format!("{key} {command_line:?}: {error}")))?;
+    let Some(first) = words.first() else {
+        return Err(Failure::usage(format!(
+            "{key} is empty: give the program and its arguments"
+        )));
+    };
+    if let Some((name, _)) = first.split_once('=')
+        && !name.is_empty()
+        && name
+            .bytes()
+            .all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
+        && !base.join(first).exists()
+    {
+        let command = shell_words::quote(&format!("env {command_line}")).into_owned();
+        let remedy = if key == FLAG {
+            format!("write --bin {command}")
+        } else {
+            format!("move it to env = {{ {name} = \"…\" }}")
+        };
+        return Err(Failure::usage(format!(
+            "{key}: {name}=… sets a variable only in a shell, and there is none: {remedy}"
+        )));
+    }
+    // A node runs in its own folder, so paths of existing files are made absolute. A first word without a
+    // slash is left alone, since it is searched in `PATH`.
+    let absolute = |(index, word): (usize, String)| {
+        let path = base.join(&word);
+        let is_program_path = index == 0 && word.contains('/');
+        // A missing program must not be looked for in another folder.
+        let names_a_file = if is_program_path {
+            path.exists() || base != Path::new("")
+        } else {
+            index > 0 && !word.is_empty() && path.exists()
+        };
+        match std::path::absolute(path) {
+            Ok(absolute) if names_a_file => absolute.to_string_lossy().into_owned(),
+            _ => word,
+        }
+    };
+    Ok(words.into_iter().enumerate().map(absolute).collect())
+}
+
+/// Looks up the program of a profile. Its nodes get folders in `folder`.
+pub(crate) fn look_up(profile: &Profile, folder: &Path) -> Result<Program, Failure> {
+    let (command_line, base) = profile.command.clone().unwrap_or_default();
+    let file = profile.file.as_ref().filter(|_| !profile.has_command_flag);
+    let key = file.map_or_else(
+        || FLAG.to_owned(),
+        |file| format!("{}: command", outside::path(file)),
+    );
+    let mut program = Program {
+        guard: std::env::current_exe().ok(),
+        ..Program::new(
+            words(&command_line, &base, &key)?,
+            Dialect::Vc,
+            folder.to_owned(),
+        )
+    };
+    if let (Err(failure), false) = (program.look_up(), profile.env.contains_key("PATH")) {
+        let is_of_shell = |word: &String| ["&&", "||", ";", "|"].contains(&word.as_str());
+        return Err(Failure::usage(match file {
+            _ if program.argv.iter().any(is_of_shell) => {
+                format!(
+                    "{key}: there is no shell; give one program with its arguments, or start it with sh -c '…'"
+                )
+            }
+            Some(_) => format!("{key}: {failure}"),
+            None => failure.to_string(),
+        }));
+    }
+    if !profile.env.is_empty() {
+        let variables = profile
+            .env
+            .iter()
+            .map(|(name, value)| format!("{name}={value}"));
+        program.argv.splice(
+            ..0,
+            ["/usr/bin/env".to_owned()].into_iter().chain(variables),
+        );
+    }
+    Ok(program)
+}
+
+/// Turns an error in a profile's settings into a failure, which names keys where the user has typed keys.
+pub(crate) fn refusal(profile: &Profile) -> impl Fn(SettingsError) -> Failure {
+    |error| match error {
+        SettingsError::Usage(message) => Failure::usage(in_own_words(&message, profile)),
+        other => other.into(),
+    }
+}
+
+/// Whether a saved plan or a profile that asks for virtual time has to do without, since this machine has none and no flag
+/// gives a time. The first fallback is announced.
+pub(crate) fn falls_back(flags: &Options, observer: &dyn Observer) -> bool {
+    let Some(why) = flags.time().is_none().then(why_no_virtual_time).flatten() else {
+        return false;
+    };
+    if !HAS_FALLEN_BACK.swap(true, Ordering::Relaxed) {
+        observer.note(&format!(
+            "warning: there is no virtual time here ({why}), so the machine's clock is used; add --time virtual to make this an error"
+        ));
+    }
+    true
+}
+
+/// Whether [`falls_back`] has been true.
+pub(crate) fn has_fallen_back() -> bool {
+    HAS_FALLEN_BACK.load(Ordering::Relaxed)
+}
+
+/// The profile without what needs virtual time, if that falls back. Its time is then probed again.
+fn for_this_machine(profile: &Profile, observer: &dyn Observer) -> Profile {
+    let mut profile = profile.clone();
+    let has_namespaces = profile.options(None).has_namespaces();
+    for options in profile.by_dialect.values_mut().chain([&mut profile.shared]) {
+        if options.time() == Some(Time::Virtual) && falls_back(&profile.overrides, observer) {
+            options.forget_time(has_namespaces);
+        }
+        let needs_virtual = |fault: &FaultName| fault.in_virtual_time().is_some();
+        if let Some(WantedFaults::Named(faults)) = &mut options.survives
+            && faults.iter().any(needs_virtual)
+            && falls_back(&profile.overrides, observer)
+        {
+            faults.retain(|fault| !needs_virtual(fault));
+        }
+    }
+    profile
+}
+
+/// The probes for a profile's program, of which none has run yet.
+pub(crate) fn probes(
+    profile: &Profile,
+    folder: &Path,
+    policy: Policy,
+    interrupt: &Interrupt,
+    observer: &dyn Observer,
+) -> Result<Probes, Failure> {
+    let program = Program {
+        interrupt: interrupt.clone(),
+        ..look_up(profile, folder)?
+    };
+    let own = if profile.file.is_some() {
+        for_this_machine(profile, observer)
+    } else {
+        profile.clone()
+    };
+    Probes::new(&own, program, policy).map_err(refusal(profile))
+}
+
+/// As [`Probes::first_dialect`], and shows progress.
+pub(crate) fn first_dialect(probes: &mut Probes, observer: &dyn Observer) -> Option<NamedDialect> {
+    let _task = observer.begin_task(DETECTING);
+    probes.first_dialect()
+}
+
+/// As [`Probes::dialects`], and shows progress.
+pub(crate) fn dialects(
+    probes: &mut Probes,
+    profile: &Profile,
+    observer: &dyn Observer,
+) -> Result<Vec<NamedDialect>, Failure> {
+    let _task = observer.begin_task(DETECTING);
+    probes
+        .dialects()
+        .map_err(|error| match probes.program().interrupt.signal() {
+            Some(signal) => Failure {
+                exit: Exit::Interrupted(signal),
+                message: "interrupted while the dialects were detected".to_owned(),
+            },
+            None => refusal(profile)(error),
+        })
+}
+
+/// Runs probes in one dialect, shows progress, and reports the nodes that die in them.
+pub(crate) fn probing<T>(
+    probes: &mut Probes,
+    dialect: &NamedDialect,
+    observer: &dyn Observer,
+    probe: impl FnOnce(&mut Probes) -> T,
+) -> T {
+    let _task = observer.begin_task(&format!(
+        "probing the dialect {}",
+        outside::Outside(&dialect.name)
+    ));
+    let result = probe(probes);
+    for death in probes.deaths.take() {
+        observer.note(&format!(
+            "warning: {}",
+            outside::OutsideLines(death.trim_end())
+        ));
+    }
+    result
+}
+
+/// Refuses a program that fails on its first request, of which the probes have learned nothing.
+pub(crate) fn require_start(
+    Prepared {
+        subject, settings, ..
+    }: &Prepared,
+    observer: &dyn Observer,
+) -> Result<(), SettingsError> {
+    let _task = observer.begin_task("trying a first request");
+    let shape = Shape {
+        operations: 1,
+        faults: Vec::new(),
+        ..settings.shape.clone()
+    };
+    match subject.run(&subject.plan(0, &shape), Purpose::Repeat) {
+        Ok(run) => run
+            .failure
+            .map_or(Ok(()), |failure| Err(SettingsError::Node(failure))),
+        Err(RunError::Machine(why)) if subject.has_long_runs() => Err(SettingsError::Machine(why)),
+        Err(_) => Ok(()),
+    }
+}
+
+impl From<SettingsError> for Failure {
+    fn from(error: SettingsError) -> Self {
+        let exit = match &error {
+            SettingsError::Usage(_) => Exit::Usage,
+            SettingsError::Machine(_) => Exit::Machine,
+            SettingsError::Node(failure) if failure.kind() == FailureKind::BusyMachine => {
+                Exit::Inconclusive
+            }
+            SettingsError::Node(failure) if failure.is_of_machine() => Exit::Machine,
+            SettingsError::Node(_) => Exit::Node,
+        };
+        Self {
+            exit,
+            message: error.to_string(),
+        }
+    }
+}
