@@ -44,13 +44,7 @@ pub(crate) fn run(
         );
         profile.shared.leave_out.get_or_insert(Kinds::NONE);
         profile.shared.nodes.get_or_insert(1);
-        let mut probes = program::probes(
-            &profile,
-            folder.path(),
-            Policy::CONFORM,
-            &interrupt,
-            observer,
-        )?;
+        let mut probes = program::probes(&profile, folder.path(), Policy::CONFORM, observer)?;
         if cases.is_empty() {
             check_dialects(&mut probes, &profile, observer, &mut report)?;
         }

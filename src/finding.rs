@@ -26,13 +26,15 @@ pub(crate) struct PlanFinding {
 }
 
 impl Handling<'_> {
-    /// Announces a failure that `needs` some assumptions, and saves it if it may not occur again.
-    pub(crate) fn begin<S: Subject>(
+    /// Announces a failure that `needs` some assumptions, saves it if it may not occur again, and shrinks it with up to `jobs`
+    /// threads.
+    pub(crate) fn shrink<S: Subject>(
         self,
         subject: &S,
-        failure: &FirstFailure,
-        needs: &Assumptions,
-    ) {
+        jobs: usize,
+        failure: FirstFailure,
+        needs: Assumptions,
+    ) -> ShrunkFailure {
         let runs = SavedRuns {
             name: folder_name(subject, failure.seed),
             first: SavedRun::new(subject, &failure.plan, &failure.observed, &needs.guarantees),
@@ -47,11 +49,22 @@ impl Handling<'_> {
                 Err(why) => format!("not saved: {why}"),
             }
         };
-        self.announce(subject, &failure.observed.judged, needs, &how);
+        self.announce(subject, &failure.observed.judged, &needs, &how);
+        let (interrupt, mut progress) =
+            (self.observer.interrupt(), self.observer.begin_shrinking());
+        ShrunkFailure::new(
+            subject,
+            jobs,
+            failure,
+            needs,
+            self.shrink_for,
+            &interrupt,
+            &mut progress,
+        )
     }
 
     /// Saves a failure with its smallest plan.
-    pub(crate) fn end<S: Subject>(self, subject: &S, failure: ShrunkFailure) -> PlanFinding {
+    pub(crate) fn save<S: Subject>(self, subject: &S, failure: ShrunkFailure) -> PlanFinding {
         let ShrunkFailure {
             first,
             first_needs,
@@ -103,30 +116,6 @@ impl Handling<'_> {
             notes,
         };
         PlanFinding { proof, needs, kept }
-    }
-
-    /// Announces, shrinks and saves a failure outside of a search.
-    pub(crate) fn follow_up(
-        self,
-        subject: &impl Subject,
-        first: FirstFailure,
-        needs: Assumptions,
-    ) -> PlanFinding {
-        self.begin(subject, &first, &needs);
-        let (interrupt, progress) = (
-            &self.observer.interrupt(),
-            &mut self.observer.begin_shrinking(),
-        );
-        let shrunk = ShrunkFailure::new(
-            subject,
-            1,
-            first,
-            needs,
-            self.shrink_for,
-            interrupt,
-            progress,
-        );
-        self.end(subject, shrunk)
     }
 
     /// Prints a line as soon as something is found. `how` tells how to see it again.

@@ -25,6 +25,11 @@
 pub mod cli;
 mod compat;
 #[cfg(feature = "command-line")]
+mod job;
+#[cfg(feature = "command-line")]
+mod search;
+
+#[cfg(feature = "command-line")]
 mod conform;
 #[cfg(feature = "command-line")]
 mod finding;

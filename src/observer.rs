@@ -3,7 +3,9 @@
 use std::{any::Any, path::PathBuf};
 
 use sibcheck_base::interrupt::Interrupt;
-use sibcheck_campaign::{Observed, Subject};
+use sibcheck_campaign::{Observed, OnRun, Subject};
+use sibcheck_programs::program_under_test::Logging;
+use sibcheck_search::Progress;
 use sibcheck_simulator::plans::{Guarantee, Plan, PlanFile};
 
 /// The terminal, or a Rust test. By default it ignores everything.
@@ -22,6 +24,19 @@ pub(crate) trait Observer: Sync {
     /// Shows some work until the result is dropped.
     fn begin_task(&self, _description: &str) -> Box<dyn Any> {
         Box::new(())
+    }
+
+    /// Shows the runs of a subject until the result is dropped. `total` is their planned number.
+    fn begin_runs(&self, _name: &str, _total: Option<u64>) -> OnRun {
+        Box::new(|_, _| {})
+    }
+
+    /// Shows how far the targets of an open search have come, now and then and when it `has_ended`.
+    fn on_progress(&self, _targets: &[Progress], _has_ended: bool) {}
+
+    /// What is to be printed of each run of a program.
+    fn logging(&self) -> Option<Logging> {
+        None
     }
 
     /// Shows shrinking until the result is dropped. That gets the number of tries, and of the operations that are left.

@@ -7,11 +7,10 @@ use std::{collections::BTreeMap, fmt::Write, fs, path::Path};
 use crate::support::blocks::compare;
 
 /// The files with the types.
-const SOURCES: [&str; 8] = [
+const SOURCES: [&str; 7] = [
     "reports/src/json/objects.rs",
     "reports/src/basis.rs",
     "search/src/account.rs",
-    "search/src/job.rs",
     "search/src/kept.rs",
     "libraries/src/search.rs",
     "libraries/src/program.rs",

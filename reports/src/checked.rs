@@ -14,7 +14,7 @@ use sibcheck_programs::{
     driver::{Deviation, FailureKind, NodeFailure, UnknownRequest, UnsupportedKind},
     program_under_test::{FaultLevel, Repeats},
 };
-use sibcheck_search::{FailureClass, Job, KeptResult, KeptState, Work};
+use sibcheck_search::{FailureClass, KeptResult, KeptState, Work};
 use sibcheck_simulator::{
     plans::{Shape, Shrunk, Time},
     simulation::FaultName,
@@ -23,7 +23,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use crate::{Basis, CheckedLibrary, exit::Exit, words::thousands};
+use crate::{Basis, CheckedLibrary, JobRecord, exit::Exit, words::thousands};
 
 /// The version of the JSON reports' schema.
 pub const SCHEMA_VERSION: u32 = 2;
@@ -32,7 +32,7 @@ pub const SCHEMA_VERSION: u32 = 2;
 #[derive(Debug, Default)]
 pub struct Report {
     /// What was asked for; `None` in merged reports of releases that did not record it.
-    pub job: Option<Job>,
+    pub job: Option<JobRecord>,
     /// The seed of the first run.
     pub seed: u64,
     /// The command line that repeats all runs.

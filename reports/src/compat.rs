@@ -3,7 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
-use sibcheck_search::{Job, Mode};
+use sibcheck_search::Mode;
+
+use crate::json::objects::Job;
 
 /// What a report's printed command and its `part` tell of its job. A replay has only the latter.
 pub(crate) fn job_of(report: &Json) -> Job {

@@ -74,6 +74,7 @@ pub use {
     caveats::NO_VIRTUAL_TIME,
     checked::{Checked, Oddity, ProgramFigures, Proof, Report, SCHEMA_VERSION},
     format::{FORMATS, Format},
+    json::objects::Job as JobRecord,
     library::{CheckedLibrary, LibraryFinding},
     merge::{Merged, merge},
     replayed::{Replayed, ReplayedRun},

@@ -11,10 +11,11 @@ use serde_json::Value as Json;
 use sibcheck_campaign::{Shard, Tally, add_counts};
 use sibcheck_checkers::{outside, sorting::Order};
 
-use sibcheck_search::{Account, Job, Work};
+use sibcheck_search::{Account, Work};
 
 use crate::{
     exit::Exit,
+    json::objects::Job,
     shards::{Shards, mismatch},
 };
 

@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 use serde::Deserialize;
 use serde_json::Value as Json;
 use sibcheck_checkers::outside;
-use sibcheck_search::{Job, Mode};
+use sibcheck_search::Mode;
+
+use crate::json::objects::Job;
 
 /// The most missing shards that are listed.
 const MAX_LISTED: usize = 100;

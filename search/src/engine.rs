@@ -9,6 +9,11 @@ use crate::{
     findings::ShrinkBudget,
 };
 
+/// The bounds of the time for which a target runs before the next one. It grows with the search, since some processors are
+/// idle during its last runs.
+const MIN_TIME_SLICE: Duration = Duration::from_millis(100);
+const MAX_TIME_SLICE: Duration = Duration::from_secs(5);
+
 /// Tells a target to start no further case.
 pub type ShouldStop<'a> = &'a (dyn Fn() -> bool + Sync);
 
@@ -149,12 +154,13 @@ impl<T: Target> Engine<T> {
         }
     }
 
-    /// Searches for about this time, or up to a failure.
+    /// Searches for a while, or up to a failure.
     ///
     /// # Errors
     ///
     /// As [`Target::run`].
-    pub fn take_turn(&mut self, turn: Duration) -> Result<(), T::Error> {
+    pub fn take_turn(&mut self) -> Result<(), T::Error> {
+        let slice = (self.rule.started.elapsed() / 4).clamp(MIN_TIME_SLICE, MAX_TIME_SLICE);
         for case in std::mem::take(&mut self.pending) {
             if !self.rule.interrupt.is_raised() {
                 self.replay(&case)?;
@@ -166,7 +172,7 @@ impl<T: Target> Engine<T> {
         let (watch, rule) = (Stopwatch::start(), &self.rule);
         let failures = self
             .target
-            .run(&|| watch.elapsed() >= turn || rule.is_over());
+            .run(&|| watch.elapsed() >= slice || rule.is_over());
         self.elapsed += watch.elapsed();
         for failure in failures? {
             let watch = Stopwatch::start();
@@ -176,22 +182,6 @@ impl<T: Target> Engine<T> {
                 .add(Account::SHRINKING, 0, watch.elapsed());
         }
         Ok(())
-    }
-
-    /// Searches until the target is finished or the rule ends it. `show` gets the progress now and then.
-    ///
-    /// # Errors
-    ///
-    /// As [`Target::run`].
-    pub fn run_to_end(&mut self, mut show: impl FnMut(Progress)) -> Result<(), T::Error> {
-        loop {
-            self.take_turn(Duration::from_secs(1))?;
-            let progress = self.progress();
-            if progress.is_finished {
-                return Ok(());
-            }
-            show(progress);
-        }
     }
 
     /// Runs a kept case. A failure that is not known is a finding like any other.

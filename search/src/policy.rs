@@ -1,5 +1,18 @@
 //! All that differs between the commands that probe or search. Other code asks for a field, and never for the command.
 
+use serde::{Deserialize, Serialize};
+
+/// The command that searches.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Mode {
+    /// A planned amount of work, up to the first finding. Shards divide it.
+    #[default]
+    Check,
+    /// An open search, for all findings. Shards have different seeds.
+    Fuzz,
+}
+
 /// How much is inferred about a program that nobody has declared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Inference {

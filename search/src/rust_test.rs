@@ -67,7 +67,10 @@ impl Folders {
             KeptCase::all_in(&folder).map_err(|error| to_error(unreadable(&folder, error)))
         })?;
         let mut engine = Engine::new(target, StopRule::until_finding(Interrupt::default()), kept);
-        engine.run_to_end(|_| {})?;
+        engine.take_turn()?;
+        while !engine.progress().is_finished {
+            engine.take_turn()?;
+        }
         engine.kept.retain(|case| case.state != KeptState::Passed);
         let line =
             |case: &KeptResult| format!("{}: {}\n", Outside(&case.path), Outside(&case.detail));

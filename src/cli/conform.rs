@@ -9,11 +9,12 @@ use sibcheck_reports::ReportContent;
 use sibcheck_simulator::{protocol::Case, workloads::Dialect};
 
 use super::{
-    Exit, Failure, bin, format::GivenFormat, library::LibraryFlags, lists, runs::RESULTS_FOLDER,
-    selection::Selection, terminal::Terminal,
+    Exit, Failure, bin, command_line::CommandLine, format::GivenFormat, library::LibraryFlags,
+    lists, selection::Selection, terminal::Terminal,
 };
 use crate::{
     conform::{self, parse},
+    job::RESULTS_FOLDER,
     settings::{NamedDialect, Options},
 };
 
@@ -60,7 +61,7 @@ pub(super) struct Arguments {
     files: Vec<PathBuf>,
 }
 
-pub(super) fn conform(arguments: &Arguments) -> Result<Exit, Failure> {
+pub(super) fn conform(arguments: &Arguments, line: &CommandLine) -> Result<Exit, Failure> {
     let overrides = Options {
         nodes: arguments.nodes,
         node_names: arguments.node_names.clone(),
@@ -72,27 +73,30 @@ pub(super) fn conform(arguments: &Arguments) -> Result<Exit, Failure> {
         .dialect
         .clone()
         .or_else(|| arguments.files.first().map(|_| Dialect::Vc.into()));
-    let programs = arguments
-        .selection
-        .subjects(&LibraryFlags::default(), &overrides, dialect.as_ref(), &[])?
-        .programs;
-    if programs.is_empty() {
+    let subjects = arguments.selection.subjects(
+        &LibraryFlags::default(),
+        &overrides,
+        dialect.as_ref(),
+        &[],
+    )?;
+    line.validate(&subjects)?;
+    if subjects.programs.is_empty() {
         return Err(Selection::missing("conform"));
     }
-    let cases = arguments.files.iter().map(|file| read(file));
+    let cases = arguments.files.iter().map(|file| read(file, line));
     let cases = cases.collect::<Result<Vec<_>, _>>()?;
     let terminal = Terminal::listen(RESULTS_FOLDER)?;
-    let report = conform::run(programs, &cases, &terminal)?;
+    let report = conform::run(subjects.programs, &cases, &terminal)?;
     arguments
         .format
         .print(false, ReportContent::Conform(&report))?;
     Ok(report.exit())
 }
 
-fn read(file: &Path) -> Result<(String, Case), Failure> {
+fn read(file: &Path, line: &CommandLine) -> Result<(String, Case), Failure> {
     let name = outside::path(file).to_string();
-    let words: Vec<String> = super::command_line().collect();
-    let hint = bin::hint(&words, &name).map_or_else(String::new, |hint| format!("; {hint}"));
+
+    let hint = bin::hint(&line.words, &name).map_or_else(String::new, |hint| format!("; {hint}"));
     let text = crate::text_file::read_text(file, files::Kind::Case).map_err(|error| {
         let message = format!("failed to read {name}: {error}{hint}");
         Failure::reading(&error, message)

@@ -5,7 +5,13 @@ use std::path::PathBuf;
 use clap::{Args, Command, builder::Resettable};
 use sibcheck_search::Mode;
 
-use super::{Exit, Failure, check::flags, check::print_report, search, session::Session, shard};
+use super::{
+    Exit, Failure,
+    check::{self, flags, print_report},
+    command_line::CommandLine,
+    shard,
+};
+use crate::job::Job;
 
 /// Search for rare bugs until stopped, with more kinds of faults
 #[derive(Debug, Args)]
@@ -63,22 +69,26 @@ Without --faults, --claim or a profile, sibcheck probes the program to choose fa
         })
 }
 
-pub(super) fn fuzz(arguments: &Arguments) -> Result<Exit, Failure> {
-    let (check, budget) = (&arguments.check, &arguments.check.budget);
-    if budget.save_first || budget.runs.len() > 1 {
-        return Err(Failure::usage(
-            "fuzz supports neither --save-first nor a list for --runs; remove it, or use `sibcheck check`",
-        ));
+impl Arguments {
+    /// The job that the flags ask for.
+    pub(super) fn job(&self) -> Result<Job, Failure> {
+        if self.check.budget.save_first || self.check.budget.runs.len() > 1 {
+            return Err(Failure::usage(
+                "fuzz supports neither --save-first nor a list for --runs; remove it, or use `sibcheck check`",
+            ));
+        }
+        Ok(Job {
+            mode: Mode::Fuzz,
+            first: self.first,
+            corpus: self.corpus.clone(),
+            mutate: self.mutate,
+            no_feedback: self.no_feedback,
+            ..self.check.job()?
+        })
     }
-    let subjects = check.subjects()?;
-    let mut session = Session::begin(Mode::Fuzz, check.subject_flags(), budget)?;
-    session.rule.stops_at_first = arguments.first;
-    let corpus = arguments
-        .corpus
-        .clone()
-        .unwrap_or_else(|| budget.results.join("corpus"));
-    session.job.corpus = (!arguments.no_feedback).then_some(corpus);
-    session.mutates = arguments.mutate;
-    let report = search::run(&session, &subjects, &check.store, &check.options()?)?;
-    print_report(&report, &check.format, check.verbose)
+}
+
+pub(super) fn fuzz(arguments: &Arguments, line: &CommandLine) -> Result<Exit, Failure> {
+    let report = check::run(&arguments.check, arguments.job()?, line, None)?;
+    print_report(&report, &arguments.check.format, arguments.check.verbose)
 }

@@ -10,14 +10,13 @@ use sibcheck_libraries::Model;
 use sibcheck_search::Policy;
 use sibcheck_simulator::plans::Time;
 
-use super::{
-    Exit, Failure, output, profile_flags::ProfileFlags, runs::RESULTS_FOLDER, terminal::Terminal,
-};
+use super::{Exit, Failure, output, profile_flags::ProfileFlags, terminal::Terminal};
 use crate::{
+    job::{RESULTS_FOLDER, flag},
     observer::Observer,
     profile::{FILE_NAME, template, values::is_dialect_file},
     settings::{Options, Profile, TimeMode},
-    subjects::{flag, library::library_flag, program},
+    subjects::{library::library_flag, program},
 };
 
 /// Write sibcheck.toml for a program, or an adapter or shim to edit
@@ -105,8 +104,8 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
     let folder = std::env::temp_dir().join(format!("sibcheck-init-{}", std::process::id()));
     let _nodes = IfEmpty::goes(&folder);
     let terminal = Terminal::listen(RESULTS_FOLDER)?;
-    let interrupt = terminal.interrupt();
-    let mut probes = program::probes(&profile, &folder, Policy::INIT, &interrupt, &terminal)?;
+
+    let mut probes = program::probes(&profile, &folder, Policy::INIT, &terminal)?;
     let (mut names, mut prepared) = (Vec::new(), Vec::new());
     for dialect in program::dialects(&mut probes, &profile, &terminal)? {
         output::tell(&format!("probing the dialect {}", Outside(&dialect.name)));
@@ -126,7 +125,7 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
         } else {
             dialect.name
         });
-        if let Some(signal) = interrupt.signal() {
+        if let Some(signal) = terminal.interrupt().signal() {
             return Err(Failure {
                 exit: Exit::Interrupted(signal),
                 message: format!("interrupted; {file} was not written"),

@@ -1,15 +1,23 @@
 //! Lets printed commands begin as this process was started.
 
-use std::{env, path::Path, sync::LazyLock};
+use std::{
+    env,
+    ffi::OsString,
+    path::Path,
+    sync::{LazyLock, OnceLock},
+};
 
 /// The commands that reports tell people to run.
 const COMMANDS: [&str; 9] = [
     "check", "conform", "dialects", "fuzz", "init", "keep", "replay", "test", "verify",
 ];
 
+/// The first word of the command line.
+pub(super) static FIRST_WORD: OnceLock<OsString> = OnceLock::new();
+
 /// The words that start this program from the same folder.
 static PROGRAM: LazyLock<String> = LazyLock::new(|| {
-    let started = env::args_os().next().unwrap_or_default();
+    let started = FIRST_WORD.get().cloned().unwrap_or_default();
     let own = env::current_exe()
         .and_then(|path| path.canonicalize())
         .unwrap_or_default();

@@ -16,12 +16,12 @@ use super::{
     Exit, Failure,
     library::LibraryFlags,
     output,
-    runs::RESULTS_FOLDER,
     selection::{Selection, Subjects},
     terminal::Terminal,
 };
 use crate::{
     corpus::{ADAPTER_FILE, SCRIPT_FILE, VERDICT_FILE},
+    job::RESULTS_FOLDER,
     observer::Observer,
     profile::PLANS_FOLDER,
     replay::{reliability::measure, script::ScriptRunner},
@@ -255,7 +255,7 @@ fn keep_plan(
     )?;
     let case = arguments.case(target, arguments.known.then(|| label.to_owned()));
     let selection = match program {
-        Some(program) => program.flags_or_bin(),
+        Some(program) => program.selector.to_string(),
         None if file.store.is_none() => " --bin COMMAND".to_owned(),
         None => String::new(),
     };
@@ -332,7 +332,12 @@ fn keep_script(
     };
     let known = arguments.known.then(|| label.clone()?.ok_or_else(passes));
     let case = arguments.case(target, known.transpose()?);
-    write(&case, (&script.to_json(), None), "scripts", &library.flags)?;
+    write(
+        &case,
+        (&script.to_json(), None),
+        "scripts",
+        &library.selector.to_string(),
+    )?;
     if let Some(repeats) = script.repeats() {
         output::advise(&format!(
             "it fails only sometimes, so a replay runs it up to {repeats} times\n"

@@ -18,10 +18,10 @@ use sibcheck_programs::program_under_test::Logging;
 use sibcheck_simulator::{simulation::Distribution, workloads::Topology};
 
 use super::{
-    Exit, Failure, check::flags, check::print_report, format::GivenFormat, output,
-    runs::fresh_seed, selection::no_profile_flag,
+    Exit, Failure, check::flags, check::print_report, command_line::CommandLine,
+    format::GivenFormat, output, runs::fresh_seed,
 };
-use crate::profile::values::MAX_OPERATIONS;
+use crate::profile::{self, values::MAX_OPERATIONS};
 
 /// The number of nodes if neither their number nor their names are given. They are then called `n1`, `n2`, …
 const DEFAULT_NODES: u32 = 5;
@@ -330,11 +330,10 @@ impl Arguments {
         let given = options
             .into_iter()
             .filter_map(|(name, value)| Some([format!("--{name}"), value?]));
-        let switches = format!("--all-faults-at-once{}", no_profile_flag());
-        Ok(given
-            .flatten()
-            .chain(switches.split(' ').map(str::to_owned))
-            .collect())
+        let mut words: Vec<_> = given.flatten().collect();
+        words.push("--all-faults-at-once".to_owned());
+        words.extend(profile::find().map(|_| "--no-profile".to_owned()));
+        Ok(words)
     }
 
     /// The strongest of the consistency models.
@@ -441,7 +440,12 @@ pub(super) fn test(arguments: &Arguments) -> Result<Exit, Failure> {
         .map_err(|error| Failure::usage(outside::OutsideLines(error.render()).to_string()))?;
     // Maelstrom's verdict depends on no earlier failure.
     check.budget.no_kept = true;
-    let report = super::check::run(&check, arguments.logging())?;
+    let report = super::check::run(
+        &check,
+        check.job()?,
+        &CommandLine::default(),
+        arguments.logging(),
+    )?;
     let exit = print_report(&report, &arguments.format, arguments.verbose)?;
     if let Some(checked) = report
         .checked

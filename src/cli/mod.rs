@@ -2,6 +2,7 @@
 
 mod bin;
 mod check;
+mod command_line;
 mod completions;
 mod conform;
 mod demo;
@@ -13,7 +14,7 @@ mod generate;
 mod init;
 mod invocation;
 mod keep;
-mod kept_plans;
+
 mod library;
 mod lists;
 mod maelstrom;
@@ -32,23 +33,25 @@ mod replay;
 mod ring;
 mod run_folder;
 mod runs;
-mod search;
+
 mod selection;
-mod session;
+
 mod shard;
 mod shim_files;
 mod short_help;
 
 mod signals;
+mod status;
 mod stores;
 mod terminal;
 mod unready;
 mod verify;
 
+use std::ffi::OsString;
+
 use clap::{
-    Arg, CommandFactory, Id, Parser, Subcommand, ValueEnum,
+    CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum,
     error::{ContextKind, ContextValue, ErrorKind},
-    parser::ValueSource,
 };
 use sibcheck_checkers::outside::Outside;
 use sibcheck_process::{
@@ -57,7 +60,8 @@ use sibcheck_process::{
 };
 use sibcheck_reports::ReportContent;
 
-use crate::{results, subjects::flag};
+use crate::{job::flag, results};
+use command_line::CommandLine;
 use format::{GivenFormat, tell_failure};
 
 pub use sibcheck_reports::exit::{Exit, Failure};
@@ -158,8 +162,8 @@ enum Color {
 
 /// Checks whether another sibcheck process started this one as a node that dies with its parent, as the
 /// guardian of a process that runs nodes, or as a helper for namespaces. If so, this process takes that role and never returns.
-fn become_a_node() {
-    let mut words = std::env::args_os().skip(1);
+fn become_a_node(words: &[OsString]) {
+    let mut words = words.iter().skip(1).cloned();
     match words.next() {
         Some(word) if word == GUARD_COMMAND => {}
         Some(word) if word == GUARDIAN_COMMAND => {
@@ -179,64 +183,42 @@ fn become_a_node() {
     std::process::exit(126);
 }
 
-/// The command line of this process, for messages. Bytes that are not UTF-8 are replaced.
-fn command_line() -> impl Iterator<Item = String> {
-    std::env::args_os().map(|word| word.to_string_lossy().into_owned())
-}
-
-/// The first flag on this process's command line that applies only to programs.
-fn program_flag() -> Option<String> {
-    let matches = Arguments::command().try_get_matches().ok()?;
-    let id = matches
-        .subcommand()?
-        .1
-        .try_get_one::<Id>("program")
-        .ok()??;
-    Some(format!("--{}", id.as_str().replace('_', "-")))
-}
-
-/// The first flag on this process's command line that does not apply to libraries.
-fn flag_without_libraries() -> Option<String> {
+/// Parses a command line.
+fn parse(words: &[OsString]) -> Result<(Arguments, CommandLine), clap::Error> {
     let mut command = Arguments::command();
-    let matches = command.try_get_matches_from_mut(std::env::args_os()).ok()?;
-    let (name, matches) = matches.subcommand()?;
-    let is_given = |arg: &&Arg| {
-        matches.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine)
-            && !library::applies_to_libraries(arg.get_id())
-    };
-    let given = command
-        .find_subcommand(name)?
-        .get_arguments()
-        .find(is_given)?;
-    Some(format!("--{}", given.get_long()?))
+    let matches = command.try_get_matches_from_mut(words)?;
+    let arguments =
+        Arguments::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
+    Ok((arguments, CommandLine::new(words, &command, &matches)))
 }
 
-/// Parses the command line of this process, or reports the error and returns the exit code. Control
-/// characters are escaped first, because error messages quote the command line.
-fn arguments() -> Result<Arguments, Exit> {
-    Arguments::try_parse().map_err(|error| {
-        let words: Vec<String> = command_line()
-            .map(|word| Outside(word).to_string())
-            .collect();
-        if let Err(harmless) = Arguments::try_parse_from(&words) {
-            return refuse(harmless, &words);
-        }
-        // The escaped command line is valid, so only a control character was wrong.
-        let message = Outside(error.render()).to_string();
-        tell_failure(&words, &Failure::usage(message.as_str()));
-        output::complain(&message);
-        Exit::Usage
-    })
+/// Reports why a command line was not parsed, and returns the exit code. Control characters are escaped first, because error
+/// messages quote the command line.
+fn report_unparsed(error: &clap::Error, words: &[OsString]) -> Exit {
+    let words: Vec<String> = words
+        .iter()
+        .map(|word| Outside(word.to_string_lossy()).to_string())
+        .collect();
+    if let Err(harmless) = Arguments::try_parse_from(&words) {
+        return refuse(harmless, &words);
+    }
+    // The escaped command line is valid, so only a control character was wrong.
+    let message = Outside(error.render()).to_string();
+    tell_failure(&words, &Failure::usage(message.as_str()));
+    output::complain(&message);
+    Exit::Usage
 }
 
 /// Parses the command line of this process, runs the command, and returns how to exit.
 pub fn main() -> Exit {
-    become_a_node();
-    reaper::run_as_init();
+    let words: Vec<OsString> = std::env::args_os().collect();
+    become_a_node(&words);
+    reaper::run_as_init(&words);
     signals::end_without_memory();
-    let arguments = match arguments() {
-        Ok(arguments) => arguments,
-        Err(exit) => return exit,
+    invocation::FIRST_WORD.get_or_init(|| words.first().cloned().unwrap_or_default());
+    let (arguments, line) = match parse(&words) {
+        Ok(parsed) => parsed,
+        Err(error) => return report_unparsed(&error, &words),
     };
     match arguments.color {
         Color::Auto => {}
@@ -247,18 +229,18 @@ pub fn main() -> Exit {
     let saves = !matches!(arguments.command, Command::Verify(_)) && format.is_some()
         || matches!(arguments.command, Command::Merge(_));
     let done = match arguments.command {
-        Command::Check(arguments) => check::check(&arguments),
-        Command::Fuzz(arguments) => fuzz::fuzz(&arguments),
+        Command::Check(arguments) => check::check(&arguments, &line),
+        Command::Fuzz(arguments) => fuzz::fuzz(&arguments, &line),
         Command::Init(arguments) => init::init(&arguments),
         Command::Keep(arguments) => keep::keep(&arguments),
         Command::Test(arguments) => maelstrom::test(&arguments),
-        Command::Conform(arguments) => conform::conform(&arguments),
+        Command::Conform(arguments) => conform::conform(&arguments, &line),
         Command::Dialects(arguments) => dialects::dialects(&arguments),
         Command::Stores(arguments) => stores::stores(&arguments),
         Command::Node(arguments) => node::node(&arguments),
         Command::Verify(arguments) => verify::verify(&arguments),
         Command::Generate(arguments) => generate::generate(&arguments),
-        Command::Replay(arguments) => replay::replay(&arguments),
+        Command::Replay(arguments) => replay::replay(&arguments, &line),
         Command::Merge(arguments) => merge::merge(&arguments),
         Command::Ring(arguments) => ring::ring(&arguments),
         Command::Demo(arguments) => demo::demo(&arguments),

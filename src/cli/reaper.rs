@@ -2,7 +2,7 @@
 //!
 //! A wait for any child would take the events that tracers wait for. So the command runs in a child process.
 
-use std::{env, io, os::unix::process::CommandExt, process::Command};
+use std::{env, ffi::OsString, io, os::unix::process::CommandExt, process::Command};
 
 use rustix::process::{Pid, Signal, WaitOptions, kill_process, wait};
 use signal_hook::{
@@ -14,21 +14,20 @@ use signal_hook::{
 const SI_KERNEL: i32 = 0x80;
 
 /// As process 1, runs this command line in a child, and exits with it. Returns otherwise, and if no child can be started.
-pub(super) fn run_as_init() {
+pub(super) fn run_as_init(words: &[OsString]) {
     if std::process::id() == 1
-        && let Ok(code) = supervise()
+        && let Ok(code) = supervise(words)
     {
         std::process::exit(code);
     }
 }
 
 /// Passes signals on, and reaps processes until the child exits. Returns its exit code as a shell does.
-fn supervise() -> io::Result<i32> {
+fn supervise(words: &[OsString]) -> io::Result<i32> {
     let mut command = Command::new(env::current_exe()?);
-    let mut arguments = env::args_os();
-    command
-        .arg0(arguments.next().unwrap_or_default())
-        .args(arguments);
+    if let Some((first, arguments)) = words.split_first() {
+        command.arg0(first).args(arguments);
+    }
     let mut signals = SignalsInfo::<WithRawSiginfo>::new([SIGCHLD, SIGHUP, SIGINT, SIGTERM])?;
     let child = Pid::from_child(&command.spawn()?);
     loop {

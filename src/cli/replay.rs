@@ -16,12 +16,12 @@ use sibcheck_search::{KeptCase, pool};
 
 use super::{
     Exit, Failure,
+    command_line::CommandLine,
     format::GivenFormat,
     library::LibraryFlags,
     output,
     profile_flags::NetworkFlags,
     progress::Task,
-    runs::RESULTS_FOLDER,
     selection::{Selection, Subjects},
     signals::end_on_signal,
     terminal::Terminal,
@@ -29,6 +29,7 @@ use super::{
 use crate::{
     corpus::{TIMELINE_FILE, find},
     finding::Handling,
+    job::RESULTS_FOLDER,
     profile::PLANS_FOLDER,
     replay::{Case, Source, Worker, evidence::Evidence, to_failure},
     settings::{Options, Profile, TimeMode},
@@ -168,22 +169,24 @@ impl Arguments {
     }
 
     /// The paths to replay, each with the subjects for its cases. Nodes get folders in `folder`.
-    fn sources(&self, folder: &Path) -> Result<Vec<Source>, Failure> {
+    fn sources(&self, folder: &Path, line: &CommandLine) -> Result<Vec<Source>, Failure> {
         let overrides = Options {
             node_names: self.node_names.clone(),
             time: self.time,
             ..self.setup.options()?
         };
-        let Subjects {
-            programs: selected,
-            libraries,
-            ..
-        } = match self.programs {
+        let subjects = match self.programs {
             Some(_) => Subjects::default(),
             None => self
                 .selection
                 .subjects(&self.library, &overrides, None, &self.paths)?,
         };
+        line.validate(&subjects)?;
+        let Subjects {
+            programs: selected,
+            libraries,
+            ..
+        } = subjects;
         if selected.is_empty() && libraries.is_empty() && (self.shrink || self.node_names.is_some())
         {
             return Err(Selection::missing(if self.shrink {
@@ -290,10 +293,10 @@ fn find_cases<'s>(
     Ok(cases)
 }
 
-pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
+pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, Failure> {
     let task = Task::begin("replaying");
     let (folder, machine) = (Temporary::of_process("replay"), RwLock::new(()));
-    let sources = arguments.sources(folder.path())?;
+    let sources = arguments.sources(folder.path(), line)?;
     let threads = arguments.jobs.map_or_else(pool::processors, |_| 1);
     let terminal = Terminal::new(&arguments.results);
     let mut workers: Vec<_> = (0..arguments.jobs.unwrap_or(1))

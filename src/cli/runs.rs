@@ -2,19 +2,14 @@
 
 use std::{
     hash::{BuildHasher, RandomState},
-    ops::Range,
     path::PathBuf,
 };
 
 use clap::Args;
 use sibcheck_campaign::{Limits, Shard};
 
-use sibcheck_search::pool::processors;
-
-use super::{Failure, shard};
-
-/// The default of `--results`.
-pub(super) const RESULTS_FOLDER: &str = "sibcheck-results";
+use super::shard;
+use crate::job::RESULTS_FOLDER;
 
 /// Which runs a campaign makes, and what becomes of their results. No plan depends on it, except by its seed.
 #[derive(Debug, Args)]
@@ -75,48 +70,7 @@ pub(super) struct Budget {
     pub(super) save_first: bool,
 }
 
-impl Budget {
-    /// The number of parallel runs.
-    pub(super) fn jobs(&self) -> usize {
-        self.jobs.map_or_else(processors, usize::from)
-    }
-
-    /// The folder with those of the nodes, which stays if something in it is worth a look.
-    pub(super) fn nodes_folder(&self) -> PathBuf {
-        self.results.join(format!("nodes-{}", std::process::id()))
-    }
-}
-
 /// A random seed, short enough to be typed.
 pub(super) fn fresh_seed() -> u64 {
     RandomState::new().hash_one(()) % 1_000_000_000
-}
-
-/// Which of so many runs this machine makes.
-pub(super) fn share(shard: Shard, all: u64) -> Result<Range<u64>, Failure> {
-    if all < shard.of().into() {
-        return Err(Failure::usage(format!(
-            "--shard {shard}: there are fewer runs than shards ({all}); add --runs, or use fewer shards"
-        )));
-    }
-    Ok(shard.share(all))
-}
-
-/// Refuses more numbers than there are stores or fault levels.
-pub(super) fn check<T: ToString>(
-    given: &[u64],
-    what: &str,
-    names: impl IntoIterator<Item = T>,
-) -> Result<(), Failure> {
-    let names = names.into_iter().map(|name| name.to_string());
-    let names: Vec<String> = names.collect();
-    let (count, all) = (given.len(), names.len());
-    if count <= all {
-        return Ok(());
-    }
-    Err(Failure::usage(format!(
-        "--runs gives {count} numbers, and there are {all} {what} ({}): give one for all, or one \
-         for each",
-        names.join(", ")
-    )))
 }

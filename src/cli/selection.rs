@@ -6,8 +6,9 @@ use clap::Args;
 use sibcheck_base::files;
 use sibcheck_checkers::outside::{self, Outside};
 
-use super::{Failure, flag, library::LibraryFlags, output};
+use super::{Failure, library::LibraryFlags, output};
 use crate::{
+    job::{Selector, flag},
     profile::{self, FILE_NAME, values},
     settings::{NamedDialect, Options, Profile},
     subjects::{library::SelectedLibrary, program::Selected},
@@ -36,7 +37,7 @@ pub(super) struct Selection {
 
     /// Fail without a profile, instead of checking the reference stores
     #[arg(long, hide = true)]
-    require_profile: bool,
+    pub(super) require_profile: bool,
 }
 
 /// The user's subjects of a command.
@@ -49,47 +50,21 @@ pub(super) struct Subjects {
 }
 
 impl Subjects {
-    pub(super) const fn len(&self) -> usize {
-        self.programs.len() + self.libraries.len()
-    }
-
     pub(super) const fn is_empty(&self) -> bool {
-        self.len() == 0
-    }
-}
-
-/// The flag that a command needs in order to ignore the profile that it would find, after a space.
-pub(super) fn no_profile_flag() -> &'static str {
-    if profile::find().is_some() {
-        " --no-profile"
-    } else {
-        ""
+        self.programs.is_empty() && self.libraries.is_empty()
     }
 }
 
 impl Selection {
-    /// The flags as they were given, each after a space.
-    pub(super) fn flags(&self) -> String {
-        let profile = self
-            .profile
-            .as_ref()
-            .map(|path| path.to_string_lossy().into_owned());
-        let given = [
-            ("bin", &self.bin),
-            ("profile", &profile),
-            ("program", &self.program_name),
-        ];
-        self.spell(&given)
-    }
-
-    /// Those of these flags that have a value, and `--no-profile` if it was given, each after a space.
-    fn spell(&self, given: &[(&str, &Option<String>)]) -> String {
-        let flags = given
-            .iter()
-            .filter_map(|(name, value)| Some(flag(name, value.as_ref()?)));
-        flags
-            .chain(self.no_profile.then(|| " --no-profile".to_owned()))
-            .collect()
+    /// The flags as they were given.
+    pub(super) fn selector(&self) -> Selector {
+        Selector {
+            profile: self.profile.clone(),
+            program: self.program_name.clone(),
+            bin: self.bin.clone(),
+            no_profile: self.no_profile,
+            ..Selector::default()
+        }
     }
 
     /// The error for something that needs a program.
@@ -126,17 +101,23 @@ impl Selection {
         };
         for mut profile in profiles {
             let has_file = profile.file.is_some();
+            let selector = |file: Option<&PathBuf>| Selector {
+                profile: file.cloned(),
+                program: profile.name.clone(),
+                ..self.selector()
+            };
+            let of_program = selector(self.profile.as_ref());
             for path in &profile.libraries {
                 // With `--library`, only the profile of the working directory is found.
                 let file = profile
                     .file
                     .as_ref()
                     .filter(|file| *file != Path::new(FILE_NAME));
-                let flags = self.flags_for(file, &profile);
+
                 subjects.libraries.push(SelectedLibrary::new(
                     path,
                     &profile,
-                    &flags,
+                    selector(file),
                     given.call_timeout,
                 ));
             }
@@ -146,12 +127,10 @@ impl Selection {
             }
             if profile.command.is_some() {
                 (profile.overrides, profile.only_dialect) = (overrides.clone(), dialect.cloned());
-                let flags = (has_file || self.no_profile)
-                    .then(|| self.flags_for(self.profile.as_ref(), &profile));
                 subjects.programs.push(Selected {
                     profile,
                     has_file,
-                    flags,
+                    selector: of_program,
                 });
             }
         }
@@ -160,26 +139,7 @@ impl Selection {
                 "--call-timeout needs a library: give --library <FILE>",
             ));
         }
-        if subjects.programs.is_empty()
-            && !subjects.libraries.is_empty()
-            && let Some(flag) = super::flag_without_libraries()
-        {
-            return Err(Failure::usage(format!(
-                "{flag} does not apply to a library; leave it out, or add --no-profile"
-            )));
-        }
         Ok(subjects)
-    }
-
-    /// The flags that select an entry of a file, each after a space.
-    fn flags_for(&self, file: Option<&PathBuf>, profile: &Profile) -> String {
-        let file = file.map(|path| path.to_string_lossy().into_owned());
-        let given = [
-            ("profile", &file),
-            ("program", &profile.name),
-            ("bin", &self.bin),
-        ];
-        self.spell(&given)
     }
 
     /// The profile to read, if there is one.

@@ -3,15 +3,20 @@
 use std::{
     any::Any,
     path::{Path, PathBuf},
+    sync::Mutex,
 };
 
-use sibcheck_base::interrupt::Interrupt;
+use sibcheck_base::{interrupt::Interrupt, registry::lock};
+use sibcheck_campaign::OnRun;
+use sibcheck_programs::program_under_test::Logging;
 use sibcheck_reports::words::count;
+use sibcheck_search::Progress;
 
 use super::{
     Failure, output,
-    progress::Task,
+    progress::{RunCounter, Task},
     signals::{Listening, listen},
+    status::Status,
 };
 use crate::{
     observer::{Observer, SavedRuns},
@@ -23,6 +28,10 @@ use crate::{
 pub(super) struct Terminal {
     results: PathBuf,
     listening: Listening,
+    /// What is printed of the runs of programs.
+    pub(super) logging: Option<Logging>,
+    /// The status line of `fuzz`.
+    pub(super) status: Option<Mutex<Status>>,
 }
 
 impl Terminal {
@@ -58,6 +67,23 @@ impl Observer for Terminal {
 
     fn begin_task(&self, description: &str) -> Box<dyn Any> {
         Box::new(Task::begin(description))
+    }
+
+    fn begin_runs(&self, name: &str, total: Option<u64>) -> OnRun {
+        let counter = RunCounter::new(name.to_owned(), total);
+        Box::new(move |done, others| counter.update(done, others))
+    }
+
+    fn on_progress(&self, targets: &[Progress], has_ended: bool) {
+        match &self.status {
+            Some(status) if has_ended => lock(status).print(targets),
+            Some(status) => lock(status).update(targets),
+            None => {}
+        }
+    }
+
+    fn logging(&self) -> Option<Logging> {
+        self.logging
     }
 
     fn begin_shrinking(&self) -> Box<dyn FnMut(u64, usize)> {

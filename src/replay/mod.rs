@@ -399,7 +399,9 @@ fn shrink(
         plan,
         observed,
     };
-    let proof = handling.follow_up(&subject, failure, needs).proof;
+    let proof = handling
+        .save(&subject, handling.shrink(&subject, 1, failure, needs))
+        .proof;
     let (before, after) = (proof.original, proof.shrunk.plan.operations());
     handling
         .observer

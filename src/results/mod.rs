@@ -19,6 +19,7 @@ use crate::corpus::{
 };
 
 use crate::{
+    job::RESULTS_FOLDER,
     observer::{SavedRun, SavedRuns},
     subjects::kept::{ORIGINAL_PLAN_FILE, PLAN_FILE},
 };
@@ -109,7 +110,7 @@ pub(crate) fn write_folder(
 /// Lets git ignore the default folder, if it exists. One that the user names may hold other files.
 pub(crate) fn ignore_in_git() {
     // It is a courtesy, and a file that is there already stays.
-    let _ = std::fs::File::create_new("sibcheck-results/.gitignore")
+    let _ = std::fs::File::create_new(Path::new(RESULTS_FOLDER).join(".gitignore"))
         .and_then(|mut file| io::Write::write_all(&mut file, b"*\n"));
 }
 

@@ -67,7 +67,7 @@ impl SavedFinding {
                 ));
                 rows.push((
                     "keep",
-                    format!("sibcheck keep{} {}", library.flags, quoted(folder)),
+                    format!("sibcheck keep{} {}", library.selector, quoted(folder)),
                 ));
             }
             Err(error) => rows.push(("not saved", error.to_string())),

@@ -5,7 +5,7 @@ use sibcheck_checkers::{Claim, calls::Model, sorting::Order};
 use sibcheck_simulator::{
     plans::{Kinds, NetworkKind, Shape, Time},
     simulation::FaultName,
-    workloads::Dialect,
+    workloads::{Dialect, calls::TransactionOptions},
 };
 use sibcheck_stores::{Store, StoreName};
 
@@ -13,7 +13,7 @@ use sibcheck_programs::driver::NodeNames;
 
 use super::{
     Claimed, SettingsError,
-    options::Options,
+    options::{Options, Period, TimeMode},
     refuse,
     validation::{has_membership, validate},
 };
@@ -21,6 +21,42 @@ use super::{
 /// The number of groups of clients in a run of real servers, and the operations of each.
 const SERVER_GROUPS: u32 = 3;
 const SERVER_GROUP_OPERATIONS: u32 = 200;
+
+impl Options {
+    /// The options that ask for these bounds. Defaults are left out, except those that a program's probes would replace.
+    pub(crate) fn of_bounds(shape: &Shape) -> Self {
+        let usual = shape.defaults();
+        let is_program = shape.store.is_none();
+        let nodes = shape.store.map_or(Shape::NODES, StoreName::nodes);
+        let transactions = shape.program.as_ref().and_then(Dialect::transactions);
+        let level = transactions.and_then(|options| options.isolation);
+        let claim = (shape.claim != shape.usual_claim()).then_some(Claimed::Claim(shape.claim));
+        Self {
+            ops: (is_program || shape.operations != usual.operations).then_some(shape.operations),
+            nodes: (is_program || shape.nodes != nodes).then_some(shape.nodes),
+            clients: (shape.clients != usual.clients).then_some(shape.clients),
+            keys: (shape.keys != usual.keys).then_some(shape.keys),
+            groups: (shape.groups != usual.groups).then_some(shape.groups),
+            faults: (shape.faults != usual.faults)
+                .then(|| WantedFaults::Named(shape.faults.clone())),
+            leave_out: (is_program || shape.left_out != usual.left_out).then_some(shape.left_out),
+            time: is_program.then_some(TimeMode(Some(shape.time))),
+            period: (shape.period.is_some() && shape.period != usual.period)
+                .then_some(Period(shape.period)),
+            recovery: (shape.recovery.is_some() && shape.recovery != usual.recovery)
+                .then_some(Period(shape.recovery)),
+            claim: level.map(Claimed::Level).or(claim),
+            max_txn_length: transactions
+                .map(|options| options.max_txn_length)
+                .filter(|length| *length != TransactionOptions::MAX_TXN_LENGTH),
+            agrees_first: shape.agrees_first.then_some(true),
+            replica_monotonic: shape.replica_monotonic.then_some(true),
+            bursts: shape.bursts,
+            conditions: shape.conditions,
+            ..Self::default()
+        }
+    }
+}
 
 /// The bounds for a built-in store.
 pub(crate) fn store_bounds(options: &Options, store: Store) -> Result<Shape, SettingsError> {

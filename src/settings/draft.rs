@@ -1,6 +1,6 @@
 //! What probes have found out about a program in one dialect, and the subject that follows from it.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, rc::Rc};
 
 use sibcheck_campaign::schedule::{Request, SMALL_RUN};
 use sibcheck_programs::{
@@ -49,7 +49,7 @@ pub(crate) struct Draft {
 
 /// A program that is ready to be checked in one dialect.
 pub(crate) struct Prepared {
-    pub(crate) subject: ProgramUnderTest,
+    pub(crate) subject: Rc<ProgramUnderTest>,
     pub(crate) settings: Settings,
     pub(crate) facts: Facts,
     pub(crate) details: Draft,

@@ -16,15 +16,15 @@ use sibcheck_simulator::{
 use super::Claimed;
 
 /// The value of `time`; `None` for `auto`.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TimeMode(pub(crate) Option<Time>);
 
 /// The value of `period` or `recovery`; `None` for a program without timers or without a leader.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Period(pub(crate) Option<Nanos>);
 
 /// The value of `date`.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct StartDate {
     pub(crate) date: Date,
     /// Whether it was given as `now`.
@@ -32,7 +32,7 @@ pub(crate) struct StartDate {
 }
 
 /// A dialect with the name or path by which it was given.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) struct NamedDialect {
     pub(crate) dialect: Dialect,
     pub(crate) name: String,
@@ -48,7 +48,7 @@ impl From<Dialect> for NamedDialect {
 }
 
 /// The options that shape plans. Each has the meaning of the flag of its name; `None` leaves it to a probe or a default.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Options {
     pub(crate) nodes: Option<u32>,
     pub(crate) node_names: Option<NodeNames>,
@@ -86,7 +86,7 @@ pub(crate) struct Options {
 
 impl Options {
     /// These options, with what they leave open taken from `base`.
-    fn or(&self, base: &Self) -> Self {
+    pub(crate) fn or(&self, base: &Self) -> Self {
         macro_rules! merged {
             ($($field:ident)*) => {
                 Self { $($field: self.$field.clone().or_else(|| base.$field.clone()),)* ..self.clone() }
@@ -94,7 +94,7 @@ impl Options {
         }
         merged!(
             nodes node_names network time period recovery agrees_first ops clients keys groups leave_out date only_env max_down
-            max_txn_length claim replica_monotonic survives replace_disks strict patience_ms start_patience localhost_ports
+            max_txn_length claim faults replica_monotonic survives replace_disks strict patience_ms start_patience localhost_ports
         )
     }
 

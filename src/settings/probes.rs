@@ -370,7 +370,7 @@ impl Probes {
             request.sizes = Sizes::of(&subject, &settings.shape);
         }
         Ok(Prepared {
-            subject,
+            subject: subject.into(),
             settings,
             facts,
             details: draft,

@@ -31,18 +31,6 @@ pub(crate) struct Settings {
 }
 
 impl Settings {
-    /// The settings for a built-in store, of which everything is known.
-    pub(crate) fn of_store(shape: Shape) -> Self {
-        Self {
-            faults: shape.faults.clone(),
-            replaces_disks: false,
-            inferred: Vec::new(),
-            has_levels: false,
-            bursts: shape.bursts,
-            shape,
-        }
-    }
-
     /// The settings for a program.
     pub(super) fn new(
         facts: &Facts,

@@ -13,8 +13,11 @@ use sibcheck_libraries::{
 use sibcheck_process::{GUARD_COMMAND, Guardian};
 use sibcheck_reports::exit::{Exit, Failure};
 
-use super::flag;
-use crate::{observer::Observer, settings::Profile};
+use crate::{
+    job::{Selector, flag},
+    observer::Observer,
+    settings::Profile,
+};
 
 /// The time after which a call is a hang, unless the command line gives one.
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
@@ -25,27 +28,21 @@ pub(crate) struct SelectedLibrary {
     pub(crate) adapter: Adapter,
     /// The number of scripts that its profile asks of a check.
     pub(crate) runs: Option<u64>,
-    /// The flags that select it again, each after a space.
-    pub(crate) flags: String,
-    /// The flag for its timeout, if that was given.
-    timeout_flag: String,
+    /// What selects it again.
+    pub(crate) selector: Selector,
+    /// The timeout of its calls, if a flag has given it.
+    timeout: Option<Duration>,
 }
 
 impl SelectedLibrary {
-    /// The library at a path, with the declarations of a profile that these flags select.
+    /// The library at a path, with the declarations of a profile that the selector finds.
     pub(crate) fn new(
         path: &Path,
         profile: &Profile,
-        profile_flags: &str,
+        selector: Selector,
         timeout: Option<Duration>,
     ) -> Self {
         let folder = profile.file.as_deref().and_then(Path::parent);
-        let timeout_flag = timeout.map(|timeout| {
-            flag(
-                "call-timeout",
-                &humantime::format_duration(timeout).to_string(),
-            )
-        });
         Self {
             adapter: Adapter {
                 folder: folder.unwrap_or(Path::new("")).to_owned(),
@@ -53,14 +50,23 @@ impl SelectedLibrary {
                 ..adapter(path.to_owned(), timeout.or(profile.call_timeout))
             },
             runs: profile.runs,
-            flags: profile_flags.to_owned() + &library_flag(path),
-            timeout_flag: timeout_flag.unwrap_or_default(),
+            selector: Selector {
+                library: Some(path.to_owned()),
+                ..selector
+            },
+            timeout,
         }
     }
 
     /// The flags that run it in the same way, each after a space.
     pub(crate) fn run_flags(&self) -> String {
-        self.flags.clone() + &self.timeout_flag
+        let timeout = self.timeout.map(|timeout| {
+            flag(
+                "call-timeout",
+                &humantime::format_duration(timeout).to_string(),
+            )
+        });
+        format!("{}{}", self.selector, timeout.unwrap_or_default())
     }
 
     /// The folder of its kept scripts.

@@ -5,7 +5,14 @@ pub(crate) mod library;
 pub(crate) mod program;
 pub(crate) mod replayer;
 
-/// A flag with its value, after a space.
-pub(crate) fn flag(name: &str, value: &str) -> String {
-    format!(" --{name} {}", shell_words::quote(value))
+use sibcheck_simulator::plans::Shape;
+use sibcheck_stores::Store;
+
+/// Something to search.
+#[derive(Debug)]
+pub(crate) enum AnySubject {
+    /// A built-in store, with the bounds of its plans.
+    Store(Store, Box<Shape>),
+    Program(Box<program::Selected>),
+    Library(Box<library::SelectedLibrary>),
 }

@@ -5,7 +5,6 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
 };
 
-use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{Purpose, RunError, Subject as _, WantedFaults};
 use sibcheck_checkers::outside;
 use sibcheck_programs::driver::{FailureKind, Program, why_no_virtual_time};
@@ -17,8 +16,8 @@ use sibcheck_simulator::{
     workloads::Dialect,
 };
 
-use super::flag;
 use crate::{
+    job::Selector,
     observer::Observer,
     profile::{PLANS_FOLDER, in_own_words},
     settings::{NamedDialect, Options, Prepared, Probes, Profile, SettingsError},
@@ -39,18 +38,11 @@ pub(crate) struct Selected {
     pub(crate) profile: Profile,
     /// Whether a file declares it.
     pub(crate) has_file: bool,
-    /// The flags that select it again, each after a space, unless `--bin` alone does.
-    pub(crate) flags: Option<String>,
+    /// What selects it again.
+    pub(crate) selector: Selector,
 }
 
 impl Selected {
-    /// The flags that select it again, each after a space.
-    pub(crate) fn flags_or_bin(&self) -> String {
-        self.flags
-            .clone()
-            .unwrap_or_else(|| flag("bin", self.profile.command_line()))
-    }
-
     /// The folder of its kept plans.
     pub(crate) fn plans(&self) -> PathBuf {
         self.profile
@@ -197,11 +189,11 @@ pub(crate) fn probes(
     profile: &Profile,
     folder: &Path,
     policy: Policy,
-    interrupt: &Interrupt,
+
     observer: &dyn Observer,
 ) -> Result<Probes, Failure> {
     let program = Program {
-        interrupt: interrupt.clone(),
+        interrupt: observer.interrupt(),
         ..look_up(profile, folder)?
     };
     let own = if profile.file.is_some() {

@@ -74,7 +74,7 @@ impl Check {
             subject, settings, ..
         } = prepared.map_err(Problem::unknown)?;
         let campaign = CampaignState::new(settings.shape.clone(), settings.levels(), 1);
-        self.campaign(&subject, campaign, USUAL_RUNS_OF_PROGRAMS, &|kept| {
+        self.campaign(&*subject, campaign, USUAL_RUNS_OF_PROGRAMS, &|kept| {
             kept.original
                 .iter_mut()
                 .chain([&mut kept.file])

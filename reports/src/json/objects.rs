@@ -4,10 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
+use sibcheck_checkers::names::as_text;
 use sibcheck_libraries::{Event, Statistics};
-use sibcheck_search::{Job, KeptResult, Work};
+use sibcheck_search::{KeptResult, Mode, Shard, Work};
 
 use crate::basis::Condition;
 
@@ -45,6 +46,26 @@ pub(crate) struct CheckReport {
     /// The fields of a [`Library`] that is the only subject, instead of `threads`, `work` and `stores`.
     #[serde(flatten)]
     pub(crate) library: Option<Json>,
+}
+
+/// What was asked for, which is enough to print the command line.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Job {
+    /// The command.
+    pub mode: Mode,
+    /// The flags that select the subjects, each after a space.
+    pub subject: String,
+    /// The other flags that shape the search, each after a space.
+    pub options: String,
+    /// The seed, as it was given.
+    pub seed: u64,
+    /// The number of runs for all stores or fault levels, or for each; empty for the default.
+    pub runs: Vec<u64>,
+    /// Which part of the job this is.
+    #[serde(with = "as_text")]
+    pub shard: Shard,
+    /// The folder of plans that reached new behaviour, if there is one.
+    pub corpus: Option<std::path::PathBuf>,
 }
 
 /// The result for a store or a program.

@@ -230,12 +230,20 @@ impl Shape {
         flags.concat()
     }
 
-    fn each_flag(&self) -> Vec<String> {
+    /// The bounds that its store or dialect gets on as many nodes, if no flag is given.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn defaults(&self) -> Self {
         let mut usual = Self::usual(self.store, self.program.clone(), self.nodes);
-        let is_program = self.program.is_some() && self.store.is_none();
-        if is_program {
+        if self.program.is_some() && self.store.is_none() {
             usual.faults.retain(|fault| fault.is_harmless());
         }
+        usual
+    }
+
+    fn each_flag(&self) -> Vec<String> {
+        let usual = self.defaults();
+        let is_program = self.program.is_some() && self.store.is_none();
         let mut flags = Vec::new();
         let mut flag = |name: &str, unusual: bool, value: &dyn fmt::Display| {
             if unusual {

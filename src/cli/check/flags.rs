@@ -9,18 +9,18 @@ use sibcheck_simulator::{
 use sibcheck_stores::Store;
 
 use crate::cli::{
-    Failure, flag,
+    Failure,
     format::GivenFormat,
     library::LibraryFlags,
     lists,
     profile_flags::ProfileFlags,
-    runs::Budget,
-    selection::{Selection, Subjects},
+    runs::{Budget, fresh_seed},
+    selection::Selection,
 };
 use crate::{
+    job::{Job, RESULTS_FOLDER, Selector},
     profile::values::{self, MAX_OPERATIONS},
     settings::Options,
-    subjects::library::library_flag,
 };
 
 /// Test a program, a library or a built-in store under faults
@@ -122,7 +122,7 @@ pub(in crate::cli) struct Arguments {
 
 impl Arguments {
     /// The options that the flags give.
-    pub(in crate::cli) fn options(&self) -> Result<Options, Failure> {
+    fn options(&self) -> Result<Options, Failure> {
         let mut options = Options {
             conditions: Conditions {
                 topology: self.topology,
@@ -158,34 +158,31 @@ impl Arguments {
         Ok(options)
     }
 
-    /// The flags that select the subjects, each after a space.
-    pub(in crate::cli) fn subject_flags(&self) -> String {
-        let stores = self
-            .store
-            .iter()
-            .map(|store| flag("store", &store.to_string()));
-        let library = self.library.library.as_deref().map(library_flag);
-        stores
-            .chain(library)
-            .chain([self.selection.flags()])
-            .collect()
-    }
-
-    /// The user's subjects, with the flags applied. If there are none, built-in stores are meant.
-    pub(in crate::cli) fn subjects(&self) -> Result<Subjects, Failure> {
-        if !self.store.is_empty() {
-            return Ok(Subjects::default());
-        }
-        let subjects = self.selection.subjects(
-            &self.library,
-            &self.options()?,
-            self.declared.dialect.as_ref(),
-            &[],
-        )?;
-        match crate::cli::program_flag().filter(|_| subjects.programs.is_empty()) {
-            Some(flag) => Err(Selection::missing(&flag)),
-            None => Ok(subjects),
-        }
+    /// The job that the flags ask for. Without a seed it gets a random one.
+    pub(in crate::cli) fn job(&self) -> Result<Job, Failure> {
+        let budget = &self.budget;
+        Ok(Job {
+            selector: Selector {
+                stores: self.store.clone(),
+                library: self.library.library.clone(),
+                ..self.selection.selector()
+            },
+            dialect: self.declared.dialect.clone(),
+            options: self.options()?,
+            seed: budget.seed.unwrap_or_else(fresh_seed),
+            runs: budget.runs.clone(),
+            shard: budget.shard,
+            duration: budget.duration.map(Into::into),
+            jobs: budget.jobs,
+            shrink_for: budget.shrink_for.map(Into::into),
+            call_timeout: self.library.call_timeout,
+            limits: budget.limits,
+            results: (budget.results != *RESULTS_FOLDER).then(|| budget.results.clone()),
+            require_profile: self.selection.require_profile,
+            no_kept: budget.no_kept,
+            save_first: budget.save_first,
+            ..Job::default()
+        })
     }
 }
 

@@ -3,32 +3,86 @@
 pub(super) mod flags;
 pub(super) mod help;
 
-use sibcheck_base::{files, outside};
+use sibcheck_base::{
+    files::{self, IfEmpty},
+    outside,
+    stopwatch::Stopwatch,
+};
 use sibcheck_programs::program_under_test::Logging;
 use sibcheck_reports::{Report, ReportContent, page};
 use sibcheck_search::{Mode, Shard};
 
-use super::{Exit, Failure, format::GivenFormat, output, search, session::Session};
-use crate::corpus::PAGE_FILE;
+use super::{
+    Exit, Failure, command_line::CommandLine, format::GivenFormat, output, selection::Subjects,
+    status::Status, terminal::Terminal,
+};
+use crate::{
+    corpus::PAGE_FILE,
+    job::Job,
+    results::can_save,
+    search::{search, stores},
+    subjects::AnySubject,
+};
 use flags::Arguments;
 
-pub(super) fn check(arguments: &Arguments) -> Result<Exit, Failure> {
-    print_report(&run(arguments, None)?, &arguments.format, arguments.verbose)
+pub(super) fn check(arguments: &Arguments, line: &CommandLine) -> Result<Exit, Failure> {
+    let report = run(arguments, arguments.job()?, line, None)?;
+    print_report(&report, &arguments.format, arguments.verbose)
 }
 
-/// Checks the selected subjects. `logging` is what is printed of the runs of programs.
-pub(super) fn run(arguments: &Arguments, logging: Option<Logging>) -> Result<Report, Failure> {
-    let (subjects, budget) = (arguments.subjects()?, &arguments.budget);
-    let seed = budget.seed.or(subjects.seed);
-    if seed.is_none() && budget.shard != Shard::WHOLE {
-        return Err(Failure::usage(
-            "--shard needs --seed, or a seed in the profile, since all shards must use the same seed",
-        ));
+/// Finds the subjects of the job that these arguments ask for, and has them searched. `logging` is what is printed of the runs
+/// of programs.
+pub(super) fn run(
+    arguments: &Arguments,
+    mut job: Job,
+    line: &CommandLine,
+    logging: Option<Logging>,
+) -> Result<Report, Failure> {
+    let mut own = Subjects::default();
+    if arguments.store.is_empty() {
+        own = arguments.selection.subjects(
+            &arguments.library,
+            &job.options,
+            job.dialect.as_ref(),
+            &[],
+        )?;
+        line.validate(&own)?;
     }
-    let mut session = Session::begin(Mode::Check, arguments.subject_flags(), budget)?;
-    session.job.seed = seed.unwrap_or(session.job.seed);
-    session.logging = logging;
-    search::run(&session, &subjects, &arguments.store, &arguments.options()?)
+    if job.mode == Mode::Check && arguments.budget.seed.is_none() {
+        if own.seed.is_none() && job.shard != Shard::WHOLE {
+            return Err(Failure::usage(
+                "--shard needs --seed, or a seed in the profile, since all shards must use the same seed",
+            ));
+        }
+        job.seed = own.seed.unwrap_or(job.seed);
+    }
+    can_save(job.results())?;
+    let mut terminal = Terminal::listen(job.results())?;
+    terminal.logging = logging;
+    terminal.status = (job.mode == Mode::Fuzz).then(|| Status::new(Stopwatch::start()).into());
+    let subjects = if own.is_empty() {
+        stores::select(&job)?
+    } else {
+        let libraries = own
+            .libraries
+            .into_iter()
+            .map(Box::new)
+            .map(AnySubject::Library);
+        libraries
+            .chain(
+                own.programs
+                    .into_iter()
+                    .map(Box::new)
+                    .map(AnySubject::Program),
+            )
+            .collect()
+    };
+    // The inner folder has to go first.
+    let _folders = [
+        IfEmpty::goes(&job.nodes_folder()),
+        IfEmpty::goes(job.results()),
+    ];
+    search(&job, &subjects, &terminal)
 }
 
 /// Writes the report of a check, completes the pages of its findings, and returns how to exit.

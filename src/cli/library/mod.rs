@@ -4,8 +4,6 @@ mod dependency;
 
 pub(super) mod rust_files;
 
-pub(super) mod target;
-
 use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, Command, Id};

@@ -323,7 +323,12 @@ impl Schedule {
     }
 
     fn queue_saved(&mut self) {
-        let plans = self.pool.saved.iter_mut().flatten().take(MAX_QUEUED_PLANS);
+        let PlanPool { saved, skipped, .. } = &mut self.pool;
+        let plans = saved
+            .iter_mut()
+            .flatten()
+            .filter_map(|plan| plan.map_err(|why| skipped.push(why)).ok())
+            .take(MAX_QUEUED_PLANS);
         self.queue.extend(plans.map(|plan| Task {
             supplier: Supplier::Saved,
             level: Some(self.campaign.highest_level()),

@@ -24,8 +24,10 @@ struct Kept {
 /// The pool of a search.
 #[derive(Default)]
 pub struct PlanPool {
-    /// The plans of earlier searches, until all of them are queued.
-    pub saved: Option<Box<dyn Iterator<Item = Plan> + Send>>,
+    /// The plans of earlier searches, until all of them are queued. An error says why a file is skipped.
+    pub saved: Option<Box<dyn Iterator<Item = Result<Plan, String>> + Send>>,
+    /// Those errors, until they are taken to be shown.
+    pub skipped: Vec<String>,
     /// The plans that were added, until they are taken to be saved.
     pub added: Vec<Plan>,
     /// The number of distinct behaviours so far.

@@ -14,37 +14,32 @@ use sibcheck_base::{
     random::stable_hash,
 };
 use sibcheck_checkers::{outside, sorting::Order};
+use sibcheck_reports::exit::Failure;
 use sibcheck_simulator::{
     plans::{Plan, PlanFile, Shape},
     workloads::Dialect,
 };
 use sibcheck_stores::Store;
 
-use crate::{
-    cli::{Failure, output},
-    settings::Settings,
-};
+use crate::observer::Observer;
 
 /// A folder of plans. As an iterator it reads those that were there at the start.
 #[derive(Clone)]
-pub(super) struct Corpus {
+pub(super) struct PoolFolder {
     folder: PathBuf,
     store: Option<Store>,
     dialect: Option<Dialect>,
     unread: Vec<PathBuf>,
 }
 
-impl Corpus {
+impl PoolFolder {
     /// Opens the subfolder of `root` for a subject and its bounds.
     pub(super) fn open(
         root: &Path,
         (name, command_line): (&str, &str),
         store: Option<Store>,
-        Settings {
-            shape,
-            replaces_disks,
-            ..
-        }: &Settings,
+        shape: &Shape,
+        replaces_disks: bool,
     ) -> Result<Self, Failure> {
         // The size of a program's runs varies.
         let bounds = Shape {
@@ -54,7 +49,7 @@ impl Corpus {
             groups: 1,
             ..shape.clone()
         };
-        let disks = if *replaces_disks { " disks" } else { "" };
+        let disks = if replaces_disks { " disks" } else { "" };
         let id = stable_hash(&format!(
             "{command_line}{disks} {}",
             serde_json::json!(bounds)
@@ -74,13 +69,6 @@ impl Corpus {
                 .is_some_and(|extension| extension == "json")
         });
         unread.order();
-        if !unread.is_empty() {
-            output::tell(&format!(
-                "resuming with {} plans in {}",
-                unread.len(),
-                outside::path(&folder)
-            ));
-        }
         Ok(Self {
             folder,
             store,
@@ -89,11 +77,19 @@ impl Corpus {
         })
     }
 
-    /// The plans that were there at the start, if any.
-    pub(super) fn saved_plans(&self) -> Option<Box<dyn Iterator<Item = Plan> + Send>> {
+    /// Announces and returns the plans that were there at the start, if any.
+    pub(super) fn saved_plans(
+        &self,
+        observer: &dyn Observer,
+    ) -> Option<Box<dyn Iterator<Item = Result<Plan, String>> + Send>> {
         if self.unread.is_empty() {
             return None;
         }
+        observer.note(&format!(
+            "resuming with {} plans in {}",
+            self.unread.len(),
+            outside::path(&self.folder)
+        ));
         Some(Box::new(self.clone()))
     }
 
@@ -114,29 +110,26 @@ impl Corpus {
     }
 }
 
-impl Iterator for Corpus {
-    type Item = Plan;
+impl Iterator for PoolFolder {
+    type Item = Result<Plan, String>;
 
-    fn next(&mut self) -> Option<Plan> {
-        loop {
-            let path = self.unread.pop()?;
-            let text =
-                crate::text_file::read_text(&path, Kind::Plan).map_err(|error| error.to_string());
-            let why = match text
-                .and_then(|text| PlanFile::read(&text).map_err(|error| error.to_string()))
-            {
+    fn next(&mut self) -> Option<Self::Item> {
+        let path = self.unread.pop()?;
+        let text =
+            crate::text_file::read_text(&path, Kind::Plan).map_err(|error| error.to_string());
+        let why =
+            match text.and_then(|text| PlanFile::read(&text).map_err(|error| error.to_string())) {
                 Ok(file) if file.store == self.store && file.plan.program == self.dialect => {
-                    return Some(file.plan);
+                    return Some(Ok(file.plan));
                 }
                 Ok(_) => "it is a plan for another store or dialect".to_owned(),
                 Err(why) => why,
             };
-            output::tell(&format!(
-                "skipping {}: {}",
-                outside::path(&path),
-                outside::Outside(why)
-            ));
-        }
+        Some(Err(format!(
+            "skipping {}: {}",
+            outside::path(&path),
+            outside::Outside(why)
+        )))
     }
 }
 

@@ -1,6 +1,6 @@
 //! Adds what is known about a program to its results.
 
-use sibcheck_campaign::{CampaignState, WantedFaults};
+use sibcheck_campaign::{CampaignState, Search, WantedFaults};
 use sibcheck_checkers::Claim;
 use sibcheck_programs::program_under_test::Experiment;
 use sibcheck_reports::{Checked, NO_VIRTUAL_TIME, Oddity, ProgramFigures};
@@ -9,7 +9,7 @@ use sibcheck_simulator::{plans::Time, simulation::FaultName};
 use crate::{
     profile::values::fault_names,
     settings::{Fact, NamedDialect, Prepared, Topic},
-    subjects::program::{self as bin, Selected},
+    subjects::program::{Selected, has_fallen_back},
 };
 
 /// Adds to a program's last result what none of them covers: dialects that it speaks, and faults that it declares.
@@ -115,12 +115,15 @@ fn broken_promises(prepared: &Prepared, campaign: &CampaignState) -> Option<Stri
 }
 
 /// Adds what the probes and the runs have shown of a program to a result.
-pub(super) fn add_figures<'c>(
-    checked: &'c mut Checked,
+pub(super) fn add_figures(
+    checked: &mut Checked,
     program: &Selected,
     prepared: &Prepared,
-    campaign: &CampaignState,
-) -> &'c mut ProgramFigures {
+    search: &Search,
+) {
+    let campaign = search.campaign();
+    let has_passed =
+        checked.proof.is_none() && search.error.is_none() && !search.rule.interrupt.is_raised();
     let Prepared {
         subject,
         details,
@@ -139,7 +142,9 @@ pub(super) fn add_figures<'c>(
         }),
     };
     let tolerated = subject.tolerated().into_iter();
-    (checked.basis.profile, checked.basis.warnings) = (program.flags.clone(), facts.unknowns());
+    checked.basis.profile =
+        (program.has_file || program.selector.no_profile).then(|| program.selector.to_string());
+    checked.basis.warnings = facts.unknowns();
     let own = program.profile.by_dialect.get(subject.dialect().name());
     let lacks_fault = matches!(own.and(declared.survives.as_ref()), Some(WantedFaults::Named(faults))
         if faults.iter().any(|fault| *fault != FaultName::Leave && !prepared.settings.faults.contains(fault)));
@@ -152,7 +157,7 @@ pub(super) fn add_figures<'c>(
     checked
         .basis
         .warnings
-        .extend(bin::has_fallen_back().then(|| NO_VIRTUAL_TIME.to_owned()));
+        .extend(has_fallen_back().then(|| NO_VIRTUAL_TIME.to_owned()));
     if details.seems_broken && (checked.proof.is_some() || checked.tally.writes.ok == 0) {
         let why = "this dialect is checked because the program has a handler for one of its requests; if it is not meant \
                    to work, respond with error 10, or give --dialect";
@@ -178,7 +183,7 @@ pub(super) fn add_figures<'c>(
     checked.basis.inferred_faults = prepared.settings.inferred_faults();
     checked.basis.has_random_addresses =
         campaign.shape.time == Time::Virtual && sibcheck_process::addresses_stay_random();
-    checked.program.insert(ProgramFigures {
+    checked.program = Some(ProgramFigures {
         command_line: subject.command_line().to_owned(),
         names_flag: details.program.names.flag(),
         dialect: checked
@@ -199,7 +204,7 @@ pub(super) fn add_figures<'c>(
         not_taken: details.vocabulary.not_taken.clone(),
         links: subject.has_links(),
         unknown_request: details.vocabulary.unknown.clone(),
-        replicates: false,
+        replicates: has_passed && details.replicates,
         not_exercised: subject.not_exercised(nodes),
         tolerated: tolerated
             .map(|(deviation, count, first)| Oddity {
@@ -208,6 +213,6 @@ pub(super) fn add_figures<'c>(
                 first,
             })
             .collect(),
-        refused: None,
-    })
+        refused: search.error.clone(),
+    });
 }

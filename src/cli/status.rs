@@ -5,7 +5,7 @@ use std::time::Duration;
 use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_search::Progress;
 
-use crate::cli::output;
+use super::output;
 
 /// The time between the first lines. It grows with the search, up to a minute.
 const FIRST_INTERVAL: Duration = Duration::from_secs(5);
@@ -31,7 +31,7 @@ impl Status {
         }
     }
 
-    /// Records a turn, and prints a line if one is due.
+    /// Records the progress, and prints a line if one is due.
     pub(super) fn update(&mut self, targets: &[Progress]) {
         let (now, behaviours) = (
             self.started.elapsed(),

@@ -1,0 +1,260 @@
+//! The search in one dialect of a program. It goes on without each guess that a finding refutes, since such findings may hide
+//! a violation.
+
+use std::rc::Rc;
+
+use sibcheck_campaign::{Assumptions, CampaignState, kept::KeptPlan};
+use sibcheck_programs::program_under_test::ProgramUnderTest;
+use sibcheck_reports::{Checked, Condition, Setting, exit::Failure};
+use sibcheck_search::{Engine, Progress, Shard, StopRule};
+use sibcheck_simulator::plans::Guarantee;
+
+use super::{
+    Results, Session,
+    figures::add_figures,
+    kept::{KeptPlans, cases_in},
+    plans::{Plans, Tested, has_result, take_results},
+    repeat,
+};
+use crate::{
+    finding::PlanFinding,
+    job::Job,
+    profile::{list, values::fault_names},
+    settings::{NamedDialect, Prepared, Rule, Settings},
+    subjects::{program::Selected, replayer::Replayer},
+};
+
+/// A dialect that has been probed, with its runs.
+pub(super) struct DialectSearch<'a> {
+    session: Session<'a>,
+    program: &'a Selected,
+    pub(super) dialect: NamedDialect,
+    prepared: Prepared,
+    engine: Engine<Plans<'a, ProgramUnderTest>>,
+    /// The guesses that it no longer tries.
+    withdrawn: Vec<Guarantee>,
+    /// The results so far, and the job that repeats them.
+    results: Vec<Checked>,
+    repeat: Option<Job>,
+}
+
+impl<'a> DialectSearch<'a> {
+    /// Begins the runs from this seed. All kept plans of a profile are run with the dialect that `is_first`.
+    pub(super) fn begin(
+        session: Session<'a>,
+        rule: &StopRule,
+        program: &'a Selected,
+        (dialect, prepared): (NamedDialect, Prepared),
+        seed: u64,
+        is_first: bool,
+    ) -> Result<Self, Failure> {
+        let Prepared {
+            subject,
+            settings,
+            request,
+            ..
+        } = &prepared;
+        let mut kept = kept_plans(session, program, &prepared);
+        if is_first || !program.has_file {
+            kept.cases = cases_in(&program.plans(), session.job)?;
+        }
+        let tested = Tested {
+            subject: Rc::clone(subject),
+            name: subject.dialect().name().to_owned(),
+            command_line: program.profile.command_line().to_owned(),
+        };
+        let campaign = CampaignState::new(settings.shape.clone(), settings.levels(), seed);
+        let mut engine = Plans::begin(session, rule, tested, campaign, request.clone(), kept)?;
+        engine.target.assumptions = settings.assumptions();
+        Ok(Self {
+            session,
+            program,
+            dialect,
+            prepared,
+            engine,
+            withdrawn: Vec::new(),
+            results: Vec::new(),
+            repeat: None,
+        })
+    }
+
+    /// How far it has come.
+    pub(super) fn progress(&self) -> Progress {
+        let mut progress = self.engine.progress();
+        // It ends the check of all dialects, too.
+        progress.has_certain_finding |= self.engine.target.search.error.is_some();
+        progress
+    }
+
+    /// Runs for a while. `refuted` has the guesses that findings in any dialect need.
+    pub(super) fn advance(&mut self, refuted: &mut Vec<Guarantee>) -> Result<(), Failure> {
+        self.withdraw(refuted)?;
+        self.engine.take_turn()?;
+        self.engine.target.save_pool()?;
+        // A check reports the error with its result.
+        if !self.session.job.policy().ends_at_failure {
+            self.engine.target.take_error()?;
+        }
+        self.withdraw(refuted)
+    }
+
+    /// Narrows the search if further guesses were refuted. A check has a result for the runs until then.
+    fn withdraw(&mut self, shared: &mut Vec<Guarantee>) -> Result<(), Failure> {
+        let (job, plans) = (self.session.job, &mut self.engine.target);
+        // All shards of a check have to list the same dialects, with the same bounds.
+        if job.share() == Shard::WHOLE {
+            shared.append(&mut plans.refuted);
+        }
+        let mut refuted = self.prepared.settings.guesses();
+        refuted.retain(|guess| shared.contains(guess) || plans.refuted.contains(guess));
+        if refuted == self.withdrawn || plans.search.rule.interrupt.is_raised() {
+            return Ok(());
+        }
+        if job.policy().plans_runs && !self.engine.groups.is_empty() {
+            self.take_results();
+        }
+        let (rest, plans) = (
+            self.prepared.settings.without(&refuted),
+            &mut self.engine.target,
+        );
+        self.withdrawn = refuted;
+        plans.search.narrow(
+            &*self.prepared.subject,
+            &rest.shape,
+            rest.levels(),
+            rest.replaces_disks,
+        );
+        plans.open_files(&rest.shape)
+    }
+
+    fn take_results(&mut self) {
+        let (job, program, prepared) = (self.session.job, self.program, &self.prepared);
+        for mut checked in take_results(&mut self.engine, |checked, finding| {
+            add_inferences(checked, finding, &prepared.settings);
+        }) {
+            let search = &self.engine.target.search;
+            add_figures(&mut checked, program, prepared, search);
+            let repeat =
+                repeat::of_dialect(job, program, &self.dialect, prepared, search, &mut checked);
+            self.repeat.get_or_insert(repeat);
+            self.engine.target.complete_passed(&mut checked);
+            if job.share() == Shard::WHOLE {
+                self.results.push(checked);
+            } else if self.results.is_empty()
+                || checked.proof.is_some() && !checked.basis.is_conditional()
+            {
+                // Shards are merged by their bounds, with one result for each dialect: the most severe.
+                checked.shape = prepared.settings.shape.clone();
+                self.results = vec![checked];
+            }
+        }
+    }
+
+    /// Adds its results.
+    pub(super) fn report(mut self, results: &mut Results) {
+        if has_result(&self.engine) {
+            self.take_results();
+        }
+        results.report.kept.append(&mut self.engine.kept);
+        results.report.checked.append(&mut self.results);
+        results.repeats.extend(self.repeat);
+    }
+}
+
+/// How the kept plans of a dialect are run, without any case yet.
+fn kept_plans<'a>(
+    Session { job, observer }: Session<'a>,
+    program: &'a Selected,
+    prepared: &Prepared,
+) -> KeptPlans<'a, ProgramUnderTest> {
+    let (dialect, network) = (
+        prepared.subject.dialect().clone(),
+        prepared.details.declared.network(),
+    );
+    let subject_for = move |kept: &mut KeptPlan| {
+        let file = &kept.file;
+        let is_own = program.has_file
+            || file.plan.program.as_ref() == Some(&dialect) && file.setup.network == network;
+        if !is_own || file.store.is_some() || file.plan.program.is_none() {
+            return Ok(None);
+        }
+        let replayer = Replayer::new(program.profile.clone(), &job.nodes_folder())?;
+        replayer
+            .subject_for(kept, observer, |own| own.interrupt = observer.interrupt())
+            .map(Some)
+    };
+    let certain = prepared.settings.certain();
+    KeptPlans {
+        cases: Vec::new(),
+        subject_for: Box::new(subject_for),
+        bounds: (!program.has_file).then_some((certain.shape, certain.faults)),
+        flags: program.selector.to_string(),
+    }
+}
+
+/// Adds the inferences that a finding rests on to it, and to its result.
+fn add_inferences(
+    checked: &mut Checked,
+    PlanFinding { proof, needs, .. }: &mut PlanFinding,
+    settings: &Settings,
+) {
+    let inferred = Assumptions {
+        guarantees: settings
+            .inferred
+            .iter()
+            .map(|rule| rule.guarantee)
+            .collect(),
+        ..Assumptions::default()
+    };
+    let used = inferred.used_by(&proof.shrunk.plan);
+    for rule in &settings.inferred {
+        if needs.guarantees.contains(&rule.guarantee) {
+            checked.basis.conditions.push(condition(rule, settings));
+        } else if used.contains(&rule.guarantee) {
+            proof
+                .notes
+                .push(inference(rule) + "; use --faults to choose the faults yourself");
+        }
+        if rule.guarantee == Guarantee::Quorum {
+            checked.shape.claim = proof.shrunk.plan.claim;
+        }
+    }
+}
+
+/// A sentence on what a rule has inferred.
+pub(super) fn inference(rule: &Rule) -> String {
+    let guess = if rule.is_guess { " as a guess" } else { "" };
+    format!("inferred {}{guess}: {}", rule.guarantee, rule.evidence)
+}
+
+/// A guess, with the settings that declare and disclaim it.
+fn condition(rule: &Rule, settings: &Settings) -> Condition {
+    let setting = |holds: bool| {
+        let (line, flag) = match rule.guarantee {
+            Guarantee::Quorum => {
+                let claim = if holds { "quorum" } else { "eventual" };
+                (format!("claim = {claim:?}"), format!("--claim {claim}"))
+            }
+            Guarantee::ReplacedDisks => (
+                format!("replace-disks = {holds}"),
+                format!("--replace-disks={holds}"),
+            ),
+            Guarantee::Survives(fault) => {
+                let mut faults = settings.certain().faults;
+                faults.extend(holds.then_some(fault));
+                let names = fault_names(&faults);
+                (
+                    format!("faults = {}", list(names.clone())),
+                    format!("--faults {}", names.join(",")),
+                )
+            }
+        };
+        Setting { line, flag }
+    };
+    Condition {
+        needs: rule.guarantee.to_string(),
+        evidence: rule.evidence.to_owned(),
+        declare: setting(true),
+        disclaim: setting(false),
+    }
+}

@@ -1,0 +1,96 @@
+//! The search in nodes that run in this process.
+
+use std::{path::PathBuf, rc::Rc};
+
+use sibcheck_campaign::{CampaignState, Subject, kept::KeptPlan, schedule::Request, single_level};
+use sibcheck_reports::exit::Failure;
+use sibcheck_search::{Engine, Progress, Shard, StopRule};
+use sibcheck_simulator::{plans::Shape, simulation::FaultName};
+
+use super::{
+    Results, Session, SubjectSearch,
+    kept::{KeptPlans, cases_in},
+    plans::{Plans, Tested, has_result, take_results},
+};
+use crate::job::Job;
+
+/// A built-in store.
+pub(super) struct InProcessSearch<'a, S: Subject> {
+    pub(super) session: Session<'a>,
+    pub(super) subject: S,
+    pub(super) shape: &'a Shape,
+    /// The number of runs, unless only time limits them.
+    pub(super) runs: Option<u64>,
+    /// The faults that were asked for by name.
+    pub(super) asked: &'a [FaultName],
+    pub(super) kept_folder: PathBuf,
+    /// `None` until it has begun.
+    pub(super) engine: Option<Engine<Plans<'a, S>>>,
+}
+
+impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
+    fn begin(&self, rule: &StopRule) -> Result<Engine<Plans<'a, S>>, Failure> {
+        let (job, shape, subject) = (self.session.job, self.shape, self.subject.clone());
+        let tested = Tested {
+            subject: Rc::new(subject.clone()),
+            name: subject.name(),
+            command_line: String::new(),
+        };
+        let subject_for = move |kept: &mut KeptPlan| {
+            let is_own = kept.file.store == subject.built_in();
+            Ok(is_own.then(|| subject.clone()))
+        };
+        let kept = KeptPlans {
+            cases: cases_in(&self.kept_folder, job)?,
+            subject_for: Box::new(subject_for),
+            bounds: Some((shape.clone(), shape.faults.clone())),
+            flags: String::new(),
+        };
+        let levels = single_level(shape.faults.clone(), shape.bursts);
+        let campaign = CampaignState::new(shape.clone(), levels, job.first_seed(0));
+        let mut request = Request::default();
+        request.policy = job.policy();
+        request.runs.extend(self.runs);
+        Plans::begin(self.session, rule, tested, campaign, request, kept)
+    }
+}
+
+impl<'a, S: Subject + Clone + 'a> SubjectSearch for InProcessSearch<'a, S> {
+    fn progress(&self) -> Vec<Option<Progress>> {
+        vec![self.engine.as_ref().map(Engine::progress)]
+    }
+
+    fn advance(&mut self, rule: &StopRule, _: usize) -> Result<(), Failure> {
+        let engine = match &mut self.engine {
+            Some(engine) => engine,
+            None => self.engine.insert(self.begin(rule)?),
+        };
+        engine.take_turn()?;
+        engine.target.save_pool()?;
+        engine.target.take_error()
+    }
+
+    fn end_phase(&mut self, results: &mut Results) -> bool {
+        let Some(mut engine) = self.engine.take() else {
+            return false;
+        };
+        results.report.kept.append(&mut engine.kept);
+        if has_result(&engine) {
+            let job = self.session.job;
+            for mut checked in take_results(&mut engine, |_, _| {}) {
+                checked.asked = self.asked.to_vec();
+                engine.target.complete_passed(&mut checked);
+                if job.share() != Shard::WHOLE {
+                    // Shards are merged by their bounds.
+                    checked.shape = self.shape.clone();
+                }
+                results.report.checked.push(checked);
+            }
+            results.repeats.push(Job {
+                runs: engine.target.search.runs_to_repeat(),
+                ..job.clone()
+            });
+        }
+        false
+    }
+}

@@ -1,0 +1,93 @@
+//! Decides which kept cases a target runs first, and on what.
+
+use std::path::Path;
+
+use sibcheck_base::outside;
+use sibcheck_campaign::{
+    RunError, Subject,
+    kept::{KeptFailure, KeptPlan},
+};
+use sibcheck_reports::exit::Failure;
+use sibcheck_search::{KeptCase, Replay};
+use sibcheck_simulator::{plans::Shape, simulation::FaultName};
+
+use crate::{
+    job::{Job, flag},
+    subjects::kept::read_kept,
+};
+
+/// The cases in a folder that the job's shard runs first. Later shards need only the known bugs, to excuse their exceptions.
+pub(super) fn cases_in(folder: &Path, job: &Job) -> Result<Vec<KeptCase>, Failure> {
+    if job.no_kept {
+        return Ok(Vec::new());
+    }
+    let mut cases = KeptCase::all_in(folder).map_err(|error| {
+        Failure::reading(
+            &error,
+            format!(
+                "failed to read {}: {error}; --no-kept skips it",
+                outside::path(folder)
+            ),
+        )
+    })?;
+    cases.retain(|case| job.shard.number() == 1 || case.known.is_some());
+    Ok(cases)
+}
+
+/// Returns the subject for a plan, and adapts the plan to it; `None` if the plan is for another one.
+type SubjectFor<'a, S> = Box<dyn Fn(&mut KeptPlan) -> Result<Option<S>, Failure> + 'a>;
+
+/// The kept plans of a target.
+pub(super) struct KeptPlans<'a, S> {
+    pub(super) cases: Vec<KeptCase>,
+    pub(super) subject_for: SubjectFor<'a, S>,
+    /// Unless a profile says that the plans are the subject's, their folder may hold those of other programs. They then have to
+    /// be within these bounds and faults.
+    pub(super) bounds: Option<(Shape, Vec<FaultName>)>,
+    /// The flags with which `replay` runs them, each after a space.
+    pub(super) flags: String,
+}
+
+impl<S: Subject> KeptPlans<'_, S> {
+    /// Runs a case. A failure comes with the subject as its plan sets it up.
+    pub(super) fn replay(
+        &self,
+        case: &KeptCase,
+        job: &Job,
+    ) -> Result<Replay<(KeptFailure, S)>, Failure> {
+        let kept = read_kept(case).map_err(|failure| Failure {
+            message: failure.message + "\ncorrect or remove this kept plan, or add --no-kept",
+            ..failure
+        })?;
+        let Some(mut kept) = kept else {
+            return Ok(match self.bounds {
+                None => Replay::Inconclusive("not run, since it is no plan".to_owned()),
+                Some(_) => Replay::Foreign,
+            });
+        };
+        let Some(subject) = (self.subject_for)(&mut kept)? else {
+            return Ok(Replay::Foreign);
+        };
+        if let Some((shape, faults)) = &self.bounds
+            && let Some(skipped) = kept.restrict(shape, faults)
+        {
+            return Ok(skipped);
+        }
+        match kept.replay(&subject, job.threads()) {
+            // It may be the case of another program.
+            Ok(Replay::Stale(why)) if self.bounds.is_some() => {
+                Ok(Replay::Inconclusive(format!("stale: {why}")))
+            }
+            Ok(replay) => Ok(replay.map(|mut failure| {
+                failure.first.command = format!(
+                    "sibcheck replay{}{}",
+                    self.flags,
+                    flag("only", &case.path.to_string_lossy())
+                );
+                (failure, subject)
+            })),
+            Err(error @ RunError::Interrupted) => Ok(Replay::Inconclusive(error.to_string())),
+            Err(RunError::Machine(why)) => Err(Failure::machine(why)),
+        }
+    }
+}

@@ -1,0 +1,174 @@
+//! Runs every search: those of `check`, `fuzz` and `test`, and those of Rust tests.
+//!
+//! A *target* is a store, a library, or one dialect of a program. One loop lets the targets run until the stop rule holds. A
+//! program may have several *phases*, each with targets of its own: its small runs come first.
+
+mod dialect;
+mod figures;
+mod in_process;
+mod kept;
+mod library;
+mod plans;
+mod pool_folder;
+mod program;
+mod repeat;
+pub(crate) mod stores;
+
+use sibcheck_reports::{
+    Report,
+    exit::{Exit, Failure},
+};
+use sibcheck_search::{Progress, Shard, StopRule, next_target};
+
+use crate::{job::Job, observer::Observer, subjects::AnySubject};
+
+/// What all targets of a search share.
+#[derive(Clone, Copy)]
+struct Session<'a> {
+    job: &'a Job,
+    observer: &'a dyn Observer,
+}
+
+/// A report, and the jobs that repeat its runs.
+#[derive(Default)]
+struct Results {
+    report: Report,
+    repeats: Vec<Job>,
+}
+
+/// The search in a store, a library or a program.
+trait SubjectSearch {
+    /// Determines the targets of its next phase.
+    fn begin_phase(&mut self, _rule: &StopRule, _earlier: &Results) -> Result<(), Failure> {
+        Ok(())
+    }
+
+    /// The progress of each of these targets, if it has begun.
+    fn progress(&self) -> Vec<Option<Progress>>;
+
+    /// Lets the target at this position run for a while.
+    fn advance(&mut self, rule: &StopRule, target: usize) -> Result<(), Failure>;
+
+    /// Adds the results of the phase, and returns whether another follows.
+    fn end_phase(&mut self, results: &mut Results) -> bool;
+}
+
+/// Searches the subjects as the job asks, and returns the report on all of them.
+pub(crate) fn search(
+    job: &Job,
+    subjects: &[AnySubject],
+    observer: &dyn Observer,
+) -> Result<Report, Failure> {
+    let _task = observer.begin_task("checking");
+    let (session, policy) = (Session { job, observer }, job.policy());
+    let mut rule = StopRule::until_finding(observer.interrupt());
+    rule.duration = job.duration;
+    rule.has_limit = policy.plans_runs || job.has_limit();
+    rule.stops_at_first = policy.ends_at_failure || job.first;
+
+    let mut searches = Vec::new();
+    for position in 0..subjects.len() {
+        searches.push(search_in(session, subjects, position)?);
+    }
+    let mut results = Results::default();
+    let group_size = if policy.ends_at_failure {
+        1
+    } else {
+        subjects.len().max(1)
+    };
+    let groups = subjects.len().div_ceil(group_size);
+    for (at, group) in searches.chunks_mut(group_size).enumerate() {
+        if let Err(failure) = run(session, &rule.next_of(groups - at), group, &mut results) {
+            // A finding outranks the error in the report and in the exit code.
+            if !matches!(results.report.exit(), Exit::Violation | Exit::Node) {
+                return Err(failure);
+            }
+            observer.error(&failure.message);
+            break;
+        }
+    }
+
+    let Results {
+        mut report,
+        repeats,
+    } = results;
+    repeat::add_commands(&mut report, job, subjects, repeats);
+    rule.account.close(rule.started.elapsed());
+    Ok(Report {
+        work: rule.account.entries(),
+        seed: job.seed,
+        threads: job.threads(),
+        // Ctrl-C is the normal end of a search without a limit.
+        interrupted: rule.interrupt.signal().filter(|_| rule.has_limit),
+        shard: job.share(),
+        ..report
+    })
+}
+
+/// The search in the subject at this position. A program is looked up, but nothing is started yet.
+fn search_in<'a>(
+    session: Session<'a>,
+    subjects: &'a [AnySubject],
+    position: usize,
+) -> Result<Box<dyn SubjectSearch + 'a>, Failure> {
+    Ok(match &subjects[position] {
+        AnySubject::Store(store, shape) => {
+            Box::new(stores::search(session, *store, shape, position))
+        }
+        AnySubject::Program(program) => Box::new(program::ProgramSearch::new(
+            session,
+            program,
+            subjects.len() == 1,
+        )?),
+        AnySubject::Library(library) => Box::new(library::LibrarySearch::new(session, library)),
+    })
+}
+
+/// Runs the phases of subjects that share their time. What was found before an error is added to the results.
+fn run(
+    Session { job, observer }: Session<'_>,
+    rule: &StopRule,
+    subjects: &mut [Box<dyn SubjectSearch + '_>],
+    results: &mut Results,
+) -> Result<(), Failure> {
+    // All shards of a check have to list the same dialects.
+    let stops_at_first = rule.stops_at_first && job.share() == Shard::WHOLE;
+    loop {
+        let mut progress = Vec::new();
+        for subject in &mut *subjects {
+            subject.begin_phase(rule, results)?;
+            progress.push(subject.progress());
+        }
+        let mut outcome = Ok(());
+        let mut all = Vec::new();
+        while let Some((at, target)) = next_target(rule, job.policy(), job.share(), &progress) {
+            outcome = subjects[at].advance(rule, target);
+            if outcome.is_err() {
+                break;
+            }
+            all = subjects
+                .iter()
+                .flat_map(|subject| subject.progress())
+                .map(Option::unwrap_or_default)
+                .collect();
+            rule.observe(&all);
+            observer.on_progress(&all, false);
+            // Targets are finished once the rule has found that their default time is over.
+            progress = subjects.iter().map(|subject| subject.progress()).collect();
+            let own = progress[at][target].unwrap_or_default();
+            if stops_at_first && (own.has_certain_finding || !rule.has_limit && own.findings > 0) {
+                break;
+            }
+        }
+        if outcome.is_ok() {
+            observer.on_progress(&all, true);
+        }
+        let mut has_next_phase = false;
+        for subject in &mut *subjects {
+            has_next_phase |= subject.end_phase(results);
+        }
+        if outcome.is_err() || !has_next_phase {
+            return outcome;
+        }
+    }
+}

@@ -1,0 +1,415 @@
+//! The plans of a store, or of one dialect of a program, as the target of an engine.
+
+use std::{path::PathBuf, rc::Rc, time::Duration};
+
+use sibcheck_base::outside::{self, Outside};
+use sibcheck_campaign::{
+    Assumptions, CampaignState, FirstFailure, Search, Subject, kept,
+    schedule::{Request, Sizes},
+    target::ShrunkFailure,
+};
+use sibcheck_reports::{Basis, Checked, exit::Failure, words::count};
+use sibcheck_search::{
+    Account, Engine, FailureClass, Identity, KeptCase, Progress, Replay, Shard, ShouldStop,
+    StopRule, Target,
+};
+use sibcheck_simulator::plans::{Guarantee, Shape};
+
+use super::{Session, kept::KeptPlans, pool_folder::PoolFolder};
+use crate::{
+    finding::{Handling, PlanFinding},
+    observer::SavedRuns,
+};
+
+/// A store, or one dialect of a program.
+pub(super) struct Tested<S> {
+    pub(super) subject: Rc<S>,
+    /// The name of the store or dialect.
+    pub(super) name: String,
+    /// That of a program; empty for a store.
+    pub(super) command_line: String,
+}
+
+/// A failing plan, and the undeclared guarantees that it needs once it is identified.
+pub(super) struct PlanFailure<S> {
+    first: FirstFailure,
+    needs: Assumptions,
+    /// If it is that of a kept case: which plan failed, and the subject as that sets it up.
+    kept: Option<(String, S)>,
+}
+
+/// The kept and the new plans of a subject.
+pub(super) struct Plans<'a, S> {
+    session: Session<'a>,
+    tested: Tested<S>,
+    /// Which plans are run.
+    pub(super) search: Search,
+    /// What they demand although it was not declared.
+    pub(super) assumptions: Assumptions,
+    /// The guesses that its findings need.
+    pub(super) refuted: Vec<Guarantee>,
+    kept: KeptPlans<'a, S>,
+    pool_folder: Option<PoolFolder>,
+    /// Whether a node has failed. Each further failure would leave the node's folder behind.
+    has_node_failure: bool,
+}
+
+impl<'a, S: Subject> Plans<'a, S> {
+    /// Announces the search, and returns its engine. The job completes the request.
+    pub(super) fn begin(
+        session: Session<'a>,
+        rule: &StopRule,
+        tested: Tested<S>,
+        campaign: CampaignState,
+        mut request: Request,
+        mut kept: KeptPlans<'a, S>,
+    ) -> Result<Engine<Self>, Failure> {
+        let job = session.job;
+        request.shard = job.share();
+        request.mutates = job.mutate;
+        if let Some(rounds) = request.runs.iter().max() {
+            job.share_of(*rounds)?;
+        } else if request.shard != Shard::WHOLE {
+            return Err(Failure::usage(format!(
+                "--shard {} of a program needs --runs: how many runs fit in the time limit differs from machine to machine",
+                request.shard
+            )));
+        }
+        let shape = campaign.shape.clone();
+        let cases = std::mem::take(&mut kept.cases);
+        let mut plans = Self {
+            search: Search::new(
+                &*tested.subject,
+                campaign,
+                request,
+                rule.clone(),
+                job.threads(),
+            ),
+            session,
+            tested,
+            assumptions: Assumptions::default(),
+            refuted: Vec::new(),
+            kept,
+            pool_folder: None,
+            has_node_failure: false,
+        };
+        if job.policy().plans_runs {
+            session.observer.note(&format!(
+                "checking {}: {}",
+                plans.title(),
+                announcement(&plans.search)
+            ));
+        }
+        plans.open_files(&shape)?;
+        Ok(Engine::new(plans, rule.clone(), cases))
+    }
+
+    /// The subject's name in progress lines.
+    fn title(&self) -> String {
+        let Tested {
+            name, command_line, ..
+        } = &self.tested;
+        match command_line.as_str() {
+            "" => name.clone(),
+            command => format!("{} (dialect {})", Outside(command), Outside(name)),
+        }
+    }
+
+    /// Opens the plan pool for these bounds, and asks for the first run if that is to be saved.
+    pub(super) fn open_files(&mut self, shape: &Shape) -> Result<(), Failure> {
+        let Session { job, observer } = self.session;
+        let Tested {
+            subject,
+            name,
+            command_line,
+        } = &self.tested;
+        if job.save_first {
+            subject.watch(self.search.first_plan(&**subject));
+        }
+        if let Some(root) = job.pool_folder() {
+            let replaces_disks = self.search.request().replaces_disks;
+            let folder = PoolFolder::open(
+                &root,
+                (name, command_line),
+                subject.built_in(),
+                shape,
+                replaces_disks,
+            )?;
+            self.search.pool().saved = folder.saved_plans(observer);
+            self.pool_folder = Some(folder);
+        }
+        Ok(())
+    }
+
+    /// Saves the plans that the pool has got.
+    pub(super) fn save_pool(&mut self) -> Result<(), Failure> {
+        let added = std::mem::take(&mut self.search.pool().added);
+        let Some(folder) = &self.pool_folder else {
+            return Ok(());
+        };
+        added.into_iter().try_for_each(|plan| {
+            let mut file = self.tested.subject.plan_file(plan);
+            file.setup.assumes = self.assumptions.used_by(&file.plan);
+            folder.add(&file)
+        })
+    }
+
+    /// Returns the error of the machine that has ended the search, for a result that cannot report it.
+    pub(super) fn take_error(&mut self) -> Result<(), Failure> {
+        self.search
+            .error
+            .take()
+            .map_or(Ok(()), |why| Err(Failure::machine(why)))
+    }
+
+    /// Adds to the identity of a failure what shrinking has shown.
+    fn refine(&mut self, identity: &mut Identity, shrunk: &ShrunkFailure) {
+        let guesses = &shrunk.needs.guarantees;
+        self.refuted.extend(guesses);
+        if guesses.is_empty() {
+            identity.causes = kept::identity(&shrunk.first.observed).causes;
+            identity
+                .causes
+                .extend(kept::anomalies(&*shrunk.observed.judged.told));
+            self.has_node_failure |= shrunk.first.observed.failure.is_some();
+        } else {
+            // The same anomaly without a guess is a finding of its own.
+            identity.class = FailureClass::Conditional;
+            identity.causes = guesses.iter().map(Guarantee::to_string).collect();
+        }
+    }
+
+    /// The result of the runs so far, without a finding.
+    fn summary(&self, elapsed: Duration) -> Checked {
+        let CampaignState { shape, tally, .. } = self.search.campaign();
+        Checked {
+            store: self.tested.subject.built_in(),
+            shape: shape.clone(),
+            runs: self.search.planned_runs(),
+            tally: tally.clone(),
+            elapsed,
+            saved_first: None,
+            program: None,
+            proof: None,
+            asked: Vec::new(),
+            limits: self.session.job.limits.unwrap_or_default(),
+            basis: Basis {
+                other_runs: self.search.other_runs(),
+                fewest_runs: Some(self.search.request().sizes.fewest_runs(shape)),
+                ..Basis::default()
+            },
+        }
+    }
+
+    /// Completes a result if its runs have passed: with what the time has left out, and with the first run if that is wanted.
+    pub(super) fn complete_passed(&self, checked: &mut Checked) {
+        let search = &self.search;
+        if checked.proof.is_some() || search.error.is_some() || search.request().policy.is_small {
+            return;
+        }
+        let left_out = search.left_out(&*self.tested.subject);
+        if !left_out.is_empty() {
+            checked
+                .basis
+                .warnings
+                .insert(0, format!("no time for: {}", left_out.join(", ")));
+        }
+        if !search.rule.interrupt.is_raised() {
+            checked.basis.was_ended_by_time = search.progress().default_time.is_some();
+            checked.saved_first = self.session.job.save_first.then(|| self.save_first());
+        }
+    }
+
+    /// Saves the first run of the lowest fault level.
+    fn save_first(&self) -> Result<PathBuf, String> {
+        let (search, subject) = (&self.search, &*self.tested.subject);
+        let (plan, observed) = search
+            .first_run(subject)
+            .map_err(|error| error.to_string())?;
+        let seed = search
+            .campaign()
+            .seed
+            .wrapping_add(search.request().rounds().start);
+        self.session
+            .observer
+            .save(&SavedRuns::single(subject, seed, &plan, &observed))
+    }
+}
+
+/// Whether an engine has a result. Planned runs have none until they are finished.
+pub(super) fn has_result<S: Subject>(engine: &Engine<Plans<'_, S>>) -> bool {
+    !engine.target.search.request().policy.plans_runs || engine.progress().is_finished
+}
+
+/// Takes the results of an engine: one for each finding, or one if there is none. `explain` adds what a finding rests on.
+pub(super) fn take_results<S: Subject>(
+    engine: &mut Engine<Plans<'_, S>>,
+    explain: impl Fn(&mut Checked, &mut PlanFinding),
+) -> Vec<Checked> {
+    let (elapsed, plans) = (engine.progress().elapsed, &engine.target);
+    if engine.groups.is_empty() {
+        return vec![plans.summary(elapsed)];
+    }
+    let mut results = Vec::new();
+    for group in engine.groups.drain(..) {
+        let (mut checked, mut finding) = (plans.summary(elapsed), group.finding);
+        if group.runs > 1 {
+            finding
+                .proof
+                .notes
+                .push(format!("{} runs showed this anomaly", group.runs));
+        }
+        explain(&mut checked, &mut finding);
+        let PlanFinding {
+            mut proof, kept, ..
+        } = finding;
+        if let Some(which) = kept {
+            // It has bounds of its own.
+            let plan = &proof.shrunk.plan;
+            if let Some(dialect) = &plan.program
+                && plan.program != checked.shape.program
+            {
+                checked.shape = Shape::of_program(dialect.clone(), plan.nodes);
+            }
+            checked.shape.claim = plan.claim;
+            plans
+                .session
+                .observer
+                .note(&format!("the failure is that of {which}"));
+            proof
+                .notes
+                .push(format!("this is {which}; --no-kept skips it"));
+            checked.basis.is_of_kept_plan = true;
+        }
+        checked.proof = Some(proof);
+        results.push(checked);
+    }
+    results
+}
+
+/// A phrase on how much a check will run.
+fn announcement(search: &Search) -> String {
+    let CampaignState { shape, levels, .. } = search.campaign();
+    let request = search.request();
+    let mut runs = match search.planned_runs() {
+        runs if request.policy.is_small => count(runs, "small run"),
+        _ if request.runs.is_empty() => "runs until the time is over".to_owned(),
+        runs => count(runs, "run"),
+    };
+    if levels.len() > 1 {
+        runs = format!("{runs}, at {} fault levels", levels.len());
+    }
+    let size = match request.sizes {
+        Sizes::Fixed => format!(
+            "each with {} by {}",
+            count(shape.operations.into(), "operation"),
+            count(shape.clients.into(), "client")
+        ),
+        _ => "of varying size,".to_owned(),
+    };
+    format!("{runs}, {size} on {}", count(shape.nodes.into(), "node"))
+}
+
+impl<S: Subject> Target for Plans<'_, S> {
+    type Failure = PlanFailure<S>;
+    type Finding = PlanFinding;
+    type Error = Failure;
+
+    fn replay(&mut self, case: &KeptCase) -> Result<Replay<Self::Failure>, Failure> {
+        let path = outside::path(&case.path);
+        let _task = self
+            .session
+            .observer
+            .begin_task(&format!("replaying {path}"));
+        Ok(self
+            .kept
+            .replay(case, self.session.job)?
+            .map(|(failure, subject)| {
+                let variant = failure
+                    .variant
+                    .map_or_else(String::new, |variant| variant + " of ");
+                PlanFailure {
+                    first: failure.first,
+                    needs: Assumptions::default(),
+                    kept: Some((format!("{variant}the kept plan {path}"), subject)),
+                }
+            }))
+    }
+
+    /// Runs the queued rounds, however long that takes: to stop by the clock would change the order of runs.
+    fn run(&mut self, _: ShouldStop<'_>) -> Result<Vec<Self::Failure>, Failure> {
+        let Session { job, observer } = self.session;
+        let has_total = job.policy().plans_runs && !self.search.request().runs.is_empty();
+        let mut on_run =
+            observer.begin_runs(&self.title(), has_total.then(|| self.search.planned_runs()));
+        on_run(self.search.counted_runs(), self.search.other_runs());
+        let failures = self.search.take_turn(&*self.tested.subject, on_run);
+        for why in self.search.pool().skipped.drain(..) {
+            observer.note(&why);
+        }
+        let failure = |mut first: FirstFailure| {
+            // No seed alone gives the plans of an open search.
+            if !job.policy().plans_runs {
+                first.command = job.to_string();
+            }
+            PlanFailure {
+                first,
+                needs: Assumptions::default(),
+                kept: None,
+            }
+        };
+        Ok(failures.into_iter().map(failure).collect())
+    }
+
+    fn identify(&mut self, PlanFailure { first, needs, kept }: &mut Self::Failure) -> Identity {
+        if kept.is_none() {
+            *needs = self.assumptions.needed_by(
+                &*self.tested.subject,
+                &mut first.plan,
+                &mut first.observed,
+            );
+        }
+        let mut identity = kept::identity(&first.observed);
+        identity
+            .causes
+            .extend(needs.guarantees.iter().map(Guarantee::to_string));
+        identity
+    }
+
+    fn follow_up(
+        &mut self,
+        PlanFailure { first, needs, kept }: Self::Failure,
+        identity: &mut Identity,
+    ) -> PlanFinding {
+        let Session { job, observer } = self.session;
+        let mut handling = Handling {
+            observer,
+            shrink_for: job.shrink_for,
+        };
+        let (which, own_subject) = kept.unzip();
+        if which.is_some() {
+            self.search.count_failure(&first);
+            // The case was shrunk before it was kept.
+            handling.shrink_for = Some(Duration::ZERO);
+        }
+        let subject = &*own_subject.map_or_else(|| Rc::clone(&self.tested.subject), Rc::new);
+        let mut shrunk = handling.shrink(subject, self.search.jobs, first, needs);
+        self.search.rule.account.add(
+            Account::SHRINKING,
+            shrunk.reproduction.tries,
+            Duration::ZERO,
+        );
+        if which.is_some() {
+            shrunk.reproduction.notes.clear();
+        }
+        shrunk.kept = which;
+        self.refine(identity, &shrunk);
+        handling.save(subject, shrunk)
+    }
+
+    fn progress(&self) -> Progress {
+        let mut progress = self.search.progress();
+        progress.is_finished |= self.has_node_failure;
+        progress
+    }
+}

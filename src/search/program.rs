@@ -1,0 +1,315 @@
+//! The phases of the search in a program: small runs in each dialect as soon as it is known, and then all dialects together.
+
+use sibcheck_base::{sorting::Order, stopwatch::Stopwatch};
+use sibcheck_checkers::{Outcome, outside::Outside};
+use sibcheck_programs::driver::ClusterStatus;
+use sibcheck_reports::{Checked, exit::Failure};
+use sibcheck_search::{Progress, Shard, StopRule, is_required};
+use sibcheck_simulator::plans::Guarantee;
+
+use super::{
+    Results, Session, SubjectSearch,
+    dialect::{DialectSearch, inference},
+    figures::list_unchecked,
+    kept::cases_in,
+};
+use crate::{
+    settings::{NamedDialect, Prepared, Probes},
+    subjects::program::{self, Selected},
+};
+
+/// What is left to do for a program. Only small runs and the main runs are phases with targets.
+enum Step {
+    /// Decides whether there are small runs, and detects the first dialect for them.
+    Start,
+    /// Detects all dialects, which may each get small runs.
+    Detect { has_small_runs: bool },
+    /// Probes what the small runs of a dialect need.
+    PrepareSmallRuns(NamedDialect),
+    /// Makes the small runs of one size, from this seed.
+    SmallRuns(Box<(NamedDialect, Prepared)>, u64),
+    /// Makes the main runs of these dialects.
+    MainRuns(Vec<NamedDialect>),
+}
+
+/// A program, and what its dialects share.
+pub(super) struct ProgramSearch<'a> {
+    session: Session<'a>,
+    program: &'a Selected,
+    /// Whether the job has no other subject.
+    is_alone: bool,
+    probes: Probes,
+    /// The remaining steps, the next one last.
+    steps: Vec<Step>,
+    /// The dialects of the main runs, once these have begun.
+    dialects: Vec<NamedDialect>,
+    /// The targets of the current phase. Each is probed just before its first run.
+    targets: Vec<Option<DialectSearch<'a>>>,
+    /// The names of the dialects that have had runs.
+    begun: Vec<String>,
+    /// The inferences that have been printed.
+    announced: Vec<String>,
+    /// The guesses that findings in any dialect need.
+    refuted: Vec<Guarantee>,
+}
+
+impl<'a> ProgramSearch<'a> {
+    /// Looks a program up.
+    pub(super) fn new(
+        session: Session<'a>,
+        program: &'a Selected,
+        is_alone: bool,
+    ) -> Result<Self, Failure> {
+        let Session { job, observer } = session;
+        Ok(Self {
+            session,
+            program,
+            is_alone,
+            probes: program::probes(
+                &program.profile,
+                &job.nodes_folder(),
+                job.policy(),
+                observer,
+            )?,
+            steps: vec![Step::Start],
+            dialects: Vec::new(),
+            targets: Vec::new(),
+            begun: Vec::new(),
+            announced: Vec::new(),
+            refuted: Vec::new(),
+        })
+    }
+
+    /// Runs probes, and enters their cost in the account.
+    fn probe<T>(&mut self, rule: &StopRule, probe: impl FnOnce(&mut Probes) -> T) -> T {
+        let watch = Stopwatch::start();
+        let clusters = ClusterStatus::started();
+        let result = probe(&mut self.probes);
+        rule.account.add(
+            "probes",
+            ClusterStatus::started() - clusters,
+            watch.elapsed(),
+        );
+        result
+    }
+
+    /// Takes a step, which adds further steps or the targets of a phase.
+    fn take_step(&mut self, step: Step, rule: &StopRule) -> Result<(), Failure> {
+        let (Session { job, observer }, profile) = (self.session, &self.program.profile);
+        let is_over = rule.is_over() && !rule.interrupt.is_raised();
+        match step {
+            Step::Start => {
+                // Kept plans are likelier to fail, and shards need runs of one size.
+                let has_small_runs = cases_in(&self.program.plans(), job)?.is_empty()
+                    && job.policy().begins_small
+                    && job.shard == Shard::WHOLE;
+                self.steps.push(Step::Detect { has_small_runs });
+                if has_small_runs {
+                    let first = self.probe(rule, |probes| program::first_dialect(probes, observer));
+                    self.steps.extend(first.map(Step::PrepareSmallRuns));
+                }
+            }
+            Step::Detect { has_small_runs } => {
+                let dialects =
+                    self.probe(rule, |probes| program::dialects(probes, profile, observer))?;
+                for evidence in &self.probes.extensions {
+                    observer.note(&format!(
+                        "inferred {evidence}; use --dialect to choose the dialect yourself"
+                    ));
+                }
+                self.steps.push(Step::MainRuns(dialects.clone()));
+                if has_small_runs {
+                    self.steps
+                        .extend(dialects.into_iter().rev().map(Step::PrepareSmallRuns));
+                }
+            }
+            Step::PrepareSmallRuns(dialect) if !is_over && !self.begun.contains(&dialect.name) => {
+                let has_runs = !job.runs_or(profile.runs).is_empty();
+                let sizes = self.probe(rule, |probes| {
+                    program::probing(probes, &dialect, observer, |probes| {
+                        probes.prepare_small(&dialect, has_runs)
+                    })
+                });
+                let (position, mut seed) = (self.steps.len(), job.seed);
+                for prepared in sizes.map_err(program::refusal(profile))? {
+                    let levels = prepared.settings.levels().len();
+                    self.steps.insert(
+                        position,
+                        Step::SmallRuns(Box::new((dialect.clone(), prepared)), seed),
+                    );
+                    seed = seed.wrapping_add(levels as u64);
+                }
+            }
+            Step::SmallRuns(probed, seed) if !is_over => {
+                self.begun.push(probed.0.name.clone());
+                let target =
+                    DialectSearch::begin(self.session, rule, self.program, *probed, seed, false)?;
+                self.targets.push(Some(target));
+            }
+            Step::PrepareSmallRuns(_) | Step::SmallRuns(..) => {}
+            Step::MainRuns(dialects) => {
+                self.targets.resize_with(dialects.len(), || None);
+                self.dialects = dialects;
+            }
+        }
+        Ok(())
+    }
+
+    /// Probes the dialect at this position, and begins its main runs.
+    fn begin_dialect(&mut self, rule: &StopRule, at: usize) -> Result<DialectSearch<'a>, Failure> {
+        let (Session { job, observer }, profile) = (self.session, &self.program.profile);
+        let dialect = self.dialects[at].clone();
+        let prepared = self.probe(rule, |probes| {
+            program::probing(probes, &dialect, observer, |probes| {
+                probes.prepare(&dialect, observer.logging())
+            })
+        });
+        let mut prepared = prepared.map_err(program::refusal(profile))?;
+        if !job.policy().plans_runs && !rule.interrupt.is_raised() {
+            self.announce(&prepared);
+        }
+        job.validate_runs(
+            "fault levels",
+            prepared.settings.levels().iter().map(|level| level.name),
+        )?;
+        prepared.request.runs = job.runs_or(profile.runs);
+        self.begun.push(dialect.name.clone());
+        DialectSearch::begin(
+            self.session,
+            rule,
+            self.program,
+            (dialect, prepared),
+            job.first_seed(at),
+            at == 0,
+        )
+    }
+
+    /// Says in which dialect an open search goes on, and what was inferred that has not been printed yet.
+    fn announce(&mut self, prepared: &Prepared) {
+        let (observer, name) = (self.session.observer, &self.program.profile.name);
+        let of = name
+            .as_ref()
+            .map_or_else(String::new, |name| format!(" of {name}"));
+        let dialect = Outside(prepared.subject.dialect().name());
+        observer.note(&format!("searching in the dialect {dialect}{of}"));
+        let inferences = prepared.settings.inferred.iter().copied().map(inference);
+        for line in inferences.chain(prepared.facts.unknowns()) {
+            if !self.announced.contains(&line) {
+                observer.note(&format!("  {line}"));
+                self.announced.push(line);
+            }
+        }
+    }
+
+    /// Adds the results of some dialects, and names those that have none.
+    fn report(&self, mut targets: Vec<DialectSearch<'_>>, results: &mut Results) {
+        let (job, spoken) = (self.session.job, &self.probes.spoken);
+        let mut own = Results::default();
+        if job.policy().plans_runs {
+            // Results come in the order of the dialects, but one that ends the check comes last.
+            targets.order_by_key(|target| {
+                let is_last = job.shard == Shard::WHOLE && target.progress().has_certain_finding;
+                (
+                    is_last,
+                    spoken
+                        .iter()
+                        .position(|named| named.name == target.dialect.name),
+                )
+            });
+            for target in targets {
+                target.report(&mut own);
+            }
+        } else {
+            report_those_with_time(targets, &mut own);
+        }
+        list_unchecked(&mut own.report.checked, self.program, spoken, &self.begun);
+        if self.program.has_file && !self.dialects.is_empty() {
+            let mut whole = job.as_reported();
+            if let ([only], true) = (&own.repeats[..], self.is_alone) {
+                whole.runs.clone_from(&only.runs);
+            }
+            own.repeats = vec![whole];
+        }
+        results.report.checked.append(&mut own.report.checked);
+        results.report.kept.append(&mut own.report.kept);
+        results.repeats.append(&mut own.repeats);
+    }
+}
+
+impl SubjectSearch for ProgramSearch<'_> {
+    fn begin_phase(&mut self, rule: &StopRule, earlier: &Results) -> Result<(), Failure> {
+        if matches!(self.steps[..], [Step::Start])
+            && rule.interrupt.is_raised()
+            && !earlier.repeats.is_empty()
+        {
+            self.steps.clear();
+        }
+        while self.targets.is_empty()
+            && let Some(step) = self.steps.pop()
+        {
+            self.take_step(step, rule)?;
+        }
+        Ok(())
+    }
+
+    fn progress(&self) -> Vec<Option<Progress>> {
+        self.targets
+            .iter()
+            .map(|target| target.as_ref().map(DialectSearch::progress))
+            .collect()
+    }
+
+    fn advance(&mut self, rule: &StopRule, at: usize) -> Result<(), Failure> {
+        if self.targets[at].is_none() {
+            if is_required(self.session.job.policy(), at) {
+                self.targets[at] = Some(self.begin_dialect(rule, at)?);
+            } else {
+                let target =
+                    rule.abandoning(std::time::Duration::ZERO, || self.begin_dialect(rule, at));
+                self.targets[at] = (!rule.is_over()).then_some(target).transpose()?;
+            }
+        }
+        self.targets[at]
+            .as_mut()
+            .map_or(Ok(()), |target| target.advance(&mut self.refuted))
+    }
+
+    fn end_phase(&mut self, results: &mut Results) -> bool {
+        let targets: Vec<_> = self.targets.drain(..).flatten().collect();
+        // Small runs have a result only if they end the check.
+        let has_finding = targets
+            .iter()
+            .any(|target| target.progress().has_certain_finding);
+        if !self.steps.is_empty() && !has_finding && !self.session.observer.interrupt().is_raised()
+        {
+            return true;
+        }
+        self.report(targets, results);
+        false
+    }
+}
+
+/// Adds the results of an open search's dialects. One that had too little time counts as one that had none, unless no other
+/// has tested shared state.
+fn report_those_with_time(targets: Vec<DialectSearch<'_>>, results: &mut Results) {
+    let mut unfinished = Vec::new();
+    for target in targets {
+        let earlier = results.report.checked.len();
+        let is_covered = target.progress().is_covered;
+        target.report(results);
+        if !is_covered {
+            let is_open = |checked: &mut Checked| {
+                checked.proof.is_none() && checked.outcome() == Outcome::Unknown
+            };
+            unfinished.extend(results.report.checked.extract_if(earlier.., is_open));
+        }
+    }
+    let mut figures = results
+        .report
+        .checked
+        .iter()
+        .flat_map(|checked| &checked.program);
+    if !figures.any(|figures| figures.dialect.has_shared_state()) {
+        results.report.checked.append(&mut unfinished);
+    }
+}

@@ -1,0 +1,257 @@
+//! The jobs that repeat a search, or a part of it. None of them declares what was only guessed.
+
+use sibcheck_campaign::{Search, WantedFaults, schedule::Sizes};
+use sibcheck_programs::driver::NodeNames;
+use sibcheck_reports::{Checked, JobRecord, Report};
+use sibcheck_search::Shard;
+use sibcheck_simulator::{
+    plans::{Date, Guarantee, Shape, Time},
+    workloads::WorkloadName,
+};
+
+use super::stores::DEFAULT_STORES;
+use crate::{
+    job::{Job, Selector},
+    profile,
+    settings::{NamedDialect, Options, Period, Prepared},
+    subjects::{AnySubject, program::Selected},
+};
+
+/// Adds the job to its report, and the command that repeats all runs. `repeats` has the jobs for single targets.
+pub(super) fn add_commands(
+    report: &mut Report,
+    job: &Job,
+    subjects: &[AnySubject],
+    mut repeats: Vec<Job>,
+) {
+    let job = job.as_reported();
+    let is_one_library = matches!(subjects, [AnySubject::Library(_)]);
+    if let [AnySubject::Store(..), ..] = subjects {
+        repeats = vec![of_stores(&job, subjects, &repeats)];
+    }
+    // A job that repeats all subjects needs no other beside it.
+    if !job.policy().plans_runs && !is_one_library || repeats.contains(&job) {
+        repeats = vec![job.clone()];
+    }
+    let command = |repeat| {
+        Job {
+            no_kept: job.no_kept,
+            ..repeat
+        }
+        .to_string()
+    };
+    report.command = repeats
+        .into_iter()
+        .map(command)
+        .collect::<Vec<_>>()
+        .join(" && ");
+    report.job = Some(JobRecord {
+        mode: job.mode,
+        subject: job.selector.to_string(),
+        options: job.other_flags().concat(),
+        seed: job.seed,
+        corpus: job.pool_folder(),
+        shard: job.shard,
+        runs: job.runs,
+    });
+}
+
+/// A job with the mode, the seed, the runs and the shard of another, and with nothing else.
+fn bare(job: &Job) -> Job {
+    Job {
+        mode: job.mode,
+        seed: job.seed,
+        runs: job.runs.clone(),
+        shard: job.shard,
+        ..Job::default()
+    }
+}
+
+/// The job that repeats the checks of all stores, from the job of each.
+fn of_stores(job: &Job, subjects: &[AnySubject], repeats: &[Job]) -> Job {
+    let mut whole = bare(job);
+    whole.runs = repeats
+        .iter()
+        .flat_map(|repeat| repeat.runs.clone())
+        .collect();
+    for subject in subjects {
+        if let AnySubject::Store(store, shape) = subject {
+            whole.selector.stores.push(*store);
+            whole.options = Options::of_bounds(shape).or(&whole.options);
+        }
+    }
+    if job.selector.stores.is_empty() && subjects.len() == DEFAULT_STORES.len() {
+        whole.selector = Selector {
+            no_profile: profile::find().is_some(),
+            ..Selector::default()
+        };
+    }
+    whole
+}
+
+/// Returns the job that repeats the search in a dialect, and gives its finding a command.
+pub(super) fn of_dialect(
+    job: &Job,
+    program: &Selected,
+    dialect: &NamedDialect,
+    prepared: &Prepared,
+    search: &Search,
+    checked: &mut Checked,
+) -> Job {
+    let policy = prepared.request.policy;
+    // Small runs alone would be a much weaker check.
+    if !policy.plans_runs || policy.is_small && checked.proof.is_none() {
+        return job.as_reported();
+    }
+    let mut base = if program.has_file {
+        job.runs_only()
+    } else {
+        bare(job)
+    };
+    base.selector = program.selector.clone();
+    base.selector.no_profile = !program.has_file && profile::find().is_some();
+    base.dialect = Some(dialect.clone());
+    base.limits = None;
+    base.runs = search.runs_to_repeat();
+    // Each small run has a seed of its own.
+    if let Some(proof) = &checked.proof
+        && policy.is_small
+    {
+        base.seed = proof.seed;
+    }
+    let (shape, excuses_faults) = (&search.campaign().shape, checked.excuses_faults());
+    let with_size = |size: Option<&Shape>| {
+        if program.has_file {
+            over_profile(&job.options, prepared, size)
+        } else {
+            with_capabilities(prepared, shape, size, excuses_faults)
+        }
+    };
+    let whole = Job {
+        options: with_size((prepared.request.sizes == Sizes::Fixed).then_some(shape)),
+        ..base.clone()
+    };
+    if let (Some(proof), Some(origin)) = (&mut checked.proof, &search.origin) {
+        let single_run = |options| Job {
+            options,
+            seed: proof.seed,
+            runs: vec![1],
+            shard: Shard::WHOLE,
+            ..base
+        };
+        let repeat = match &origin.bounds {
+            None => whole.clone(),
+            Some(bounds) if program.has_file || !prepared.settings.guesses().is_empty() => {
+                single_run(with_size(Some(bounds)))
+            }
+            Some(bounds) => single_run(Options {
+                no_ladder: true,
+                ..of_program(prepared, bounds)
+            }),
+        };
+        proof.command = repeat.to_string();
+    }
+    Job {
+        limits: job.limits,
+        ..whole
+    }
+}
+
+/// The options that were given beside a profile, for runs of one size if that is given.
+fn over_profile(given: &Options, prepared: &Prepared, size: Option<&Shape>) -> Options {
+    let (is_small, declared) = (prepared.request.policy.is_small, &prepared.details.declared);
+    let mut options = Options {
+        date: declared.date,
+        ..given.clone()
+    };
+    if is_small {
+        options.leave_out = Some(prepared.settings.shape.left_out);
+    }
+    if let Some(size) = size
+        && (is_small || !declared.has_size())
+    {
+        options.ops = Some(size.operations);
+        options.clients = Some(size.clients);
+        options.keys = Some(size.keys);
+        options.groups = Some(size.groups);
+        // With a given size, no probe paces the clients.
+        if prepared.details.is_paced && size.period.is_some() {
+            options.period = Some(Period(size.period));
+        }
+    }
+    options
+}
+
+/// The options that give all capabilities, so that no probe is needed. `shape` has the bounds after the runs.
+fn with_capabilities(
+    prepared: &Prepared,
+    shape: &Shape,
+    size: Option<&Shape>,
+    excuses_faults: bool,
+) -> Options {
+    let (settings, declared) = (&prepared.settings, &prepared.details.declared);
+    let shape = Shape {
+        bursts: declared.bursts,
+        claim: settings.certain().shape.claim,
+        clients: size.map_or(Shape::CLIENTS, |size| size.clients),
+        keys: size.map_or(Shape::KEYS, |size| size.keys),
+        groups: size.map_or(1, |size| size.groups),
+        ..shape.clone()
+    };
+    let is_fault = |guarantee| matches!(guarantee, Guarantee::Survives(_));
+    // A fault that is named must have an effect, or the result is inconclusive.
+    let is_known = declared.faults.is_some()
+        || !excuses_faults
+            && settings
+                .inferred
+                .iter()
+                .any(|rule| is_fault(rule.guarantee));
+    let faults = match &declared.faults {
+        Some(WantedFaults::All) => Some(WantedFaults::All),
+        _ if !is_known || settings.guesses().into_iter().any(is_fault) => None,
+        _ if declared.named_faults().is_empty() => {
+            Some(WantedFaults::Named(settings.faults.clone()))
+        }
+        named => named.clone(),
+    };
+    let mut options = Options {
+        // Without a number of operations, the size varies.
+        ops: size.map(|size| size.operations),
+        faults,
+        no_ladder: declared.no_ladder,
+        ..of_program(prepared, &shape)
+    };
+    if declared.period == Some(Period(None)) && shape.time == Time::Real {
+        options.period = declared.period;
+    }
+    options
+}
+
+/// The options that give a program these bounds. Defaults are left out, unless an inference could change them.
+fn of_program(prepared: &Prepared, bounds: &Shape) -> Options {
+    let (settings, declared) = (&prepared.settings, &prepared.details.declared);
+    let mut options = Options {
+        node_names: Some(prepared.details.program.names.clone())
+            .filter(|names| *names != NodeNames::default()),
+        strict: declared.strict.filter(|is_strict| *is_strict),
+        localhost_ports: declared
+            .localhost_ports
+            .clone()
+            .filter(|ports| !ports.is_empty()),
+        date: declared.date.filter(|start| start.date != Date::default()),
+        only_env: declared.only_env.clone(),
+        schedule: declared.schedule,
+        max_down: declared.max_down,
+        network: declared.has_namespaces().then(|| declared.network()),
+        replace_disks: settings.replaces_disks.then_some(true),
+        ..Options::of_bounds(bounds)
+    };
+    let shape = &settings.shape;
+    if shape.workload() == WorkloadName::Siblings
+        && shape.nodes > 1
+        && shape.claim == shape.usual_claim()
+    {
+        options.claim = options.claim.or(declared.claim);
+    }
+    options
+}

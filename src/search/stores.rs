@@ -1,0 +1,60 @@
+//! The built-in stores of a job.
+
+use sibcheck_campaign::schedule::store_runs;
+use sibcheck_reports::exit::Failure;
+use sibcheck_simulator::plans::Shape;
+use sibcheck_stores::{Store, StoreName};
+
+use super::{Session, in_process::InProcessSearch};
+use crate::{job::Job, profile::PLANS_FOLDER, settings::store_bounds, subjects::AnySubject};
+
+/// The stores that are checked if the job names none.
+pub(super) const DEFAULT_STORES: [&str; 4] = ["versioned", "dotted", "dynamo", "raft"];
+
+/// The stores that a job names, or else those of [`DEFAULT_STORES`] that its options apply to. The fully replicated ones are
+/// always checked; the others make other promises, and cannot take every cluster size or fault.
+pub(crate) fn select(job: &Job) -> Result<Vec<AnySubject>, Failure> {
+    let (mut stores, options) = (job.selector.stores.clone(), &job.options);
+    if stores.is_empty() {
+        let has_claim = options.claim.is_some() || options.replica_monotonic == Some(true);
+        let applies = |store: &Store| {
+            StoreName::CORRECT.contains(&store.base())
+                || !has_claim && store_bounds(options, *store).is_ok()
+        };
+        stores.extend(
+            DEFAULT_STORES
+                .into_iter()
+                .flat_map(str::parse)
+                .filter(applies),
+        );
+    }
+    let mut subjects = Vec::new();
+    for store in &stores {
+        subjects.push(AnySubject::Store(
+            *store,
+            store_bounds(options, *store)?.into(),
+        ));
+    }
+    job.validate_runs("stores", stores.iter())?;
+    Ok(subjects)
+}
+
+/// The search in the store at this position.
+pub(super) fn search<'a>(
+    session: Session<'a>,
+    store: Store,
+    shape: &'a Shape,
+    position: usize,
+) -> InProcessSearch<'a, Store> {
+    let runs = session.job.runs_or(Some(store_runs(shape)));
+    InProcessSearch {
+        session,
+        subject: store,
+        shape,
+        // The last number applies to all stores that follow.
+        runs: runs.get(position).or(runs.last()).copied(),
+        asked: session.job.options.named_faults(),
+        kept_folder: PLANS_FOLDER.into(),
+        engine: None,
+    }
+}
