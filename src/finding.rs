@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use sibcheck_campaign::{Assumptions, CheckedRun, FirstFailure, Subject, target::ShrunkFailure};
+use sibcheck_campaign::{Assumptions, CheckedRun, FirstFailure, ShrunkFailure, Subject};
 use sibcheck_checkers::outside::{self, Outside};
-use sibcheck_reports::{Proof, causes, kept_by_both, timeline};
+use sibcheck_reports::{Proof, kept_by_both, timeline};
 use sibcheck_simulator::{plans::Shrunk, runner::SEVERAL_DOWN};
 
 use crate::observer::{Observer, SavedRun, SavedRuns, folder_name};
@@ -71,17 +71,34 @@ impl Handling<'_> {
             plan,
             observed,
             needs,
+            ..
+        } = &failure;
+        if needs.guarantees != *first_needs {
+            self.announce(subject, &observed.judged, needs, "after shrinking");
+        }
+        let runs = SavedRuns {
+            name: folder_name(subject, first.seed),
+            first: SavedRun::new(subject, &first.plan, &first.observed, first_needs),
+            is_repeatable: S::IS_DETERMINISTIC,
+            smallest: Some(SavedRun::new(subject, plan, observed, &needs.guarantees)),
+        };
+        self.observer.on_finding(&failure, &runs);
+        let saved = self.observer.save(&runs);
+        let ShrunkFailure {
+            first,
+            plan,
+            observed,
+            needs,
             reproduction,
             kept,
             ..
         } = failure;
-        if needs.guarantees != first_needs {
-            self.announce(subject, &observed.judged, &needs, "after shrinking");
-        }
+
         let mut notes = timeline::notes(&*observed.judged.told, &observed.trace);
         notes.extend(reproduction.notes);
+        #[cfg(feature = "programs")]
         if observed.is_violation() {
-            notes.extend(causes(&observed.judged.run));
+            notes.extend(sibcheck_reports::causes(&observed.judged.run));
         }
         if subject.max_down().is_none()
             && observed.judged.run.situations.contains(&(SEVERAL_DOWN, 1))
@@ -94,15 +111,9 @@ impl Handling<'_> {
             &*first.observed.judged.told,
             &*observed.judged.told,
         ));
-        let runs = SavedRuns {
-            name: folder_name(subject, first.seed),
-            first: SavedRun::new(subject, &first.plan, &first.observed, &first_needs),
-            is_repeatable: S::IS_DETERMINISTIC,
-            smallest: Some(SavedRun::new(subject, &plan, &observed, &needs.guarantees)),
-        };
         let proof = Proof {
             original: first.plan.operations(),
-            saved: self.observer.save(&runs),
+            saved,
             seed: first.seed,
             command: first.command,
             judged: observed.judged,

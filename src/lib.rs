@@ -18,28 +18,30 @@
 
 #![cfg_attr(
     not(feature = "command-line"),
-    allow(dead_code, reason = "the command line uses the rest")
+    allow(
+        dead_code,
+        unreachable_pub,
+        unused_imports,
+        unused_mut,
+        unused_variables,
+        reason = "the command line uses the rest"
+    )
 )]
 
 #[cfg(feature = "command-line")]
 pub mod cli;
 mod compat;
-#[cfg(feature = "command-line")]
 mod job;
-#[cfg(feature = "command-line")]
 mod search;
 
 #[cfg(feature = "command-line")]
 mod conform;
-#[cfg(feature = "command-line")]
 mod finding;
-#[cfg(feature = "command-line")]
 mod observer;
 #[cfg(feature = "command-line")]
 mod replay;
 #[cfg(feature = "command-line")]
 mod results;
-#[cfg(feature = "command-line")]
 mod subjects;
 
 #[cfg(feature = "command-line")]
@@ -50,7 +52,7 @@ pub mod corpus;
 pub mod fuzzing;
 #[cfg(feature = "command-line")]
 mod history_file;
-#[cfg(feature = "command-line")]
+#[cfg(feature = "programs")]
 mod profile;
 #[cfg(test)]
 #[path = "../tests/support/property_tests.rs"]
@@ -58,7 +60,6 @@ mod property_tests;
 #[cfg(feature = "programs")]
 mod settings;
 pub mod testing;
-#[cfg(feature = "programs")]
 mod text_file;
 #[doc(hidden)]
 pub mod workloads;

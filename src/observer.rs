@@ -3,7 +3,8 @@
 use std::{any::Any, path::PathBuf};
 
 use sibcheck_base::interrupt::Interrupt;
-use sibcheck_campaign::{Observed, OnRun, Subject};
+use sibcheck_campaign::{Observed, OnRun, ShrunkFailure, Subject};
+#[cfg(feature = "programs")]
 use sibcheck_programs::program_under_test::Logging;
 use sibcheck_search::Progress;
 use sibcheck_simulator::plans::{Guarantee, Plan, PlanFile};
@@ -35,6 +36,7 @@ pub(crate) trait Observer: Sync {
     fn on_progress(&self, _targets: &[Progress], _has_ended: bool) {}
 
     /// What is to be printed of each run of a program.
+    #[cfg(feature = "programs")]
     fn logging(&self) -> Option<Logging> {
         None
     }
@@ -46,6 +48,9 @@ pub(crate) trait Observer: Sync {
 
     /// Shows a violation as soon as it is found.
     fn on_violation(&self, _subject: &str, _details: &str) {}
+
+    /// Shows a failure once it is shrunk, before its runs are saved.
+    fn on_finding(&self, _failure: &ShrunkFailure, _runs: &SavedRuns<'_>) {}
 
     /// Saves runs, and returns their folder or why there is none.
     fn save(&self, _runs: &SavedRuns<'_>) -> Result<PathBuf, String> {

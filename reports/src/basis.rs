@@ -3,7 +3,11 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use sibcheck_campaign::FaultLevel;
 use sibcheck_simulator::simulation::FaultName;
+
+/// The caveat for plans and profiles that asked for virtual time on a machine without it.
+pub const NO_VIRTUAL_TIME: &str = "there is no virtual time on this machine, so runs do not repeat exactly, and a bug that depends on timing may pass";
 
 /// The declarations, unknowns and assumptions behind a result.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -34,6 +38,9 @@ pub struct Basis {
     /// Whether the runs have passed, and their number followed from a time.
     #[serde(skip)]
     pub was_ended_by_time: bool,
+    /// The fault levels that have to be exercised, for nodes of a Rust test. Those of a program are in its figures.
+    #[serde(skip)]
+    pub levels: Vec<FaultLevel>,
     /// The number of passed runs that no fault level counts.
     #[serde(default)]
     pub other_runs: u64,

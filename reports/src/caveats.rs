@@ -16,9 +16,6 @@ use super::{Checked, ProgramFigures};
 pub(super) const RANDOM_ADDRESSES: &str = "runs that use Node.js's random numbers or order by address do not repeat here, since \
     memory addresses stay random: allow personality(0x40000) in the container's seccomp profile";
 
-/// The caveat for plans and profiles that asked for virtual time on a machine without it.
-pub const NO_VIRTUAL_TIME: &str = "there is no virtual time on this machine, so runs do not repeat exactly, and a bug that depends on timing may pass";
-
 /// All caveats of a result.
 pub(super) fn caveats(checked: &Checked) -> Vec<String> {
     let mut caveats = weaknesses(checked);

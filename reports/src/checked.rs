@@ -4,16 +4,18 @@ use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use sibcheck_base::interrupt::EndSignal;
-use sibcheck_campaign::{CheckedRun, Coverage, Evidence, Gap, Limits, Shard, Tally};
+use sibcheck_campaign::{
+    CheckedRun, Coverage, Evidence, FailureKind, FaultLevel, Gap, Limits, NodeFailure, Repeats,
+    Shard, Tally,
+};
 use sibcheck_checkers::{
     Claim, Invariant, Object, Outcome, Promise, history::Fault, names::as_text, outside::Outside,
     transactions::Level,
 };
+#[cfg(feature = "programs")]
 use sibcheck_process::Leaks;
-use sibcheck_programs::{
-    driver::{Deviation, FailureKind, NodeFailure, UnknownRequest, UnsupportedKind},
-    program_under_test::{FaultLevel, Repeats},
-};
+#[cfg(feature = "programs")]
+use sibcheck_programs::driver::{Deviation, UnknownRequest, UnsupportedKind};
 use sibcheck_search::{FailureClass, KeptResult, KeptState, Work};
 use sibcheck_simulator::{
     plans::{Shape, Shrunk, Time},
@@ -23,7 +25,9 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use crate::{Basis, CheckedLibrary, JobRecord, exit::Exit, words::thousands};
+use crate::{Basis, exit::Exit, words::thousands};
+#[cfg(feature = "command-line")]
+use crate::{CheckedLibrary, JobRecord};
 
 /// The version of the JSON reports' schema.
 pub const SCHEMA_VERSION: u32 = 2;
@@ -32,6 +36,7 @@ pub const SCHEMA_VERSION: u32 = 2;
 #[derive(Debug, Default)]
 pub struct Report {
     /// What was asked for; `None` in merged reports of releases that did not record it.
+    #[cfg(feature = "command-line")]
     pub job: Option<JobRecord>,
     /// The seed of the first run.
     pub seed: u64,
@@ -42,6 +47,7 @@ pub struct Report {
     /// The results for each store and program.
     pub checked: Vec<Checked>,
     /// The results for each library.
+    #[cfg(feature = "command-line")]
     pub libraries: Vec<CheckedLibrary>,
     /// The results of the kept cases that ran first.
     pub kept: Vec<KeptResult>,
@@ -57,10 +63,10 @@ impl Report {
     /// How the process should exit.
     pub fn exit(&self) -> Exit {
         let interrupted = self.interrupted.map(Exit::Interrupted);
-        self.checked
-            .iter()
-            .map(Checked::exit)
-            .chain(self.libraries.iter().map(CheckedLibrary::exit))
+        let results = self.checked.iter().map(Checked::exit);
+        #[cfg(feature = "command-line")]
+        let results = results.chain(self.libraries.iter().map(CheckedLibrary::exit));
+        results
             .chain(self.kept.iter().map(|case| Exit::from(case.state)))
             .chain(interrupted)
             .fold(Exit::Holds, Exit::and)
@@ -230,7 +236,10 @@ impl Checked {
         Coverage {
             shape: &self.shape,
             tally: &self.tally,
-            levels: self.program.as_ref().map_or(&[], |program| &program.rungs),
+            levels: self
+                .program
+                .as_ref()
+                .map_or(&self.basis.levels, |program| &program.rungs),
             faults: if finished && self.program.is_none() {
                 &self.asked
             } else {
@@ -369,6 +378,7 @@ pub struct ProgramFigures {
     /// Why the program's clock could not be replaced, if that was tried.
     pub clock_refused: Option<String>,
     /// What could not be kept in virtual time.
+    #[cfg(feature = "programs")]
     pub leaks: Leaks,
     /// Why it ran in real time although virtual time was requested.
     pub real_time_because: Option<String>,
@@ -383,17 +393,20 @@ pub struct ProgramFigures {
     /// The first error that it gave to a client.
     pub first_error: Option<String>,
     /// The kinds of keys and values that it does not accept, which were therefore left out.
+    #[cfg(feature = "programs")]
     pub not_taken: Vec<UnsupportedKind>,
     /// Whether the folders of its nodes have links to what is in the working folder of this process, since they do
     /// not start without.
     pub links: bool,
     /// The request that it does not know, which was therefore left out.
+    #[cfg(feature = "programs")]
     pub unknown_request: Option<UnknownRequest>,
     /// Whether it was checked on one node by default, although its nodes talk to each other if there are more.
     pub replicates: bool,
     /// What was not exercised because the dialect cannot express it, one sentence each.
     pub not_exercised: Vec<String>,
     /// The deviations from the protocol that were tolerated.
+    #[cfg(feature = "programs")]
     pub tolerated: Vec<Oddity>,
     /// The error of the operating system that ended the check, if any.
     pub refused: Option<String>,
@@ -401,6 +414,7 @@ pub struct ProgramFigures {
 
 /// A deviation of a program from the protocol that was tolerated.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg(feature = "programs")]
 pub struct Oddity {
     /// The kind of deviation.
     pub deviation: Deviation,
@@ -442,6 +456,7 @@ impl Proof {
     }
 
     /// The command that runs the shrunk plan again, if it was saved.
+    #[cfg(feature = "command-line")]
     pub(super) fn replay_command(&self, checked: &Checked) -> Option<String> {
         let bin = checked.program.as_ref().map(|program| {
             let bin = shell_words::quote(&program.command_line);
@@ -454,6 +469,7 @@ impl Proof {
     }
 
     /// The command that keeps the shrunk plan as a regression test of a program.
+    #[cfg(feature = "command-line")]
     pub(super) fn keep_command(&self, checked: &Checked) -> Option<String> {
         let program = checked
             .program
@@ -463,6 +479,7 @@ impl Proof {
         self.command_on_plan("keep", &checked.basis.profile.clone().unwrap_or_else(bin))
     }
 
+    #[cfg(feature = "command-line")]
     fn command_on_plan(&self, command: &str, flags: &str) -> Option<String> {
         let plan = self.saved.as_ref().ok()?.join("plan.json");
         Some(format!(

@@ -10,21 +10,18 @@
     allow(dead_code, reason = "the command line uses the rest")
 )]
 
-#[cfg(feature = "command-line")]
 mod basis;
 #[cfg(feature = "command-line")]
 pub mod cases;
-#[cfg(feature = "command-line")]
+#[cfg(feature = "programs")]
 mod causes;
 #[cfg(feature = "command-line")]
 mod caveats;
-#[cfg(feature = "command-line")]
 mod checked;
 #[cfg(feature = "command-line")]
 mod compat;
 #[cfg(feature = "command-line")]
 pub mod conform;
-#[cfg(feature = "command-line")]
 pub mod exit;
 #[cfg(feature = "command-line")]
 mod format;
@@ -62,17 +59,18 @@ pub mod words;
 #[cfg(feature = "command-line")]
 mod writer;
 
-#[cfg(feature = "command-line")]
+pub use basis::{Basis, Condition, NO_VIRTUAL_TIME, Setting};
+#[cfg(feature = "programs")]
 pub use causes::causes;
+#[cfg(feature = "programs")]
+pub use checked::Oddity;
 #[cfg(feature = "command-line")]
 use checked::situations;
+pub use checked::{Checked, ProgramFigures, Proof, Report, SCHEMA_VERSION};
 pub use human::verdict;
 pub use kept::{kept, kept_by_both};
 #[cfg(feature = "command-line")]
 pub use {
-    basis::{Basis, Condition, Setting},
-    caveats::NO_VIRTUAL_TIME,
-    checked::{Checked, Oddity, ProgramFigures, Proof, Report, SCHEMA_VERSION},
     format::{FORMATS, Format},
     json::objects::Job as JobRecord,
     library::{CheckedLibrary, LibraryFinding},

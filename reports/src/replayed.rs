@@ -6,8 +6,9 @@ use sibcheck_campaign::Shard;
 use sibcheck_libraries::Finding;
 
 use crate::{
+    NO_VIRTUAL_TIME,
     cases::{CaseFile, Judged},
-    caveats::{NO_VIRTUAL_TIME, RANDOM_ADDRESSES},
+    caveats::RANDOM_ADDRESSES,
     exit::{Exit, Failure},
 };
 

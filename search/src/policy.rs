@@ -11,6 +11,9 @@ pub enum Mode {
     Check,
     /// An open search, for all findings. Shards have different seeds.
     Fuzz,
+    /// A check from a Rust test, which writes no report.
+    #[serde(skip)]
+    RustTest,
 }
 
 /// How much is inferred about a program that nobody has declared.
@@ -62,6 +65,8 @@ pub struct Policy {
     pub begins_small: bool,
     /// Whether these are the small runs: one at each level, and the races. Only a failure gives them a result.
     pub is_small: bool,
+    /// Whether all kept plans in its folder are its own, although no profile says so.
+    pub has_own_cases: bool,
 }
 
 impl Policy {
@@ -77,6 +82,7 @@ impl Policy {
         varies_size: true,
         begins_small: true,
         is_small: false,
+        has_own_cases: false,
     };
 
     /// That of the small runs with which they begin.
@@ -99,6 +105,7 @@ impl Policy {
     pub const RUST_TEST: Self = Self {
         inference: Inference::Nothing,
         replication: Replication::Ignore,
+        has_own_cases: true,
         ..Self::MEASURE
     };
 
@@ -120,6 +127,7 @@ impl Policy {
         varies_size: true,
         begins_small: false,
         is_small: false,
+        has_own_cases: false,
     };
 
     /// That of the probes of `init`.

@@ -50,7 +50,7 @@ pub enum Ending<T: Target> {
 
 impl Folders {
     /// The folder of the kept cases, if it has a name.
-    fn kept_folder(&self) -> Option<PathBuf> {
+    pub fn kept_folder(&self) -> Option<PathBuf> {
         self.kept
             .clone()
             .or_else(|| Some(Path::new(KEPT_FOLDER).join(file_name(&test_name()?))))
@@ -71,15 +71,10 @@ impl Folders {
         while !engine.progress().is_finished {
             engine.take_turn()?;
         }
-        engine.kept.retain(|case| case.state != KeptState::Passed);
-        let line =
-            |case: &KeptResult| format!("{}: {}\n", Outside(&case.path), Outside(&case.detail));
-        let listed = engine.kept.iter().map(line).collect();
-        let is_outdated =
-            |case: &KeptResult| matches!(case.state, KeptState::Fixed | KeptState::Stale);
+        let listed = list(&engine.kept);
         Ok(match engine.groups.pop() {
             Some(group) => Ending::Found(listed, group.finding),
-            None if engine.kept.iter().any(is_outdated) => Ending::Outdated(listed),
+            None if is_outdated(&engine.kept) => Ending::Outdated(listed),
             None => Ending::Passed(engine.target),
         })
     }
@@ -126,6 +121,21 @@ impl Folders {
             Err(error) => format!("its picture was not saved: {error}"),
         }
     }
+}
+
+/// A line for each kept case that has not passed.
+pub fn list(kept: &[KeptResult]) -> String {
+    let line = |case: &KeptResult| format!("{}: {}\n", Outside(&case.path), Outside(&case.detail));
+    kept.iter()
+        .filter(|case| case.state != KeptState::Passed)
+        .map(line)
+        .collect()
+}
+
+/// Whether a kept case is stale, or passes although it is a known bug.
+pub fn is_outdated(kept: &[KeptResult]) -> bool {
+    kept.iter()
+        .any(|case| matches!(case.state, KeptState::Fixed | KeptState::Stale))
 }
 
 /// A name without the characters that a file name should not have.

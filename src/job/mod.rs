@@ -1,7 +1,9 @@
 //! What a search is asked to do, as typed values. A job is printed as the command that asks for it.
 
+#[cfg(feature = "programs")]
 mod command;
 
+#[cfg(feature = "programs")]
 pub(crate) use command::{Selector, flag};
 
 use std::{
@@ -15,6 +17,7 @@ use sibcheck_campaign::Limits;
 use sibcheck_reports::exit::Failure;
 use sibcheck_search::{Mode, Policy, Shard, pool::processors};
 
+#[cfg(feature = "programs")]
 use crate::settings::{NamedDialect, Options};
 
 /// The default of `--results`.
@@ -31,9 +34,12 @@ const SEEDS_PER_DIALECT: u64 = 1_000_000_000;
 )]
 pub(crate) struct Job {
     pub(crate) mode: Mode,
+    #[cfg(feature = "programs")]
     pub(crate) selector: Selector,
+    #[cfg(feature = "programs")]
     pub(crate) dialect: Option<NamedDialect>,
     /// The options that shape plans.
+    #[cfg(feature = "programs")]
     pub(crate) options: Options,
     pub(crate) seed: u64,
     /// Empty for the default.
@@ -53,6 +59,8 @@ pub(crate) struct Job {
     pub(crate) first: bool,
     pub(crate) mutate: bool,
     pub(crate) no_feedback: bool,
+    /// Whether faults need not have had an effect, as in a Rust test that names none.
+    pub(crate) has_optional_faults: bool,
 }
 
 impl Job {
@@ -62,6 +70,7 @@ impl Job {
             Mode::Check if self.limits.is_some() => Policy::MEASURE,
             Mode::Check => Policy::CHECK,
             Mode::Fuzz => Policy::FUZZ,
+            Mode::RustTest => Policy::RUST_TEST,
         }
     }
 

@@ -2,13 +2,17 @@
 
 mod find;
 mod keys;
+#[cfg(feature = "command-line")]
 mod reader;
+#[cfg(feature = "command-line")]
 mod template;
 pub(crate) mod values;
 
 pub(crate) use find::{find, is_own};
 pub(crate) use keys::{in_own_words, list};
+#[cfg(feature = "command-line")]
 pub(crate) use reader::parse;
+#[cfg(feature = "command-line")]
 pub(crate) use template::template;
 
 /// The name under which a profile is found.

@@ -167,14 +167,22 @@ fn kept_plans<'a>(
     program: &'a Selected,
     prepared: &Prepared,
 ) -> KeptPlans<'a, ProgramUnderTest> {
-    let (dialect, network) = (
-        prepared.subject.dialect().clone(),
-        prepared.details.declared.network(),
-    );
+    let Settings {
+        shape, mut faults, ..
+    } = prepared.settings.certain();
+    let mut dialect = Some(prepared.subject.dialect().clone());
+    let mut network = Some(prepared.details.declared.network());
+    if job.policy().has_own_cases {
+        // They may come from another check of the same test.
+        dialect.clone_from(&shape.program);
+        faults.clone_from(&shape.faults);
+        network = None;
+    }
     let subject_for = move |kept: &mut KeptPlan| {
         let file = &kept.file;
         let is_own = program.has_file
-            || file.plan.program.as_ref() == Some(&dialect) && file.setup.network == network;
+            || file.plan.program == dialect
+                && network.is_none_or(|network| file.setup.network == network);
         if !is_own || file.store.is_some() || file.plan.program.is_none() {
             return Ok(None);
         }
@@ -183,11 +191,11 @@ fn kept_plans<'a>(
             .subject_for(kept, observer, |own| own.interrupt = observer.interrupt())
             .map(Some)
     };
-    let certain = prepared.settings.certain();
+
     KeptPlans {
         cases: Vec::new(),
         subject_for: Box::new(subject_for),
-        bounds: (!program.has_file).then_some((certain.shape, certain.faults)),
+        bounds: (!program.has_file).then_some((shape, faults)),
         flags: program.selector.to_string(),
     }
 }

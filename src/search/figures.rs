@@ -180,7 +180,10 @@ pub(super) fn add_figures(
         checked.basis.broken_promises = broken_promises(prepared, campaign);
     }
     checked.basis.crash_sites = subject.crash_sites();
-    checked.basis.inferred_faults = prepared.settings.inferred_faults();
+    checked
+        .basis
+        .inferred_faults
+        .extend(prepared.settings.inferred_faults());
     checked.basis.has_random_addresses =
         campaign.shape.time == Time::Virtual && sibcheck_process::addresses_stay_random();
     checked.program = Some(ProgramFigures {

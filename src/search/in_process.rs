@@ -1,6 +1,6 @@
 //! The search in nodes that run in this process.
 
-use std::{path::PathBuf, rc::Rc};
+use std::{path::Path, rc::Rc};
 
 use sibcheck_campaign::{CampaignState, Subject, kept::KeptPlan, schedule::Request, single_level};
 use sibcheck_reports::exit::Failure;
@@ -14,21 +14,39 @@ use super::{
 };
 use crate::job::Job;
 
-/// A built-in store.
+/// A built-in store, or the nodes of a Rust test.
 pub(super) struct InProcessSearch<'a, S: Subject> {
-    pub(super) session: Session<'a>,
-    pub(super) subject: S,
-    pub(super) shape: &'a Shape,
+    session: Session<'a>,
+    subject: S,
+    shape: &'a Shape,
     /// The number of runs, unless only time limits them.
-    pub(super) runs: Option<u64>,
+    runs: Option<u64>,
     /// The faults that were asked for by name.
     pub(super) asked: &'a [FaultName],
-    pub(super) kept_folder: PathBuf,
+    kept_folder: &'a Path,
     /// `None` until it has begun.
-    pub(super) engine: Option<Engine<Plans<'a, S>>>,
+    engine: Option<Engine<Plans<'a, S>>>,
 }
 
 impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
+    pub(super) const fn new(
+        session: Session<'a>,
+        subject: S,
+        shape: &'a Shape,
+        runs: Option<u64>,
+        kept_folder: &'a Path,
+    ) -> Self {
+        Self {
+            session,
+            subject,
+            shape,
+            runs,
+            asked: &[],
+            kept_folder,
+            engine: None,
+        }
+    }
+
     fn begin(&self, rule: &StopRule) -> Result<Engine<Plans<'a, S>>, Failure> {
         let (job, shape, subject) = (self.session.job, self.shape, self.subject.clone());
         let tested = Tested {
@@ -37,11 +55,15 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
             command_line: String::new(),
         };
         let subject_for = move |kept: &mut KeptPlan| {
-            let is_own = kept.file.store == subject.built_in();
+            let plan = &kept.file.plan;
+            let is_own = match subject.built_in() {
+                None => plan.program.is_none() && plan.workload() == shape.workload(),
+                store => kept.file.store == store,
+            };
             Ok(is_own.then(|| subject.clone()))
         };
         let kept = KeptPlans {
-            cases: cases_in(&self.kept_folder, job)?,
+            cases: cases_in(self.kept_folder, job)?,
             subject_for: Box::new(subject_for),
             bounds: Some((shape.clone(), shape.faults.clone())),
             flags: String::new(),
@@ -79,6 +101,12 @@ impl<'a, S: Subject + Clone + 'a> SubjectSearch for InProcessSearch<'a, S> {
             let job = self.session.job;
             for mut checked in take_results(&mut engine, |_, _| {}) {
                 checked.asked = self.asked.to_vec();
+                if checked.store.is_none() {
+                    checked
+                        .basis
+                        .levels
+                        .clone_from(&engine.target.search.campaign().levels);
+                }
                 engine.target.complete_passed(&mut checked);
                 if job.share() != Shard::WHOLE {
                     // Shards are merged by their bounds.

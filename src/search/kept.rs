@@ -8,13 +8,10 @@ use sibcheck_campaign::{
     kept::{KeptFailure, KeptPlan},
 };
 use sibcheck_reports::exit::Failure;
-use sibcheck_search::{KeptCase, Replay};
+use sibcheck_search::{KeptCase, Mode, Replay};
 use sibcheck_simulator::{plans::Shape, simulation::FaultName};
 
-use crate::{
-    job::{Job, flag},
-    subjects::kept::read_kept,
-};
+use crate::{job::Job, subjects::kept::read_kept};
 
 /// The cases in a folder that the job's shard runs first. Later shards need only the known bugs, to excuse their exceptions.
 pub(super) fn cases_in(folder: &Path, job: &Job) -> Result<Vec<KeptCase>, Failure> {
@@ -25,13 +22,23 @@ pub(super) fn cases_in(folder: &Path, job: &Job) -> Result<Vec<KeptCase>, Failur
         Failure::reading(
             &error,
             format!(
-                "failed to read {}: {error}; --no-kept skips it",
-                outside::path(folder)
+                "failed to read {}: {error}; {} skips it",
+                outside::path(folder),
+                no_kept(job)
             ),
         )
     })?;
     cases.retain(|case| job.shard.number() == 1 || case.known.is_some());
     Ok(cases)
+}
+
+/// How the user of a job skips the kept cases.
+fn no_kept(job: &Job) -> &'static str {
+    if job.mode == Mode::RustTest {
+        "no_kept()"
+    } else {
+        "--no-kept"
+    }
 }
 
 /// Returns the subject for a plan, and adapts the plan to it; `None` if the plan is for another one.
@@ -56,7 +63,7 @@ impl<S: Subject> KeptPlans<'_, S> {
         job: &Job,
     ) -> Result<Replay<(KeptFailure, S)>, Failure> {
         let kept = read_kept(case).map_err(|failure| Failure {
-            message: failure.message + "\ncorrect or remove this kept plan, or add --no-kept",
+            message: failure.message + "\ncorrect or remove this kept plan, or add " + no_kept(job),
             ..failure
         })?;
         let Some(mut kept) = kept else {
@@ -75,15 +82,15 @@ impl<S: Subject> KeptPlans<'_, S> {
         }
         match kept.replay(&subject, job.threads()) {
             // It may be the case of another program.
-            Ok(Replay::Stale(why)) if self.bounds.is_some() => {
+            Ok(Replay::Stale(why)) if self.bounds.is_some() && !job.policy().has_own_cases => {
                 Ok(Replay::Inconclusive(format!("stale: {why}")))
             }
             Ok(replay) => Ok(replay.map(|mut failure| {
-                failure.first.command = format!(
-                    "sibcheck replay{}{}",
-                    self.flags,
-                    flag("only", &case.path.to_string_lossy())
-                );
+                #[cfg(feature = "programs")]
+                {
+                    let only = crate::job::flag("only", &case.path.to_string_lossy());
+                    failure.first.command = format!("sibcheck replay{}{only}", self.flags);
+                }
                 (failure, subject)
             })),
             Err(error @ RunError::Interrupted) => Ok(Replay::Inconclusive(error.to_string())),

@@ -3,15 +3,21 @@
 //! A *target* is a store, a library, or one dialect of a program. One loop lets the targets run until the stop rule holds. A
 //! program may have several *phases*, each with targets of its own: its small runs come first.
 
+#[cfg(feature = "programs")]
 mod dialect;
+#[cfg(feature = "programs")]
 mod figures;
 mod in_process;
 mod kept;
+#[cfg(feature = "command-line")]
 mod library;
 mod plans;
 mod pool_folder;
+#[cfg(feature = "programs")]
 mod program;
+#[cfg(feature = "programs")]
 mod repeat;
+#[cfg(feature = "command-line")]
 pub(crate) mod stores;
 
 use sibcheck_reports::{
@@ -21,6 +27,7 @@ use sibcheck_reports::{
 use sibcheck_search::{Progress, Shard, StopRule, next_target};
 
 use crate::{job::Job, observer::Observer, subjects::AnySubject};
+use in_process::InProcessSearch;
 
 /// What all targets of a search share.
 #[derive(Clone, Copy)]
@@ -66,9 +73,30 @@ pub(crate) fn search(
     rule.has_limit = policy.plans_runs || job.has_limit();
     rule.stops_at_first = policy.ends_at_failure || job.first;
 
-    let mut searches = Vec::new();
-    for position in 0..subjects.len() {
-        searches.push(search_in(session, subjects, position)?);
+    // All programs are looked up before the first run.
+    let mut searches: Vec<Box<dyn SubjectSearch>> = Vec::new();
+    for (position, subject) in subjects.iter().enumerate() {
+        searches.push(match subject {
+            AnySubject::Nodes(cluster, shape, kept_folder) => Box::new(InProcessSearch::new(
+                session,
+                cluster.clone(),
+                shape,
+                job.runs.first().copied(),
+                kept_folder,
+            )),
+            #[cfg(feature = "command-line")]
+            AnySubject::Store(store, shape) => {
+                Box::new(stores::search(session, *store, shape, position))
+            }
+            #[cfg(feature = "programs")]
+            AnySubject::Program(program) => Box::new(program::ProgramSearch::new(
+                session,
+                program,
+                subjects.len() == 1,
+            )?),
+            #[cfg(feature = "command-line")]
+            AnySubject::Library(library) => Box::new(library::LibrarySearch::new(session, library)),
+        });
     }
     let mut results = Results::default();
     let group_size = if policy.ends_at_failure {
@@ -92,6 +120,7 @@ pub(crate) fn search(
         mut report,
         repeats,
     } = results;
+    #[cfg(feature = "command-line")]
     repeat::add_commands(&mut report, job, subjects, repeats);
     rule.account.close(rule.started.elapsed());
     Ok(Report {
@@ -102,25 +131,6 @@ pub(crate) fn search(
         interrupted: rule.interrupt.signal().filter(|_| rule.has_limit),
         shard: job.share(),
         ..report
-    })
-}
-
-/// The search in the subject at this position. A program is looked up, but nothing is started yet.
-fn search_in<'a>(
-    session: Session<'a>,
-    subjects: &'a [AnySubject],
-    position: usize,
-) -> Result<Box<dyn SubjectSearch + 'a>, Failure> {
-    Ok(match &subjects[position] {
-        AnySubject::Store(store, shape) => {
-            Box::new(stores::search(session, *store, shape, position))
-        }
-        AnySubject::Program(program) => Box::new(program::ProgramSearch::new(
-            session,
-            program,
-            subjects.len() == 1,
-        )?),
-        AnySubject::Library(library) => Box::new(library::LibrarySearch::new(session, library)),
     })
 }
 

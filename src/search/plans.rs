@@ -4,9 +4,8 @@ use std::{path::PathBuf, rc::Rc, time::Duration};
 
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_campaign::{
-    Assumptions, CampaignState, FirstFailure, Search, Subject, kept,
+    Assumptions, CampaignState, FirstFailure, Search, ShrunkFailure, Subject, kept,
     schedule::{Request, Sizes},
-    target::ShrunkFailure,
 };
 use sibcheck_reports::{Basis, Checked, exit::Failure, words::count};
 use sibcheck_search::{
@@ -194,6 +193,11 @@ impl<'a, S: Subject> Plans<'a, S> {
             asked: Vec::new(),
             limits: self.session.job.limits.unwrap_or_default(),
             basis: Basis {
+                inferred_faults: if self.session.job.has_optional_faults {
+                    shape.faults.clone()
+                } else {
+                    Vec::new()
+                },
                 other_runs: self.search.other_runs(),
                 fewest_runs: Some(self.search.request().sizes.fewest_runs(shape)),
                 ..Basis::default()
@@ -349,6 +353,7 @@ impl<S: Subject> Target for Plans<'_, S> {
         }
         let failure = |mut first: FirstFailure| {
             // No seed alone gives the plans of an open search.
+            #[cfg(feature = "programs")]
             if !job.policy().plans_runs {
                 first.command = job.to_string();
             }
@@ -403,6 +408,7 @@ impl<S: Subject> Target for Plans<'_, S> {
             shrunk.reproduction.notes.clear();
         }
         shrunk.kept = which;
+        shrunk.origin.clone_from(&self.search.origin);
         self.refine(identity, &shrunk);
         handling.save(subject, shrunk)
     }

@@ -2,14 +2,13 @@
 
 use sibcheck_campaign::{Search, WantedFaults, schedule::Sizes};
 use sibcheck_programs::driver::NodeNames;
-use sibcheck_reports::{Checked, JobRecord, Report};
+use sibcheck_reports::{Checked, Report};
 use sibcheck_search::Shard;
 use sibcheck_simulator::{
     plans::{Date, Guarantee, Shape, Time},
     workloads::WorkloadName,
 };
 
-use super::stores::DEFAULT_STORES;
 use crate::{
     job::{Job, Selector},
     profile,
@@ -18,6 +17,7 @@ use crate::{
 };
 
 /// Adds the job to its report, and the command that repeats all runs. `repeats` has the jobs for single targets.
+#[cfg(feature = "command-line")]
 pub(super) fn add_commands(
     report: &mut Report,
     job: &Job,
@@ -45,7 +45,7 @@ pub(super) fn add_commands(
         .map(command)
         .collect::<Vec<_>>()
         .join(" && ");
-    report.job = Some(JobRecord {
+    report.job = Some(sibcheck_reports::JobRecord {
         mode: job.mode,
         subject: job.selector.to_string(),
         options: job.other_flags().concat(),
@@ -68,6 +68,7 @@ fn bare(job: &Job) -> Job {
 }
 
 /// The job that repeats the checks of all stores, from the job of each.
+#[cfg(feature = "command-line")]
 fn of_stores(job: &Job, subjects: &[AnySubject], repeats: &[Job]) -> Job {
     let mut whole = bare(job);
     whole.runs = repeats
@@ -80,7 +81,7 @@ fn of_stores(job: &Job, subjects: &[AnySubject], repeats: &[Job]) -> Job {
             whole.options = Options::of_bounds(shape).or(&whole.options);
         }
     }
-    if job.selector.stores.is_empty() && subjects.len() == DEFAULT_STORES.len() {
+    if job.selector.stores.is_empty() && subjects.len() == super::stores::DEFAULT_STORES.len() {
         whole.selector = Selector {
             no_profile: profile::find().is_some(),
             ..Selector::default()

@@ -47,14 +47,9 @@ pub(super) fn search<'a>(
     position: usize,
 ) -> InProcessSearch<'a, Store> {
     let runs = session.job.runs_or(Some(store_runs(shape)));
-    InProcessSearch {
-        session,
-        subject: store,
-        shape,
-        // The last number applies to all stores that follow.
-        runs: runs.get(position).or(runs.last()).copied(),
-        asked: session.job.options.named_faults(),
-        kept_folder: PLANS_FOLDER.into(),
-        engine: None,
-    }
+    // The last number applies to all stores that follow.
+    let runs = runs.get(position).or(runs.last()).copied();
+    let mut search = InProcessSearch::new(session, store, shape, runs, PLANS_FOLDER.as_ref());
+    search.asked = session.job.options.named_faults();
+    search
 }

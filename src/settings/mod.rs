@@ -15,10 +15,6 @@ mod resolved;
 mod rules;
 mod validation;
 
-#[cfg_attr(
-    not(feature = "command-line"),
-    allow(unused_imports, reason = "the command line uses the rest")
-)]
 pub(crate) use {
     bounds::store_bounds,
     draft::Prepared,

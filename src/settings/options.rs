@@ -174,6 +174,8 @@ pub(crate) struct Profile {
     pub(crate) name: Option<String>,
     /// Its command line, and the folder from which the paths in it start.
     pub(crate) command: Option<(String, PathBuf)>,
+    /// The program as a Rust test has set it up. The command line then only names it.
+    pub(crate) program: Option<Program>,
     /// Whether `--bin` has replaced the command of the file.
     pub(crate) has_command_flag: bool,
     /// The file that declares it, if one does.

@@ -1,9 +1,15 @@
-//! The programs and libraries that a command has selected: how they are started, and how their saved cases are read.
+//! What a command or a test has selected: how it is started, and how its saved cases are read.
 
+pub(crate) mod cluster;
 pub(crate) mod kept;
+#[cfg(feature = "command-line")]
 pub(crate) mod library;
+#[cfg(feature = "programs")]
 pub(crate) mod program;
+#[cfg(feature = "programs")]
 pub(crate) mod replayer;
+
+use std::path::PathBuf;
 
 use sibcheck_simulator::plans::Shape;
 use sibcheck_stores::Store;
@@ -11,8 +17,13 @@ use sibcheck_stores::Store;
 /// Something to search.
 #[derive(Debug)]
 pub(crate) enum AnySubject {
+    /// The nodes of a Rust test, with the bounds of their plans and the folder of their kept ones.
+    Nodes(cluster::Cluster, Box<Shape>, PathBuf),
     /// A built-in store, with the bounds of its plans.
+    #[cfg(feature = "command-line")]
     Store(Store, Box<Shape>),
+    #[cfg(feature = "programs")]
     Program(Box<program::Selected>),
+    #[cfg(feature = "command-line")]
     Library(Box<library::SelectedLibrary>),
 }

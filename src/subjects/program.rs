@@ -99,6 +99,9 @@ fn words(command_line: &str, base: &Path, key: &str) -> Result<Vec<String>, Fail
 
 /// Looks up the program of a profile. Its nodes get folders in `folder`.
 pub(crate) fn look_up(profile: &Profile, folder: &Path) -> Result<Program, Failure> {
+    if let Some(program) = &profile.program {
+        return Ok(program.clone());
+    }
     let (command_line, base) = profile.command.clone().unwrap_or_default();
     let file = profile.file.as_ref().filter(|_| !profile.has_command_flag);
     let key = file.map_or_else(

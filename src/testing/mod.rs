@@ -35,7 +35,6 @@
 //! and the command that repeats it. The first seed is 1, so a test always does the same. `SIBCHECK_SEED` in the
 //! environment gives another one, and `SIBCHECK_RUNS` the number of runs.
 
-mod cluster;
 mod library;
 mod plans;
 mod problem;
@@ -53,9 +52,9 @@ pub use sibcheck_libraries::{
 };
 pub use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
 
-use std::{marker::PhantomData, path::PathBuf, time::Duration};
+use std::{path::PathBuf, time::Duration};
 
-use sibcheck_campaign::{Assumptions, CampaignState, Observed, Purpose, Subject, single_level};
+use sibcheck_campaign::{Assumptions, Observed, Purpose, Subject};
 use sibcheck_checkers::{
     AnyJudged,
     verify::{self, Claimed},
@@ -64,12 +63,12 @@ use sibcheck_reports::{self as reports, page, words::uncoloured};
 use sibcheck_search::rust_test::{Folders, test_name};
 use sibcheck_simulator::{
     nodes::Serves,
-    plans::{InvariantName, Plan, PlanFile, Shape},
+    plans::{InvariantName, PlanFile, Shape},
     workloads::{Registers, Siblings, Workload},
 };
 use sibcheck_stores::{StoreName, raft::Reads};
 
-use cluster::Cluster;
+use crate::subjects::{AnySubject, cluster::Cluster};
 use replica::Gossiping;
 
 /// The usual number of runs of nodes in this process.
@@ -223,11 +222,7 @@ impl Check {
     }
 
     fn cluster<W: Workload, N: Serves<W>>(&self, like: StoreName) -> Result<Tally, Problem> {
-        let subject = Cluster::<W, N> {
-            like,
-            test: test_name().unwrap_or_default(),
-            nodes: PhantomData,
-        };
+        let subject = Cluster::new::<W, N>(like, test_name().unwrap_or_default());
         let mut shape = Shape::with_nodes(like, self.nodes.unwrap_or(Shape::NODES));
         if self.isolation.is_some() {
             return Err(Problem::unknown(NO_TRANSACTIONS));
@@ -245,14 +240,8 @@ impl Check {
             .faults
             .retain(|fault| *fault != FaultName::Clock && !fault.loses_disks());
         let shape = self.within(shape);
-        let levels = single_level(shape.faults.clone(), false);
-        let campaign = CampaignState::new(shape, levels, 1);
-        self.campaign(&subject, campaign, USUAL_RUNS, &|_| {
-            Ok(Cluster {
-                like,
-                test: subject.test.clone(),
-                nodes: PhantomData,
-            })
+        self.search(&subject.name(), USUAL_RUNS, |kept| {
+            AnySubject::Nodes(subject, shape.into(), kept)
         })
     }
 
@@ -307,7 +296,12 @@ impl Check {
         }
         let plan = file.plan;
         if observed.is_finding() {
-            return Err(self.problem(subject, plan.network.seed, plan, &observed));
+            return Err(self.problem(
+                &subject.name(),
+                plan.network.seed,
+                subject.plan_file(plan),
+                &observed,
+            ));
         }
         let run = &observed.judged;
         if run.told.outcome() != Outcome::Valid
@@ -323,22 +317,22 @@ impl Check {
     }
 
     /// Saves and describes a failing run. The number tells its files from those of other runs.
-    fn problem<S: Subject>(
+    fn problem(
         &self,
-        subject: &S,
+        subject: &str,
         number: u64,
-        mut plan: Plan,
+        mut file: PlanFile,
         observed: &Observed,
     ) -> Problem {
         let mut text = verdict(&*observed.judged.told);
         if let Some(failure) = &observed.failure {
             text = format!("{failure}\n{text}");
         }
-        plan.violated = observed.judged.gravest().map(InvariantName);
-        let json = plan_text(subject, plan);
+        file.plan.violated = observed.judged.gravest().map(InvariantName);
+        let json = plan_text(&file);
         let saved = self
             .folders
-            .save(subject.name(), number, &json, &page::of_run(observed));
+            .save(subject.to_owned(), number, &json, &page::of_run(observed));
         Problem {
             kind: if observed.is_violation() {
                 ProblemKind::Violation
@@ -357,9 +351,9 @@ fn verdict(judged: &dyn AnyJudged) -> String {
 }
 
 /// The text of a saved plan.
-fn plan_text(subject: &impl Subject, plan: Plan) -> String {
+fn plan_text(file: &PlanFile) -> String {
     let mut json = Vec::new();
     // Writing to memory cannot fail.
-    let _ = subject.plan_file(plan).write(&mut json);
+    let _ = file.write(&mut json);
     String::from_utf8_lossy(&json).into_owned()
 }

@@ -1,167 +1,127 @@
-//! Connects the target for plans to a Rust test.
+//! Has the plans of a Rust test searched, and turns the report into the test's result.
 
-use std::{path::Path, time::Duration};
+use std::{path::PathBuf, sync::Mutex, time::Duration};
 
-use sibcheck_base::interrupt::Interrupt;
-use sibcheck_campaign::{
-    CampaignState, Evidence, Origin, Search, Subject, Tally,
-    kept::{KeptFailure, KeptPlan},
-    schedule::Request,
-    target::{Frontend, Plans, ShrunkFailure},
-};
+use sibcheck_base::registry::lock;
+use sibcheck_campaign::{Origin, ShrunkFailure, Tally};
 use sibcheck_search::{
-    KeptCase, Replay, StopRule,
-    rust_test::{Ending, RUNS, SEED, given, read_case, test_name, unreadable},
+    Mode,
+    rust_test::{RUNS, SEED, given, is_outdated, list, test_name},
 };
-use sibcheck_simulator::plans::{PlanFile, Shape};
 
 use super::{Check, Outcome, Problem, plan_text};
+use crate::{
+    job::Job,
+    observer::{Observer, SavedRuns},
+    search::search,
+    subjects::AnySubject,
+};
 
 /// How long a violation is shrunk at most.
 const SHRINKING: Duration = Duration::from_secs(10);
 
-/// Sets the subject up for a kept plan, which it may adapt.
-type SubjectFor<'a, S> = &'a dyn Fn(&mut KeptPlan) -> Result<S, Problem>;
-
-/// Reads the kept plans of a test, and turns its findings into problems.
-struct Test<'a, S> {
+/// Saves the finding of a test, and describes it.
+struct Test<'a> {
     check: &'a Check,
-    shape: Shape,
+    /// The name of its subject.
+    name: &'a str,
     seed: u64,
-    jobs: usize,
-    subject_for: SubjectFor<'a, S>,
+    problem: Mutex<Option<Problem>>,
 }
 
-impl<S: Subject> Frontend<S> for Test<'_, S> {
-    type Error = Problem;
-    type Finding = Problem;
-
-    fn command(&self, origin: Option<&Origin>) -> Option<String> {
-        let runs = &origin.filter(|origin| origin.bounds.is_none())?.runs;
-        let test = test_name().unwrap_or_default();
-        Some(format!(
-            "{SEED}={} {RUNS}={} cargo test {test}",
-            self.seed,
-            runs.last()?
-        ))
-    }
-
-    fn replay(&self, case: &KeptCase) -> Result<Replay<(KeptFailure, S)>, Problem> {
-        // A test may make several checks.
-        if !read_case(&case.path)
-            .map_err(Problem::unknown)?
-            .contains("\"sibcheck_plan\"")
-        {
-            return Ok(Replay::Foreign);
-        }
-        let read = |path: &Path| {
-            PlanFile::read(&read_case(path)?).map_err(|error| unreadable(path, error))
-        };
-        let shape = &self.shape;
-        let is_own = |file: &PlanFile| {
-            file.plan.program == shape.program && file.plan.workload() == shape.workload()
-        };
-        let original = case
-            .original()
-            .exists()
-            .then(|| read(&case.original()))
-            .transpose()
-            .map_err(Problem::unknown)?;
-        let mut kept = KeptPlan {
-            file: read(&case.path).map_err(Problem::unknown)?,
-            original: original.filter(is_own),
-            known: case.known.clone(),
-        };
-        if !is_own(&kept.file) {
-            return Ok(Replay::Foreign);
-        }
-        if let Some(skipped) = kept.restrict(shape, &shape.faults) {
-            return Ok(skipped);
-        }
-        let subject = (self.subject_for)(&mut kept)?;
-        let replay = kept.replay(&subject, self.jobs).map_err(Problem::unknown)?;
-        Ok(replay.map(|failure| (failure, subject)))
-    }
-
-    fn finding(&mut self, subject: &S, failure: ShrunkFailure) -> Problem {
-        let first = failure.first;
-        let mut problem = self
-            .check
-            .problem(subject, first.seed, failure.plan, &failure.observed);
-        if let Some(which) = failure.kept {
+impl Observer for Test<'_> {
+    fn on_finding(&self, failure: &ShrunkFailure, runs: &SavedRuns<'_>) {
+        let (first, smallest) = (
+            &failure.first,
+            runs.smallest.as_ref().unwrap_or(&runs.first),
+        );
+        let mut problem = self.check.problem(
+            self.name,
+            first.seed,
+            smallest.file.clone(),
+            smallest.observed,
+        );
+        if let Some(which) = &failure.kept {
             problem.text = format!("{}\n  this is {which}", problem.text);
-            return problem;
+        } else {
+            let command = match &failure.origin {
+                // The plan follows from earlier runs.
+                Some(Origin {
+                    bounds: None, runs, ..
+                }) if let Some(runs) = runs.last() => {
+                    format!(
+                        "{SEED}={} {RUNS}={runs} cargo test {}",
+                        self.seed,
+                        test_name().unwrap_or_default()
+                    )
+                }
+                _ => first.command.clone(),
+            };
+            let (plan, original) = (problem.plan.as_deref(), plan_text(&runs.first.file));
+            let kept = self
+                .check
+                .folders
+                .keep(plan.unwrap_or_default(), Some(&original));
+            problem.text = format!("{}\n  repeat with: {command}{kept}", problem.text);
+            problem.seed = Some(first.seed);
         }
-        problem.text = format!("{}\n  repeat with: {}", problem.text, first.command);
-        problem.seed = Some(first.seed);
-        let (plan, original) = (problem.plan.as_deref(), plan_text(subject, first.plan));
-        problem.text += &self
-            .check
-            .folders
-            .keep(plan.unwrap_or_default(), Some(&original));
-        problem
+        *lock(&self.problem) = Some(problem);
     }
 }
 
 impl Check {
-    /// Runs the kept plans, each on the subject that `subject_for` makes for it, and then a campaign.
-    pub(super) fn campaign<S: Subject>(
+    /// Searches the subject with this name, which `subject` makes from the folder of its kept plans.
+    pub(super) fn search(
         &self,
-        subject: &S,
-        mut campaign: CampaignState,
+        name: &str,
         usual_runs: u64,
-        subject_for: SubjectFor<'_, S>,
+        subject: impl FnOnce(PathBuf) -> AnySubject,
     ) -> Result<Tally, Problem> {
-        let runs = given(RUNS)
-            .map_err(Problem::unknown)?
-            .or(self.runs)
-            .unwrap_or(usual_runs);
-        campaign.seed = given(SEED)
-            .map_err(Problem::unknown)?
-            .or(self.seed)
-            .unwrap_or(campaign.seed);
-        let jobs = std::thread::available_parallelism().map_or(1, usize::from);
-        let mut request = Request::default();
-        request.runs = vec![runs];
+        let runs = given(RUNS).map_err(Problem::unknown)?.or(self.runs);
+        let seed = given(SEED).map_err(Problem::unknown)?.or(self.seed);
+        let kept_folder = self.folders.kept_folder();
+        let job = Job {
+            mode: Mode::RustTest,
+            seed: seed.unwrap_or(1),
+            runs: vec![runs.unwrap_or(usual_runs)],
+            shrink_for: self.shrink_for.or(Some(SHRINKING)),
+            no_kept: self.folders.no_kept || kept_folder.is_none(),
+            has_optional_faults: self.faults.is_none(),
+            ..Job::default()
+        };
         let test = Test {
             check: self,
-            shape: campaign.shape.clone(),
-            seed: campaign.seed,
-            jobs,
-            subject_for,
+            name,
+            seed: job.seed,
+            problem: Mutex::default(),
         };
-        let rule = StopRule::until_finding(Interrupt::default());
-        let mut plans = Plans::new(
-            subject,
-            Search::new(subject, campaign, request, rule, jobs),
-            test,
-        );
-        plans.shrink_for = self.shrink_for.or(Some(SHRINKING));
-        let search = match self.folders.search(plans, Problem::unknown)? {
-            Ending::Passed(plans) => match plans.search.error {
-                Some(why) => return Err(Problem::unknown(why)),
-                None => plans.search,
-            },
-            Ending::Found(kept, problem) => {
-                return Err(Problem {
-                    text: kept + &problem.text,
-                    ..problem
-                });
-            }
-            Ending::Outdated(kept) => return Err(Problem::new(Outcome::Unknown, kept)),
-        };
-        let campaign = search.campaign();
-        let optional: &[_] = if self.faults.is_some() {
-            &[]
-        } else {
-            &campaign.shape.faults
-        };
-        let evidence = Evidence::new(campaign.coverage(), optional);
-        if evidence.outcome() == Outcome::Valid {
-            return Ok(campaign.tally.clone());
+        let subjects = [subject(kept_folder.unwrap_or_default())];
+        let mut report = search(&job, &subjects, &test).map_err(Problem::unknown)?;
+        if let Some(problem) = lock(&test.problem).take() {
+            return Err(Problem {
+                text: list(&report.kept) + &problem.text,
+                ..problem
+            });
         }
-        let mut reasons = evidence.untested();
-        reasons.extend(campaign.tally.unknown.keys().cloned());
+        if is_outdated(&report.kept) {
+            return Err(Problem::new(Outcome::Unknown, list(&report.kept)));
+        }
+        let checked = report
+            .checked
+            .pop()
+            .ok_or_else(|| Problem::unknown("there was no run"))?;
+        if let Some(why) = checked
+            .program
+            .as_ref()
+            .and_then(|program| program.refused.as_ref())
+        {
+            return Err(Problem::unknown(why));
+        }
+        if checked.outcome() == Outcome::Valid {
+            return Ok(checked.tally);
+        }
+        let mut reasons = checked.untested();
+        reasons.extend(checked.tally.unknown.into_keys());
         Err(Problem::unknown(reasons.join("; ")))
     }
 }

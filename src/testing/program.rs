@@ -2,16 +2,20 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use sibcheck_campaign::{CampaignState, Tally, WantedFaults};
+use sibcheck_campaign::{Tally, WantedFaults};
 use sibcheck_programs::{
     driver::{Program, why_no_virtual_time},
     program_under_test::ProgramUnderTest,
 };
-use sibcheck_search::Policy;
-use sibcheck_simulator::plans::{Kinds, PlanFile, Shape, Time};
+
+use sibcheck_simulator::plans::{Kinds, Shape, Time};
 
 use super::{Check, Dialect, Outcome, Problem, ProblemKind};
-use crate::settings::{Claimed, NamedDialect, Options, Prepared, Probes, Profile};
+use crate::{
+    job::Selector,
+    settings::{Claimed, Options, Profile},
+    subjects::{AnySubject, program::Selected},
+};
 
 /// The usual number of runs of a program under each kind of fault.
 const USUAL_RUNS_OF_PROGRAMS: u64 = 10;
@@ -45,14 +49,16 @@ impl Check {
                     "the plan to replay was not made for the dialect {dialect}"
                 )));
             }
-            fit_to_machine(&mut file);
+            if file.plan.time == Time::Virtual && why_no_virtual_time().is_some() {
+                file.plan = file.plan.in_real_time();
+            }
             let subject = ProgramUnderTest::for_replay(program, &file).map_err(Problem::unknown)?;
             return self.run_saved(&subject.annotated(), file);
         }
-        let dialect = NamedDialect::from(dialect);
-        let profile = Profile {
+        let mut profile = Profile {
             command: Some((shell_words::join(&program.argv), "".into())),
-            only_dialect: Some(dialect.clone()),
+            only_dialect: Some(dialect.into()),
+            program: Some(program),
             // A test has to do the same on every machine, so only the timers are probed.
             overrides: Options {
                 nodes: self.nodes.or(Some(1)),
@@ -68,27 +74,13 @@ impl Check {
             },
             ..Profile::default()
         };
-        let prepared = Probes::new(&profile, program.clone(), Policy::RUST_TEST)
-            .and_then(|mut probes| probes.prepare(&dialect, None));
-        let Prepared {
-            subject, settings, ..
-        } = prepared.map_err(Problem::unknown)?;
-        let campaign = CampaignState::new(settings.shape.clone(), settings.levels(), 1);
-        self.campaign(&*subject, campaign, USUAL_RUNS_OF_PROGRAMS, &|kept| {
-            kept.original
-                .iter_mut()
-                .chain([&mut kept.file])
-                .for_each(fit_to_machine);
-            ProgramUnderTest::for_replay(program.clone(), &kept.file)
-                .map(ProgramUnderTest::annotated)
-                .map_err(Problem::unknown)
+        self.search("program", USUAL_RUNS_OF_PROGRAMS, |kept| {
+            profile.plans = Some(kept);
+            AnySubject::Program(Box::new(Selected {
+                profile,
+                has_file: false,
+                selector: Selector::default(),
+            }))
         })
-    }
-}
-
-/// Lets a plan for virtual time run in real time, if this machine has no other.
-fn fit_to_machine(file: &mut PlanFile) {
-    if file.plan.time == Time::Virtual && why_no_virtual_time().is_some() {
-        file.plan = file.plan.in_real_time();
     }
 }

@@ -26,10 +26,9 @@ mod reproduce;
 pub mod schedule;
 mod search;
 mod shrink_limit;
+mod shrunk;
 mod subject;
 mod tally;
-#[doc(hidden)]
-pub mod target;
 
 pub use assumptions::Assumptions;
 #[doc(hidden)]
@@ -49,6 +48,8 @@ pub use reproduce::{Repeats, Reproduction, reproduce_and_shrink};
 #[doc(hidden)]
 pub use search::{OnRun, Origin, Search};
 pub use shrink_limit::{MAX_SHRINK_TIME, ShrinkLimit};
+#[doc(hidden)]
+pub use shrunk::ShrunkFailure;
 pub use sibcheck_search::{NoShard, Shard};
 pub use subject::{FirstFailure, Observed, Purpose, Subject, Traits};
 pub use tally::{

@@ -1,7 +1,5 @@
 //! A cluster of a user's own nodes as the subject of a campaign.
 
-use std::marker::PhantomData;
-
 use sibcheck_campaign::{Observed, Purpose, RunError, Subject, check_run};
 use sibcheck_simulator::{
     nodes::{InProcess, Serves},
@@ -13,15 +11,40 @@ use sibcheck_stores::StoreName;
 
 use sibcheck_search::rust_test::SEED;
 
-/// Nodes of this type, which serve the clients of a workload.
-pub(super) struct Cluster<W, N> {
+/// The nodes of a Rust test.
+#[derive(Clone, Debug)]
+pub(crate) struct Cluster {
     /// A built-in store of the same kind, from which plans get their usual size and faults.
-    pub(super) like: StoreName,
-    pub(super) test: String,
-    pub(super) nodes: PhantomData<fn() -> (W, N)>,
+    like: StoreName,
+    test: String,
+    run: fn(StoreName, &Plan, Purpose) -> Result<Observed, RunError>,
 }
 
-impl<W: Workload, N: Serves<W>> Subject for Cluster<W, N> {
+impl Cluster {
+    /// Nodes of this type, which serve the clients of a workload in the test with this name.
+    pub(crate) fn new<W: Workload, N: Serves<W>>(like: StoreName, test: String) -> Self {
+        Self {
+            like,
+            test,
+            run: run::<W, N>,
+        }
+    }
+}
+
+fn run<W: Workload, N: Serves<W>>(
+    like: StoreName,
+    plan: &Plan,
+    purpose: Purpose,
+) -> Result<Observed, RunError> {
+    let nodes = || InProcess::<W, N>::new(like, plan);
+    let run = || check_run::<W>(plan, runner::drive(plan, &mut nodes()));
+    Observed::in_process(purpose, run, || {
+        let (recorded, trace) = runner::drive_traced(plan, &mut nodes());
+        Ok((check_run::<W>(plan, recorded)?, trace))
+    })
+}
+
+impl Subject for Cluster {
     type Shown = ();
     const IS_DETERMINISTIC: bool = true;
 
@@ -50,12 +73,6 @@ impl<W: Workload, N: Serves<W>> Subject for Cluster<W, N> {
         _: u64,
         (): &(),
     ) -> Result<(Observed, ()), RunError> {
-        let nodes = || InProcess::<W, N>::new(self.like, plan);
-        let run = || check_run::<W>(plan, runner::drive(plan, &mut nodes()));
-        let observed = Observed::in_process(purpose, run, || {
-            let (recorded, trace) = runner::drive_traced(plan, &mut nodes());
-            Ok((check_run::<W>(plan, recorded)?, trace))
-        })?;
-        Ok((observed, ()))
+        Ok(((self.run)(self.like, plan, purpose)?, ()))
     }
 }
