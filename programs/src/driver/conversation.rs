@@ -3,37 +3,17 @@
 use std::time::Duration;
 
 use serde_json::{Map, Value as Json};
-use sibcheck_process::{ExternalError, Idle, Line, Process, WaitOutcome};
+use sibcheck_process::{ExternalError, Idle, Line, SpawnOptions};
 
 use super::failures;
 use super::{
-    FailureKind, NodeFailure, Program,
+    NodeFailure, Program,
     framing::{self, Framer},
-    parse,
-    silence::Silence,
+    probe_node::ProbeNode,
 };
 
 /// How long to wait after each line for a program that never becomes idle.
 const BUSY_NODE_TIMEOUT: Duration = Duration::from_millis(50);
-
-/// Waits in real time until `is_done` holds or `timeout` expires.
-fn wait_until(
-    process: &mut Process,
-    timeout: Duration,
-    lines: &mut Vec<Line>,
-    is_done: impl Fn(&[Line]) -> bool,
-) -> Result<(), ExternalError> {
-    const POLL_INTERVAL: Duration = Duration::from_millis(20);
-    let mut left = timeout;
-    while !is_done(lines) && !left.is_zero() {
-        let slice = POLL_INTERVAL.min(left);
-        if process.wait(slice, lines)? == WaitOutcome::ForEver {
-            break;
-        }
-        left -= slice;
-    }
-    Ok(())
-}
 
 /// Sends these lines to a fresh node, one after the other, and returns its messages as soon as there are `expected` of
 /// them or `timeout` expires.
@@ -73,41 +53,33 @@ fn run_script(
     let folder = &program.folder;
     let launch = program.launch(name, folder.join(name), folder.join("stderr"));
     let failed = |error: ExternalError| failures::of_process(&error);
-    let mut process = Process::spawn(&launch).map_err(failed)?;
-    process.set_patience(program.busy_patience);
+    let mut node = ProbeNode::spawn(&launch, &SpawnOptions::default(), program.busy_patience)
+        .map_err(failed)?;
     let mut start_timeout = program.start_patience;
     for line in input {
-        process.send(line, lines).map_err(failed)?;
-        while let Idle::Never(_) = process.settle(lines).map_err(failed)? {
+        node.process.send(line, lines).map_err(failed)?;
+        while let Idle::Never(_) = node.process.settle(lines).map_err(failed)? {
             if !lines.is_empty() || start_timeout.is_zero() {
                 // It has started, but never becomes idle.
-                process.set_patience(BUSY_NODE_TIMEOUT);
+                node.process.set_patience(BUSY_NODE_TIMEOUT);
                 break;
             }
             start_timeout = start_timeout.saturating_sub(program.busy_patience);
         }
     }
     let has_started = |lines: &[Line]| expected == 0 || !lines.is_empty();
-    wait_until(&mut process, program.start_patience, lines, has_started).map_err(failed)?;
+    node.wait_until(program.start_patience, lines, has_started)
+        .map_err(failed)?;
     let is_done = |lines: &[Line]| {
         let (parsed, malformed) = messages(lines);
         malformed.is_some() || parsed.len() >= expected
     };
-    wait_until(&mut process, timeout, lines, is_done).map_err(failed)?;
-    if parse::objects(process.unfinished()).is_ok_and(|objects| !objects.is_empty()) {
-        process.take_unfinished(lines);
-    }
+    node.wait_until(timeout, lines, is_done).map_err(failed)?;
+    node.take_unfinished(lines);
     if lines.is_empty() && expected > 0 {
         let is_response = |message: &Map<String, Json>| message.contains_key("body");
-        let stalled = process.was_held_up();
-        let silence = Silence::diagnose(&mut process, (false, stalled), is_response);
-        let expectation = "it should answer init with init_ok";
-        return Err(silence.failure(
-            FailureKind::Silence,
-            name,
-            "no response arrived",
-            expectation,
-        ));
+        let stalled = node.process.was_held_up();
+        return Err(node.silence("no response arrived", (false, stalled), is_response));
     }
     Ok(())
 }

@@ -22,6 +22,7 @@ mod message_class;
 mod names;
 mod parse;
 mod probe_deaths;
+mod probe_node;
 mod probes;
 mod program;
 mod quiescence;

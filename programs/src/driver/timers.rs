@@ -26,6 +26,7 @@ use super::{
     envelope::MessageIds,
     machine::{probe_tracing, spawn_options},
     parse,
+    probe_node::ProbeNode,
     startup::virtual_init_timeout,
     status::StatusWriter,
 };
@@ -191,34 +192,35 @@ fn start(
     node: &str,
     folder: &std::path::Path,
     is_virtual: bool,
-) -> Result<Process, ExternalError> {
+) -> Result<ProbeNode, ExternalError> {
     let launch = Launch {
         tracing: is_virtual.then(|| probe_tracing(machine, 0, false)),
         ..program.launch(node, folder.join("data"), folder.join("stderr"))
     };
-    let mut process = Process::spawn_with(&launch, &spawn_options(machine))?;
-    process.set_patience(if is_virtual {
+    let timeout = if is_virtual {
         program.start_patience
     } else {
         RESPONSE_TIME
-    });
-    Ok(process)
+    };
+    ProbeNode::spawn(&launch, &spawn_options(machine), timeout)
 }
 
 /// Delivers a request and returns the node's output; `None` when it did not become idle.
 fn exchange(
-    process: &mut Process,
+    node: &mut ProbeNode,
     environment: &mut Environment,
-    node: &str,
     (client, body): (&str, &Json),
     timeout: Duration,
 ) -> Result<Option<Vec<Line>>, ExternalError> {
     let mut lines = Vec::new();
-    let line = json!({"src": client, "dest": node, "body": body}).to_string();
-    match process.deliver(&environment.ids.stamp(&line), &mut lines)? {
-        Idle::Never(_) if process.is_traced() => return Ok(None),
+    let line = json!({"src": client, "dest": node.name, "body": body}).to_string();
+    match node
+        .process
+        .deliver(&environment.ids.stamp(&line), &mut lines)?
+    {
+        Idle::Never(_) if node.process.is_traced() => return Ok(None),
         Idle::Never(_) if lines.is_empty() => {
-            process.wait(
+            node.process.wait(
                 if client == INITIATOR {
                     timeout
                 } else {
@@ -229,9 +231,9 @@ fn exchange(
         }
         Idle::Never(_) | Idle::Reached | Idle::Paused => {}
     }
-    serve_requests(process, environment, node, &mut lines)?;
+    serve_requests(node, environment, &mut lines)?;
     // Advance the time, in case the node waits for a timer before it responds.
-    let end = process.time().unwrap_or_default() + timeout;
+    let end = node.process.time().unwrap_or_default() + timeout;
     // Nothing else is sent until the node has started.
     let is_setup = client == INITIATOR;
     let is_done = |lines: &[Line]| {
@@ -243,9 +245,9 @@ fn exchange(
     };
     while !is_done(&lines) && lines.len() < MAX_SAMPLES {
         let mut more = Vec::new();
-        match fire_next_timer(process, end, &mut more)? {
+        match fire_next_timer(node, end, &mut more)? {
             TimerOutcome::Fired(_) => {
-                serve_requests(process, environment, node, &mut more)?;
+                serve_requests(node, environment, &mut more)?;
                 lines.append(&mut more);
             }
             TimerOutcome::NoneDue => break,
@@ -265,16 +267,16 @@ fn observe<W: Workload>(
     is_virtual: bool,
 ) -> Result<Option<Observation>, ExternalError> {
     let names: Vec<_> = (0..nodes).map(|node| program.names.of(node)).collect();
-    let Some(node) = names.first() else {
+    let Some(name) = names.first() else {
         return Ok(Some(Observation::NONE));
     };
-    let mut process = start(program, machine, node.as_str(), folder, is_virtual)?;
+    let mut node = start(program, machine, name.as_str(), folder, is_virtual)?;
     let status = StatusWriter::new(None, is_virtual);
-    status.on_spawn(node.as_str(), folder.join("stderr"));
+    status.on_spawn(name.as_str(), folder.join("stderr"));
     let values = [W::plain_value(0, true)];
     let mut codec = W::Speaker::new(schema, &names, 1, Some(&values));
     let mut pending = Vec::new();
-    let init = json!({"type": "init", "msg_id": 1, "node_id": node, "node_ids": names});
+    let init = json!({"type": "init", "msg_id": 1, "node_id": name, "node_ids": names});
     let mut requests = vec![(INITIATOR, init)];
     if let Some(mut greeting) = schema.greeting(&names, Topology::default()) {
         greeting.insert("msg_id".into(), 2.into());
@@ -316,31 +318,24 @@ fn observe<W: Workload>(
         acknowledged: false,
         ..Observation::NONE
     };
-    process.take_outside_call();
+    node.process.take_outside_call();
     for (client, body) in requests {
         let timeout = if body["type"] == "init" {
             virtual_init_timeout(program)
         } else {
             OBSERVATION_TIME
         };
-        let Some(lines) = exchange(
-            &mut process,
-            &mut environment,
-            node.as_str(),
-            (client, &body),
-            timeout,
-        )?
-        else {
+        let Some(lines) = exchange(&mut node, &mut environment, (client, &body), timeout)? else {
             return Ok(None);
         };
-        status.end_start(node.as_str());
+        status.end_start(name.as_str());
         status.on_request(&body.to_string());
         found.acknowledged |= handle_responses(&lines);
         // Many programs look up a user or a host when they start.
-        found.calls_outside |= process.take_outside_call() && client == CLIENT;
+        found.calls_outside |= node.process.take_outside_call() && client == CLIENT;
         found.sends_messages |= client == CLIENT && lines.iter().any(is_for_others);
     }
-    let timestamps = observe_timers(&mut process, &mut environment, node.as_str(), |lines| {
+    let timestamps = observe_timers(&mut node, &mut environment, |lines| {
         found.acknowledged |= handle_responses(lines);
     })?;
     Ok(timestamps.map(|timestamps| Observation {
@@ -351,20 +346,19 @@ fn observe<W: Workload>(
 
 /// Fires a node's timers. Returns the timestamps of [`Observation`]; `None` if the node does not become idle.
 fn observe_timers(
-    process: &mut Process,
+    node: &mut ProbeNode,
     environment: &mut Environment,
-    node: &str,
     mut handle_responses: impl FnMut(&[Line]),
 ) -> Result<Option<Vec<Duration>>, ExternalError> {
     let began = now();
-    let idle_since = process.time().unwrap_or_default();
+    let idle_since = node.process.time().unwrap_or_default();
     let mut timestamps = vec![idle_since];
     let mut lines = Vec::new();
-    if !process.is_traced() {
+    if !node.process.is_traced() {
         while timestamps.len() < REAL_SAMPLES
             && let Some(left) = MAX_REAL_TIME.checked_sub(now() - began)
         {
-            process.wait(left, &mut lines)?;
+            node.process.wait(left, &mut lines)?;
             if lines.is_empty() {
                 break;
             }
@@ -389,13 +383,13 @@ fn observe_timers(
         } else {
             OBSERVATION_TIME
         };
-        let timestamp = match fire_next_timer(process, idle_since + length, &mut lines) {
+        let timestamp = match fire_next_timer(node, idle_since + length, &mut lines) {
             Ok(TimerOutcome::Fired(timestamp)) => timestamp,
             Ok(TimerOutcome::NoneDue) => break,
             Ok(TimerOutcome::NeverIdle) => return Ok(None),
             // Only runs in which timers fire can report this.
             Err(ExternalError::Died { .. }) => {
-                timestamps.extend(process.time());
+                timestamps.extend(node.process.time());
                 break;
             }
             Err(error) => return Err(error),
@@ -409,10 +403,10 @@ fn observe_timers(
         if lines.iter().any(is_for_services) {
             last_input = timestamp;
         }
-        serve_requests(process, environment, node, &mut lines)?;
+        serve_requests(node, environment, &mut lines)?;
         handle_responses(&lines);
         lines.clear();
-        if now() - began > MAX_REAL_TIME + process.extension(MAX_REAL_TIME) {
+        if now() - began > MAX_REAL_TIME + node.process.extension(MAX_REAL_TIME) {
             break;
         }
     }
@@ -440,9 +434,8 @@ const MAX_SERVICE_REQUESTS: usize = 100;
 
 /// Responds to a node's service requests, and to those that the responses trigger.
 fn serve_requests(
-    process: &mut Process,
+    node: &mut ProbeNode,
     environment: &mut Environment,
-    node: &str,
     lines: &mut Vec<Line>,
 ) -> Result<(), ExternalError> {
     let (mut at, mut served) = (0, 0);
@@ -456,8 +449,9 @@ fn serve_requests(
                 && let Some(Json::Object(body)) = message.get("body")
             {
                 served += 1;
-                let response = environment.services.answer(service, node, body);
-                process.deliver(&environment.ids.stamp(&response), lines)?;
+                let response = environment.services.answer(service, &node.name, body);
+                node.process
+                    .deliver(&environment.ids.stamp(&response), lines)?;
             }
         }
     }
@@ -489,16 +483,14 @@ enum TimerOutcome {
 
 /// Fires the node's next timer, if it is due by `end`.
 fn fire_next_timer(
-    process: &mut Process,
+    node: &mut ProbeNode,
     end: Duration,
     lines: &mut Vec<Line>,
 ) -> Result<TimerOutcome, ExternalError> {
-    let Some(due) = process.due().filter(|due| *due <= end) else {
+    let Some(due) = node.process.due().filter(|due| *due <= end) else {
         return Ok(TimerOutcome::NoneDue);
     };
-    process.pass_to(due);
-    process.fire()?;
-    match process.settle(lines)? {
+    match node.fire_timer(due, lines)? {
         Idle::Reached => Ok(TimerOutcome::Fired(due)),
         // This node is never paused.
         Idle::Paused => Ok(TimerOutcome::NoneDue),

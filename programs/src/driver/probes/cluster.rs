@@ -24,15 +24,14 @@ use sibcheck_simulator::{
     simulation::{Leadership, Nanos},
 };
 
-use crate::driver::failures;
 use crate::{
     big_integers,
     driver::{
         FailureKind, INITIATOR, NodeFailure, Program, deviations,
         envelope::MessageIds,
-        framing::Framer,
         machine::{probe_tracing, spawn_options},
         parse,
+        probe_node::ProbeNode,
         startup::GREETING_TIMEOUT,
         status::StatusWriter,
     },
@@ -68,8 +67,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 const STARTUP_SLICE: Duration = Duration::from_secs(1);
 
 struct Member {
-    process: Process,
-    framer: Framer,
+    node: ProbeNode,
     initialised: bool,
     /// Whether it was still busy after the last wait, and has not responded to its `init`.
     starting: bool,
@@ -142,19 +140,18 @@ impl Cluster {
                     .wrap(node as usize, launch)
                     .map_err(not_started)?;
             }
-            let mut process = Process::spawn_with(&launch, &options).map_err(not_started)?;
+            let node = ProbeNode::spawn(&launch, &options, STARTUP_SLICE).map_err(not_started)?;
             status.on_spawn(name.as_str(), launch.stderr_file);
-            process.set_patience(STARTUP_SLICE);
+
             members.push(Member {
-                process,
-                framer: Framer::default(),
+                node,
                 initialised: false,
                 starting: false,
                 timer_activity: Vec::new(),
             });
         }
         if simulated {
-            let processes = members.iter_mut().map(|member| &mut member.process);
+            let processes = members.iter_mut().map(|member| &mut member.node.process);
             await_startup(processes, program.start_patience).map_err(not_started)?;
         }
         let mut cluster = Self {
@@ -232,14 +229,14 @@ impl Cluster {
 
     /// Whether a node busy-polls for input.
     pub(super) fn is_busy_polling(&self) -> bool {
-        (self.members.iter()).any(|member| member.process.is_busy_polling())
+        (self.members.iter()).any(|member| member.node.process.is_busy_polling())
     }
 
     /// The number of finished syncs of the nodes' files, if they are watched.
     pub(super) fn file_syncs(&self) -> u64 {
         self.members
             .iter()
-            .map(|member| member.process.file_syncs())
+            .map(|member| member.node.process.file_syncs())
             .sum()
     }
 
@@ -261,12 +258,12 @@ impl Cluster {
             Process::was_held_up
         };
         let mut members = self.members.iter();
-        members.any(|member| stalled(&member.process))
+        members.any(|member| stalled(&member.node.process))
     }
 
     /// The error for a node that does not become idle in time.
     fn busy_error(&self, node: usize) -> ProbeError {
-        if self.members[node].process.was_starved() {
+        if self.members[node].node.process.was_starved() {
             let name = self.names[node].as_str();
             return ProbeError::Failed(NodeFailure::busy_machine(name, "a message took very long"));
         }
@@ -347,7 +344,7 @@ impl Cluster {
     /// Whether the cluster is still within its limits of real time and of messages.
     pub(in crate::driver) fn has_budget(&self) -> bool {
         let members = self.members.iter();
-        let extra = members.map(|member| member.process.extension(PROBE_TIMEOUT));
+        let extra = members.map(|member| member.node.process.extension(PROBE_TIMEOUT));
         self.network.sent <= MAX_MESSAGES
             && self.began.elapsed() <= PROBE_TIMEOUT + extra.sum::<Duration>()
     }
@@ -405,7 +402,7 @@ impl Cluster {
     }
 
     fn step_simulated(&mut self, until: Duration) -> Result<bool, ProbeError> {
-        let timers = self.members.iter().map(|member| member.process.due());
+        let timers = self.members.iter().map(|member| member.node.process.due());
         let timer = timers
             .enumerate()
             .filter_map(|(node, due)| Some((due?, node)));
@@ -425,15 +422,13 @@ impl Cluster {
         let Some((_, node)) = timer else {
             return Ok(false);
         };
-        let process = &mut self.members[node].process;
-        let computed = process.cpu_time();
+        let member = &mut self.members[node].node;
+        let computed = member.process.cpu_time();
         self.network.hop = 0;
-        process.pass_to(self.now);
-        process.fire()?;
         let mut lines = Vec::new();
-        let idle = process.settle(&mut lines);
+        let idle = member.fire_timer(self.now, &mut lines);
         self.wakeups += 1;
-        self.timer_cpu += process.cpu_time().saturating_sub(computed);
+        self.timer_cpu += member.process.cpu_time().saturating_sub(computed);
         if self.timer_cpu > MIN_TIMER_BUDGET.max(self.now) {
             return Err(self.busy_error(node));
         }
@@ -452,9 +447,12 @@ impl Cluster {
         self.network.hop = 0;
         for node in 0..self.members.len() {
             let mut lines = Vec::new();
-            let waited = self.members[node].process.wait(Duration::ZERO, &mut lines);
+            let waited = self.members[node]
+                .node
+                .process
+                .wait(Duration::ZERO, &mut lines);
             wrote |= !lines.is_empty();
-            let process = &self.members[node].process;
+            let process = &self.members[node].node.process;
             may_act |= !matches!(waited, Ok(WaitOutcome::ForEver)) || process.leaves_input_unread();
             self.handle_output(node, &lines, waited.map(|_| Idle::Reached))?;
         }
@@ -465,7 +463,11 @@ impl Cluster {
         if !may_act || left.is_zero() {
             return Ok(false);
         }
-        let all: Vec<&Process> = self.members.iter().map(|member| &member.process).collect();
+        let all: Vec<&Process> = self
+            .members
+            .iter()
+            .map(|member| &member.node.process)
+            .collect();
         await_any(&all, POLL_INTERVAL.min(left));
         Ok(true)
     }
@@ -478,7 +480,7 @@ impl Cluster {
             self.leadership.note(to_u32(from), to_u32(to));
         }
         let line = self.ids.stamp(&line);
-        let process = &mut self.members[to].process;
+        let process = &mut self.members[to].node.process;
         process.pass_to(self.now);
         let mut lines = Vec::new();
         let idle = if self.simulated {
@@ -497,20 +499,17 @@ impl Cluster {
         idle: Result<Idle, ExternalError>,
     ) -> Result<(), ProbeError> {
         let member = &mut self.members[node];
-        self.now = self.now.max(member.process.time().unwrap_or_default());
+        self.now = self.now.max(member.node.process.time().unwrap_or_default());
         let mut unfinished = Vec::new();
-        if idle.is_ok()
-            && parse::objects(member.process.unfinished()).is_ok_and(|objects| !objects.is_empty())
-        {
-            member.process.take_unfinished(&mut unfinished);
+        if idle.is_ok() {
+            member.node.take_unfinished(&mut unfinished);
         }
         for line in lines.iter().chain(&unfinished) {
-            let frame = self.members[node].framer.push(line);
-            let frame = frame.map_err(|malformed| {
-                let name = self.names[node].as_str();
-                ProbeError::Failed(failures::of_malformed(name, &malformed))
-            })?;
-            for message in frame.into_iter().flat_map(|frame| frame.objects) {
+            for message in self.members[node]
+                .node
+                .messages(line)
+                .map_err(ProbeError::Failed)?
+            {
                 self.route(node, message)?;
             }
         }

@@ -9,8 +9,8 @@ use sibcheck_simulator::{
 
 use super::Cluster;
 use crate::driver::{
-    FailureKind, INITIATOR, Program, probes::error::ProbeError, silence::Silence,
-    startup::virtual_init_timeout, transport::init_body,
+    INITIATOR, Program, probes::error::ProbeError, startup::virtual_init_timeout,
+    transport::init_body,
 };
 
 /// The message limit until all nodes have responded to `init`. A program such as `cat` echoes messages forever.
@@ -51,34 +51,33 @@ impl Cluster {
             while let Some(node) = self.members.iter().position(|member| member.starting)
                 && watch.elapsed()
                     < program.start_patience
-                        + self.members[node].process.extension(program.start_patience)
+                        + self.members[node]
+                            .node
+                            .process
+                            .extension(program.start_patience)
             {
                 self.members[node].starting = false;
                 let mut lines = Vec::new();
-                let idle = self.members[node].process.settle(&mut lines);
+                let idle = self.members[node].node.process.settle(&mut lines);
                 self.handle_output(node, &lines, idle)?;
             }
         }
         if let Some(node) = silent(self) {
             let stalled = self.any_stalled();
-            let process = &mut self.members[node].process;
+
             let is_response = |message: &Map<String, Json>| {
                 message.get("dest").is_some_and(|dest| dest == INITIATOR)
             };
-            let silence = Silence::diagnose(
-                process,
-                (self.network.sent > self.names.len() as u64, stalled),
+            let evidence = (self.network.sent > self.names.len() as u64, stalled);
+            let failure = self.members[node].node.silence(
+                "it did not respond to init",
+                evidence,
                 is_response,
             );
-            return Err(ProbeError::Failed(silence.failure(
-                FailureKind::Silence,
-                self.names[node].as_str(),
-                "it did not respond to init",
-                "it should answer init with init_ok",
-            )));
+            return Err(ProbeError::Failed(failure));
         }
         for member in &mut self.members {
-            member.process.set_patience(program.busy_patience);
+            member.node.process.set_patience(program.busy_patience);
         }
         self.began = now();
         let schema = program.dialect.words();
