@@ -93,8 +93,8 @@ pub struct Progress {
     pub behaviours: usize,
     /// Whether it has had the cases that must come before those of other targets.
     pub is_covered: bool,
-    /// Whether it needs a further turn for a verdict, even if the time is over.
-    pub needs_turn: bool,
+    /// Whether it needs further runs for a verdict, even if the time is over.
+    pub needs_runs: bool,
     /// The time for its runs, if no number limits them.
     pub default_time: Option<Duration>,
     /// Whether it has no further case to run.
@@ -144,7 +144,7 @@ impl<T: Target> Engine<T> {
     pub fn progress(&self) -> Progress {
         let progress = self.target.progress();
         let is_stopped =
-            self.rule.interrupt.is_raised() || self.rule.is_over() && !progress.needs_turn;
+            self.rule.interrupt.is_raised() || self.rule.is_over() && !progress.needs_runs;
         Progress {
             is_finished: progress.is_finished || self.has_enough() || is_stopped,
             findings: self.groups.len(),
@@ -159,7 +159,7 @@ impl<T: Target> Engine<T> {
     /// # Errors
     ///
     /// As [`Target::run`].
-    pub fn take_turn(&mut self) -> Result<(), T::Error> {
+    pub fn advance(&mut self) -> Result<(), T::Error> {
         let slice = (self.rule.started.elapsed() / 4).clamp(MIN_TIME_SLICE, MAX_TIME_SLICE);
         for case in std::mem::take(&mut self.pending) {
             if !self.rule.interrupt.is_raised() {

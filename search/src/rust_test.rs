@@ -67,9 +67,9 @@ impl Folders {
             KeptCase::all_in(&folder).map_err(|error| to_error(unreadable(&folder, error)))
         })?;
         let mut engine = Engine::new(target, StopRule::until_finding(Interrupt::default()), kept);
-        engine.take_turn()?;
+        engine.advance()?;
         while !engine.progress().is_finished {
-            engine.take_turn()?;
+            engine.advance()?;
         }
         let listed = list(&engine.kept);
         Ok(match engine.groups.pop() {

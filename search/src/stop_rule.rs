@@ -65,7 +65,7 @@ impl StopRule {
         self.interrupt.within(left.saturating_add(overtime), task)
     }
 
-    /// Takes the progress of all targets after a turn. Once they are covered, their runs share the mean of their default
+    /// Takes the progress of all targets after one has run. Once they are covered, their runs share the mean of their default
     /// times.
     pub fn observe(&self, targets: &[Progress]) {
         let mut end = None;

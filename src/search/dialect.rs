@@ -89,7 +89,7 @@ impl<'a> DialectSearch<'a> {
     /// Runs for a while. `refuted` has the guesses that findings in any dialect need.
     pub(super) fn advance(&mut self, refuted: &mut Vec<Guarantee>) -> Result<(), Failure> {
         self.withdraw(refuted)?;
-        self.engine.take_turn()?;
+        self.engine.advance()?;
         self.engine.target.save_pool()?;
         // A check reports the error with its result.
         if !self.session.job.policy().ends_at_failure {

@@ -87,7 +87,7 @@ impl<'a, S: Subject + Clone + 'a> SubjectSearch for InProcessSearch<'a, S> {
             Some(engine) => engine,
             None => self.engine.insert(self.begin(rule)?),
         };
-        engine.take_turn()?;
+        engine.advance()?;
         engine.target.save_pool()?;
         engine.target.take_error()
     }

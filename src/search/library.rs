@@ -96,7 +96,7 @@ impl SubjectSearch for LibrarySearch<'_> {
             None => self.running.insert(self.begin(rule)?),
         };
         on_run(engine.progress().runs, 0);
-        engine.take_turn()
+        engine.advance()
     }
 
     fn end_phase(&mut self, Results { report, repeats }: &mut Results) -> bool {

@@ -347,7 +347,7 @@ impl<S: Subject> Target for Plans<'_, S> {
         let mut on_run =
             observer.begin_runs(&self.title(), has_total.then(|| self.search.planned_runs()));
         on_run(self.search.counted_runs(), self.search.other_runs());
-        let failures = self.search.take_turn(&*self.tested.subject, on_run);
+        let failures = self.search.advance(&*self.tested.subject, on_run);
         for why in self.search.pool().skipped.drain(..) {
             observer.note(&why);
         }

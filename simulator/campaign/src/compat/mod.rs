@@ -122,7 +122,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
         let mut search = Search::new(self.subject, self.state(), request, rule.clone(), self.jobs);
         let mut failure = None;
         while !search.progress().is_finished && !interrupt.is_raised() {
-            failure = search.take_turn(self.subject, Box::new(|_, _| {})).pop();
+            failure = search.advance(self.subject, Box::new(|_, _| {})).pop();
             if failure.is_some() {
                 break;
             }

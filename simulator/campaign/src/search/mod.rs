@@ -162,7 +162,7 @@ impl Search {
             runs: self.runs,
             behaviours: self.schedule.pool.behaviours,
             is_covered: self.phase == Phase::Ended || self.is_covered(),
-            needs_turn: self.policy().needs_verdict,
+            needs_runs: self.policy().needs_verdict,
             default_time: self.schedule.default_time(),
             is_finished: self.phase == Phase::Ended || self.error.is_some(),
             ..Progress::default()
@@ -231,7 +231,7 @@ impl Search {
     }
 
     /// Runs the rest of the queue, or the next rounds, up to a failure. Returns the runs that have failed.
-    pub fn take_turn(&mut self, subject: &impl Subject, on_run: OnRun) -> Vec<FirstFailure> {
+    pub fn advance(&mut self, subject: &impl Subject, on_run: OnRun) -> Vec<FirstFailure> {
         self.phase = self.next_phase();
         if self.phase == Phase::Verdict {
             self.schedule.queue_for_verdict(subject);
@@ -298,7 +298,7 @@ impl Search {
         } else {
             1
         };
-        let mut turn = Turn {
+        let mut running = RunningQueue {
             search: self,
             subject,
             on_run,
@@ -307,14 +307,14 @@ impl Search {
             costs: Vec::new(),
         };
         pool::run(
-            &mut turn,
+            &mut running,
             &mut vec![(); threads.max(1)],
             |(), (task, number)| executor.execute(task, number),
         );
-        let Turn {
+        let RunningQueue {
             failures, costs, ..
-        } = turn;
-        // Runs overlap, so they divide the turn's time in proportion to their own.
+        } = running;
+        // Runs overlap, so they divide the queue's time in proportion to their own.
         let sum: Duration = costs.iter().map(|cost| cost.elapsed).sum();
         let scale = watch
             .elapsed()
@@ -420,7 +420,7 @@ struct Cost {
 }
 
 /// A search while the pool runs its tasks.
-struct Turn<'t, S: Subject> {
+struct RunningQueue<'t, S: Subject> {
     search: &'t mut Search,
     subject: &'t S,
     on_run: OnRun,
@@ -430,7 +430,7 @@ struct Turn<'t, S: Subject> {
     costs: Vec<Cost>,
 }
 
-impl<S: Subject> pool::Schedule for Turn<'_, S> {
+impl<S: Subject> pool::Schedule for RunningQueue<'_, S> {
     type Task = (Task, u64);
     type Trial = Trial<S>;
 

@@ -35,10 +35,10 @@ pub(super) struct Outcome<S: Subject> {
     pub(super) failure: Option<Observed>,
 }
 
-/// What the threads of a turn share.
+/// What the threads share while they run the queue.
 pub(super) struct Executor<'a, S: Subject> {
     pub(super) subject: &'a S,
-    /// What was known of the subject when the turn began.
+    /// What was known of the subject when they began.
     pub(super) known: S::Shown,
     pub(super) levels: Vec<FaultLevel>,
     pub(super) records_behaviours: bool,
