@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
-use sibcheck_campaign::{Assumptions, CheckedRun, FirstFailure, ShrunkFailure, Subject};
+use sibcheck_campaign::{
+    Assumptions, CheckedRun, FirstFailure, Observed, Reproduction, Subject, reproduce_with,
+};
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_reports::{Proof, kept_by_both, timeline};
 use sibcheck_simulator::{plans::Shrunk, runner::SEVERAL_DOWN};
 
-use crate::observer::{Observer, SavedRun, SavedRuns, folder_name};
+use crate::observer::{Observer, SavedRun, SavedRuns};
 
 /// What becomes of findings.
 #[derive(Clone, Copy)]
@@ -26,96 +28,57 @@ pub(crate) struct PlanFinding {
 }
 
 impl Handling<'_> {
-    /// Announces a failure that `needs` some assumptions, saves it if it may not occur again, and shrinks it with up to `jobs`
-    /// threads.
-    pub(crate) fn shrink<S: Subject>(
+    /// Announces a failure that `needs` some assumptions, shrinks it with up to `jobs` threads, and saves it. `kept` says which
+    /// plan of a kept case it is.
+    pub(crate) fn follow_up<S: Subject>(
         self,
         subject: &S,
         jobs: usize,
-        failure: FirstFailure,
-        needs: Assumptions,
-    ) -> ShrunkFailure {
-        let runs = SavedRuns {
-            name: folder_name(subject, failure.seed),
-            first: SavedRun::new(subject, &failure.plan, &failure.observed, &needs.guarantees),
-            is_repeatable: false,
+        first: &FirstFailure,
+        mut needs: Assumptions,
+        kept: Option<String>,
+    ) -> PlanFinding {
+        let mut runs = SavedRuns {
+            first: SavedRun::new(subject, &first.plan, &first.observed, &needs.guarantees),
+            is_repeatable: S::IS_DETERMINISTIC,
             smallest: None,
+            subject: subject.name(),
+            seed: first.seed,
+            command: &first.command,
+            kept: kept.as_deref(),
         };
-        let how = if S::IS_DETERMINISTIC {
-            format!("repeat with: {}", Outside(&failure.command))
+        let how = if runs.is_repeatable {
+            format!("repeat with: {}", Outside(&first.command))
         } else {
             match self.observer.save(&runs) {
                 Ok(folder) => format!("saved in {}", outside::path(&folder)),
                 Err(why) => format!("not saved: {why}"),
             }
         };
-        self.announce(subject, &failure.observed.judged, &needs, &how);
-        let (interrupt, mut progress) =
-            (self.observer.interrupt(), self.observer.begin_shrinking());
-        ShrunkFailure::new(
-            subject,
-            jobs,
-            failure,
-            needs,
-            self.shrink_for,
-            &interrupt,
-            &mut progress,
-        )
-    }
+        self.announce(subject, &first.observed.judged, &needs, &how);
 
-    /// Saves a failure with its smallest plan.
-    pub(crate) fn save<S: Subject>(self, subject: &S, failure: ShrunkFailure) -> PlanFinding {
-        let ShrunkFailure {
-            first,
-            first_needs,
-            plan,
-            observed,
-            needs,
-            ..
-        } = &failure;
-        if needs.guarantees != *first_needs {
-            self.announce(subject, &observed.judged, needs, "after shrinking");
-        }
-        let runs = SavedRuns {
-            name: folder_name(subject, first.seed),
-            first: SavedRun::new(subject, &first.plan, &first.observed, first_needs),
-            is_repeatable: S::IS_DETERMINISTIC,
-            smallest: Some(SavedRun::new(subject, plan, observed, &needs.guarantees)),
+        // A kept case was shrunk before it was kept.
+        let mut reproduction = if kept.is_some() {
+            Reproduction::default()
+        } else {
+            self.shrink(subject, jobs, first)
         };
-        self.observer.on_finding(&failure, &runs);
-        let saved = self.observer.save(&runs);
-        let ShrunkFailure {
-            first,
-            plan,
-            observed,
-            needs,
-            reproduction,
-            kept,
-            ..
-        } = failure;
+        let unshrunk = || (first.plan.clone(), first.observed.clone());
+        let (mut plan, mut observed) = reproduction.smallest.take().unwrap_or_else(unshrunk);
+        if plan != first.plan {
+            needs.narrow(subject, &mut plan, &mut observed);
+        }
+        if needs.guarantees != runs.first.file.setup.assumes {
+            self.announce(subject, &observed.judged, &needs, "after shrinking");
+        }
 
-        let mut notes = timeline::notes(&*observed.judged.told, &observed.trace);
-        notes.extend(reproduction.notes);
-        #[cfg(feature = "programs")]
-        if observed.is_violation() {
-            notes.extend(sibcheck_reports::causes(&observed.judged.run));
-        }
-        if subject.max_down().is_none()
-            && observed.judged.run.situations.contains(&(SEVERAL_DOWN, 1))
-        {
-            let note = "several nodes were down at once; if the cluster promises to survive only one crash at a time, \
-                        declare --max-down 1";
-            notes.push(note.to_owned());
-        }
-        notes.extend(kept_by_both(
-            &*first.observed.judged.told,
-            &*observed.judged.told,
-        ));
+        runs.smallest = Some(SavedRun::new(subject, &plan, &observed, &needs.guarantees));
         let proof = Proof {
+            saved: self.observer.save(&runs),
+            notes: notes(subject, &first.observed, &observed, reproduction.notes),
             original: first.plan.operations(),
-            saved,
             seed: first.seed,
-            command: first.command,
+            command: first.command.clone(),
             judged: observed.judged,
             trace: observed.trace,
             failure: observed.failure,
@@ -124,9 +87,37 @@ impl Handling<'_> {
                 tries: reproduction.tries,
             },
             repeats: reproduction.repeats,
-            notes,
         };
         PlanFinding { proof, needs, kept }
+    }
+
+    /// Replays and shrinks a failure, or notes why it is not shrunk.
+    fn shrink(self, subject: &impl Subject, jobs: usize, first: &FirstFailure) -> Reproduction {
+        let interrupt = self.observer.interrupt();
+        let progress = &mut self.observer.begin_shrinking();
+        let mut reproduction =
+            reproduce_with(jobs, subject, first, self.shrink_for, &interrupt, progress);
+        if reproduction.tries > 0 {
+            return reproduction;
+        }
+        let why = if !first.observed.is_violation() && first.observed.fails_whatever_is_asked() {
+            "the failure does not depend on the requests"
+        } else if self.shrink_for == Some(Duration::ZERO) {
+            "--shrink-for is 0s"
+        } else if interrupt.signal().is_some() {
+            "sibcheck was interrupted"
+        } else if reproduction
+            .repeats
+            .is_some_and(|repeats| repeats.failed == 0)
+        {
+            "the failure did not occur again"
+        } else if first.plan.operations() <= 1 {
+            "the plan has only one operation"
+        } else {
+            "there was no time; for a smaller plan, raise --shrink-for"
+        };
+        reproduction.notes.push(format!("not shrunk: {why}"));
+        reproduction
     }
 
     /// Prints a line as soon as something is found. `how` tells how to see it again.
@@ -148,4 +139,26 @@ impl Handling<'_> {
             self.observer.note(&format!("{name}: {what}; {how}"));
         }
     }
+}
+
+/// The notes on the smallest run of a failure, with those of its shrinking.
+fn notes(
+    subject: &impl Subject,
+    first: &Observed,
+    observed: &Observed,
+    of_shrinking: Vec<String>,
+) -> Vec<String> {
+    let mut notes = timeline::notes(&*observed.judged.told, &observed.trace);
+    notes.extend(of_shrinking);
+    #[cfg(feature = "programs")]
+    if observed.is_violation() {
+        notes.extend(sibcheck_reports::causes(&observed.judged.run));
+    }
+    if subject.max_down().is_none() && observed.judged.run.situations.contains(&(SEVERAL_DOWN, 1)) {
+        let note = "several nodes were down at once; if the cluster promises to survive only one crash at a time, \
+                        declare --max-down 1";
+        notes.push(note.to_owned());
+    }
+    notes.extend(kept_by_both(&*first.judged.told, &*observed.judged.told));
+    notes
 }

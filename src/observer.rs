@@ -3,13 +3,13 @@
 use std::{any::Any, path::PathBuf};
 
 use sibcheck_base::interrupt::Interrupt;
-use sibcheck_campaign::{Observed, OnRun, ShrunkFailure, Subject};
+use sibcheck_campaign::{Observed, OnRun, Subject};
 #[cfg(feature = "programs")]
 use sibcheck_programs::program_under_test::Logging;
 use sibcheck_search::Progress;
 use sibcheck_simulator::plans::{Guarantee, Plan, PlanFile};
 
-/// The terminal, or a Rust test. By default it ignores everything.
+/// The terminal, or a Rust test. By default it shows nothing.
 pub(crate) trait Observer: Sync {
     /// What the user raises in order to stop the work.
     fn interrupt(&self) -> Interrupt {
@@ -49,13 +49,8 @@ pub(crate) trait Observer: Sync {
     /// Shows a violation as soon as it is found.
     fn on_violation(&self, _subject: &str, _details: &str) {}
 
-    /// Shows a failure once it is shrunk, before its runs are saved.
-    fn on_finding(&self, _failure: &ShrunkFailure, _runs: &SavedRuns<'_>) {}
-
     /// Saves runs, and returns their folder or why there is none.
-    fn save(&self, _runs: &SavedRuns<'_>) -> Result<PathBuf, String> {
-        Err("there is no results folder".to_owned())
-    }
+    fn save(&self, _runs: &SavedRuns<'_>) -> Result<PathBuf, String>;
 }
 
 /// A plan and a run of it.
@@ -81,8 +76,13 @@ impl<'a> SavedRun<'a> {
 
 /// Everything that is saved of a finding.
 pub(crate) struct SavedRuns<'a> {
-    /// The name of its folder.
-    pub(crate) name: String,
+    /// The name of the subject, and the seed of the first run.
+    pub(crate) subject: String,
+    pub(crate) seed: u64,
+    /// The command that repeats that run.
+    pub(crate) command: &'a str,
+    /// Which plan of a kept case it is, if it is one.
+    pub(crate) kept: Option<&'a str>,
     /// The first run that showed it.
     pub(crate) first: SavedRun<'a>,
     /// Whether that run's plan gives the same run again, so that the plan alone is kept.
@@ -101,15 +101,13 @@ impl<'a> SavedRuns<'a> {
     ) -> Self {
         let run = SavedRun::new(subject, plan, observed, &[]);
         Self {
-            name: folder_name(subject, seed),
+            subject: subject.name(),
+            seed,
+            command: "",
+            kept: None,
             first: run.clone(),
             is_repeatable: true,
             smallest: Some(run),
         }
     }
-}
-
-/// The name of the folder for the run with this seed.
-pub(crate) fn folder_name(subject: &impl Subject, seed: u64) -> String {
-    format!("{}-seed-{seed}", subject.name())
 }

@@ -8,8 +8,8 @@ use std::{
 
 use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
 use sibcheck_search::{
-    StopRule,
-    rust_test::{Ending, Folders, RUNS, SEED, given, read_case, unreadable},
+    Engine, KeptCase, StopRule,
+    rust_test::{Folders, RUNS, SEED, given, is_outdated, list, read_case, unreadable},
 };
 
 use crate::{
@@ -142,19 +142,34 @@ impl LibraryCheck {
             Search::new(seed, 0..runs),
             StopRule::until_finding(Interrupt::default()),
         );
-        let mut scripts = Scripts::new(vec![self.library], search, Test(&self.folders), rule);
+        let mut scripts = Scripts::new(
+            vec![self.library],
+            search,
+            Test(&self.folders),
+            rule.clone(),
+        );
         scripts.shrink_for = Some(self.shrink_for);
-        let statistics = match self.folders.search(scripts, LibraryProblem::unknown)? {
-            Ending::Passed(scripts) => scripts.search.statistics,
-            Ending::Found(kept, problem) => {
-                return Err(LibraryProblem {
-                    text: kept + &problem.text,
-                    seed: Some(seed),
-                    ..problem
-                });
-            }
-            Ending::Outdated(kept) => return Err(LibraryProblem::new(kept)),
+        let kept = match self.folders.kept_folder() {
+            Some(folder) if !self.folders.no_kept => KeptCase::all_in(&folder)
+                .map_err(|error| LibraryProblem::unknown(unreadable(&folder, error)))?,
+            _ => Vec::new(),
         };
+        let mut engine = Engine::new(scripts, rule, kept);
+        engine.advance()?;
+        while !engine.progress().is_finished {
+            engine.advance()?;
+        }
+        if let Some(problem) = engine.groups.pop().map(|group| group.finding) {
+            return Err(LibraryProblem {
+                text: list(&engine.kept) + &problem.text,
+                seed: Some(seed),
+                ..problem
+            });
+        }
+        if is_outdated(&engine.kept) {
+            return Err(LibraryProblem::new(list(&engine.kept)));
+        }
+        let statistics = engine.target.search.statistics;
         if !not_checked.is_empty() {
             eprintln!("not checked, since the contract leaves it out: {not_checked}");
         }

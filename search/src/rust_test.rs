@@ -8,12 +8,11 @@ use std::{
 
 use sibcheck_base::{
     files,
-    interrupt::Interrupt,
     outside::{self, Outside},
     random::stable_hash,
 };
 
-use crate::{Engine, KeptCase, KeptResult, KeptState, StopRule, Target};
+use crate::{KeptCase, KeptResult, KeptState};
 
 /// The environment variable with the seed of the first run.
 pub const SEED: &str = "SIBCHECK_SEED";
@@ -38,45 +37,12 @@ pub struct Folders {
     pub no_kept: bool,
 }
 
-/// How the search of a test has ended. Texts have a line for each kept case that has not passed.
-pub enum Ending<T: Target> {
-    /// Nothing has failed.
-    Passed(T),
-    /// With a finding.
-    Found(String, T::Finding),
-    /// A kept case is stale, or passes although it is a known bug.
-    Outdated(String),
-}
-
 impl Folders {
     /// The folder of the kept cases, if it has a name.
     pub fn kept_folder(&self) -> Option<PathBuf> {
         self.kept
             .clone()
             .or_else(|| Some(Path::new(KEPT_FOLDER).join(file_name(&test_name()?))))
-    }
-
-    /// Runs the kept cases and then new ones, up to the first finding.
-    pub fn search<T: Target>(
-        &self,
-        target: T,
-        to_error: fn(String) -> T::Error,
-    ) -> Result<Ending<T>, T::Error> {
-        let folder = self.kept_folder().filter(|_| !self.no_kept);
-        let kept = folder.map_or(Ok(Vec::new()), |folder| {
-            KeptCase::all_in(&folder).map_err(|error| to_error(unreadable(&folder, error)))
-        })?;
-        let mut engine = Engine::new(target, StopRule::until_finding(Interrupt::default()), kept);
-        engine.advance()?;
-        while !engine.progress().is_finished {
-            engine.advance()?;
-        }
-        let listed = list(&engine.kept);
-        Ok(match engine.groups.pop() {
-            Some(group) => Ending::Found(listed, group.finding),
-            None if is_outdated(&engine.kept) => Ending::Outdated(listed),
-            None => Ending::Passed(engine.target),
-        })
     }
 
     /// Keeps a new failure if the environment asks for that. Returns a further line of its message, on how that went or is done.

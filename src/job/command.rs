@@ -7,7 +7,10 @@ use std::{
 };
 
 use sibcheck_campaign::WantedFaults;
-use sibcheck_search::Mode;
+use sibcheck_search::{
+    Mode,
+    rust_test::{RUNS, SEED, test_name},
+};
 use sibcheck_simulator::simulation::Nanos;
 use sibcheck_stores::Store;
 
@@ -172,10 +175,16 @@ impl Job {
 
 impl Display for Job {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let command = if self.mode == Mode::Fuzz {
-            "fuzz"
-        } else {
-            "check"
+        let command = match self.mode {
+            Mode::Check => "check",
+            Mode::Fuzz => "fuzz",
+            Mode::RustTest => {
+                let (runs, test) = (
+                    self.runs.last().unwrap_or(&1),
+                    test_name().unwrap_or_default(),
+                );
+                return write!(f, "{SEED}={} {RUNS}={runs} cargo test {test}", self.seed);
+            }
         };
         let [first, rest] = self.other_flags();
         write!(

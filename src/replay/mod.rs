@@ -399,9 +399,7 @@ fn shrink(
         plan,
         observed,
     };
-    let proof = handling
-        .save(&subject, handling.shrink(&subject, 1, failure, needs))
-        .proof;
+    let proof = handling.follow_up(&subject, 1, &failure, needs, None).proof;
     let (before, after) = (proof.original, proof.shrunk.plan.operations());
     handling
         .observer

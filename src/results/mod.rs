@@ -68,7 +68,8 @@ fn write(results: &Path, found: &SavedRuns<'_>) -> io::Result<PathBuf> {
         files.push((ORIGINAL_PLAN_FILE.to_owned(), bytes_of(&found.first.file)?));
     }
     // A complete folder of another run gets no first run.
-    write_folder(results, &found.name, &files, |folder| {
+    let name = format!("{}-seed-{}", found.subject, found.seed);
+    write_folder(results, &name, &files, |folder| {
         !found.is_repeatable && folder.join(PLAN_FILE).exists() && !folder.join(FIRST_SEEN).exists()
     })
 }

@@ -4,7 +4,7 @@ use std::{path::PathBuf, rc::Rc, time::Duration};
 
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_campaign::{
-    Assumptions, CampaignState, FirstFailure, Search, ShrunkFailure, Subject, kept,
+    Assumptions, CampaignState, FirstFailure, Origin, Search, Subject, kept,
     schedule::{Request, Sizes},
 };
 use sibcheck_reports::{Basis, Checked, exit::Failure, words::count};
@@ -17,6 +17,7 @@ use sibcheck_simulator::plans::{Guarantee, Shape};
 use super::{Session, kept::KeptPlans, pool_folder::PoolFolder};
 use crate::{
     finding::{Handling, PlanFinding},
+    job::Job,
     observer::SavedRuns,
 };
 
@@ -159,23 +160,6 @@ impl<'a, S: Subject> Plans<'a, S> {
             .error
             .take()
             .map_or(Ok(()), |why| Err(Failure::machine(why)))
-    }
-
-    /// Adds to the identity of a failure what shrinking has shown.
-    fn refine(&mut self, identity: &mut Identity, shrunk: &ShrunkFailure) {
-        let guesses = &shrunk.needs.guarantees;
-        self.refuted.extend(guesses);
-        if guesses.is_empty() {
-            identity.causes = kept::identity(&shrunk.first.observed).causes;
-            identity
-                .causes
-                .extend(kept::anomalies(&*shrunk.observed.judged.told));
-            self.has_node_failure |= shrunk.first.observed.failure.is_some();
-        } else {
-            // The same anomaly without a guess is a finding of its own.
-            identity.class = FailureClass::Conditional;
-            identity.causes = guesses.iter().map(Guarantee::to_string).collect();
-        }
     }
 
     /// The result of the runs so far, without a finding.
@@ -352,10 +336,20 @@ impl<S: Subject> Target for Plans<'_, S> {
             observer.note(&why);
         }
         let failure = |mut first: FirstFailure| {
-            // No seed alone gives the plans of an open search.
             #[cfg(feature = "programs")]
-            if !job.policy().plans_runs {
-                first.command = job.to_string();
+            match &self.search.origin {
+                // No seed alone gives the plans of an open search, nor those that follow from earlier runs.
+                _ if !job.policy().plans_runs => first.command = job.to_string(),
+                Some(Origin {
+                    bounds: None, runs, ..
+                }) => {
+                    first.command = Job {
+                        runs: runs.clone(),
+                        ..job.clone()
+                    }
+                    .to_string()
+                }
+                _ => {}
             }
             PlanFailure {
                 first,
@@ -387,30 +381,32 @@ impl<S: Subject> Target for Plans<'_, S> {
         identity: &mut Identity,
     ) -> PlanFinding {
         let Session { job, observer } = self.session;
-        let mut handling = Handling {
+        let handling = Handling {
             observer,
             shrink_for: job.shrink_for,
         };
         let (which, own_subject) = kept.unzip();
         if which.is_some() {
             self.search.count_failure(&first);
-            // The case was shrunk before it was kept.
-            handling.shrink_for = Some(Duration::ZERO);
         }
-        let subject = &*own_subject.map_or_else(|| Rc::clone(&self.tested.subject), Rc::new);
-        let mut shrunk = handling.shrink(subject, self.search.jobs, first, needs);
-        self.search.rule.account.add(
-            Account::SHRINKING,
-            shrunk.reproduction.tries,
-            Duration::ZERO,
-        );
-        if which.is_some() {
-            shrunk.reproduction.notes.clear();
+        let subject = own_subject.as_ref().unwrap_or(&self.tested.subject);
+        let finding = handling.follow_up(subject, self.search.jobs, &first, needs, which);
+        let (proof, guesses) = (&finding.proof, &finding.needs.guarantees);
+        self.search
+            .rule
+            .account
+            .add(Account::SHRINKING, proof.shrunk.tries, Duration::ZERO);
+        self.refuted.extend(guesses);
+        if guesses.is_empty() {
+            identity.causes = kept::identity(&first.observed).causes;
+            identity.causes.extend(kept::anomalies(&*proof.judged.told));
+            self.has_node_failure |= first.observed.failure.is_some();
+        } else {
+            // The same anomaly without a guess is a finding of its own.
+            identity.class = FailureClass::Conditional;
+            identity.causes = guesses.iter().map(Guarantee::to_string).collect();
         }
-        shrunk.kept = which;
-        shrunk.origin.clone_from(&self.search.origin);
-        self.refine(identity, &shrunk);
-        handling.save(subject, shrunk)
+        finding
     }
 
     fn progress(&self) -> Progress {

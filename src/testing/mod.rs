@@ -240,7 +240,7 @@ impl Check {
             .faults
             .retain(|fault| *fault != FaultName::Clock && !fault.loses_disks());
         let shape = self.within(shape);
-        self.search(&subject.name(), USUAL_RUNS, |kept| {
+        self.search(USUAL_RUNS, |kept| {
             AnySubject::Nodes(subject, shape.into(), kept)
         })
     }

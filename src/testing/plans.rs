@@ -3,16 +3,16 @@
 use std::{path::PathBuf, sync::Mutex, time::Duration};
 
 use sibcheck_base::registry::lock;
-use sibcheck_campaign::{Origin, ShrunkFailure, Tally};
+use sibcheck_campaign::Tally;
 use sibcheck_search::{
     Mode,
-    rust_test::{RUNS, SEED, given, is_outdated, list, test_name},
+    rust_test::{RUNS, SEED, given, is_outdated, list},
 };
 
 use super::{Check, Outcome, Problem, plan_text};
 use crate::{
     job::Job,
-    observer::{Observer, SavedRuns},
+    observer::{Observer, SavedRun, SavedRuns},
     search::search,
     subjects::AnySubject,
 };
@@ -23,57 +23,37 @@ const SHRINKING: Duration = Duration::from_secs(10);
 /// Saves the finding of a test, and describes it.
 struct Test<'a> {
     check: &'a Check,
-    /// The name of its subject.
-    name: &'a str,
-    seed: u64,
+
     problem: Mutex<Option<Problem>>,
 }
 
 impl Observer for Test<'_> {
-    fn on_finding(&self, failure: &ShrunkFailure, runs: &SavedRuns<'_>) {
-        let (first, smallest) = (
-            &failure.first,
-            runs.smallest.as_ref().unwrap_or(&runs.first),
-        );
-        let mut problem = self.check.problem(
-            self.name,
-            first.seed,
-            smallest.file.clone(),
-            smallest.observed,
-        );
-        if let Some(which) = &failure.kept {
-            problem.text = format!("{}\n  this is {which}", problem.text);
-        } else {
-            let command = match &failure.origin {
-                // The plan follows from earlier runs.
-                Some(Origin {
-                    bounds: None, runs, ..
-                }) if let Some(runs) = runs.last() => {
-                    format!(
-                        "{SEED}={} {RUNS}={runs} cargo test {}",
-                        self.seed,
-                        test_name().unwrap_or_default()
-                    )
-                }
-                _ => first.command.clone(),
-            };
-            let (plan, original) = (problem.plan.as_deref(), plan_text(&runs.first.file));
-            let kept = self
+    fn save(&self, runs: &SavedRuns<'_>) -> Result<PathBuf, String> {
+        if let Some(SavedRun { file, observed }) = &runs.smallest {
+            let mut problem = self
                 .check
-                .folders
-                .keep(plan.unwrap_or_default(), Some(&original));
-            problem.text = format!("{}\n  repeat with: {command}{kept}", problem.text);
-            problem.seed = Some(first.seed);
+                .problem(&runs.subject, runs.seed, file.clone(), observed);
+            if let Some(which) = runs.kept {
+                problem.text = format!("{}\n  this is {which}", problem.text);
+            } else {
+                let (plan, original) = (problem.plan.as_deref(), plan_text(&runs.first.file));
+                let kept = self
+                    .check
+                    .folders
+                    .keep(plan.unwrap_or_default(), Some(&original));
+                problem.text = format!("{}\n  repeat with: {}{kept}", problem.text, runs.command);
+                problem.seed = Some(runs.seed);
+            }
+            *lock(&self.problem) = Some(problem);
         }
-        *lock(&self.problem) = Some(problem);
+        Err("a test has no folder for each finding".to_owned())
     }
 }
 
 impl Check {
-    /// Searches the subject with this name, which `subject` makes from the folder of its kept plans.
+    /// Searches the subject that `subject` makes from the folder of its kept plans.
     pub(super) fn search(
         &self,
-        name: &str,
         usual_runs: u64,
         subject: impl FnOnce(PathBuf) -> AnySubject,
     ) -> Result<Tally, Problem> {
@@ -91,8 +71,7 @@ impl Check {
         };
         let test = Test {
             check: self,
-            name,
-            seed: job.seed,
+
             problem: Mutex::default(),
         };
         let subjects = [subject(kept_folder.unwrap_or_default())];

@@ -74,7 +74,7 @@ impl Check {
             },
             ..Profile::default()
         };
-        self.search("program", USUAL_RUNS_OF_PROGRAMS, |kept| {
+        self.search(USUAL_RUNS_OF_PROGRAMS, |kept| {
             profile.plans = Some(kept);
             AnySubject::Program(Box::new(Selected {
                 profile,

@@ -26,7 +26,7 @@ mod reproduce;
 pub mod schedule;
 mod search;
 mod shrink_limit;
-mod shrunk;
+
 mod subject;
 mod tally;
 
@@ -44,12 +44,12 @@ pub use efficiency::{Delays, Efficiency, Limits, NoLimit};
 pub use evidence::Evidence;
 pub use failure::{FailureKind, NodeFailure};
 pub use levels::{FaultLevel, WantedFaults, fault_levels, had_no_effect, single_level};
+#[doc(hidden)]
+pub use reproduce::reproduce_with;
 pub use reproduce::{Repeats, Reproduction, reproduce_and_shrink};
 #[doc(hidden)]
 pub use search::{OnRun, Origin, Search};
 pub use shrink_limit::{MAX_SHRINK_TIME, ShrinkLimit};
-#[doc(hidden)]
-pub use shrunk::ShrunkFailure;
 pub use sibcheck_search::{NoShard, Shard};
 pub use subject::{FirstFailure, Observed, Purpose, Subject, Traits};
 pub use tally::{

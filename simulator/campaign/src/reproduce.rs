@@ -150,7 +150,7 @@ pub fn reproduce_and_shrink<S: Subject>(
 }
 
 /// The same with up to `jobs` threads.
-pub(super) fn reproduce_with<S: Subject>(
+pub fn reproduce_with<S: Subject>(
     jobs: usize,
     subject: &S,
     first: &FirstFailure,
