@@ -3,7 +3,6 @@
 use std::{
     fmt::{self, Display},
     path::PathBuf,
-    time::Duration,
 };
 
 use sibcheck_campaign::WantedFaults;
@@ -11,11 +10,14 @@ use sibcheck_search::{
     Mode,
     rust_test::{RUNS, SEED, test_name},
 };
-use sibcheck_simulator::simulation::Nanos;
+use sibcheck_simulator::plans::Flags;
 use sibcheck_stores::Store;
 
 use super::Job;
-use crate::{profile::values::fault_names, settings::Options};
+use crate::{
+    profile::values::fault_names,
+    settings::{Options, Period},
+};
 
 /// What selects the subjects of a command. It is printed as its flags, each after a space.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -30,103 +32,61 @@ pub(crate) struct Selector {
 
 /// A flag with its value, after a space.
 pub(crate) fn flag(name: &str, value: &str) -> String {
-    // A word of its own would be taken for a flag.
-    let separator = if value.starts_with('-') { '=' } else { ' ' };
-    format!(" --{name}{separator}{}", shell_words::quote(value))
+    Flags::default().text(name, Some(value)).to_string()
 }
 
-/// Flags, each after a space. Those without a value are left out.
-#[derive(Default)]
-struct Flags(String);
+/// A path as a flag has it.
+fn text_of(path: Option<&PathBuf>) -> Option<impl Display> {
+    path.map(|path| path.to_string_lossy())
+}
 
-impl Flags {
-    fn value(mut self, name: &str, value: Option<impl Display>) -> Self {
-        self.0
-            .extend(value.map(|value| flag(name, &value.to_string())));
-        self
-    }
-
-    fn path(self, name: &str, path: Option<&PathBuf>) -> Self {
-        self.value(name, path.map(|path| path.to_string_lossy()))
-    }
-
-    fn time(self, name: &str, time: Option<Duration>) -> Self {
-        self.word(name, time.map(humantime::format_duration))
-    }
-
-    fn nanos(self, name: &str, time: Option<Nanos>) -> Self {
-        self.time(name, time.map(|time| Duration::from_nanos(time.0)))
-    }
-
-    /// Adds a value without its spaces.
-    fn word(self, name: &str, value: Option<impl Display>) -> Self {
-        self.value(name, value.map(|value| value.to_string().replace(' ', "")))
-    }
-
-    fn switch(self, name: &str, is_on: bool) -> Self {
-        self.boolean(name, is_on.then_some(true))
-    }
-
-    fn boolean(mut self, name: &str, value: Option<bool>) -> Self {
-        self.0
-            .extend(value.map(|is_on| format!(" --{name}{}", if is_on { "" } else { "=false" })));
-        self
-    }
-
-    fn options(self, options: &Options) -> Self {
-        let Options {
-            conditions,
-            schedule,
-            ..
-        } = options;
-        let faults = options.faults.as_ref().and_then(|faults| match faults {
-            WantedFaults::Usual => None,
-            WantedFaults::All => Some("all".to_owned()),
-            WantedFaults::Named(faults) => Some(fault_names(faults).join(",")),
-        });
-        self.switch("all-faults-at-once", options.no_ladder)
-            .value("ops", options.ops)
-            .value("nodes", options.nodes)
-            .value("clients", options.clients)
-            .value("keys", options.keys)
-            .value("groups", options.groups)
-            .value("faults", faults)
-            .value("leave-out", options.leave_out)
-            .value("time", options.time)
-            .value(
-                "topology",
-                Some(conditions.topology).filter(|topology| !topology.is_usual()),
-            )
-            .value("rate", conditions.rate)
-            .value("big-values", conditions.big_values)
-            .nanos("latency", conditions.latency)
-            .word("period", options.period)
-            .word("recovery", options.recovery)
-            .value(
-                "latency-dist",
-                Some(conditions.distribution).filter(|kind| !kind.is_usual()),
-            )
-            .value("claim", options.claim)
-            .value("max-txn-length", options.max_txn_length)
-            .boolean("needs-quorum", options.agrees_first)
-            .switch("bursts", options.bursts)
-            .switch("mix-contexts", conditions.mixes_contexts)
-            .boolean("replica-monotonic", options.replica_monotonic)
-            .value("node-names", options.node_names.as_ref())
-            .boolean("strict", options.strict)
-            .value("localhost-ports", options.localhost_ports.as_ref())
-            .value("date", options.date.map(|start| start.date))
-            .value("env", options.only_env.as_ref())
-            .switch("balanced", schedule.balanced)
-            .nanos("steady-for", schedule.steady_for)
-            .nanos("fault-interval", schedule.fault_interval)
-            .value("writes-per-key", schedule.writes_per_key)
-            .value("max-down", options.max_down)
-            .value("network", options.network)
-            .boolean("replace-disks", options.replace_disks)
-            .value("response-timeout-ms", options.patience_ms)
-            .time("startup-timeout", options.start_patience)
-    }
+/// The flags of options.
+fn flags_of(options: &Options) -> Flags {
+    let (conditions, schedule) = (options.conditions, options.schedule);
+    let (topology, distribution) = (conditions.topology, conditions.distribution);
+    let period = |period: Period| period.to_string().replace(' ', "");
+    let faults = options.faults.as_ref().and_then(|faults| match faults {
+        WantedFaults::Usual => None,
+        WantedFaults::All => Some("all".to_owned()),
+        WantedFaults::Named(faults) => Some(fault_names(faults).join(",")),
+    });
+    Flags::default()
+        .switch("all-faults-at-once", options.no_ladder)
+        .value("ops", options.ops)
+        .value("nodes", options.nodes)
+        .value("clients", options.clients)
+        .value("keys", options.keys)
+        .value("groups", options.groups)
+        .value("faults", faults)
+        .value("leave-out", options.leave_out)
+        .value("time", options.time)
+        .value_if("topology", !topology.is_usual(), topology)
+        .value("rate", conditions.rate)
+        .value("big-values", conditions.big_values)
+        .time("latency", conditions.latency)
+        .value("period", options.period.map(period))
+        .value("recovery", options.recovery.map(period))
+        .value_if("latency-dist", !distribution.is_usual(), distribution)
+        .value("claim", options.claim)
+        .value("max-txn-length", options.max_txn_length)
+        .boolean("needs-quorum", options.agrees_first)
+        .switch("bursts", options.bursts)
+        .switch("mix-contexts", conditions.mixes_contexts)
+        .boolean("replica-monotonic", options.replica_monotonic)
+        .text("node-names", options.node_names.as_ref())
+        .boolean("strict", options.strict)
+        .value("localhost-ports", options.localhost_ports.as_ref())
+        .value("date", options.date.map(|start| start.date))
+        .text("env", options.only_env.as_ref())
+        .switch("balanced", schedule.balanced)
+        .time("steady-for", schedule.steady_for)
+        .time("fault-interval", schedule.fault_interval)
+        .value("writes-per-key", schedule.writes_per_key)
+        .value("max-down", options.max_down)
+        .value("network", options.network)
+        .boolean("replace-disks", options.replace_disks)
+        .value("response-timeout-ms", options.patience_ms)
+        .time("startup-timeout", options.start_patience)
 }
 
 impl Display for Selector {
@@ -137,12 +97,12 @@ impl Display for Selector {
             .fold(Flags::default(), |flags, store| {
                 flags.value("store", Some(store))
             })
-            .path("profile", self.profile.as_ref())
-            .value("program", self.program.as_ref())
-            .value("bin", self.bin.as_ref())
+            .text("profile", text_of(self.profile.as_ref()))
+            .text("program", self.program.as_ref())
+            .text("bin", self.bin.as_ref())
             .switch("no-profile", self.no_profile)
-            .path("library", self.library.as_ref());
-        f.write_str(&flags.0)
+            .text("library", text_of(self.library.as_ref()));
+        flags.fmt(f)
     }
 }
 
@@ -150,26 +110,25 @@ impl Job {
     /// Its flags besides the selector, the seed, the runs and the shard: those that are printed before the seed, and the rest.
     pub(crate) fn other_flags(&self) -> [String; 2] {
         let first = Flags::default()
-            .value(
+            .text(
                 "dialect",
                 self.dialect.as_ref().map(|dialect| &dialect.name),
             )
             .time("call-timeout", self.call_timeout);
-        let rest = Flags::default()
-            .options(&self.options)
+        let rest = flags_of(&self.options)
             .value("limits", self.limits)
             .time("for", self.duration)
             .value("jobs", self.jobs)
             .time("shrink-for", self.shrink_for)
-            .path("results", self.results.as_ref())
-            .path("corpus", self.corpus.as_ref())
+            .text("results", text_of(self.results.as_ref()))
+            .text("corpus", text_of(self.corpus.as_ref()))
             .switch("save-first", self.save_first)
             .switch("first", self.first)
             .switch("mutate", self.mutate)
             .switch("no-feedback", self.no_feedback)
             .switch("require-profile", self.require_profile)
             .switch("no-kept", self.no_kept);
-        [first.0, rest.0]
+        [first.to_string(), rest.to_string()]
     }
 }
 

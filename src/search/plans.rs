@@ -347,7 +347,7 @@ impl<S: Subject> Target for Plans<'_, S> {
                         runs: runs.clone(),
                         ..job.clone()
                     }
-                    .to_string()
+                    .to_string();
                 }
                 _ => {}
             }

@@ -1,6 +1,6 @@
 //! The parts of the commands that repeat a check.
 
-use sibcheck_simulator::plans::Date;
+use sibcheck_simulator::plans::{Date, Flags};
 
 use super::ProgramUnderTest;
 
@@ -19,17 +19,15 @@ impl ProgramUnderTest {
     /// The flags for node names, strictness, the machine and the schedule, each after a space.
     pub fn flags(&self) -> String {
         let (ports, date) = (&self.localhost_ports, self.machine.date);
-        let flags = [
-            Some(self.program.names.flag()),
-            self.program.strict.then(|| " --strict".to_owned()),
-            (!ports.is_empty()).then(|| format!(" --localhost-ports {ports}")),
-            (date != Date::default()).then(|| format!(" --date {date}")),
-            self.machine
-                .env
-                .as_ref()
-                .map(|env| format!(" --env {}", shell_words::quote(&env.to_string()))),
-            Some(self.schedule.flags()),
-        ];
-        flags.into_iter().flatten().collect()
+        let flags = Flags::default()
+            .switch("strict", self.program.strict)
+            .value_if("localhost-ports", !ports.is_empty(), ports)
+            .value_if("date", date != Date::default(), date)
+            .text("env", self.machine.env.as_ref());
+        format!(
+            "{}{flags}{}",
+            self.program.names.flag(),
+            self.schedule.flags()
+        )
     }
 }

@@ -17,6 +17,7 @@ mod equal_values;
 mod error;
 mod faults;
 mod file;
+mod flags;
 mod generate;
 mod last_writes;
 mod late_minority;
@@ -54,6 +55,8 @@ pub use crate::workloads::Act;
 pub use demands::{Demand, Denied, demands};
 pub use error::PlanError;
 pub use file::{PlanFile, write_plan};
+#[doc(hidden)]
+pub use flags::Flags;
 pub(crate) use generate::LONG_TIMEOUT;
 pub use generate::generate;
 pub use late_minority::delay_minority;

@@ -3,10 +3,10 @@
 //! A steady schedule is that of Maelstrom: each client stays at one node, requests come at an even rate, partitions
 //! alternate with a healthy network, and the final reads follow ten seconds after the last request.
 
-use std::{num::NonZeroU32, time::Duration};
+use std::num::NonZeroU32;
 
 use super::{
-    NetworkKind, Plan, Shape, Time, durability, faults,
+    Flags, NetworkKind, Plan, Shape, Time, durability, faults,
     generate::{self, LOCAL},
     many_siblings, rotation, servers, virtual_servers,
 };
@@ -151,20 +151,18 @@ impl Schedule {
 
     /// The flags of `sibcheck check` for this schedule, each after a space.
     pub fn flags(&self) -> String {
-        let time = |name: &str, span: Option<Nanos>| {
-            let span = humantime::format_duration(Duration::from_nanos(span?.0));
-            Some(format!(" --{name} {}", span.to_string().replace(' ', "")))
-        };
-        let flags = [
-            self.balanced.then(|| " --balanced".to_owned()),
-            time("steady-for", self.steady_for),
-            time("fault-interval", self.fault_interval),
-            self.writes_per_key
-                .map(|writes| format!(" --writes-per-key {writes}")),
-            self.max_down.map(|nodes| format!(" --max-down {nodes}")),
-            (self.network == NetworkKind::Namespaces).then(|| servers::FLAG.to_owned()),
-        ];
-        flags.into_iter().flatten().collect()
+        Flags::default()
+            .switch("balanced", self.balanced)
+            .time("steady-for", self.steady_for)
+            .time("fault-interval", self.fault_interval)
+            .value("writes-per-key", self.writes_per_key)
+            .value("max-down", self.max_down)
+            .value_if(
+                "network",
+                self.network == NetworkKind::Namespaces,
+                self.network,
+            )
+            .to_string()
     }
 
     /// Keeps this many keys in use, the first ones most, and replaces each after some writes.

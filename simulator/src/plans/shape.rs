@@ -1,7 +1,5 @@
 //! The bounds within which plans are drawn, and the flags of the command line for them.
 
-use std::{fmt, time::Duration};
-
 use serde::{Deserialize, Serialize};
 use sibcheck_checkers_core::Claim;
 use sibcheck_stores::StoreName;
@@ -14,7 +12,7 @@ use crate::{
     },
 };
 
-use super::{Kinds, Time, as_profile, as_text, workload_of};
+use super::{Flags, Kinds, Time, as_profile, as_text, workload_of};
 
 /// The bounds within which plans are drawn.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -222,7 +220,7 @@ impl Shape {
     /// default of every store.
     pub fn flags_of_all(shapes: &[Self]) -> String {
         let mut flags: Vec<String> = Vec::new();
-        for flag in shapes.iter().flat_map(Self::each_flag) {
+        for flag in shapes.iter().flat_map(|shape| shape.each_flag().0) {
             if !flags.contains(&flag) {
                 flags.push(flag);
             }
@@ -241,83 +239,66 @@ impl Shape {
         usual
     }
 
-    fn each_flag(&self) -> Vec<String> {
-        let usual = self.defaults();
+    fn each_flag(&self) -> Flags {
+        let (usual, conditions) = (self.defaults(), self.conditions);
+        // The size, the nodes, the values and the time of a program would otherwise be probed again.
         let is_program = self.program.is_some() && self.store.is_none();
-        let mut flags = Vec::new();
-        let mut flag = |name: &str, unusual: bool, value: &dyn fmt::Display| {
-            if unusual {
-                flags.push(format!(" --{name} {value}"));
-            }
-        };
-        // The default size of a program's runs depends on how fast it starts.
-        let unusual = self.operations != usual.operations || is_program;
-        flag("ops", unusual, &self.operations);
-        // The default for a program is one node.
         let nodes = self.store.map_or(Self::NODES, StoreName::nodes);
-        let unusual = self.nodes != nodes || is_program;
-        flag("nodes", unusual, &self.nodes);
-        flag("clients", self.clients != usual.clients, &self.clients);
-        flag("keys", self.keys != usual.keys, &self.keys);
-        flag("groups", self.groups != usual.groups, &self.groups);
         let faults: Vec<_> = self.faults.iter().map(|fault| fault.name()).collect();
         let faults = if faults.is_empty() {
             "none".to_owned()
         } else {
             faults.join(",")
         };
-        flag("faults", self.faults != usual.faults, &faults);
-        // The flag spares the repeated run from testing again which kinds the program accepts.
-        let unusual = self.left_out != usual.left_out || is_program;
-        flag("leave-out", unusual, &self.left_out);
-        // The flag also spares it from detecting the kind of time again.
-        let unusual = self.time != usual.time || is_program;
-        flag("time", unusual, &self.time);
-        let Conditions {
-            topology,
-            latency,
-            distribution,
-            rate,
-            big_values,
-            mixes_contexts,
-        } = self.conditions;
-        flag("topology", !topology.is_usual(), &topology);
-        flag("rate", rate.is_some(), &rate.unwrap_or_default());
-        let bytes = big_values.unwrap_or_default();
-        flag("big-values", big_values.is_some(), &bytes);
-        for (name, span, usual) in [
-            ("latency", latency, None),
-            ("period", self.period, usual.period),
-            ("recovery", self.recovery, usual.recovery),
-        ] {
-            if let Some(Nanos(span)) = span.filter(|span| Some(*span) != usual) {
-                let span = humantime::format_duration(Duration::from_nanos(span));
-                flag(name, true, &span.to_string().replace(' ', ""));
-            }
-        }
-        flag("latency-dist", !distribution.is_usual(), &distribution);
-        flag("claim", self.claim != self.usual_claim(), &self.claim);
-        if let Some(options) = self.program.as_ref().and_then(Dialect::transactions) {
-            if let Some(level) = options.isolation {
-                flag("claim", true, &level);
-            }
-            let length = options.max_txn_length;
-            flag(
+        let transactions = self.program.as_ref().and_then(Dialect::transactions);
+        let txn_length = transactions.map(|options| options.max_txn_length);
+        Flags::default()
+            .value_if(
+                "ops",
+                is_program || self.operations != usual.operations,
+                self.operations,
+            )
+            .value_if("nodes", is_program || self.nodes != nodes, self.nodes)
+            .value_if("clients", self.clients != usual.clients, self.clients)
+            .value_if("keys", self.keys != usual.keys, self.keys)
+            .value_if("groups", self.groups != usual.groups, self.groups)
+            .value_if("faults", self.faults != usual.faults, faults)
+            .value_if(
+                "leave-out",
+                is_program || self.left_out != usual.left_out,
+                self.left_out,
+            )
+            .value_if("time", is_program || self.time != usual.time, self.time)
+            .value_if(
+                "topology",
+                !conditions.topology.is_usual(),
+                conditions.topology,
+            )
+            .value("rate", conditions.rate)
+            .value("big-values", conditions.big_values)
+            .time("latency", conditions.latency)
+            .time(
+                "period",
+                self.period.filter(|time| Some(*time) != usual.period),
+            )
+            .time(
+                "recovery",
+                self.recovery.filter(|time| Some(*time) != usual.recovery),
+            )
+            .value_if(
+                "latency-dist",
+                !conditions.distribution.is_usual(),
+                conditions.distribution,
+            )
+            .value_if("claim", self.claim != self.usual_claim(), self.claim)
+            .value("claim", transactions.and_then(|options| options.isolation))
+            .value(
                 "max-txn-length",
-                length != TransactionOptions::MAX_TXN_LENGTH,
-                &length,
-            );
-        }
-        for (word, given) in [
-            (" --needs-quorum", self.agrees_first),
-            (" --bursts", self.bursts),
-            (" --mix-contexts", mixes_contexts),
-            (" --replica-monotonic", self.replica_monotonic),
-        ] {
-            if given {
-                flags.push(word.to_owned());
-            }
-        }
-        flags
+                txn_length.filter(|length| *length != TransactionOptions::MAX_TXN_LENGTH),
+            )
+            .switch("needs-quorum", self.agrees_first)
+            .switch("bursts", self.bursts)
+            .switch("mix-contexts", conditions.mixes_contexts)
+            .switch("replica-monotonic", self.replica_monotonic)
     }
 }
