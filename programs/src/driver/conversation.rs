@@ -9,7 +9,7 @@ use super::failures;
 use super::{
     NodeFailure, Program,
     framing::{self, Framer},
-    probe_node::ProbeNode,
+    probes::node::ProbeNode,
 };
 
 /// How long to wait after each line for a program that never becomes idle.

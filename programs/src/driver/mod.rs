@@ -22,7 +22,6 @@ mod message_class;
 mod names;
 mod parse;
 mod probe_deaths;
-mod probe_node;
 mod probes;
 mod program;
 mod quiescence;

@@ -26,7 +26,7 @@ use super::{
     envelope::MessageIds,
     machine::{probe_tracing, spawn_options},
     parse,
-    probe_node::ProbeNode,
+    probes::node::ProbeNode,
     startup::virtual_init_timeout,
     status::StatusWriter,
 };

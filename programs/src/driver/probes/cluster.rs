@@ -31,7 +31,7 @@ use crate::{
         envelope::MessageIds,
         machine::{probe_tracing, spawn_options},
         parse,
-        probe_node::ProbeNode,
+        probes::node::ProbeNode,
         startup::GREETING_TIMEOUT,
         status::StatusWriter,
     },

@@ -14,6 +14,7 @@ mod followers;
 mod guess;
 mod membership;
 mod network;
+pub(super) mod node;
 mod quorums;
 mod reaction;
 mod refusals;

@@ -7,18 +7,18 @@ use std::time::Duration;
 use serde_json::{Map, Value as Json};
 use sibcheck_process::{ExternalError, Idle, Launch, Line, Process, SpawnOptions, WaitOutcome};
 
-use super::{FailureKind, NodeFailure, failures, framing::Framer, parse, silence::Silence};
+use crate::driver::{FailureKind, NodeFailure, failures, framing::Framer, parse, silence::Silence};
 
 /// A running node.
-pub(super) struct ProbeNode {
-    pub(super) process: Process,
-    pub(super) name: String,
+pub(in crate::driver) struct ProbeNode {
+    pub(in crate::driver) process: Process,
+    pub(in crate::driver) name: String,
     framer: Framer,
 }
 
 impl ProbeNode {
     /// Starts a node. A wait for it to become idle ends after `timeout`.
-    pub(super) fn spawn(
+    pub(in crate::driver) fn spawn(
         launch: &Launch,
         options: &SpawnOptions,
         timeout: Duration,
@@ -33,7 +33,7 @@ impl ProbeNode {
     }
 
     /// Fires the timer that is due at this virtual time, and waits until the node is idle again.
-    pub(super) fn fire_timer(
+    pub(in crate::driver) fn fire_timer(
         &mut self,
         due: Duration,
         lines: &mut Vec<Line>,
@@ -44,7 +44,7 @@ impl ProbeNode {
     }
 
     /// Waits in real time until `is_done` holds or `timeout` expires.
-    pub(super) fn wait_until(
+    pub(in crate::driver) fn wait_until(
         &mut self,
         timeout: Duration,
         lines: &mut Vec<Line>,
@@ -63,14 +63,17 @@ impl ProbeNode {
     }
 
     /// Takes the output after the last line feed, if it consists of whole messages.
-    pub(super) fn take_unfinished(&mut self, lines: &mut Vec<Line>) {
+    pub(in crate::driver) fn take_unfinished(&mut self, lines: &mut Vec<Line>) {
         if parse::objects(self.process.unfinished()).is_ok_and(|objects| !objects.is_empty()) {
             self.process.take_unfinished(lines);
         }
     }
 
     /// The messages that its next line completes.
-    pub(super) fn messages(&mut self, line: &Line) -> Result<Vec<Map<String, Json>>, NodeFailure> {
+    pub(in crate::driver) fn messages(
+        &mut self,
+        line: &Line,
+    ) -> Result<Vec<Map<String, Json>>, NodeFailure> {
         match self.framer.push(line) {
             Ok(frame) => Ok(frame.map(|frame| frame.objects).unwrap_or_default()),
             Err(malformed) => Err(failures::of_malformed(&self.name, &malformed)),
@@ -78,7 +81,7 @@ impl ProbeNode {
     }
 
     /// The failure of a node that has not responded to `init`. The other arguments are those of [`Silence::diagnose`].
-    pub(super) fn silence(
+    pub(in crate::driver) fn silence(
         &mut self,
         what: &str,
         evidence: (bool, bool),
