@@ -107,6 +107,35 @@ fn parts_of_a_check_of_a_program_make_up_the_whole() {
 }
 
 #[test]
+fn parts_merge_in_whatever_order_their_flags_were_typed() {
+    let folder = empty_folder("parts-order");
+    let node = format!(
+        "'{}' node --store versioned",
+        env!("CARGO_BIN_EXE_sibcheck")
+    );
+    let profile = format!(
+        "version = 1\ncommand = {node:?}\ndialects = [\"vc\"]\nnodes = 2\nleave-out = [\"all\"]\n"
+    );
+    fs::write(folder.join("sibcheck.toml"), profile).unwrap();
+    for flags in [
+        "--shard 1/2 --output 1.json --seed 1 --runs 4 --ops 30 --clients 3 --faults reorder --faults partition --all-faults-at-once",
+        "--no-ladder --faults=partition,reorder --clients=3 --ops 30 --runs 4 --seed 1 --output 2.json --shard 2/2",
+    ] {
+        let words: Vec<_> = ["check", "--format", "json"]
+            .into_iter()
+            .chain(flags.split(' '))
+            .collect();
+        Said::by(&mut sibcheck(&folder, &words));
+    }
+    let merged = Said::by(&mut sibcheck(&folder, &["merge", "1.json", "2.json"]));
+    assert_eq!(
+        timeless(&merged.stdout)["command"],
+        "sibcheck check --seed 1 --runs 4 --all-faults-at-once --ops 30 --clients 3 --faults reorder,partition",
+        "{merged:?}"
+    );
+}
+
+#[test]
 fn parts_of_a_replay_make_up_the_whole() {
     let folder = empty_folder("parts-replay");
     let corpora = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpora/histories");

@@ -1,6 +1,8 @@
 //! The flags of `sibcheck check`, and their translation into options.
 
 use clap::{ArgGroup, Args, ValueHint};
+use sibcheck_base::sorting::Order;
+use sibcheck_campaign::WantedFaults;
 use sibcheck_simulator::{
     plans::Conditions,
     simulation::{Distribution, Nanos},
@@ -136,6 +138,11 @@ impl Arguments {
             no_ladder: self.no_ladder,
             ..self.declared.options()?
         };
+        // Shards may name them in any order.
+        if let Some(WantedFaults::Named(faults)) = &mut options.faults {
+            faults.order();
+            faults.dedup();
+        }
         let schedule = &mut options.schedule;
         schedule.balanced = self.balanced
             || self
