@@ -2,7 +2,10 @@
 
 #![expect(clippy::struct_field_names, reason = "the names are released")]
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
+};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
@@ -65,7 +68,7 @@ pub struct Job {
     #[serde(with = "as_text")]
     pub shard: Shard,
     /// The folder of plans that reached new behaviour, if there is one.
-    pub corpus: Option<std::path::PathBuf>,
+    pub corpus: Option<PathBuf>,
 }
 
 /// The result for a store or a program.
