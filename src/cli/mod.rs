@@ -44,6 +44,8 @@ mod signals;
 mod status;
 mod stores;
 mod terminal;
+#[cfg(test)]
+mod tests;
 mod unready;
 mod verify;
 
