@@ -110,6 +110,18 @@ fn what_must_not_be_there_is_not_there() {
             "simulator/src/simulation",
             &["sibcheck_stores", "std::time"],
         ),
+        (
+            "src/cli",
+            &[
+                "Purpose",
+                "Search::new",
+                "Engine",
+                "Checked",
+                "ProgramUnderTest",
+                "Probes::new",
+                "driver::converse",
+            ],
+        ),
         ("fuzz/fuzz_targets", &["arbitrary", "proptest", "assert"]),
     ];
     for (folder, words) in forbidden {
@@ -299,6 +311,24 @@ fn text_from_outside_is_printed_in_one_place() {
             assert_eq!(found, None, "{file} has {what}, which belongs in {place}");
         }
     }
+}
+
+#[test]
+fn the_command_line_is_read_once() {
+    let reads = |file: &String| {
+        fs::read_to_string(root().join(file))
+            .unwrap()
+            .matches("env::args")
+            .count()
+    };
+    let files = source_files();
+    let readers: Vec<_> = files
+        .iter()
+        .filter(|file| file.starts_with("src/"))
+        .map(|file| (file.as_str(), reads(file)))
+        .filter(|(_, count)| *count > 0)
+        .collect();
+    assert_eq!(readers, [("src/cli/mod.rs", 1)]);
 }
 
 /// Source files by their module paths; the root's path is empty.
