@@ -113,7 +113,8 @@ fn what_must_not_be_there_is_not_there() {
         (
             "src/cli",
             &[
-                "Purpose",
+                "Purpose::Repeat",
+                "Purpose::Search",
                 "Search::new",
                 "Engine",
                 "Checked",
