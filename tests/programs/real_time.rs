@@ -148,7 +148,10 @@ fn a_program_that_never_rests_is_judged_in_real_time_and_the_report_says_so() {
         report.contains("real instead of virtual: the program is never idle"),
         "{report}"
     );
-    assert!(report.contains("--time real --faults none\n"), "{report}");
+    assert!(
+        report.contains(" --faults none ") && report.ends_with(" --time real\n"),
+        "{report}"
+    );
     assert!(
         !folder.join("sibcheck-results").exists(),
         "nothing is left behind"
