@@ -46,8 +46,11 @@ impl Levels {
         })
     }
 
-    /// The levels of all runs of a campaign.
+    /// The levels of all runs of a campaign. Without an acknowledged write, nothing could have broken any.
     pub(super) fn of_runs(tally: &Tally) -> Option<Self> {
+        if tally.writes.ok == 0 {
+            return None;
+        }
         let runs = |level: Level| level.counters().map(|name| tally.situations.count(name));
         let outcome = |&level| match runs(level) {
             [_, violated] if violated > 0 => (level, Outcome::Violated),

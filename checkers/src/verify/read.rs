@@ -79,7 +79,8 @@ fn is_about_sessions(options: &Options<'_>, history: &AnyHistory) -> bool {
     match options.claim {
         Some(Claimed::Claim(Claim::Causal)) => matches!(history, AnyHistory::Registers(_)),
         Some(Claimed::Claim(claim)) => Claim::Session.implies(claim) && !claim.adds().is_empty(),
-        _ => false,
+        Some(Claimed::Level(level)) => level.adds_only_sessions(),
+        None => false,
     }
 }
 

@@ -408,11 +408,13 @@ fn first_failure(rungs: &[FaultLevel], faultless: bool) -> Option<String> {
     }
     let first = rungs.iter().position(|rung| rung.failed)?;
     let name = rungs[first].name;
-    let below: Vec<_> = rungs[..first].iter().map(|rung| rung.name).collect();
+    let passed = rungs[..first].iter().filter(|rung| rung.held > 0);
+    let below: Vec<_> = passed.map(|rung| rung.name).collect();
     let faultless = faultless && !rungs[first].bursts;
     Some(match (below.join(", "), faultless) {
-        (below, _) if below.is_empty() => format!("first failed at the lowest fault level, {name}"),
+        _ if first == 0 => format!("first failed at the lowest fault level, {name}"),
         (_, true) => format!("found with {name}, but the shrunk plan fails without any fault"),
+        (below, false) if below.is_empty() => format!("first failed with {name}"),
         (below, false) => format!("first failed with {name}; passed with {below}"),
     })
 }
@@ -480,8 +482,9 @@ mod tests {
 
     #[test]
     fn a_fault_is_named_only_if_it_takes_one() {
-        let rung = |name, failed| FaultLevel {
+        let rung = |name, failed: bool| FaultLevel {
             failed,
+            held: (!failed).into(),
             ..FaultLevel::new(name, Vec::new(), Vec::new())
         };
         let rungs = [rung("no faults", false), rung("partitions", true)];
@@ -491,6 +494,11 @@ mod tests {
         assert!(told(&rungs, true).starts_with("found with partitions, but the shrunk plan"));
         assert!(told(&rungs[1..], true).starts_with("first failed at the lowest"));
         assert_eq!(first_failure(&rungs[..1], false), None);
+        let untested = FaultLevel::new("no faults", Vec::new(), Vec::new());
+        assert_eq!(
+            told(&[untested, rungs[1].clone()], false),
+            "first failed with partitions"
+        );
         let mut only = rung("all at once", true);
         only.faults
             .push(sibcheck_simulator::simulation::FaultName::Loss);

@@ -124,6 +124,14 @@ impl Level {
         *self.counters
     }
 
+    /// Whether it adds nothing but the order of sessions to another level.
+    #[doc(hidden)]
+    pub fn adds_only_sessions(self) -> bool {
+        let is_base =
+            |other: &Self| other.isolation == self.isolation && other.order == Order::None;
+        self.order == Order::Session && Self::ALL.iter().any(is_base)
+    }
+
     /// Whether every history that keeps this level keeps the other.
     pub fn implies(self, other: Self) -> bool {
         let has = |wanted| self.claim().implies(wanted);
