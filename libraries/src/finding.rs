@@ -232,6 +232,8 @@ impl Script {
     /// The script with as many repeats as it takes to fail in every replay.
     #[must_use]
     pub fn with_measured_repeats(mut self, machine: &mut dyn Machine) -> Self {
+        // A replay begins in a new process, whose first calls may be much slower.
+        machine.restart();
         let contract = machine.contract().clone();
         let (program, mut failed, mut runs) = (compile(&self, &contract), 0, 0);
         while runs < MEASURED_RUNS
@@ -394,6 +396,14 @@ impl Finding {
                 .unwrap_or(if is_hang { self.clone() } else { smallest });
         (finding.original_steps, finding.replays) = (self.original_steps, Some((failed, runs)));
         finding
+    }
+
+    /// Gives its script the repeats that a replay needs. A hang is not measured, since each run costs a timeout.
+    #[doc(hidden)]
+    pub fn measure_repeats(&mut self, machine: &mut dyn Machine) {
+        if !self.is_hang() {
+            self.script = self.script.clone().with_measured_repeats(machine);
+        }
     }
 
     /// Whether the library returned a wrong result, as opposed to none.

@@ -32,6 +32,7 @@ impl SavedFinding {
         let adapter = &library.adapter;
         let (path, language) = (adapter.path.to_string_lossy(), Language::of(&adapter.path));
 
+        finding.measure_repeats(host);
         if let Some(language) = language {
             finding.permitted_by = finding.permitted_by.map(|option| language.spell(&option));
         }
