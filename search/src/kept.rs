@@ -138,7 +138,8 @@ impl KeptCase {
         }
     }
 
-    pub(crate) fn result(&self, state: KeptState, detail: String) -> KeptResult {
+    /// Its result in this state.
+    pub fn result(&self, state: KeptState, detail: String) -> KeptResult {
         KeptResult {
             path: self.path.to_string_lossy().into_owned(),
             state,

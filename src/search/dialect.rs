@@ -7,12 +7,12 @@ use sibcheck_campaign::{Assumptions, CampaignState, kept::KeptPlan};
 use sibcheck_programs::program_under_test::ProgramUnderTest;
 use sibcheck_reports::{Checked, Condition, Setting, exit::Failure};
 use sibcheck_search::{Engine, Progress, Shard, StopRule};
-use sibcheck_simulator::plans::Guarantee;
+use sibcheck_simulator::{plans::Guarantee, workloads::Dialect};
 
 use super::{
     Results, Session,
     figures::add_figures,
-    kept::{KeptPlans, cases_in},
+    kept::{KeptPlans, cases_in, declared},
     plans::{Plans, Tested, has_result, take_results},
     repeat,
 };
@@ -168,20 +168,23 @@ fn kept_plans<'a>(
     prepared: &Prepared,
 ) -> KeptPlans<'a, ProgramUnderTest> {
     let Settings {
-        shape, mut faults, ..
+        mut shape, faults, ..
     } = prepared.settings.certain();
-    let mut dialect = Some(prepared.subject.dialect().clone());
-    let mut network = Some(prepared.details.declared.network());
-    if job.policy().has_own_cases {
-        // They may come from another check of the same test.
-        dialect.clone_from(&shape.program);
-        faults.clone_from(&shape.faults);
-        network = None;
+    let mut network = None;
+    // Those of a Rust test may come from another check of the same test.
+    if !job.policy().has_own_cases {
+        shape.faults = faults;
+        network = Some(prepared.details.declared.network());
     }
+    let dialect = prepared.subject.dialect().clone();
     let subject_for = move |kept: &mut KeptPlan| {
         let file = &kept.file;
         let is_own = program.has_file
-            || file.plan.program == dialect
+            || file
+                .plan
+                .program
+                .as_ref()
+                .is_some_and(|own| is_same_dialect(own, &dialect))
                 && network.is_none_or(|network| file.setup.network == network);
         if !is_own || file.store.is_some() || file.plan.program.is_none() {
             return Ok(None);
@@ -195,9 +198,14 @@ fn kept_plans<'a>(
     KeptPlans {
         cases: Vec::new(),
         subject_for: Box::new(subject_for),
-        bounds: (!program.has_file).then_some((shape, faults)),
+        declared: (!program.has_file).then(|| declared(job, &shape)),
         flags: program.selector.to_string(),
     }
+}
+
+/// Whether two dialects differ at most in their options for transactions, which are part of a plan's claim.
+fn is_same_dialect(one: &Dialect, other: &Dialect) -> bool {
+    one == other || one.transactions().is_some() && one.name() == other.name()
 }
 
 /// Adds the inferences that a finding rests on to it, and to its result.

@@ -9,7 +9,7 @@ use sibcheck_simulator::{plans::Shape, simulation::FaultName};
 
 use super::{
     Results, Session, SubjectSearch,
-    kept::{KeptPlans, cases_in},
+    kept::{KeptPlans, cases_in, declared},
     plans::{Plans, Tested, has_result, take_results},
 };
 use crate::job::Job;
@@ -65,7 +65,7 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
         let kept = KeptPlans {
             cases: cases_in(self.kept_folder, job)?,
             subject_for: Box::new(subject_for),
-            bounds: Some((shape.clone(), shape.faults.clone())),
+            declared: Some(declared(job, shape)),
             flags: String::new(),
         };
         let levels = single_level(shape.faults.clone(), shape.bursts);

@@ -5,11 +5,12 @@ use std::path::Path;
 use sibcheck_base::outside;
 use sibcheck_campaign::{
     RunError, Subject,
-    kept::{KeptFailure, KeptPlan},
+    kept::{Declared, KeptFailure, KeptPlan},
 };
 use sibcheck_reports::exit::Failure;
 use sibcheck_search::{KeptCase, Mode, Replay};
-use sibcheck_simulator::{plans::Shape, simulation::FaultName};
+
+use sibcheck_simulator::plans::Shape;
 
 use crate::{job::Job, subjects::kept::read_kept};
 
@@ -32,6 +33,38 @@ pub(super) fn cases_in(folder: &Path, job: &Job) -> Result<Vec<KeptCase>, Failur
     Ok(cases)
 }
 
+/// What a job declares of a subject with these bounds. A Rust test declares all of them.
+pub(super) fn declared(job: &Job, shape: &Shape) -> Declared {
+    let all = Declared::of_bounds(shape);
+    #[cfg(feature = "programs")]
+    if !job.policy().has_own_cases {
+        let options = &job.options;
+        return Declared {
+            nodes: options.nodes,
+            claim: options.claim.and(all.claim),
+            replica_monotonic: options.replica_monotonic,
+            faults: options.faults.as_ref().and(all.faults),
+        };
+    }
+    #[cfg(not(feature = "programs"))]
+    let _ = job;
+    all
+}
+
+/// The results of the cases that no dialect of a program has taken, since they are for another subject.
+#[cfg(feature = "programs")]
+pub(super) fn not_taken(
+    cases: &[KeptCase],
+    results: &[sibcheck_search::KeptResult],
+) -> Vec<sibcheck_search::KeptResult> {
+    let why = "not run, since it is not for a dialect and a network that were checked";
+    let all = cases
+        .iter()
+        .map(|case| case.result(sibcheck_search::KeptState::Inconclusive, why.to_owned()));
+    all.filter(|case| results.iter().all(|result| result.path != case.path))
+        .collect()
+}
+
 /// How the user of a job skips the kept cases.
 fn no_kept(job: &Job) -> &'static str {
     if job.mode == Mode::RustTest {
@@ -48,9 +81,8 @@ type SubjectFor<'a, S> = Box<dyn Fn(&mut KeptPlan) -> Result<Option<S>, Failure>
 pub(super) struct KeptPlans<'a, S> {
     pub(super) cases: Vec<KeptCase>,
     pub(super) subject_for: SubjectFor<'a, S>,
-    /// Unless a profile says that the plans are the subject's, their folder may hold those of other programs. They then have to
-    /// be within these bounds and faults.
-    pub(super) bounds: Option<(Shape, Vec<FaultName>)>,
+    /// What they must not exceed. `None` if a profile says that all of them are the subject's own.
+    pub(super) declared: Option<Declared>,
     /// The flags with which `replay` runs them, each after a space.
     pub(super) flags: String,
 }
@@ -67,7 +99,7 @@ impl<S: Subject> KeptPlans<'_, S> {
             ..failure
         })?;
         let Some(mut kept) = kept else {
-            return Ok(match self.bounds {
+            return Ok(match self.declared {
                 None => Replay::Inconclusive("not run, since it is no plan".to_owned()),
                 Some(_) => Replay::Foreign,
             });
@@ -75,14 +107,14 @@ impl<S: Subject> KeptPlans<'_, S> {
         let Some(subject) = (self.subject_for)(&mut kept)? else {
             return Ok(Replay::Foreign);
         };
-        if let Some((shape, faults)) = &self.bounds
-            && let Some(skipped) = kept.restrict(shape, faults)
+        if let Some(declared) = &self.declared
+            && let Some(skipped) = kept.restrict(declared)
         {
             return Ok(skipped);
         }
         match kept.replay(&subject, job.threads()) {
             // It may be the case of another program.
-            Ok(Replay::Stale(why)) if self.bounds.is_some() && !job.policy().has_own_cases => {
+            Ok(Replay::Stale(why)) if self.declared.is_some() && !job.policy().has_own_cases => {
                 Ok(Replay::Inconclusive(format!("stale: {why}")))
             }
             Ok(replay) => Ok(replay.map(|mut failure| {

@@ -4,14 +4,14 @@ use sibcheck_base::{sorting::Order, stopwatch::Stopwatch};
 use sibcheck_checkers::{Outcome, outside::Outside};
 use sibcheck_programs::driver::ClusterStatus;
 use sibcheck_reports::{Checked, exit::Failure};
-use sibcheck_search::{Progress, Shard, StopRule, is_required};
+use sibcheck_search::{KeptCase, Progress, Shard, StopRule, is_required};
 use sibcheck_simulator::plans::Guarantee;
 
 use super::{
     Results, Session, SubjectSearch,
     dialect::{DialectSearch, inference},
     figures::list_unchecked,
-    kept::cases_in,
+    kept::{cases_in, not_taken},
 };
 use crate::{
     settings::{NamedDialect, Prepared, Probes},
@@ -39,6 +39,8 @@ pub(super) struct ProgramSearch<'a> {
     /// Whether the job has no other subject.
     is_alone: bool,
     probes: Probes,
+    /// The cases in its folder.
+    kept: Vec<KeptCase>,
     /// The remaining steps, the next one last.
     steps: Vec<Step>,
     /// The dialects of the main runs, once these have begun.
@@ -71,6 +73,7 @@ impl<'a> ProgramSearch<'a> {
                 job.policy(),
                 observer,
             )?,
+            kept: Vec::new(),
             steps: vec![Step::Start],
             dialects: Vec::new(),
             targets: Vec::new(),
@@ -99,10 +102,10 @@ impl<'a> ProgramSearch<'a> {
         let is_over = rule.is_over() && !rule.interrupt.is_raised();
         match step {
             Step::Start => {
+                self.kept = cases_in(&self.program.plans(), job)?;
                 // Kept plans are likelier to fail, and shards need runs of one size.
-                let has_small_runs = cases_in(&self.program.plans(), job)?.is_empty()
-                    && job.policy().begins_small
-                    && job.shard == Shard::WHOLE;
+                let has_small_runs =
+                    self.kept.is_empty() && job.policy().begins_small && job.shard == Shard::WHOLE;
                 self.steps.push(Step::Detect { has_small_runs });
                 if has_small_runs {
                     let first = self.probe(rule, |probes| program::first_dialect(probes, observer));
@@ -229,6 +232,15 @@ impl<'a> ProgramSearch<'a> {
                 whole.runs.clone_from(&only.runs);
             }
             own.repeats = vec![whole];
+        }
+        let has_finding = own
+            .report
+            .checked
+            .iter()
+            .any(|checked| checked.proof.is_some());
+        if !has_finding && !job.policy().has_own_cases && job.shard.number() == 1 {
+            let others = not_taken(&self.kept, &own.report.kept);
+            own.report.kept.extend(others);
         }
         results.report.checked.append(&mut own.report.checked);
         results.report.kept.append(&mut own.report.kept);

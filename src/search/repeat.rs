@@ -113,6 +113,7 @@ pub(super) fn of_dialect(
     base.selector.no_profile = !program.has_file && profile::find().is_some();
     base.dialect = Some(dialect.clone());
     base.limits = None;
+    base.no_kept = job.no_kept;
     base.runs = search.runs_to_repeat();
     // Each small run has a seed of its own.
     if let Some(proof) = &checked.proof

@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 
 use sibcheck_checkers_core::{
-    AnyJudged, Outcome,
+    AnyJudged, Claim, Outcome,
     history::{Fault, Status},
 };
 use sibcheck_search::{FailureClass, Identity, Replay, pool};
@@ -55,9 +55,60 @@ pub fn identity(observed: &Observed) -> Identity {
     }
 }
 
-/// Whether a plan demands no more than a search with these bounds and faults.
-fn is_within(plan: &Plan, shape: &Shape, faults: &[FaultName]) -> bool {
-    // Shrinking replaces a fault that takes a node down by a milder one.
+/// The most that a subject is declared to promise. `None` leaves a part to each kept plan.
+#[derive(Clone, Debug, Default)]
+pub struct Declared {
+    /// The number of nodes.
+    pub nodes: Option<u32>,
+    /// The claim.
+    pub claim: Option<Claim>,
+    /// Whether reads at one node never go back.
+    pub replica_monotonic: Option<bool>,
+    /// The faults that it survives.
+    pub faults: Option<Vec<FaultName>>,
+}
+
+impl Declared {
+    /// The declaration of exactly these bounds.
+    pub fn of_bounds(shape: &Shape) -> Self {
+        Self {
+            nodes: Some(shape.nodes),
+            claim: Some(shape.claim),
+            replica_monotonic: Some(shape.replica_monotonic),
+            faults: Some(shape.faults.clone()),
+        }
+    }
+
+    /// What a plan demands beyond the declaration, if anything.
+    fn excess_of(&self, plan: &Plan) -> Option<String> {
+        if let Some(nodes) = self.nodes.filter(|nodes| plan.nodes > *nodes) {
+            return Some(format!("it has more nodes than the declared {nodes}"));
+        }
+        if let Some(claim) = self
+            .claim
+            .filter(|claim| *claim != plan.claim && !claim.implies(plan.claim))
+        {
+            return Some(format!(
+                "it has the claim {}, and {claim} is declared",
+                plan.claim
+            ));
+        }
+        if plan.replica_monotonic && self.replica_monotonic == Some(false) {
+            return Some("it requires monotonic replicas, which are declined".to_owned());
+        }
+        let declared = self.faults.as_ref()?;
+        let mut faults = plan.faults.iter().map(|fault| fault.what.name());
+        let fault = faults.find(|fault| !is_implied(*fault, declared))?;
+        Some(format!(
+            "it has the fault {}, which is not among the declared ones",
+            fault.name()
+        ))
+    }
+}
+
+/// Whether a store that survives some faults survives this one. Shrinking replaces a fault that takes a node down by a milder
+/// one.
+fn is_implied(fault: FaultName, survived: &[FaultName]) -> bool {
     let mildest_first = [
         FaultName::Pause,
         FaultName::Stop,
@@ -65,20 +116,8 @@ fn is_within(plan: &Plan, shape: &Shape, faults: &[FaultName]) -> bool {
         FaultName::PowerLoss,
         FaultName::DiskLoss,
     ];
-    let is_allowed = |fault: FaultName| {
-        faults.contains(&fault)
-            || mildest_first
-                .iter()
-                .skip_while(|other| **other != fault)
-                .any(|graver| faults.contains(graver))
-    };
-    plan.nodes <= shape.nodes
-        && (plan.claim == shape.claim || shape.claim.implies(plan.claim))
-        && (shape.replica_monotonic || !plan.replica_monotonic)
-        && plan
-            .faults
-            .iter()
-            .all(|fault| is_allowed(fault.what.name()))
+    let mut graver = mildest_first.iter().skip_while(|other| **other != fault);
+    survived.contains(&fault) || graver.any(|graver| survived.contains(graver))
 }
 
 /// How often [`KeptPlan::reliability`] runs the plan itself.
@@ -128,14 +167,12 @@ fn has_failed(((_, file), observed): &Tried) -> bool {
 }
 
 impl KeptPlan {
-    /// Leaves out what demands more than a search with these bounds and faults, and so could accuse its subject wrongly.
-    /// Returns the result if that is the plan itself.
-    pub fn restrict<F>(&mut self, shape: &Shape, faults: &[FaultName]) -> Option<Replay<F>> {
+    /// Leaves out what demands more than is declared. Returns the result if that is the plan itself.
+    pub fn restrict<F>(&mut self, declared: &Declared) -> Option<Replay<F>> {
         self.original
-            .take_if(|original| !is_within(&original.plan, shape, faults));
-        let why =
-            "not run, since it has more nodes, other faults or another claim than this search";
-        (!is_within(&self.file.plan, shape, faults)).then(|| Replay::Inconclusive(why.to_owned()))
+            .take_if(|original| declared.excess_of(&original.plan).is_some());
+        let why = declared.excess_of(&self.file.plan)?;
+        Some(Replay::Inconclusive(format!("not run, since {why}")))
     }
 
     /// The plan, the original and the neighbours.
