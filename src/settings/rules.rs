@@ -36,7 +36,7 @@ pub(crate) struct Rule {
 }
 
 /// The evidence that a store means to be durable, whether or not it is.
-const SYNCS: &str = "a file was synced before each write was acknowledged";
+const SYNCS: &str = "a file or folder was synced before each write was acknowledged";
 
 /// For each guarantee, the first rule that applies counts.
 #[rustfmt::skip]
@@ -68,7 +68,7 @@ const RULES: &[Rule] = &[
     },
     Rule {
         guarantee: Survives(PowerLoss), is_guess: false, level: Cheap,
-        evidence: "a file was synced before each write was acknowledged, and writes survived a power loss",
+        evidence: "a file or folder was synced before each write was acknowledged, and writes survived a power loss",
         applies: |case| case.is_durable() && case.passes(Experiment::PowerLoss) && case.passes(Experiment::SyncsFiles),
     },
     Rule {

@@ -28,7 +28,7 @@ pub enum Experiment {
     PowerLoss,
     /// Does it survive the loss of every disk, if the cluster settles after each?
     DiskLosses,
-    /// Is a file synced before each write is acknowledged?
+    /// Is a file or a folder synced before each write is acknowledged?
     SyncsFiles,
     /// Does a node read its wall clock while it handles a write?
     ReadsClock,
@@ -292,10 +292,12 @@ fn survives(
         fault.end_ns = fault.end_ns + longest_latency;
     }
     add_read(&mut plan, shape, settle).ok_or(Inconclusive::Unavailable)?;
-    let checked = run(subject, &plan)?;
-    if checked.violates(None) {
+    let observed = observe(subject, &plan)?;
+    // The same writes have passed without faults, so these are the cause if a node fails.
+    if observed.is_finding() {
         return Ok(false);
     }
+    let checked = observed.judged;
     // The first run only suggested the time of the faults: this one may have gone differently.
     let is_in_order = gap_before_faults(&checked).is_some_and(|gap| delay(0) > 0 || gap <= BRIEF);
     let mut final_reads = checked.operations().skip(checked.run.first_final_read);

@@ -16,7 +16,7 @@ const SYNCED_WRITES: u32 = 3;
 const PAUSE: Duration = Duration::from_millis(3);
 
 impl Prober {
-    /// Whether some node syncs one of its files between each write and its acknowledgement.
+    /// Whether some node syncs one of its files or folders between each write and its acknowledgement.
     pub(crate) fn syncs_before_acknowledging(&mut self) -> bool {
         self.end();
         self.watches_syncs = true;
@@ -47,28 +47,35 @@ impl Prober {
     /// everything in memory loses them, and promises nothing else.
     pub fn survives_crashes(&mut self) -> bool {
         // A store that saves in batches cannot have ended one after both numbers of writes.
-        (1..=2).all(|writes| self.last_write_survives_crash(writes))
+        (1..=2).all(|writes| {
+            let survives = self.last_write_survives_crash(writes);
+            self.end();
+            self.remove_files();
+            survives
+        })
     }
 
     fn last_write_survives_crash(&mut self, writes: usize) -> bool {
         let dialect = self.program.dialect.clone();
-        let survives = with_words!(dialect.words(), W, schema => {
-            let values = [W::plain_value(0, true)];
-            let mut client = ProbeClient::<W>::new(schema, &values, self);
-            let written = self.with_cluster(|cluster| {
-                (0..writes).try_fold(true, |ok, key| Ok(ok && client.write_or_read_back(cluster, key, false)?))
-            });
-            if !matches!(written, Ok(true)) {
-                self.inconclusive.get_or_insert(Inconclusive::Unavailable);
-            }
-            // This kills the nodes. The next cluster starts in their folders.
-            self.end();
-            self.started = self.started.saturating_sub(1);
-            matches!(written, Ok(true))
-                && matches!(self.with_cluster(|cluster| client.write_or_read_back(cluster, writes - 1, true)), Ok(true))
+        with_words!(dialect.words(), W, schema => {
+        let values = [W::plain_value(0, true)];
+        let mut client = ProbeClient::<W>::new(schema, &values, self);
+        let written = self.with_cluster(|cluster| {
+            (0..writes).try_fold(true, |ok, key| Ok(ok && client.write_or_read_back(cluster, key, false)?))
         });
+        if !matches!(written, Ok(true)) {
+            self.inconclusive.get_or_insert(Inconclusive::Unavailable);
+        }
+        // This kills the nodes. The next cluster starts in their folders.
         self.end();
-        self.remove_files();
-        survives
+        self.started = self.started.saturating_sub(1);
+                    if !matches!(written, Ok(true)) {
+            return false;
+        }
+        let read = self.with_cluster(|cluster| client.write_or_read_back(cluster, writes - 1, true));
+        // A node that cannot start again has not survived.
+        self.inconclusive.take_if(|why| *why == Inconclusive::NodeFailure);
+        matches!(read, Ok(true))
+            })
     }
 }

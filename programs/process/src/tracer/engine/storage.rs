@@ -265,7 +265,7 @@ impl Storage {
             self.pending_names.retain(|other, _| *other > sync);
             let is_covered =
                 |entry: &Entry| matches!(entry, Entry::File(inode) if inodes.contains(inode));
-            self.file_syncs += u64::from(names.values().any(is_covered));
+            self.file_syncs += u64::from(names.values().any(is_covered) || names != self.names);
             (self.names, self.times) = (names, times);
             self.forget_removed();
         }
