@@ -44,13 +44,6 @@ pub(super) fn weaknesses(checked: &Checked) -> Vec<String> {
     }
     caveats.extend(few_runs(checked));
     caveats.extend(checked.basis.warnings.iter().cloned());
-    if checked
-        .program
-        .as_ref()
-        .is_some_and(|program| program.replicates)
-    {
-        caveats.push("replication was not tested on a single node: add --nodes 3".to_owned());
-    }
     let coverage = checked.coverage();
     if checked.outcome() == Outcome::Valid {
         caveats.extend(

@@ -401,7 +401,7 @@ pub struct ProgramFigures {
     /// The request that it does not know, which was therefore left out.
     #[cfg(feature = "programs")]
     pub unknown_request: Option<UnknownRequest>,
-    /// Whether it was checked on one node by default, although its nodes talk to each other if there are more.
+    /// Always false, since nodes that talk to each other are checked together.
     pub replicates: bool,
     /// What was not exercised because the dialect cannot express it, one sentence each.
     pub not_exercised: Vec<String>,

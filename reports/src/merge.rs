@@ -245,7 +245,7 @@ impl ProgramFigures {
         text(&mut self.first_error, &other.first_error);
         text(&mut self.real_time_because, &other.real_time_because);
         text(&mut self.refused, &other.refused);
-        self.replicates &= other.replicates;
+
         let mut tolerated: BTreeMap<_, Oddity> = BTreeMap::new();
         for oddity in self
             .tolerated

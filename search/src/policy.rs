@@ -29,25 +29,14 @@ pub enum Inference {
     Full,
 }
 
-/// What is done about a store that gets one node by default, although it may replicate.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Replication {
-    /// Nothing.
-    Ignore,
-    /// The report says whether several nodes would talk to each other.
-    Report,
-    /// It gets three nodes if these talk to each other.
-    Adopt,
-}
-
 /// How a command probes and searches.
 #[derive(Clone, Copy, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Policy {
     /// What the probes of a program infer.
     pub inference: Inference,
-    /// What they do about replication.
-    pub replication: Replication,
+    /// Whether a store with siblings gets three nodes if these cooperate. Registers always do.
+    pub grows_clusters: bool,
     /// Whether each fault level is to get a number of random runs, which has a default and which shards divide. Otherwise the
     /// search is open: scenarios count like random runs, and each shard and dialect has seeds of its own.
     pub plans_runs: bool,
@@ -73,7 +62,7 @@ impl Policy {
     /// That of `check` and `test`.
     pub const CHECK: Self = Self {
         inference: Inference::Cheap,
-        replication: Replication::Report,
+        grows_clusters: true,
         plans_runs: true,
         mixes_faults: false,
         ends_at_failure: true,
@@ -104,7 +93,7 @@ impl Policy {
     /// That of a Rust test, which has to do the same on every machine.
     pub const RUST_TEST: Self = Self {
         inference: Inference::Nothing,
-        replication: Replication::Ignore,
+        grows_clusters: false,
         has_own_cases: true,
         ..Self::MEASURE
     };
@@ -115,10 +104,10 @@ impl Policy {
         ..Self::RUST_TEST
     };
 
-    /// That of `fuzz`.
+    /// That of `fuzz`, and of the probes of `init`.
     pub const FUZZ: Self = Self {
         inference: Inference::Full,
-        replication: Replication::Ignore,
+        grows_clusters: true,
         plans_runs: false,
         mixes_faults: true,
         ends_at_failure: false,
@@ -128,12 +117,6 @@ impl Policy {
         begins_small: false,
         is_small: false,
         has_own_cases: false,
-    };
-
-    /// That of the probes of `init`.
-    pub const INIT: Self = Self {
-        replication: Replication::Adopt,
-        ..Self::FUZZ
     };
 }
 

@@ -105,7 +105,7 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
     let _nodes = IfEmpty::goes(&folder);
     let terminal = Terminal::listen(RESULTS_FOLDER)?;
 
-    let mut probes = program::probes(&profile, &folder, Policy::INIT, &terminal)?;
+    let mut probes = program::probes(&profile, &folder, Policy::FUZZ, &terminal)?;
     let (mut names, mut prepared) = (Vec::new(), Vec::new());
     for dialect in program::dialects(&mut probes, &profile, &terminal)? {
         output::tell(&format!("probing the dialect {}", Outside(&dialect.name)));

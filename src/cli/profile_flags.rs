@@ -22,12 +22,12 @@ pub(super) struct ProfileFlags {
     #[arg(long, group = "program", value_name = "NAME|FILE", help = lists::dialects())]
     pub(super) dialect: Option<NamedDialect>,
 
-    /// The number of nodes. Give it to make sure that replication is tested.
+    /// The number of nodes.
     ///
-    /// A program gets 3 by default, or 5 for broadcast and unique-ids. It gets 1 for echo, for stores with siblings, and for
-    /// registers whose nodes exchange no messages. Such a program gets 3 if --faults names a network fault (`all` does not
-    /// count), if --claim is weaker than linearizable, or with --network namespaces. init also chooses 3 for a store with
-    /// siblings that replicates.
+    /// A program gets 3 by default, or 5 for broadcast and unique-ids. It gets 1 for echo, and for registers and siblings if
+    /// three nodes contact neither each other nor a service. Such a program gets 3 if --faults names a network fault (`all` does
+    /// not count), if --claim is weaker than linearizable, or with --network namespaces. Siblings get 1 with --claim
+    /// linearizable.
     ///
     /// A built-in store gets 3, dynamo gets 5, and the txn stores get 1. With --claim linearizable, a store that promises this
     /// only on a single node gets 1.

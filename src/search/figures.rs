@@ -122,8 +122,6 @@ pub(super) fn add_figures(
     search: &Search,
 ) {
     let campaign = search.campaign();
-    let has_passed =
-        checked.proof.is_none() && search.error.is_none() && !search.rule.interrupt.is_raised();
     let Prepared {
         subject,
         details,
@@ -132,6 +130,7 @@ pub(super) fn add_figures(
     } = prepared;
     let (declared, nodes) = (&details.declared, campaign.shape.nodes);
     let nodes_because = match (&facts.topics[&Topic::Nodes], declared.claim) {
+        _ if prepared.request.policy.is_small && nodes == 1 => None,
         (Fact::Observed(evidence), _) => Some(evidence.clone()),
         _ if declared.nodes.is_some() || declared.has_namespaces() => None,
         (_, Some(claim)) if nodes == 1 => Some(format!(
@@ -207,7 +206,7 @@ pub(super) fn add_figures(
         not_taken: details.vocabulary.not_taken.clone(),
         links: subject.has_links(),
         unknown_request: details.vocabulary.unknown.clone(),
-        replicates: has_passed && details.replicates,
+        replicates: false,
         not_exercised: subject.not_exercised(nodes),
         tolerated: tolerated
             .map(|(deviation, count, first)| Oddity {

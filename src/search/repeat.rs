@@ -168,6 +168,9 @@ fn over_profile(given: &Options, prepared: &Prepared, size: Option<&Shape>) -> O
     };
     if is_small {
         options.leave_out = Some(prepared.settings.shape.left_out);
+        if declared.nodes.is_none() {
+            options.nodes = Some(prepared.settings.shape.nodes);
+        }
     }
     if let Some(size) = size
         && (is_small || !declared.has_size())
@@ -223,6 +226,9 @@ fn with_capabilities(
         no_ladder: declared.no_ladder,
         ..of_program(prepared, &shape)
     };
+    if excuses_faults && prepared.details.has_inferred_cluster() {
+        options.nodes = None;
+    }
     if declared.period == Some(Period(None)) && shape.time == Time::Real {
         options.period = declared.period;
     }

@@ -27,7 +27,6 @@ const MIN_GROWTH: u32 = 3;
 
 /// What the probes have found out so far in one dialect.
 #[derive(Clone)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(crate) struct Draft {
     /// The options as they were declared.
     pub(crate) declared: Options,
@@ -41,8 +40,6 @@ pub(crate) struct Draft {
     pub(crate) is_paced: bool,
     /// Why its clock could not be virtualized, if that was tried.
     pub(crate) clock_refused: Option<String>,
-    /// Whether it is checked on one node by default, although its nodes talk to each other if there are more.
-    pub(crate) replicates: bool,
     /// Whether the dialect was detected only by a handler that does not work.
     pub(crate) seems_broken: bool,
 }
@@ -64,6 +61,12 @@ impl Draft {
             && self.declared.leave_out.is_none()
             && !self.declared.has_namespaces()
             && has_free_values(&self.program.dialect)
+    }
+
+    /// Whether it is a store with siblings that has several nodes only because a probe saw them cooperate.
+    pub(crate) fn has_inferred_cluster(&self) -> bool {
+        let is_observed = matches!(self.topics.get(&Topic::Nodes), Some(Fact::Observed(_)));
+        is_observed && self.shape.nodes > 1 && self.shape.workload() == WorkloadName::Siblings
     }
 
     /// Whether the size of its runs may vary.
@@ -94,8 +97,15 @@ impl Draft {
             WorkloadName::Registers => Kinds::ALL.and_cas(),
             WorkloadName::Siblings | WorkloadName::Calls => Kinds::ALL,
         };
+        // Siblings have a stronger claim on one node.
+        let nodes = if self.has_inferred_cluster() {
+            1
+        } else {
+            shape.nodes
+        };
         let variant = |operations| Self {
             shape: Shape {
+                nodes,
                 operations,
                 clients: shape.clients.min(Shape::CLIENTS),
                 keys: shape.keys.min(Shape::KEYS),

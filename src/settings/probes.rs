@@ -10,7 +10,7 @@ use sibcheck_programs::{
         Experiment, Logging, ProgramUnderTest, may_follow_leader, settle_real_time, settle_time_on,
     },
 };
-use sibcheck_search::{Inference, Policy, Replication};
+use sibcheck_search::{Inference, Policy};
 use sibcheck_simulator::{
     plans::{Shape, Time},
     workloads::{Dialect, WorkloadName},
@@ -235,7 +235,7 @@ impl Probes {
             is_restless: false,
             is_paced: false,
             clock_refused: None,
-            replicates: false,
+
             seems_broken: self.prober.seems_broken(dialect),
         };
         draft.declared.configure(&mut draft.program);
@@ -313,17 +313,6 @@ impl Probes {
             self.observe(&mut draft, Topic::Values, Self::values)?;
         }
         draft.pace_clients(&self.deaths);
-        draft.replicates = self.policy.replication == Replication::Report
-            && draft.declared.nodes.is_none()
-            && draft.shape.nodes == 1
-            && dialect.has_shared_state()
-            && Prober::on(
-                &draft.program,
-                &draft.declared.machine(),
-                Shape::NODES,
-                &self.deaths,
-            )
-            .talk_to_each_other();
         let prepared = self.complete(draft, named, logging, self.policy)?;
         self.has_virtual_dialect |= prepared.settings.shape.time == Time::Virtual;
         self.replaces_disks |= prepared.settings.replaces_disks;
@@ -391,7 +380,7 @@ impl Probes {
         let may_grow = shape.nodes == 1
             && declared.nodes.is_none()
             && (has_registers
-                || self.policy.replication == Replication::Adopt
+                || self.policy.grows_clusters
                     && dialect.has_shared_state()
                     && declared.claim != Some(Claimed::Claim(Claim::Linearizable)));
         let may_rename = declared.node_names.is_none()

@@ -81,7 +81,7 @@ fn a_correct_kv_store_holds_and_its_dialect_is_found_out() {
         return;
     };
     let place = Place::new("kv");
-    let said = place.check(&bin, &["--runs", "3"]).expect(
+    let said = place.check(&bin, &["--runs", "3", "--nodes", "1"]).expect(
         0,
         &[
             "VALID (claim linearizable)",
@@ -174,7 +174,7 @@ fn a_correct_mv_store_holds_alone_and_in_a_cluster() {
         return;
     };
     let place = Place::new("mv");
-    place.check(&bin, &["--runs", "3"]).expect(
+    place.check(&bin, &["--runs", "3", "--nodes", "1"]).expect(
         0,
         &[
             "VALID (claim linearizable)",

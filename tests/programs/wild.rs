@@ -38,6 +38,16 @@ fn check(habit: &str, flags: &[&str]) -> (Option<i32>, String) {
 fn sibcheck(folder: &Path, habit: &str, flags: &[&str]) -> Output {
     let node = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/wild.py");
     let bin = format!("python3 {node} {habit}");
+    let alone = ["--nodes", "1"];
+    let flags = &[
+        flags,
+        if flags.contains(&"--nodes") {
+            &[]
+        } else {
+            &alone
+        },
+    ]
+    .concat();
     let check = [
         "check",
         "--bin",

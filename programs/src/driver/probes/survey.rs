@@ -82,7 +82,11 @@ impl Prober {
             let interval = self.retry_interval();
             self.once(|cluster| survey(&mut client, cluster, interval))
         });
-        found.unwrap_or_default()
+        // A node may have died on the message of a peer.
+        found.unwrap_or(Survey {
+            sends_to_peers: !self.peer_types.is_empty(),
+            ..Survey::default()
+        })
     }
 }
 
