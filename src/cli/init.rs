@@ -95,6 +95,10 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
     refuse_existing()?;
     shared.survives = shared.faults.take();
     let profile = Profile {
+        overrides: Options {
+            added_faults: std::mem::take(&mut shared.added_faults),
+            ..Options::default()
+        },
         command: Some((command.clone(), PathBuf::new())),
         only_dialect: arguments.declared.dialect.clone(),
         shared,

@@ -46,7 +46,8 @@ pub(super) fn faults() -> String {
         list(kinds.map(FaultName::name))
     };
     format!(
-        "The faults to inject, separated by commas, or `none`, or `all`.\n\nCommon faults: {}.\nOther faults: {}.\n\n\
+        "The faults to inject, separated by commas, or `none`, or `all`. A leading + adds them to the default, as in \
+         +power-loss.\n\nCommon faults: {}.\nOther faults: {}.\n\n\
          For a built-in store, `all` is the default, and means every fault that the store tolerates. For a program, `all` \
          means the common faults except client-loss. A program's default is reorder, partition, and the faults that probes \
          show it is built for.",

@@ -187,7 +187,9 @@ impl NetworkFlags {
 
 impl ProfileFlags {
     pub(super) fn options(&self) -> Result<Options, Failure> {
-        let faults = (!self.faults.is_empty()).then(|| values::faults(&self.faults));
+        let added_faults = values::added_faults(&self.faults).map_err(Failure::usage)?;
+        let faults = (!self.faults.is_empty() && added_faults.is_none())
+            .then(|| values::faults(&self.faults));
         Ok(Options {
             nodes: self.nodes,
             claim: self.claim,
@@ -207,6 +209,7 @@ impl ProfileFlags {
             max_txn_length: self.max_txn_length,
             node_names: self.node_names.clone(),
             faults: faults.transpose().map_err(Failure::usage)?,
+            added_faults: added_faults.unwrap_or_default(),
             ..self.network.options()?
         })
     }

@@ -50,6 +50,9 @@ fn flags_of(options: &Options) -> Flags {
         WantedFaults::All => Some("all".to_owned()),
         WantedFaults::Named(faults) => Some(fault_names(faults).join(",")),
     });
+    let added = &options.added_faults;
+    let faults = faults
+        .or_else(|| (!added.is_empty()).then(|| format!("+{}", fault_names(added).join(","))));
     Flags::default()
         .switch("all-faults-at-once", options.no_ladder)
         .value("ops", options.ops)

@@ -4,7 +4,7 @@ use std::{fmt, path::Path, str::FromStr, sync::LazyLock, time::Duration};
 
 use sibcheck_base::{files, time::nanos};
 use sibcheck_campaign::WantedFaults;
-use sibcheck_checkers::outside::Outside;
+use sibcheck_checkers::{outside::Outside, sorting::Order};
 use sibcheck_programs::driver::PERIODS;
 use sibcheck_simulator::{
     plans::Time,
@@ -132,6 +132,31 @@ pub(crate) fn faults(names: &[String]) -> Result<WantedFaults, String> {
             .map(fault)
             .collect::<Result<_, _>>()
             .map(WantedFaults::Named),
+    }
+}
+
+/// Parses names of faults if the first has a plus sign, which adds them to those that would be chosen.
+pub(crate) fn added_faults(names: &[String]) -> Result<Option<Vec<FaultName>>, String> {
+    let has_sign = |name: &String| name.starts_with('+');
+    if !names.first().is_some_and(has_sign) {
+        return match names.iter().find(|name| has_sign(name)) {
+            Some(name) => Err(format!(
+                "--faults: {name:?} adds a fault, but the list replaces all; put the + before its first name, or drop it"
+            )),
+            None => Ok(None),
+        };
+    }
+    let names: Vec<_> = names
+        .iter()
+        .map(|name| name.strip_prefix('+').unwrap_or(name).to_owned())
+        .collect();
+    match faults(&names)? {
+        WantedFaults::Named(mut added) if !added.is_empty() => {
+            added.order();
+            added.dedup();
+            Ok(Some(added))
+        }
+        _ => Err("--faults: all and none cannot be added; drop the +".to_owned()),
     }
 }
 

@@ -223,6 +223,7 @@ fn with_capabilities(
         // Without a number of operations, the size varies.
         ops: size.map(|size| size.operations),
         faults,
+        added_faults: declared.added_faults.clone(),
         no_ladder: declared.no_ladder,
         ..of_program(prepared, &shape)
     };

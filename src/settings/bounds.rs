@@ -93,7 +93,7 @@ pub(super) fn program_bounds(
     let needs_peers = matches!(
         options.faults.as_ref().or(options.survives.as_ref()),
         Some(WantedFaults::Named(faults)) if faults.iter().any(|fault| fault.needs_peers())
-    );
+    ) || options.added_faults.iter().any(|fault| fault.needs_peers());
     let is_cluster = options.has_namespaces()
         || !matches!(dialect.and_then(Dialect::model), None | Some(Model::Echo))
         || needs_peers
@@ -177,6 +177,7 @@ fn bounds(
         Some(WantedFaults::Named(faults)) => faults.clone(),
         _ => Shape::usual_faults(store, nodes),
     };
+    faults.extend(&options.added_faults);
     faults.retain(|fault| can_occur(*fault, options, &shape));
     // The plans must not depend on the order in which faults are named.
     faults.order();

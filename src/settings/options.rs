@@ -78,6 +78,8 @@ pub(crate) struct Options {
     pub(crate) start_patience: Option<Duration>,
     // The rest describes a check rather than a program, so a profile does not have it.
     pub(crate) faults: Option<WantedFaults>,
+    /// The faults that are injected besides those that would be chosen.
+    pub(crate) added_faults: Vec<FaultName>,
     pub(crate) conditions: Conditions,
     pub(crate) schedule: Schedule,
     pub(crate) bursts: bool,
@@ -135,7 +137,7 @@ impl Options {
     pub(crate) fn named_faults(&self) -> &[FaultName] {
         match &self.faults {
             Some(WantedFaults::Named(faults)) => faults,
-            _ => &[],
+            _ => &self.added_faults,
         }
     }
 

@@ -57,7 +57,9 @@ impl Settings {
                 Guarantee::Survives(fault) => faults.push(fault),
             }
         }
+        faults.extend(&options.added_faults);
         faults.order();
+        faults.dedup();
         shape.faults.extend(&faults);
         shape.faults.order();
         shape.faults.dedup();

@@ -183,6 +183,7 @@ impl Case<'_> {
         match guarantee {
             Survives(fault) => {
                 has_open_faults
+                    && !options.added_faults.contains(&fault)
                     && can_occur(fault, options, shape)
                     && (is_virtual || fault.in_virtual_time().is_none())
             }
