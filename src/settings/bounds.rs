@@ -106,7 +106,7 @@ pub(super) fn program_bounds(
         1
     });
     let mut shape = bounds(options, None, dialect.cloned(), nodes)?;
-    // Real servers get defaults instead of probes, each of which would start a cluster.
+    // Real servers get defaults instead of the probes of capabilities, each of which would start a cluster.
     if options.has_namespaces() {
         shape.time = options.time().unwrap_or(Time::Real);
         shape.recovery = shape

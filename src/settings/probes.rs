@@ -524,8 +524,13 @@ impl Probes {
             && subject.real_time_because().is_none()
             && shape.time != Time::Real;
         let is_store = shape.workload() != WorkloadName::Calls;
+        let suits_servers = |experiment: Experiment| {
+            let is_needed =
+                experiment != Experiment::PowerLoss || self.policy.inference == Inference::Full;
+            is_needed && experiment.suits_servers(shape.time)
+        };
         let mut passes = |experiment: Experiment, may_run: bool| {
-            if may_run && !options.has_namespaces() {
+            if may_run && (!options.has_namespaces() || suits_servers(experiment)) {
                 results
                     .entry(experiment)
                     .or_insert_with(|| experiment.run(subject, shape));

@@ -79,7 +79,7 @@ const RULES: &[Rule] = &[
     Rule {
         guarantee: Survives(PowerLoss), is_guess: true, level: Full,
         evidence: "the nodes follow a leader and persist their state, and consensus is safe only if that state is synced",
-        applies: |case| case.shape.has_leader() && case.is_persistent(),
+        applies: |case| case.shape.has_leader() && !case.options.has_namespaces() && case.is_persistent(),
     },
     Rule {
         guarantee: Survives(PowerLoss), is_guess: true, level: Full,
@@ -214,7 +214,9 @@ impl Case<'_> {
     }
 
     fn is_durable(&mut self) -> bool {
-        (self.shape.has_leader() || self.passes(Experiment::LateRestart))
+        (self.shape.has_leader()
+            || self.options.has_namespaces()
+            || self.passes(Experiment::LateRestart))
             && self.passes(Experiment::Kill)
     }
 

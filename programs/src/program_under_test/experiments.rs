@@ -61,6 +61,23 @@ impl Experiment {
         )
     }
 
+    /// Whether it can be made on real servers in this kind of time.
+    #[doc(hidden)]
+    pub fn suits_servers(self, time: Time) -> bool {
+        match self {
+            Self::Kill => true,
+            Self::LateRestart | Self::Restart | Self::PowerLoss => time == Time::Virtual,
+            // Each would take more starts of a cluster than a check has runs, or needs messages between nodes as lines.
+            Self::LatePowerLoss
+            | Self::DiskLosses
+            | Self::SyncsFiles
+            | Self::ReadsClock
+            | Self::Join
+            | Self::Quorum
+            | Self::QuorumInPartition => false,
+        }
+    }
+
     /// Runs the experiment on new nodes.
     ///
     /// # Errors
@@ -75,6 +92,8 @@ impl Experiment {
                 shape.nodes,
                 &subject.probe_deaths,
             );
+            prober.use_network(subject.network());
+            prober.localhost_ports = subject.localhost_ports.clone();
             let answer = probe(&mut prober);
             prober
                 .take_inconclusive()
@@ -95,8 +114,11 @@ impl Experiment {
         match self {
             Self::LateRestart => later(stop, |_| 1),
             Self::Restart => at_once(stop),
-            // Only a checker can tell whether their reads show a write.
-            Self::Kill if shape.workload() == WorkloadName::Calls => {
+            // Only a checker can tell whether the reads of calls show a write, and only plans give servers virtual time.
+            Self::Kill
+                if shape.workload() == WorkloadName::Calls
+                    || subject.has_long_runs() && shape.time == Time::Virtual =>
+            {
                 at_once(|node| FaultKind::Crash { node })
             }
             Self::Kill => probe(Prober::survives_crashes),
@@ -278,6 +300,7 @@ fn survives(
     delay: fn(u32) -> u32,
 ) -> Result<bool, Inconclusive> {
     let mut plan = writing_plan(shape, writes)?;
+    subject.fit(&mut plan, shape);
     let (written, settle) = (run(subject, &plan)?.run.healed, plan.settle_ns);
     for node in 0..plan.nodes {
         add_fault(
