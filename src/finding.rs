@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sibcheck_campaign::{
-    Assumptions, CheckedRun, FirstFailure, Observed, Reproduction, Subject, reproduce_with,
+    Assumptions, FirstFailure, Observed, Reproduction, Subject, kept::NO_RECOVERY, reproduce_with,
 };
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_reports::{Proof, kept_by_both, timeline};
@@ -55,7 +55,7 @@ impl Handling<'_> {
                 Err(why) => format!("not saved: {why}"),
             }
         };
-        self.announce(subject, &first.observed.judged, &needs, &how);
+        self.announce(subject, &first.observed, &needs, &how);
 
         // A kept case was shrunk before it was kept.
         let mut reproduction = if kept.is_some() {
@@ -69,7 +69,7 @@ impl Handling<'_> {
             needs.narrow(subject, &mut plan, &mut observed);
         }
         if needs.guarantees != runs.first.file.setup.assumes {
-            self.announce(subject, &observed.judged, &needs, "after shrinking");
+            self.announce(subject, &observed, &needs, "after shrinking");
         }
 
         runs.smallest = Some(SavedRun::new(subject, &plan, &observed, &needs.guarantees));
@@ -121,13 +121,19 @@ impl Handling<'_> {
     }
 
     /// Prints a line as soon as something is found. `how` tells how to see it again.
-    fn announce(self, subject: &impl Subject, run: &CheckedRun, needs: &Assumptions, how: &str) {
+    fn announce(self, subject: &impl Subject, observed: &Observed, needs: &Assumptions, how: &str) {
+        let run = &observed.judged;
         let anomaly = run
             .told
             .violations()
             .get(run.told.lead())
             .map(|violation| violation.anomaly.name);
-        let (name, what) = (subject.name(), anomaly.unwrap_or("a node failed"));
+        let failure = if observed.lacks_recovery() {
+            NO_RECOVERY
+        } else {
+            "a node failed"
+        };
+        let (name, what) = (subject.name(), anomaly.unwrap_or(failure));
         if let Some(guarantee) = needs.guarantees.first() {
             self.observer.note(&format!(
                 "{name}: conditional finding ({what}), which needs {guarantee}; {how}"

@@ -70,6 +70,8 @@ impl<'a> SavedRun<'a> {
     ) -> Self {
         let mut file = subject.plan_file(plan.clone());
         file.setup.assumes = assumes.to_vec();
+        file.setup.checks_recovery =
+            observed.judged.run.has_not_recovered() && !observed.is_violation();
         Self { file, observed }
     }
 }

@@ -5,7 +5,7 @@
 //! handles time, names and order, and is the same for all workloads.
 //!
 //! After the last operation all faults end, the cluster settles, and every key is read once at every node.
-//! These are the final reads.
+//! These are the final reads. A check of the store's recovery may follow them.
 
 #[cfg(feature = "stores")]
 pub use crate::compat::runner::*;
@@ -14,9 +14,12 @@ mod behaviours;
 mod cost;
 mod final_reads;
 mod inspection;
+mod recovery;
 mod trace;
 
 pub use behaviours::Behaviours;
+#[doc(hidden)]
+pub use recovery::RECOVERED;
 pub use trace::{Trace, sends_omitted_message};
 
 use compact_str::format_compact;
@@ -92,7 +95,7 @@ pub struct Run {
 pub fn drive<W: Workload, N: Nodes<W>>(plan: &Plan, nodes: &mut N) -> Recorded<W::Object> {
     let mut runner = Runner::new(plan, nodes);
     runner.run();
-    runner.finish()
+    runner.finish().0
 }
 
 /// Traces of longer plans have no states of nodes, since each event costs the size of a node's state.
@@ -146,7 +149,7 @@ pub fn drive_until<W: Workload, N: Nodes<W>>(
     let mut runner = Runner::new(plan, nodes);
     runner.until = Some(until);
     runner.run();
-    runner.finish()
+    runner.finish().0
 }
 
 /// Like [`drive`], but also returns a trace of all messages: one JSON object per line.
@@ -168,8 +171,7 @@ pub fn drive_recorded<W: Workload, N: Nodes<W>>(
     let mut runner = Runner::new(plan, nodes);
     runner.simulation.record();
     runner.run();
-    let trace = Trace(runner.simulation.take_trace());
-    (runner.finish(), trace)
+    runner.finish()
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -180,6 +182,8 @@ enum Stage {
     Settling,
     /// Every key is read at every node.
     FinalReads,
+    /// An operation or a pause of the check of recovery is in progress.
+    Recovery,
     Done,
 }
 
@@ -211,6 +215,8 @@ enum Work {
     Plan { client: usize, next: usize },
     /// The final reads at a node, and the next key to read.
     FinalReads { node: u32, next: u32 },
+    /// The operations of the check of recovery, which are begun one by one.
+    Recovery,
     /// The reads around other clients' writes at a node, with the time and the step of the latest such write.
     Inspections {
         node: u32,
@@ -379,6 +385,11 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
     fn run(&mut self) {
         self.start();
+        self.handle_events();
+    }
+
+    /// Handles events until the last stage is done, or the run has to end.
+    fn handle_events(&mut self) {
         while self.stage != Stage::Done && !self.nodes.failed() {
             if self.cost() >= self.max_events
                 || self.reached_stop_time()
@@ -506,7 +517,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         self.begin_stage();
     }
 
-    fn finish(mut self) -> Recorded<W::Object> {
+    fn finish(mut self) -> (Recorded<W::Object>, Trace<N::Message>) {
         let mut cut_short = None;
         if self.stage != Stage::Done {
             // A failed node, a violation or the limit has ended the run before its last final read.
@@ -531,10 +542,10 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         if self.simulation.had_several_down && self.nodes.live_in_real_time() {
             situations.push((SEVERAL_DOWN, 1));
         }
-        let run = Run {
+        let mut run = Run {
             planned: self.planned,
             first_final_read: self.first_final_read,
-            steps: self.steps,
+            steps: std::mem::take(&mut self.steps),
             traffic: self.simulation.traffic(),
             faults,
             healed: self.healed,
@@ -543,10 +554,12 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             cut_short,
             machine_was_busy: false,
         };
-        Recorded {
-            history: self.history,
-            run,
-        }
+        self.check_recovery(&mut run);
+        let history = self.history;
+        (
+            Recorded { history, run },
+            Trace(self.simulation.take_trace()),
+        )
     }
 
     fn add_client(&mut self, work: Work) {
@@ -601,6 +614,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 ((*next as usize) < self.plan.keys.len()).then_some(now)
             }
             Work::Inspections { .. } => return,
+            Work::Recovery => return self.end_stage(),
         };
         if let Some(at) = at {
             self.simulation
@@ -649,16 +663,16 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 self.begin_settling();
             }
             Stage::FinalReads => self.end_final_reads(),
+            Stage::Recovery => self.stage = Stage::Done,
             Stage::Settling | Stage::Done => {}
         }
     }
 
-    /// How long a client waits for a response. The final reads of a program are never cut short.
+    /// How long a client waits for a response. The final reads of a program and the check of recovery are never cut short.
     fn timeout(&self) -> Nanos {
-        if self.stage == Stage::FinalReads
-            && self.plan.program.is_some()
-            && self.plan.time != Time::Real
-        {
+        let is_patient = self.stage == Stage::Recovery
+            || self.stage == Stage::FinalReads && self.plan.program.is_some();
+        if is_patient && self.plan.time != Time::Real {
             return self.plan.timeout_ns.max(LONG_TIMEOUT);
         }
         self.plan.timeout_ns
@@ -751,7 +765,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                     self.resend(client, op);
                 }
             }
-            Alarm::Settled if self.stage == Stage::Working => self.end_stage(),
+            Alarm::Settled if matches!(self.stage, Stage::Working | Stage::Recovery) => {
+                self.end_stage();
+            }
             Alarm::Settled => self.begin_final_reads(),
         }
     }
@@ -840,7 +856,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 let invocation = self.client_state.final_read(call);
                 self.invoke(call, node, invocation);
             }
-            Work::Inspections { .. } => {}
+            Work::Inspections { .. } | Work::Recovery => {}
         }
     }
 
@@ -872,7 +888,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         match self.clients[client].work {
             Work::Plan { client, next } => self.steps.push((client, next.saturating_sub(1))),
             Work::Inspections { step, .. } => self.steps.push(step),
-            Work::FinalReads { .. } => {}
+            Work::FinalReads { .. } | Work::Recovery => {}
         }
         self.operation_owners.push(index(client));
         self.clients[client].pending = Some(op);
@@ -903,7 +919,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             client: self.history.clients[client as usize].clone(),
             identity: client,
             node,
-            key: self.plan.keys[key as usize].clone(),
+            key: self.history.keys[key as usize].clone(),
             ask: request,
         })
     }

@@ -49,6 +49,11 @@ pub(super) struct ProfileFlags {
     #[arg(long, group = "program", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
     replace_disks: Option<bool>,
 
+    /// Declare that the store serves again once all faults have ended, or with =false do not test that [default: tested; for a
+    /// program a failure is conditional]
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
+    recovers: Option<bool>,
+
     /// Also require that reads at one node never go back to an older state. Use this only if each node serves reads from its
     /// own copy. A store that reads from a quorum, such as dynamo, does not promise it
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
@@ -194,6 +199,7 @@ impl ProfileFlags {
             nodes: self.nodes,
             claim: self.claim,
             replace_disks: self.replace_disks,
+            recovers: self.recovers,
             replica_monotonic: self.replica_monotonic,
             strict: self.strict,
             time: self.time,

@@ -27,6 +27,7 @@ const FLAGS: &[(&str, &[&str])] = &[
     ("dialect", &["vc", "lin-kv+join", concat!(env!("CARGO_MANIFEST_DIR"), "/examples/dialects/basket.toml")]),
     ("nodes", &["1", "5"]), ("claim", &["eventual", "causal", "serializable"]),
     ("faults", &["all", "none", "crash,partition", "loss", "+pause,+crash"]), ("replace-disks", &["", "false"]),
+    ("recovers", &["", "false"]),
     ("replica-monotonic", &["", "false"]), ("strict", &["true", "false"]), ("time", &["auto", "virtual"]),
     ("period", &["none", "1500ms"]), ("recovery", &["none", "2s 1ms"]), ("needs-quorum", &["", "false"]),
     ("response-timeout-ms", &["50"]), ("network", &["simulated", "namespaces"]), ("localhost-ports", &["5001,5002"]),

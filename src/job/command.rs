@@ -88,6 +88,7 @@ fn flags_of(options: &Options) -> Flags {
         .value("max-down", options.max_down)
         .value("network", options.network)
         .boolean("replace-disks", options.replace_disks)
+        .boolean("recovers", options.recovers)
         .value("response-timeout-ms", options.patience_ms)
         .time("startup-timeout", options.start_patience)
 }

@@ -61,6 +61,7 @@ pub(super) const KEYS: &[Key] = keys! {
     };
     "max-down" => max_down, count(MAX_DOWN), NonZeroU32::to_string;
     "replace-disks" => replace_disks, boolean, bool::to_string;
+    "recovers" => recovers, boolean, bool::to_string;
 };
 
 /// Rewrites a message on options for a user who has declared one of them in a profile. It then names the file, and

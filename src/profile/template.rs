@@ -50,7 +50,9 @@ pub(crate) fn template(command: &str, dialects: &[String], prepared: &[Prepared]
         let is_virtual = options
             .iter()
             .any(|options| options.time() == Some(Time::Virtual));
-        let is_said = |value: &&String| *value != "false" && (is_virtual || *value != "\"none\"");
+        let is_said = |value: &&String| {
+            (*value != "false" || key.name == "recovers") && (is_virtual || *value != "\"none\"")
+        };
         lines.extend(
             shared
                 .iter()
@@ -195,6 +197,9 @@ fn explanation(rule: &Rule) -> String {
             return format!("{}: {}.", fault.name(), rule.evidence);
         }
         Guarantee::Survives(fault) => format!("add {:?}", fault.name()),
+        Guarantee::Recovery => {
+            return "If it serves nothing after a fault, the result is UNKNOWN. To make that a failure, add recovers = true.".to_owned();
+        }
         Guarantee::Quorum => "write claim = \"quorum\"".to_owned(),
         Guarantee::ReplacedDisks => "add the line replace-disks = true".to_owned(),
     };

@@ -118,6 +118,9 @@ impl<'a> DialectSearch<'a> {
             &mut self.engine.target,
         );
         self.withdrawn = refuted;
+        self.prepared
+            .subject
+            .set_recovery_check(rest.checks_recovery);
         plans.search.narrow(
             &*self.prepared.subject,
             &rest.shape,
@@ -255,6 +258,7 @@ fn condition(rule: &Rule, settings: &Settings) -> Condition {
                 format!("replace-disks = {holds}"),
                 format!("--replace-disks={holds}"),
             ),
+            Guarantee::Recovery => (format!("recovers = {holds}"), format!("--recovers={holds}")),
             Guarantee::Survives(fault) => {
                 let mut faults = settings.certain().faults;
                 faults.extend(holds.then_some(fault));

@@ -5,7 +5,10 @@ use std::{path::Path, rc::Rc};
 use sibcheck_campaign::{CampaignState, Subject, kept::KeptPlan, schedule::Request, single_level};
 use sibcheck_reports::exit::Failure;
 use sibcheck_search::{Engine, Progress, Shard, StopRule};
-use sibcheck_simulator::{plans::Shape, simulation::FaultName};
+use sibcheck_simulator::{
+    plans::{PlanFile, Shape},
+    simulation::FaultName,
+};
 
 use super::{
     Results, Session, SubjectSearch,
@@ -23,6 +26,8 @@ pub(super) struct InProcessSearch<'a, S: Subject> {
     runs: Option<u64>,
     /// The faults that were asked for by name.
     pub(super) asked: &'a [FaultName],
+    /// Sets the subject up for a kept plan.
+    pub(super) for_kept: fn(S, &PlanFile) -> S,
     kept_folder: &'a Path,
     /// `None` until it has begun.
     engine: Option<Engine<Plans<'a, S>>>,
@@ -42,6 +47,7 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
             shape,
             runs,
             asked: &[],
+            for_kept: |subject, _| subject,
             kept_folder,
             engine: None,
         }
@@ -54,13 +60,14 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
             name: subject.name(),
             command_line: String::new(),
         };
+        let for_kept = self.for_kept;
         let subject_for = move |kept: &mut KeptPlan| {
             let plan = &kept.file.plan;
             let is_own = match subject.built_in() {
                 None => plan.program.is_none() && plan.workload() == shape.workload(),
                 store => kept.file.store == store,
             };
-            Ok(is_own.then(|| subject.clone()))
+            Ok(is_own.then(|| for_kept(subject.clone(), &kept.file)))
         };
         let kept = KeptPlans {
             cases: cases_in(self.kept_folder, job)?,

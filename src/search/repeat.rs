@@ -81,6 +81,7 @@ fn of_stores(job: &Job, subjects: &[AnySubject], repeats: &[Job]) -> Job {
             whole.options = Options::of_bounds(shape).or(&whole.options);
         }
     }
+    whole.options.recovers = job.options.recovers;
     if job.selector.stores.is_empty() && subjects.len() == super::stores::DEFAULT_STORES.len() {
         whole.selector = Selector {
             no_profile: profile::find().is_some(),
@@ -141,9 +142,14 @@ pub(super) fn of_dialect(
             shard: Shard::WHOLE,
             ..base
         };
+        let has_guessed_plans = prepared
+            .settings
+            .guesses()
+            .iter()
+            .any(|guess| *guess != Guarantee::Recovery);
         let repeat = match &origin.bounds {
             None => whole.clone(),
-            Some(bounds) if program.has_file || !prepared.settings.guesses().is_empty() => {
+            Some(bounds) if program.has_file || has_guessed_plans => {
                 single_run(with_size(Some(bounds)))
             }
             Some(bounds) => single_run(Options {
@@ -253,6 +259,7 @@ fn of_program(prepared: &Prepared, bounds: &Shape) -> Options {
         max_down: declared.max_down,
         network: declared.has_namespaces().then(|| declared.network()),
         replace_disks: settings.replaces_disks.then_some(true),
+        recovers: declared.recovers,
         ..Options::of_bounds(bounds)
     };
     let shape = &settings.shape;

@@ -49,7 +49,11 @@ pub(super) fn search<'a>(
     let runs = session.job.runs_or(Some(store_runs(shape)));
     // The last number applies to all stores that follow.
     let runs = runs.get(position).or(runs.last()).copied();
+    let store = store.with_recovery_check(session.job.options.recovers != Some(false));
     let mut search = InProcessSearch::new(session, store, shape, runs, PLANS_FOLDER.as_ref());
     search.asked = session.job.options.named_faults();
+    search.for_kept = |store, file| {
+        store.with_recovery_check(store.checks_recovery() && file.setup.checks_recovery)
+    };
     search
 }

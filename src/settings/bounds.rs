@@ -206,6 +206,11 @@ pub(super) fn can_occur(fault: FaultName, options: &Options, shape: &Shape) -> b
             || shape.program.as_ref().is_none_or(has_membership))
 }
 
+/// Whether a program has state to serve, and the timers that it may need to recover.
+pub(super) fn can_recover(shape: &Shape) -> bool {
+    shape.time != Time::Lockstep && shape.program.as_ref().is_none_or(Dialect::has_shared_state)
+}
+
 /// Puts the options for transactions into their dialect, and refuses them for any other.
 fn with_transaction_options(options: &Options, dialect: Dialect) -> Result<Dialect, SettingsError> {
     let Some(mut own) = dialect.transactions() else {

@@ -72,6 +72,7 @@ pub(crate) struct Options {
     /// The faults that a profile declares. Unlike `faults`, they are injected only where they can occur.
     pub(crate) survives: Option<WantedFaults>,
     pub(crate) replace_disks: Option<bool>,
+    pub(crate) recovers: Option<bool>,
     pub(crate) max_down: Option<NonZeroU32>,
     pub(crate) strict: Option<bool>,
     pub(crate) patience_ms: Option<u32>,
@@ -96,7 +97,7 @@ impl Options {
         }
         merged!(
             nodes node_names network time period recovery agrees_first ops clients keys groups leave_out date only_env max_down
-            max_txn_length claim faults replica_monotonic survives replace_disks strict patience_ms start_patience localhost_ports
+            max_txn_length claim faults replica_monotonic survives replace_disks recovers strict patience_ms start_patience localhost_ports
         )
     }
 

@@ -336,6 +336,10 @@ impl Probes {
             .replaces_disks
             .then(|| own.is_some_and(|own| own.replace_disks == Some(true)))
             .or(options.replace_disks);
+        if policy.is_small {
+            // Only a certain finding ends the small runs with a result.
+            options.recovers.get_or_insert(false);
+        }
         let mut facts = Facts {
             experiments: self.storage.clone(),
             options,
@@ -350,6 +354,7 @@ impl Probes {
             self.run_experiments(&subject, &mut facts, &draft.shape);
         }
         let settings = Settings::new(&facts, dialect, policy)?;
+        subject.set_recovery_check(settings.checks_recovery);
         let mut request = Request::default();
         request.policy = policy;
         request.runs.extend(policy.is_small.then_some(1));

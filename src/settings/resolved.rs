@@ -11,19 +11,22 @@ use sibcheck_simulator::{
 
 use super::{
     SettingsError,
-    bounds::program_bounds,
+    bounds::{can_recover, program_bounds},
     facts::Facts,
     rules::{Case, Rule},
 };
 
 /// All that decides the plans of a campaign, apart from its seed and the subject's schedule.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(crate) struct Settings {
     pub(crate) shape: Shape,
     /// The faults to inject.
     pub(crate) faults: Vec<FaultName>,
     /// Whether some plans of a search replace a disk.
     pub(crate) replaces_disks: bool,
+    /// Whether runs end with the check that the nodes serve again.
+    pub(crate) checks_recovery: bool,
     /// The reasons for the guarantees that were not declared.
     pub(crate) inferred: Vec<&'static Rule>,
     has_levels: bool,
@@ -50,8 +53,10 @@ impl Settings {
         let wanted = options.faults.as_ref().or(options.survives.as_ref());
         let mut faults = wanted.unwrap_or(&WantedFaults::Usual).of(&shape.faults);
         let mut replaces_disks = options.replace_disks == Some(true) && shape.nodes > 1;
+        let mut checks_recovery = options.recovers == Some(true) && can_recover(&shape);
         for rule in &inferred {
             match rule.guarantee {
+                Guarantee::Recovery => checks_recovery = true,
                 Guarantee::Quorum => shape.claim = Claim::Quorum,
                 Guarantee::ReplacedDisks => replaces_disks = true,
                 Guarantee::Survives(fault) => faults.push(fault),
@@ -67,6 +72,7 @@ impl Settings {
             shape,
             faults,
             replaces_disks,
+            checks_recovery,
             inferred,
 
             has_levels: !options.no_ladder && !policy.mixes_faults,
@@ -136,6 +142,7 @@ impl Settings {
             match rule.guarantee {
                 Guarantee::Quorum => rest.shape.claim = rest.shape.usual_claim(),
                 Guarantee::ReplacedDisks => rest.replaces_disks = false,
+                Guarantee::Recovery => rest.checks_recovery = false,
                 Guarantee::Survives(fault) => {
                     rest.faults.retain(|other| *other != fault);
                     rest.shape.faults.retain(|other| *other != fault);

@@ -8,7 +8,7 @@ use sibcheck_programs::program_under_test::Experiment;
 use sibcheck_search::Inference::{self, Cheap, Full, Neutral};
 use sibcheck_simulator::{
     plans::{
-        Guarantee::{self, Quorum, ReplacedDisks, Survives},
+        Guarantee::{self, Quorum, Recovery, ReplacedDisks, Survives},
         Shape, Time,
     },
     simulation::FaultName::{
@@ -20,7 +20,10 @@ use sibcheck_simulator::{
     },
 };
 
-use super::{bounds::can_occur, options::Options};
+use super::{
+    bounds::{can_occur, can_recover},
+    options::Options,
+};
 
 /// A reason to demand a guarantee that was not declared.
 #[derive(Debug)]
@@ -146,7 +149,12 @@ const RULES: &[Rule] = &[
     Rule {
         guarantee: Quorum, is_guess: true, level: Full,
         evidence: "reads saw all acknowledged writes without faults, though not in a partition",
-        applies: |case| case.passes(Experiment::Quorum),
+                applies: |case| case.passes(Experiment::Quorum),
+    },
+    Rule {
+        guarantee: Recovery, is_guess: true, level: Cheap,
+        evidence: "a store that has served before a fault is expected to serve after it",
+        applies: |case| case.options.schedule.steady_for.is_none(),
     },
 ];
 
@@ -196,6 +204,7 @@ impl Case<'_> {
                     && shape.claim == shape.usual_claim()
                     && !shape.replica_monotonic
             }
+            Recovery => options.recovers.is_none() && can_recover(shape),
             Quorum => {
                 self.is(Siblings)
                     && shape.nodes > 1

@@ -68,7 +68,9 @@ impl Replayer {
             Some(time) => plan.time = time,
             None => {}
         }
+        setup.checks_recovery &= options.recovers != Some(false);
         setup.assumes.retain(|guarantee| match guarantee {
+            Guarantee::Recovery => options.recovers.is_none(),
             Guarantee::Quorum => !matches!(
                 options.claim,
                 Some(Claimed::Claim(Claim::Quorum | Claim::Linearizable))

@@ -177,6 +177,26 @@ const MIXED: Row = Row::speaking(
     "raft with all its interfaces on the same keys",
 );
 
+/// The planted bugs that break no invariant, and so are no [`PlantedBug`]: each store omits a safeguard that it needs to recover.
+pub(crate) static RECOVERY_BUGS: &[(Row, Safeguard)] = &[
+    (
+        Row::correct(
+            "faulty:suspected-for-ever",
+            Dynamo(quorums(3, 1, 3)),
+            "a node that has missed one request is never asked again",
+        ),
+        Safeguard::SuspicionEnds,
+    ),
+    (
+        Row::correct(
+            "faulty:loyal-for-ever",
+            Raft(Reads::Index),
+            "a node that has heard from a leader never votes again",
+        ),
+        Safeguard::StickinessEnds,
+    ),
+];
+
 /// The correct stores. Other quorums and ways to read are parsed from the name.
 pub(crate) static CORRECT: &[Row] = &[
     Row::correct("versioned", Versioned, "siblings with vector clocks"),

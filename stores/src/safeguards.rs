@@ -69,6 +69,10 @@ pub(crate) enum Safeguard {
     VersionsInDigests,
     /// A read waits for its quorum even if the coordinator has a copy.
     ReadQuorum,
+    /// A suspected node is still asked, and is no longer suspected once it is heard.
+    SuspicionEnds,
+    /// Leader stickiness ends when the leader stays silent.
+    StickinessEnds,
 }
 
 /// The safeguards of a node: all, unless a planted bug omits one.

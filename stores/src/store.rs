@@ -5,7 +5,7 @@ use std::{fmt, str::FromStr};
 use crate::{
     StoreName, UnknownStore,
     faulty::{Flaw, Mutation},
-    registry::{BUGS, CORRECT, Isolation, OCC, PlantedBug, Row},
+    registry::{BUGS, CORRECT, Isolation, OCC, PlantedBug, RECOVERY_BUGS, Row},
 };
 
 /// A built-in store: a correct one, or one with a planted bug. Parse it from its name.
@@ -17,28 +17,38 @@ pub struct Store {
     /// `None` for a configuration that has no row of its own, such as `dynamo:5-3-3`.
     row: Option<&'static Row>,
     is_legacy: bool,
+    checks_recovery: bool,
 }
 
 impl Store {
     /// Every store, the correct ones first. A store with quorums appears once, with the default ones.
     pub fn all() -> impl Iterator<Item = Self> {
-        let of_row = |row: &'static Row| Self {
-            profile: row.base,
-            row: Some(row),
-            is_legacy: false,
-        };
         let released = Flaw::ALL.map(|flaw| StoreName::Faulty(flaw).into());
-        let later = BUGS[released.len()..].iter().map(of_row);
-        CORRECT.iter().map(of_row).chain(released).chain(later)
+        let later = BUGS[released.len()..].iter().map(Self::of_row);
+        CORRECT
+            .iter()
+            .map(Self::of_row)
+            .chain(released)
+            .chain(later)
     }
 
     /// The store `raft` with the clients of optimistic transactions across regions.
     #[doc(hidden)]
     pub fn of_transactions() -> Self {
+        Self::of_row(&OCC)
+    }
+
+    /// The stores with a planted bug that breaks no invariant, but keeps them from recovering. [`Store::all`] does not list them.
+    pub fn without_recovery() -> impl Iterator<Item = Self> {
+        RECOVERY_BUGS.iter().map(|(row, _)| Self::of_row(row))
+    }
+
+    const fn of_row(row: &'static Row) -> Self {
         Self {
-            profile: OCC.base,
-            row: Some(&OCC),
+            profile: row.base,
+            row: Some(row),
             is_legacy: false,
+            checks_recovery: false,
         }
     }
 
@@ -89,8 +99,27 @@ impl Store {
         self.is_legacy
     }
 
+    /// Sets whether its runs end with the check that it serves again.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn with_recovery_check(self, checks_recovery: bool) -> Self {
+        Self {
+            checks_recovery,
+            ..self
+        }
+    }
+
+    #[doc(hidden)]
+    pub const fn checks_recovery(self) -> bool {
+        self.checks_recovery
+    }
+
     pub(crate) fn mutation(self) -> Mutation {
-        self.bug().map_or(Mutation::Nothing, |bug| bug.mutation)
+        let name = self.row.map(|row| row.name);
+        match RECOVERY_BUGS.iter().find(|(row, _)| Some(row.name) == name) {
+            Some((_, omitted)) => Mutation::Omit(*omitted),
+            None => self.bug().map_or(Mutation::Nothing, |bug| bug.mutation),
+        }
     }
 }
 
@@ -100,6 +129,7 @@ impl From<StoreName> for Store {
             profile,
             row: profile.flaw().map(Flaw::row),
             is_legacy: false,
+            checks_recovery: false,
         }
     }
 }
@@ -125,7 +155,9 @@ impl FromStr for Store {
     type Err = UnknownStore;
 
     fn from_str(name: &str) -> Result<Self, UnknownStore> {
-        let listed = Self::all().find(|store| store.row.is_some_and(|row| row.name == name));
+        let listed = Self::all()
+            .chain(Self::without_recovery())
+            .find(|store| store.row.is_some_and(|row| row.name == name));
         listed.map_or_else(|| name.parse::<StoreName>().map(Self::from), Ok)
     }
 }

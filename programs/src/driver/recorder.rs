@@ -226,8 +226,12 @@ impl<W: Workload> External<'_, W> {
         self.recorder
             .place(usize::MAX, self.recorder.now, self.time.is_real());
         let (mut text, mut events) = (String::new(), trace.split_inclusive('\n'));
-        let mut written = 0;
+        let (mut written, length) = (0, events.clone().count());
         for (position, annotation) in self.recorder.annotations(&self.names) {
+            // The trace does not have the events of a successful recovery.
+            if self.fault_rules.checks_recovery && position > length && position != usize::MAX {
+                continue;
+            }
             text.extend(events.by_ref().take(position - written));
             written = position;
             annotation.append_to(&mut text);

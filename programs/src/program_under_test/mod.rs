@@ -31,7 +31,10 @@ use std::{
     collections::BTreeMap,
     fs, io,
     path::{Path, PathBuf},
-    sync::{Mutex, atomic::AtomicU64},
+    sync::{
+        Mutex,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+    },
     thread,
     time::Duration,
 };
@@ -79,6 +82,8 @@ pub struct ProgramUnderTest {
     is_replay: bool,
     /// Whether its threads are preempted in the plans that allow it. Saved plans say so themselves.
     preempts_threads: bool,
+    /// Whether its runs end with the check that the nodes serve again.
+    checks_recovery: AtomicBool,
     stats: Mutex<Shown>,
     schedule: Schedule,
     /// The ports on localhost, in namespaces.
@@ -120,6 +125,7 @@ impl ProgramUnderTest {
             next_run: AtomicU64::new(1),
             is_replay: false,
             preempts_threads: true,
+            checks_recovery: AtomicBool::new(false),
             stats: Mutex::new(Shown {
                 real_time_because,
                 ..Shown::default()
@@ -151,6 +157,7 @@ impl ProgramUnderTest {
         subject.schedule.max_down = file.setup.max_down;
         subject.localhost_ports = file.setup.localhost_ports.clone();
         subject.preempts_threads = file.setup.preempts_threads;
+        subject.set_recovery_check(file.setup.checks_recovery);
         subject.machine = file.setup.machine.clone().unwrap_or_else(Machine::legacy);
         Ok(subject)
     }
@@ -168,6 +175,12 @@ impl ProgramUnderTest {
         (self.schedule, self.logging) = (schedule, logging);
         // A steady schedule measures latencies.
         self.machine.instant_work = schedule.steady_for.is_some();
+    }
+
+    /// Sets whether its next runs end with the check that the nodes serve again.
+    #[doc(hidden)]
+    pub fn set_recovery_check(&self, is_on: bool) {
+        self.checks_recovery.store(is_on, Ordering::Relaxed);
     }
 
     /// Reads the statistics of all runs so far.
@@ -330,6 +343,7 @@ impl ProgramUnderTest {
     ) {
         nodes.use_machine(&self.machine, plan, is_probe);
         nodes.fault_rules.max_down = self.schedule.max_down.filter(|_| !is_probe);
+        nodes.fault_rules.checks_recovery = self.checks_recovery.load(Ordering::Relaxed);
         nodes.preempts_threads = self.preempts_threads && plan.allows_preemption();
         nodes.usage.free_bytes = if self.is_replay {
             u64::MAX
@@ -414,9 +428,10 @@ impl ProgramUnderTest {
         }
         let (of_machine, failure) = match failure {
             Some(failure) if failure.is_of_machine() => (Some(failure.without_place()), None),
-            failure => (None, failure),
+            failure => (None, failure.or_else(|| NodeFailure::of_recovery(&checked))),
         };
-        let found = checked.told.outcome() == Outcome::Violated || kind.is_some();
+        let found =
+            checked.told.outcome() == Outcome::Violated || kind.is_some() || failure.is_some();
         let logging = self.logging.filter(|_| purpose == Purpose::Search);
         let kept = found || purpose == Purpose::Repeat || logging.is_some() || stats.is_watched;
         let (mut trace, logs) = if kept {

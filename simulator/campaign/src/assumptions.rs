@@ -52,7 +52,7 @@ impl Assumptions {
         Ok(observed)
     }
 
-    /// The guarantees that a plan demands.
+    /// The guarantees that a plan demands. Recovery is demanded by its run instead.
     pub fn used_by(&self, plan: &Plan) -> Vec<Guarantee> {
         let is_used = |guarantee: &Guarantee| {
             *guarantee == Guarantee::Quorum && plan.claim == Claim::Quorum
@@ -77,6 +77,11 @@ impl Assumptions {
             guarantees: self.used_by(plan),
             ..self.clone()
         };
+        needed.guarantees.extend(
+            self.guarantees
+                .iter()
+                .filter(|guarantee| **guarantee == Guarantee::Recovery),
+        );
         needed.narrow(subject, plan, observed);
         needed
     }
@@ -84,6 +89,17 @@ impl Assumptions {
     /// Repeats [`Assumptions::needed_by`] for the shrunk plan. Shrinking may have replaced an assumed fault by a milder
     /// one, which is no more certain.
     pub fn narrow(&mut self, subject: &impl Subject, plan: &mut Plan, observed: &mut Observed) {
+        let assumes_recovery = self.guarantees.contains(&Guarantee::Recovery);
+        self.guarantees
+            .retain(|guarantee| *guarantee != Guarantee::Recovery);
+        self.narrow_plan(subject, plan, observed);
+        if assumes_recovery && observed.lacks_recovery() {
+            self.guarantees.push(Guarantee::Recovery);
+        }
+    }
+
+    /// Does that for the faults and the claim.
+    fn narrow_plan(&mut self, subject: &impl Subject, plan: &mut Plan, observed: &mut Observed) {
         let is_claim = |guarantee: &Guarantee| *guarantee == Guarantee::Quorum;
         if !self.guarantees.iter().all(is_claim) {
             let mut certain = plan.clone();
@@ -96,7 +112,10 @@ impl Assumptions {
                 subject.run(&certain, Purpose::Repeat).ok()
             };
             let used = self.used_by(plan);
-            if let Some(run) = run.filter(Observed::is_finding) {
+            let is_alike = |run: &Observed| {
+                run.is_finding() && (observed.lacks_recovery() || !run.lacks_recovery())
+            };
+            if let Some(run) = run.filter(is_alike) {
                 (*plan, *observed) = (certain, run);
                 self.guarantees.retain(is_claim);
             } else if !used.iter().all(is_claim) {

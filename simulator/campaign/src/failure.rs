@@ -7,6 +7,8 @@ use sibcheck_base::{
     outside::{self, OutsideLines},
 };
 
+use crate::CheckedRun;
+
 /// The kind of a node's failure, without details that differ from run to run: two runs with the
 /// same kind count as the same failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,6 +43,7 @@ pub struct NodeFailure {
     log: Option<PathBuf>,
     never_idle_reason: Option<String>,
     is_of_machine: bool,
+    is_of_recovery: bool,
 }
 
 fn log_location_suffix(message: &str, log: Option<&Path>) -> String {
@@ -59,12 +62,30 @@ impl NodeFailure {
             log,
             never_idle_reason: None,
             is_of_machine: false,
+            is_of_recovery: false,
         }
     }
 
     /// A failure with what the node did, and the remedy.
     pub fn new(kind: FailureKind, node: &str, what: &str, remedy: &str) -> Self {
         Self::with_message(kind, format!("node {node}: {what}; {remedy}"), None)
+    }
+
+    /// The failure of a run in which the cluster did not serve again, unless the run has a violation.
+    #[doc(hidden)]
+    pub fn of_recovery(checked: &CheckedRun) -> Option<Self> {
+        let message = "No recovery: after all faults had healed, no node served a write of a new key and its read\n\
+                       writes had succeeded before; look for a state that a fault enters, and that nothing leaves";
+        (checked.run.has_not_recovered() && !checked.violates(None)).then(|| Self {
+            is_of_recovery: true,
+            ..Self::with_message(FailureKind::Silence, message.to_owned(), None)
+        })
+    }
+
+    /// Whether it is such a failure.
+    #[doc(hidden)]
+    pub const fn is_of_recovery(&self) -> bool {
+        self.is_of_recovery
     }
 
     /// A timeout that the node may not be to blame for: other programs starved it of CPU time.

@@ -17,6 +17,9 @@ use super::{Assumptions, CheckedRun, FirstFailure, Observed, Purpose, Repeats, R
 /// The cause and the label of all failures of nodes.
 pub const NODE_FAILURE: &str = "node failure";
 
+/// The same for a cluster that did not serve again.
+pub const NO_RECOVERY: &str = "no recovery";
+
 /// The anomalies of a history, which are the causes of its failure.
 pub fn anomalies(judged: &dyn AnyJudged) -> Vec<String> {
     judged
@@ -40,9 +43,14 @@ pub fn invariants(judged: &dyn AnyJudged) -> Vec<String> {
 
 /// The identity of a failing run that needs no guess.
 pub fn identity(observed: &Observed) -> Identity {
+    let label = if observed.lacks_recovery() {
+        NO_RECOVERY
+    } else {
+        NODE_FAILURE
+    };
     let (judged, node) = (
         &*observed.judged.told,
-        observed.failure.as_ref().map(|_| NODE_FAILURE.to_owned()),
+        observed.failure.as_ref().map(|_| label.to_owned()),
     );
     Identity {
         class: if observed.is_violation() {

@@ -52,12 +52,16 @@ pub struct Repeats {
 pub(super) enum Finding {
     Violation(Option<Invariant>),
     Failure(FailureKind),
+    NoRecovery,
 }
 
 impl Finding {
     fn of(observed: &Observed) -> Option<Self> {
         if observed.is_violation() {
             return Some(Self::Violation(observed.judged.gravest()));
+        }
+        if observed.lacks_recovery() {
+            return Some(Self::NoRecovery);
         }
         let failure = observed.failure.as_ref()?;
         Some(Self::Failure(failure.kind()))
@@ -66,14 +70,14 @@ impl Finding {
     /// Whether another plan may have another result.
     fn depends_on_plan(self, observed: &Observed) -> bool {
         match self {
-            Self::Violation(_) => true,
+            Self::Violation(_) | Self::NoRecovery => true,
             Self::Failure(_) => !observed.fails_whatever_is_asked(),
         }
     }
 
     /// Whether the finding is worth many runs. A run in which a node fails may last until the node times out.
     fn is_worth_many_runs(self) -> bool {
-        matches!(self, Self::Violation(_))
+        matches!(self, Self::Violation(_) | Self::NoRecovery)
     }
 
     /// The plan with the finding's invariant, so that a program's run ends at that violation and at no other.
@@ -92,8 +96,9 @@ impl Finding {
             Self::Violation(invariant) => observed.judged.violates(invariant),
             Self::Failure(kind) => {
                 let failure = observed.failure.as_ref();
-                failure.is_some_and(|failure| failure.kind() == kind)
+                failure.is_some_and(|failure| failure.kind() == kind && !failure.is_of_recovery())
             }
+            Self::NoRecovery => observed.lacks_recovery(),
         }
     }
 
@@ -104,7 +109,7 @@ impl Finding {
         }
         Some(match self {
             Self::Violation(invariant) => observed.judged.sighting(plan, invariant)?,
-            Self::Failure(_) => ShrinkHints {
+            Self::Failure(_) | Self::NoRecovery => ShrinkHints {
                 suspects: last_steps(observed),
                 ..ShrinkHints::default()
             },

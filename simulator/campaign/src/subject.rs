@@ -230,13 +230,14 @@ impl Observed {
         run: impl FnOnce() -> Result<CheckedRun, RunError>,
         run_traced: impl FnOnce() -> Result<(CheckedRun, String), RunError>,
     ) -> Result<Self, RunError> {
+        let judged = run()?;
         let mut observed = Self {
-            judged: run()?,
+            failure: NodeFailure::of_recovery(&judged),
+            judged,
             trace: String::new(),
             logs: Vec::new(),
-            failure: None,
         };
-        if purpose == Purpose::Repeat || purpose == Purpose::Search && observed.is_violation() {
+        if purpose == Purpose::Repeat || purpose == Purpose::Search && observed.is_finding() {
             (observed.judged, observed.trace) = run_traced()?;
         }
         Ok(observed)
@@ -255,6 +256,14 @@ impl Observed {
     #[doc(hidden)]
     pub fn is_violation(&self) -> bool {
         self.judged.told.outcome() == Outcome::Violated
+    }
+
+    /// Whether its finding is that the cluster did not serve again.
+    #[doc(hidden)]
+    pub fn lacks_recovery(&self) -> bool {
+        self.failure
+            .as_ref()
+            .is_some_and(NodeFailure::is_of_recovery)
     }
 
     /// Whether the claim was violated or a node failed.

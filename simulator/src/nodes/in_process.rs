@@ -12,7 +12,7 @@ use sibcheck_stores::{
 
 use crate::{
     plans::Plan,
-    simulation::{Address, Death, Disk, Nanos, NodeClock, Purpose, Random},
+    simulation::{Address, Death, Disk, FaultRules, Nanos, NodeClock, Purpose, Random},
     workloads::{Request, Workload},
 };
 
@@ -344,6 +344,13 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
             all.add(&Load::of(vec![(MESSAGE_BYTES, Amount::Sum(bytes))]));
         }
         all
+    }
+
+    fn fault_rules(&self) -> FaultRules {
+        FaultRules {
+            checks_recovery: self.store.checks_recovery(),
+            ..FaultRules::default()
+        }
     }
 
     fn bytes_sent(&self) -> u64 {

@@ -117,7 +117,11 @@ impl PlanFile {
                     .to_owned(),
             });
         }
-        let store = store.map(|store| store.with_legacy(setup.legacy_timestamps));
+        let store = store.map(|store| {
+            store
+                .with_legacy(setup.legacy_timestamps)
+                .with_recovery_check(setup.checks_recovery)
+        });
         Ok(Self { plan, store, setup })
     }
 

@@ -40,6 +40,9 @@ pub struct Setup {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub idle_faults: bool,
+    /// Whether its run ends with the check that the store serves again. Only a plan that has failed there has it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub checks_recovery: bool,
     /// The most nodes of a program that are down at once, as for `--max-down`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_down: Option<NonZeroU32>,
@@ -65,6 +68,8 @@ pub enum Guarantee {
     ReplacedDisks,
     /// It survives a fault.
     Survives(FaultName),
+    /// It serves again once all faults have ended.
+    Recovery,
 }
 
 impl Guarantee {
@@ -79,6 +84,7 @@ impl fmt::Display for Guarantee {
         match self {
             Self::Quorum => f.write_str("the claim quorum"),
             Self::ReplacedDisks => f.write_str("the fault disk-loss or old-disk"),
+            Self::Recovery => f.write_str("the promise to recover"),
             Self::Survives(fault) => write!(f, "the fault {}", fault.name()),
         }
     }

@@ -178,8 +178,13 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// The time that nodes get to converge beyond the plan's settling time. A node that retries with exponential
     /// backoff may be silent for as long as the faults lasted.
     fn time_to_converge(&self) -> Nanos {
-        let deadline = self.healed + MIN_CONVERGENCE_TIME.max(self.healed.times(2));
+        let deadline = self.healed + self.longest_convergence();
         deadline.since(self.simulation.now() + self.plan.settle_ns)
+    }
+
+    /// The whole of that time.
+    pub(super) fn longest_convergence(&self) -> Nanos {
+        MIN_CONVERGENCE_TIME.max(self.healed.times(2))
     }
 
     fn settle(&mut self, span: Nanos) {

@@ -22,6 +22,8 @@ pub struct FaultRules {
     pub awaits_stops: bool,
     /// If packets are searched for takeovers, the time in which the busiest server counts as the leader.
     pub packet_window: Option<Nanos>,
+    /// Whether the run ends with the check that the nodes serve again.
+    pub checks_recovery: bool,
 }
 
 /// What a node does between two incarnations, while the run goes on.

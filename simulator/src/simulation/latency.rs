@@ -39,6 +39,17 @@ pub enum Latency {
 }
 
 impl Latency {
+    /// Replaces it by that of a local network, if it may be slower.
+    pub(super) fn speed_up(&mut self) {
+        let fast = Self::Uniform {
+            min_ns: Nanos::from_micros(500),
+            max_ns: Nanos::from_millis(2),
+        };
+        if self.longest() > fast.longest() {
+            *self = fast;
+        }
+    }
+
     /// Draws one latency.
     pub fn draw(self, random: &mut Random) -> Nanos {
         match self {

@@ -446,6 +446,11 @@ impl<M: Clone> Simulation<M> {
         }
     }
 
+    /// Makes every slow link fast from now on.
+    pub(crate) fn speed_up(&mut self) {
+        self.network.speed_up();
+    }
+
     /// The token of the next event if that is an alarm, else `None`.
     pub fn next_alarm(&self) -> Option<u64> {
         match self.queue.peek()? {

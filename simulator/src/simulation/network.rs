@@ -363,6 +363,12 @@ impl Network {
         SendOutcome::InFlight { first, second, tag }
     }
 
+    /// Makes every slow link fast from now on.
+    pub(super) fn speed_up(&mut self) {
+        self.client_latency.speed_up();
+        self.node_latency.iter_mut().for_each(Latency::speed_up);
+    }
+
     /// Counts a message that arrives at once, past all faults.
     pub(super) fn bypass(&mut self, epoch: Epoch, from: Address, to: Address) -> MessageTag {
         self.traffic.sent += 1;

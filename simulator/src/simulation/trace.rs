@@ -9,6 +9,13 @@ impl<M> Simulation<M> {
     pub(crate) fn trace_length(&self) -> usize {
         self.trace.as_ref().map_or(0, Vec::len)
     }
+
+    /// Drops the later entries of the trace.
+    pub(crate) fn truncate_trace(&mut self, length: usize) {
+        if let Some(trace) = &mut self.trace {
+            trace.truncate(length);
+        }
+    }
 }
 
 /// An entry of the trace.

@@ -279,6 +279,10 @@ pub trait Clients<W: Workload> {
     #[doc(hidden)]
     fn speak(&mut self, _dialect: &Dialect) {}
 
+    /// Adds a key after those of the plan.
+    #[doc(hidden)]
+    fn add_key(&mut self, _key: &Key) {}
+
     /// Returns the next request of an operation that takes several. After the last one, `reply` is that to the whole operation.
     #[doc(hidden)]
     fn follow_up(&mut self, _call: Call, _reply: &mut W::Reply) -> Option<W::Ask> {

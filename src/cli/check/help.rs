@@ -41,7 +41,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ),
     (
         "Further requirements",
-        &["replica_monotonic", "limits", "strict"],
+        &["replica_monotonic", "recovers", "limits", "strict"],
     ),
     (
         "The program's time and start",

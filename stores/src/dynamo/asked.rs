@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::{Key, StoredValue};
+use crate::{Key, StoredValue, safeguards::Safeguard};
 
 use super::{Dynamo, Ring, rules::Views};
 
@@ -29,6 +29,9 @@ impl<V: StoredValue> Dynamo<V> {
                     continue;
                 }
                 let failed = self.suspected.contains(&owner);
+                if failed && !self.safeguards.has(Safeguard::SuspicionEnds) {
+                    continue;
+                }
                 let stand_in = if failed { stand_ins.next() } else { None };
                 let node = stand_in.unwrap_or(owner);
                 let place = asked.iter().position(|(other, _)| *other == node);

@@ -291,7 +291,9 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
             self.outlive(known, effects);
         }
         self.compare_dots(from, message, effects);
-        self.suspected.remove(&from);
+        if self.safeguards.has(Safeguard::SuspicionEnds) {
+            self.suspected.remove(&from);
+        }
         let life = self.lives.entry(from).or_insert(message.life);
         *life = (*life).max(message.life);
         if message.life < *life && message.body.is_bound_to_view() {

@@ -426,7 +426,9 @@ impl<M: StateMachine> Group<M> {
             self.broadcast_heartbeat(effects);
             return;
         }
-        self.leader_stickiness_ticks = self.leader_stickiness_ticks.saturating_sub(1);
+        if self.host.safeguards.has(Safeguard::StickinessEnds) {
+            self.leader_stickiness_ticks = self.leader_stickiness_ticks.saturating_sub(1);
+        }
         self.election_timeout_ticks = self.election_timeout_ticks.saturating_sub(1);
         if self.election_timeout_ticks == 0 && self.may_campaign() {
             self.start_pre_vote(effects);

@@ -112,6 +112,16 @@ impl Act {
         Self::of(read, 0)
     }
 
+    /// The transaction of its first write or append alone, on another key.
+    pub(crate) fn first_write_on(self, key: u32) -> Option<Self> {
+        let (verb, _) = self
+            .txn
+            .iter()
+            .find(|(verb, _)| matches!(verb, Verb::Write | Verb::Append))?;
+        let write = (verb, u16::try_from(key).ok()?);
+        Some(self.with_steps([write].into_iter().collect()))
+    }
+
     /// The same act with other micro-operations.
     fn with_steps(self, txn: MicroOps) -> Self {
         Self {

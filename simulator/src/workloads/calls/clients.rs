@@ -112,6 +112,11 @@ impl workloads::Clients<Calls> for Clients {
             .map_or(self.messages, |options| options.messages);
     }
 
+    fn add_key(&mut self, key: &Key) {
+        self.keys.push(key.clone());
+        self.written.push(0);
+    }
+
     fn follow_up(&mut self, call: workloads::Call, reply: &mut Reply) -> Option<Ask> {
         let conversation = self.conversations.get_mut(&call.client)?;
         if let Some(session) = self.sessions.get_mut(&call.client) {
