@@ -7,9 +7,10 @@ use std::{collections::BTreeMap, fmt::Write, fs, path::Path};
 use crate::support::blocks::compare;
 
 /// The files with the types.
-const SOURCES: [&str; 7] = [
+const SOURCES: [&str; 8] = [
     "reports/src/json/objects.rs",
     "reports/src/basis.rs",
+    "reports/src/covers.rs",
     "search/src/account.rs",
     "search/src/kept.rs",
     "libraries/src/search.rs",
@@ -18,7 +19,15 @@ const SOURCES: [&str; 7] = [
 ];
 
 /// The types that are written as one word.
-const WORDS: [&str; 6] = ["String", "str", "PathBuf", "Mode", "Shard", "KeptState"];
+const WORDS: [&str; 7] = [
+    "String",
+    "str",
+    "PathBuf",
+    "Mode",
+    "Shard",
+    "KeptState",
+    "RowState",
+];
 
 /// A struct or a field: its comment, its attributes, and the line that declares it.
 #[derive(Default)]

@@ -6,11 +6,14 @@ use serde::{Deserialize, Serialize};
 use sibcheck_campaign::FaultLevel;
 use sibcheck_simulator::simulation::FaultName;
 
+use crate::Row;
+
 /// The caveat for plans and profiles that asked for virtual time on a machine without it.
 pub const NO_VIRTUAL_TIME: &str = "there is no virtual time on this machine, so runs do not repeat exactly, and a bug that depends on timing may pass";
 
 /// The declarations, unknowns and assumptions behind a result.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Basis {
     /// If the program comes from a profile, the flags that select it, each after a space.
     pub profile: Option<String>,
@@ -20,15 +23,18 @@ pub struct Basis {
     pub inferred_faults: Vec<FaultName>,
     /// The undeclared promises that the finding needs. With any, the finding is conditional and the result unknown.
     pub conditions: Vec<Condition>,
-    /// A sentence on the stronger promises that probes saw broken, with the flags that demand them.
+    /// A sentence on a stronger claim that probes saw broken, with the flag that demands it.
     #[serde(default)]
     pub broken_promises: Option<String>,
-    /// The dialects of the program that have had runs, but have no result.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub unfinished_dialects: Vec<String>,
-    /// Those that have had no runs.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub unchecked_dialects: Vec<String>,
+    /// The rows of what the plans do not have.
+    #[serde(default)]
+    pub excluded: Vec<Row>,
+    /// The rows of the program's dialects that have no result.
+    #[serde(default)]
+    pub other_dialects: Vec<Row>,
+    /// Whether a flag or the profile declares that the store recovers.
+    #[serde(default)]
+    pub declares_recovery: bool,
     /// Whether a program ran in virtual time with random memory addresses.
     #[serde(default)]
     pub has_random_addresses: bool,
@@ -84,17 +90,8 @@ impl Basis {
         for (site, is_hit) in &other.crash_sites {
             *self.crash_sites.entry(*site).or_default() |= is_hit;
         }
-        for (own, others) in [
-            (&mut self.warnings, &other.warnings),
-            (&mut self.unfinished_dialects, &other.unfinished_dialects),
-            (&mut self.unchecked_dialects, &other.unchecked_dialects),
-        ] {
-            for text in others {
-                if !own.contains(text) {
-                    own.push(text.clone());
-                }
-            }
-        }
+        add_new(&mut self.warnings, &other.warnings);
+        add_new(&mut self.other_dialects, &other.other_dialects);
     }
 
     /// The number of distinct file operations at which a node crashed.
@@ -111,17 +108,6 @@ impl Basis {
                 crate::words::count(all as u64, "distinct file operation")
             )
         })
-    }
-
-    /// The warnings on dialects without a result.
-    pub(super) fn other_dialects(&self) -> impl Iterator<Item = String> {
-        [
-            ("finished", &self.unfinished_dialects),
-            ("checked", &self.unchecked_dialects),
-        ]
-        .into_iter()
-        .filter(|(_, names)| !names.is_empty())
-        .map(|(state, names)| format!("dialects not {state}: {}", names.join(", ")))
     }
 
     /// A phrase that follows the number of runs, if there were others.
@@ -159,6 +145,15 @@ impl Basis {
     }
 }
 
+/// Appends the items that a list does not have yet.
+fn add_new<T: Clone + PartialEq>(list: &mut Vec<T>, items: &[T]) {
+    for item in items {
+        if !list.contains(item) {
+            list.push(item.clone());
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -166,12 +161,15 @@ mod tests {
     #[test]
     fn shards_together_name_each_dialect_that_any_left_out() {
         let leaving_out = |names: &[&str]| Basis {
-            unchecked_dialects: names.iter().map(ToString::to_string).collect(),
+            other_dialects: names
+                .iter()
+                .map(|name| crate::RowState::NotTested.row(*name, ""))
+                .collect(),
             ..Basis::default()
         };
         let mut all = leaving_out(&["store-txn"]);
         all.add(&leaving_out(&["lin-kv", "store-txn"]));
-        let warnings: Vec<_> = all.other_dialects().collect();
-        assert_eq!(warnings, ["dialects not checked: store-txn, lin-kv"]);
+        let names: Vec<_> = all.other_dialects.iter().map(|row| &row.name).collect();
+        assert_eq!(names, ["store-txn", "lin-kv"]);
     }
 }

@@ -10,16 +10,32 @@ use sibcheck_simulator::{
     workloads::{Schema as _, Workload},
 };
 
-use super::{Checked, ProgramFigures};
+use super::{Checked, ProgramFigures, RowState, covers::grouped};
 
 /// The caveat for programs in virtual time whose memory addresses could not be fixed.
 pub(super) const RANDOM_ADDRESSES: &str = "runs that use Node.js's random numbers or order by address do not repeat here, since \
     memory addresses stay random: allow personality(0x40000) in the container's seccomp profile";
 
-/// All caveats of a result.
+/// All caveats of a result, for the formats that have no place for its rows.
 pub(super) fn caveats(checked: &Checked) -> Vec<String> {
+    let mut caveats = warnings(checked);
+    let mut omissions = checked.omissions();
+    // What was declared and not tested is already the reason of the verdict.
+    omissions.retain(|row| {
+        row.state == RowState::NotTested
+            && (checked.outcome() == Outcome::Valid || checked.proof.is_some())
+    });
+    caveats.extend(
+        grouped(&omissions)
+            .into_iter()
+            .map(|(label, text)| format!("{label}: {text}")),
+    );
+    caveats
+}
+
+/// The caveats that are no rows.
+pub(super) fn warnings(checked: &Checked) -> Vec<String> {
     let mut caveats = weaknesses(checked);
-    caveats.extend(checked.basis.other_dialects());
     caveats.extend(
         checked
             .basis
@@ -45,14 +61,6 @@ pub(super) fn weaknesses(checked: &Checked) -> Vec<String> {
     caveats.extend(few_runs(checked));
     caveats.extend(checked.basis.warnings.iter().cloned());
     let coverage = checked.coverage();
-    if checked.outcome() == Outcome::Valid {
-        caveats.extend(
-            coverage
-                .gaps()
-                .iter()
-                .map(|gap| format!("not tested: {gap}")),
-        );
-    }
     if coverage.has_no_peer_traffic()
         && !coverage.needs_no_messages()
         && checked.outcome() == Outcome::Valid

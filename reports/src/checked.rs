@@ -25,7 +25,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use crate::{Basis, exit::Exit, words::thousands};
+use crate::{Aspect, Basis, RowState, exit::Exit, words::thousands};
 #[cfg(feature = "command-line")]
 use crate::{CheckedLibrary, JobRecord};
 
@@ -227,7 +227,19 @@ impl Checked {
 
     /// The verdict on the whole check.
     pub fn outcome(&self) -> Outcome {
-        self.evidence().outcome()
+        match self.evidence().outcome() {
+            Outcome::Valid if self.untested_recovery().is_some() => Outcome::Unknown,
+            outcome => outcome,
+        }
+    }
+
+    /// A sentence on the recovery, if that was declared and not tested.
+    fn untested_recovery(&self) -> Option<String> {
+        let row = self.row_of(Aspect::Recovery);
+        let is_missing = self.basis.declares_recovery
+            && self.proof.is_none()
+            && row.state == RowState::NotTested;
+        is_missing.then(|| format!("{}: {}", row.name, row.detail))
     }
 
     /// What the runs have exercised. Faults are not demanded of an interrupted check, which is reported separately.
@@ -267,7 +279,9 @@ impl Checked {
 
     /// What was requested but not exercised, one sentence each.
     pub fn untested(&self) -> Vec<String> {
-        self.evidence().untested()
+        let mut untested = self.evidence().untested();
+        untested.extend(self.untested_recovery());
+        untested
     }
 
     /// Advice on how to exercise what is still untested.

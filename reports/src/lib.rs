@@ -22,6 +22,7 @@ mod checked;
 mod compat;
 #[cfg(feature = "command-line")]
 pub mod conform;
+mod covers;
 pub mod exit;
 #[cfg(feature = "command-line")]
 mod format;
@@ -67,6 +68,7 @@ pub use checked::Oddity;
 #[cfg(feature = "command-line")]
 use checked::situations;
 pub use checked::{Checked, ProgramFigures, Proof, Report, SCHEMA_VERSION};
+pub use covers::{Aspect, Row, RowState};
 pub use human::verdict;
 pub use kept::{kept, kept_by_both};
 #[cfg(feature = "command-line")]

@@ -215,7 +215,7 @@ fn store(parts: &[Read], position: usize, whole: &Report) -> (Json, Exit) {
         return (object, checked.exit());
     };
     let told = told(&parts[found]);
-    for field in ["violation", "failure", "conditional", "too_much"] {
+    for field in ["violation", "failure", "conditional", "too_much", "covers"] {
         object[field] = told[field].clone();
     }
     if checked.program.is_some() {

@@ -20,7 +20,7 @@ use crate::{
     finding::PlanFinding,
     job::Job,
     profile::{list, values::fault_names},
-    settings::{NamedDialect, Prepared, Rule, Settings},
+    settings::{NamedDialect, Prepared, Rule, Scope, Settings},
     subjects::{program::Selected, replayer::Replayer},
 };
 
@@ -137,6 +137,7 @@ impl<'a> DialectSearch<'a> {
         }) {
             let search = &self.engine.target.search;
             add_figures(&mut checked, program, prepared, search);
+            checked.basis.excluded = Scope::of_program(prepared, &self.withdrawn).exclusions();
             let repeat =
                 repeat::of_dialect(job, program, &self.dialect, prepared, search, &mut checked);
             self.repeat.get_or_insert(repeat);

@@ -1,38 +1,27 @@
 //! Adds what is known about a program to its results.
 
-use sibcheck_campaign::{CampaignState, Search, WantedFaults};
+use sibcheck_campaign::{CampaignState, Search};
 use sibcheck_checkers::Claim;
 use sibcheck_programs::program_under_test::Experiment;
-use sibcheck_reports::{Checked, NO_VIRTUAL_TIME, Oddity, ProgramFigures};
-use sibcheck_simulator::{plans::Time, simulation::FaultName};
+use sibcheck_reports::{Checked, NO_VIRTUAL_TIME, Oddity, ProgramFigures, RowState};
+use sibcheck_simulator::{plans::Time, simulation::FaultName, workloads::Dialect};
 
 use crate::{
-    profile::values::fault_names,
-    settings::{Fact, NamedDialect, Prepared, Topic},
+    settings::{Fact, NamedDialect, Prepared, Probes, Topic},
     subjects::program::{Selected, has_fallen_back},
 };
 
-/// Adds to a program's last result what none of them covers: dialects that it speaks, and faults that it declares.
-/// `begun` names the dialects that have had runs.
-pub(super) fn list_unchecked(
+/// Adds the dialects of a program that have no result to its last one. `begun` names those that have had runs.
+pub(super) fn list_other_dialects(
     results: &mut [Checked],
-    program: &Selected,
-    spoken: &[NamedDialect],
+    probes: &Probes,
     begun: &[String],
+    were_selected: impl Fn(&NamedDialect) -> bool,
 ) {
-    let mut dialects: Vec<_> = spoken.iter().collect();
-    let mut faults = match program.profile.options(None).survives {
-        Some(WantedFaults::Named(faults)) => faults,
-        _ => Vec::new(),
-    };
-    for checked in &*results {
+    let mut dialects: Vec<_> = probes.spoken.iter().collect();
+    for figures in results.iter().flat_map(|checked| &checked.program) {
         // The dialect of a result also has options, such as its isolation level.
-        let name = checked
-            .program
-            .as_ref()
-            .map(|figures| figures.dialect.name());
-        dialects.retain(|named| Some(named.dialect.name()) != name);
-        faults.retain(|fault| !checked.shape.faults.contains(fault));
+        dialects.retain(|named| named.dialect.name() != figures.dialect.name());
     }
     let Some(Checked {
         program: Some(figures),
@@ -42,76 +31,63 @@ pub(super) fn list_unchecked(
     else {
         return;
     };
-    if spoken.is_empty() {
-        let warning = "the check ended before it looked for other dialects";
-        basis.warnings.push(warning.to_owned());
-    }
-    let (unfinished, unchecked): (Vec<_>, Vec<_>) = dialects
-        .into_iter()
-        .partition(|named| begun.contains(&named.name));
-    let line = |NamedDialect { dialect, .. }: &&NamedDialect| {
-        format!("{dialect} (--dialect {dialect}): the program answers these requests, too")
+    let row = |state: RowState, dialect: &Dialect, why: &str| {
+        state.row(
+            format!("dialect {dialect}"),
+            format!("{why}; to test one: --dialect NAME"),
+        )
     };
-    figures
-        .not_exercised
-        .splice(..0, unchecked.iter().map(line));
-    if !faults.is_empty() {
-        basis.warnings.push(format!(
-            "declared faults that cannot occur here: {}",
-            fault_names(&faults).join(", ")
+    let rows = &mut basis.other_dialects;
+    if probes.spoken.is_empty() {
+        rows.push(RowState::NotTested.row(
+            "other dialects",
+            "the check ended before it looked for them",
         ));
     }
-    let name = |named: &&NamedDialect| named.dialect.name().to_owned();
-    basis.unfinished_dialects = unfinished.iter().map(name).collect();
-    basis.unchecked_dialects = unchecked.iter().map(name).collect();
+    let mut unchecked = Vec::new();
+    for named in dialects {
+        let dialect = &named.dialect;
+        if begun.contains(&named.name) {
+            rows.push(row(RowState::NotTested, dialect, "not finished"));
+            continue;
+        }
+        unchecked.push(format!(
+            "{dialect} (--dialect {dialect}): the program answers these requests, too"
+        ));
+        rows.push(if were_selected(named) {
+            row(RowState::NotTested, dialect, "not begun")
+        } else {
+            row(
+                RowState::NotRequested,
+                dialect,
+                "the options are for another dialect",
+            )
+        });
+    }
+    figures.not_exercised.splice(..0, unchecked);
+    for dialect in probes.hung() {
+        rows.push(row(
+            RowState::NotTested,
+            dialect,
+            "a request of its probe got no response",
+        ));
+    }
 }
 
-/// A sentence on the promises that probes saw broken, and that no run has demanded.
-fn broken_promises(prepared: &Prepared, campaign: &CampaignState) -> Option<String> {
-    let Prepared {
+/// A sentence on the claim quorum, if a probe saw it broken and no run has demanded it.
+fn broken_claim(
+    Prepared {
         facts, settings, ..
-    } = prepared;
-    let mut seen = Vec::new();
-    let mut flags = Vec::new();
+    }: &Prepared,
+    campaign: &CampaignState,
+) -> Option<String> {
     let has_stale_read =
         facts.has_failed(Experiment::Quorum) || facts.has_failed(Experiment::QuorumInPartition);
     // Without messages these experiments fail whatever was read.
-    if has_stale_read
+    (has_stale_read
         && settings.shape.claim != Claim::Quorum
-        && !campaign.coverage().has_no_peer_traffic()
-    {
-        seen.push("a stale read");
-        flags.push("--claim quorum".to_owned());
-    }
-    let losses = [
-        (
-            Experiment::LateRestart,
-            FaultName::Crash,
-            "a restart lose data",
-        ),
-        (Experiment::Kill, FaultName::Crash, "a crash lose data"),
-        (
-            Experiment::PowerLoss,
-            FaultName::PowerLoss,
-            "a power loss lose data",
-        ),
-    ];
-    let loss = losses.into_iter().find(|(experiment, fault, _)| {
-        facts.has_failed(*experiment) && !settings.faults.contains(fault)
-    });
-    if let Some((_, fault, what)) = loss.filter(|_| prepared.subject.dialect().has_shared_state()) {
-        let mut faults = settings.certain().faults;
-        faults.push(fault);
-        seen.push(what);
-        flags.push(format!("--faults {}", fault_names(&faults).join(",")));
-    }
-    (!seen.is_empty()).then(|| {
-        format!(
-            "a probe saw {}; to forbid that: {}",
-            seen.join(", and "),
-            flags.join(" ")
-        )
-    })
+        && !campaign.coverage().has_no_peer_traffic())
+    .then(|| "a probe saw a stale read; to forbid that: --claim quorum".to_owned())
 }
 
 /// Adds what the probes and the runs have shown of a program to a result.
@@ -143,16 +119,8 @@ pub(super) fn add_figures(
     let tolerated = subject.tolerated().into_iter();
     checked.basis.profile =
         (program.has_file || program.selector.no_profile).then(|| program.selector.to_string());
-    checked.basis.warnings = facts.unknowns();
-    let own = program.profile.by_dialect.get(subject.dialect().name());
-    let lacks_fault = matches!(own.and(declared.survives.as_ref()), Some(WantedFaults::Named(faults))
-        if faults.iter().any(|fault| *fault != FaultName::Leave && !prepared.settings.faults.contains(fault)));
-    if lacks_fault || declared.replace_disks == Some(true) && nodes == 1 {
-        checked
-            .basis
-            .warnings
-            .push("not all declared faults can occur in this cluster".to_owned());
-    }
+    checked.basis.warnings = facts.unknowns_without_row();
+    checked.basis.declares_recovery = declared.recovers == Some(true);
     checked
         .basis
         .warnings
@@ -176,13 +144,20 @@ pub(super) fn add_figures(
             .push("without --time virtual, nodes crash only when they are idle".to_owned());
     }
     if checked.proof.is_none() {
-        checked.basis.broken_promises = broken_promises(prepared, campaign);
+        checked.basis.broken_promises = broken_claim(prepared, campaign);
     }
     checked.basis.crash_sites = subject.crash_sites();
     checked
         .basis
         .inferred_faults
         .extend(prepared.settings.inferred_faults());
+    if details.has_inferred_cluster() && declared.faults.is_none() && declared.survives.is_none() {
+        // Nobody has asked for the faults that come with the cluster.
+        let usual = FaultName::ALL
+            .into_iter()
+            .filter(|fault| fault.is_harmless());
+        checked.basis.inferred_faults.extend(usual);
+    }
     checked.basis.has_random_addresses =
         campaign.shape.time == Time::Virtual && sibcheck_process::addresses_stay_random();
     checked.program = Some(ProgramFigures {

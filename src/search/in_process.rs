@@ -3,7 +3,7 @@
 use std::{path::Path, rc::Rc};
 
 use sibcheck_campaign::{CampaignState, Subject, kept::KeptPlan, schedule::Request, single_level};
-use sibcheck_reports::exit::Failure;
+use sibcheck_reports::{Row, exit::Failure};
 use sibcheck_search::{Engine, Progress, Shard, StopRule};
 use sibcheck_simulator::{
     plans::{PlanFile, Shape},
@@ -26,6 +26,8 @@ pub(super) struct InProcessSearch<'a, S: Subject> {
     runs: Option<u64>,
     /// The faults that were asked for by name.
     pub(super) asked: &'a [FaultName],
+    /// The rows of what its plans do not have.
+    pub(super) excluded: Vec<Row>,
     /// Sets the subject up for a kept plan.
     pub(super) for_kept: fn(S, &PlanFile) -> S,
     kept_folder: &'a Path,
@@ -47,6 +49,7 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
             shape,
             runs,
             asked: &[],
+            excluded: Vec::new(),
             for_kept: |subject, _| subject,
             kept_folder,
             engine: None,
@@ -108,6 +111,7 @@ impl<'a, S: Subject + Clone + 'a> SubjectSearch for InProcessSearch<'a, S> {
             let job = self.session.job;
             for mut checked in take_results(&mut engine, |_, _| {}) {
                 checked.asked = self.asked.to_vec();
+                checked.basis.excluded.clone_from(&self.excluded);
                 if checked.store.is_none() {
                     checked
                         .basis

@@ -10,7 +10,7 @@ use sibcheck_simulator::plans::Guarantee;
 use super::{
     Results, Session, SubjectSearch,
     dialect::{DialectSearch, inference},
-    figures::list_unchecked,
+    figures::list_other_dialects,
     kept::{cases_in, not_taken},
 };
 use crate::{
@@ -225,7 +225,14 @@ impl<'a> ProgramSearch<'a> {
         } else {
             report_those_with_time(targets, &mut own);
         }
-        list_unchecked(&mut own.report.checked, self.program, spoken, &self.begun);
+        let were_selected =
+            |named: &NamedDialect| self.dialects.is_empty() || self.dialects.contains(named);
+        list_other_dialects(
+            &mut own.report.checked,
+            &self.probes,
+            &self.begun,
+            were_selected,
+        );
         if self.program.has_file && !self.dialects.is_empty() {
             let mut whole = job.as_reported();
             if let ([only], true) = (&own.repeats[..], self.is_alone) {

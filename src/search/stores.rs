@@ -6,7 +6,12 @@ use sibcheck_simulator::plans::Shape;
 use sibcheck_stores::{Store, StoreName};
 
 use super::{Session, in_process::InProcessSearch};
-use crate::{job::Job, profile::PLANS_FOLDER, settings::store_bounds, subjects::AnySubject};
+use crate::{
+    job::Job,
+    profile::PLANS_FOLDER,
+    settings::{Scope, store_bounds},
+    subjects::AnySubject,
+};
 
 /// The stores that are checked if the job names none.
 pub(super) const DEFAULT_STORES: [&str; 4] = ["versioned", "dotted", "dynamo", "raft"];
@@ -52,6 +57,7 @@ pub(super) fn search<'a>(
     let store = store.with_recovery_check(session.job.options.recovers != Some(false));
     let mut search = InProcessSearch::new(session, store, shape, runs, PLANS_FOLDER.as_ref());
     search.asked = session.job.options.named_faults();
+    search.excluded = Scope::of_store(&session.job.options, shape).exclusions();
     search.for_kept = |store, file| {
         store.with_recovery_check(store.checks_recovery() && file.setup.checks_recovery)
     };

@@ -55,6 +55,23 @@ impl Facts {
 
     /// A sentence for each unknown fact.
     pub(crate) fn unknowns(&self) -> Vec<String> {
+        self.unknowns_of(|_| true)
+    }
+
+    /// The same without the experiments whose faults have rows in a report.
+    pub(crate) fn unknowns_without_row(&self) -> Vec<String> {
+        self.unknowns_of(|experiment| {
+            !matches!(
+                experiment,
+                Experiment::LateRestart
+                    | Experiment::Restart
+                    | Experiment::Kill
+                    | Experiment::PowerLoss
+            )
+        })
+    }
+
+    fn unknowns_of(&self, is_wanted: fn(Experiment) -> bool) -> Vec<String> {
         let topics = self.topics.iter().filter_map(|(topic, fact)| match fact {
             Fact::Unknown(why) => Some((topic.name(), *why)),
             _ => None,
@@ -62,6 +79,7 @@ impl Facts {
         let experiments = self
             .experiments
             .iter()
+            .filter(|(experiment, _)| is_wanted(**experiment))
             .filter_map(|(experiment, result)| Some((experiment.topic(), result.err()?)));
         let unknown: BTreeMap<_, _> = topics.chain(experiments).collect();
         unknown

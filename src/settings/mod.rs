@@ -8,6 +8,7 @@
 
 mod bounds;
 mod draft;
+mod exclusions;
 mod facts;
 mod options;
 mod probes;
@@ -18,6 +19,7 @@ mod validation;
 pub(crate) use {
     bounds::store_bounds,
     draft::Prepared,
+    exclusions::Scope,
     facts::{Fact, Topic},
     options::{NamedDialect, Options, Period, Profile, StartDate, TimeMode, promise_alike},
     probes::Probes,

@@ -162,6 +162,11 @@ impl Probes {
         Ok(())
     }
 
+    /// The dialects whose requests the program knows, but whose probes did not get all their responses.
+    pub(crate) fn hung(&self) -> &[Dialect] {
+        &self.prober.hung
+    }
+
     /// The program, with the names under which its nodes were detected.
     pub(crate) const fn program(&self) -> &Program {
         &self.program

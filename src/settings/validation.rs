@@ -57,7 +57,12 @@ pub(super) fn validate(options: &Options, shape: &Shape) -> Result<(), SettingsE
     }
 }
 
-fn validate_fault(fault: FaultName, options: &Options, shape: &Shape) -> Result<(), SettingsError> {
+/// Refuses a fault that cannot be injected within these bounds.
+pub(super) fn validate_fault(
+    fault: FaultName,
+    options: &Options,
+    shape: &Shape,
+) -> Result<(), SettingsError> {
     let name = fault.name();
     refuse!(
         fault.needs_peers() && shape.nodes < 2,

@@ -104,14 +104,17 @@ fn init_declares_no_guess_and_shards_merge_as_unknown() {
 }
 
 #[test]
-fn an_observed_promise_is_demanded_even_with_runs_and_a_failed_probe_is_unknown() {
+fn an_observed_promise_is_demanded_even_with_runs_and_a_death_in_a_probe_is_evidence() {
     if !have("python3") {
         return;
     }
     let folder = storage_project("conditional-observed");
     run_line(&folder, &on_storage("check", "SavesOnlyNewKeys")).expect(1, &["survived a kill"]);
     run_line(&folder, &on_storage("check", "SavesInBatches")).expect(3, &["needs the fault crash"]);
-    run_line(&folder, &on_storage("check", "CannotRestart")).expect(0, &["persistence is unknown"]);
+    run_line(&folder, &on_storage("check", "CannotRestart")).expect(
+        0,
+        &["not promised crash, stop, power-loss: it did not survive a restart"],
+    );
 }
 
 #[test]

@@ -231,7 +231,7 @@ fn every_dialect_is_checked() {
             1,
             &[
                 "violations  unique ids",
-                "dialects not finished: echo, broadcast",
+                "dialect echo, dialect broadcast: not finished",
             ],
         ),
         (

@@ -53,15 +53,16 @@ fn a_lazy_store_passes_and_fails_with_the_printed_flag() {
         return;
     }
     for (class, loss) in [
-        ("Lazy", "a power loss lose"),
-        ("SyncsOnlyStderr", "a restart lose"),
+        ("Lazy", "survive a power loss"),
+        ("SyncsOnlyStderr", "survive a restart"),
     ] {
         let said = run(BRIEF, class, PLAIN).expect(0, &[loss]);
-        let (_, rest) = said.stdout.split_once("to forbid that:").unwrap();
+        let text = said.unwrapped();
+        let (_, rest) = text.split_once("to demand it: --faults ").unwrap();
         run(
             BRIEF,
             class,
-            &format!("{PLAIN} {}", rest.lines().next().unwrap()),
+            &format!("{PLAIN} --faults {}", rest.split(' ').next().unwrap()),
         )
         .expect(1, &[]);
     }
@@ -69,7 +70,7 @@ fn a_lazy_store_passes_and_fails_with_the_printed_flag() {
         !run(BRIEF, "SyncsAfterResponse", PLAIN)
             .expect(0, &["crash"])
             .stdout
-            .contains("power-loss")
+            .contains("faults      crash, power-loss")
     );
 }
 

@@ -83,7 +83,10 @@ fn runs_grow_and_dialects_take_turns() {
     )
     .expect(
         1,
-        &["300 operations", "dialects not finished: echo, broadcast"],
+        &[
+            "300 operations",
+            "dialect echo, dialect broadcast: not finished",
+        ],
     );
 }
 
@@ -176,7 +179,7 @@ fn a_dialect_with_a_claim_is_not_listed_as_unchecked() {
     let script = "sibcheck check --bin 'sibcheck node --store raft' --dialect transactions --claim serializable \
         --nodes 1 --seed 1 --runs 1 --ops 20 --faults none --verbose";
     let said = Said::by(&mut shell(&folder, script)).expect(0, &["VALID"]);
-    assert!(!said.unwrapped().contains("dialects not"), "{said:?}");
+    assert!(!said.unwrapped().contains("not tested dialect"), "{said:?}");
 }
 
 #[test]

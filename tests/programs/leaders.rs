@@ -194,7 +194,7 @@ fn the_command_for_details_demands_no_fault_that_was_only_inferred() {
         return;
     }
     let said =
-        check("durable_store", &["--runs", "1", "--ops", "6"]).expect(0, &["not tested: crashes"]);
+        check("durable_store", &["--runs", "1", "--ops", "6"]).expect(0, &["not tested crash"]);
     assert!(!said.stdout.contains("--faults"), "{said:?}");
 }
 

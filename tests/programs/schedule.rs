@@ -185,8 +185,8 @@ fn after_the_limit_no_further_dialect_begins() {
     let command = "sibcheck check --bin 'sibcheck node --store raft' --nodes 1 --faults none --seed 1 --for 0s";
     let passed = report(&folder, command, 0);
     assert_eq!(passed["stores"].as_array().unwrap().len(), 1);
-    assert!(passed.to_string().contains("dialects not checked: "));
-    Said::by(&mut shell(&folder, command)).expect(0, &["warning dialects not checked: "]);
+    assert!(passed.to_string().contains(": not begun"));
+    Said::by(&mut shell(&folder, command)).expect(0, &["not tested dialect ", ": not begun"]);
 }
 
 #[test]

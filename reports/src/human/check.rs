@@ -21,7 +21,7 @@ use sibcheck_programs::{
 use sibcheck_search::Work;
 use sibcheck_simulator::plans::{Kind, Shape, Time};
 
-use crate::{Checked, ProgramFigures, Report, caveats::caveats, writer::Canvas};
+use crate::{Checked, ProgramFigures, Report, caveats::warnings, writer::Canvas};
 
 use crate::{
     levels::Levels,
@@ -29,6 +29,7 @@ use crate::{
 };
 
 use super::{
+    covers::{rows_to_show, write_rows},
     diagram::write_picture,
     figures,
     proof::write_proof,
@@ -192,7 +193,8 @@ fn write_checked(
             figures::write_brief(out, checked, width)?;
         }
     }
-    let caveats = caveats(checked);
+    write_rows(out, &rows_to_show(checked, verbose), width)?;
+    let caveats = warnings(checked);
     if !caveats.is_empty() {
         writeln!(out, "{}", row("warning", &caveats.join("; "), width))?;
     }

@@ -7,6 +7,8 @@ mod commands;
 #[cfg(feature = "command-line")]
 mod conform;
 #[cfg(feature = "command-line")]
+mod covers;
+#[cfg(feature = "command-line")]
 mod diagram;
 #[cfg(feature = "command-line")]
 pub(super) mod figures;

@@ -7,6 +7,7 @@ use sibcheck_simulator::{plans::Time, simulation::FaultName};
 
 use super::{
     check::{kinds_left_out, notes_on_time, write_headline},
+    covers::{write_left_out, write_rows},
     figures::{write_efficiency, write_saved_first},
     text::{count, first_lines, height, row},
 };
@@ -17,7 +18,7 @@ use crate::{
     unchecked::Unchecked,
 };
 
-/// The lines that the report should fit in. Only requested results, warnings and unchecked promises may add more.
+/// The lines that the report should fit in. Only requested results, warnings and what was not checked may add more.
 const MAX_LINES: usize = 6;
 
 /// Writes a line for each subject, more for a single one, and the command that repeats the check.
@@ -87,8 +88,9 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
         if let Some(unchecked) = Unchecked::of_runs(checked).summary() {
             writeln!(text, "{}", row("not checked", &unchecked, width))?;
         }
-        for dialects in checked.basis.other_dialects() {
-            writeln!(text, "{}", row("warning", &dialects, width))?;
+        write_rows(&mut text, &checked.omissions(), width)?;
+        if report.checked.len() == 1 {
+            write_left_out(&mut text, checked, width)?;
         }
         out.push_str(&text);
     }

@@ -244,6 +244,7 @@ pub(super) fn store(checked: &Checked, report: &Report) -> Json {
         advice: checked.advice(),
         not_checked: Unchecked::of_runs(checked).names(),
         caveats: caveats(checked),
+        covers: checked.covers(&report.kept),
         exercised: checked
             .tested()
             .map(|(invariant, times)| (invariant.name(), times))
@@ -284,6 +285,23 @@ pub(super) fn store(checked: &Checked, report: &Report) -> Json {
             .map(|figures| program(figures, checked)),
     };
     json!(store)
+}
+
+/// What probes saw broken, with the flags that demand it.
+fn broken_promises(checked: &Checked) -> Option<String> {
+    let mut rows = checked.omissions();
+    rows.retain(|row| row.state == crate::RowState::NotPromised);
+    let faults = crate::covers::grouped(&rows)
+        .into_iter()
+        .map(|(_, text)| text);
+    let all: Vec<_> = checked
+        .basis
+        .broken_promises
+        .clone()
+        .into_iter()
+        .chain(faults)
+        .collect();
+    (!all.is_empty()).then(|| all.join("; "))
 }
 
 fn isolation(levels: &Levels) -> objects::Isolation {
@@ -390,7 +408,7 @@ fn program(program: &ProgramFigures, checked: &Checked) -> objects::Program {
         rungs: levels.collect(),
         file_operations: checked.basis.crash_sites.len(),
         file_operations_hit: checked.basis.crash_sites_hit(),
-        broken_promises: checked.basis.broken_promises.clone(),
+        broken_promises: broken_promises(checked),
         messages: program.messages,
         messages_between_nodes: program.sent.clone(),
         not_taken: program

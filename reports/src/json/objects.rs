@@ -13,7 +13,7 @@ use sibcheck_checkers::names::as_text;
 use sibcheck_libraries::{Event, Statistics};
 use sibcheck_search::{KeptResult, Mode, Shard, Work};
 
-use crate::basis::Condition;
+use crate::{Row, basis::Condition};
 
 /// The report of `check`, `fuzz` and `test`.
 #[derive(Serialize)]
@@ -100,6 +100,8 @@ pub(crate) struct Store {
     pub(crate) not_checked: Vec<&'static str>,
     /// What limits the verdict, a sentence each.
     pub(crate) caveats: Vec<String>,
+    /// A row for replication, each kind of fault, recovery, each dialect and each kept case.
+    pub(crate) covers: Vec<Row>,
     /// How often each invariant was tested.
     pub(crate) exercised: BTreeMap<&'static str, u64>,
     /// How often each situation arose.

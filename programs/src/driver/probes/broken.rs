@@ -24,6 +24,8 @@ pub(super) struct Unconfirmed {
     pub(super) is_plausible: bool,
     /// Whether the nodes accepted the dialect's greeting, and then died or stayed silent.
     pub(super) failed_after_greeting: bool,
+    /// Whether some request got no response.
+    pub(super) has_hung: bool,
 }
 
 impl Unconfirmed {
@@ -72,6 +74,15 @@ impl Prober {
                 self.broken.push(one.dialect.clone());
             }
         }
+        let taken: BTreeSet<_> = found.iter().flat_map(message_types).collect();
+        let hung = all
+            .iter()
+            .filter(|one| one.has_hung)
+            .map(|one| &one.dialect);
+        self.hung = hung
+            .filter(|dialect| !found.contains(dialect) && message_types(dialect).is_subset(&taken))
+            .cloned()
+            .collect();
     }
 
     /// Whether the program treats the first requests of a probe otherwise than the same under made-up types.

@@ -394,8 +394,8 @@ impl Prober {
         });
         let kind = probe.first().and_then(|body| body.get("type")?.as_str());
         let kind = kind.unwrap_or_default().to_owned();
-        let mut was_greeted = false;
-        let outcome = self.try_dialect(&dialect, &mut was_greeted);
+        let (mut was_greeted, mut has_hung) = (false, false);
+        let outcome = self.try_dialect(&dialect, &mut was_greeted, &mut has_hung);
         let is_silent = matches!(outcome, Ok(Outcome::NoResponse));
         let log = self
             .cluster
@@ -424,6 +424,7 @@ impl Prober {
             reaction,
             is_plausible,
             failed_after_greeting,
+            has_hung,
         };
         // Unless the program refused or ignored the request, that may have changed its state or killed a thread. In real time a
         // restart for each unanswered request costs too much.
@@ -471,11 +472,12 @@ impl Prober {
     }
 
     /// Sends a dialect's probe to one node after the other, until a response is conclusive.
-    /// Sets `was_greeted` if the nodes accept its greeting.
+    /// Sets `was_greeted` if the nodes accept its greeting, and `has_hung` if a request gets no response.
     fn try_dialect(
         &mut self,
         dialect: &Dialect,
         was_greeted: &mut bool,
+        has_hung: &mut bool,
     ) -> Result<Outcome, ProbeError> {
         let (timeout, interval) = (self.response_timeout(), self.retry_interval());
         with_words!(dialect.words(), W, schema => {
@@ -512,7 +514,8 @@ impl Prober {
                             }
                             cluster.run_for(interval)?;
                         }
-                        let Some(response) = response else {
+                                                let Some(response) = response else {
+                            *has_hung = true;
                             continue;
                         };
                         let code = ErrorCode::of(&response);

@@ -75,6 +75,9 @@ pub struct Prober {
     peer_types: BTreeSet<String>,
     /// The detected dialects whose probes have failed, beside working ones.
     broken: Vec<Dialect>,
+    /// The other dialects whose types of requests the program handles, and in whose probes a request got no response.
+    #[doc(hidden)]
+    pub hung: Vec<Dialect>,
     /// Whether the program crashes on a message without an `id`, while its dialect is not known yet.
     needs_ids: bool,
     cluster: Option<Cluster>,
@@ -114,6 +117,7 @@ impl Prober {
             misaddressed: false,
             peer_types: BTreeSet::new(),
             broken: Vec::new(),
+            hung: Vec::new(),
             needs_ids: false,
             cluster: None,
             cpu: None,

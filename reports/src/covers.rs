@@ -1,0 +1,281 @@
+//! What a verdict covers: a row for everything that a replicated store goes through, which was tested or says why not.
+
+use serde::{Deserialize, Serialize};
+use sibcheck_campaign::{NodeFailure, SERVICE_REQUESTS, had_no_effect};
+use sibcheck_checkers::outside::Outside;
+use sibcheck_search::{KeptResult, KeptState};
+use sibcheck_simulator::{runner::RECOVERED, simulation::FaultName};
+
+use crate::{Checked, Proof, words::count};
+
+/// Something that every store goes through.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Aspect {
+    /// Several nodes share their state.
+    Replication,
+    /// A kind of fault.
+    Fault(FaultName),
+    /// The store serves again once all faults have ended.
+    Recovery,
+}
+
+impl Aspect {
+    /// All of them, in the order of reports.
+    pub fn all() -> impl Iterator<Item = Self> {
+        let faults = FaultName::ALL.map(Self::Fault);
+        [Self::Replication]
+            .into_iter()
+            .chain(faults)
+            .chain([Self::Recovery])
+    }
+
+    /// The name of its row.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Replication => "replication",
+            Self::Fault(fault) => fault.name(),
+            Self::Recovery => "recovery",
+        }
+    }
+}
+
+/// Whether something was tested, or why not.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RowState {
+    /// Runs have exercised it.
+    Passed,
+    /// The finding has it.
+    Failed,
+    /// The subject cannot meet it.
+    DoesNotApply,
+    /// The subject was seen not to survive it, and has not promised to.
+    NotPromised,
+    /// Only a flag or another command adds it.
+    NotRequested,
+    /// It applies, but had no effect or no time, or the machine could not do it.
+    NotTested,
+}
+
+impl RowState {
+    /// Its label in reports.
+    pub(super) const fn label(self) -> &'static str {
+        match self {
+            Self::Passed => "passed",
+            Self::Failed => "failed",
+            Self::DoesNotApply => "does not apply",
+            Self::NotPromised => "not promised",
+            Self::NotRequested => "not requested",
+            Self::NotTested => "not tested",
+        }
+    }
+
+    /// A row in this state.
+    pub fn row(self, name: impl Into<String>, detail: impl Into<String>) -> Row {
+        Row {
+            name: name.into(),
+            state: self,
+            detail: detail.into(),
+        }
+    }
+}
+
+/// One thing that a verdict covers or leaves out.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Row {
+    /// `replication`, a kind of fault, `recovery`, `dialect NAME` or `kept case PATH`.
+    pub name: String,
+    /// `passed`, `failed`, `does-not-apply`, `not-promised`, `not-requested` or `not-tested`.
+    pub state: RowState,
+    /// How often it was exercised, or else the reason and the flag that adds it.
+    pub detail: String,
+}
+
+/// The reason of all that a search with a finding has not concluded.
+const ENDED_AT_FINDING: &str = "the search ended at a finding";
+
+impl Checked {
+    /// All rows of this result, with those of the kept cases of its report.
+    pub(super) fn covers(&self, kept: &[KeptResult]) -> Vec<Row> {
+        let aspects = Aspect::all().map(|aspect| self.row_of(aspect));
+        aspects
+            .chain(self.dialect_rows())
+            .chain(kept.iter().map(row_of_case))
+            .collect()
+    }
+
+    /// The rows that weaken its verdict, unless it has a finding. Kept cases have lines of their own.
+    pub(super) fn omissions(&self) -> Vec<Row> {
+        let mut rows = if self.proof.is_some() {
+            self.basis.other_dialects.clone()
+        } else {
+            self.covers(&[])
+        };
+        rows.retain(|row| matches!(row.state, RowState::NotTested | RowState::NotPromised));
+        rows
+    }
+
+    /// The row of an aspect.
+    pub(super) fn row_of(&self, aspect: Aspect) -> Row {
+        let name = aspect.name();
+        if self
+            .proof
+            .as_ref()
+            .is_some_and(|proof| has_aspect(proof, aspect))
+        {
+            return RowState::Failed.row(name, "the finding has it");
+        }
+        let exercised = self.exercised(aspect);
+        let excluded = self.basis.excluded.iter().find(|row| row.name == name);
+        match (exercised, excluded) {
+            (None, Some(excluded)) => excluded.clone(),
+            _ if self.proof.is_some() => RowState::NotTested.row(name, ENDED_AT_FINDING),
+            (Some(how_often), _) => RowState::Passed.row(name, how_often),
+            (None, None) => self.idle_row(aspect),
+        }
+    }
+
+    /// How often the runs have exercised an aspect, if at all.
+    fn exercised(&self, aspect: Aspect) -> Option<String> {
+        let tally = &self.tally;
+        let (times, noun) = match aspect {
+            Aspect::Replication
+                if self.shape.nodes > 1 && (tally.traffic.between > 0 || self.uses_services()) =>
+            {
+                (tally.outcomes.values().sum(), "run")
+            }
+            Aspect::Replication => (0, "run"),
+            Aspect::Fault(fault) => (
+                tally
+                    .faults
+                    .get(&fault)
+                    .map_or(0, |faults| faults.exercised),
+                "fault",
+            ),
+            Aspect::Recovery => (tally.situations.count(RECOVERED), "run"),
+        };
+        let is_indirect = aspect == Aspect::Replication && tally.traffic.between == 0;
+        let how = if is_indirect {
+            ", through a service"
+        } else {
+            ""
+        };
+        (times > 0 && tally.writes.ok > 0).then(|| count(times, noun) + how)
+    }
+
+    fn uses_services(&self) -> bool {
+        self.tally.situations.count(SERVICE_REQUESTS) > 0
+    }
+
+    /// The row of an aspect that the runs were to exercise, but did not.
+    fn idle_row(&self, aspect: Aspect) -> Row {
+        let (name, coverage) = (aspect.name(), self.coverage());
+        let is_silent = coverage.has_no_peer_traffic();
+        let no_messages = "no node sent a message to another";
+        let has_outage = |fault: &FaultName| {
+            *fault != FaultName::Reorder && self.exercised(Aspect::Fault(*fault)).is_some()
+        };
+        let (state, detail) = match aspect {
+            _ if self.tally.outcomes.is_empty() => {
+                (RowState::NotTested, "no run has ended".to_owned())
+            }
+            _ if self.tally.writes.ok == 0 => {
+                (RowState::NotTested, "no write was acknowledged".to_owned())
+            }
+            Aspect::Replication if coverage.needs_no_messages() => {
+                (RowState::DoesNotApply, no_messages.to_owned())
+            }
+            Aspect::Replication => (RowState::NotTested, no_messages.to_owned()),
+            Aspect::Fault(fault)
+                if is_silent && coverage.needs_no_messages() && fault.needs_peers() =>
+            {
+                (RowState::DoesNotApply, no_messages.to_owned())
+            }
+            Aspect::Fault(FaultName::Clock)
+                if self.program.is_none() && !self.asked.contains(&FaultName::Clock) =>
+            {
+                (RowState::DoesNotApply, had_no_effect(&[FaultName::Clock]))
+            }
+            Aspect::Fault(FaultName::Clock) => {
+                (RowState::NotTested, had_no_effect(&[FaultName::Clock]))
+            }
+            Aspect::Fault(_) => (RowState::NotTested, "no message was affected".to_owned()),
+            Aspect::Recovery if !FaultName::ALL.iter().any(has_outage) => (
+                RowState::DoesNotApply,
+                "no run had a fault to recover from".to_owned(),
+            ),
+            Aspect::Recovery => {
+                let why = "each run with a fault had a lost disk or a wrong clock, or served no write or no read";
+                (RowState::NotTested, why.to_owned())
+            }
+        };
+        state.row(name, detail)
+    }
+
+    /// The rows of its own dialect, and of those that have no result.
+    fn dialect_rows(&self) -> impl Iterator<Item = Row> {
+        let own = self.program.as_ref().map(|program| {
+            let name = format!("dialect {}", program.dialect);
+            match (&self.proof, self.tally.writes.ok) {
+                (Some(_), _) => RowState::Failed.row(name, "the finding has it"),
+                (None, 0) => RowState::NotTested.row(name, "no write was acknowledged"),
+                (None, _) => {
+                    RowState::Passed.row(name, count(self.tally.outcomes.values().sum(), "run"))
+                }
+            }
+        });
+        own.into_iter()
+            .chain(self.basis.other_dialects.iter().cloned())
+    }
+}
+
+/// Whether the shrunk plan of a finding has an aspect.
+fn has_aspect(proof: &Proof, aspect: Aspect) -> bool {
+    let plan = &proof.shrunk.plan;
+    match aspect {
+        Aspect::Replication => plan.nodes > 1,
+        Aspect::Fault(name) => plan.faults.iter().any(|fault| fault.what.name() == name),
+        Aspect::Recovery => proof
+            .failure
+            .as_ref()
+            .is_some_and(NodeFailure::is_of_recovery),
+    }
+}
+
+fn row_of_case(case: &KeptResult) -> Row {
+    let state = match case.state {
+        KeptState::Passed => RowState::Passed,
+        KeptState::Violated | KeptState::Failed | KeptState::Fixed => RowState::Failed,
+        KeptState::Known => RowState::NotPromised,
+        KeptState::Stale | KeptState::Inconclusive => RowState::NotTested,
+    };
+    state.row(format!("kept case {}", case.path), &case.detail)
+}
+
+/// Rows as pairs of a label and a text. Those with the same state and reason share one, whose flag then adds all their faults.
+pub(super) fn grouped(rows: &[Row]) -> Vec<(&'static str, String)> {
+    let mut groups: Vec<(_, Vec<&str>)> = Vec::new();
+    for row in rows {
+        let before_flag = row.detail.strip_suffix(&format!("+{}", row.name));
+        let key = (
+            row.state,
+            before_flag.unwrap_or(&row.detail),
+            before_flag.is_some(),
+        );
+        match groups.iter_mut().find(|(other, _)| *other == key) {
+            Some((_, names)) => names.push(&row.name),
+            None => groups.push((key, vec![&row.name])),
+        }
+    }
+    let mut lines = Vec::new();
+    for ((state, reason, adds_faults), names) in groups {
+        let faults = if adds_faults {
+            format!("+{}", names.join(","))
+        } else {
+            String::new()
+        };
+        let text = format!("{}: {reason}{faults}", names.join(", "));
+        lines.push((state.label(), Outside(text).to_string()));
+    }
+    lines
+}

@@ -1,0 +1,186 @@
+//! Why the plans of a search leave something out. The report adds what became of the rest.
+
+use sibcheck_programs::{driver::Inconclusive, program_under_test::Experiment};
+use sibcheck_reports::{
+    Aspect, Row,
+    RowState::{self, DoesNotApply, NotPromised, NotRequested, NotTested},
+};
+use sibcheck_simulator::{
+    plans::{Guarantee, Shape, Time},
+    simulation::FaultName,
+    workloads::Dialect,
+};
+
+use super::{
+    Fact, Options, Prepared, Topic,
+    validation::{has_membership, validate_fault},
+};
+
+/// A state, and its reason.
+type Reason = (RowState, String);
+
+/// A subject, and what its plans have.
+pub(crate) struct Scope<'a> {
+    options: &'a Options,
+    shape: &'a Shape,
+    faults: Vec<FaultName>,
+    checks_recovery: bool,
+    /// For a program, what its probes have found and the guesses that findings have refuted.
+    program: Option<(&'a Prepared, &'a [Guarantee])>,
+}
+
+impl<'a> Scope<'a> {
+    /// That of a built-in store.
+    pub(crate) fn of_store(options: &'a Options, shape: &'a Shape) -> Self {
+        Self {
+            options,
+            shape,
+            faults: shape.faults.clone(),
+            checks_recovery: options.recovers != Some(false),
+            program: None,
+        }
+    }
+
+    /// That of a program in one dialect, without some of its guesses.
+    pub(crate) fn of_program(prepared: &'a Prepared, refuted: &'a [Guarantee]) -> Self {
+        let settings = prepared.settings.without(refuted);
+        let disks = FaultName::ALL
+            .into_iter()
+            .filter(|fault| fault.loses_disks() && settings.replaces_disks);
+        Self {
+            options: &prepared.details.declared,
+            shape: &prepared.settings.shape,
+            faults: settings.faults.iter().copied().chain(disks).collect(),
+            checks_recovery: settings.checks_recovery,
+            program: Some((prepared, refuted)),
+        }
+    }
+
+    /// A row for each aspect that the plans do not have.
+    pub(crate) fn exclusions(&self) -> Vec<Row> {
+        let row = |aspect: Aspect| {
+            let (state, detail) = match aspect {
+                Aspect::Replication => (self.shape.nodes == 1).then(|| self.why_one_node()),
+                Aspect::Fault(fault) => {
+                    (!self.faults.contains(&fault)).then(|| self.why_no_fault(fault))
+                }
+                Aspect::Recovery => (!self.checks_recovery).then(|| self.why_no_recovery()),
+            }?;
+            Some(state.row(aspect.name(), detail))
+        };
+        Aspect::all().filter_map(row).collect()
+    }
+
+    fn has_shared_state(&self) -> bool {
+        self.shape
+            .program
+            .as_ref()
+            .is_none_or(Dialect::has_shared_state)
+    }
+
+    fn is_refuted(&self, is_meant: impl Fn(&Guarantee) -> bool) -> bool {
+        self.program
+            .is_some_and(|(_, refuted)| refuted.iter().any(is_meant))
+    }
+
+    fn why_one_node(&self) -> Reason {
+        let fact = self.program.map(|(prepared, _)| {
+            (
+                &prepared.facts.topics[&Topic::Nodes],
+                prepared.request.policy.is_small,
+            )
+        });
+        match fact {
+            _ if !self.has_shared_state() => {
+                (DoesNotApply, "the nodes have no state to share".to_owned())
+            }
+            Some((Fact::Observed(_), false)) => (
+                DoesNotApply,
+                "three nodes sent no message to each other".to_owned(),
+            ),
+            Some((Fact::Unknown(why), _)) => (NotTested, format!("{why}; to test it: --nodes 3")),
+            Some((Fact::Declared | Fact::Observed(_), _)) | None => {
+                (NotRequested, "to test it: --nodes 3".to_owned())
+            }
+        }
+    }
+
+    fn why_no_fault(&self, fault: FaultName) -> Reason {
+        let (shape, name) = (self.shape, fault.name());
+        if fault.needs_peers() && shape.nodes == 1 {
+            return (DoesNotApply, "there is one node".to_owned());
+        }
+        if shape.store.is_some() && validate_fault(fault, self.options, shape).is_err() {
+            return (DoesNotApply, "this store is not built for it".to_owned());
+        }
+        if fault == FaultName::Leave
+            && shape.store.is_none()
+            && !shape.program.as_ref().is_some_and(has_membership)
+        {
+            return (
+                DoesNotApply,
+                "the dialect has no request to leave".to_owned(),
+            );
+        }
+        let needs_virtual = shape.time != Time::Virtual
+            && shape.store.is_none()
+            && (fault.in_virtual_time().is_some() || !self.options.supports(fault));
+        let flags = format!(
+            "{}--faults +{name}",
+            if needs_virtual { "--time virtual " } else { "" }
+        );
+        if self.is_refuted(|guess| guess.permits(fault)) {
+            return (
+                NotPromised,
+                format!("a finding needs it; to demand it: {flags}"),
+            );
+        }
+        match self.probe_of(fault) {
+            Some((what, Ok(()))) => (
+                NotPromised,
+                format!("it did not survive {what} in a probe; to demand it: {flags}"),
+            ),
+            Some((_, Err(why))) => (NotTested, format!("{why}; to test it: {flags}")),
+            None => (NotRequested, format!("to test it: {flags}")),
+        }
+    }
+
+    /// The fault that a probe saw the program not survive and that is no worse than this one, or else why a probe has no answer.
+    fn probe_of(&self, fault: FaultName) -> Option<(&'static str, Result<(), Inconclusive>)> {
+        let restart = (Experiment::LateRestart, "a restart");
+        let crash = (Experiment::Kill, "a crash");
+        let experiments: &[_] = match fault {
+            FaultName::Stop => &[restart, (Experiment::Restart, "a restart")],
+            FaultName::Crash => &[restart, crash],
+            FaultName::PowerLoss => &[restart, crash, (Experiment::PowerLoss, "a power loss")],
+            _ => &[],
+        };
+        let (prepared, _) = self.program.filter(|_| self.has_shared_state())?;
+        let results = || {
+            experiments.iter().filter_map(|(experiment, what)| {
+                Some((*what, *prepared.facts.experiments.get(experiment)?))
+            })
+        };
+        let broken = results().find(|(_, result)| *result == Ok(false));
+        let (what, result) = broken.or_else(|| results().find(|(_, result)| result.is_err()))?;
+        Some((what, result.map(|_| ())))
+    }
+
+    fn why_no_recovery(&self) -> Reason {
+        if self.is_refuted(|guess| *guess == Guarantee::Recovery) {
+            (
+                NotPromised,
+                "a finding needs it; to demand it: --recovers".to_owned(),
+            )
+        } else if !self.has_shared_state() {
+            (DoesNotApply, "the nodes have no state to share".to_owned())
+        } else if self.shape.time == Time::Lockstep && self.options.recovers != Some(false) {
+            (
+                NotTested,
+                "no timer fires in lockstep; to test it: --time virtual".to_owned(),
+            )
+        } else {
+            (NotRequested, "to test it: --recovers".to_owned())
+        }
+    }
+}
