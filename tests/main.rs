@@ -40,6 +40,7 @@ mod questions;
 mod raft;
 mod readings;
 mod readme;
+mod recovery;
 mod regions;
 mod registry;
 mod released;

@@ -71,6 +71,47 @@ class CannotRestart(Synced):
         return []
 
 
+class ReadOnlyAfterRestart(Synced):
+    def __init__(self):
+        self.is_read_only = Path("snapshot").exists()
+        super().__init__()
+
+    def on_write(self, request):
+        if self.is_read_only:
+            self.reply(request, code=11)
+        else:
+            super().on_write(request)
+
+
+class ForgetsAtSecondStart(Synced):
+    def __init__(self):
+        super().__init__()
+        os.remove("snapshot")
+
+    def checkpoint(self):
+        pass
+
+
+class Renames(Synced):
+    """Syncs nothing, so a power loss may leave an empty file, with which it cannot start."""
+
+    def __init__(self):
+        self.data = json.loads(Path("state").read_text()) if Path("state").exists() else {}
+
+    def store(self, key, value):
+        self.data[key] = value
+        Path("next").write_text(json.dumps(self.data))
+        os.rename("next", "state")
+
+
+class SyncsOnlyFolder(Renames):
+    def store(self, key, value):
+        super().store(key, value)
+        folder = os.open(".", os.O_RDONLY)
+        os.fsync(folder)
+        os.close(folder)
+
+
 class TrustsTail(Synced):
     def recover(self):
         return lines_of("journal")
