@@ -60,16 +60,6 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
                 "no level was required; require one with --claim LEVEL".to_owned(),
             );
         }
-        let because = checked
-            .program
-            .as_ref()
-            .and_then(|program| program.nodes_because.as_ref());
-        warnings.splice(
-            ..0,
-            because
-                .filter(|_| nodes == 1)
-                .map(|because| format!("nodes: {because}")),
-        );
         warnings.extend(weaknesses(checked));
         if !warnings.is_empty() {
             let last_lines = 1 + usize::from(report.longer_search().is_some());
@@ -87,6 +77,13 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
         }
         if let Some(unchecked) = Unchecked::of_runs(checked).summary() {
             writeln!(text, "{}", row("not checked", &unchecked, width))?;
+        }
+        let because = checked
+            .program
+            .as_ref()
+            .and_then(|program| program.nodes_because.as_ref());
+        if let Some(because) = because.filter(|_| nodes == 1) {
+            writeln!(text, "{}", row("nodes", because, width))?;
         }
         write_rows(&mut text, &checked.omissions(), width)?;
         if report.checked.len() == 1 {
