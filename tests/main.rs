@@ -8,6 +8,7 @@ mod ci;
 mod cli;
 mod controls;
 mod corpora;
+mod covers;
 mod crashes;
 mod demo;
 mod described_files;

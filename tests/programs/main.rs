@@ -13,7 +13,6 @@ mod commands;
 mod conditional;
 mod conform;
 mod conventions;
-mod covers;
 mod crdts;
 mod default_time;
 mod defaults;

@@ -8,11 +8,15 @@ use std::{collections::BTreeMap, fs, path::Path};
 use serde_json::Value as Json;
 use sibcheck::simulation::FaultName;
 
-use crate::support::{empty_folder, have, of_each, run_line};
+use crate::support::{empty_folder, has_virtual_time, have, of_each, run_line};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const SIBCHECK: &str = env!("CARGO_BIN_EXE_sibcheck");
 const BRIEF: &str = "--seed 1 --runs 2 --ops 30 --shrink-for 0s";
+
+fn can_run_servers() -> bool {
+    have("python3") && has_virtual_time() && crate::namespaces::cluster().is_some()
+}
 
 fn journal(class: &str) -> String {
     format!(
@@ -44,7 +48,7 @@ fn states(result: &Json) -> BTreeMap<&str, &str> {
 
 #[test]
 fn every_kind_of_subject_has_every_row_in_every_time_mode() {
-    if !have("python3") {
+    if !can_run_servers() {
         return;
     }
     let (node, server) = (
@@ -128,7 +132,7 @@ fn a_bug_in_replication_is_found_without_a_number_of_nodes() {
 
 #[test]
 fn a_server_is_crashed_without_a_declaration() {
-    if have("python3") {
+    if can_run_servers() {
         let folder = empty_folder("covers-server");
         let server = journal("ForgetsAtSecondStart") + " --network namespaces --time virtual";
         let result = result(
@@ -142,7 +146,7 @@ fn a_server_is_crashed_without_a_declaration() {
 
 #[test]
 fn a_node_that_cannot_start_after_the_power_loss_of_a_probe_has_not_survived_it() {
-    if have("python3") {
+    if have("python3") && has_virtual_time() {
         let folder = empty_folder("covers-probe");
         let check = |class, flags| {
             run_line(
@@ -159,7 +163,7 @@ fn a_node_that_cannot_start_after_the_power_loss_of_a_probe_has_not_survived_it(
 
 #[test]
 fn no_recovery_is_conditional_until_it_is_declared_or_declined() {
-    if !have("python3") {
+    if !have("python3") || !has_virtual_time() {
         return;
     }
     let folder = empty_folder("covers-recovery");
