@@ -1,7 +1,7 @@
 //! What a verdict covers: a row for everything that a replicated store goes through, which was tested or says why not.
 
 use serde::{Deserialize, Serialize};
-use sibcheck_campaign::{NodeFailure, SERVICE_REQUESTS, had_no_effect};
+use sibcheck_campaign::{NodeFailure, had_no_effect};
 use sibcheck_checkers::outside::Outside;
 use sibcheck_search::{KeptResult, KeptState};
 use sibcheck_simulator::{runner::RECOVERED, simulation::FaultName};
@@ -140,7 +140,8 @@ impl Checked {
         let tally = &self.tally;
         let (times, noun) = match aspect {
             Aspect::Replication
-                if self.shape.nodes > 1 && (tally.traffic.between > 0 || self.uses_services()) =>
+                if self.shape.nodes > 1
+                    && (tally.traffic.between > 0 || self.coverage().uses_services()) =>
             {
                 (tally.outcomes.values().sum(), "run")
             }
@@ -161,10 +162,6 @@ impl Checked {
             ""
         };
         (times > 0 && tally.writes.ok > 0).then(|| count(times, noun) + how)
-    }
-
-    fn uses_services(&self) -> bool {
-        self.tally.situations.count(SERVICE_REQUESTS) > 0
     }
 
     /// The row of an aspect that the runs were to exercise, but did not.

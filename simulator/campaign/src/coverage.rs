@@ -156,7 +156,9 @@ impl Coverage<'_> {
         !self.has_shared_state() || self.uses_services()
     }
 
-    fn uses_services(&self) -> bool {
+    /// Whether a node has called one of these services.
+    #[doc(hidden)]
+    pub fn uses_services(&self) -> bool {
         self.tally.situations.count(SERVICE_REQUESTS) > 0
     }
 
