@@ -9,7 +9,6 @@ use sibcheck_campaign::{
 };
 use sibcheck_reports::exit::Failure;
 use sibcheck_search::{KeptCase, Mode, Replay};
-
 use sibcheck_simulator::plans::Shape;
 
 use crate::{job::Job, subjects::kept::read_kept};

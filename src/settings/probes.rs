@@ -240,7 +240,6 @@ impl Probes {
             is_restless: false,
             is_paced: false,
             clock_refused: None,
-
             seems_broken: self.prober.seems_broken(dialect),
         };
         draft.declared.configure(&mut draft.program);

@@ -149,7 +149,7 @@ const RULES: &[Rule] = &[
     Rule {
         guarantee: Quorum, is_guess: true, level: Full,
         evidence: "reads saw all acknowledged writes without faults, though not in a partition",
-                applies: |case| case.passes(Experiment::Quorum),
+        applies: |case| case.passes(Experiment::Quorum),
     },
     Rule {
         guarantee: Recovery, is_guess: true, level: Cheap,

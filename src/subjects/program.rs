@@ -192,7 +192,6 @@ pub(crate) fn probes(
     profile: &Profile,
     folder: &Path,
     policy: Policy,
-
     observer: &dyn Observer,
 ) -> Result<Probes, Failure> {
     let program = Program {

@@ -514,7 +514,7 @@ impl Prober {
                             }
                             cluster.run_for(interval)?;
                         }
-                                                let Some(response) = response else {
+                        let Some(response) = response else {
                             *has_hung = true;
                             continue;
                         };

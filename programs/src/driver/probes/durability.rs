@@ -58,24 +58,22 @@ impl Prober {
     fn last_write_survives_crash(&mut self, writes: usize) -> bool {
         let dialect = self.program.dialect.clone();
         with_words!(dialect.words(), W, schema => {
-        let values = [W::plain_value(0, true)];
-        let mut client = ProbeClient::<W>::new(schema, &values, self);
-        let written = self.with_cluster(|cluster| {
-            (0..writes).try_fold(true, |ok, key| Ok(ok && client.write_or_read_back(cluster, key, false)?))
-        });
-        if !matches!(written, Ok(true)) {
-            self.inconclusive.get_or_insert(Inconclusive::Unavailable);
-        }
-        // This kills the nodes. The next cluster starts in their folders.
-        self.end();
-        self.started = self.started.saturating_sub(1);
-                    if !matches!(written, Ok(true)) {
-            return false;
-        }
-        let read = self.with_cluster(|cluster| client.write_or_read_back(cluster, writes - 1, true));
-        // A node that cannot start again has not survived.
-        self.inconclusive.take_if(|why| *why == Inconclusive::NodeFailure);
-        matches!(read, Ok(true))
-            })
+            let values = [W::plain_value(0, true)];
+            let mut client = ProbeClient::<W>::new(schema, &values, self);
+            let written = self.with_cluster(|cluster| {
+                (0..writes).try_fold(true, |ok, key| Ok(ok && client.write_or_read_back(cluster, key, false)?))
+            });
+            // This kills the nodes. The next cluster starts in their folders.
+            self.end();
+            self.started = self.started.saturating_sub(1);
+            if !matches!(written, Ok(true)) {
+                self.inconclusive.get_or_insert(Inconclusive::Unavailable);
+                return false;
+            }
+            let read = self.with_cluster(|cluster| client.write_or_read_back(cluster, writes - 1, true));
+            // A node that cannot start again has not survived.
+            self.inconclusive.take_if(|why| *why == Inconclusive::NodeFailure);
+            matches!(read, Ok(true))
+        })
     }
 }
