@@ -19,7 +19,9 @@ use std::{
 
 use serde_json::Value as Json;
 use sibcheck_base::files;
-use sibcheck_campaign::{Assumptions, Observed, RunError, Subject, annotation};
+use sibcheck_campaign::{
+    Assumptions, Observed, RunError, Subject, annotation, kept::UNTESTED_PATTERN, logs::anomaly_of,
+};
 use sibcheck_checkers::{
     Anomaly, AnyJudged, Claim, Invariant, Outcome, history::Header, import, outside,
     sorting::Order, verify,
@@ -296,7 +298,7 @@ impl Saved {
             .assumes
             .first()
             .filter(|_| observed.is_finding() && plan.expect.is_none());
-        let (told, trace) = (Arc::clone(&observed.judged.told), observed.trace);
+        let (told, trace) = (Arc::clone(&observed.judged.told), observed.trace.clone());
         if let Some(guarantee) = assumed {
             return Ok(Judged {
                 found: format!("fails only under {guarantee}, which no profile declares"),
@@ -307,23 +309,34 @@ impl Saved {
             });
         }
         // A violation counts for more than a later failure of the node.
-        if let Some(failure) = observed.failure.filter(|_| !is_violation) {
+        if let Some(failure) = observed.failure.clone().filter(|_| !is_violation) {
             return Err(CorpusError::Node {
                 path: self.path.clone(),
                 failure,
             });
         }
         let judged = match &plan.expect {
-            Some(expect) => {
+            Some(expect) if observed.log_violation().is_none() => {
                 let invariants: Vec<_> = expect.invariants.iter().map(|name| name.0).collect();
                 compare(Some((expect.verdict, &invariants)), &told)
             }
-            None => compare(None, &told),
+            _ => of_run(&observed),
         };
         let judged = Judged { trace, ..judged };
         let expects_valid = plan
             .expect
+            .as_ref()
             .is_none_or(|expect| expect.verdict == Outcome::Valid);
+        if let Some(pattern) = setup.violated_pattern.filter(|_| !is_violation) {
+            return Ok(if observed.judged.has_retested(&plan) {
+                plain(
+                    Outcome::Valid,
+                    format!("no violation; {pattern} was tested"),
+                )
+            } else {
+                plain(Outcome::Unknown, UNTESTED_PATTERN.to_owned())
+            });
+        }
         Ok(match plan.violated {
             Some(InvariantName(violated))
                 if expects_valid && observed.judged.has_tested(violated) =>
@@ -450,6 +463,17 @@ pub(crate) fn plain(outcome: Outcome, found: String) -> Judged {
         as_expected: outcome == Outcome::Valid,
         evidence: None,
         trace: String::new(),
+    }
+}
+
+/// The result of a run that has to be valid.
+pub(crate) fn of_run(observed: &Observed) -> Judged {
+    match observed.log_violation() {
+        Some(violation) if !observed.judged.violates(None) => plain(
+            Outcome::Violated,
+            format!("violated: {}", anomaly_of(&violation.pattern)),
+        ),
+        _ => compare(None, &observed.judged.told),
     }
 }
 

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use sibcheck_campaign::{
-    Assumptions, FirstFailure, Observed, Reproduction, Subject, kept::NO_RECOVERY, reproduce_with,
+    Assumptions, FirstFailure, NodeFailure, Observed, Reproduction, Subject, kept::NODE_FAILURE,
+    reproduce_with,
 };
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_reports::{Proof, kept_by_both, timeline};
@@ -63,12 +64,13 @@ impl Handling<'_> {
         } else {
             self.shrink(subject, jobs, first)
         };
+        let first_needs = needs.guarantees.clone();
         let unshrunk = || (first.plan.clone(), first.observed.clone());
         let (mut plan, mut observed) = reproduction.smallest.take().unwrap_or_else(unshrunk);
         if plan != first.plan {
             needs.narrow(subject, &mut plan, &mut observed);
         }
-        if needs.guarantees != runs.first.file.setup.assumes {
+        if needs.guarantees != first_needs {
             self.announce(subject, &observed, &needs, "after shrinking");
         }
 
@@ -128,17 +130,16 @@ impl Handling<'_> {
             .violations()
             .get(run.told.lead())
             .map(|violation| violation.anomaly.name);
-        let failure = if observed.lacks_recovery() {
-            NO_RECOVERY
-        } else {
-            "a node failed"
-        };
+        let failure = observed.failure.as_ref().map(NodeFailure::label);
+        let failure = failure
+            .filter(|label| *label != NODE_FAILURE)
+            .unwrap_or("a node failed");
         let (name, what) = (subject.name(), anomaly.unwrap_or(failure));
         if let Some(guarantee) = needs.guarantees.first() {
             self.observer.note(&format!(
                 "{name}: conditional finding ({what}), which needs {guarantee}; {how}"
             ));
-        } else if anomaly.is_some() {
+        } else if observed.is_violation() {
             self.observer
                 .on_violation(&name, &format!("({what}); {how}"));
         } else {

@@ -71,7 +71,14 @@ impl<'a> SavedRun<'a> {
         let mut file = subject.plan_file(plan.clone());
         file.setup.assumes = assumes.to_vec();
         file.setup.checks_recovery =
-            observed.judged.run.has_not_recovered() && !observed.is_violation();
+            observed.judged.run.has_not_recovered() && !observed.judged.violates(None);
+        if file.setup.checks_recovery && !observed.lacks_recovery() {
+            // It failed in another way during that step, which demands no recovery.
+            file.setup.assumes.push(Guarantee::Recovery);
+        }
+        file.setup.violated_pattern = observed
+            .log_violation()
+            .map(|violation| violation.pattern.clone());
         Self { file, observed }
     }
 }

@@ -234,7 +234,7 @@ const LAYERS: [(&str, &[&str]); 3] = [
     ),
     (
         "programs/src",
-        &["services", "driver", "program_under_test"],
+        &["services", "log_checker", "driver", "program_under_test"],
     ),
     (
         "src",

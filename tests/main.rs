@@ -24,6 +24,7 @@ mod jepsen;
 mod join;
 mod layouts;
 mod libraries;
+mod logs;
 mod machine;
 mod map;
 mod mixed;

@@ -243,3 +243,15 @@ fn etcd_survives_all_faults() {
     let options = format!("--dialect lin-kv --faults {faults} --seed {seed} --runs {runs}");
     run_line(&folder, &format!("{VIRTUAL} {etcd} {options}")).expect(0, &["VALID"]);
 }
+
+#[test]
+#[ignore = "long; quick: a_pattern_passes_only_if_it_was_tested"]
+fn etcd_logs_one_leader_in_each_term() {
+    let Some(folder) = folder("etcd-logs").filter(|_| have("etcd")) else {
+        return;
+    };
+    let (seed, runs) = (search::seed(), search::size(50).max(8));
+    let options = format!("--all-faults-at-once --seed {seed} --runs {runs}");
+    let profile = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/profiles/etcd.toml");
+    run_line(&folder, &format!("check --profile {profile} {options}")).expect(0, &["VALID"]);
+}

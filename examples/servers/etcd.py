@@ -1,5 +1,9 @@
 #!/usr/bin/env python3
-"""etcd as linearizable registers. With --serializable-reads, each member reads from its own state."""
+"""etcd as linearizable registers.
+
+--serializable-reads  each member reads from its own state
+--log-info            the log also has elections and snapshots
+"""
 
 import base64
 import json
@@ -20,7 +24,8 @@ class Etcd(shim.Shim):
             "etcd", f"--name={self.name}", "--data-dir=data", f"--initial-cluster={cluster}",
             f"--listen-client-urls={clients}", f"--advertise-client-urls={clients}",
             f"--listen-peer-urls={peers}", f"--initial-advertise-peer-urls={peers}",
-            "--heartbeat-interval=50", "--election-timeout=500", "--logger=zap", "--log-level=warn",
+            "--heartbeat-interval=50", "--election-timeout=500", "--logger=zap",
+            "--log-level=" + ("info" if "--log-info" in sys.argv else "warn"),
         )
 
     def ready(self):

@@ -5,6 +5,7 @@
 //! left to `sibcheck-process`. This crate is internal: users depend on `sibcheck`.
 
 pub mod driver;
+mod log_checker;
 pub mod program_under_test;
 mod relay;
 pub mod services;

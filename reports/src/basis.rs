@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use sibcheck_campaign::FaultLevel;
+use sibcheck_campaign::{FaultLevel, logs::PatternCount};
 use sibcheck_simulator::simulation::FaultName;
 
 use crate::Row;
@@ -56,6 +56,9 @@ pub struct Basis {
     /// The hashes of a program's distinct file operations, each with whether a node crashed at it.
     #[serde(default)]
     pub crash_sites: BTreeMap<u64, bool>,
+    /// The patterns for a program's logs, and how far its runs in all dialects have tested them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub log_patterns: Vec<PatternCount>,
 }
 
 /// An undeclared promise that a finding needs.
@@ -90,6 +93,7 @@ impl Basis {
         for (site, is_hit) in &other.crash_sites {
             *self.crash_sites.entry(*site).or_default() |= is_hit;
         }
+        PatternCount::add_all(&mut self.log_patterns, &other.log_patterns);
         add_new(&mut self.warnings, &other.warnings);
         add_new(&mut self.other_dialects, &other.other_dialects);
     }

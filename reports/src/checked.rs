@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use sibcheck_base::interrupt::EndSignal;
 use sibcheck_campaign::{
     CheckedRun, Coverage, Evidence, FailureKind, FaultLevel, Gap, Limits, NodeFailure, Repeats,
-    Shard, Tally,
+    Shard, Tally, logs::LogViolation,
 };
 use sibcheck_checkers::{
     Claim, Invariant, Object, Outcome, Promise, history::Fault, names::as_text, outside::Outside,
@@ -228,18 +228,21 @@ impl Checked {
     /// The verdict on the whole check.
     pub fn outcome(&self) -> Outcome {
         match self.evidence().outcome() {
-            Outcome::Valid if self.untested_recovery().is_some() => Outcome::Unknown,
+            Outcome::Valid if !self.untested_declarations().is_empty() => Outcome::Unknown,
             outcome => outcome,
         }
     }
 
-    /// A sentence on the recovery, if that was declared and not tested.
-    fn untested_recovery(&self) -> Option<String> {
-        let row = self.row_of(Aspect::Recovery);
-        let is_missing = self.basis.declares_recovery
-            && self.proof.is_none()
-            && row.state == RowState::NotTested;
-        is_missing.then(|| format!("{}: {}", row.name, row.detail))
+    /// A sentence on each row that was declared and not tested: the recovery, and the patterns for logs.
+    fn untested_declarations(&self) -> Vec<String> {
+        let recovery = self
+            .basis
+            .declares_recovery
+            .then(|| self.row_of(Aspect::Recovery));
+        let rows = recovery.into_iter().chain(self.log_rows());
+        rows.filter(|row| self.proof.is_none() && row.state == RowState::NotTested)
+            .map(|row| format!("{}: {}", Outside(row.name), row.detail))
+            .collect()
     }
 
     /// What the runs have exercised. Faults are not demanded of an interrupted check, which is reported separately.
@@ -280,7 +283,7 @@ impl Checked {
     /// What was requested but not exercised, one sentence each.
     pub fn untested(&self) -> Vec<String> {
         let mut untested = self.evidence().untested();
-        untested.extend(self.untested_recovery());
+        untested.extend(self.untested_declarations());
         untested
     }
 
@@ -466,7 +469,14 @@ pub struct Proof {
 impl Proof {
     /// Whether it proves the failure of a node and no violation.
     pub fn is_of_a_failure(&self) -> bool {
-        self.failure.is_some() && self.judged.told.outcome() != Outcome::Violated
+        self.failure.is_some()
+            && self.judged.told.outcome() != Outcome::Violated
+            && self.log_violation().is_none()
+    }
+
+    /// The violation in the logs of its run, if any.
+    pub(super) fn log_violation(&self) -> Option<&LogViolation> {
+        self.failure.as_ref()?.log_violation()
     }
 
     /// The command that runs the shrunk plan again, if it was saved.

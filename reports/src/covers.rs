@@ -1,12 +1,15 @@
 //! What a verdict covers: a row for everything that a replicated store goes through, which was tested or says why not.
 
 use serde::{Deserialize, Serialize};
-use sibcheck_campaign::{NodeFailure, had_no_effect};
+use sibcheck_campaign::{NodeFailure, had_no_effect, logs::PatternCount};
 use sibcheck_checkers::outside::Outside;
 use sibcheck_search::{KeptResult, KeptState};
 use sibcheck_simulator::{runner::RECOVERED, simulation::FaultName};
 
-use crate::{Checked, Proof, words::count};
+use crate::{
+    Checked, Proof,
+    words::{count, thousands},
+};
 
 /// Something that every store goes through.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,7 +86,7 @@ impl RowState {
 /// One thing that a verdict covers or leaves out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Row {
-    /// `replication`, a kind of fault, `recovery`, `dialect NAME` or `kept case PATH`.
+    /// `replication`, a kind of fault, `recovery`, a pattern for logs, `dialect NAME` or `kept case PATH`.
     pub name: String,
     /// `passed`, `failed`, `does-not-apply`, `not-promised`, `not-requested` or `not-tested`.
     pub state: RowState,
@@ -99,6 +102,7 @@ impl Checked {
     pub(super) fn covers(&self, kept: &[KeptResult]) -> Vec<Row> {
         let aspects = Aspect::all().map(|aspect| self.row_of(aspect));
         aspects
+            .chain(self.log_rows())
             .chain(self.dialect_rows())
             .chain(kept.iter().map(row_of_case))
             .collect()
@@ -202,11 +206,40 @@ impl Checked {
                 "no run had a fault to recover from".to_owned(),
             ),
             Aspect::Recovery => {
-                let why = "each run with a fault had a lost disk or a wrong clock, or served no write or no read";
+                let why = "each run with a fault had a lost disk or a wrong clock, served no write or no read, or was cut short";
                 (RowState::NotTested, why.to_owned())
             }
         };
         state.row(name, detail)
+    }
+
+    /// The rows of the patterns for logs.
+    pub(super) fn log_rows(&self) -> impl Iterator<Item = Row> {
+        let violated = self.proof.as_ref().and_then(Proof::log_violation);
+        self.basis.log_patterns.iter().map(move |counted| {
+            let PatternCount {
+                pattern,
+                lines,
+                matches,
+                ..
+            } = counted;
+            let name = pattern.to_string();
+            match counted.why_untested() {
+                _ if violated.is_some_and(|violation| violation.pattern == *pattern) => {
+                    RowState::Failed.row(name, "the finding has it")
+                }
+                _ if self.proof.is_some() => RowState::NotTested.row(name, ENDED_AT_FINDING),
+                Some(why) => RowState::NotTested.row(name, why),
+                None => RowState::Passed.row(
+                    name,
+                    format!(
+                        "{} of {} matched",
+                        thousands(*matches),
+                        count(*lines, "line")
+                    ),
+                ),
+            }
+        })
     }
 
     /// The rows of its own dialect, and of those that have no result.

@@ -275,12 +275,10 @@ fn shortcomings(checked: &Checked) -> Vec<TestCase> {
         .and_then(|proof: &Proof| proof.failure.as_ref())
     {
         let why = failure.to_string();
-        cases.push(unsuccessful(
-            "node",
-            NonSuccessKind::Error,
-            "node failed",
-            &why,
-        ));
+        cases.push(match failure.log_violation() {
+            Some(_) => unsuccessful("logs", NonSuccessKind::Failure, failure.label(), &why),
+            None => unsuccessful("node", NonSuccessKind::Error, "node failed", &why),
+        });
     }
     let program = checked.program.as_ref();
     if let Some(refused) = program.and_then(|program| program.refused.as_ref()) {

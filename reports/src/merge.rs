@@ -198,6 +198,7 @@ fn store(parts: &[Read], position: usize, whole: &Report) -> (Json, Exit) {
         limits: first.limits,
         basis: of(found.unwrap_or(0)).basis.clone(),
     };
+    checked.basis.log_patterns.clear();
     for at in 0..parts.len() {
         let part = of(at);
         checked.runs += part.runs;

@@ -155,7 +155,7 @@ pub(super) fn check(checked: &Checked, report: &Report) -> Item {
     let refused = program.and_then(|program| program.refused.clone());
     let failure = proof.and_then(|proof| proof.failure.as_ref());
     let (mut end, mut line, mut details) = match (proof, failure, refused) {
-        (Some(proof), _, _) if !proof.is_of_a_failure() => {
+        (Some(proof), _, _) if proof.judged.violates(None) => {
             let judged = &*proof.judged.told;
             let line = headline(judged).unwrap_or_default();
             let text = verdict(judged);
@@ -164,7 +164,10 @@ pub(super) fn check(checked: &Checked, report: &Report) -> Item {
         (_, Some(failure), _) => {
             let text = failure.to_string();
             (
-                End::Failed,
+                match failure.log_violation() {
+                    Some(_) => End::Judged(Outcome::Violated),
+                    None => End::Failed,
+                },
                 first_line(&text),
                 OutsideLines(text).to_string(),
             )

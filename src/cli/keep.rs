@@ -8,7 +8,10 @@ use std::{
 use clap::Args;
 use serde_json::Value as Json;
 use sibcheck_base::{files, random::stable_hash};
-use sibcheck_campaign::kept::{NODE_FAILURE, Reliability};
+use sibcheck_campaign::{
+    kept::{NODE_FAILURE, Reliability},
+    logs::anomaly_of,
+};
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_search::KeptCase;
 
@@ -212,7 +215,9 @@ fn verdict_of(plan: &Path) -> Json {
 /// Whether the verdict beside a plan is that of a run without a finding, as `--save-first` leaves it.
 fn has_passed(plan: &Path) -> bool {
     let verdict = verdict_of(plan);
-    verdict["violations"].as_array().is_some_and(Vec::is_empty) && verdict["node_failure"].is_null()
+    verdict["violations"].as_array().is_some_and(Vec::is_empty)
+        && verdict["node_failure"].is_null()
+        && verdict["log_violation"].is_null()
 }
 
 /// Keeps a plan with its original, and says how reliably it fails.
@@ -242,6 +247,7 @@ fn keep_plan(
         .then(|| read_plan(&original))
         .transpose()?;
     let violated = file.plan.violated.map(|violated| violated.0.name());
+    let violated = violated.or(file.setup.violated_pattern.as_ref().map(anomaly_of));
     let folder = program.map_or_else(|| PLANS_FOLDER.into(), Selected::plans);
     let has_node_failure = !verdict_of(path)["node_failure"].is_null();
     let label = violated

@@ -5,7 +5,7 @@ use std::{num::NonZeroU32, time::Duration};
 use clap::{Args, ValueHint};
 use sibcheck_programs::driver::NodeNames;
 use sibcheck_simulator::{
-    plans::{Kinds, LocalhostPorts, NetworkKind, Variables},
+    plans::{Kinds, LocalhostPorts, LogPattern, LogRule, NetworkKind, Variables},
     workloads::calls::MAX_TXN_LENGTH,
 };
 
@@ -58,6 +58,11 @@ pub(super) struct ProfileFlags {
     /// own copy. A store that reads from a quorum, such as dynamo, does not promise it
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
     replica_monotonic: Option<bool>,
+
+    /// Require that some run has a line of stderr that matches this regular expression, or else the result is UNKNOWN. May be
+    /// repeated
+    #[arg(long, group = "program", value_name = "PATTERN", value_parser = |text: &str| LogPattern::new(LogRule::Sometimes, text))]
+    log_sometimes: Option<Vec<LogPattern>>,
 
     /// Fail on protocol errors that are normally tolerated
     #[arg(long, group = "program", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
@@ -129,7 +134,7 @@ pub(super) struct ProfileFlags {
     max_txn_length: Option<u8>,
 }
 
-/// How the nodes of a program are connected and started.
+/// How the nodes of a program are connected, started and watched.
 #[derive(Debug, Args)]
 #[group(skip)]
 pub(super) struct NetworkFlags {
@@ -168,6 +173,15 @@ pub(super) struct NetworkFlags {
         hide_short_help = true
     )]
     env: Option<Vec<String>>,
+
+    /// Report a violation if a line of a node's stderr matches this regular expression, as in 'panicked at'. May be repeated
+    #[arg(long, value_name = "PATTERN", value_parser = |text: &str| LogPattern::new(LogRule::Never, text))]
+    log_never: Option<Vec<LogPattern>>,
+
+    /// Report a violation if two lines of stderr in a run match with the same group `key`, but another group `value`. Without a
+    /// group `value`, they must come from one node, as in 'leader of term (?<key>\d+)'. May be repeated
+    #[arg(long, value_name = "PATTERN", value_parser = |text: &str| LogPattern::new(LogRule::Agree, text))]
+    log_agree: Option<Vec<LogPattern>>,
 }
 
 impl NetworkFlags {
@@ -182,6 +196,8 @@ impl NetworkFlags {
             start_patience: self.start_patience,
             date: self.date,
             max_down: self.max_down.and_then(NonZeroU32::new),
+            log_never: self.log_never.clone(),
+            log_agree: self.log_agree.clone(),
             only_env: variables
                 .transpose()
                 .map_err(|error| Failure::usage(format!("--env: {error}")))?,
@@ -202,6 +218,7 @@ impl ProfileFlags {
             recovers: self.recovers,
             replica_monotonic: self.replica_monotonic,
             strict: self.strict,
+            log_sometimes: self.log_sometimes.clone(),
             time: self.time,
             period: self.period,
             recovery: self.recovery,

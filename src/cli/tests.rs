@@ -28,6 +28,7 @@ const FLAGS: &[(&str, &[&str])] = &[
     ("nodes", &["1", "5"]), ("claim", &["eventual", "causal", "serializable"]),
     ("faults", &["all", "none", "crash,partition", "loss", "+pause,+crash"]), ("replace-disks", &["", "false"]),
     ("recovers", &["", "false"]),
+    ("log-never", &["panicked at"]), ("log-agree", &[r"term (?<key>\d+)"]), ("log-sometimes", &["it's, a"]),
     ("replica-monotonic", &["", "false"]), ("strict", &["true", "false"]), ("time", &["auto", "virtual"]),
     ("period", &["none", "1500ms"]), ("recovery", &["none", "2s 1ms"]), ("needs-quorum", &["", "false"]),
     ("response-timeout-ms", &["50"]), ("network", &["simulated", "namespaces"]), ("localhost-ports", &["5001,5002"]),

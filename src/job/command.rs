@@ -89,6 +89,7 @@ fn flags_of(options: &Options) -> Flags {
         .value("network", options.network)
         .boolean("replace-disks", options.replace_disks)
         .boolean("recovers", options.recovers)
+        .log_patterns(options.log_patterns())
         .value("response-timeout-ms", options.patience_ms)
         .time("startup-timeout", options.start_patience)
 }

@@ -4,7 +4,7 @@ use std::{fmt::Display, num::NonZeroU32, str::FromStr};
 
 use sibcheck_campaign::WantedFaults;
 use sibcheck_checkers::outside;
-use sibcheck_simulator::plans::{LocalhostPorts, Variables};
+use sibcheck_simulator::plans::{LocalhostPorts, LogPattern, LogRule, Variables};
 use sibcheck_simulator::workloads::calls::MAX_TXN_LENGTH;
 use toml::de::DeValue;
 
@@ -62,6 +62,9 @@ pub(super) const KEYS: &[Key] = keys! {
     "max-down" => max_down, count(MAX_DOWN), NonZeroU32::to_string;
     "replace-disks" => replace_disks, boolean, bool::to_string;
     "recovers" => recovers, boolean, bool::to_string;
+    "log-never" => log_never, patterns(LogRule::Never), |patterns| pattern_list(patterns);
+    "log-agree" => log_agree, patterns(LogRule::Agree), |patterns| pattern_list(patterns);
+    "log-sometimes" => log_sometimes, patterns(LogRule::Sometimes), |patterns| pattern_list(patterns);
 };
 
 /// Rewrites a message on options for a user who has declared one of them in a profile. It then names the file, and
@@ -163,6 +166,25 @@ fn variables(value: &DeValue<'_>) -> Result<Variables, String> {
 
 fn faults(value: &DeValue<'_>) -> Result<WantedFaults, String> {
     values::faults(&texts(value)?)
+}
+
+/// A reader of one pattern for logs, or of an array of them. A comma is part of a pattern.
+fn patterns(rule: LogRule) -> impl Fn(&DeValue<'_>) -> Result<Vec<LogPattern>, String> {
+    move |value| {
+        let read = |value: &DeValue<'_>| LogPattern::new(rule, &text(value)?);
+        match value.as_array() {
+            Some(items) => items.iter().map(|item| read(item.get_ref())).collect(),
+            None => Ok(vec![read(value)?]),
+        }
+    }
+}
+
+fn pattern_list(patterns: &[LogPattern]) -> String {
+    let texts: Vec<_> = patterns
+        .iter()
+        .map(|pattern| quoted(&pattern.text()))
+        .collect();
+    format!("[{}]", texts.join(", "))
 }
 
 /// A TOML string. Its escapes are those of JSON, and one more.

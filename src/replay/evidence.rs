@@ -58,7 +58,9 @@ impl Evidence<'_> {
             run.timeline = timeline::text(judged, &observed.trace);
         }
         if self.is_single || observed.is_finding() && !as_expected {
-            run.notes = timeline::notes(judged, &observed.trace);
+            run.notes
+                .extend(observed.log_violation().map(ToString::to_string));
+            run.notes.extend(timeline::notes(judged, &observed.trace));
             match self.save(path, file, observed) {
                 Ok(folder) => run.saved = Some(folder),
                 Err(error) => run.notes.push(format!(

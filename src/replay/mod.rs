@@ -28,7 +28,7 @@ use sibcheck_search::{KeptCase, KeptState, Replay};
 use sibcheck_simulator::plans::{PlanFile, Time};
 
 use crate::{
-    corpus::{CorpusError, PlanRunner, Saved, compare, plain},
+    corpus::{CorpusError, PlanRunner, Saved, of_run, plain},
     finding::Handling,
     observer::{Observer, SavedRuns},
     subjects::{
@@ -83,6 +83,8 @@ pub(crate) struct Worker<'a> {
     observer: &'a dyn Observer,
     /// The run of the current case, if it is a plan.
     run: Option<(PlanFile, Observed)>,
+    /// The labels of the latest failure of a plan or a history.
+    labels: Vec<String>,
     /// What the report says of the runs so far.
     pub(crate) runs: BTreeMap<PathBuf, ReplayedRun>,
     /// The number of threads for the neighbours of a plan.
@@ -109,6 +111,7 @@ impl<'a> Worker<'a> {
             evidence,
             observer,
             run: None,
+            labels: Vec::new(),
             runs: BTreeMap::new(),
             threads,
             runners: BTreeMap::new(),
@@ -167,6 +170,7 @@ impl<'a> Worker<'a> {
                 return (Err(Failure::reading(&error, message)), None);
             }
         };
+        self.labels.clear();
         let verdict = match case.library().map(|library| self.runner(library)) {
             Some(Ok(runner)) => runner.judge(&case.saved.path),
             Some(Err(failure)) => (Err(failure), None),
@@ -180,7 +184,7 @@ impl<'a> Worker<'a> {
             }
         };
         let verdict = match kept {
-            Some(kept) if kept.known.is_some() => expect_failure(&kept, verdict),
+            Some(kept) if kept.known.is_some() => expect_failure(&kept, verdict, &self.labels),
             _ => verdict,
         };
         if let Some(run) = self.run.take() {
@@ -264,13 +268,14 @@ impl<'a> Worker<'a> {
             first.observed.is_violation(),
             first.observed,
         );
+        self.labels = kept::identity(&observed).labels;
+        let judged = of_run(&observed);
         if let Some(failure) = observed.failure.filter(|_| !is_violation) {
             return Err(Failure {
                 exit: Exit::Node,
                 message: format!("{path}{which}: {}", failure.without_place()),
             });
         }
-        let judged = compare(None, &observed.judged.told);
         Ok(Judged {
             found: judged.found + &which,
             trace: observed.trace,
@@ -324,6 +329,17 @@ impl<'a> Worker<'a> {
         };
         let verdict = case.saved.judge_on(&mut runner);
         self.run = runner.run;
+        self.labels = match (&self.run, &verdict) {
+            (Some((_, observed)), _) => kept::identity(observed).labels,
+            (
+                None,
+                Ok(Judged {
+                    evidence: Some(evidence),
+                    ..
+                }),
+            ) => kept::invariants(&**evidence),
+            (None, _) => Vec::new(),
+        };
         self.has_traced |= time.get() == Some(Time::Virtual);
         let has_passed = verdict
             .as_ref()
@@ -334,27 +350,16 @@ impl<'a> Worker<'a> {
 }
 
 /// Compares the verdict on a known bug with its mark.
-fn expect_failure(case: &KeptCase, verdict: Verdict) -> Verdict {
+fn expect_failure(case: &KeptCase, verdict: Verdict, labels: &[String]) -> Verdict {
     let result = match &verdict {
         (_, Some(finding)) => case.failed(&[finding.label()], finding.is_violation()),
         (Err(failure), _) if failure.exit == Exit::Node => {
-            case.failed(&[kept::NODE_FAILURE.to_owned()], false)
+            case.failed(&[labels, &[kept::NODE_FAILURE.to_owned()]].concat(), false)
         }
-        (
-            Ok(Judged {
-                outcome: Outcome::Violated,
-                evidence: Some(evidence),
-                ..
-            }),
-            _,
-        ) => case.failed(&kept::invariants(&**evidence), true),
-        (
-            Ok(Judged {
-                outcome: Outcome::Valid,
-                ..
-            }),
-            _,
-        ) => case.passed(),
+        (Ok(judged), _) if judged.outcome == Outcome::Violated && !labels.is_empty() => {
+            case.failed(labels, true)
+        }
+        (Ok(judged), _) if judged.outcome == Outcome::Valid => case.passed(),
         _ => return verdict,
     };
     if !matches!(result.state, KeptState::Known | KeptState::Fixed) {

@@ -145,8 +145,11 @@ pub(crate) fn files_of_run(plan: &PlanFile, observed: &Observed) -> io::Result<V
     } = observed;
     let mut history = Vec::new();
     judged.told.write_history(&mut history)?;
-    let mut verdict = judged.told.to_json();
-    if let Some(failure) = failure {
+    let mut verdict = json::verdict_of_run(judged, failure.as_ref());
+    if let Some(failure) = failure
+        .as_ref()
+        .filter(|_| observed.log_violation().is_none())
+    {
         verdict["node_failure"] = failure.to_string().into();
     }
     let verdict = json::line(&verdict).into_bytes();

@@ -146,6 +146,7 @@ pub(super) fn add_figures(
     if checked.proof.is_none() {
         checked.basis.broken_promises = broken_claim(prepared, campaign);
     }
+    checked.basis.log_patterns = subject.log_checks.counts();
     checked.basis.crash_sites = subject.crash_sites();
     checked
         .basis

@@ -400,7 +400,8 @@ impl<S: Subject> Target for Plans<'_, S> {
         if guesses.is_empty() {
             identity.causes = kept::identity(&first.observed).causes;
             identity.causes.extend(kept::anomalies(&*proof.judged.told));
-            self.has_node_failure |= first.observed.failure.is_some();
+            self.has_node_failure |=
+                first.observed.failure.is_some() && first.observed.log_violation().is_none();
         } else {
             // The same anomaly without a guess is a finding of its own.
             identity.class = FailureClass::Conditional;

@@ -260,6 +260,9 @@ fn of_program(prepared: &Prepared, bounds: &Shape) -> Options {
         network: declared.has_namespaces().then(|| declared.network()),
         replace_disks: settings.replaces_disks.then_some(true),
         recovers: declared.recovers,
+        log_never: declared.log_never.clone(),
+        log_agree: declared.log_agree.clone(),
+        log_sometimes: declared.log_sometimes.clone(),
         ..Options::of_bounds(bounds)
     };
     let shape = &settings.shape;

@@ -6,8 +6,8 @@ use sibcheck_campaign::WantedFaults;
 use sibcheck_programs::driver::{NodeNames, Program};
 use sibcheck_simulator::{
     plans::{
-        Conditions, Date, Kinds, LocalhostPorts, Machine, NetworkKind, Schedule, Shape, Time,
-        Variables,
+        Conditions, Date, Kinds, LocalhostPorts, LogPattern, Machine, NetworkKind, Schedule, Shape,
+        Time, Variables,
     },
     simulation::{FaultName, Nanos},
     workloads::{Dialect, calls::TransactionOptions},
@@ -75,6 +75,9 @@ pub(crate) struct Options {
     pub(crate) recovers: Option<bool>,
     pub(crate) max_down: Option<NonZeroU32>,
     pub(crate) strict: Option<bool>,
+    pub(crate) log_never: Option<Vec<LogPattern>>,
+    pub(crate) log_agree: Option<Vec<LogPattern>>,
+    pub(crate) log_sometimes: Option<Vec<LogPattern>>,
     pub(crate) patience_ms: Option<u32>,
     pub(crate) start_patience: Option<Duration>,
     // The rest describes a check rather than a program, so a profile does not have it.
@@ -98,6 +101,7 @@ impl Options {
         merged!(
             nodes node_names network time period recovery agrees_first ops clients keys groups leave_out date only_env max_down
             max_txn_length claim faults replica_monotonic survives replace_disks recovers strict patience_ms start_patience localhost_ports
+            log_never log_agree log_sometimes
         )
     }
 
@@ -140,6 +144,14 @@ impl Options {
             Some(WantedFaults::Named(faults)) => faults,
             _ => &self.added_faults,
         }
+    }
+
+    /// The patterns of all rules for logs.
+    pub(crate) fn log_patterns(&self) -> impl Iterator<Item = &LogPattern> {
+        [&self.log_never, &self.log_agree, &self.log_sometimes]
+            .into_iter()
+            .flatten()
+            .flatten()
     }
 
     /// The machine for new plans.

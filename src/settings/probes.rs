@@ -7,7 +7,8 @@ use sibcheck_checkers::{Claim, sorting::Order};
 use sibcheck_programs::{
     driver::{Inconclusive, NodeNames, ProbeDeaths, Prober, Program, Undetected, Vocabulary},
     program_under_test::{
-        Experiment, Logging, ProgramUnderTest, may_follow_leader, settle_real_time, settle_time_on,
+        Experiment, LogChecks, Logging, ProgramUnderTest, may_follow_leader, settle_real_time,
+        settle_time_on,
     },
 };
 use sibcheck_search::{Inference, Policy};
@@ -41,6 +42,8 @@ pub(crate) struct Probes {
     prober: Prober,
     /// The nodes that have died since these were last reported.
     pub(crate) deaths: ProbeDeaths,
+    /// What the runs in all dialects have shown of the patterns for logs.
+    log_checks: LogChecks,
     /// The dialects that it speaks, once they are known.
     pub(crate) spoken: Vec<NamedDialect>,
     /// The evidence for the extensions among them.
@@ -85,6 +88,7 @@ impl Probes {
             policy,
             prober: Prober::on(&program, &options.machine(), nodes, &deaths),
             deaths,
+            log_checks: LogChecks::default(),
             program,
             spoken: profile
                 .only_dialect
@@ -334,6 +338,7 @@ impl Probes {
         let dialect = &named.dialect;
         let mut subject = draft.subject(self.profile.command_line(), named, logging);
         subject.probe_deaths = self.deaths.clone();
+        subject.log_checks = self.log_checks.with(draft.declared.log_patterns().cloned());
         let mut options = draft.options();
         let own = self.profile.by_dialect.get(dialect.name());
         options.replace_disks = self

@@ -58,6 +58,7 @@ impl Replayer {
             ..self.profile.options(plan.program.as_ref())
         };
         setup.max_down = options.max_down.or(setup.max_down);
+        setup.add_log_patterns(options.log_patterns());
         let falls_back = plan.time == Time::Virtual && falls_back(flags, observer);
         match flags.time() {
             None if falls_back || options.has_namespaces() && changes_network => {

@@ -54,7 +54,7 @@ pub use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
 
 use std::{path::PathBuf, time::Duration};
 
-use sibcheck_campaign::{Assumptions, Observed, Purpose, Subject};
+use sibcheck_campaign::{Assumptions, Observed, Purpose, Subject, kept::UNTESTED_PATTERN};
 use sibcheck_checkers::{
     AnyJudged,
     verify::{self, Claimed},
@@ -63,12 +63,15 @@ use sibcheck_reports::{self as reports, page, words::uncoloured};
 use sibcheck_search::rust_test::{Folders, test_name};
 use sibcheck_simulator::{
     nodes::Serves,
-    plans::{InvariantName, PlanFile, Shape},
+    plans::{InvariantName, LogRule, PlanFile, Shape},
     workloads::{Registers, Siblings, Workload},
 };
 use sibcheck_stores::{StoreName, raft::Reads};
 
-use crate::subjects::{AnySubject, cluster::Cluster};
+use crate::{
+    observer::SavedRun,
+    subjects::{AnySubject, cluster::Cluster},
+};
 use replica::Gossiping;
 
 /// The usual number of runs of nodes in this process.
@@ -94,6 +97,7 @@ pub struct Check {
     replay: Option<String>,
     folders: Folders,
     shrink_for: Option<Duration>,
+    log_patterns: Vec<(LogRule, String)>,
 }
 
 impl Check {
@@ -227,6 +231,7 @@ impl Check {
         if self.isolation.is_some() {
             return Err(Problem::unknown(NO_TRANSACTIONS));
         }
+        self.refuse_log_patterns()?;
         if let Some(file) = self.saved_plan()? {
             if file.plan.program.is_some() || file.plan.workload() != shape.workload() {
                 return Err(Problem::unknown(
@@ -251,6 +256,7 @@ impl Check {
     ///
     /// When the claim is violated, or the history cannot be read or decided.
     pub fn history(&self, text: &[u8]) -> Result<(), Problem> {
+        self.refuse_log_patterns()?;
         let mut options = verify::Options::default();
         options.claim = self
             .isolation
@@ -267,6 +273,15 @@ impl Check {
             (Outcome::Valid, Some(fault)) => Err(Problem::unknown(fault)),
             (outcome, _) => Err(Problem::new(outcome, verdict(&*judged))),
         }
+    }
+
+    fn refuse_log_patterns(&self) -> Result<(), Problem> {
+        self.log_patterns.first().map_or(Ok(()), |(rule, _)| {
+            Err(Problem::unknown(format_args!(
+                "{} was given, but only programs have logs",
+                rule.name()
+            )))
+        })
     }
 
     fn within(&self, mut shape: Shape) -> Shape {
@@ -299,16 +314,15 @@ impl Check {
             return Err(self.problem(
                 &subject.name(),
                 plan.network.seed,
-                subject.plan_file(plan),
+                SavedRun::new(subject, &plan, &observed, &[]).file,
                 &observed,
             ));
         }
         let run = &observed.judged;
-        if run.told.outcome() != Outcome::Valid
-            && !plan
-                .violated
-                .is_some_and(|violated| run.has_tested(violated.0))
-        {
+        if file.setup.violated_pattern.is_some() && !run.has_retested(&plan) {
+            return Err(Problem::unknown(UNTESTED_PATTERN));
+        }
+        if run.told.outcome() != Outcome::Valid && !run.has_retested(&plan) {
             return Err(Problem::new(Outcome::Unknown, verdict(&*run.told)));
         }
         let mut tally = Tally::default();
@@ -326,7 +340,8 @@ impl Check {
     ) -> Problem {
         let mut text = verdict(&*observed.judged.told);
         if let Some(failure) = &observed.failure {
-            text = format!("{failure}\n{text}");
+            let is_of_logs = observed.is_violation() && !observed.judged.violates(None);
+            text = format!("{failure}\n{}", if is_of_logs { "" } else { &text });
         }
         file.plan.violated = observed.judged.gravest().map(InvariantName);
         let json = plan_text(&file);

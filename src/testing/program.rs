@@ -8,7 +8,7 @@ use sibcheck_programs::{
     program_under_test::ProgramUnderTest,
 };
 
-use sibcheck_simulator::plans::{Kinds, Shape, Time};
+use sibcheck_simulator::plans::{Kinds, LogPattern, LogRule, Shape, Time};
 
 use super::{Check, Dialect, Outcome, Problem, ProblemKind};
 use crate::{
@@ -24,6 +24,38 @@ const USUAL_RUNS_OF_PROGRAMS: u64 = 10;
 static NEXT: AtomicU64 = AtomicU64::new(0);
 
 impl Check {
+    /// Makes it a violation if a line of a program's stderr matches this regular expression. Each call adds a pattern.
+    #[must_use]
+    pub fn log_never(mut self, pattern: impl Into<String>) -> Self {
+        self.log_patterns.push((LogRule::Never, pattern.into()));
+        self
+    }
+
+    /// Makes it a violation if two lines in a run match with the same group `key`, but another group `value`. Without a group
+    /// `value`, they must come from the same node. Each call adds a pattern.
+    #[must_use]
+    pub fn log_agree(mut self, pattern: impl Into<String>) -> Self {
+        self.log_patterns.push((LogRule::Agree, pattern.into()));
+        self
+    }
+
+    /// Leaves the result unknown unless a line of some run matches. Each call adds a pattern.
+    #[must_use]
+    pub fn log_sometimes(mut self, pattern: impl Into<String>) -> Self {
+        self.log_patterns.push((LogRule::Sometimes, pattern.into()));
+        self
+    }
+
+    /// Compiles the patterns of a rule.
+    fn patterns_of(&self, rule: LogRule) -> Result<Option<Vec<LogPattern>>, Problem> {
+        let compile = |(_, text): &(_, String)| {
+            LogPattern::new(rule, text)
+                .map_err(|why| Problem::unknown(format_args!("{}: {why}", rule.name())))
+        };
+        let own = self.log_patterns.iter().filter(|(own, _)| *own == rule);
+        own.map(compile).collect::<Result<_, _>>().map(Some)
+    }
+
     /// Checks a program that speaks Maelstrom's protocol on stdin and stdout, first without faults, then with more
     /// and more of them.
     ///
@@ -35,6 +67,12 @@ impl Check {
         command_line: impl IntoIterator<Item = impl Into<String>>,
         dialect: Dialect,
     ) -> Result<Tally, Problem> {
+        let logs = Options {
+            log_never: self.patterns_of(LogRule::Never)?,
+            log_agree: self.patterns_of(LogRule::Agree)?,
+            log_sometimes: self.patterns_of(LogRule::Sometimes)?,
+            ..Options::default()
+        };
         let argv = command_line.into_iter().map(Into::into).collect();
         let own = (std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
         let folder = std::env::temp_dir().join(format!("sibcheck-{}-{}", own.0, own.1));
@@ -52,6 +90,7 @@ impl Check {
             if file.plan.time == Time::Virtual && why_no_virtual_time().is_some() {
                 file.plan = file.plan.in_real_time();
             }
+            file.setup.add_log_patterns(logs.log_patterns());
             let subject = ProgramUnderTest::for_replay(program, &file).map_err(Problem::unknown)?;
             return self.run_saved(&subject.annotated(), file);
         }
@@ -70,7 +109,7 @@ impl Check {
                     .isolation
                     .map(Claimed::Level)
                     .or(self.claim.map(Claimed::Claim)),
-                ..Options::default()
+                ..logs
             },
             ..Profile::default()
         };

@@ -8,6 +8,8 @@
  * vector of what its client had seen: its past. It supersedes the versions whose dots its past covers and
  * no others; so blind writes through one node stay siblings although entries are nodes and not clients.
  *
+ * It logs each new dot, and examples/profiles/dotted.toml checks that no dot names two values.
+ *
  * Whoever reads or writes a key makes the node send the key's WHOLE sibling set to every peer, which merges
  * it and answers with its own set if the sender lacked something. There is no timer, so equal input gives
  * equal output, but a lost message is made good only by later traffic for its key: replicas that differ when
@@ -71,6 +73,7 @@ class Node {
     const siblings = this.siblings(key);
     const past = parseVector(context, this.nodes);
     const dot = [this.name, this.lastCounter(siblings, past) + 1];
+    console.error(`dot ${dot.join(':')} of ${JSON.stringify(key)} is ${JSON.stringify(value)}`);
     this.store.set(key, merge(siblings, [{ value, dot, past }]));
     this.replicate([key], this.peers());
     return { type: 'dvv_update_ok', dot, version_vector: Object.fromEntries(past) };

@@ -6,6 +6,7 @@
 use std::{
     fs::{File, OpenOptions},
     io::{self, Read, Seek, SeekFrom},
+    ops::Range,
     os::unix::fs::{FileExt, MetadataExt},
     path::Path,
     sync::{Arc, Mutex, Once},
@@ -17,6 +18,8 @@ use sibcheck_base::registry::{Registry, lock};
 
 /// How much of the end of a file is kept. It is cut when it has twice that.
 const KEPT_BYTES: u64 = 16 << 20;
+/// The length at which a file is cut whose every line is to be read.
+const MAX_WHOLE_BYTES: u64 = 1 << 30;
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 const CHUNK_BYTES: usize = 64 << 10;
 
@@ -29,6 +32,8 @@ struct State {
     identity: (u64, u64),
     /// The number of bytes that were cut off its start.
     dropped: u64,
+    /// The length beyond which it is cut.
+    max_length: u64,
 }
 
 impl State {
@@ -38,10 +43,11 @@ impl State {
 
     /// Moves the end of a long file to its start, with what is appended meanwhile.
     fn trim(&mut self) -> io::Result<()> {
-        let start = self.length().saturating_sub(KEPT_BYTES);
-        if start <= KEPT_BYTES {
+        let length = self.length();
+        if length <= self.max_length {
             return Ok(());
         }
+        let start = length - KEPT_BYTES;
         let (mut chunk, mut moved) = (vec![0; CHUNK_BYTES], 0);
         // A program that writes faster than this loses the rest.
         while moved < 2 * KEPT_BYTES {
@@ -82,8 +88,23 @@ impl StderrFile {
                 file,
                 identity,
                 dropped: 0,
+                max_length: 2 * KEPT_BYTES,
             })
         })))
+    }
+
+    /// Keeps up to 1 GiB of it, for a reader of all lines.
+    pub fn keep_whole(&self) {
+        lock(&self.0).max_length = MAX_WHOLE_BYTES;
+    }
+
+    /// Some of the bytes that were ever written, unless they are gone.
+    pub fn read_range(&self, range: Range<u64>) -> Option<Vec<u8>> {
+        let state = lock(&self.0);
+        let mut bytes = vec![0; usize::try_from(range.end - range.start).ok()?];
+        let offset = range.start.checked_sub(state.dropped)?;
+        state.file.read_exact_at(&mut bytes, offset).ok()?;
+        Some(bytes)
     }
 
     /// The number of bytes that were ever written.

@@ -246,6 +246,7 @@ impl<W: Workload> External<'_, W> {
 
     /// Starts a node's process.
     pub(super) fn spawn(&mut self, node: u32) -> Result<(), ExternalError> {
+        self.end_log(node);
         self.members[node as usize].framer = Framer::default();
         self.members[node as usize].initialised = false;
         self.members[node as usize].greeting_pending = false;

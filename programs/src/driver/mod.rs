@@ -583,7 +583,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn failed(&self) -> bool {
-        self.failure.is_some()
+        self.failure.is_some() || self.recorder.has_violation()
     }
 
     fn live_in_real_time(&self) -> bool {

@@ -1,20 +1,28 @@
-//! Records the annotations of a trace.
+//! Records the annotations of a trace, and has the logs checked if there are patterns.
 //!
 //! Most runs pass and need none. So a run only notes how long each log was after each step, and text is made on demand.
 
 mod log_lines;
+mod log_reader;
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use sibcheck_base::time::nanos;
-use sibcheck_campaign::annotation::{Annotation, Kind};
+use sibcheck_campaign::{
+    annotation::{Annotation, Kind},
+    logs::{LogLine, LogViolation, PatternCount},
+};
 use sibcheck_clocks::Actor;
 use sibcheck_process::{Process, StderrFile};
-use sibcheck_simulator::{simulation::Nanos, workloads::Workload};
+use sibcheck_simulator::{plans::LogPattern, simulation::Nanos, workloads::Workload};
 
 use super::{External, Packet};
-use crate::relay::Message;
+use crate::{
+    log_checker::{Origin, Violation},
+    relay::Message,
+};
+use log_reader::LogReader;
 
 /// How much of the traffic of sockets is kept whole.
 const MAX_TRAFFIC_BYTES: usize = 32 << 20;
@@ -50,6 +58,8 @@ pub(super) struct Recorder {
     placed: Option<usize>,
     /// The log of each node, and its length at its latest entry.
     logs: BTreeMap<u32, (StderrFile, u64)>,
+    /// `None` without patterns.
+    reader: Option<LogReader>,
     traffic_bytes: usize,
     /// The latest time of the trace.
     now: Nanos,
@@ -58,9 +68,20 @@ pub(super) struct Recorder {
 impl Recorder {
     /// Follows the log of a node that has been started.
     pub(super) fn on_spawn(&mut self, node: u32, process: &Process) {
-        self.logs
+        let (file, _) = self
+            .logs
             .entry(node)
             .or_insert_with(|| (process.stderr(), 0));
+        if self.reader.is_some() {
+            file.keep_whole();
+        }
+    }
+
+    /// Whether the logs have violated a pattern so far.
+    pub(super) fn has_violation(&self) -> bool {
+        self.reader
+            .as_ref()
+            .is_some_and(|reader| reader.checker.violation.is_some())
     }
 
     /// Puts all entries before the trace, which begins at this time of the nodes.
@@ -159,12 +180,68 @@ impl<W: Workload> External<'_, W> {
 
     /// Records what a node has logged since the last call.
     pub(super) fn record_log(&mut self, node: u32) {
-        if let Some((file, known)) = self.recorder.logs.get_mut(&node) {
-            let length = file.written();
-            if std::mem::replace(known, length) != length {
-                self.record(node, Event::Logged(length));
-            }
+        let Recorder {
+            logs,
+            reader,
+            entries,
+            ..
+        } = &mut self.recorder;
+        let Some((file, known)) = logs.get_mut(&node) else {
+            return;
+        };
+        let length = file.written();
+        if std::mem::replace(known, length) == length {
+            return;
         }
+        if let Some(reader) = reader {
+            let stamp = u32::try_from(entries.len()).unwrap_or(u32::MAX);
+            reader.read(Origin { node, stamp }, file, length);
+        }
+        self.record(node, Event::Logged(length));
+    }
+
+    /// Has the logs of the run checked against these patterns.
+    pub(crate) fn check_logs(&mut self, patterns: &[LogPattern]) {
+        self.recorder.reader = (!patterns.is_empty()).then(|| LogReader::new(patterns));
+    }
+
+    /// Checks the rest of a node's log, so that its next process begins a new line.
+    pub(super) fn end_log(&mut self, node: u32) {
+        if self.recorder.reader.is_some() {
+            self.record_log(node);
+        }
+        if let Some(reader) = &mut self.recorder.reader {
+            reader.end_line(node);
+        }
+    }
+
+    /// Ends the check of the logs. Returns how far each pattern was tested, and the first violation.
+    pub(crate) fn end_logs(&mut self) -> (Vec<PatternCount>, Option<LogViolation>) {
+        for node in (0..).take(self.names.len()) {
+            self.end_log(node);
+        }
+        let Some(LogReader { checker, .. }) = self.recorder.reader.take() else {
+            return (Vec::new(), None);
+        };
+        self.recorder
+            .place(usize::MAX, self.recorder.now, self.time.is_real());
+        let line = |(Origin { node, stamp }, text): (_, Option<Box<str>>)| LogLine {
+            node: self.names[node as usize].to_string(),
+            ns: self.recorder.entries[stamp as usize].ns,
+            text: text.map(String::from),
+        };
+        let violation = checker.violation.map(
+            |Violation {
+                 pattern,
+                 key,
+                 lines,
+             }| LogViolation {
+                pattern,
+                key,
+                lines: lines.into_iter().map(line).collect(),
+            },
+        );
+        (checker.counts, violation)
     }
 
     /// Records a message that a starting node gets directly.

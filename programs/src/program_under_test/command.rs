@@ -16,14 +16,15 @@ impl ProgramUnderTest {
         format!("sibcheck check --bin {bin} --dialect {dialect}")
     }
 
-    /// The flags for node names, strictness, the machine and the schedule, each after a space.
+    /// The flags for node names, strictness, the machine, the logs and the schedule, each after a space.
     pub fn flags(&self) -> String {
         let (ports, date) = (&self.localhost_ports, self.machine.date);
         let flags = Flags::default()
             .switch("strict", self.program.strict)
             .value_if("localhost-ports", !ports.is_empty(), ports)
             .value_if("date", date != Date::default(), date)
-            .text("env", self.machine.env.as_ref());
+            .text("env", self.machine.env.as_ref())
+            .log_patterns(&self.log_checks.patterns);
         format!(
             "{}{flags}{}",
             self.program.names.flag(),

@@ -6,6 +6,7 @@ mod compat;
 mod contention;
 mod crash_sites;
 mod experiments;
+mod log_checks;
 mod logging;
 mod quiet_reads;
 mod servers;
@@ -16,6 +17,8 @@ mod time;
 pub use compat::size_runs;
 pub use contention::pace_clients;
 pub use experiments::Experiment;
+#[doc(hidden)]
+pub use log_checks::LogChecks;
 pub use logging::Logging;
 pub use shown::Shown;
 pub use sibcheck_campaign::{
@@ -47,6 +50,7 @@ use sibcheck_base::{
 use sibcheck_campaign::{
     CampaignOn, CheckedRun, LOST_COMMITS, OVERSIZED_RUNS, RunError, Subject, UNSEEN_TIMERS,
     check_run,
+    logs::{LogViolation, RETESTED_PATTERN},
 };
 use sibcheck_checkers_core::{Claim, Outcome, calls, history::Status};
 use sibcheck_process::{self as process, CpuPin, Leaks};
@@ -60,6 +64,7 @@ use sibcheck_simulator::{
 
 use crate::driver::{
     BadNames, Deviation, External, FailureKind, NodeFailure, NodeNames, ProbeDeaths, Program,
+    Tolerated,
 };
 
 /// How much later than a node this process may get the signal that ends their job.
@@ -95,6 +100,9 @@ pub struct ProgramUnderTest {
     /// The nodes that have died in its experiments.
     #[doc(hidden)]
     pub probe_deaths: ProbeDeaths,
+    /// The patterns for the logs of its runs. Probes have none.
+    #[doc(hidden)]
+    pub log_checks: LogChecks,
     logging: Option<Logging>,
     /// Whether its traces have annotations.
     is_annotated: bool,
@@ -134,6 +142,7 @@ impl ProgramUnderTest {
             localhost_ports: LocalhostPorts::default(),
             machine: Machine::default(),
             probe_deaths: ProbeDeaths::default(),
+            log_checks: LogChecks::default(),
             logging: None,
             is_annotated: false,
             watched: Mutex::default(),
@@ -159,6 +168,16 @@ impl ProgramUnderTest {
         subject.preempts_threads = file.setup.preempts_threads;
         subject.set_recovery_check(file.setup.checks_recovery);
         subject.machine = file.setup.machine.clone().unwrap_or_else(Machine::legacy);
+        let patterns = file
+            .setup
+            .log_patterns
+            .iter()
+            .chain(&file.setup.violated_pattern);
+        subject.log_checks = subject.log_checks.with(patterns.cloned());
+        subject
+            .log_checks
+            .violated
+            .clone_from(&file.setup.violated_pattern);
         Ok(subject)
     }
 
@@ -333,6 +352,27 @@ impl ProgramUnderTest {
         })
     }
 
+    /// Creates the folder and the network of a run's nodes.
+    fn create_nodes<'p, W: Workload>(
+        &'p self,
+        schema: &'p W::Words,
+        plan: &'p Plan,
+        folder: &Path,
+        tolerated: &'p Tolerated,
+    ) -> Result<External<'p, W>, RunError> {
+        // The folder may be left over from a killed process, or from a run whose nodes died at startup. Nodes must not
+        // find old data.
+        remove_folder(folder).map_err(|error| io_error("remove", folder, &error))?;
+        create_folder(folder).map_err(|error| io_error("create", folder, &error))?;
+        let mut nodes = External::new(&self.program, schema, tolerated, plan, folder.to_owned());
+        if self.schedule.network == NetworkKind::Namespaces {
+            nodes
+                .use_namespaces(plan, &self.localhost_ports)
+                .map_err(|error| RunError::Machine(error.to_string()))?;
+        }
+        Ok(nodes)
+    }
+
     /// Sets the machine of a run's nodes, how they are scheduled, and for how long.
     fn set_up<W: Workload>(
         &self,
@@ -342,6 +382,11 @@ impl ProgramUnderTest {
         is_probe: bool,
     ) {
         nodes.use_machine(&self.machine, plan, is_probe);
+        nodes.check_logs(if is_probe {
+            &[]
+        } else {
+            &self.log_checks.patterns
+        });
         nodes.fault_rules.max_down = self.schedule.max_down.filter(|_| !is_probe);
         nodes.fault_rules.checks_recovery = self.checks_recovery.load(Ordering::Relaxed);
         nodes.preempts_threads = self.preempts_threads && plan.allows_preemption();
@@ -368,22 +413,7 @@ impl ProgramUnderTest {
         (purpose, quiet_period): (Purpose, Option<Nanos>),
         (folder, stats): (PathBuf, &mut Shown),
     ) -> Result<Observed, RunError> {
-        // The folder may be left over from a killed process, or from a run whose nodes died at startup. Nodes must not
-        // find old data.
-        remove_folder(&folder).map_err(|error| io_error("remove", &folder, &error))?;
-        create_folder(&folder).map_err(|error| io_error("create", &folder, &error))?;
-        let mut nodes: External<'_, W> = External::new(
-            &self.program,
-            schema,
-            &stats.tolerated,
-            plan,
-            folder.clone(),
-        );
-        if self.schedule.network == NetworkKind::Namespaces {
-            nodes
-                .use_namespaces(plan, &self.localhost_ports)
-                .map_err(|error| RunError::Machine(error.to_string()))?;
-        }
+        let mut nodes = self.create_nodes::<W>(schema, plan, &folder, &stats.tolerated)?;
         nodes.quiet_period = quiet_period;
         self.set_up(&mut nodes, plan, purpose, stats.is_probe);
         let pin = (plan.time == Time::Virtual).then(|| CpuPin::new(None));
@@ -400,6 +430,10 @@ impl ProgramUnderTest {
             recorded.run.situations.push((LOST_COMMITS, 1));
         }
         stats.has_threads |= nodes.have_threads();
+        let (log_counts, log_violation) = nodes.end_logs();
+        if self.log_checks.is_retested_by(&log_counts) {
+            recorded.run.situations.push((RETESTED_PATTERN, 1));
+        }
         nodes.finish();
         drop(pin);
         if let Some(behaviours) = &mut stats.behaviours {
@@ -411,6 +445,7 @@ impl ProgramUnderTest {
             .as_ref()
             .is_some_and(|failure| failure.kind() == FailureKind::BusyMachine);
         let failure = failure.filter(|_| !recorded.run.machine_was_busy);
+        let failure = gravest(failure, log_violation, &recorded.run);
         if let Some(failure) = failure.as_ref().filter(|_| stats.is_probe) {
             self.probe_deaths
                 .record(failure, nodes.status.last_request());
@@ -450,7 +485,10 @@ impl ProgramUnderTest {
         stats.merge(counts);
         let node_failed = kind
             .is_some_and(|kind| kind != FailureKind::Restless && kind != FailureKind::Interrupted);
-        let keeps_folder = purpose == Purpose::Search && node_failed && of_machine.is_none();
+        let is_of_node = failure
+            .as_ref()
+            .is_some_and(|failure| failure.log_violation().is_none());
+        let keeps_folder = purpose == Purpose::Search && node_failed && is_of_node;
         if !keeps_folder {
             fs::remove_dir_all(&folder).map_err(|error| io_error("remove", &folder, &error))?;
         }
@@ -459,6 +497,9 @@ impl ProgramUnderTest {
         }
         if let Some(failure) = of_machine.filter(|_| checked.told.outcome() != Outcome::Violated) {
             return Err(RunError::Machine(failure.to_string()));
+        }
+        if purpose == Purpose::Search && quiet_period.is_none() {
+            self.log_checks.add(&log_counts);
         }
         Ok(Observed {
             judged: checked,
@@ -491,6 +532,25 @@ impl Drop for ProgramUnderTest {
     fn drop(&mut self) {
         // This fails if something was kept in the folder, which is intended.
         let _ = fs::remove_dir(&self.program.folder);
+    }
+}
+
+/// The failure of a run. A violation in the logs outranks the failure of a node that has started.
+fn gravest(
+    failure: Option<NodeFailure>,
+    violation: Option<LogViolation>,
+    run: &runner::Run,
+) -> Option<NodeFailure> {
+    let is_decisive = |failure: &NodeFailure| {
+        failure.is_of_machine()
+            || failure.kind() == FailureKind::Interrupted
+            || run.steps.is_empty()
+    };
+    match violation {
+        Some(violation) if !failure.as_ref().is_some_and(is_decisive) => {
+            Some(NodeFailure::of_log(violation))
+        }
+        _ => failure,
     }
 }
 

@@ -40,6 +40,7 @@ impl Subject for ProgramUnderTest {
         file.setup.preempts_threads = self.preempts_threads && file.plan.allows_preemption();
         file.setup.machine = Some(self.machine.clone());
         file.setup.node_names = Some(self.program.names.to_string());
+        file.setup.add_log_patterns(&self.log_checks.patterns);
         file
     }
 

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Write};
 
-use super::text::wrapped;
+use super::text::{count, wrapped};
 use crate::{Aspect, Checked, Row, RowState, covers::grouped};
 
 /// Writes a labelled line, which may be wrapped.
@@ -39,6 +39,20 @@ pub(super) fn write_rows(out: &mut String, rows: &[Row], width: usize) -> fmt::R
     grouped(rows)
         .iter()
         .try_for_each(|(label, text)| write_line(out, label, text, width))
+}
+
+/// Writes how many patterns the logs of a passed check have kept.
+pub(super) fn write_logs(out: &mut String, checked: &Checked, width: usize) -> fmt::Result {
+    let patterns = &checked.basis.log_patterns;
+    let Some(lines) = patterns.iter().map(|pattern| pattern.lines).max() else {
+        return Ok(());
+    };
+    let text = format!(
+        "{} held in {}",
+        count(patterns.len() as u64, "pattern"),
+        count(lines, "line")
+    );
+    write_line(out, "logs", &text, width)
 }
 
 /// Writes the names of what a passed check has left out by design, which `--verbose` explains.

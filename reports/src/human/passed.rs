@@ -7,7 +7,7 @@ use sibcheck_simulator::{plans::Time, simulation::FaultName};
 
 use super::{
     check::{kinds_left_out, notes_on_time, write_headline},
-    covers::{write_left_out, write_rows},
+    covers::{write_left_out, write_logs, write_rows},
     figures::{write_efficiency, write_saved_first},
     text::{count, first_lines, height, row},
 };
@@ -85,6 +85,7 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
         if let Some(because) = because.filter(|_| nodes == 1) {
             writeln!(text, "{}", row("nodes", because, width))?;
         }
+        write_logs(&mut text, checked, width)?;
         write_rows(&mut text, &checked.omissions(), width)?;
         if report.checked.len() == 1 {
             write_left_out(&mut text, checked, width)?;

@@ -6,7 +6,10 @@ use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use serde_json::{Value as Json, json};
 use sibcheck_base::interrupt::EndSignal;
-use sibcheck_campaign::{Answers, Efficiency, FaultCount, PERCENTILES, Shard, Tally};
+use sibcheck_campaign::{
+    Answers, CheckedRun, Efficiency, FaultCount, NodeFailure, PERCENTILES, Shard, Tally,
+    logs::anomaly_of,
+};
 use sibcheck_checkers::{Outcome, import::Remark, outside};
 use sibcheck_simulator::{
     protocol::{Compared, Difference},
@@ -433,13 +436,33 @@ fn program(program: &ProgramFigures, checked: &Checked) -> objects::Program {
     }
 }
 
+/// The verdict on a run: that on its history, with the violation in its logs if it has one.
+pub fn verdict_of_run(run: &CheckedRun, failure: Option<&NodeFailure>) -> Json {
+    let mut verdict = run.told.to_json();
+    if let Some(violation) = failure.and_then(NodeFailure::log_violation) {
+        verdict["outcome"] = Outcome::Violated.name().into();
+        verdict["log_violation"] = json!({
+            "anomaly": anomaly_of(&violation.pattern),
+            "rule": violation.pattern.rule(),
+            "pattern": violation.pattern.text(),
+            "key": violation.key,
+            "lines": violation.lines,
+        });
+    }
+    verdict
+}
+
 fn finding(proof: &Proof, basis: &Basis) -> objects::Finding {
     let saved = proof.saved.as_ref();
     objects::Finding {
         seed: proof.seed,
         command: proof.command.clone(),
-        verdict: proof.judged.told.to_json(),
-        node_failure: proof.failure.as_ref().map(ToString::to_string),
+        verdict: verdict_of_run(&proof.judged, proof.failure.as_ref()),
+        node_failure: proof
+            .failure
+            .as_ref()
+            .filter(|_| proof.log_violation().is_none())
+            .map(ToString::to_string),
         conditions: basis.is_conditional().then(|| basis.conditions.clone()),
         operations: proof.original,
         shrunk_operations: proof.shrunk.plan.operations(),

@@ -19,13 +19,14 @@ use crate::{
 
 use crate::levels::Levels;
 
-use super::{Part, plot, proof, text, title};
+use super::{Part, log_title, plot, proof, text, title};
 
 /// A store or program: what was found, and how it was checked.
 pub(super) fn checked(checked: &Checked, outcome: Outcome, at: usize) -> Part {
     let subject = checked.subject();
     let proof = checked.proof.as_ref();
-    let sentence = proof.and_then(|proof| title(&*proof.judged.told));
+    let sentence =
+        proof.and_then(|proof| title(&*proof.judged.told).or(proof.log_violation().map(log_title)));
     let title = sentence.unwrap_or_else(|| match outcome {
         _ if checked.failed() || proof.is_some() => format!("{subject}: a node failed"),
         Outcome::Valid => format!(

@@ -26,8 +26,11 @@ pub use commands::{HtmlReport, of_findings};
 pub use library::of_script;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use sibcheck_campaign::{CheckedRun, Observed};
-use sibcheck_checkers::{AnyJudged, Outcome, outside::OutsideLines};
+use sibcheck_campaign::{CheckedRun, Observed, logs::LogViolation};
+use sibcheck_checkers::{
+    AnyJudged, Outcome,
+    outside::{Outside, OutsideLines},
+};
 
 const STYLE: &str = include_str!("style.css");
 const SCRIPT: &str = include_str!("script.js");
@@ -55,13 +58,21 @@ pub fn of_run(observed: &Observed) -> String {
     };
     document(&[Part {
         subject: String::new(),
-        title: title(judged).unwrap_or_else(|| match failure {
-            Some(_) => "A node failed".to_owned(),
-            None => "This run holds".to_owned(),
-        }),
-        outcome: Some(judged.outcome()),
+        title: title(judged)
+            .or(observed.log_violation().map(log_title))
+            .unwrap_or_else(|| match failure {
+                Some(_) => "A node failed".to_owned(),
+                None => "This run holds".to_owned(),
+            }),
+        outcome: Some(observed.outcome()),
         content,
     }])
+}
+
+/// The headline of a violation in the logs.
+fn log_title(violation: &LogViolation) -> String {
+    let text = violation.to_string();
+    Outside(text.lines().next().unwrap_or_default()).to_string()
 }
 
 /// The headline of the violation that the report leads with.

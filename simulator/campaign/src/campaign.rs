@@ -42,7 +42,9 @@ impl CampaignState {
             level.failed = true;
         }
         if failure.observed.is_violation() {
-            self.tally.count(&failure.plan, &failure.observed.judged);
+            let FirstFailure { plan, observed, .. } = failure;
+            self.tally
+                .count_as(observed.outcome(), plan, &observed.judged);
         }
     }
 

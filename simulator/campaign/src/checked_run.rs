@@ -21,6 +21,8 @@ use sibcheck_simulator::{
     workloads::{Dialect, Workload},
 };
 
+use crate::logs::RETESTED_PATTERN;
+
 /// A run and the verdict on its history, for any workload.
 #[derive(Clone, Debug)]
 pub struct CheckedRun {
@@ -169,6 +171,15 @@ impl CheckedRun {
                 .all(|operation| operation.status == Status::Ok)
     }
 
+    /// Whether a run without a finding has tested what its plan once violated: an invariant, or a pattern for logs.
+    #[doc(hidden)]
+    pub fn has_retested(&self, plan: &Plan) -> bool {
+        self.run.situations.contains(&(RETESTED_PATTERN, 1))
+            || plan
+                .violated
+                .is_some_and(|violated| self.has_tested(violated.0))
+    }
+
     /// The operations of the history, final reads included.
     pub fn operations(&self) -> impl Iterator<Item = Operation<'_>> {
         OpId::all(self.told.operations()).map(|op| self.told.operation(op))
@@ -182,17 +193,6 @@ impl CheckedRun {
         let violation = violations
             .iter()
             .find(|violation| invariant.is_none_or(|wanted| violation.invariant == wanted))?;
-        let mut times: BTreeMap<Position, (Nanos, Nanos)> = BTreeMap::new();
-        let mut with_write = BTreeSet::new();
-        for (&step, operation) in self.run.steps.iter().zip(self.operations()) {
-            let invoked = Nanos(operation.invoked);
-            let completed = operation.completed.map_or(invoked + plan.timeout_ns, Nanos);
-            // One step may be recorded as several operations. Its client does not wait for a read after its write.
-            if operation.is_write || !with_write.contains(&step) {
-                times.entry(step).or_insert((invoked, completed)).1 = completed;
-            }
-            with_write.extend(operation.is_write.then_some(step));
-        }
         let mut evidence: BTreeSet<OpId> = violation.evidence.iter().copied().collect();
         let steps = |evidence: &BTreeSet<OpId>| -> BTreeSet<Position> {
             let step = |op: &OpId| self.run.steps.get(op.at()).copied();
@@ -235,7 +235,27 @@ impl CheckedRun {
                 .filter(|_| plan.program.is_some())
                 .map(|steps| steps.iter().copied().collect()),
         );
-        Some(ShrinkHints {
+        Some(self.shrink_hints(plan, suspects))
+    }
+
+    /// Completes the sets of suspect steps with when each step ran, and with the faults that had no effect.
+    pub(super) fn shrink_hints(
+        &self,
+        plan: &Plan,
+        suspects: Vec<BTreeSet<Position>>,
+    ) -> ShrinkHints {
+        let mut times: BTreeMap<Position, (Nanos, Nanos)> = BTreeMap::new();
+        let mut with_write = BTreeSet::new();
+        for (&step, operation) in self.run.steps.iter().zip(self.operations()) {
+            let invoked = Nanos(operation.invoked);
+            let completed = operation.completed.map_or(invoked + plan.timeout_ns, Nanos);
+            // One step may be recorded as several operations. Its client does not wait for a read after its write.
+            if operation.is_write || !with_write.contains(&step) {
+                times.entry(step).or_insert((invoked, completed)).1 = completed;
+            }
+            with_write.extend(operation.is_write.then_some(step));
+        }
+        ShrinkHints {
             times,
             suspects,
             idle: (0..)
@@ -243,7 +263,7 @@ impl CheckedRun {
                 .filter(|(_, fault)| fault.affected() == 0)
                 .map(|(position, _)| position)
                 .collect(),
-        })
+        }
     }
 }
 

@@ -7,7 +7,24 @@ use sibcheck_base::{
     outside::{self, OutsideLines},
 };
 
-use crate::CheckedRun;
+use crate::{
+    CheckedRun,
+    logs::{LogViolation, anomaly_of},
+};
+
+/// The label of all failures of nodes.
+pub const NODE_FAILURE: &str = "node failure";
+
+/// The same for a cluster that did not serve again.
+const NO_RECOVERY: &str = "no recovery";
+
+/// What has made a run fail, although its history may be right.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Cause {
+    Node,
+    NoRecovery,
+    Log(Box<LogViolation>),
+}
 
 /// The kind of a node's failure, without details that differ from run to run: two runs with the
 /// same kind count as the same failure.
@@ -33,7 +50,7 @@ pub enum FailureKind {
     BusyMachine,
 }
 
-/// A node violated the protocol, exited on its own or never responded.
+/// A node violated the protocol or a pattern for its log, exited on its own or never responded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{}{}", OutsideLines(message), log_location_suffix(message, log.as_deref()))]
 pub struct NodeFailure {
@@ -43,7 +60,7 @@ pub struct NodeFailure {
     log: Option<PathBuf>,
     never_idle_reason: Option<String>,
     is_of_machine: bool,
-    is_of_recovery: bool,
+    cause: Cause,
 }
 
 fn log_location_suffix(message: &str, log: Option<&Path>) -> String {
@@ -62,7 +79,7 @@ impl NodeFailure {
             log,
             never_idle_reason: None,
             is_of_machine: false,
-            is_of_recovery: false,
+            cause: Cause::Node,
         }
     }
 
@@ -77,7 +94,7 @@ impl NodeFailure {
         let message = "No recovery: after all faults had healed, no node served a write of a new key and its read\n\
                        writes had succeeded before; look for a state that a fault enters, and that nothing leaves";
         (checked.run.has_not_recovered() && !checked.violates(None)).then(|| Self {
-            is_of_recovery: true,
+            cause: Cause::NoRecovery,
             ..Self::with_message(FailureKind::Silence, message.to_owned(), None)
         })
     }
@@ -85,7 +102,36 @@ impl NodeFailure {
     /// Whether it is such a failure.
     #[doc(hidden)]
     pub const fn is_of_recovery(&self) -> bool {
-        self.is_of_recovery
+        matches!(self.cause, Cause::NoRecovery)
+    }
+
+    /// The failure of a run whose logs violate a pattern.
+    #[doc(hidden)]
+    pub fn of_log(violation: LogViolation) -> Self {
+        let failure = Self::with_message(FailureKind::Output, violation.to_string(), None);
+        Self {
+            cause: Cause::Log(violation.into()),
+            ..failure
+        }
+    }
+
+    /// That violation, if it is such a failure.
+    #[doc(hidden)]
+    pub fn log_violation(&self) -> Option<&LogViolation> {
+        match &self.cause {
+            Cause::Log(violation) => Some(violation),
+            Cause::Node | Cause::NoRecovery => None,
+        }
+    }
+
+    /// Its name in progress lines and in the marks of known bugs.
+    #[doc(hidden)]
+    pub fn label(&self) -> &'static str {
+        match &self.cause {
+            Cause::Node => NODE_FAILURE,
+            Cause::NoRecovery => NO_RECOVERY,
+            Cause::Log(violation) => anomaly_of(&violation.pattern),
+        }
     }
 
     /// A timeout that the node may not be to blame for: other programs starved it of CPU time.

@@ -14,11 +14,7 @@ use sibcheck_simulator::{
 
 use super::{Assumptions, CheckedRun, FirstFailure, Observed, Purpose, Repeats, RunError, Subject};
 
-/// The cause and the label of all failures of nodes.
-pub const NODE_FAILURE: &str = "node failure";
-
-/// The same for a cluster that did not serve again.
-pub const NO_RECOVERY: &str = "no recovery";
+pub use crate::failure::NODE_FAILURE;
 
 /// The anomalies of a history, which are the causes of its failure.
 pub fn anomalies(judged: &dyn AnyJudged) -> Vec<String> {
@@ -43,23 +39,26 @@ pub fn invariants(judged: &dyn AnyJudged) -> Vec<String> {
 
 /// The identity of a failing run that needs no guess.
 pub fn identity(observed: &Observed) -> Identity {
-    let label = if observed.lacks_recovery() {
-        NO_RECOVERY
-    } else {
-        NODE_FAILURE
-    };
-    let (judged, node) = (
-        &*observed.judged.told,
-        observed.failure.as_ref().map(|_| label.to_owned()),
-    );
+    let judged = &*observed.judged.told;
+    let (mut causes, mut labels) = (anomalies(judged), invariants(judged));
+    if let Some(failure) = &observed.failure {
+        let label = failure.label().to_owned();
+        let pattern = failure
+            .log_violation()
+            .map(|violation| violation.pattern.to_string());
+        causes.push(pattern.unwrap_or_else(|| label.clone()));
+        labels.push(label);
+        // That is how `keep` marks it.
+        labels.extend(failure.is_of_recovery().then(|| NODE_FAILURE.to_owned()));
+    }
     Identity {
         class: if observed.is_violation() {
             FailureClass::Violation
         } else {
             FailureClass::Breakdown
         },
-        causes: anomalies(judged).into_iter().chain(node.clone()).collect(),
-        labels: invariants(judged).into_iter().chain(node).collect(),
+        causes,
+        labels,
     }
 }
 
@@ -127,6 +126,9 @@ fn is_implied(fault: FaultName, survived: &[FaultName]) -> bool {
     let mut graver = mildest_first.iter().skip_while(|other| **other != fault);
     survived.contains(&fault) || graver.any(|graver| survived.contains(graver))
 }
+
+/// Why a replay proves nothing about the pattern that its plan once violated.
+pub const UNTESTED_PATTERN: &str = "the logs no longer test the plan's violated_pattern";
 
 /// How often [`KeptPlan::reliability`] runs the plan itself.
 const REPLAYS: usize = 3;
@@ -351,19 +353,19 @@ fn why_stale(
             .any(|operation| operation.status == Status::Ok)
     };
     let has_verdict = |run: &&CheckedRun| {
-        run.told.outcome() == Outcome::Valid
-            || plan
-                .violated
-                .is_some_and(|violated| run.has_tested(violated.0))
+        run.told.outcome() == Outcome::Valid && setup.violated_pattern.is_none()
+            || run.has_retested(plan)
     };
     let needs_faults = !plan.faults.is_empty() && !setup.idle_faults;
-    if !runs.iter().any(has_success) {
+    if setup.violated_pattern.is_none() && !runs.iter().any(has_success) {
         Some("no request succeeds")
     } else if needs_faults && !runs.iter().copied().any(has_effective_fault) {
         Some("no fault touches a message, in the plan or in a neighbour")
-    } else if !runs.iter().any(has_verdict) {
-        Some("no run tests enough for a verdict")
-    } else {
+    } else if runs.iter().any(has_verdict) {
         None
+    } else if setup.violated_pattern.is_some() {
+        Some(UNTESTED_PATTERN)
+    } else {
+        Some("no run tests enough for a verdict")
     }
 }

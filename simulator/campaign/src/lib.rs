@@ -19,6 +19,8 @@ mod failure;
 #[doc(hidden)]
 pub mod kept;
 mod levels;
+#[doc(hidden)]
+pub mod logs;
 #[cfg(feature = "stores")]
 mod of_store;
 mod reproduce;

@@ -9,12 +9,12 @@ use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
 use sibcheck_checkers_core::{Invariant, history::FaultKind as Recorded};
 use sibcheck_search::pool;
 use sibcheck_simulator::{
-    plans::{self, Plan, Position, ShrinkHints, Shrinker, Shrunk, Time},
+    plans::{self, LogPattern, Plan, Position, ShrinkHints, Shrinker, Shrunk, Time},
     simulation::{FaultKind, FaultName, Nanos},
 };
 
 use super::{FirstFailure, MAX_SHRINK_TIME, Observed, Purpose, RunError, ShrinkLimit, Subject};
-use crate::{FailureKind, NodeFailure, annotation::events};
+use crate::{FailureKind, NodeFailure, annotation::events, failure::NODE_FAILURE};
 
 /// The maximum number of plans that shrinking tries. With a fixed number, the result does not depend on the machine's
 /// speed.
@@ -49,16 +49,20 @@ pub struct Repeats {
 
 /// The criterion by which another run has the same finding.
 #[derive(Clone, Copy)]
-pub(super) enum Finding {
+pub(super) enum Finding<'a> {
     Violation(Option<Invariant>),
+    Log(&'a LogPattern),
     Failure(FailureKind),
     NoRecovery,
 }
 
-impl Finding {
-    fn of(observed: &Observed) -> Option<Self> {
-        if observed.is_violation() {
+impl<'a> Finding<'a> {
+    fn of(observed: &'a Observed) -> Option<Self> {
+        if observed.judged.violates(None) {
             return Some(Self::Violation(observed.judged.gravest()));
+        }
+        if let Some(violation) = observed.log_violation() {
+            return Some(Self::Log(&violation.pattern));
         }
         if observed.lacks_recovery() {
             return Some(Self::NoRecovery);
@@ -70,14 +74,14 @@ impl Finding {
     /// Whether another plan may have another result.
     fn depends_on_plan(self, observed: &Observed) -> bool {
         match self {
-            Self::Violation(_) | Self::NoRecovery => true,
+            Self::Violation(_) | Self::Log(_) | Self::NoRecovery => true,
             Self::Failure(_) => !observed.fails_whatever_is_asked(),
         }
     }
 
     /// Whether the finding is worth many runs. A run in which a node fails may last until the node times out.
     fn is_worth_many_runs(self) -> bool {
-        matches!(self, Self::Violation(_) | Self::NoRecovery)
+        !matches!(self, Self::Failure(_))
     }
 
     /// The plan with the finding's invariant, so that a program's run ends at that violation and at no other.
@@ -96,8 +100,13 @@ impl Finding {
             Self::Violation(invariant) => observed.judged.violates(invariant),
             Self::Failure(kind) => {
                 let failure = observed.failure.as_ref();
-                failure.is_some_and(|failure| failure.kind() == kind && !failure.is_of_recovery())
+                failure.is_some_and(|failure| {
+                    failure.kind() == kind && failure.label() == NODE_FAILURE
+                })
             }
+            Self::Log(pattern) => observed
+                .log_violation()
+                .is_some_and(|violation| violation.pattern == *pattern),
             Self::NoRecovery => observed.lacks_recovery(),
         }
     }
@@ -109,6 +118,7 @@ impl Finding {
         }
         Some(match self {
             Self::Violation(invariant) => observed.judged.sighting(plan, invariant)?,
+            Self::Log(_) => observed.judged.shrink_hints(plan, last_steps(observed)),
             Self::Failure(_) | Self::NoRecovery => ShrinkHints {
                 suspects: last_steps(observed),
                 ..ShrinkHints::default()
@@ -273,7 +283,7 @@ fn with_fixed_targets(plan: &Plan, observed: &Observed) -> Plan {
 struct Reproducer<'a, S> {
     subject: &'a S,
     interrupt: &'a Interrupt,
-    finding: Finding,
+    finding: Finding<'a>,
     threads: usize,
     /// The failures of nodes in runs that did not reproduce the finding, one of each kind.
     failures: Vec<NodeFailure>,
@@ -422,7 +432,7 @@ impl<S: Subject> Reproducer<'_, S> {
 /// Further threads try the plans that come next if the first one passes. So the result does not depend on their number.
 pub(super) fn shrink<S: Subject>(
     subject: &S,
-    finding: Finding,
+    finding: Finding<'_>,
     (plan, first): (Plan, &ShrinkHints),
     threads: usize,
     mut should_continue: impl FnMut(u64, usize) -> bool,

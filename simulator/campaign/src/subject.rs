@@ -10,7 +10,7 @@ use sibcheck_simulator::{
 };
 
 use super::{CheckedRun, RunError};
-use crate::{FailureKind, NodeFailure};
+use crate::{FailureKind, NodeFailure, logs::LogViolation};
 
 /// A system under test, on which plans are run.
 pub trait Subject: Sync {
@@ -253,9 +253,26 @@ impl Observed {
         })
     }
 
+    /// Whether its history or its logs violate something.
     #[doc(hidden)]
     pub fn is_violation(&self) -> bool {
-        self.judged.told.outcome() == Outcome::Violated
+        self.judged.told.outcome() == Outcome::Violated || self.log_violation().is_some()
+    }
+
+    /// The violation in its logs, if any.
+    #[doc(hidden)]
+    pub fn log_violation(&self) -> Option<&LogViolation> {
+        self.failure.as_ref()?.log_violation()
+    }
+
+    /// The verdict on its history and its logs.
+    #[doc(hidden)]
+    pub fn outcome(&self) -> Outcome {
+        if self.is_violation() {
+            Outcome::Violated
+        } else {
+            self.judged.told.outcome()
+        }
     }
 
     /// Whether its finding is that the cluster did not serve again.

@@ -188,8 +188,13 @@ impl Tally {
 
     #[doc(hidden)]
     pub fn count(&mut self, plan: &Plan, checked: &CheckedRun) {
+        self.count_as(checked.told.outcome(), plan, checked);
+    }
+
+    /// Counts a run with this outcome, which may follow from its logs.
+    pub(crate) fn count_as(&mut self, outcome: Outcome, plan: &Plan, checked: &CheckedRun) {
         let CheckedRun { run, told: history } = checked;
-        *self.outcomes.entry(history.outcome()).or_default() += 1;
+        *self.outcomes.entry(outcome).or_default() += 1;
         self.operations += run.planned as u64;
         self.final_reads += (history.operations() - run.planned) as u64;
         self.traffic.add(&run.traffic);
@@ -207,7 +212,7 @@ impl Tally {
                 self.exercised.add(invariant, count);
             }
         }
-        if history.outcome() == Outcome::Unknown {
+        if outcome == Outcome::Unknown {
             let reasons = history
                 .unknown()
                 .iter()

@@ -35,6 +35,17 @@ impl Flags {
         self
     }
 
+    /// Adds a flag for each pattern.
+    #[cfg(feature = "programs")]
+    pub fn log_patterns<'a>(
+        self,
+        patterns: impl IntoIterator<Item = &'a super::LogPattern>,
+    ) -> Self {
+        patterns.into_iter().fold(self, |flags, pattern| {
+            flags.text(pattern.rule().name(), Some(pattern.text()))
+        })
+    }
+
     /// Adds a time.
     pub fn time(self, name: &str, time: Option<impl Into<Duration>>) -> Self {
         let words = time.map(|time| humantime::format_duration(time.into()).to_string());

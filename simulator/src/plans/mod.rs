@@ -24,6 +24,7 @@ mod late_minority;
 mod leader_schedule;
 mod leaders;
 mod localhost_ports;
+mod log_patterns;
 mod machine;
 mod many_siblings;
 mod mutation;
@@ -62,6 +63,7 @@ pub use generate::generate;
 pub use late_minority::delay_minority;
 pub use leader_schedule::schedule_leaders;
 pub use localhost_ports::{InvalidPorts, LocalhostPorts};
+pub use log_patterns::{LogPattern, LogRule};
 #[doc(hidden)]
 pub use machine::{Date, Machine, Variables};
 pub use mutation::mutate;

@@ -10,7 +10,7 @@ use serde::{
     },
 };
 
-use super::{LocalhostPorts, Machine, NetworkKind};
+use super::{LocalhostPorts, LogPattern, Machine, NetworkKind};
 use crate::simulation::FaultName;
 
 /// What a replay needs besides the [`Plan`](super::Plan).
@@ -56,6 +56,24 @@ pub struct Setup {
     /// The undeclared guarantees without which the plan does not fail.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub assumes: Vec<Guarantee>,
+    /// The patterns that the logs of a program must not violate.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub log_patterns: Vec<LogPattern>,
+    /// The pattern that the saved run has violated. A replay passes if it tests this one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub violated_pattern: Option<LogPattern>,
+}
+
+impl Setup {
+    /// Adds those of the patterns that a run can violate, unless it has them.
+    #[doc(hidden)]
+    pub fn add_log_patterns<'a>(&mut self, patterns: impl IntoIterator<Item = &'a LogPattern>) {
+        for pattern in patterns {
+            if pattern.can_fail() && !self.log_patterns.contains(pattern) {
+                self.log_patterns.push(pattern.clone());
+            }
+        }
+    }
 }
 
 /// Something that a store may promise beyond the defaults of its dialect.

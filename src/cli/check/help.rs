@@ -41,7 +41,15 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ),
     (
         "Further requirements",
-        &["replica_monotonic", "recovers", "limits", "strict"],
+        &[
+            "replica_monotonic",
+            "recovers",
+            "log_never",
+            "log_agree",
+            "log_sometimes",
+            "limits",
+            "strict",
+        ],
     ),
     (
         "The program's time and start",
@@ -70,6 +78,8 @@ pub(in crate::cli) fn arrange(mut command: Command) -> Command {
         "start_patience",
         "date",
         "env",
+        "log_never",
+        "log_agree",
     ] {
         command = command.mut_arg(id, |arg| arg.group("program"));
     }

@@ -153,6 +153,7 @@ fn groups(reports: &[(PathBuf, Json)]) -> Vec<Vec<Finding<'_>>> {
                 let (details, program) = (&store[kind], &store["program"]);
                 let names = items(&details["verdict"]["violations"])
                     .filter_map(|each| each["anomaly"].as_str().or(each["invariant"].as_str()));
+                let names = names.chain(details["verdict"]["log_violation"]["pattern"].as_str());
                 all.push(Finding {
                     report: path,
                     subject: json!({"store": store["store"], "program": program["command_line"], "dialect": program["dialect"], "kind": kind}),

@@ -102,7 +102,7 @@ impl<S: Subject> Executor<'_, S> {
 fn count(level: &FaultLevel, plan: &Plan, observed: &Observed) -> (Tally, FaultLevel) {
     let mut tally = Tally::default();
     if observed.failure.is_none() || observed.is_violation() {
-        tally.count(plan, &observed.judged);
+        tally.count_as(observed.outcome(), plan, &observed.judged);
     }
     let mut level = FaultLevel::new(level.name, Vec::new(), level.own.clone());
     if observed.is_finding() {

@@ -1,0 +1,164 @@
+//! Statements about what the nodes of a program log.
+
+use std::fmt;
+
+#[cfg(feature = "programs")]
+use regex_automata::{PatternID, meta::Regex};
+use serde::{Deserialize, Serialize};
+
+/// The longest pattern.
+const MAX_PATTERN_BYTES: usize = 1_000;
+
+/// The largest automaton of a pattern. Matching takes time in proportion to its size times the length of the line.
+#[cfg(feature = "programs")]
+const MAX_COMPILED_BYTES: usize = 10 << 20;
+
+/// What a pattern says about the lines that match it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum LogRule {
+    /// There is none.
+    Never,
+    /// Those of a run with the same group `key` have the same group `value`, or else come from the same node.
+    Agree,
+    /// Some run has one.
+    Sometimes,
+}
+
+impl LogRule {
+    /// The name of its flag and of its key in a profile.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Never => "log-never",
+            Self::Agree => "log-agree",
+            Self::Sometimes => "log-sometimes",
+        }
+    }
+}
+
+/// A rule with a valid regular expression.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(try_from = "Source", into = "Source")]
+pub struct LogPattern {
+    source: Source,
+    #[cfg(feature = "programs")]
+    regex: Regex,
+}
+
+/// A pattern as files have it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Source {
+    rule: LogRule,
+    pattern: String,
+}
+
+impl LogPattern {
+    /// Compiles a pattern.
+    ///
+    /// # Errors
+    ///
+    /// When it is no regular expression, is too large, or lacks a group that the rule needs.
+    pub fn new(rule: LogRule, pattern: &str) -> Result<Self, String> {
+        if pattern.is_empty() || pattern.contains('\n') {
+            return Err("a pattern is matched against single lines, so it cannot be empty or have a line feed".to_owned());
+        }
+        if pattern.len() > MAX_PATTERN_BYTES {
+            return Err(format!(
+                "a pattern may have at most {MAX_PATTERN_BYTES} bytes; it need not match the whole line"
+            ));
+        }
+        Ok(Self {
+            #[cfg(feature = "programs")]
+            regex: compile(rule, pattern)?,
+            source: Source {
+                rule,
+                pattern: pattern.to_owned(),
+            },
+        })
+    }
+
+    /// Its rule.
+    pub const fn rule(&self) -> LogRule {
+        self.source.rule
+    }
+
+    /// Its regular expression as it was given.
+    pub fn text(&self) -> &str {
+        &self.source.pattern
+    }
+
+    /// Whether a single run can violate it.
+    pub fn can_fail(&self) -> bool {
+        self.rule() != LogRule::Sometimes
+    }
+
+    /// The compiled expression.
+    #[cfg(feature = "programs")]
+    #[doc(hidden)]
+    pub const fn regex(&self) -> &Regex {
+        &self.regex
+    }
+}
+
+#[cfg(feature = "programs")]
+fn compile(rule: LogRule, pattern: &str) -> Result<Regex, String> {
+    let config = Regex::config().nfa_size_limit(Some(MAX_COMPILED_BYTES));
+    let regex = Regex::builder().configure(config).build(pattern);
+    let regex = regex.map_err(|error| match error.syntax_error() {
+        Some(error) => {
+            format!("{error}\nto match one of ( ) [ ] {{ }} . * + ? | ^ $ \\, put \\ before it")
+        }
+        None => format!(
+            "the compiled pattern exceeds {} MiB; write + instead of a large count",
+            MAX_COMPILED_BYTES >> 20
+        ),
+    })?;
+    if rule == LogRule::Agree {
+        let groups = regex.group_info();
+        if groups.to_index(PatternID::ZERO, "key").is_none() {
+            return Err(
+                r"the pattern needs a group named key, as in 'leader of term (?<key>\d+)'"
+                    .to_owned(),
+            );
+        }
+        // A misspelt `value` would silently select the other rule.
+        let mut names = groups.pattern_names(PatternID::ZERO).flatten();
+        if let Some(name) = names.find(|name| !matches!(*name, "key" | "value")) {
+            return Err(format!(
+                "only the groups key and value have a meaning; rename the group {name}, or write (?:…)"
+            ));
+        }
+    }
+    Ok(regex)
+}
+
+impl PartialEq for LogPattern {
+    fn eq(&self, other: &Self) -> bool {
+        self.source == other.source
+    }
+}
+
+impl Eq for LogPattern {}
+
+/// Its flag and its text, which is not escaped.
+impl fmt::Display for LogPattern {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} '{}'", self.rule().name(), self.text())
+    }
+}
+
+impl TryFrom<Source> for LogPattern {
+    type Error = String;
+
+    fn try_from(Source { rule, pattern }: Source) -> Result<Self, String> {
+        Self::new(rule, &pattern).map_err(|why| format!("{}: {why}", rule.name()))
+    }
+}
+
+impl From<LogPattern> for Source {
+    fn from(pattern: LogPattern) -> Self {
+        pattern.source
+    }
+}
