@@ -309,3 +309,36 @@ fn the_printed_replay_of_a_library_fails_although_a_new_process_passes_at_first(
         run_line(&folder, replay.unwrap()).expect(1, &[]);
     }
 }
+
+#[test]
+fn a_node_that_dies_on_the_message_of_a_peer_is_checked_with_peers() {
+    if have("python3") {
+        let node = journal("DiesOnPeerMessage").replace("--nodes 1", "");
+        run_line(
+            &empty_folder("covers-peer-death"),
+            &format!("check {node} {BRIEF}"),
+        )
+        .expect(4, &["a peer has written"]);
+    }
+}
+
+#[test]
+fn a_built_in_store_names_the_kept_cases_of_others_and_an_untested_recovery() {
+    let folder = empty_folder("covers-store");
+    let found = result(&folder, "check --store faulty:last-writer-wins --seed 1", 1);
+    let saved = found["violation"]["saved_in"].as_str().unwrap();
+    run_line(&folder, &format!("keep {saved} --name other")).expect(0, &[]);
+    let check = |flags| {
+        run_line(
+            &folder,
+            &format!("check --store dotted --seed 1 --runs 50 {flags}"),
+        )
+    };
+    check("").expect(0, &["other.json", "not for a store that was checked"]);
+    check("--recovers --faults reorder").expect(0, &[]);
+    run_line(
+        &folder,
+        "check --store raft --seed 1 --runs 1 --ops 1 --recovers",
+    )
+    .expect(3, &["not tested  recovery"]);
+}

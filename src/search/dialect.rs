@@ -6,13 +6,13 @@ use std::rc::Rc;
 use sibcheck_campaign::{Assumptions, CampaignState, kept::KeptPlan};
 use sibcheck_programs::program_under_test::ProgramUnderTest;
 use sibcheck_reports::{Checked, Condition, Setting, exit::Failure};
-use sibcheck_search::{Engine, Progress, Shard, StopRule};
+use sibcheck_search::{Engine, KeptCase, Progress, Shard, StopRule};
 use sibcheck_simulator::{plans::Guarantee, workloads::Dialect};
 
 use super::{
     Results, Session,
     figures::add_figures,
-    kept::{KeptPlans, cases_in, declared},
+    kept::{KeptPlans, declared},
     plans::{Plans, Tested, has_result, take_results},
     repeat,
 };
@@ -39,14 +39,14 @@ pub(super) struct DialectSearch<'a> {
 }
 
 impl<'a> DialectSearch<'a> {
-    /// Begins the runs from this seed. All kept plans of a profile are run with the dialect that `is_first`.
+    /// Begins the runs from this seed, after those of these kept cases that are its own.
     pub(super) fn begin(
         session: Session<'a>,
         rule: &StopRule,
         program: &'a Selected,
         (dialect, prepared): (NamedDialect, Prepared),
         seed: u64,
-        is_first: bool,
+        cases: Vec<KeptCase>,
     ) -> Result<Self, Failure> {
         let Prepared {
             subject,
@@ -55,9 +55,7 @@ impl<'a> DialectSearch<'a> {
             ..
         } = &prepared;
         let mut kept = kept_plans(session, program, &prepared);
-        if is_first || !program.has_file {
-            kept.cases = cases_in(&program.plans(), session.job)?;
-        }
+        kept.cases = cases;
         let tested = Tested {
             subject: Rc::clone(subject),
             name: subject.dialect().name().to_owned(),

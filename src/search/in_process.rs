@@ -28,6 +28,8 @@ pub(super) struct InProcessSearch<'a, S: Subject> {
     pub(super) asked: &'a [FaultName],
     /// The rows of what its plans do not have.
     pub(super) excluded: Vec<Row>,
+    /// Whether a flag declares that it recovers.
+    pub(super) declares_recovery: bool,
     /// Sets the subject up for a kept plan.
     pub(super) for_kept: fn(S, &PlanFile) -> S,
     kept_folder: &'a Path,
@@ -50,6 +52,7 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
             runs,
             asked: &[],
             excluded: Vec::new(),
+            declares_recovery: false,
             for_kept: |subject, _| subject,
             kept_folder,
             engine: None,
@@ -112,6 +115,7 @@ impl<'a, S: Subject + Clone + 'a> SubjectSearch for InProcessSearch<'a, S> {
             for mut checked in take_results(&mut engine, |_, _| {}) {
                 checked.asked = self.asked.to_vec();
                 checked.basis.excluded.clone_from(&self.excluded);
+                checked.basis.declares_recovery = self.declares_recovery;
                 if checked.store.is_none() {
                     checked
                         .basis

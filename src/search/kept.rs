@@ -11,6 +11,7 @@ use sibcheck_reports::exit::Failure;
 use sibcheck_search::{KeptCase, Mode, Replay};
 use sibcheck_simulator::plans::Shape;
 
+use super::Session;
 use crate::{job::Job, subjects::kept::read_kept};
 
 /// The cases in a folder that the job's shard runs first. Later shards need only the known bugs, to excuse their exceptions.
@@ -50,16 +51,17 @@ pub(super) fn declared(job: &Job, shape: &Shape) -> Declared {
     all
 }
 
-/// The results of the cases that no dialect of a program has taken, since they are for another subject.
+/// The results of the cases that no target has taken, since they are not for `what` was checked.
 #[cfg(feature = "programs")]
 pub(super) fn not_taken(
     cases: &[KeptCase],
     results: &[sibcheck_search::KeptResult],
+    what: &str,
 ) -> Vec<sibcheck_search::KeptResult> {
-    let why = "not run, since it is not for a dialect and a network that were checked";
+    let why = format!("not run, since it is not for {what}");
     let all = cases
         .iter()
-        .map(|case| case.result(sibcheck_search::KeptState::Inconclusive, why.to_owned()));
+        .map(|case| case.result(sibcheck_search::KeptState::Inconclusive, why.clone()));
     all.filter(|case| results.iter().all(|result| result.path != case.path))
         .collect()
 }
@@ -91,7 +93,7 @@ impl<S: Subject> KeptPlans<'_, S> {
     pub(super) fn replay(
         &self,
         case: &KeptCase,
-        job: &Job,
+        Session { job, observer }: Session<'_>,
     ) -> Result<Replay<(KeptFailure, S)>, Failure> {
         let kept = read_kept(case).map_err(|failure| Failure {
             message: failure.message + "\ncorrect or remove this kept plan, or add " + no_kept(job),
@@ -106,8 +108,12 @@ impl<S: Subject> KeptPlans<'_, S> {
         let Some(subject) = (self.subject_for)(&mut kept)? else {
             return Ok(Replay::Foreign);
         };
+        let note = |why| {
+            let path = outside::path(&case.path);
+            observer.note(&format!("the original of {path} is not run, since {why}"));
+        };
         if let Some(declared) = &self.declared
-            && let Some(skipped) = kept.restrict(declared)
+            && let Some(skipped) = kept.restrict(declared, note)
         {
             return Ok(skipped);
         }

@@ -121,7 +121,10 @@ pub(crate) fn search(
         repeats,
     } = results;
     #[cfg(feature = "command-line")]
-    repeat::add_commands(&mut report, job, subjects, repeats);
+    {
+        stores::list_other_cases(&mut report, job, subjects)?;
+        repeat::add_commands(&mut report, job, subjects, repeats);
+    }
     rule.account.close(rule.started.elapsed());
     Ok(Report {
         work: rule.account.entries(),

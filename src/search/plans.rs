@@ -311,7 +311,7 @@ impl<S: Subject> Target for Plans<'_, S> {
             .begin_task(&format!("replaying {path}"));
         Ok(self
             .kept
-            .replay(case, self.session.job)?
+            .replay(case, self.session)?
             .map(|(failure, subject)| {
                 let variant = failure
                     .variant

@@ -145,8 +145,14 @@ impl<'a> ProgramSearch<'a> {
             }
             Step::SmallRuns(probed, seed) if !is_over => {
                 self.begun.push(probed.0.name.clone());
-                let target =
-                    DialectSearch::begin(self.session, rule, self.program, *probed, seed, false)?;
+                let target = DialectSearch::begin(
+                    self.session,
+                    rule,
+                    self.program,
+                    *probed,
+                    seed,
+                    Vec::new(),
+                )?;
                 self.targets.push(Some(target));
             }
             Step::PrepareSmallRuns(_) | Step::SmallRuns(..) => {}
@@ -183,7 +189,12 @@ impl<'a> ProgramSearch<'a> {
             self.program,
             (dialect, prepared),
             job.first_seed(at),
-            at == 0,
+            // All kept plans of a profile are run with its first dialect.
+            if at == 0 || !self.program.has_file {
+                self.kept.clone()
+            } else {
+                Vec::new()
+            },
         )
     }
 
@@ -246,7 +257,11 @@ impl<'a> ProgramSearch<'a> {
             .iter()
             .any(|checked| checked.proof.is_some());
         if !has_finding && !job.policy().has_own_cases && job.shard.number() == 1 {
-            let others = not_taken(&self.kept, &own.report.kept);
+            let others = not_taken(
+                &self.kept,
+                &own.report.kept,
+                "a dialect and a network that were checked",
+            );
             own.report.kept.extend(others);
         }
         results.report.checked.append(&mut own.report.checked);

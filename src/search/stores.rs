@@ -1,11 +1,15 @@
 //! The built-in stores of a job.
 
 use sibcheck_campaign::schedule::store_runs;
-use sibcheck_reports::exit::Failure;
+use sibcheck_reports::{Report, exit::Failure};
 use sibcheck_simulator::plans::Shape;
 use sibcheck_stores::{Store, StoreName};
 
-use super::{Session, in_process::InProcessSearch};
+use super::{
+    Session,
+    in_process::InProcessSearch,
+    kept::{cases_in, not_taken},
+};
 use crate::{
     job::Job,
     profile::PLANS_FOLDER,
@@ -57,9 +61,31 @@ pub(super) fn search<'a>(
     let store = store.with_recovery_check(session.job.options.recovers != Some(false));
     let mut search = InProcessSearch::new(session, store, shape, runs, PLANS_FOLDER.as_ref());
     search.asked = session.job.options.named_faults();
+    search.declares_recovery = session.job.options.recovers == Some(true);
     search.excluded = Scope::of_store(&session.job.options, shape).exclusions();
     search.for_kept = |store, file| {
         store.with_recovery_check(store.checks_recovery() && file.setup.checks_recovery)
     };
     search
+}
+
+/// Adds the kept cases that are for none of the stores to a report without a finding.
+pub(super) fn list_other_cases(
+    report: &mut Report,
+    job: &Job,
+    subjects: &[AnySubject],
+) -> Result<(), Failure> {
+    let has_stores = subjects
+        .iter()
+        .any(|subject| matches!(subject, AnySubject::Store(..)));
+    if has_stores
+        && job.shard.number() == 1
+        && report.checked.iter().all(|checked| checked.proof.is_none())
+    {
+        let cases = cases_in(PLANS_FOLDER.as_ref(), job)?;
+        report
+            .kept
+            .extend(not_taken(&cases, &report.kept, "a store that was checked"));
+    }
+    Ok(())
 }

@@ -157,6 +157,15 @@ class SetIgnoresJournal(IgnoresJournal, Set):
     pass
 
 
+class DiesOnPeerMessage(Synced):
+    def on_write(self, request):
+        self.broadcast("copy")
+        super().on_write(request)
+
+    def on_copy(self, request):
+        sys.exit("a peer has written")
+
+
 class GossipsChanges(Synced):
     """The last writer wins. A node sends its state after a start or a change, until each peer has it."""
 

@@ -177,12 +177,19 @@ fn has_failed(((_, file), observed): &Tried) -> bool {
 }
 
 impl KeptPlan {
-    /// Leaves out what demands more than is declared. Returns the result if that is the plan itself.
-    pub fn restrict<F>(&mut self, declared: &Declared) -> Option<Replay<F>> {
-        self.original
-            .take_if(|original| declared.excess_of(&original.plan).is_some());
-        let why = declared.excess_of(&self.file.plan)?;
-        Some(Replay::Inconclusive(format!("not run, since {why}")))
+    /// Leaves out an original that demands more than is declared, and tells `on_left_out` why. Returns the result if the plan
+    /// itself does.
+    pub fn restrict<F>(
+        &mut self,
+        declared: &Declared,
+        on_left_out: impl FnOnce(String),
+    ) -> Option<Replay<F>> {
+        if let Some(why) = declared.excess_of(&self.file.plan) {
+            return Some(Replay::Inconclusive(format!("not run, since {why}")));
+        }
+        on_left_out(declared.excess_of(&self.original.as_ref()?.plan)?);
+        self.original = None;
+        None
     }
 
     /// The plan, the original and the neighbours.
