@@ -22,6 +22,8 @@ pub use behaviours::Behaviours;
 pub use recovery::RECOVERED;
 pub use trace::{Trace, sends_omitted_message};
 
+use std::ops::Range;
+
 use compact_str::format_compact;
 use sibcheck_checkers_core::{
     Object,
@@ -29,7 +31,7 @@ use sibcheck_checkers_core::{
 };
 use sibcheck_stores::{Change, Load, Store};
 
-use self::final_reads::FinalReadResults;
+use self::final_reads::{FinalReadResults, Round};
 use crate::{
     nodes::{InProcess, Next, Nodes, Output, Progress, Serves},
     plans::{LONG_TIMEOUT, Plan, Time},
@@ -213,8 +215,8 @@ struct RetryState<W: Workload> {
 enum Work {
     /// The steps of a client in the plan, and the index of the next one.
     Plan { client: usize, next: usize },
-    /// The final reads at a node, and the next key to read.
-    FinalReads { node: u32, next: u32 },
+    /// The final reads at a node, and the keys that are left.
+    FinalReads { node: u32, keys: Range<u32> },
     /// The operations of the check of recovery, which are begun one by one.
     Recovery,
     /// The reads around other clients' writes at a node, with the time and the step of the latest such write.
@@ -289,6 +291,7 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     until: Option<Nanos>,
     steps: Vec<(usize, usize)>,
     healed: Nanos,
+    round: Round,
     /// The results of the previous round of final reads.
     previous_results: Option<FinalReadResults>,
     /// The number of messages sent before the latest settling period.
@@ -372,6 +375,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             until: None,
             steps: Vec::with_capacity(capacity),
             healed: Nanos::ZERO,
+            round: Round::default(),
             previous_results: None,
             sent_before_settling: 0,
             between_before_settling: None,
@@ -610,9 +614,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 .get(*next)
                 .map(|step| now + step.think_ns + backoff)
                 .filter(|at| self.nodes.time_limit().is_none_or(|limit| *at <= limit)),
-            Work::FinalReads { next, .. } => {
-                ((*next as usize) < self.plan.keys.len()).then_some(now)
-            }
+            Work::FinalReads { keys, .. } => (!keys.is_empty()).then_some(now),
             Work::Inspections { .. } => return,
             Work::Recovery => return self.end_stage(),
         };
@@ -646,7 +648,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     /// Whether nodes are read one after the other. Leaderless nodes that need consensus before they respond would block
     /// each other if all got a request at the same time, and again in each round of final reads.
     fn reads_sequentially(&self) -> bool {
-        self.stage == Stage::FinalReads && W::AGREES_FIRST
+        self.stage == Stage::FinalReads && W::AGREES_FIRST && !self.round.overlaps
     }
 
     fn end_stage(&mut self) {
@@ -849,9 +851,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 let invocation = self.client_state.begin(call, act, &self.history.operations);
                 self.invoke(call, step.node, invocation);
             }
-            Work::FinalReads { node, next } => {
-                let (node, key) = (*node, *next);
-                *next += 1;
+            Work::FinalReads { node, keys } => {
+                let (node, key) = (*node, keys.start);
+                keys.start += 1;
                 let call = self.next_call(client, key);
                 let invocation = self.client_state.final_read(call);
                 self.invoke(call, node, invocation);
@@ -1019,6 +1021,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             return;
         }
         self.consecutive_timeouts = 0;
+        self.round.is_silent = false;
         if let Some(target) = self.client_state.sent_on(&reply)
             && self.redirect(owner, op, target)
         {
@@ -1063,6 +1066,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 return;
             }
             self.consecutive_timeouts += 1;
+            self.overlap_silent_reads();
             self.complete_indeterminate(client, op);
         }
     }

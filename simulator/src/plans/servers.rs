@@ -77,7 +77,7 @@ impl FromStr for NetworkKind {
 
 impl Plan {
     /// When its last fault is planned to end.
-    pub(super) fn end_of_faults(&self) -> Option<Nanos> {
+    pub(crate) fn end_of_faults(&self) -> Option<Nanos> {
         self.faults.iter().map(|fault| fault.end_ns).max()
     }
 }

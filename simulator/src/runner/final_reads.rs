@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use sibcheck_checkers_core::{Claim, history::Status};
 
-use super::{Alarm, Runner, Stage, Work};
+use super::{Alarm, Runner, Stage, Work, index};
 use crate::{
     nodes::{Grace, Nodes, Output},
     plans::Time,
@@ -14,6 +14,20 @@ use crate::{
 
 /// The minimum time that programs get to converge after the end of all faults, as in Maelstrom.
 const MIN_CONVERGENCE_TIME: Nanos = Nanos::from_millis(10_000);
+
+/// A cluster that responds to nothing gets at least this many settling times to come back.
+const SILENT_SETTLING_TIMES: u64 = 5;
+
+/// The state of the latest round of final reads.
+#[derive(Default)]
+pub(super) struct Round {
+    /// Whether it has begun, and no node has responded since.
+    pub(super) is_silent: bool,
+    /// Whether its reads no longer wait for each other.
+    pub(super) overlaps: bool,
+    /// The reads at each node in it, and in the silent rounds just before it.
+    reads: u32,
+}
 
 /// The results of the final reads by key and node, `None` for a read that failed.
 #[derive(Default, PartialEq)]
@@ -92,16 +106,82 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         };
         self.first_final_read = self.history.operations.len();
         self.clients.clear();
+        let keys = index(self.plan.keys.len());
+        self.round = Round {
+            is_silent: keys > 0,
+            overlaps: false,
+            reads: keys
+                + if self.round.is_silent {
+                    self.round.reads
+                } else {
+                    0
+                },
+        };
         for node in 0..self.plan.nodes {
-            self.add_client(Work::FinalReads { node, next: 0 });
+            self.add_client(Work::FinalReads {
+                node,
+                keys: 0..keys,
+            });
         }
         self.begin_stage();
+    }
+
+    /// If the first read of a round times out in virtual time, sends all others within one more timeout. They are spread over it,
+    /// so that they do not block each other.
+    pub(super) fn overlap_silent_reads(&mut self) {
+        if self.stage != Stage::FinalReads
+            || !self.round.is_silent
+            || self.plan.time != Time::Virtual
+            || std::mem::replace(&mut self.round.overlaps, true)
+        {
+            return;
+        }
+        let mut reads = Vec::new();
+        for client in &mut self.clients {
+            if let Work::FinalReads { node, keys } = &mut client.work {
+                reads.extend(keys.map(|key| (*node, key)));
+            }
+        }
+        let waiting = self
+            .clients
+            .iter()
+            .filter(|client| client.pending.is_some());
+        self.active_clients = waiting.count() + reads.len();
+        let interval = Nanos(self.timeout().0 / reads.len().max(1) as u64);
+        for (number, (node, key)) in (0..).zip(reads) {
+            let (client, at) = (
+                index(self.clients.len()),
+                self.simulation.now() + interval.times(number),
+            );
+            self.add_client(Work::FinalReads {
+                node,
+                keys: key..key + 1,
+            });
+            self.simulation.set_alarm(at, Alarm::Invoke(client).pack());
+        }
+    }
+
+    /// Whether no node has responded to two final reads or more, although each has had time to back off for as long as the faults lasted.
+    /// Servers may take minutes.
+    pub(super) fn is_hung(&self) -> bool {
+        let backoff = self
+            .plan
+            .end_of_faults()
+            .unwrap_or_default()
+            .min(self.healed)
+            .times(2);
+        let patience = backoff.max(self.plan.settle_ns.times(SILENT_SETTLING_TIMES));
+        self.round.is_silent
+            && self.round.overlaps
+            && self.round.reads > 1
+            && !self.nodes.have_relayed_sockets()
+            && self.simulation.now() >= self.healed + patience
     }
 
     /// Ends the run if all nodes returned the same values, or if more time would not help. Otherwise repeats the final
     /// reads.
     pub(super) fn end_final_reads(&mut self) {
-        if !self.nodes.live_in_real_time() {
+        if !self.nodes.live_in_real_time() || self.is_hung() {
             self.stage = Stage::Done;
             return;
         }

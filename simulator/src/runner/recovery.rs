@@ -82,6 +82,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             && operations
                 .any(|operation| operation.status == Status::Ok && !operation.action.is_write())
             && !self.nodes.failed()
+            && !self.is_hung()
             && faults().any(|kind| *kind != FaultKind::Reorder)
             && !faults().any(is_lasting)
     }
