@@ -38,6 +38,9 @@ const VIRTUAL_SERVER_TIME: Duration = Duration::from_mins(1);
 /// A plan of up to this many operations is easy to read, so the report does not suggest shrinking it for longer.
 const MAX_READABLE_OPERATIONS: usize = 10;
 
+/// In the size of a plan, a fault counts like this many operations.
+const FAULT_SIZE: usize = 5;
+
 /// The results of replaying a failing plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Repeats {
@@ -211,7 +214,7 @@ pub fn reproduce_with<S: Subject>(
         } else {
             SERVER_TIME
         };
-        return reproducer.on_servers(first, shrink_for.unwrap_or(usual), progress);
+        return reproducer.on_servers(first, shrink_for, usual, progress);
     }
     // No run may take longer than the time left for its phase.
     let limit = shrink_for.unwrap_or(MAX_SHRINK_TIME);
@@ -298,11 +301,13 @@ impl<S: Subject> Reproducer<'_, S> {
     fn on_servers(
         mut self,
         FirstFailure { plan, observed, .. }: &FirstFailure,
-        limit: Duration,
+        shrink_for: Option<Duration>,
+        usual: Duration,
         progress: &mut dyn FnMut(u64, usize),
     ) -> Reproduction {
+        let limit = shrink_for.unwrap_or(usual);
         let (interrupt, plan) = (self.interrupt, with_fixed_targets(plan, observed));
-        let search = || self.shrink((&plan, observed), Some(limit), progress);
+        let search = || self.shrink((&plan, observed), shrink_for, progress);
         let (shrunk, smallest) = interrupt.within(limit, search);
         let (replayed, repeats) = self.replay(&shrunk.plan, limit / 2);
         Reproduction {
@@ -402,16 +407,19 @@ impl<S: Subject> Reproducer<'_, S> {
             ..
         } = *self;
         let mut limit = ShrinkLimit::begin(shrink_for, finding.is_worth_many_runs());
+        limit.are_attempts_cheap = S::IS_DETERMINISTIC;
+        limit.has_own_deadline = subject.has_long_runs();
         let first = finding.shrink_hints(plan, first).unwrap_or_default();
         let (shrunk, smallest) = shrink(
             subject,
             finding,
             (plan.clone(), &first),
             self.threads,
-            |tries, min_operations| {
-                let proceed = limit.go_on(tries, min_operations) && !interrupt.is_raised();
+            |tries, best| {
+                let size = best.operations() + FAULT_SIZE * best.faults.len();
+                let proceed = limit.go_on(tries, size) && !interrupt.is_raised();
                 if proceed {
-                    progress(tries, min_operations);
+                    progress(tries, best.operations());
                 }
                 proceed
             },
@@ -426,7 +434,7 @@ impl<S: Subject> Reproducer<'_, S> {
 }
 
 /// Shrinks a plan as long as the finding occurs and `should_continue` returns true; it gets the number of plans tried
-/// and the fewest operations of a failing plan. Returns the final result and, since shrinking may be interrupted, the
+/// and the smallest failing one. Returns the final result and, since shrinking may be interrupted, the
 /// smallest plan that reproduced the finding, with its run.
 ///
 /// Further threads try the plans that come next if the first one passes. So the result does not depend on their number.
@@ -435,7 +443,7 @@ pub(super) fn shrink<S: Subject>(
     finding: Finding<'_>,
     (plan, first): (Plan, &ShrinkHints),
     threads: usize,
-    mut should_continue: impl FnMut(u64, usize) -> bool,
+    mut should_continue: impl FnMut(u64, &Plan) -> bool,
 ) -> (Shrunk, Option<(Plan, Observed)>) {
     let nodes = plan.nodes;
     let execute = |(): &mut (), smaller: &Plan| {
@@ -456,7 +464,7 @@ pub(super) fn shrink<S: Subject>(
     let mut smallest: Option<(Plan, Observed)> = None;
     let mut tries = 0;
     while tries < MAX_SHRINK_ATTEMPTS
-        && should_continue(tries, shrinker.best().operations())
+        && should_continue(tries, shrinker.best())
         && shrinker.propose().is_some()
     {
         let mut ahead: Vec<Shrinker> = Vec::new();

@@ -1,4 +1,4 @@
-//! The time limit for shrinking a finding.
+//! When to stop shrinking a finding: after some time, or once it has stopped gaining.
 
 use std::time::Duration;
 
@@ -14,9 +14,13 @@ const MIN_SHRINK_ATTEMPTS: u64 = 150;
 /// The time limit for the minimum number of shrink attempts.
 pub const MAX_SHRINK_TIME: Duration = Duration::from_secs(25);
 
-/// For a failed node, shrinking stops after this many consecutive attempts without progress. Such failures are seldom
-/// races, and each run may have to wait until the node times out.
-const MAX_STALLED_ATTEMPTS: u64 = 30;
+/// Shrinking stops after at least this many attempts in a row without a gain. A failed node gets no more: such failures are
+/// seldom races, and each run may have to wait until the node times out.
+const MIN_STALLED_ATTEMPTS: u64 = 30;
+
+/// A violation gets as many as cost this many operations, where starting a run costs [`START_OPERATIONS`].
+const STALLED_OPERATIONS: u64 = 3_000;
+const START_OPERATIONS: u64 = 20;
 
 /// Decides when to stop shrinking. The time starts when this value is created.
 #[derive(Clone, Debug)]
@@ -24,7 +28,11 @@ pub struct ShrinkLimit {
     watch: Stopwatch,
     custom_limit: Option<Duration>,
     is_violation: bool,
-    /// The smallest number of operations so far, and the number of attempts when it was reached.
+    /// Whether attempts cost so little that only the time limits them.
+    pub(super) are_attempts_cheap: bool,
+    /// Whether the caller enforces a default time of its own.
+    pub(super) has_own_deadline: bool,
+    /// The size after the latest gain, and the number of attempts then.
     best: (usize, u64),
 }
 
@@ -36,27 +44,57 @@ impl ShrinkLimit {
             watch: Stopwatch::start(),
             custom_limit,
             is_violation,
+            are_attempts_cheap: false,
+            has_own_deadline: false,
             best: (usize::MAX, 0),
         }
     }
 
-    /// Whether to continue after `tries` attempts, when the smallest failing plan has `smallest` operations.
+    /// Whether to continue after `tries` attempts, when the smallest failing plan has this size. Only a tenth or more is a gain.
+    /// A custom limit is used up whatever is gained.
     pub fn go_on(&mut self, tries: u64, smallest: usize) -> bool {
-        if smallest < self.best.0 {
+        if smallest <= self.best.0 - self.best.0.div_ceil(10) && smallest < self.best.0 {
             self.best = (smallest, tries);
         }
-        // A plan with a single operation is small enough.
-        let is_stalled = smallest <= 1 || tries > self.best.1 + MAX_STALLED_ATTEMPTS;
-        !self.has_expired(tries) && (self.is_violation || !is_stalled)
+        let patience = match (self.custom_limit, self.is_violation) {
+            (Some(_), _) => u64::MAX,
+            (None, true) if self.are_attempts_cheap => u64::MAX,
+            (None, true) => {
+                MIN_STALLED_ATTEMPTS.max(STALLED_OPERATIONS / (smallest as u64 + START_OPERATIONS))
+            }
+            (None, false) => MIN_STALLED_ATTEMPTS,
+        };
+        !self.has_expired(tries) && tries.saturating_sub(self.best.1) <= patience
     }
 
     /// Whether the time limit that applies after `tries` attempts has passed.
     pub(super) fn has_expired(&self, tries: u64) -> bool {
         let limit = match self.custom_limit {
             Some(custom_limit) => custom_limit,
+            None if self.has_own_deadline => return false,
             None if self.is_violation && tries < MIN_SHRINK_ATTEMPTS => MAX_SHRINK_TIME,
             None => DEFAULT_SHRINK_TIME,
         };
         self.watch.elapsed() >= limit
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The number of attempts, up to 1,000, if the size after each is this.
+    fn attempts(custom_limit: Option<Duration>, size: impl Fn(u64) -> u64) -> usize {
+        let mut limit = ShrinkLimit::begin(custom_limit, true);
+        (0..1_000)
+            .take_while(|tries| limit.go_on(*tries, size(*tries).try_into().unwrap()))
+            .count()
+    }
+
+    #[test]
+    fn only_a_real_gain_or_a_custom_limit_prolongs_shrinking() {
+        assert_eq!(attempts(None, |tries| 67 - u64::from(tries > 20)), 35);
+        assert_eq!(attempts(None, |tries| if tries < 20 { 67 } else { 30 }), 81);
+        assert_eq!(attempts(Some(Duration::from_hours(1)), |_| 67), 1_000);
     }
 }

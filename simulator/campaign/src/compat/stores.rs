@@ -155,7 +155,7 @@ pub fn shrink_failure(
     store: StoreName,
     plan: Plan,
     invariant: Option<Invariant>,
-    should_continue: impl FnMut(u64, usize) -> bool,
+    mut should_continue: impl FnMut(u64, usize) -> bool,
 ) -> Shrunk {
     let finding = Finding::Violation(invariant);
     let first = store.run(&plan, Purpose::Shrink).ok();
@@ -165,7 +165,7 @@ pub fn shrink_failure(
         finding,
         (plan, &first.unwrap_or_default()),
         1,
-        should_continue,
+        |tries, best| should_continue(tries, best.operations()),
     )
     .0
 }

@@ -10,6 +10,8 @@ use super::script::Script;
 pub(super) enum FaultEdit {
     /// Remove some faults.
     Drop { from: usize, count: usize },
+    /// Of the outages that end together with one, keep only that one.
+    Alone(usize),
     /// Remove some links from a partition.
     DropLinks {
         fault: usize,
@@ -41,6 +43,15 @@ pub(super) fn cuts(script: &Script) -> Vec<FaultEdit> {
     chunks(script.plan.faults.len())
         .map(|(from, count)| FaultEdit::Drop { from, count })
         .collect()
+}
+
+/// The edits of faults that are worth trying before most operations are gone: the large cuts, and each of several simultaneous
+/// outages alone.
+pub(super) fn first_cuts(script: &Script) -> Vec<FaultEdit> {
+    let length = script.plan.faults.len();
+    let large = chunks(length).filter(|(_, count)| count * 4 >= length);
+    let large = large.map(|(from, count)| FaultEdit::Drop { from, count });
+    large.chain((0..length).map(FaultEdit::Alone)).collect()
 }
 
 /// One edit shortens a fault to no less than one part in this many of its span.
@@ -150,6 +161,16 @@ impl FaultEdit {
             Self::Drop { from, count } => {
                 let faults = &mut script.plan.faults;
                 faults.drain(from..(from + count).min(faults.len()));
+            }
+            Self::Alone(fault) => {
+                let faults = &mut script.plan.faults;
+                let (kept, before) = (faults.get(fault)?.clone(), faults.len());
+                kept.what.death()?;
+                // An outage at a file operation begins earlier than those that come with it.
+                faults.retain(|other| {
+                    *other == kept || other.end_ns != kept.end_ns || other.what.death().is_none()
+                });
+                (faults.len() < before).then_some(())?;
             }
             Self::DropLinks { fault, from, count } => {
                 let FaultKind::Partition { cut, .. } = &mut script.plan.faults.get_mut(fault)?.what

@@ -112,8 +112,9 @@ enum Edit {
 type Stage = fn(&Shrinker) -> Vec<Edit>;
 
 /// The stages for real servers. Other edits squeeze time, or need hundreds of tries.
-const SERVER_STAGES: [Stage; 6] = [
+const SERVER_STAGES: [Stage; 7] = [
     |shrinker| all(servers::excerpts(shrinker.best.time), Edit::ServerExcerpt),
+    first_fault_cuts,
     |shrinker| {
         let count = if shrinker.is_long_and_repeatable() {
             shrinker.sighting.suspects.len()
@@ -137,7 +138,7 @@ const SERVER_STAGES: [Stage; 6] = [
 ];
 
 /// The stages, the most promising first.
-const STAGES: [Stage; 14] = [
+const STAGES: [Stage; 15] = [
     |shrinker| {
         let suspects = 0..shrinker.sighting.suspects.len();
         let ways = [None, Some(Spacing::ALL[0]), Some(Spacing::ALL[1])];
@@ -146,6 +147,7 @@ const STAGES: [Stage; 14] = [
             .collect()
     },
     |shrinker| race::seeds(&shrinker.best).map(Edit::Race).collect(),
+    first_fault_cuts,
     large_cuts,
     |shrinker| {
         let is_open = shrinker.best.has_store_tasks() && shrinker.best.operations() > 6;
@@ -204,6 +206,15 @@ const EXCERPTS: u64 = 1_500;
 
 /// How many seeds are tried for steady fates.
 const SEEDS: u64 = 500;
+
+/// Removes many faults of a program's plan at once. Each costs more than an operation, and says more about the failure.
+fn first_fault_cuts(shrinker: &Shrinker) -> Vec<Edit> {
+    if shrinker.best.program.is_none() {
+        return Vec::new();
+    }
+    let cuts = all(faults::first_cuts(&shrinker.script), Edit::Faults);
+    [vec![Edit::DropIdle], cuts].concat()
+}
 
 /// Removes halves and quarters of a program's long plan, which makes all further tries cheaper.
 fn large_cuts(shrinker: &Shrinker) -> Vec<Edit> {
@@ -537,6 +548,22 @@ mod tests {
                 assert_eq!(slowness(&shrunk.plan), needed);
             }
         }
+    }
+
+    #[test]
+    fn one_of_several_simultaneous_outages_is_tried_before_the_operations() {
+        use crate::simulation::{Fault, FaultKind};
+        let shape = Shape::of_program(crate::workloads::Dialect::LinKv, 5);
+        let mut plan = generate(&shape, &mut SeededChoices::new(5), String::new());
+        let crash = |node| Fault {
+            what: FaultKind::Crash { node },
+            begin_ns: Nanos(1),
+            end_ns: Nanos(2),
+        };
+        plan.faults = (0..5).map(crash).collect();
+        let fails = |plan: &Plan| plan.faults.contains(&crash(3)).then(ShrinkHints::default);
+        let shrunk = shrink(plan, &ShrinkHints::default(), fails, |tries| tries < 8);
+        assert_eq!(shrunk.plan.faults, [crash(3)]);
     }
 
     #[test]
