@@ -30,6 +30,7 @@ fn shell(folder: &Path, steps: &str) -> Said {
     let steps = steps
         .replace("--nodes 3", search::quick_or_full("--nodes 1", "--nodes 3"))
         .replace("--runs 20", "--runs 2")
+        .replace("--for 1m", "--runs 2")
         .replace("--for 30m", "--runs 4 --seed 1 --shrink-for 0s")
         .replace("/shards", "shards");
     Said::by(support::shell(folder, &steps).env("GITHUB_STEP_SUMMARY", "summary.md"))

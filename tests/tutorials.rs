@@ -48,7 +48,7 @@ fn follow(page: &str, commands: usize) -> PathBuf {
 }
 
 fn run(folder: &Path, command: &str) -> Said {
-    let mut command = command.trim().to_owned();
+    let mut command = command.trim().replace("--for 1m", "--for 2s");
     // Otherwise a busy machine shrinks less, and prints other steps.
     if command.contains("--seed") && !command.contains("--shrink-for") {
         command += " --shrink-for 10m";

@@ -1,7 +1,8 @@
 //! Runs kept plans, and tells the failures of plans apart.
 
-use std::ops::ControlFlow;
+use std::{ops::ControlFlow, time::Duration};
 
+use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_checkers_core::{
     AnyJudged, Claim, Outcome,
     history::{Fault, Status},
@@ -132,6 +133,9 @@ pub const UNTESTED_PATTERN: &str = "the logs no longer test the plan's violated_
 
 /// How often [`KeptPlan::reliability`] runs the plan itself.
 const REPLAYS: usize = 3;
+
+/// It starts no run after this time. It only gives advice, so the clock may end it.
+const MAX_MEASURING_TIME: Duration = Duration::from_secs(10);
 
 /// The most runs of a case on real servers, each of which takes many seconds.
 const MAX_LONG_RUNS: usize = 3;
@@ -307,7 +311,7 @@ impl KeptPlan {
         )
     }
 
-    /// Runs the plan several times, and each of the others once.
+    /// Runs the plan several times, and each of the others once, as far as there is time.
     ///
     /// # Errors
     ///
@@ -323,8 +327,11 @@ impl KeptPlan {
         } else {
             REPLAYS - 1
         };
-        variants.extend(vec![(None, self.file.clone()); again]);
-        let all = self.run(subject, variants, jobs, |_| false)?;
+        variants.splice(..0, vec![(None, self.file.clone()); again]);
+        let watch = Stopwatch::start();
+        let all = self.run(subject, variants, jobs, |_| {
+            watch.elapsed() > MAX_MEASURING_TIME
+        })?;
         let count = |is_plan: bool| {
             let own = all
                 .iter()
