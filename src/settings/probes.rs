@@ -1,6 +1,9 @@
 //! Completes a profile by probing the program. A probe runs only if its answer is needed and not declared.
 
-use std::collections::BTreeMap;
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, atomic::AtomicBool},
+};
 
 use sibcheck_campaign::schedule::{Request, Sizes};
 use sibcheck_checkers::{Claim, sorting::Order};
@@ -44,6 +47,8 @@ pub(crate) struct Probes {
     pub(crate) deaths: ProbeDeaths,
     /// What the runs in all dialects have shown of the patterns for logs.
     log_checks: LogChecks,
+    /// Whether any of them has had to kill a node after the end of its input.
+    ignores_eof: Arc<AtomicBool>,
     /// The dialects that it speaks, once they are known.
     pub(crate) spoken: Vec<NamedDialect>,
     /// The evidence for the extensions among them.
@@ -89,6 +94,7 @@ impl Probes {
             prober: Prober::on(&program, &options.machine(), nodes, &deaths),
             deaths,
             log_checks: LogChecks::default(),
+            ignores_eof: Arc::default(),
             program,
             spoken: profile
                 .only_dialect
@@ -338,6 +344,7 @@ impl Probes {
         let dialect = &named.dialect;
         let mut subject = draft.subject(self.profile.command_line(), named, logging);
         subject.probe_deaths = self.deaths.clone();
+        subject.share_exit_habit(&self.ignores_eof);
         subject.log_checks = self.log_checks.with(draft.declared.log_patterns().cloned());
         let mut options = draft.options();
         let own = self.profile.by_dialect.get(dialect.name());

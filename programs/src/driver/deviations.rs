@@ -5,7 +5,7 @@
 //! node: no line is ever ignored silently.
 
 use std::sync::{
-    Mutex, PoisonError,
+    Arc, Mutex, PoisonError,
     atomic::{AtomicBool, AtomicU64, Ordering},
 };
 
@@ -130,8 +130,9 @@ impl Deviation {
 /// The deviations and other observations from all runs of a program so far.
 #[derive(Debug, Default)]
 pub struct Tolerated {
-    /// In an earlier run, nodes did not exit at the end of their input and had to be killed.
-    ignored_eof: bool,
+    /// In some run, nodes did not exit at the end of their input and had to be killed. Runs share this at once, since each
+    /// would wait for it in real time.
+    pub(crate) ignores_eof: Arc<AtomicBool>,
     counts: [AtomicU64; Deviation::ALL.len()],
     first: Mutex<[Option<String>; Deviation::ALL.len()]>,
     /// Some request of a client got a response.
@@ -157,7 +158,7 @@ impl Tolerated {
     pub(crate) fn without_counts(&self) -> Self {
         let copy = |flag: &AtomicBool| AtomicBool::new(flag.load(Ordering::Relaxed));
         Self {
-            ignored_eof: self.ignores_eof(),
+            ignores_eof: Arc::clone(&self.ignores_eof),
             has_responded: copy(&self.has_responded),
             no_timers: copy(&self.no_timers),
             wait_failed: copy(&self.wait_failed),
@@ -195,11 +196,6 @@ impl Tolerated {
     /// Whether nodes were given real time to respond, and it never helped.
     pub(super) fn waiting_is_useless(&self) -> bool {
         self.wait_failed.load(Ordering::Relaxed) && !self.wait_helped.load(Ordering::Relaxed)
-    }
-
-    /// True when nodes did not exit after their input had been closed.
-    pub(super) fn ignores_eof(&self) -> bool {
-        self.ignored_eof || self.count(Deviation::StaysAlive) > 0
     }
 
     /// The number of deviations of this kind.

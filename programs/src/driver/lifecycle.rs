@@ -1,6 +1,6 @@
 //! The life cycle of a run's nodes: spawning, sending, receiving and ending.
 
-use std::{path::PathBuf, time::Duration};
+use std::{path::PathBuf, sync::atomic::Ordering, time::Duration};
 
 use sibcheck_process::{
     ExternalError, Idle, Launch, Line, Process, Role, Unsettled, WaitOutcome, now,
@@ -27,10 +27,10 @@ impl<W: Workload> External<'_, W> {
         if self.transport.is_routed() {
             self.transport = Transport::Pipes;
         }
-        let graceful = self.failure.is_none()
+        let must_exit = self.failure.is_none()
             && !self.transport.is_relayed()
-            && !self.usage.needs_only_verdict
-            && !self.tolerated.ignores_eof();
+            && !self.usage.needs_only_verdict;
+        let mut graceful = must_exit && !self.tolerated.ignores_eof.load(Ordering::Relaxed);
         let mut processes: Vec<Process> = self
             .members
             .iter_mut()
@@ -40,15 +40,14 @@ impl<W: Workload> External<'_, W> {
             process.close_input();
         }
         // Traced nodes only run while they are awaited, which on a busy machine may take all of the grace period.
-        for process in processes
-            .iter_mut()
-            .filter(|process| graceful && process.is_traced())
-        {
-            let idle = process.settle_until(now() + GRACE, &mut Vec::new());
-            if matches!(idle, Ok(Idle::Never(_))) {
-                break;
-            }
+        for process in processes.iter_mut().filter(|process| process.is_traced()) {
+            graceful = graceful
+                && !matches!(
+                    process.settle_until(now() + GRACE, &mut Vec::new()),
+                    Ok(Idle::Never(_))
+                );
         }
+        let mut survivor = None;
         let deadline = now() + GRACE;
         for mut process in processes {
             let grace = if graceful {
@@ -58,9 +57,12 @@ impl<W: Workload> External<'_, W> {
             };
             // Its remaining output is ignored.
             let ended = process.stop(grace, &mut Vec::new());
-            if graceful && ended.killed {
-                self.record_no_exit(process.name());
+            if must_exit && ended.killed {
+                survivor.get_or_insert_with(|| process.name().to_owned());
             }
+        }
+        if let Some(name) = survivor {
+            self.record_no_exit(&name);
         }
     }
 
@@ -385,7 +387,11 @@ impl<W: Workload> External<'_, W> {
             return WaitOutcome::ForEver;
         };
         let mut lines = Vec::new();
-        let result = process.wait(timeout, &mut lines);
+        let result = if self.time.is_real() {
+            process.wait_for_line(timeout, &mut lines)
+        } else {
+            process.wait(timeout, &mut lines)
+        };
         self.route_output(node, &lines, result.is_err(), out);
         if matches!(
             result,
@@ -460,6 +466,7 @@ impl<W: Workload> External<'_, W> {
 
     /// Records that a node had to be killed because it did not exit when its input was closed.
     pub(super) fn record_no_exit(&mut self, name: &str) {
+        self.tolerated.ignores_eof.store(true, Ordering::Relaxed);
         let deviation = Deviation::StaysAlive;
         self.tolerated.record(deviation, || name.to_owned());
     }

@@ -7,7 +7,7 @@ use sibcheck_simulator::{
     simulation::Nanos,
 };
 
-use super::{ProgramUnderTest, Purpose};
+use super::{ProgramUnderTest, Purpose, experiments::TIME_LIMIT};
 
 /// If more writes of a run than this get no response although there are no faults, clients contend with each other.
 const MAX_UNANSWERED: usize = 2;
@@ -32,7 +32,12 @@ pub fn pace_clients(subject: &ProgramUnderTest, shape: &mut Shape) {
         ..shape.clone()
     };
     let plan = generate(&calm, &mut SeededChoices::new(0), String::new());
-    let Ok((observed, _)) = subject.attempt(&plan, Purpose::Shrink, 0, &subject.known()) else {
+    let program = &subject.program;
+    let attempt = || subject.attempt(&plan, Purpose::Shrink, 0, &subject.known());
+    let Ok((observed, _)) = program
+        .interrupt
+        .within(program.start_patience + TIME_LIMIT, attempt)
+    else {
         return;
     };
     let planned = observed

@@ -93,6 +93,9 @@ impl Experiment {
                 &subject.probe_deaths,
             );
             prober.use_network(subject.network());
+            if subject.real_time_because().is_some() {
+                prober.expect_real_time();
+            }
             prober.localhost_ports = subject.localhost_ports.clone();
             let answer = probe(&mut prober);
             prober
@@ -178,7 +181,7 @@ const TRIAL_WRITES: usize = 4;
 const BRIEF: Nanos = Nanos::from_millis(1);
 
 /// The real time that a run may take, besides that for starting a node.
-const TIME_LIMIT: Duration = Duration::from_secs(10);
+pub(super) const TIME_LIMIT: Duration = Duration::from_secs(10);
 
 /// The number of runs that a claim must pass.
 const CLAIM_RUNS: u64 = 2;

@@ -35,7 +35,7 @@ use std::{
     fs, io,
     path::{Path, PathBuf},
     sync::{
-        Mutex,
+        Arc, Mutex,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
     thread,
@@ -200,6 +200,12 @@ impl ProgramUnderTest {
     #[doc(hidden)]
     pub fn set_recovery_check(&self, is_on: bool) {
         self.checks_recovery.store(is_on, Ordering::Relaxed);
+    }
+
+    /// Shares with other subjects of its program whether the nodes ignore the end of their input.
+    #[doc(hidden)]
+    pub fn share_exit_habit(&mut self, ignores_eof: &Arc<AtomicBool>) {
+        lock(&self.stats).tolerated.ignores_eof = Arc::clone(ignores_eof);
     }
 
     /// Reads the statistics of all runs so far.

@@ -201,7 +201,11 @@ fn needs_lockstep(
     {
         return false;
     }
-    let mut subject = ProgramUnderTest::new(program.clone());
+    // Only the responses matter, so final reads that fail or differ get no real time.
+    let mut subject = ProgramUnderTest::new(Program {
+        timer_patience: Duration::ZERO,
+        ..program.clone()
+    });
     subject.machine = machine.clone();
     subject.probe_deaths = deaths.clone();
     works_only_in_lockstep(&subject, shape)

@@ -74,6 +74,26 @@ impl Process {
         up_to: Duration,
         out: &mut Vec<Line>,
     ) -> Result<WaitOutcome, ExternalError> {
+        let deadline = now() + up_to;
+        let outcome = self.wait_for_line(up_to, out)?;
+        if outcome != WaitOutcome::Wrote {
+            return Ok(outcome);
+        }
+        Ok(
+            match self.settle_until(deadline.min(now() + self.idle_timeout), out)? {
+                Idle::Reached | Idle::Paused => WaitOutcome::Wrote,
+                Idle::Never(_) => WaitOutcome::Busy,
+            },
+        )
+    }
+
+    /// Like [`Process::wait`], but returns as soon as there is a line. In real time a program need never become idle.
+    #[doc(hidden)]
+    pub fn wait_for_line(
+        &mut self,
+        up_to: Duration,
+        out: &mut Vec<Line>,
+    ) -> Result<WaitOutcome, ExternalError> {
         self.check_alive()?;
         self.lines.begin_burst();
         if let Some(detector) = &mut self.detector {
@@ -88,12 +108,7 @@ impl Process {
             let idle_indefinitely = self.is_idle_indefinitely()?;
             self.exchange(out)?;
             if out.len() > before {
-                let deadline = deadline + extension;
-                let settled = self.settle_until(deadline.min(now() + self.idle_timeout), out)?;
-                return Ok(match settled {
-                    Idle::Reached | Idle::Paused => WaitOutcome::Wrote,
-                    Idle::Never(_) => WaitOutcome::Busy,
-                });
+                return Ok(WaitOutcome::Wrote);
             }
             if self.has_exited() {
                 return Err(self.on_exit(out));

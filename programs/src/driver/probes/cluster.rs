@@ -52,8 +52,9 @@ const LATENCY: Duration = Duration::from_millis(1);
 /// Timers may use this much CPU time, or as much as simulated time has passed if that is more.
 const MIN_TIMER_BUDGET: Duration = Duration::from_secs(4);
 
-/// The real-time limit of one probe, and the maximum number of messages that a cluster may send.
+/// The real-time limit of one probe, the same on a busy machine, and the maximum number of messages that a cluster may send.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
+const MAX_PROBE_TIME: Duration = Duration::from_mins(1);
 const MAX_MESSAGES: u64 = 200_000;
 
 /// How much of a node's log is read at once.
@@ -346,7 +347,7 @@ impl Cluster {
         let members = self.members.iter();
         let extra = members.map(|member| member.node.process.extension(PROBE_TIMEOUT));
         self.network.sent <= MAX_MESSAGES
-            && self.began.elapsed() <= PROBE_TIMEOUT + extra.sum::<Duration>()
+            && self.began.elapsed() <= (PROBE_TIMEOUT + extra.sum()).min(MAX_PROBE_TIME)
     }
 
     /// Partitions a node from its peers; `None` heals the partition.
@@ -450,7 +451,7 @@ impl Cluster {
             let waited = self.members[node]
                 .node
                 .process
-                .wait(Duration::ZERO, &mut lines);
+                .wait_for_line(Duration::ZERO, &mut lines);
             wrote |= !lines.is_empty();
             let process = &self.members[node].node.process;
             may_act |= !matches!(waited, Ok(WaitOutcome::ForEver)) || process.leaves_input_unread();

@@ -133,6 +133,11 @@ impl Prober {
         (self.network, self.simulated) = (network, network == NetworkKind::Simulated);
     }
 
+    /// Runs the next probes in real time, since the program is known never to become idle.
+    pub(crate) const fn expect_real_time(&mut self) {
+        self.simulated = false;
+    }
+
     /// Sets the dialect of the next probes.
     pub fn speak(&mut self, dialect: Dialect) {
         self.program.dialect = dialect;
