@@ -169,11 +169,16 @@ fn kept_plans_are_mutated_only_on_request() {
         )
         .expect(0, &[]);
         let report: Json = serde_json::from_str(&said.stdout).unwrap();
-        report["stores"][0]["operations"].as_u64().unwrap()
+        let has_mutations = report["work"].to_string().contains("mutations");
+        (
+            report["stores"][0]["operations"].as_u64().unwrap(),
+            has_mutations,
+        )
     };
-    let random = operations("--no-feedback");
-    assert_eq!(operations(""), random);
-    assert_ne!(operations("--mutate"), random);
+    let (random, has_mutations) = operations("--no-feedback");
+    assert!(!has_mutations);
+    assert_eq!(operations(""), (random, false));
+    assert!(operations("--mutate").1);
 }
 
 #[test]

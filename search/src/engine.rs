@@ -89,6 +89,8 @@ pub trait Target {
 pub struct Progress {
     /// The number of finished runs.
     pub runs: u64,
+    /// Their cost in events, if the target has other dialects beside it.
+    pub cost: u64,
     /// The number of distinct behaviours, if the target tells them apart.
     pub behaviours: usize,
     /// Whether it has had the cases that must come before those of other targets.

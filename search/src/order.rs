@@ -1,14 +1,14 @@
 //! Divides a search among several targets, each of which gets all processors for a while.
 //!
-//! Subjects share the time equally. The dialects of one subject are ordered by their numbers of runs, so the order of its runs
+//! Subjects share the time equally. The dialects of one subject are ordered by the counted cost of their runs, so the order of its runs
 //! does not depend on the machine's speed.
 
 use std::time::Duration;
 
 use crate::{Policy, Progress, Shard, StopRule};
 
-/// The number of runs that the probes of a dialect are assumed to cost.
-const PROBE_RUNS: u64 = 8;
+/// What the probes of a dialect are assumed to cost: as much as eight runs of a small cluster.
+const PROBE_COST: u64 = 20_000;
 
 /// Whether the dialect at this position is covered before others get any runs, and has no time limit once it has begun. A check
 /// treats all dialects alike. An open search has many more, of which the first few cover most of the others.
@@ -38,7 +38,7 @@ pub fn next_target(
             .flatten()
             .map(|each| each.elapsed)
             .sum();
-        let cost_of_run = match dialect {
+        let factor = match dialect {
             _ if is_required => 1,
             ..5 => 2,
             later => 2 * later as u64,
@@ -46,7 +46,7 @@ pub fn next_target(
         (
             progress.is_covered || !is_required,
             time,
-            (progress.runs + PROBE_RUNS) * cost_of_run,
+            (progress.cost + PROBE_COST) * factor,
         )
     };
     (0..subjects.len())
@@ -64,9 +64,9 @@ mod tests {
     #[test]
     fn the_second_dialect_of_an_open_search_begins_after_a_few_runs_of_the_first() {
         let rule = StopRule::until_finding(Interrupt::default());
-        let next = |runs, is_covered| {
+        let next = |cost, is_covered| {
             let first = Progress {
-                runs,
+                cost,
                 is_covered,
                 ..Progress::default()
             };
@@ -77,8 +77,8 @@ mod tests {
                 &[vec![Some(first), None]],
             )
         };
-        assert_eq!(next(8, true), Some((0, 0)));
-        assert_eq!(next(9, true), Some((0, 1)));
-        assert_eq!(next(100, false), Some((0, 0)));
+        assert_eq!(next(PROBE_COST, true), Some((0, 0)));
+        assert_eq!(next(PROBE_COST + 1, true), Some((0, 1)));
+        assert_eq!(next(100 * PROBE_COST, false), Some((0, 0)));
     }
 }

@@ -49,6 +49,7 @@ mod schedule;
 mod search;
 mod served_raft;
 mod shims;
+mod stalls;
 mod store_tasks;
 mod strata;
 mod time;

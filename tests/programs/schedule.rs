@@ -70,15 +70,12 @@ fn bursts_come_early_and_keep_coming() {
     let Some(folder) = project("bursts") else {
         return;
     };
-    // Two opening draws, and one in five rounds after the check's first pass of eight or the four opening rounds.
-    for (command, bursts) in [("check", 4), ("fuzz --first", 5)] {
+    // Two first calls, and then a fifth of the cost of the random runs, which are a little cheaper.
+    for command in ["check", "fuzz --first"] {
         let search =
             |mode| format!("sibcheck {command} --bin 'python3 -S ids.py {mode}' {IDS} --runs 20");
         assert!(runs_of(&report(&folder, &search("racy"), 1), "random runs") <= 4);
-        assert_eq!(
-            runs_of(&report(&folder, &search("locked"), 0), "bursts"),
-            bursts
-        );
+        assert_eq!(runs_of(&report(&folder, &search("locked"), 0), "bursts"), 3);
     }
 }
 

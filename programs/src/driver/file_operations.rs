@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use sibcheck_base::random::mixed;
-use sibcheck_simulator::{plans::restarts::CrashPoint, simulation::Nanos};
+use sibcheck_simulator::{
+    plans::restarts::{Aim, CrashPoint},
+    simulation::Nanos,
+};
 
 use super::member::Member;
 
@@ -25,6 +28,10 @@ pub(crate) struct FileOperations {
     event: Option<Nanos>,
     /// The latest operation of each running node, with its site.
     latest: BTreeMap<u32, (u64, CrashPoint)>,
+    /// For each restarted node, when that happened, and the number of its operations since.
+    restarts: BTreeMap<u32, (Nanos, u32)>,
+    /// For each site, how a crash may reach it in any run.
+    pub(crate) aims: BTreeMap<u64, Aim>,
 }
 
 impl FileOperations {
@@ -58,15 +65,30 @@ impl FileOperations {
             is_of_start,
         };
         self.latest.insert(node, (site, point));
+        let (since, nth) = match self.restarts.get_mut(&node).filter(|_| is_of_start) {
+            Some((began, count)) => {
+                *count = count.saturating_add(1);
+                (*began, *count)
+            }
+            None => (since, nth),
+        };
         if self.recorded < MAX_RECORDED {
             self.recorded += 1;
             self.by_site.entry(site).or_default().push(point);
+            let delay = now.since(since);
+            self.aims.entry(site).or_insert(Aim {
+                node,
+                nth,
+                delay,
+                is_of_start,
+            });
         }
     }
 
     /// Notes that a node's next operation is the first of a new process.
     pub(super) fn on_spawn(&mut self, node: u32) {
         self.latest.remove(&node);
+        self.restarts.extend(self.event.map(|now| (node, (now, 0))));
     }
 
     /// Notes that a node has crashed at its latest operation.

@@ -275,6 +275,7 @@ impl<W: Workload> External<'_, W> {
         self.recorder.on_spawn(node, &process);
         process.open_log(&launch.folder)?;
         process.doom(self.members[node as usize].crash_point);
+        self.starts += 1;
         self.file_operations.on_spawn(node);
         self.members[node as usize].process = Some(process);
         self.push_time(node);
@@ -299,9 +300,7 @@ impl<W: Workload> External<'_, W> {
         {
             time.now = time.now.max(process.time().unwrap_or_default());
             time.add_leaks(process.leaks());
-            let (calls, sites) = process.take_calls();
-            self.traced_calls += calls;
-            for site in sites {
+            for site in process.take_sites() {
                 self.file_operations.record(node, member, site, time.get());
             }
         }

@@ -153,8 +153,8 @@ pub struct External<'p, W: Workload> {
     spawn_options: SpawnOptions,
     pub(crate) fault_rules: FaultRules,
     pub(crate) file_operations: FileOperations,
-    /// The number of syscalls that were traced, as a measure of cost that does not depend on the machine.
-    pub(crate) traced_calls: u64,
+    /// The number of processes that were started.
+    pub(crate) starts: u64,
     /// The nodes that crashed at a file operation since the last [`Nodes::take_fallen`], each with the number of its
     /// files that were rolled back.
     crashed: Vec<(u32, Option<u64>)>,
@@ -234,7 +234,7 @@ impl<'p, W: Workload> External<'p, W> {
             spawn_options: SpawnOptions::default(),
             fault_rules: FaultRules::default(),
             file_operations: FileOperations::default(),
-            traced_calls: 0,
+            starts: 0,
             crashed: Vec::new(),
             batched: plan.network.together_ns > Nanos::ZERO && plan.time != Time::Real,
             preempts_threads: false,

@@ -1,6 +1,7 @@
 //! Aims crashes at the distinct file operations of a program, after ALICE (Pillai et al. 2014).
 //!
 //! A run is a function of its plan. So the plan of a run that reached a file operation, with one more fault, crashes there.
+//! What follows that crash is no longer known. Further crashes in the same run are aimed only roughly, at sites that none has hit.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -8,11 +9,12 @@ use sibcheck_campaign::CheckedRun;
 use sibcheck_simulator::{
     plans::{
         Plan, Position, Shape,
-        restarts::{AfterRestart, CrashPoint, Ending, Outage},
+        restarts::{AfterRestart, Aim, CrashPoint, Ending, Outage},
     },
     simulation::Nanos,
 };
 
+use super::START_COST;
 use crate::driver::FileOperations;
 
 /// The most sites that are remembered.
@@ -21,15 +23,20 @@ const MAX_SITES: usize = 1_000;
 /// The number of operations that are remembered of a site.
 const POINTS_PER_SITE: usize = 4;
 
+/// The latest occurrence for each. The first tries are cheap, and later ones get deep into the run.
+const LATEST_OCCURRENCES: [usize; POINTS_PER_SITE] = [8, 24, 72, usize::MAX];
+
+/// The most sites that a plan aims at after its first.
+const MAX_FURTHER_SITES: usize = 3;
+
 /// The number of runs in which a site is tried.
 const RUNS_PER_SITE: usize = 3;
 
 /// One in so many plans prefers the sites of starts. They are many and rare, and would crowd the others out.
 const START_PLANS: usize = 3;
 
-/// The most plans in one draw, and the number of traced syscalls in their runs after which none is added.
-const PLANS_PER_DRAW: usize = 14;
-const CALLS_PER_DRAW: u64 = 40_000;
+/// The most plans at once. Their runs show further sites, and which ones were hit.
+const MAX_PLANS_PER_CALL: usize = 14;
 
 /// A run in which a site was reached.
 #[derive(Debug)]
@@ -37,8 +44,22 @@ struct Source {
     plan: Plan,
     /// The time and the step of each client operation.
     begun: Vec<(Nanos, Position)>,
-    /// The number of its traced syscalls.
-    calls: u64,
+    cost: u64,
+}
+
+impl Source {
+    /// The expected cost of a plan that repeats a part of this run.
+    fn cost_of(&self, plan: &Plan) -> u64 {
+        let starts = |plan: &Plan| {
+            let deaths = plan
+                .faults
+                .iter()
+                .filter(|fault| fault.what.death().is_some());
+            (u64::from(plan.nodes) + deaths.count() as u64) * START_COST
+        };
+        let events = self.cost.saturating_sub(starts(&self.plan));
+        starts(plan) + events * plan.operations() as u64 / self.plan.operations().max(1) as u64
+    }
 }
 
 /// A distinct file operation.
@@ -47,6 +68,8 @@ struct Site {
     source: Arc<Source>,
     /// Some of its occurrences in that run, spread over it.
     points: [CrashPoint; POINTS_PER_SITE],
+    /// How a further crash may reach it, until one was aimed at it.
+    aim: Option<Aim>,
     /// The number of its occurrences in all runs.
     count: usize,
     /// The number of plans that were aimed at it.
@@ -72,7 +95,7 @@ impl CrashSites {
         plan: &Plan,
         checked: &CheckedRun,
         operations: &FileOperations,
-        calls: u64,
+        cost: u64,
     ) {
         if operations.by_site.is_empty() {
             return;
@@ -83,16 +106,18 @@ impl CrashSites {
         let source = Arc::new(Source {
             plan: plan.clone(),
             begun: times.zip(checked.run.steps.iter().copied()).collect(),
-            calls,
+            cost,
         });
         for (hash, points) in &operations.by_site {
             // At the first occurrence there is little to lose.
             let point = |index: usize| {
-                points[((points.len() - 1) * (index + 1)).div_ceil(POINTS_PER_SITE + 1)]
+                let spread = ((points.len() - 1) * (index + 1)).div_ceil(POINTS_PER_SITE + 1);
+                points[spread.min(LATEST_OCCURRENCES[index])]
             };
             let site = Site {
                 source: Arc::clone(&source),
                 points: std::array::from_fn(point),
+                aim: operations.aims.get(hash).copied(),
                 count: points.len(),
                 tries: 0,
                 is_done: false,
@@ -144,21 +169,20 @@ impl CrashSites {
             .collect()
     }
 
-    /// The next plans that crash at a site: many if they are cheap, and otherwise one.
-    pub(super) fn next_plans(&mut self, shape: &Shape) -> Vec<Plan> {
-        let mut plans = Vec::new();
-        let mut calls = 0;
-        while plans.len() < PLANS_PER_DRAW
-            && calls < CALLS_PER_DRAW
+    /// The next plans that crash at a site: one, and more while they are expected to cost less than `budget`.
+    pub(super) fn next_plans(&mut self, shape: &Shape, budget: u64) -> Vec<Plan> {
+        let (mut plans, mut spent) = (Vec::new(), 0);
+        while spent <= budget
+            && plans.len() < MAX_PLANS_PER_CALL
             && let Some((plan, cost)) = self.next_plan(shape)
         {
             plans.push(plan);
-            calls += cost;
+            spent += cost;
         }
         plans
     }
 
-    /// The next such plan, and the syscalls of the run that it repeats.
+    /// The next such plan, and its expected cost.
     ///
     /// A site's run gets a plan for each allowed outage, and one in which all nodes go down and no write follows. That one comes
     /// first if there are peers, which would repair the damage. The sites take turns: first those that were not hit, and of
@@ -199,8 +223,18 @@ impl CrashSites {
         let point = site.points[site.tries % POINTS_PER_SITE];
         site.tries += 1;
         site.is_done = site.tries.is_multiple_of(outages.len());
-        let Source { plan, begun, calls } = &*site.source;
-        Some((ending.at_crash_point(plan, begun, point), *calls))
+        let source = Arc::clone(&site.source);
+        let unhit = self
+            .sites
+            .values_mut()
+            .filter(|site| !site.is_hit && site.tries == 0);
+        let further: Vec<_> = unhit
+            .filter_map(|site| site.aim.take())
+            .take(MAX_FURTHER_SITES)
+            .collect();
+        let plan = ending.at_crash_point(&source.plan, &source.begun, point, &further);
+        let cost = source.cost_of(&plan);
+        Some((plan, cost))
     }
 }
 

@@ -73,6 +73,9 @@ const MAX_SIGNAL_DELAY: Duration = Duration::from_millis(100);
 /// How often nodes may send each text of a plan before that counts towards the limit of bytes. Saved plans have no such limit.
 const FREE_COPIES: u64 = 1_000;
 
+/// The start of a process costs about as much as this many messages and timers.
+const START_COST: u64 = 600;
+
 /// A program under test and the observations from its runs.
 #[derive(Debug)]
 pub struct ProgramUnderTest {
@@ -445,7 +448,7 @@ impl ProgramUnderTest {
         if let Some(behaviours) = &mut stats.behaviours {
             *behaviours = trace.behaviours(plan.nodes, &nodes);
         }
-        let counts = Shown::of_nodes(&nodes);
+        let counts = Shown::of_nodes(&nodes, plan, &recorded.run);
         let failure = nodes.failure_on(&self.machine);
         recorded.run.machine_was_busy = failure
             .as_ref()
@@ -465,7 +468,7 @@ impl ProgramUnderTest {
         let checked = check_run::<W>(plan, recorded)?;
         if purpose == Purpose::Search {
             let sites = &mut stats.crash_sites;
-            sites.add_run(plan, &checked, &nodes.file_operations, nodes.traced_calls);
+            sites.add_run(plan, &checked, &nodes.file_operations, counts.cost);
         }
         let (of_machine, failure) = match failure {
             Some(failure) if failure.is_of_machine() => (Some(failure.without_place()), None),

@@ -4,10 +4,18 @@ use std::collections::BTreeMap;
 
 use sibcheck_campaign::add_counts;
 use sibcheck_process::Leaks;
-use sibcheck_simulator::{nodes::Nodes as _, runner::Behaviours, workloads::Workload};
+use sibcheck_simulator::{
+    nodes::Nodes as _,
+    plans::{Plan, Time},
+    runner::{Behaviours, Run},
+    workloads::Workload,
+};
 
-use super::crash_sites::CrashSites;
+use super::{START_COST, crash_sites::CrashSites};
 use crate::driver::{External, Tolerated};
+
+/// The events that are assumed for each operation and node outside virtual time, where their number depends on the machine.
+const EVENTS_PER_OPERATION: u64 = 3;
 
 /// The observations and statistics from runs of a program, apart from their verdicts.
 #[derive(Debug, Default)]
@@ -18,6 +26,8 @@ pub struct Shown {
     pub(super) delivered: u64,
     /// The number of timers that fired in virtual time.
     pub(super) timers_fired: u64,
+    /// The cost of the runs, in events.
+    pub(super) cost: u64,
     /// How many messages of each type nodes have sent to each other.
     pub(super) sent: BTreeMap<String, u64>,
     pub(super) saw_opaque_clock: bool,
@@ -52,8 +62,14 @@ impl Shown {
     }
 
     /// What the nodes of a finished run have counted.
-    pub(super) fn of_nodes<W: Workload>(nodes: &External<'_, W>) -> Self {
+    pub(super) fn of_nodes<W: Workload>(nodes: &External<'_, W>, plan: &Plan, run: &Run) -> Self {
         Self {
+            cost: if plan.time == Time::Virtual {
+                nodes.starts * START_COST + run.traffic.sent + nodes.usage.timers
+            } else {
+                u64::from(plan.nodes)
+                    * (START_COST + plan.operations() as u64 * EVENTS_PER_OPERATION)
+            },
             delivered: nodes.delivered,
             timers_fired: nodes.usage.timers,
             sent: nodes.sent.clone(),
@@ -69,6 +85,7 @@ impl Shown {
     pub(super) fn merge(&mut self, run: Self) {
         self.tolerated.merge(&run.tolerated);
         self.delivered += run.delivered;
+        self.cost += run.cost;
         self.timers_fired += run.timers_fired;
         add_counts(&mut self.sent, &run.sent);
         self.saw_opaque_clock |= run.saw_opaque_clock;

@@ -151,7 +151,10 @@ impl Subject for ProgramUnderTest {
             if observed.is_finding() && run_control()?.is_finding() {
                 return Ok(None);
             }
-            stats = known.carry_over();
+            stats = Shown {
+                cost: stats.cost,
+                ..known.carry_over()
+            };
         }
         Ok(Some((observed, stats)))
     }
@@ -166,8 +169,12 @@ impl Subject for ProgramUnderTest {
         run.delivered + run.timers_fired
     }
 
-    fn next_aimed_plans(&self, shape: &Shape) -> Vec<Plan> {
-        lock(&self.stats).crash_sites.next_plans(shape)
+    fn cost(run: &Shown) -> u64 {
+        run.cost
+    }
+
+    fn next_aimed_plans(&self, shape: &Shape, budget: u64) -> Vec<Plan> {
+        lock(&self.stats).crash_sites.next_plans(shape, budget)
     }
 
     fn max_down(&self) -> Option<NonZeroU32> {

@@ -131,9 +131,16 @@ pub trait Subject: Sync {
         0
     }
 
-    /// The next few plans that crash a node at a file operation of an earlier run, within these bounds.
+    /// The cost of that run, by which sources and dialects share a search. It is counted, and never measured by a clock.
     #[doc(hidden)]
-    fn next_aimed_plans(&self, _shape: &Shape) -> Vec<Plan> {
+    fn cost(_learned: &Self::Shown) -> u64 {
+        1
+    }
+
+    /// The next plans that crash a node at a file operation of an earlier run, within these bounds: one, and more as long as
+    /// they cost less than `budget`.
+    #[doc(hidden)]
+    fn next_aimed_plans(&self, _shape: &Shape, _budget: u64) -> Vec<Plan> {
         Vec::new()
     }
 

@@ -24,7 +24,7 @@ const OPERATIONS_AROUND_IDLE: u32 = 12;
 const WRITE_DELAYS: [u64; 3] = [4, 4, 1];
 
 /// The most nodes that a round isolates or restarts, and that get writes meanwhile.
-const MAX_NODES_PER_ROUND: u32 = 7;
+pub(super) const MAX_NODES_PER_ROUND: u32 = 7;
 
 /// The steps of each client before a short plan's restart, and those that a long plan keeps for the writes around it.
 const STEPS_BEFORE_RESTART: usize = 4;
@@ -51,7 +51,7 @@ const STALLING: Latency = Latency::SeldomLate {
 const PAUSE_BESIDE_STALLS: Nanos = Nanos::from_millis(8);
 
 /// A plan on one key, with plain values, a fast network and no faults.
-fn plain_plan(shape: &Shape, seed: u64, operations: u32) -> Plan {
+pub(super) fn plain_plan(shape: &Shape, seed: u64, operations: u32) -> Plan {
     on_fast_network(&plain_bounds(shape, operations), seed)
 }
 
@@ -80,7 +80,7 @@ fn on_fast_network(shape: &Shape, seed: u64) -> Plan {
 }
 
 /// When the nodes have most likely elected a leader, if they need one.
-fn start_time(shape: &Shape) -> Nanos {
+pub(super) fn start_time(shape: &Shape) -> Nanos {
     shape
         .recovery
         .unwrap_or_default()
@@ -326,18 +326,20 @@ pub fn unusual_values(shape: &Shape, seed: u64) -> Option<Plan> {
     Some(plan)
 }
 
+/// Whether nodes follow a leader, may be partitioned, and must not serve stale reads.
+pub(super) fn can_isolate(shape: &Shape) -> bool {
+    shape.recovery.is_some()
+        && shape.faults.contains(&FaultName::Partition)
+        && shape.nodes > 2
+        && shape.time == Time::Virtual
+        && shape.claim != Claim::Eventual
+}
+
 /// A plan that isolates one node after the other, and sends it only reads while the others get writes. A deposed leader
 /// that reads locally may stop doing so at the first write that it cannot commit. `None` unless nodes follow a leader and
 /// may be partitioned.
 pub fn isolated_reads(shape: &Shape, seed: u64) -> Option<Plan> {
-    let recovery = shape.recovery?;
-    let applies = shape.faults.contains(&FaultName::Partition)
-        && shape.nodes > 2
-        && shape.time == Time::Virtual
-        && shape.claim != Claim::Eventual;
-    if !applies {
-        return None;
-    }
+    let recovery = shape.recovery.filter(|_| can_isolate(shape))?;
     let round = shape.nodes.min(MAX_NODES_PER_ROUND);
     // The generator supplies requests that the dialect can express, with unique values.
     let mut plan = plain_plan(shape, seed, Shape::OPERATIONS * round);

@@ -33,6 +33,20 @@ pub(super) fn expose_losses(plan: &mut Plan, shape: &Shape) {
     }
 }
 
+impl Plan {
+    /// Adds a plain key to a program's plan and returns its position, unless the dialect has no keys or the plan too many.
+    pub(super) fn add_key(&mut self) -> Option<u32> {
+        let has_keys = with_words!(self.program.as_ref()?.words(), W, schema => schema.has_keys());
+        let position =
+            Some(narrow(self.keys.len() as u64)).filter(|at| has_keys && *at < MOST_KEYS)?;
+        // An unusual key may look like a plain one.
+        let mut plain = (self.keys.len()..).map(|at| self.plain_key(at));
+        let key = plain.find(|key| !self.keys.contains(key))?;
+        self.keys.push(key);
+        Some(position)
+    }
+}
+
 /// Moves some writes to new keys, which only the final reads use again.
 fn add_cold_keys(plan: &mut Plan) {
     let mut keys = narrow(plan.keys.len() as u64);
@@ -47,12 +61,9 @@ fn add_cold_keys(plan: &mut Plan) {
             next *= COLD_KEY_BASE;
         }
     }
-    // An unusual key may look like a plain one.
-    let unused = (plan.keys.len()..)
-        .map(|at| plan.plain_key(at))
-        .filter(|key| !plan.keys.contains(key));
-    let added: Vec<_> = unused.take(keys as usize - plan.keys.len()).collect();
-    plan.keys.extend(added);
+    for _ in plan.keys.len()..keys as usize {
+        plan.add_key();
+    }
 }
 
 #[cfg(test)]

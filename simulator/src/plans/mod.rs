@@ -42,6 +42,7 @@ mod strata;
 #[cfg(feature = "fuzzing")]
 mod strategy;
 mod tables;
+mod takeover;
 mod validation;
 mod variants;
 mod version_1;
@@ -80,6 +81,8 @@ pub use shrink::{Position, ShrinkHints, Shrinker, Shrunk, shrink, shrink_on};
 pub use strata::{STRATA, Stratum, fewest_runs};
 #[cfg(feature = "fuzzing")]
 pub use strategy::{PlanStrategy, plans};
+#[doc(hidden)]
+pub use takeover::takeover_reads;
 pub use vocabulary::{Kind, Kinds, Table, UnknownKind};
 
 use std::{fmt, str::FromStr};

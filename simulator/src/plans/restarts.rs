@@ -37,6 +37,19 @@ pub struct CrashPoint {
     pub is_of_start: bool,
 }
 
+/// A file operation as any run may reach it: by a restart of its node, or by a write.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Aim {
+    /// The position of its node.
+    pub node: u32,
+    /// Which operation it was since that restart, or since the node's latest message.
+    pub nth: u32,
+    /// How long after that it came.
+    pub delay: Nanos,
+    /// Whether it follows a restart.
+    pub is_of_start: bool,
+}
+
 /// How a node goes down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outage {
@@ -100,12 +113,14 @@ pub struct Ending {
 }
 
 impl Ending {
-    /// Ends the plan of a run at one of its file operations. `begun` has the time and the step of each client operation.
+    /// Ends the plan of a run at one of its file operations, and then at `further` ones. `begun` has the time and the step of
+    /// each client operation.
     pub fn at_crash_point(
         self,
         plan: &Plan,
         begun: &[(Nanos, Position)],
         point: CrashPoint,
+        further: &[Aim],
     ) -> Plan {
         let mut plan = plan.clone();
         plan.faults.retain(|fault| fault.begin_ns <= point.at);
@@ -118,7 +133,7 @@ impl Ending {
         let keys = latest_keys(&earlier, point.node);
         let mut spare = Spare::split_off(&mut plan, |client| reached[client]);
         let first = plan.faults.len();
-        self.add(
+        let mut at = self.add(
             &mut plan,
             point.node,
             point.at + Nanos(1),
@@ -127,7 +142,41 @@ impl Ending {
         );
         plan.faults[first].what = self.outage.of(point.node, Some(point.nth));
         plan.faults[first].begin_ns = point.since;
+        for aim in further {
+            at = self.add_further(&mut plan, *aim, at, &mut spare);
+        }
         plan
+    }
+
+    /// Adds a crash that is aimed at a file operation, between a write and a read of a key of its own. Returns when that is over.
+    fn add_further(self, plan: &mut Plan, aim: Aim, at: Nanos, spare: &mut Spare) -> Nanos {
+        let (node, key) = (aim.node, plan.add_key().unwrap_or(0));
+        let wait = Nanos(plan.timeout_ns.0 / 4);
+        add_client(plan, [spare.writes.pop_front(), None], node, key, at);
+        let begin_ns = at + wait;
+        if aim.is_of_start {
+            plan.faults.push(Fault {
+                what: self.outage.of(node, None),
+                begin_ns: begin_ns.since(DOWNTIME),
+                end_ns: begin_ns + DOWNTIME,
+            });
+        } else {
+            add_client(plan, [spare.writes.pop_front(), None], node, key, begin_ns);
+        }
+        let end_ns = begin_ns + wait + aim.delay.times(2);
+        plan.faults.push(Fault {
+            what: self.outage.of(node, Some(aim.nth)),
+            begin_ns,
+            end_ns,
+        });
+        add_client(
+            plan,
+            [spare.read.clone(), None],
+            node,
+            key,
+            end_ns + Nanos(1),
+        );
+        end_ns + plan.timeout_ns
     }
 
     /// Replaces the faults of a plan. Each client takes some steps, a node gets two more writes of each key, and it goes down.
@@ -152,8 +201,15 @@ impl Ending {
         plan.drop_unused_keys();
     }
 
-    /// Adds the outages from a time on, and the requests that follow each.
-    fn add(self, plan: &mut Plan, node: u32, mut begin_ns: Nanos, keys: &[u32], spare: &mut Spare) {
+    /// Adds the outages from a time on, and the requests that follow each. Returns when these are over.
+    fn add(
+        self,
+        plan: &mut Plan,
+        node: u32,
+        mut begin_ns: Nanos,
+        keys: &[u32],
+        spare: &mut Spare,
+    ) -> Nanos {
         let is_repeated = self.after_restart == AfterRestart::SecondOutage;
         // A read shows what a write would replace. But it may also repair a forgotten version, so some plans have none.
         let reads_first = plan.workload() != WorkloadName::Siblings || !is_repeated;
@@ -180,6 +236,7 @@ impl Ending {
             }
             begin_ns = end_ns + plan.timeout_ns;
         }
+        begin_ns
     }
 }
 
@@ -280,6 +337,50 @@ mod tests {
         simulation::Purpose,
         workloads::Dialect,
     };
+
+    #[test]
+    fn each_further_crash_has_a_key_of_its_own() {
+        for dialect in Dialect::all() {
+            let shape = Shape {
+                faults: Vec::new(),
+                time: Time::Virtual,
+                ..Shape::of_program(dialect.clone(), 3)
+            };
+            let source = generate(&shape, &mut SeededChoices::new(1), String::new());
+            let ending = Ending {
+                outage: Outage::Crash,
+                hits_all: false,
+                after_restart: AfterRestart::Reads,
+            };
+            let point = CrashPoint {
+                node: 0,
+                since: Nanos(1),
+                nth: 1,
+                at: Nanos(2),
+                is_of_start: false,
+            };
+            let further = [true, false].map(|is_of_start| Aim {
+                node: 1,
+                nth: 7,
+                delay: Nanos(5),
+                is_of_start,
+            });
+            let plan = ending.at_crash_point(&source, &[], point, &further);
+            plan.validated().unwrap();
+            let aimed = plan
+                .faults
+                .iter()
+                .filter(|fault| fault.what == Outage::Crash.of(1, Some(7)));
+            assert_eq!(aimed.count(), 2);
+            if *dialect == Dialect::LinKv {
+                let steps = plan.clients.iter().flatten().filter(|step| step.node == 1);
+                let keys: Vec<_> = steps
+                    .map(|step| step.key as usize - source.keys.len())
+                    .collect();
+                assert_eq!(keys, [0, 0, 1, 1, 1]);
+            }
+        }
+    }
 
     #[test]
     fn only_the_restarted_node_gets_requests_after_an_allowed_outage() {

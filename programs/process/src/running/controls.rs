@@ -96,13 +96,12 @@ impl Process {
         }
     }
 
-    /// Takes the number of traced syscalls since the last call, and the sites of the file operations among them. A *site* is
-    /// a number that is equal for operations of one kind.
+    /// Takes the sites of the file operations since the last call. A *site* is a number that is equal for operations of one kind.
     #[doc(hidden)]
-    pub fn take_calls(&mut self) -> (u64, Vec<u64>) {
+    pub fn take_sites(&mut self) -> Vec<u64> {
         self.tracer
             .as_mut()
-            .map(Tracer::take_calls)
+            .map(Tracer::take_sites)
             .unwrap_or_default()
     }
 

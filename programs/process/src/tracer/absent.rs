@@ -77,7 +77,7 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn take_calls(&mut self) -> (u64, Vec<u64>) {
+    pub(crate) fn take_sites(&mut self) -> Vec<u64> {
         match *self {}
     }
 

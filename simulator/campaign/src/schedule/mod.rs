@@ -1,7 +1,7 @@
 //! The sequence of a search's runs. The seed and the settings determine it, and time decides only how far it gets.
 //!
 //! It consists of *rounds*. A round has a random run at each fault level, and then calls the *sources* that are due for their
-//! plans. Run `n` of a level and call `n` of a source have the seed `seed + n`, so a search of one run from that seed repeats
+//! plans. Each source gets a share of the cost (`ledger.rs`). Run `n` of a level and call `n` of a source have the seed `seed + n`, so a search of one run from that seed repeats
 //! them. The *first pass* calls every source that applies in its first four rounds, and lasts until the levels have also
 //! varied their workload.
 //!
@@ -9,6 +9,7 @@
 //! the number of threads. A shard is a range of rounds; only the first shard calls the sources in the first four.
 
 pub(crate) mod kind;
+mod ledger;
 pub(crate) mod plan_pool;
 mod request;
 mod sizes;
@@ -25,15 +26,16 @@ use sibcheck_simulator::plans::{Plan, Shape, Time, condense};
 
 use crate::{CampaignState, FaultLevel, Subject};
 use kind::Kind;
+use ledger::Ledger;
 use request::FIRST_ROUNDS;
 use source_input::{SourceInput, random_of, with_mixed_faults};
-use sources::{MIN_ROUNDS, SOURCES};
+use sources::{MIN_ROUNDS, SOURCES, Source};
 
 /// The time for the runs of a check, unless a time or their number is given.
 const DEFAULT_TIME: Duration = Duration::from_secs(10);
 
-/// The same for each of up to two levels whose faults force leader changes: many bugs need several in a certain order.
-const LEADER_LEVEL_TIME: Duration = Duration::from_secs(25);
+/// The same if the faults of one level force leader changes, and if those of several do: many bugs need several in a certain order.
+const LEADER_TIMES: [Duration; 2] = [Duration::from_secs(25), Duration::from_secs(33)];
 
 /// The most rounds in that time.
 const MAX_DEFAULT_ROUNDS: u64 = 500;
@@ -80,6 +82,8 @@ pub(crate) struct Task {
     pub(crate) bounds: Shape,
     /// `None` for the random plan of the seed, which the thread that runs it generates.
     pub(crate) plan: Option<Plan>,
+    /// The cost with which the ledger has it until it ends.
+    pub(crate) estimate: u64,
 }
 
 impl Task {
@@ -100,8 +104,7 @@ pub(crate) struct Schedule {
     pub(crate) pool: PlanPool,
     /// The number of messages and timers in the first run of each source.
     pub(crate) first_events: Vec<Option<u64>>,
-    /// As [`Subject::has_long_runs`].
-    has_long_runs: bool,
+    pub(crate) ledger: Ledger,
     /// The next round, or `None` before the first is queued.
     round: Option<u64>,
     /// The round before which the sequence ends.
@@ -117,12 +120,26 @@ impl Schedule {
     pub(crate) fn new(
         subject: &impl Subject,
         campaign: CampaignState,
-        request: Request,
+        mut request: Request,
         has_time: bool,
     ) -> Self {
+        request.has_long_runs = subject.has_long_runs();
         let is_default = request.policy.plans_runs && request.runs.is_empty() && !has_time;
 
         let rounds = request.rounds();
+        let uniform_calls = |source: usize| {
+            let Source {
+                first_calls,
+                weight,
+                ..
+            } = SOURCES[source];
+            let first: u64 = (0..rounds.start)
+                .zip(first_calls)
+                .map(|(_, calls)| calls)
+                .sum();
+            let is_weighted = rounds.start > request.first_weighted_round(&campaign.shape);
+            first.max(u64::from(is_weighted) * rounds.start.saturating_mul(weight) / 100)
+        };
         let mut schedule = Self {
             queue: VecDeque::new(),
             pool: PlanPool::default(),
@@ -141,7 +158,7 @@ impl Schedule {
             } else {
                 rounds.end
             },
-            has_long_runs: subject.has_long_runs(),
+            ledger: Ledger::before(rounds.start, subject.traits().is_program, uniform_calls),
             request,
             campaign,
         };
@@ -209,6 +226,7 @@ impl Schedule {
             .is_some_and(|round| round <= self.request.end_of_first_calls())
         {
             self.round = Some(0);
+            self.ledger.repeat_first_calls();
         }
         self.end = u64::MAX;
     }
@@ -256,8 +274,8 @@ impl Schedule {
     pub(crate) fn left_out(&self, subject: &impl Subject) -> Vec<&'static str> {
         let is_left_out = |at: &usize| {
             self.first_events[*at].is_none()
-                && SOURCES[*at].calls_before(FIRST_ROUNDS, FIRST_ROUNDS) > 0
-                && !self.source_tasks(subject, *at, 0).is_empty()
+                && SOURCES[*at].first_calls != [0; 4]
+                && !self.source_tasks(subject, *at, 0, true).is_empty()
         };
         (0..SOURCES.len())
             .filter(is_left_out)
@@ -294,6 +312,7 @@ impl Schedule {
             seed,
             bounds,
             plan,
+            estimate: 0,
         }
     }
 
@@ -307,18 +326,38 @@ impl Schedule {
         }
     }
 
+    /// Makes the first calls of this round, and then those that the shares of the sources allow.
     fn queue_sources(&mut self, subject: &impl Subject, round: u64) {
-        let first_weighted = self.request.first_weighted_round(&self.campaign.shape);
+        let own_rounds: Vec<_> = SOURCES
+            .iter()
+            .map(|source| round.checked_sub(self.request.delay(source.kind)))
+            .collect();
         for (at, source) in SOURCES.iter().enumerate() {
-            let Some(round) = round.checked_sub(self.request.delay(source.kind)) else {
-                continue;
-            };
-            let calls_before = |round| source.calls_before(round, first_weighted);
-            for number in calls_before(round)..calls_before(round + 1) {
-                for task in self.source_tasks(subject, at, number) {
-                    self.enqueue(task);
-                }
+            let own = (0..)
+                .zip(source.first_calls)
+                .find(|(own, _)| Some(*own) == own_rounds[at]);
+            for _ in 0..own.map_or(0, |(_, calls)| calls) {
+                self.call_source(subject, at, true);
             }
+        }
+        let first_weighted = Some(self.request.first_weighted_round(&self.campaign.shape));
+        while let Some(at) = self
+            .ledger
+            .next_source(|at| own_rounds[at] >= first_weighted)
+        {
+            self.call_source(subject, at, false);
+        }
+    }
+
+    fn call_source(&mut self, subject: &impl Subject, at: usize, is_first_call: bool) {
+        let number = self.ledger.call(at);
+        let tasks = self.source_tasks(subject, at, number, is_first_call);
+        if tasks.is_empty() {
+            // A source that has nothing to offer does not save its share up.
+            self.ledger.charge(Supplier::Source(at));
+        }
+        for task in tasks {
+            self.enqueue(task);
         }
     }
 
@@ -335,6 +374,7 @@ impl Schedule {
             seed: plan.network.seed,
             bounds: self.campaign.shape.clone(),
             plan: Some(plan),
+            estimate: 0,
         }));
         if self.queue.is_empty() {
             self.pool.saved = None;
@@ -342,7 +382,13 @@ impl Schedule {
     }
 
     /// The runs of a source's call with this number.
-    fn source_tasks(&self, subject: &impl Subject, at: usize, number: u64) -> Vec<Task> {
+    fn source_tasks(
+        &self,
+        subject: &impl Subject,
+        at: usize,
+        number: u64,
+        is_first_call: bool,
+    ) -> Vec<Task> {
         let source = &SOURCES[at];
 
         let traits = subject.traits();
@@ -375,6 +421,7 @@ impl Schedule {
             bounds: &bounds,
             number,
             seed,
+            is_first_call,
             first_events: self.first_events[at],
         };
         if !(source.applies)(&input) {
@@ -386,12 +433,14 @@ impl Schedule {
             seed,
             bounds: bounds.clone(),
             plan: Some(plan),
+            estimate: 0,
         };
         (source.plans)(&input).into_iter().map(task).collect()
     }
 
     /// Adds a run to the queue, unless it would be counted and there are enough.
-    fn enqueue(&mut self, task: Task) {
+    fn enqueue(&mut self, mut task: Task) {
+        task.estimate = self.ledger.charge(task.supplier);
         if let Some(left) = self.runs_left.checked_sub(task.level.is_some().into()) {
             self.runs_left = left;
             self.queue.push_back(task);
@@ -410,7 +459,7 @@ impl Schedule {
             let spares_leader = self.campaign.shape.has_leader()
                 && !hits_leaders(level)
                 && at < self.campaign.highest_level()
-                && !self.has_long_runs;
+                && !self.request.has_long_runs;
             let has_no_effect = at > 0 && self.campaign.coverage().has_nothing_to_affect(level);
             if spares_leader || has_no_effect {
                 1
@@ -449,8 +498,8 @@ impl Schedule {
                 .count()
             {
                 _ if !self.campaign.shape.has_leader() => DEFAULT_TIME,
-                0 | 1 => LEADER_LEVEL_TIME,
-                _ => 2 * LEADER_LEVEL_TIME,
+                0 | 1 => LEADER_TIMES[0],
+                _ => LEADER_TIMES[1],
             },
         )
     }

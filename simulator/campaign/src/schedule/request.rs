@@ -13,6 +13,7 @@ pub(super) const FIRST_ROUNDS: u64 = 4;
 /// All that decides the sequence of runs, besides the campaign's seed, bounds and fault levels.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Request {
     /// That of the command, or of its small runs.
     pub policy: Policy,
@@ -28,6 +29,8 @@ pub struct Request {
     pub mutates: bool,
     /// Whether an earlier dialect of the program runs in virtual time. That one has the idle periods and the early races.
     pub follows_virtual_dialect: bool,
+    /// As [`Subject::has_long_runs`](crate::Subject::has_long_runs).
+    pub(super) has_long_runs: bool,
 }
 
 impl Request {
@@ -38,14 +41,14 @@ impl Request {
     }
 
     /// The number of rounds by which the sources of a kind come later. Without fault levels a round has a single random run, so
-    /// directed runs would otherwise take most of the first minute.
+    /// directed runs would otherwise take most of the first minute. Servers get too few runs to wait that long.
     pub(super) fn delay(&self, kind: Kind) -> u64 {
         let comes_early = match kind {
             Kind::Scenario => true,
             Kind::Race => !self.follows_virtual_dialect,
             Kind::Directed | Kind::Aimed | Kind::Idle => false,
         };
-        if self.policy.mixes_faults && !comes_early {
+        if self.policy.mixes_faults && !comes_early && !self.has_long_runs {
             STRATA
         } else {
             0

@@ -16,7 +16,7 @@ pub(super) trait Planner {
     fn random(&self, seed: u64, shape: &Shape) -> Plan;
 
     /// As [`Subject::next_aimed_plans`].
-    fn aimed(&self, shape: &Shape) -> Vec<Plan>;
+    fn aimed(&self, shape: &Shape, budget: u64) -> Vec<Plan>;
 
     /// As [`Subject::fit`], and gives the plan the command of its seed.
     fn fitted(&self, plan: Plan, seed: u64, shape: &Shape) -> Plan;
@@ -27,8 +27,8 @@ impl<S: Subject> Planner for S {
         self.plan(seed, shape)
     }
 
-    fn aimed(&self, shape: &Shape) -> Vec<Plan> {
-        self.next_aimed_plans(shape)
+    fn aimed(&self, shape: &Shape, budget: u64) -> Vec<Plan> {
+        self.next_aimed_plans(shape, budget)
     }
 
     fn fitted(&self, mut plan: Plan, seed: u64, shape: &Shape) -> Plan {
@@ -49,6 +49,8 @@ pub(super) struct SourceInput<'a> {
     /// The number of the source's earlier calls.
     pub(super) number: u64,
     pub(super) seed: u64,
+    /// Whether it is one of its calls in the first rounds.
+    pub(super) is_first_call: bool,
     /// The number of messages and timers in the source's first run, once that is over.
     pub(super) first_events: Option<u64>,
 }

@@ -6,7 +6,7 @@ use sibcheck_simulator::{
     plans::{
         Plan, Time, condense, delay_minority, delay_retries, directed, hold_messages, mutate,
         race_for_new_keys, replace_disk, restarts::restart_quickly, schedule_leaders,
-        stall_commits,
+        stall_commits, takeover_reads,
     },
     simulation::{
         FaultName::{ClientLoss, DiskLoss, Partition, Pause},
@@ -29,6 +29,12 @@ const MIN_IDLE_PERIOD: Nanos = Nanos::from_millis(10_000);
 const IDLE_EVENTS: u64 = 1_000;
 const LONG_IDLE_EVENTS: u64 = 10_000;
 
+/// What the runs at crash sites may cost in each of the first calls. Later calls have one run each.
+const FIRST_CRASHES_COST: u64 = 56_000;
+
+/// The same with a leader, whose first pass has many other sources.
+const FIRST_CRASHES_COST_WITH_LEADER: u64 = 8_000;
+
 /// A supplier of plans.
 #[cfg_attr(
     not(test),
@@ -38,9 +44,9 @@ pub(crate) struct Source {
     pub(crate) name: &'static str,
     pub(crate) kind: Kind,
     /// Its calls in each of the first rounds. A seed repeats a failure only if one of them is within [`MIN_ROUNDS`].
-    first_calls: [u64; 4],
-    /// Its calls in 100 rounds after the first pass.
-    weight: u64,
+    pub(super) first_calls: [u64; 4],
+    /// What its runs may cost after the first pass, in percent of the cost of the random runs.
+    pub(super) weight: u64,
     effect: &'static str,
     needs: &'static str,
     /// Tests what `plans` does not test itself, or only at the cost of a plan.
@@ -155,14 +161,14 @@ pub(crate) const SOURCES: &[Source] = &[
         effect: "Nodes crash at the distinct file operations of earlier runs, until none is left.",
         needs: "`crash` or `power-loss`, virtual time",
         applies: |_| true,
-        plans: |input| input.subject.aimed(input.bounds),
+        plans: crash_sites,
     },
     Source {
         name: "isolated reads", kind: Directed, first_calls: [0, 0, 1, 0], weight: 2,
-        effect: "Each node in turn is isolated and gets only reads, which shows a deposed leader that reads locally.",
+        effect: "Each node in turn is isolated. Reads come to it, and to the others while one of them takes over.",
         needs: "a leader, at least three nodes, `partition`, virtual time, a claim other than `eventual`",
         applies: |_| true,
-        plans: |input| input.directed(directed::isolated_reads),
+        plans: isolated_reads,
     },
     Source {
         name: "idle periods", kind: Idle, first_calls: [0, 1, 1, 1], weight: 1,
@@ -180,27 +186,28 @@ pub(crate) const SOURCES: &[Source] = &[
     },
 ];
 
-impl Source {
-    /// The number of its calls before a round, if its weight applies from the round `first_weighted`.
-    pub(super) fn calls_before(&self, round: u64, first_weighted: u64) -> u64 {
-        let first_calls: u64 = (0..round)
-            .zip(self.first_calls)
-            .map(|(_, calls)| calls)
-            .sum();
-        first_calls
-            + round
-                .saturating_sub(first_weighted)
-                .saturating_mul(self.weight)
-                / 100
-    }
-}
-
 fn lost_disk(input: &SourceInput<'_>) -> Vec<Plan> {
     // Another disk has each acknowledged write only as long as all nodes are members.
     let mut shape = input.bounds.clone();
     shape.faults.retain(|fault| *fault == Partition);
     shape.faults.push(DiskLoss);
     vec![input.subject.random(input.seed, &shape)]
+}
+
+fn crash_sites(input: &SourceInput<'_>) -> Vec<Plan> {
+    let budget = match (input.is_first_call, input.bounds.has_leader()) {
+        (false, _) => 0,
+        (true, false) => FIRST_CRASHES_COST,
+        (true, true) => FIRST_CRASHES_COST_WITH_LEADER,
+    };
+    input.subject.aimed(input.bounds, budget)
+}
+
+fn isolated_reads(input: &SourceInput<'_>) -> Vec<Plan> {
+    [directed::isolated_reads, takeover_reads]
+        .into_iter()
+        .flat_map(|plan| input.directed(plan))
+        .collect()
 }
 
 fn idle_period(input: &SourceInput<'_>) -> Vec<Plan> {

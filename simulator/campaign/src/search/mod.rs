@@ -160,6 +160,7 @@ impl Search {
     pub fn progress(&self) -> Progress {
         Progress {
             runs: self.runs,
+            cost: self.schedule.ledger.total(),
             behaviours: self.schedule.pool.behaviours,
             is_covered: self.phase == Phase::Ended || self.is_covered(),
             needs_runs: self.policy().needs_verdict,
@@ -371,6 +372,9 @@ impl Search {
             failure,
         } = outcome;
         let policy = self.policy();
+        self.schedule
+            .ledger
+            .settle(task.supplier, task.estimate, S::cost(&learned));
         self.learn(subject, &task, learned);
         self.runs += 1;
         if let Some((level, (tally, result))) = task.level.zip(counts) {

@@ -102,8 +102,6 @@ pub(crate) struct Tracer {
 
     /// The number of stops and turns so far.
     progress: u64,
-    /// The number of syscalls that stopped since [`Tracer::take_calls`].
-    traced_calls: u64,
     run_queue: RunQueue,
     preemptions: Preemptions,
     work: Work,
@@ -169,7 +167,6 @@ impl Tracer {
             may_have_exits: false,
             status: None,
             progress: 0,
-            traced_calls: 0,
             run_queue: RunQueue::default(),
             preemptions: Preemptions::new(tracing),
             work: Work::new(tracing, stderr_file)?,
@@ -213,12 +210,9 @@ impl Tracer {
         self.crash_point = nth.map_or(CrashPoint::None, CrashPoint::AtFileOperation);
     }
 
-    /// Takes the number of traced syscalls since the last call, and the sites of the file operations among them.
-    pub(crate) fn take_calls(&mut self) -> (u64, Vec<u64>) {
-        (
-            std::mem::take(&mut self.traced_calls),
-            std::mem::take(&mut self.sites.recorded),
-        )
+    /// Takes the sites of the file operations since the last call.
+    pub(crate) fn take_sites(&mut self) -> Vec<u64> {
+        std::mem::take(&mut self.sites.recorded)
     }
 
     /// The number of finished syncs of its own files, if their durable state is tracked.

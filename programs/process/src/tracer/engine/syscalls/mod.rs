@@ -212,7 +212,6 @@ impl fmt::Debug for ExitHandler {
 impl Tracer {
     /// Handles a thread that is about to make a syscall that the filter selects.
     pub(super) fn on_seccomp_stop(&mut self, tid: i32) -> nix::Result<()> {
-        self.traced_calls += 1;
         let call = self.current_call(tid, Registers::of(tid)?)?;
         if !table::find(call.syscall.number)
             .is_some_and(|row| row.is_only_watched(&call.syscall, &self.rules))
