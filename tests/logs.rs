@@ -119,7 +119,7 @@ fn a_conflict_is_shrunk_kept_and_replayed() {
     for path in ["sibcheck-plans", &format!("{saved}/plan.json")] {
         replay("SharedLock", path).expect(1, &[]);
         replay("Owners", path).expect(0, &[]);
-        replay("Renamed", path).expect(3, &["no longer test"]);
+        replay("Renamed", path).expect(3, &["no longer matches"]);
     }
     run_line(
         &folder,
@@ -148,8 +148,14 @@ fn a_forbidden_line_outranks_the_death_that_follows() {
     }
     let folder = empty_folder("logs-death");
     check(&folder, "Panics", "--shrink-for 0s").expect(4, &[]);
-    check(&folder, "Panics", "--log-never 'panicked at'")
-        .expect(1, &["ms: panicked at the fifth", "shrunk"]);
+    check(&folder, "Panics", "--log-never 'panicked at'").expect(
+        1,
+        &[
+            "VIOLATED (log-never)",
+            "ms: panicked at the fifth",
+            "shrunk",
+        ],
+    );
     let junit = check(
         &folder,
         "Panics",

@@ -47,7 +47,6 @@ impl<W: Workload> External<'_, W> {
                     Ok(Idle::Never(_))
                 );
         }
-        let mut survivor = None;
         let deadline = now() + GRACE;
         for mut process in processes {
             let grace = if graceful {
@@ -58,11 +57,8 @@ impl<W: Workload> External<'_, W> {
             // Its remaining output is ignored.
             let ended = process.stop(grace, &mut Vec::new());
             if must_exit && ended.killed {
-                survivor.get_or_insert_with(|| process.name().to_owned());
+                self.record_no_exit(process.name());
             }
-        }
-        if let Some(name) = survivor {
-            self.record_no_exit(&name);
         }
     }
 

@@ -21,7 +21,7 @@ use sibcheck_programs::{
 use sibcheck_search::Work;
 use sibcheck_simulator::plans::{Kind, Shape, Time};
 
-use crate::{Checked, ProgramFigures, Report, caveats::warnings, writer::Canvas};
+use crate::{Checked, ProgramFigures, Proof, Report, caveats::warnings, writer::Canvas};
 
 use crate::{
     levels::Levels,
@@ -115,7 +115,7 @@ pub(super) fn write_headline(
     let outcome = report.outcome_of(checked);
     write!(
         out,
-        "{BOLD}{}{BOLD:#}: {} (claim {}",
+        "{BOLD}{}{BOLD:#}: {} ({}",
         checked.subject(),
         if checked.failed() {
             format!("{red}FAILED{red:#}", red = color(Outcome::Violated))
@@ -130,7 +130,15 @@ pub(super) fn write_headline(
         } else {
             verdict_word(outcome)
         },
-        checked.claim_name()
+        match checked
+            .proof
+            .as_ref()
+            .filter(|proof| !proof.judged.violates(None))
+            .and_then(Proof::log_violation)
+        {
+            Some(violation) => violation.pattern.rule().name().to_owned(),
+            None => format!("claim {}", checked.claim_name()),
+        }
     )?;
     if checked.basis.is_conditional() {
         write!(out, ", fails only under an undeclared promise")?;

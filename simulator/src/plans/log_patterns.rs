@@ -108,7 +108,7 @@ fn compile(rule: LogRule, pattern: &str) -> Result<Regex, String> {
     let regex = Regex::builder().configure(config).build(pattern);
     let regex = regex.map_err(|error| match error.syntax_error() {
         Some(error) => {
-            format!("{error}\nto match one of ( ) [ ] {{ }} . * + ? | ^ $ \\, put \\ before it")
+            format!("{error}\nthe syntax is that of Rust's regex crate; a literal ( or [ needs a \\ before it")
         }
         None => format!(
             "the compiled pattern exceeds {} MiB; write + instead of a large count",
