@@ -21,7 +21,7 @@ pub(super) struct Budget {
 
     /// The number of runs for each store, each library, or each fault level of a program. A list such as 5,20,20 gives each
     /// store or level its own number [default: 2000, or 700 for a store with a leader; for a program, as many as fit in 10 s,
-    /// or in 25 to 50 s if it has a leader]
+    /// or in 25 to 33 s if it has a leader]
     #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u64).range(1..))]
     pub(super) runs: Vec<u64>,
 

@@ -14,7 +14,7 @@ struct Entry {
     /// The number of a source's next call.
     calls: u64,
     /// The cost of its ended and its queued runs.
-    charged: u64,
+    charged: u128,
     /// The number and the cost of its ended runs.
     runs: u64,
     spent: u64,
@@ -38,19 +38,19 @@ impl Ledger {
     pub(super) fn before(
         round: u64,
         is_program: bool,
-        uniform_calls: impl Fn(usize) -> u64,
+        uniform_calls: impl Fn(usize) -> u128,
     ) -> Self {
-        let entry = |calls| Entry {
+        let entry = |calls: u128| Entry {
             calls: if is_program {
                 round.saturating_mul(MAX_CALLS_PER_ROUND)
             } else {
-                calls
+                calls.try_into().unwrap_or(0)
             },
             charged: if is_program { 0 } else { calls },
             ..Entry::default()
         };
         Self {
-            random: entry(round),
+            random: entry(round.into()),
             sources: (0..SOURCES.len()).map(uniform_calls).map(entry).collect(),
         }
     }
@@ -70,7 +70,7 @@ impl Ledger {
     pub(super) fn charge(&mut self, supplier: Supplier) -> u64 {
         let entry = *self.entry(supplier);
         let estimate = self.estimate(entry);
-        self.entry(supplier).charged += estimate;
+        self.entry(supplier).charged += u128::from(estimate);
         estimate
     }
 
@@ -81,14 +81,14 @@ impl Ledger {
         entry.spent += cost;
         // The saved plans are no part of the rounds.
         if supplier != Supplier::Saved {
-            entry.charged = (entry.charged + cost).saturating_sub(estimate);
+            entry.charged = (entry.charged + u128::from(cost)).saturating_sub(estimate.into());
         }
     }
 
     /// Counts a call of a source, and returns its number.
     pub(super) fn call(&mut self, source: usize) -> u64 {
-        self.sources[source].calls += 1;
-        self.sources[source].calls - 1
+        let calls = &mut self.sources[source].calls;
+        std::mem::replace(calls, calls.wrapping_add(1))
     }
 
     /// Numbers the next calls from 0 again.
@@ -103,7 +103,8 @@ impl Ledger {
         // What the random runs must have cost before it is due.
         let due_at = |source: usize| {
             let entry = self.sources[source];
-            ((entry.charged + self.estimate(entry)) * 100).div_ceil(SOURCES[source].weight)
+            ((entry.charged + u128::from(self.estimate(entry))) * 100)
+                .div_ceil(SOURCES[source].weight.into())
         };
         let all = (0..SOURCES.len()).filter(|source| may_be_called(*source));
         all.min_by_key(|source| due_at(*source))

@@ -138,7 +138,8 @@ impl Schedule {
                 .map(|(_, calls)| calls)
                 .sum();
             let is_weighted = rounds.start > request.first_weighted_round(&campaign.shape);
-            first.max(u64::from(is_weighted) * rounds.start.saturating_mul(weight) / 100)
+            let weighted = u128::from(rounds.start) * u128::from(weight) / 100;
+            u128::from(first).max(if is_weighted { weighted } else { 0 })
         };
         let mut schedule = Self {
             queue: VecDeque::new(),
