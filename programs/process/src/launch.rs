@@ -30,6 +30,8 @@ pub struct SpawnOptions {
     pub has_legacy_rules: bool,
     /// Whether its files have the machine's times, and only some changes are crash points, as before the fourth revision.
     pub has_legacy_files: bool,
+    /// Whether a synchronous write syncs its whole file, and descriptors 0 to 2 are never files, as before the fifth revision.
+    pub has_legacy_writes: bool,
     /// Whether a power loss can leave a part of an unsynced write.
     pub tears_writes: bool,
     /// Whether the sites of its file operations are recorded.

@@ -33,6 +33,7 @@ impl<W: Workload> External<'_, W> {
         if let Some(time) = self.time.simulated_mut() {
             self.fault_rules.crashes_starts = is_current;
             self.fault_rules.awaits_stops = is_current;
+            self.fault_rules.overlaps_final_reads = !machine.has_legacy_writes();
             // For servers, this is half of their failover time.
             self.fault_rules.packet_window = is_current.then_some(plan.settle_ns);
             let mut names = plan.faults.iter().map(|fault| fault.what.name());
@@ -84,6 +85,7 @@ pub(super) fn spawn_options(machine: &Machine) -> SpawnOptions {
     let mut options = SpawnOptions::default();
     options.has_legacy_rules = machine.is_legacy();
     options.has_legacy_files = machine.has_legacy_files();
+    options.has_legacy_writes = machine.has_legacy_writes();
     options.variables = machine.env.as_ref().map(|env| env.as_map().clone());
     options
 }

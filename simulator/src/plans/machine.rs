@@ -2,7 +2,11 @@
 //!
 //! # Earlier revisions
 //!
-//! In revision 3, files have the times of the real machine. Only writes, syncs, renames, unlinks, `ftruncate` and `link` are
+//! In revision 4, a synchronous write syncs its whole file, and `msync` of a range covers no truncation. `msync` of a file that was
+//! removed or has a space in its path switches power losses off. Writes through the descriptors 0 to 2 are no file operations,
+//! but those to the log under another number are. Final reads that get no response still wait for each other.
+//!
+//! In revision 3, in addition, files have the times of the real machine. Only writes, syncs, renames, unlinks, `ftruncate` and `link` are
 //! crash points. A torn write may be followed by bytes that a truncation has removed, and a power loss may undo what the
 //! first start has written.
 //!
@@ -31,11 +35,12 @@ use super::{Plan, Time};
 
 /// The revision of plans that name none, and that of new plans.
 const FIRST_REVISION: u32 = 1;
-pub(super) const REVISION: u32 = 4;
+pub(super) const REVISION: u32 = 5;
 
-/// The first revisions with today's rules for faults, and for files.
+/// The first revisions with today's rules for faults, for files, and for writes and final reads.
 const FAULTS_REVISION: u32 = 3;
 const FILES_REVISION: u32 = 4;
+const WRITES_REVISION: u32 = 5;
 
 /// The last second of the year 2199. Clocks count nanoseconds in 63 bits.
 const MAX_DATE: u64 = 7_258_118_399;
@@ -97,6 +102,12 @@ impl Machine {
     #[doc(hidden)]
     pub const fn has_legacy_files(&self) -> bool {
         self.revision < FILES_REVISION
+    }
+
+    /// Whether it has the earlier rules for synchronous and redirected writes, for `msync`, and for silent final reads.
+    #[doc(hidden)]
+    pub const fn has_legacy_writes(&self) -> bool {
+        self.revision < WRITES_REVISION
     }
 
     /// The clock of a node at the start of a run.

@@ -13,6 +13,7 @@ const STOP_POLL_INTERVAL: Nanos = Nanos::from_millis(20);
 /// How the faults of a run apply to its nodes.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct FaultRules {
     /// The most nodes that are down at once. A fault that would exceed it does not happen.
     pub max_down: Option<NonZeroU32>,
@@ -24,6 +25,8 @@ pub struct FaultRules {
     pub packet_window: Option<Nanos>,
     /// Whether the run ends with the check that the nodes serve again.
     pub checks_recovery: bool,
+    /// Whether the final reads stop waiting for each other once the first has timed out.
+    pub overlaps_final_reads: bool,
 }
 
 /// What a node does between two incarnations, while the run goes on.

@@ -153,13 +153,23 @@ pub(super) fn duplicate(process: i32, number: u32) -> Option<OwnedFd> {
 
 /// Returns the flags of an open file, or 0.
 pub(super) fn flags(tid: i32, number: u32) -> i32 {
-    // They are in the second line.
+    let flags = field(tid, number, "flags:", 8);
+    flags
+        .and_then(|flags| flags.try_into().ok())
+        .unwrap_or_default()
+}
+
+/// The offset at which an open file is written next.
+pub(super) fn position(tid: i32, number: u32) -> Option<u64> {
+    field(tid, number, "pos:", 10)
+}
+
+/// The number in one of the first two lines that `/proc` has on a descriptor.
+fn field(tid: i32, number: u32, name: &str, radix: u32) -> Option<u64> {
     let mut start = [0; 64];
     let length = fs::File::open(format!("/proc/{tid}/fdinfo/{number}"))
         .and_then(|mut file| file.read(&mut start));
     let fdinfo = String::from_utf8_lossy(&start[..length.unwrap_or(0)]);
-    let flags = fdinfo.lines().find_map(|line| line.strip_prefix("flags:"));
-    flags
-        .and_then(|flags| i32::from_str_radix(flags.trim(), 8).ok())
-        .unwrap_or_default()
+    let value = fdinfo.lines().find_map(|line| line.strip_prefix(name))?;
+    u64::from_str_radix(value.trim(), radix).ok()
 }

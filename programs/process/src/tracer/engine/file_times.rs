@@ -30,6 +30,8 @@ pub(super) struct Folder {
     paths: Vec<PathBuf>,
     /// The processes that have installed the filter for the status of files.
     pub(super) filtered: BTreeSet<i32>,
+    /// Those that have installed the filter for writes to stdout and stderr.
+    pub(super) redirected: BTreeSet<i32>,
 }
 
 /// A file or folder within a node's folder.
@@ -49,6 +51,7 @@ impl Folder {
         Ok(Self {
             paths,
             filtered: BTreeSet::new(),
+            redirected: BTreeSet::new(),
         })
     }
 

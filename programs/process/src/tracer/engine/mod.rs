@@ -150,6 +150,7 @@ impl Tracer {
                 .tears_writes
                 .then(|| mixed(tracing.seed, tracing.stream));
             storage.restores_times = rules.follows_files;
+            storage.syncs_exactly = rules.syncs_exactly;
             io::Result::Ok(storage)
         };
         let storage = tracing.storage.then(begin).transpose()?;

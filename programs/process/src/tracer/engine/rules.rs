@@ -24,6 +24,10 @@ pub(super) struct Rules {
     pub(super) acknowledges_at_reads: bool,
     /// `msync` covers its range, and not the whole file.
     pub(super) syncs_ranges: bool,
+    /// So does a synchronous write. Such a sync includes earlier truncations, and needs no plain path.
+    pub(super) syncs_exactly: bool,
+    /// A write is a file operation by what its descriptor refers to, whatever its number.
+    pub(super) follows_redirects: bool,
     /// A thread that spins on the clock sees uneven steps that grow.
     pub(super) growing_steps: bool,
     /// How often the threads of a process may read the clock without a stop while time stands still.
@@ -60,6 +64,8 @@ impl Rules {
     pub(super) fn new(tracing: Tracing, options: &SpawnOptions) -> Self {
         let (role, is_current) = (options.role, !options.has_legacy_rules);
         let is_server = role == Role::Server;
+        let follows_files = is_current && !options.has_legacy_files;
+        let has_current_writes = follows_files && !options.has_legacy_writes;
         // Each start takes one bit of the seed. So probes, whose seed is 0, get the cheaper order.
         let bit = mixed(0, tracing.stream) % u64::from(u64::BITS);
         Self {
@@ -70,11 +76,13 @@ impl Rules {
             prevents_kernel_work: is_current,
             acknowledges_at_reads: is_current && !is_server,
             syncs_ranges: is_current,
+            syncs_exactly: has_current_writes,
+            follows_redirects: has_current_writes,
             growing_steps: is_current,
             read_budget: if is_current { 500 } else { 20_000 },
             hides_hardware_random: is_current,
             file_operations: tracing.file_operations || tracing.storage,
-            follows_files: is_current && !options.has_legacy_files,
+            follows_files,
             starts_with_files: false,
             records_sites: options.records_sites && tracing.file_operations,
             durability: tracing.storage,

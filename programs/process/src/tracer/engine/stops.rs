@@ -384,6 +384,7 @@ impl Tracer {
         self.random_devices.remove_process(tid);
         self.sockets.remove_thread(tid);
         self.folder.filtered.remove(&tid);
+        self.folder.redirected.remove(&tid);
         self.pages.remove(&tid);
         self.fault_handlers.remove(&tid);
         if tid == self.root {

@@ -6,7 +6,8 @@
 //! other data survives is up to the disk. A power loss leaves the oldest state that a disk may be in, or one with a part of
 //! the later changes.
 //!
-//! - A sync covers what was written before it began, and only once it has ended. `msync` covers its range.
+//! - A sync covers what was written before it began, and only once it has ended. `msync` and a synchronous write cover
+//!   their range, and the lengths that were set before them.
 //! - A file has the content of its last sync; one that was never synced is empty.
 //! - Names (files and folders that were created, renamed, linked or removed) are as they were when any
 //!   file or folder of the node was last synced, as in file systems whose journal keeps the order of
@@ -101,6 +102,8 @@ struct Snapshot {
     /// The copy, which has the file's length but only the bytes of the range.
     path: PathBuf,
     range: Option<Range<u64>>,
+    /// The length to which the file was last set, or 0.
+    set_length: u64,
 }
 
 /// The storage of one incarnation of a node.
@@ -123,12 +126,16 @@ pub(super) struct Storage {
     pending_names: BTreeMap<SyncId, (Names, Times)>,
     /// The least length of synced files by unsynced truncations, by inode and by the last sync that began before them.
     truncations: BTreeMap<(u64, SyncId), u64>,
+    /// The length to which each file was last set, by inode.
+    set_lengths: BTreeMap<u64, u64>,
     /// Why the durable state is unknown, if it is.
     unknown: Option<String>,
     /// The seed that chooses which unsynced content survives with the names. Without one, none does.
     pub(super) tear_seed: Option<u64>,
     /// Whether a power loss also reverts the times of what it reverts.
     pub(super) restores_times: bool,
+    /// Whether a synchronous write covers only its range, and the sync of a range the lengths that were set.
+    pub(super) syncs_exactly: bool,
     /// What the power loss has changed.
     pub(super) reverted: BTreeMap<PathBuf, Change>,
 }
@@ -151,9 +158,11 @@ impl Storage {
             pending_files: Vec::new(),
             pending_names: BTreeMap::new(),
             truncations: BTreeMap::new(),
+            set_lengths: BTreeMap::new(),
             unknown: None,
             tear_seed: None,
             restores_times: false,
+            syncs_exactly: false,
             reverted: BTreeMap::new(),
         };
         storage.sync_all();
@@ -176,13 +185,14 @@ impl Storage {
         let _ = fs::remove_dir_all(&self.copies);
     }
 
-    /// Records a sync of a file or folder that takes no time.
-    pub(super) fn sync(&mut self, file: File) {
-        let sync = self.begin_sync([file.into()]);
+    /// Records a synchronous write, whose sync takes no further time.
+    pub(super) fn sync_written(&mut self, mut extent: Extent) {
+        extent.range.take_if(|_| !self.syncs_exactly);
+        let sync = self.begin_sync([extent]);
         self.end_sync(sync);
     }
 
-    /// The same for all files.
+    /// Records a sync of all files that takes no time.
     pub(super) fn sync_all(&mut self) {
         let sync = self.begin_sync_of_all();
         self.end_sync(sync);
@@ -190,6 +200,7 @@ impl Storage {
 
     /// Records that a file was set to a length.
     pub(super) fn on_truncate(&mut self, inode: u64, length: u64) {
+        self.set_lengths.insert(inode, length);
         let is_pending = |snapshot: &Snapshot| snapshot.inode == inode;
         if self.files.contains_key(&inode) || self.pending_files.iter().any(is_pending) {
             let least = self
@@ -293,7 +304,10 @@ impl Storage {
         // The copy of a whole file skips its holes.
         let range = range.filter(|range| range.start > 0 || range.end < metadata.len());
         match &range {
-            Some(range) => copy_range(&file, &target, range)?,
+            Some(range) => {
+                target.set_len(metadata.len())?;
+                copy_bytes(&file, &target, range)?;
+            }
             None => copy(&mut file, &mut target)?,
         }
         let source = SyncedFile {
@@ -308,6 +322,7 @@ impl Storage {
             source,
             path,
             range,
+            set_length: self.set_lengths.get(&metadata.ino()).copied().unwrap_or(0),
         });
         Ok(())
     }
@@ -315,14 +330,24 @@ impl Storage {
     /// Makes a snapshot the durable content of its file, or of its range.
     fn commit(&mut self, snapshot: Snapshot) -> io::Result<()> {
         let durable = self.copy_path(snapshot.inode);
-        self.forget_truncations(snapshot.inode, snapshot.sync);
+        let least = self.forget_truncations(snapshot.inode, snapshot.sync);
         let was_synced = self.files.insert(snapshot.inode, snapshot.source).is_some();
-        if let Some(range) = snapshot.range.filter(|_| was_synced) {
-            copy_range(
-                &File::open(&snapshot.path)?,
-                &OpenOptions::new().write(true).open(durable)?,
-                &range,
-            )?;
+        if let Some(range) = snapshot.range.filter(|_| was_synced || self.syncs_exactly) {
+            let source = File::open(&snapshot.path)?;
+            let target = OpenOptions::new()
+                .write(true)
+                .create(true)
+                .truncate(false)
+                .open(durable)?;
+            let mut length = source.metadata()?.len();
+            if self.syncs_exactly {
+                let kept = target.metadata()?.len().min(least.unwrap_or(u64::MAX));
+                target.set_len(kept)?;
+                // What was appended beyond the range does not make the file longer yet.
+                length = length.min(kept.max(range.end).max(snapshot.set_length));
+            }
+            target.set_len(length)?;
+            copy_bytes(&source, &target, &range)?;
             return fs::remove_file(snapshot.path);
         }
         // ext4 writes a file to the disk when it replaces another. A new one stays in memory.
@@ -330,12 +355,13 @@ impl Storage {
         fs::rename(snapshot.path, durable)
     }
 
-    /// Forgets the truncations of a file that came before a sync began.
-    fn forget_truncations(&mut self, inode: u64, sync: SyncId) {
+    /// Forgets the truncations of a file that came before a sync began, and returns their least length.
+    fn forget_truncations(&mut self, inode: u64, sync: SyncId) -> Option<u64> {
         let earlier = (inode, SyncId::default())..(inode, sync);
         self.truncations
             .extract_if(earlier, |_, _| true)
-            .for_each(drop);
+            .map(|(_, length)| length)
+            .min()
     }
 
     /// Forgets files that are gone, which limits the number of open files.
@@ -356,6 +382,15 @@ impl Storage {
             self.forget_truncations(inode, SyncId(u64::MAX));
             let _ = fs::remove_file(self.copy_path(inode));
         }
+    }
+
+    /// Opens a file of the folder by its inode number, if it has a name. O(names in the folder).
+    pub(super) fn open_inode(&self, inode: u64) -> Option<File> {
+        let (names, _) = scan(&self.folder, self.device).ok()?;
+        let (path, _) = names
+            .iter()
+            .find(|(_, entry)| **entry == Entry::File(inode))?;
+        File::open(self.folder.join(path)).ok()
     }
 
     fn copy_path(&self, inode: u64) -> PathBuf {
@@ -413,12 +448,6 @@ fn scan(folder: &Path, device: u64) -> io::Result<(Names, Times)> {
         }
     }
     Ok((names, times))
-}
-
-/// Copies the length of a file, and a range of its bytes.
-fn copy_range(from: &File, to: &File, range: &Range<u64>) -> io::Result<()> {
-    to.set_len(from.metadata()?.len())?;
-    copy_bytes(from, to, range)
 }
 
 #[cfg(test)]

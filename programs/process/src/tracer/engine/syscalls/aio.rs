@@ -3,6 +3,8 @@
 //! The kernel defers two kinds of request on files: those with `O_DIRECT`, and syncs. So the file loses that flag, and a
 //! sync becomes a write of no bytes.
 
+use std::fs::File;
+
 use nix::libc;
 
 use super::{
@@ -10,11 +12,13 @@ use super::{
         Tracer, descriptors,
         memory::{Borrowed, Memory, TimeValue},
         processor::Syscall,
+        storage::Extent,
         thread::Waker,
         timeout::Kind,
     },
     Action, Call, Decision, files,
     waits::{self, Limit, Request},
+    written::Destination,
 };
 
 /// The operations `IOCB_CMD_PWRITE` and `PWRITEV`, and `FSYNC` and `FDSYNC`.
@@ -25,6 +29,8 @@ const SYNCS: [u16; 2] = [2, 3];
 const FLAGS_OFFSET: u64 = 12;
 const OPERATION_OFFSET: u64 = 16;
 const DESCRIPTOR_OFFSET: u64 = 20;
+const LENGTH_OFFSET: u64 = 32;
+const POSITION_OFFSET: u64 = 40;
 
 /// The kernel's default limit of requests in flight.
 const MAX_REQUESTS: u64 = 1 << 16;
@@ -35,6 +41,9 @@ struct ControlBlock {
     flags: i32,
     operation: u16,
     descriptor: u32,
+    /// The number of bytes and their offset in the file, for `IOCB_CMD_PWRITE`.
+    length: u64,
+    position: u64,
 }
 
 impl ControlBlock {
@@ -46,11 +55,24 @@ impl ControlBlock {
             flags: i32::from_le_bytes(memory.read(address.saturating_add(FLAGS_OFFSET))?),
             operation: u16::from_le_bytes(memory.read(address + OPERATION_OFFSET)?),
             descriptor: u32::from_le_bytes(memory.read(address + DESCRIPTOR_OFFSET)?),
+            length: u64::from_le_bytes(memory.read(address + LENGTH_OFFSET)?),
+            position: u64::from_le_bytes(memory.read(address + POSITION_OFFSET)?),
         })
     }
 
     fn writes(&self) -> bool {
         WRITES.contains(&self.operation)
+    }
+
+    /// The part of its file that it has written or synced.
+    fn extent(&self, file: File, tid: i32) -> Extent {
+        let destination = if self.operation == WRITES[0] {
+            Destination::at(self.position, self.flags, tid, self.descriptor)
+        } else {
+            Destination::Unknown
+        };
+        let range = destination.pages(self.length, &file, tid, self.descriptor);
+        Extent { file, range }
     }
 
     fn syncs(&self, tid: i32) -> bool {
@@ -123,7 +145,7 @@ pub(super) fn submit(tracer: &mut Tracer, call: &Call) -> Decision {
         tracer.with_storage(|storage| {
             for block in submitted.filter(|block| block.syncs(call.tid)) {
                 if let Some(file) = files::open(storage, call.tid, block.descriptor) {
-                    storage.sync(file);
+                    storage.sync_written(block.extent(file, call.tid));
                 }
             }
         });

@@ -3,12 +3,7 @@
 //! A call first takes its time, and may then be a crash point. Real syncs are skipped: during a run power is lost only in
 //! simulation. What a change has done is recorded at syscall exit.
 
-use std::{
-    cell::LazyCell,
-    fs::{self, File},
-    ops::Range,
-    os::unix::fs::MetadataExt,
-};
+use std::{cell::LazyCell, fs::File, os::unix::fs::MetadataExt};
 
 use nix::libc;
 use sibcheck_ptrace::Alarm;
@@ -22,8 +17,10 @@ use super::{
         storage::{Extent, Storage, SyncId},
     },
     Action, Call, Decision,
+    mappings::Mapping,
     operands::{Change, Effect, Operand},
     sites, status,
+    written::Destination,
 };
 
 /// Where a program is to crash.
@@ -97,11 +94,15 @@ pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
         if tracer.descriptor_at(call, number) != Descriptor::File {
             return Ok(Action::Pass);
         }
+        let is_log = tracer.work.is_stderr(call.tid, number);
+        if is_log && tracer.rules.follows_redirects {
+            return Ok(Action::Pass);
+        }
         let times = tracer.rules.work_times;
         if is_operation
             && times.write.max(times.sync) > 0
             && !tracer.work.has_begun(call.tid)
-            && !tracer.work.is_stderr(call.tid, number)
+            && !is_log
         {
             let longest = if *is_synced { times.sync } else { times.write };
             if let Some(until) = tracer.begin_work(call.tid, longest, None) {
@@ -116,20 +117,24 @@ pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
         .filter(|number| {
             tracer.rules.durability && *is_synced && Descriptor::of(call.tid, *number).is_on_disk()
         })
-        .and_then(|number| tracer.with_storage(|storage| open(storage, call.tid, number))?);
+        .and_then(|number| {
+            let file = tracer.with_storage(|storage| open(storage, call.tid, number))??;
+            Some((file, number, Destination::of(call, number)))
+        });
     let is_own = tracer.rules.follows_files && prepare(tracer, call, &change);
     if !is_own && synced.is_none() {
         return Ok(Action::Pass);
     }
     Ok(Action::inspect(call, move |tracer, call| {
-        if call.registers.result() < 0 {
+        let Ok(length) = u64::try_from(call.registers.result()) else {
             return Ok(None);
-        }
+        };
         if is_own {
             record(tracer, call, &change)?;
         }
-        if let Some(file) = synced {
-            tracer.with_storage(|storage| storage.sync(file));
+        if let Some((file, number, destination)) = synced {
+            let range = destination.pages(length, &file, call.tid, number);
+            tracer.with_storage(|storage| storage.sync_written(Extent { file, range }));
         }
         Ok(None)
     }))
@@ -244,12 +249,17 @@ pub(super) fn msync(tracer: &mut Tracer, call: &Call) -> Decision {
         .checked_next_multiple_of(page_bytes())
         .unwrap_or(address);
     let syncs_ranges = tracer.rules.syncs_ranges;
+    let mappings = Mapping::list(call.tid, &(address..end));
+    // The sync of a removed file still covers the names.
+    let is_own = |mapping: &Mapping| tracer.folder.contains(&mapping.path);
+    let covers_names = tracer.rules.syncs_exactly && mappings.iter().any(is_own);
     let begin = |storage: &mut Storage| {
-        let mut extents = mapped_extents(storage, call.tid, address..end);
+        let open = |mapping: Mapping| mapping.open(storage, call.tid);
+        let mut extents: Vec<_> = mappings.into_iter().filter_map(open).collect();
         for extent in &mut extents {
             extent.range.take_if(|_| !syncs_ranges);
         }
-        (!extents.is_empty()).then(|| storage.begin_sync(extents))
+        (covers_names || !extents.is_empty()).then(|| storage.begin_sync(extents))
     };
     Ok(match begin_sync(tracer, call, begin) {
         Some(hold) => hold,
@@ -293,40 +303,4 @@ pub(super) fn open(storage: &mut Storage, tid: i32, number: u32) -> Option<File>
     File::open(descriptors::path(tid, number))
         .inspect_err(|error| storage.mark_unknown(format!("a file that was synced: {error}")))
         .ok()
-}
-
-/// The parts of files that have shared mappings in this range of addresses.
-fn mapped_extents(storage: &mut Storage, thread: i32, addresses: Range<u64>) -> Vec<Extent> {
-    let mut extents = Vec::new();
-    let maps = fs::read_to_string(format!("/proc/{thread}/maps")).unwrap_or_default();
-    for line in maps.lines() {
-        let mut fields = line.split_ascii_whitespace();
-        let (Some(range), Some(permissions), Some(offset), Some(path)) =
-            (fields.next(), fields.next(), fields.next(), fields.nth(2))
-        else {
-            continue;
-        };
-        let hexadecimal = |number| u64::from_str_radix(number, 16).ok();
-        let range = range
-            .split_once('-')
-            .and_then(|(begin, end)| Some(hexadecimal(begin)?..hexadecimal(end)?));
-        let Some((mapping, offset)) = range.zip(hexadecimal(offset)) else {
-            continue;
-        };
-        let in_file =
-            |address: u64| address.clamp(mapping.start, mapping.end) - mapping.start + offset;
-        let range = in_file(addresses.start)..in_file(addresses.end);
-        if range.is_empty() || !permissions.ends_with('s') || !path.starts_with('/') {
-            continue;
-        }
-        // With more fields after it or an escape in it, the path is ambiguous.
-        match File::open(format!("/proc/{thread}/root{path}")) {
-            Ok(file) if fields.next().is_none() && !path.contains('\\') => extents.push(Extent {
-                file,
-                range: Some(range),
-            }),
-            _ => storage.mark_unknown(format!("msync of a file without a plain path, {path}")),
-        }
-    }
-    extents
 }

@@ -85,6 +85,7 @@ fn only_if(condition: Condition, then: Vec<Instruction>) -> Vec<Instruction> {
             vec![load_low_half(argument), jump(JUMP_EQUAL, value, 0, skip)]
         }
         Condition::NotStdio => vec![load_low_half(0), jump(JUMP_GREATER, 2, 0, skip)],
+        Condition::Stdio(argument) => vec![load_low_half(argument), jump(JUMP_GREATER, 2, skip, 0)],
         Condition::Futex(operations) => {
             let mut test = vec![load_low_half(1), statement(AND, FUTEX_OPERATION_BITS)];
             for (remaining, operation) in (0..distance(operations)).rev().zip(operations) {

@@ -4,7 +4,7 @@ use nix::libc;
 
 use super::{
     super::{Tracer, descriptors::Descriptor, preemption, processor, thread::Channel},
-    Action, Call, Decision, files, machine, open_instead, random,
+    Action, Call, Decision, files, machine, open_instead, random, redirect_filter,
     row::Condition,
     signals, sockets, waits,
 };
@@ -75,7 +75,28 @@ fn open_path(tracer: &mut Tracer, call: &Call, position: usize) -> Decision {
     Ok(Action::Pass)
 }
 
+/// Passes a call after which the descriptor at this position may be a file, and sees to it that writes to it stop.
+fn pass_redirect(tracer: &mut Tracer, call: &Call, position: u8) -> Action {
+    // With strict turns, all writes stop anyway.
+    let needs_filter = tracer.rules.follows_redirects
+        && !tracer.rules.strict_turns
+        && Condition::Stdio(position).holds(&call.syscall)
+        && tracer.folder.redirected.insert(call.process);
+    if !needs_filter {
+        return Action::Pass;
+    }
+    Action::inspect(call, |tracer, call| {
+        if !tracer.add_filter(call, &redirect_filter())? {
+            tracer.leaks.calls.insert("writes to a redirected stdout");
+        }
+        Ok(None)
+    })
+}
+
 pub(super) fn close(tracer: &mut Tracer, call: &Call) -> Decision {
+    if !tracer.rules.strict_turns {
+        return Ok(pass_redirect(tracer, call, 0));
+    }
     let action = match tracer.descriptor(call) {
         Descriptor::File => Action::Pass,
         _ if waits::defers_to_epoll_waiter(tracer, call) => Action::Defer,
@@ -90,7 +111,8 @@ pub(super) fn close(tracer: &mut Tracer, call: &Call) -> Decision {
 
 pub(super) fn close_range(tracer: &mut Tracer, call: &Call) -> Decision {
     tracer.descriptors.forget(call.process, 0..=u32::MAX);
-    transfer(tracer, call)
+    tracer.wakeups.on_output(Channel::Any);
+    Ok(pass_redirect(tracer, call, 0))
 }
 
 /// A call that closes its second descriptor, and makes it a duplicate of the first.
@@ -98,7 +120,10 @@ pub(super) fn dup2(tracer: &mut Tracer, call: &Call) -> Decision {
     let number = call.syscall.int(1);
     tracer.descriptors.forget(call.process, number..=number);
     tracer.wakeups.on_output(Channel::Any);
-    random::dup(tracer, call)
+    match tracer.descriptor(call) {
+        Descriptor::File => Ok(pass_redirect(tracer, call, 1)),
+        _ => random::dup(tracer, call),
+    }
 }
 
 pub(super) fn unshare(tracer: &mut Tracer, call: &Call) -> Decision {
@@ -193,7 +218,7 @@ pub(super) fn pwritev2(tracer: &mut Tracer, call: &Call) -> Decision {
     pwrite(tracer, call)
 }
 
-/// Preempts a write if that is due, and passes one to stdout or stderr. `otherwise` decides on any other.
+/// Preempts a write if that is due, and passes one to stdout or stderr unless that is a file. `otherwise` decides on any other.
 fn write_or(
     tracer: &mut Tracer,
     call: &Call,
@@ -203,6 +228,8 @@ fn write_or(
         Ok(Action::Hold(tracer.now + preemption::DURATION))
     } else if Condition::NotStdio.holds(&call.syscall) {
         otherwise(tracer)
+    } else if tracer.rules.follows_redirects && tracer.descriptor(call) == Descriptor::File {
+        files::change(tracer, call)
     } else if tracer.rules.strict_turns && tracer.descriptor(call) != Descriptor::File {
         let channel = Channel::of(tracer.descriptor(call));
         tracer.wakeups.on_output(channel);

@@ -12,6 +12,7 @@ mod filter;
 mod futex;
 mod io;
 mod machine;
+mod mappings;
 mod operands;
 mod random;
 mod row;
@@ -23,6 +24,7 @@ mod status;
 mod table;
 mod timers;
 mod waits;
+mod written;
 
 use std::{
     cell::OnceCell,
@@ -48,7 +50,7 @@ pub(super) use sites::Sites;
 pub(super) use socket_options::Sockets;
 pub(super) use table::program_filter;
 pub(crate) use table::{awaits_event, blocks_indefinitely};
-use table::{descriptor_filter, never_restarts, socket_filter, status_filter};
+use table::{descriptor_filter, never_restarts, redirect_filter, socket_filter, status_filter};
 pub(super) use waits::restart_unless_handled;
 
 /// The name in reports for what a program gets that cannot open our pipes.

@@ -30,18 +30,29 @@ pub(super) struct Row {
 }
 
 impl Row {
-    /// Whether a call has stopped only for [`Scope::Watch`], [`Scope::Signals`] or [`Scope::FileStatus`].
-    /// Such a stop does not count towards the length of a turn.
+    /// Whether a call has stopped only so that the tracer learns of it. Such a stop does not count towards the length of a turn.
     pub(super) fn is_only_watched(&self, syscall: &Syscall, rules: &Rules) -> bool {
-        let applies = |scope: Scope| scope == Scope::FileStatus || scope.includes(rules);
+        let applies = |scope: Scope| {
+            scope == Scope::FileStatus
+                || scope == Scope::Redirected && rules.follows_redirects
+                || scope.includes(rules)
+        };
         let reasons = self
             .stops
             .iter()
             .filter(|(scope, condition)| applies(*scope) && condition.holds(syscall));
         let mut scopes = reasons.map(|(scope, _)| *scope).peekable();
         scopes.peek().is_some()
-            && scopes
-                .all(|scope| matches!(scope, Scope::Watch | Scope::Signals | Scope::FileStatus))
+            && scopes.all(|scope| {
+                matches!(
+                    scope,
+                    Scope::Watch
+                        | Scope::Signals
+                        | Scope::FileStatus
+                        | Scope::Redirects
+                        | Scope::Redirected
+                )
+            })
     }
 }
 
@@ -64,6 +75,10 @@ pub(super) enum Scope {
     Files,
     /// Those of them that have found a file at their start, or have changed one.
     FileStatus,
+    /// Those whose descriptors 0 to 2 may become files.
+    Redirects,
+    /// Those of them that have closed one of these, or replaced it by a file.
+    Redirected,
     Durability,
     SlowDisk,
     SocketTimeouts,
@@ -89,13 +104,14 @@ impl Scope {
             Self::FileOperations => rules.file_operations,
             Self::Files => rules.follows_files,
             Self::FileStatus => rules.starts_with_files,
+            Self::Redirects => rules.follows_redirects,
             Self::Durability => rules.durability,
             Self::SocketTimeouts => rules.socket_timeouts,
             Self::SlowDisk => rules.work_times.write > 0 || rules.work_times.sync > 0,
             Self::InheritedTimeouts => rules.inherits_timeouts,
             Self::NoKernelWork => rules.prevents_kernel_work,
             Self::HiddenUsage => rules.hides_usage,
-            Self::RandomDevice | Self::Sockets => false,
+            Self::RandomDevice | Self::Sockets | Self::Redirected => false,
         }
     }
 }
@@ -112,6 +128,8 @@ pub(super) enum Condition {
     Equals(u8, u32),
     /// The first argument is a file descriptor other than stdin, stdout and stderr.
     NotStdio,
+    /// This argument is one of those three.
+    Stdio(u8),
     /// It is one of these operations of `futex`.
     Futex(&'static [u32]),
     /// It is an operation of `futex` that waits with a timeout.
@@ -126,6 +144,7 @@ impl Condition {
             Self::NonNull(position) => syscall.arguments[usize::from(position)] != 0,
             Self::Equals(position, value) => syscall.int(position.into()) == value,
             Self::NotStdio => syscall.int(0) > 2,
+            Self::Stdio(position) => syscall.int(position.into()) <= 2,
             Self::Futex(operations) => {
                 operations.contains(&(syscall.int(1) & FUTEX_OPERATION_BITS))
             }

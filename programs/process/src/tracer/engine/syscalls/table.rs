@@ -13,7 +13,7 @@ use super::{
     filter::Filter,
     futex, io, machine, random,
     row::{
-        Condition::{Always, Equals, Futex, Millis, NonNull, NotStdio, TimedFutexWait},
+        Condition::{Always, Equals, Futex, Millis, NonNull, NotStdio, Stdio, TimedFutexWait},
         FUTEX_WAITS, FUTEX_WAKES, Row, Scope, Sleep,
     },
     signals, socket_options, sockets, status, timers, waits,
@@ -51,7 +51,7 @@ static TABLE: &[Row] = rows! {
     read                0  63 io::read,               [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio], Read;
     write               1  64 io::write,              [Preemption: Always, StrictTurns: NotStdio, WokenFirst: NotStdio,
                                                        FileOperations: NotStdio, Watch: Always, SlowDisk: NotStdio,
-                                                       Sockets: NotStdio, Files: NotStdio];
+                                                       Sockets: NotStdio, Files: NotStdio, Redirected: Stdio(0)];
 
     // Waits.
     epoll_wait        232   _ waits::epoll_wait,      [All: Millis(3), StrictTurns: Always, NeverRestarts: Always], Event;
@@ -122,22 +122,24 @@ static TABLE: &[Row] = rows! {
     // Descriptors of any kind.
     open                2   _ io::open,               [All: Always];
     openat            257  56 io::openat,             [All: Always];
-    close               3  57 io::close,              [StrictTurns: Always];
+    close               3  57 io::close,              [StrictTurns: Always, Redirects: Stdio(0)];
     readv              19  65 io::readv,              [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio], Read;
     writev             20  66 io::writev,             [Preemption: Always, StrictTurns: Always, FileOperations: NotStdio,
-                                                       SlowDisk: NotStdio, Sockets: NotStdio, Files: NotStdio];
-    pwrite64           18  68 io::pwrite,             [Preemption: Always, FileOperations: NotStdio, SlowDisk: NotStdio, Files: NotStdio];
-    pwritev           296  70 io::pwrite,             [Preemption: Always, FileOperations: NotStdio, SlowDisk: NotStdio, Files: NotStdio];
+                                                       SlowDisk: NotStdio, Sockets: NotStdio, Files: NotStdio, Redirected: Stdio(0)];
+    pwrite64           18  68 io::pwrite,             [Preemption: Always, FileOperations: NotStdio, SlowDisk: NotStdio,
+                                                       Files: NotStdio, Redirects: Stdio(0)];
+    pwritev           296  70 io::pwrite,             [Preemption: Always, FileOperations: NotStdio, SlowDisk: NotStdio,
+                                                       Files: NotStdio, Redirects: Stdio(0)];
     pwritev2          328 287 io::pwritev2,           [Preemption: Always, FileOperations: NotStdio, Watch: Always,
-                                                       SlowDisk: NotStdio, Files: NotStdio];
+                                                       SlowDisk: NotStdio, Files: NotStdio, Redirects: Stdio(0)];
     sendfile           40  71 io::sendfile,           [StrictTurns: Always, Durability: Always, Files: Always];
     splice            275  76 io::splice,             [Durability: Always, Watch: Always, Files: Always];
-    dup2               33   _ io::dup2,               [RandomDevice: Always, Watch: Always];
-    dup3              292  24 io::dup2,               [RandomDevice: Always, Watch: Always];
+    dup2               33   _ io::dup2,               [RandomDevice: Always, Watch: Always, Redirects: Stdio(1)];
+    dup3              292  24 io::dup2,               [RandomDevice: Always, Watch: Always, Redirects: Stdio(1)];
     fcntl              72  25 io::fcntl,              [RandomDevice: Always, Watch: Equals(1, F_SETFL)];
     tee               276  77 io::transfer,           [Watch: Always];
     vmsplice          278  75 io::transfer,           [Watch: Always];
-    close_range       436 436 io::close_range,        [Watch: Always];
+    close_range       436 436 io::close_range,        [Watch: Always, Redirects: Stdio(0)];
     unshare           272  97 io::unshare,            [Watch: Always];
     ioctl              16  29 io::ioctl,              [Watch: Equals(1, io::FIONBIO), Watch: Equals(1, io::FIOASYNC)];
 
@@ -251,6 +253,11 @@ pub(super) fn socket_filter() -> Filter {
 /// A further filter, which stops a program at the calls that read the status of a file.
 pub(super) fn status_filter() -> Filter {
     filter_of(Scope::FileStatus)
+}
+
+/// A further filter, which stops a program at its writes to stdout and stderr.
+pub(super) fn redirect_filter() -> Filter {
+    filter_of(Scope::Redirected)
 }
 
 fn filter_of(added: Scope) -> Filter {

@@ -1,0 +1,88 @@
+//! The files that a program has mapped into its memory, as `/proc` lists them.
+
+use std::{
+    ffi::OsString,
+    fs::{self, File},
+    ops::Range,
+    os::unix::ffi::OsStringExt,
+    path::PathBuf,
+};
+
+use super::super::storage::{Extent, Storage};
+
+/// A part of a file with a shared mapping.
+#[derive(Debug)]
+pub(super) struct Mapping {
+    /// The file's path. The kernel escapes line feeds in it, and marks it if it was removed.
+    pub(super) path: PathBuf,
+    inode: u64,
+    range: Range<u64>,
+}
+
+impl Mapping {
+    /// Those in a range of a thread's addresses.
+    pub(super) fn list(tid: i32, addresses: &Range<u64>) -> Vec<Self> {
+        let maps = fs::read(format!("/proc/{tid}/maps")).unwrap_or_default();
+        let lines = maps.split(|byte| *byte == b'\n');
+        lines
+            .filter_map(|line| Self::parse(line, addresses))
+            .collect()
+    }
+
+    fn parse(line: &[u8], addresses: &Range<u64>) -> Option<Self> {
+        let mut fields = line.splitn(6, |byte| *byte == b' ');
+        let mut next = || str::from_utf8(fields.next()?).ok();
+        let (mapped, permissions, offset, _, inode) = (next()?, next()?, next()?, next()?, next()?);
+        let path = fields.next()?.trim_ascii_start();
+        let hexadecimal = |number| u64::from_str_radix(number, 16).ok();
+        let (start, end) = mapped.split_once('-')?;
+        let (start, end, offset) = (hexadecimal(start)?, hexadecimal(end)?, hexadecimal(offset)?);
+        let in_file = |address: u64| address.clamp(start, end) - start + offset;
+        let range = in_file(addresses.start)..in_file(addresses.end);
+        if range.is_empty() || !permissions.ends_with('s') || !path.starts_with(b"/") {
+            return None;
+        }
+        Some(Self {
+            path: OsString::from_vec(path.to_vec()).into(),
+            inode: inode.parse().ok()?,
+            range,
+        })
+    }
+
+    /// Opens the mapped part of the file, unless that has no name any more.
+    pub(super) fn open(self, storage: &mut Storage, tid: i32) -> Option<Extent> {
+        let mut path = OsString::from(format!("/proc/{tid}/root"));
+        path.push(&self.path);
+        let file = File::open(path).ok();
+        let file = if storage.syncs_exactly {
+            file.or_else(|| storage.open_inode(self.inode))
+        } else {
+            let text = self.path.to_string_lossy();
+            let file = file.filter(|_| !text.contains([' ', '\t', '\\']));
+            if file.is_none() {
+                storage.mark_unknown(format!("msync of a file without a plain path, {text}"));
+            }
+            file
+        };
+        Some(Extent {
+            file: file?,
+            range: Some(self.range),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_is_the_rest_of_its_line() {
+        let parse = |line: &str| Mapping::parse(line.as_bytes(), &(0x2000..0x9000));
+        let mapping =
+            parse("1000-3000 rw-s 00004000 08:01 77      /n1/my  store (deleted)").unwrap();
+        assert_eq!(mapping.path, PathBuf::from("/n1/my  store (deleted)"));
+        assert_eq!((mapping.inode, mapping.range), (77, 0x5000..0x6000));
+        assert!(parse("1000-3000 rw-p 00000000 08:01 77      /n1/private").is_none());
+        assert!(parse("1000-2000 rw-s 00000000 08:01 77      /n1/elsewhere").is_none());
+    }
+}
