@@ -5,6 +5,8 @@
 
 pub mod claim;
 pub mod disk;
+#[doc(hidden)]
+pub mod extra_fault;
 pub mod fault_name;
 pub mod files;
 pub mod interrupt;

@@ -55,7 +55,7 @@ pub use {
     launch::SpawnOptions,
     namespaces::Tap,
     stderr::StderrFile,
-    tracer::{Role, WorkTimes},
+    tracer::{PlannedError, Role, WorkTimes},
 };
 
 use std::{

@@ -12,7 +12,7 @@ use rustix::fs::{SeekFrom as SparseSeek, seek};
 pub(crate) const SECTOR_BYTES: u64 = 512;
 
 /// The number of bytes that are compared at a time.
-const CHUNK_BYTES: usize = 64 << 10;
+const CHUNK_BYTES: u64 = 64 << 10;
 
 /// Copies a whole file into an empty one, without its holes.
 ///
@@ -80,6 +80,16 @@ pub(crate) fn differing_sectors(
     Ok(found)
 }
 
+/// Visits the offsets of the bytes of a file that are not zero.
+///
+/// # Errors
+///
+/// When the file cannot be read.
+#[doc(hidden)]
+pub fn for_each_nonzero(file: &File, visit: impl FnMut(u64)) -> io::Result<()> {
+    for_each_difference(file, None, 0..file.metadata()?.len(), visit)
+}
+
 /// Visits the offsets within a range at which a file differs from `other`, whose missing bytes count as zeros.
 pub(crate) fn for_each_difference(
     file: &File,
@@ -94,8 +104,10 @@ pub(crate) fn for_each_difference(
         if offset >= length {
             return Ok(());
         }
-        let ours = read_chunk(file, offset)?;
-        let mut theirs = other.map_or(Ok(Vec::new()), |other| read_chunk(other, offset))?;
+        let ours = read_range(file, offset, CHUNK_BYTES)?;
+        let mut theirs = other.map_or(Ok(Vec::new()), |other| {
+            read_range(other, offset, CHUNK_BYTES)
+        })?;
         theirs.resize(ours.len(), 0);
         if ours != theirs {
             let pairs = (offset..length).zip(ours.iter().zip(&theirs));
@@ -103,14 +115,14 @@ pub(crate) fn for_each_difference(
                 .filter(|(_, (ours, theirs))| ours != theirs)
                 .for_each(|(offset, _)| visit(offset));
         }
-        offset += CHUNK_BYTES as u64;
+        offset += CHUNK_BYTES;
     }
 }
 
-/// Reads a chunk, or what the file has of it.
-fn read_chunk(mut file: &File, offset: u64) -> io::Result<Vec<u8>> {
-    let mut chunk = Vec::with_capacity(CHUNK_BYTES);
+/// Reads `length` bytes from an offset, or what the file has of them.
+pub(crate) fn read_range(mut file: &File, offset: u64, length: u64) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::with_capacity(usize::try_from(length).unwrap_or(0));
     file.seek(SeekFrom::Start(offset))?;
-    file.take(CHUNK_BYTES as u64).read_to_end(&mut chunk)?;
-    Ok(chunk)
+    file.take(length).read_to_end(&mut bytes)?;
+    Ok(bytes)
 }

@@ -5,7 +5,7 @@ use std::{path::Path, time::Duration};
 use sibcheck_base::{node_clock::NodeClock, time::nanos};
 
 use super::{ExternalError, OPEN_LOG, Process, Tracer};
-use crate::Leaks;
+use crate::{Leaks, PlannedError};
 
 impl Process {
     /// Whether the program is traced, that is on a simulated clock.
@@ -94,6 +94,20 @@ impl Process {
             }
             None => false,
         }
+    }
+
+    /// Replaces the error of a traced program's disk. Returns whether that has ended a stall, so that it has to settle.
+    #[doc(hidden)]
+    pub fn set_disk_error(&mut self, planned: Option<PlannedError>) -> bool {
+        self.tracer
+            .as_mut()
+            .is_some_and(|tracer| tracer.set_disk_error(planned))
+    }
+
+    /// Takes a phrase on the call, the file and the error, once that has struck.
+    #[doc(hidden)]
+    pub fn take_disk_error(&mut self) -> Option<String> {
+        self.tracer.as_mut()?.take_disk_error()
     }
 
     /// Takes the sites of the file operations since the last call. A *site* is a number that is equal for operations of one kind.

@@ -73,6 +73,14 @@ impl Tracer {
         match *self {}
     }
 
+    pub(crate) fn set_disk_error(&mut self, _: Option<super::PlannedError>) -> bool {
+        match *self {}
+    }
+
+    pub(crate) fn take_disk_error(&mut self) -> Option<String> {
+        match *self {}
+    }
+
     pub(crate) fn set_instant_work(&mut self, _: bool) -> bool {
         match *self {}
     }

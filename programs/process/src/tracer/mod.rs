@@ -39,7 +39,7 @@ use std::{
 };
 
 use serde::{Deserialize, Deserializer, Serialize};
-use sibcheck_base::node_clock::NodeClock;
+use sibcheck_base::{extra_fault::DiskError, node_clock::NodeClock};
 
 pub use engine::addresses_stay_random;
 pub(super) use engine::{Tracer, awaits_event, blocks_indefinitely, command, cpu_time};
@@ -76,6 +76,18 @@ pub struct WorkTimes {
     pub send: u64,
     /// All such calls in a row, until the program has caught up.
     pub busy_period: u64,
+}
+
+/// An error that is to strike a program's disk.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PlannedError {
+    /// What happens.
+    pub error: DiskError,
+    /// From which of the next file operations on it may strike; 1 is the next one.
+    pub nth: u32,
+    /// How long the disk stays full or the sync stalls, in nanoseconds.
+    pub duration: u64,
 }
 
 /// The name in reports for packets that did not fit into a tap.

@@ -65,7 +65,7 @@ use rules::Rules;
 use scheduling::RunQueue;
 use stops::Stop;
 use storage::Storage;
-use syscalls::{CrashPoint, ExitHandler, Filter, RandomDevices, Sites, Sockets};
+use syscalls::{CrashPoint, ExitHandler, FailingDisk, Filter, RandomDevices, Sites, Sockets};
 pub(crate) use syscalls::{awaits_event, blocks_indefinitely};
 use thread::{State, Thread, Threads};
 use time::ClockReads;
@@ -125,6 +125,7 @@ pub(crate) struct Tracer {
     /// The durable state of its files, if its machine can lose power.
     storage: Option<Storage>,
     crash_point: CrashPoint,
+    disk: FailingDisk,
     sites: Sites,
     leaks: Leaks,
 }
@@ -187,6 +188,7 @@ impl Tracer {
             folder: Folder::new(folder, rules.has_launcher)?,
             storage,
             crash_point: CrashPoint::None,
+            disk: FailingDisk::default(),
             sites: Sites::default(),
             leaks: Leaks::default(),
         };

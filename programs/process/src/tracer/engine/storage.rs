@@ -16,10 +16,11 @@
 //!   and only contents are lost. A file may then keep its unsynced content up to some sector.
 //! - A file that was truncated since its last sync is as it was then, or has lost what the truncation removed. Later
 //!   writes survive only with the truncation.
+//! - A sync that fails covers nothing, and neither do later ones of its pages (`failed_sync`).
 //! - A file that loses data has the modification time of its last sync.
 //! - Everything that a program finds when it starts counts as synced: writeback has completed by then.
 //!
-//! So only syscalls that sync or truncate matter, not how a file was written: by a syscall, through a mapping, or by the kernel on
+//! So, unless a sync fails, only syscalls that sync or truncate matter, not how a file was written: by a syscall, through a mapping, or by the kernel on
 //! behalf of another. A syscall that cannot be tracked makes the durable state unknown. Then a power loss loses
 //! nothing, so that no program is blamed for losing data that a real disk might have kept.
 //!
@@ -30,6 +31,7 @@
 //! not reused.
 
 mod change;
+mod failed_sync;
 mod power_loss;
 mod tear;
 
@@ -47,6 +49,7 @@ use rustix::fs::Timespec;
 use super::file_times::stamp_of;
 use crate::sparse::{copy, copy_bytes};
 use change::Change;
+use failed_sync::Unwritten;
 
 /// The target of a directory entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -104,6 +107,8 @@ struct Snapshot {
     range: Option<Range<u64>>,
     /// The length to which the file was last set, or 0.
     set_length: u64,
+    /// The offsets of the pages that it leaves out, since an earlier sync of them has failed.
+    unwritten: Vec<u64>,
 }
 
 /// The storage of one incarnation of a node.
@@ -128,6 +133,7 @@ pub(super) struct Storage {
     truncations: BTreeMap<(u64, SyncId), u64>,
     /// The length to which each file was last set, by inode.
     set_lengths: BTreeMap<u64, u64>,
+    unwritten: Unwritten,
     /// Why the durable state is unknown, if it is.
     unknown: Option<String>,
     /// The seed that chooses which unsynced content survives with the names. Without one, none does.
@@ -159,6 +165,7 @@ impl Storage {
             pending_names: BTreeMap::new(),
             truncations: BTreeMap::new(),
             set_lengths: BTreeMap::new(),
+            unwritten: Unwritten::new(),
             unknown: None,
             tear_seed: None,
             restores_times: false,
@@ -185,11 +192,16 @@ impl Storage {
         let _ = fs::remove_dir_all(&self.copies);
     }
 
-    /// Records a synchronous write, whose sync takes no further time.
-    pub(super) fn sync_written(&mut self, mut extent: Extent) {
-        extent.range.take_if(|_| !self.syncs_exactly);
-        let sync = self.begin_sync([extent]);
-        self.end_sync(sync);
+    /// Records a finished write. If it `is_synchronous`, its sync takes no further time.
+    pub(super) fn record_write(&mut self, mut extent: Extent, is_synchronous: bool) {
+        if let Ok(file) = extent.file.metadata() {
+            self.on_write(file.ino(), extent.range.clone().unwrap_or(0..u64::MAX));
+        }
+        if is_synchronous {
+            extent.range.take_if(|_| !self.syncs_exactly);
+            let sync = self.begin_sync([extent]);
+            self.end_sync(sync);
+        }
     }
 
     /// Records a sync of all files that takes no time.
@@ -201,6 +213,7 @@ impl Storage {
     /// Records that a file was set to a length.
     pub(super) fn on_truncate(&mut self, inode: u64, length: u64) {
         self.set_lengths.insert(inode, length);
+        self.on_write(inode, length..u64::MAX);
         let is_pending = |snapshot: &Snapshot| snapshot.inode == inode;
         if self.files.contains_key(&inode) || self.pending_files.iter().any(is_pending) {
             let least = self
@@ -310,6 +323,7 @@ impl Storage {
             }
             None => copy(&mut file, &mut target)?,
         }
+        let unwritten = self.unwritten_pages(metadata.ino(), &file)?;
         let source = SyncedFile {
             file,
             mode: metadata.mode(),
@@ -323,6 +337,7 @@ impl Storage {
             path,
             range,
             set_length: self.set_lengths.get(&metadata.ino()).copied().unwrap_or(0),
+            unwritten,
         });
         Ok(())
     }
@@ -330,7 +345,10 @@ impl Storage {
     /// Makes a snapshot the durable content of its file, or of its range.
     fn commit(&mut self, snapshot: Snapshot) -> io::Result<()> {
         let durable = self.copy_path(snapshot.inode);
-        let least = self.forget_truncations(snapshot.inode, snapshot.sync);
+        let least = self
+            .forget_truncations(snapshot.inode, snapshot.sync)
+            .unwrap_or(u64::MAX);
+        self.leave_out_unwritten(&snapshot, least)?;
         let was_synced = self.files.insert(snapshot.inode, snapshot.source).is_some();
         if let Some(range) = snapshot.range.filter(|_| was_synced || self.syncs_exactly) {
             let source = File::open(&snapshot.path)?;
@@ -341,7 +359,7 @@ impl Storage {
                 .open(durable)?;
             let mut length = source.metadata()?.len();
             if self.syncs_exactly {
-                let kept = target.metadata()?.len().min(least.unwrap_or(u64::MAX));
+                let kept = target.metadata()?.len().min(least);
                 target.set_len(kept)?;
                 // What was appended beyond the range does not make the file longer yet.
                 length = length.min(kept.max(range.end).max(snapshot.set_length));

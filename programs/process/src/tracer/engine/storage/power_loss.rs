@@ -182,7 +182,7 @@ impl Storage {
     }
 
     /// Opens the durable content of a file; `None` if it was never synced.
-    fn synced_content(&self, inode: u64) -> io::Result<Option<File>> {
+    pub(super) fn synced_content(&self, inode: u64) -> io::Result<Option<File>> {
         let known = self.files.contains_key(&inode);
         known.then(|| File::open(self.copy_path(inode))).transpose()
     }

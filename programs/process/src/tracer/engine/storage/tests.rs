@@ -1,10 +1,12 @@
 //! Tests against expected states of a folder, and against a naive model.
 
+mod partial_syncs;
+
 use std::{
     collections::BTreeMap,
     fs::{self, File, OpenOptions},
     io::Write,
-    os::unix::fs::{FileExt, MetadataExt, symlink},
+    os::unix::fs::symlink,
     path::PathBuf,
 };
 
@@ -59,7 +61,7 @@ impl Disk {
 
     fn sync(&mut self, name: &str) {
         let file = File::open(self.path(name)).unwrap();
-        self.storage().sync_written(file.into());
+        self.storage().record_write(file.into(), true);
         assert_eq!(self.storage().unknown(), None);
     }
 
@@ -218,7 +220,7 @@ fn a_file_synced_before_it_is_linked_keeps_its_content() {
     file.write_all(b"text").unwrap();
     let source = format!("/proc/self/fd/{}", file.as_raw_fd());
     disk.storage()
-        .sync_written(File::open(&source).unwrap().into());
+        .record_write(File::open(&source).unwrap().into(), true);
     // A sync of another file does not drop its snapshot.
     disk.append("other", "");
     disk.sync("other");
@@ -536,46 +538,4 @@ fn reverted_files_get_their_durable_times() {
         let modified = fs::metadata(disk.path(name)).unwrap().modified().unwrap();
         assert_eq!(modified, time(seconds), "{name}");
     }
-}
-
-impl Disk {
-    fn open(&self, name: &str) -> File {
-        let options = OpenOptions::new().read(true).write(true).clone();
-        options.open(self.path(name)).unwrap()
-    }
-
-    fn truncate(&mut self, name: &str, length: u64) {
-        let file = self.open(name);
-        file.set_len(length).unwrap();
-        self.storage()
-            .on_truncate(file.metadata().unwrap().ino(), length);
-    }
-
-    fn write_synchronously(&mut self, name: &str, offset: u64, text: &str) {
-        let file = self.open(name);
-        file.write_all_at(text.as_bytes(), offset).unwrap();
-        let range = Some(offset..offset + text.len() as u64);
-        self.storage().sync_written(Extent { file, range });
-    }
-}
-
-#[test]
-fn a_synchronous_write_covers_only_its_range() {
-    let mut disk = Disk::new("range");
-    disk.append("store", "h-aa");
-    disk.sync("store");
-    disk.open("store").write_all_at(b"bbcc", 2).unwrap();
-    disk.write_synchronously("store", 0, "H");
-    assert_eq!(disk.lose_power(false), file_map(&[("store", "H-aa")]));
-}
-
-#[test]
-fn the_sync_of_a_range_covers_the_lengths_that_were_set() {
-    let mut disk = Disk::new("lengths");
-    disk.append("log", "abcd");
-    disk.sync("log");
-    disk.truncate("log", 0);
-    disk.truncate("log", 3);
-    disk.write_synchronously("log", 0, "x");
-    assert_eq!(disk.lose_power(false), file_map(&[("log", "x\0\0")]));
 }

@@ -16,7 +16,9 @@ use super::{
         thread::Waker,
         timeout::Kind,
     },
-    Action, Call, Decision, files,
+    Action, Call, Decision,
+    disk_errors::FileFault,
+    files,
     waits::{self, Limit, Request},
     written::Destination,
 };
@@ -119,7 +121,7 @@ pub(super) fn submit(tracer: &mut Tracer, call: &Call) -> Decision {
     if !tracer.run_queue.admit_output() {
         return Ok(Action::Defer);
     }
-    if changes_files && tracer.crashes_before(call) {
+    if changes_files && matches!(tracer.fault_at(call), Some(FileFault::Crash)) {
         return Ok(Action::Crash);
     }
     let mut changes = Vec::new();
@@ -143,9 +145,12 @@ pub(super) fn submit(tracer: &mut Tracer, call: &Call) -> Decision {
             .iter()
             .take(usize::try_from(call.registers.result()).unwrap_or(0));
         tracer.with_storage(|storage| {
-            for block in submitted.filter(|block| block.syncs(call.tid)) {
-                if let Some(file) = files::open(storage, call.tid, block.descriptor) {
-                    storage.sync_written(block.extent(file, call.tid));
+            for block in submitted {
+                let syncs = block.syncs(call.tid);
+                if (syncs || block.writes() && storage.has_unwritten_pages())
+                    && let Some(file) = files::open(storage, call.tid, block.descriptor)
+                {
+                    storage.record_write(block.extent(file, call.tid), syncs);
                 }
             }
         });

@@ -12,11 +12,11 @@ use super::{
     super::{
         Tracer,
         descriptors::{self, Descriptor},
-        memory::page_bytes,
         preemption::CLOCK_TICK,
         storage::{Extent, Storage, SyncId},
     },
-    Action, Call, Decision,
+    Action, Call, Decision, ExitHandler,
+    disk_errors::FileFault,
     mappings::Mapping,
     operands::{Change, Effect, Operand},
     sites, status,
@@ -49,12 +49,18 @@ impl CrashPoint {
 }
 
 impl Tracer {
-    /// Records a file operation, and returns whether it is the crash point.
-    pub(super) fn crashes_before(&mut self, call: &Call) -> bool {
+    /// Records a file operation, and returns the fault that strikes it.
+    pub(super) fn fault_at(&mut self, call: &Call) -> Option<FileFault> {
+        if self.disk.ends_stall(call.tid) {
+            return None;
+        }
         if self.rules.records_sites && !self.has_crashed() {
             self.sites.record(call, self.rules.durability);
         }
-        self.crash_point.is_reached(call)
+        if self.crash_point.is_reached(call) {
+            return Some(FileFault::Crash);
+        }
+        self.disk_error_at(call)
     }
 
     /// Calls `action` with the storage, if its durable state is tracked and known, and records a leak when that becomes
@@ -94,50 +100,59 @@ pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
         if tracer.descriptor_at(call, number) != Descriptor::File {
             return Ok(Action::Pass);
         }
-        let is_log = tracer.work.is_stderr(call.tid, number);
+        let times = tracer.rules.work_times;
+        let takes_time = times.write.max(times.sync) > 0;
+        let is_log =
+            (takes_time || tracer.rules.file_operations) && tracer.work.is_stderr(call.tid, number);
         if is_log && tracer.rules.follows_redirects {
             return Ok(Action::Pass);
         }
-        let times = tracer.rules.work_times;
-        if is_operation
-            && times.write.max(times.sync) > 0
-            && !tracer.work.has_begun(call.tid)
-            && !is_log
-        {
+        if is_operation && takes_time && !tracer.work.has_begun(call.tid) && !is_log {
             let longest = if *is_synced { times.sync } else { times.write };
             if let Some(until) = tracer.begin_work(call.tid, longest, None) {
                 return Ok(Action::Hold(until));
             }
         }
     }
-    if is_operation && tracer.rules.file_operations && tracer.crashes_before(call) {
-        return Ok(Action::Crash);
-    }
-    let synced = descriptor
-        .filter(|number| {
-            tracer.rules.durability && *is_synced && Descriptor::of(call.tid, *number).is_on_disk()
-        })
+    let fault = (is_operation && tracer.rules.file_operations).then(|| tracer.fault_at(call));
+    let (original, executed) = match fault.flatten() {
+        None => (call.syscall, call.syscall),
+        Some(FileFault::Short(shorter)) => (call.syscall, shorter),
+        Some(FileFault::Error(errno)) => return Ok(Err(errno).into()),
+        Some(FileFault::Stall(until)) => return Ok(Action::Hold(until)),
+        Some(FileFault::Crash) => return Ok(Action::Crash),
+    };
+    let is_own = tracer.rules.follows_files && prepare(tracer, call, &change);
+    let syncs = tracer.rules.durability && *is_synced;
+    let may_rewrite = change.effect == Effect::Data
+        && tracer
+            .storage
+            .as_ref()
+            .is_some_and(Storage::has_unwritten_pages);
+    let written = descriptor
+        .filter(|number| (syncs || may_rewrite) && Descriptor::of(call.tid, *number).is_on_disk())
         .and_then(|number| {
             let file = tracer.with_storage(|storage| open(storage, call.tid, number))??;
             Some((file, number, Destination::of(call, number)))
         });
-    let is_own = tracer.rules.follows_files && prepare(tracer, call, &change);
-    if !is_own && synced.is_none() {
+    if !is_own && written.is_none() {
         return Ok(Action::Pass);
     }
-    Ok(Action::inspect(call, move |tracer, call| {
+    let at_exit = move |tracer: &mut Tracer, call: &Call| {
+        call.replace(original)?;
         let Ok(length) = u64::try_from(call.registers.result()) else {
             return Ok(None);
         };
         if is_own {
             record(tracer, call, &change)?;
         }
-        if let Some((file, number, destination)) = synced {
+        if let Some((file, number, destination)) = written {
             let range = destination.pages(length, &file, call.tid, number);
-            tracer.with_storage(|storage| storage.sync_written(Extent { file, range }));
+            tracer.with_storage(|storage| storage.record_write(Extent { file, range }, syncs));
         }
         Ok(None)
-    }))
+    };
+    Ok(Action::Inspect(executed, ExitHandler(Box::new(at_exit))))
 }
 
 /// Whether a call that opens a file with these flags creates or empties one in the node's folder.
@@ -204,7 +219,7 @@ fn record(tracer: &mut Tracer, call: &Call, change: &Change) -> nix::Result<()> 
 
 /// A call that matters only as a crash point.
 fn crash_point(tracer: &mut Tracer, call: &Call) -> Decision {
-    Ok(if tracer.crashes_before(call) {
+    Ok(if matches!(tracer.fault_at(call), Some(FileFault::Crash)) {
         Action::Crash
     } else {
         Action::Pass
@@ -220,11 +235,8 @@ pub(super) fn fsync(tracer: &mut Tracer, call: &Call) -> Decision {
         let file = open(storage, call.tid, call.syscall.int(0));
         Some(storage.begin_sync([file?.into()]))
     };
-    Ok(match begin_sync(tracer, call, begin) {
-        Some(hold) => hold,
-        None if tracer.crashes_before(call) => Action::Crash,
-        None => end_sync(tracer, call, Action::Return(0)),
-    })
+    let hold = begin_sync(tracer, call, begin);
+    Ok(hold.unwrap_or_else(|| end_or_fail_sync(tracer, call, Action::Return(0))))
 }
 
 pub(super) fn sync(tracer: &mut Tracer, call: &Call) -> Decision {
@@ -240,16 +252,16 @@ pub(super) fn syncfs(tracer: &mut Tracer, call: &Call) -> Decision {
 }
 
 pub(super) fn msync(tracer: &mut Tracer, call: &Call) -> Decision {
-    let [address, length, flags, ..] = call.syscall.arguments;
-    if flags & libc::MS_SYNC as u64 == 0 {
+    if call.syscall.arguments[2] & libc::MS_SYNC as u64 == 0 {
         return crash_point(tracer, call);
     }
-    let end = address
-        .saturating_add(length)
-        .checked_next_multiple_of(page_bytes())
-        .unwrap_or(address);
     let syncs_ranges = tracer.rules.syncs_ranges;
-    let mappings = Mapping::list(call.tid, &(address..end));
+    let is_needed = tracer.rules.durability && !tracer.work.has_begun(call.tid);
+    let mappings = if is_needed {
+        Mapping::of_msync(call)
+    } else {
+        Vec::new()
+    };
     // The sync of a removed file still covers the names.
     let is_own = |mapping: &Mapping| tracer.folder.contains(&mapping.path);
     let covers_names = tracer.rules.syncs_exactly && mappings.iter().any(is_own);
@@ -261,11 +273,8 @@ pub(super) fn msync(tracer: &mut Tracer, call: &Call) -> Decision {
         }
         (covers_names || !extents.is_empty()).then(|| storage.begin_sync(extents))
     };
-    Ok(match begin_sync(tracer, call, begin) {
-        Some(hold) => hold,
-        None if tracer.crashes_before(call) => Action::Crash,
-        None => end_sync(tracer, call, Action::Pass),
-    })
+    let hold = begin_sync(tracer, call, begin);
+    Ok(hold.unwrap_or_else(|| end_or_fail_sync(tracer, call, Action::Pass)))
 }
 
 /// Begins the sync of a call, unless it has begun. Returns the action that holds its thread, if the sync takes time.
@@ -281,6 +290,24 @@ fn begin_sync(
     tracer
         .begin_work(call.tid, tracer.rules.work_times.sync, sync)
         .map(Action::Hold)
+}
+
+/// Like [`end_sync`], for a sync that is a file operation and may have a fault.
+fn end_or_fail_sync(tracer: &mut Tracer, call: &Call, then: Action) -> Action {
+    match tracer.fault_at(call) {
+        None | Some(FileFault::Short(_)) => end_sync(tracer, call, then),
+        Some(FileFault::Crash) => Action::Crash,
+        Some(FileFault::Stall(until)) => Action::Hold(until),
+        Some(FileFault::Error(errno)) => {
+            if let Some(sync) = tracer.work.finish(call.tid) {
+                // Through a mapping, the same bytes could be written again unseen.
+                let is_mapped =
+                    call.name == "msync" || Mapping::can_write(call.tid, call.syscall.int(0));
+                tracer.with_storage(|storage| storage.fail_sync(sync, !is_mapped));
+            }
+            Err(errno).into()
+        }
+    }
 }
 
 /// Makes durable what the sync of a call covers, and returns `then`.

@@ -8,7 +8,16 @@ use std::{
     path::PathBuf,
 };
 
-use super::super::storage::{Extent, Storage};
+use nix::libc;
+
+use super::{
+    super::{
+        descriptors,
+        memory::page_bytes,
+        storage::{Extent, Storage},
+    },
+    Call,
+};
 
 /// A part of a file with a shared mapping.
 #[derive(Debug)]
@@ -17,11 +26,32 @@ pub(super) struct Mapping {
     pub(super) path: PathBuf,
     inode: u64,
     range: Range<u64>,
+    is_writable: bool,
 }
 
 impl Mapping {
+    /// Those that a call of `msync` syncs.
+    pub(super) fn of_msync(call: &Call) -> Vec<Self> {
+        let [address, length, flags, ..] = call.syscall.arguments;
+        if flags & libc::MS_SYNC as u64 == 0 {
+            return Vec::new();
+        }
+        let end = address
+            .saturating_add(length)
+            .checked_next_multiple_of(page_bytes());
+        Self::list(call.tid, &(address..end.unwrap_or(address)))
+    }
+
+    /// Whether a thread can write to one of its open files through a mapping.
+    pub(super) fn can_write(tid: i32, number: u32) -> bool {
+        let path = fs::read_link(descriptors::path(tid, number)).unwrap_or_default();
+        let all = Self::list(tid, &(0..u64::MAX));
+        all.iter()
+            .any(|mapping| mapping.is_writable && mapping.path == path)
+    }
+
     /// Those in a range of a thread's addresses.
-    pub(super) fn list(tid: i32, addresses: &Range<u64>) -> Vec<Self> {
+    fn list(tid: i32, addresses: &Range<u64>) -> Vec<Self> {
         let maps = fs::read(format!("/proc/{tid}/maps")).unwrap_or_default();
         let lines = maps.split(|byte| *byte == b'\n');
         lines
@@ -46,6 +76,7 @@ impl Mapping {
             path: OsString::from_vec(path.to_vec()).into(),
             inode: inode.parse().ok()?,
             range,
+            is_writable: permissions.contains('w'),
         })
     }
 

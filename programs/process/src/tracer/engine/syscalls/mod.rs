@@ -7,6 +7,7 @@
 
 mod aio;
 mod clock;
+mod disk_errors;
 mod files;
 mod filter;
 mod futex;
@@ -43,6 +44,7 @@ use super::{
     scheduling::Switch,
     thread::{State, Wait, Waker},
 };
+pub(super) use disk_errors::FailingDisk;
 pub(super) use files::CrashPoint;
 pub(super) use filter::Filter;
 pub(super) use random::RandomDevices;
