@@ -3,12 +3,15 @@
 use std::time::Duration;
 
 use sibcheck_campaign::{
-    Assumptions, FirstFailure, NodeFailure, Observed, Reproduction, Subject, kept::NODE_FAILURE,
-    reproduce_with,
+    Assumptions, FirstFailure, NodeFailure, Observed, Reproduction, Subject, WithExtraFaults,
+    kept::NODE_FAILURE, reproduce_with,
 };
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_reports::{Proof, kept_by_both, timeline};
-use sibcheck_simulator::{plans::Shrunk, runner::SEVERAL_DOWN};
+use sibcheck_simulator::{
+    plans::{ExtraFault, Shrunk},
+    runner::SEVERAL_DOWN,
+};
 
 use crate::observer::{Observer, SavedRun, SavedRuns};
 
@@ -24,6 +27,8 @@ pub(crate) struct Handling<'a> {
 pub(crate) struct PlanFinding {
     pub(crate) proof: Proof,
     pub(crate) needs: Assumptions,
+    /// Those of its shrunk plan.
+    pub(crate) extra_faults: Vec<ExtraFault>,
     /// Which plan of a kept case it is, if it is one.
     pub(crate) kept: Option<String>,
 }
@@ -33,14 +38,14 @@ impl Handling<'_> {
     /// plan of a kept case it is.
     pub(crate) fn follow_up<S: Subject>(
         self,
-        subject: &S,
+        mut subject: WithExtraFaults<'_, S>,
         jobs: usize,
         first: &FirstFailure,
         mut needs: Assumptions,
         kept: Option<String>,
     ) -> PlanFinding {
         let mut runs = SavedRuns {
-            first: SavedRun::new(subject, &first.plan, &first.observed, &needs.guarantees),
+            first: SavedRun::new(&subject, &first.plan, &first.observed, &needs.guarantees),
             is_repeatable: S::IS_DETERMINISTIC,
             smallest: None,
             subject: subject.name(),
@@ -56,28 +61,28 @@ impl Handling<'_> {
                 Err(why) => format!("not saved: {why}"),
             }
         };
-        self.announce(subject, &first.observed, &needs, &how);
+        self.announce(&subject, &first.observed, &needs, &how);
 
         // A kept case was shrunk before it was kept.
         let mut reproduction = if kept.is_some() {
             Reproduction::default()
         } else {
-            self.shrink(subject, jobs, first)
+            self.shrink(&mut subject, jobs, first)
         };
         let first_needs = needs.guarantees.clone();
         let unshrunk = || (first.plan.clone(), first.observed.clone());
         let (mut plan, mut observed) = reproduction.smallest.take().unwrap_or_else(unshrunk);
         if plan != first.plan {
-            needs.narrow(subject, &mut plan, &mut observed);
+            needs.narrow(&subject, &mut plan, &mut observed);
         }
         if needs.guarantees != first_needs {
-            self.announce(subject, &observed, &needs, "after shrinking");
+            self.announce(&subject, &observed, &needs, "after shrinking");
         }
 
-        runs.smallest = Some(SavedRun::new(subject, &plan, &observed, &needs.guarantees));
+        runs.smallest = Some(SavedRun::new(&subject, &plan, &observed, &needs.guarantees));
         let proof = Proof {
             saved: self.observer.save(&runs),
-            notes: notes(subject, &first.observed, &observed, reproduction.notes),
+            notes: notes(&subject, &first.observed, &observed, reproduction.notes),
             original: first.plan.operations(),
             seed: first.seed,
             command: first.command.clone(),
@@ -90,15 +95,28 @@ impl Handling<'_> {
             },
             repeats: reproduction.repeats,
         };
-        PlanFinding { proof, needs, kept }
+        PlanFinding {
+            proof,
+            needs,
+            extra_faults: subject.faults,
+            kept,
+        }
     }
 
     /// Replays and shrinks a failure, or notes why it is not shrunk.
-    fn shrink(self, subject: &impl Subject, jobs: usize, first: &FirstFailure) -> Reproduction {
+    fn shrink(
+        self,
+        subject: &mut WithExtraFaults<'_, impl Subject>,
+        jobs: usize,
+        first: &FirstFailure,
+    ) -> Reproduction {
         let interrupt = self.observer.interrupt();
         let progress = &mut self.observer.begin_shrinking();
         let mut reproduction =
             reproduce_with(jobs, subject, first, self.shrink_for, &interrupt, progress);
+        if let Some((plan, observed)) = &mut reproduction.smallest {
+            subject.remove_needless(plan, observed, &interrupt);
+        }
         if reproduction.tries > 0 {
             return reproduction;
         }

@@ -385,7 +385,7 @@ fn the_date_is_fixed_unless_it_is_given_and_plans_record_it() {
     for date in ["tomorrow", "2031-02-30", "1969-12-31", "2200-01-01"] {
         run(&folder, &format!("{CHECK} {node} --date {date}")).expect(2, &["1970 to 2199"]);
     }
-    run(&folder, &format!(r#"sed 's/"revision": 4/"revision": 9/' out/*/plan.json >plan.json; sibcheck replay {node} plan.json"#)).expect(2, &["revision is 9", "upgrade"]);
+    run(&folder, &format!(r#"sed 's/"revision": [0-9]*/"revision": 9/' out/*/plan.json >plan.json; sibcheck replay {node} plan.json"#)).expect(2, &["revision is 9", "upgrade"]);
 }
 
 #[test]

@@ -231,6 +231,52 @@ fn the_shim_of_init_checks_a_store_with_slow_anti_entropy() {
 }
 
 #[test]
+fn an_upgrade_is_an_action_of_the_shim_for_registers() {
+    let Some(folder) = folder("upgrade") else {
+        return;
+    };
+    fs::write(
+        folder.join("server.py"),
+        include_str!("nodes/register_server.py"),
+    )
+    .unwrap();
+    run_line(&folder, "init --shim store.py --dialect lin-kv").expect(0, &["--dialect lin-kv"]);
+    let guide = include_str!("../docs/guide/disks.md");
+    let action = guide
+        .split("def action_upgrade")
+        .nth(1)
+        .unwrap()
+        .split("```")
+        .next()
+        .unwrap();
+    let shim = fs::read_to_string(folder.join("store.py"))
+        .unwrap()
+        .replace(
+            "*sys.argv[1:]",
+            "*sys.argv[1:], '--version-2' if Path('upgraded').exists() else ''",
+        )
+        .replace(
+            "    def ready",
+            &format!(
+                "    def action_upgrade{}\n    def ready",
+                action.replace("\n ", "\n     ")
+            ),
+        );
+    fs::write(folder.join("store.py"), shim).unwrap();
+    let check = |flag: &str| {
+        let options = "--dialect lin-kv --nodes 1 --seed 1 --runs 1 --ops 20 --leave-out all --faults actions --shrink-for 0s";
+        run_line(
+            &folder,
+            &format!(
+                "check --network namespaces --time virtual --bin 'python3 store.py {flag}' {options}"
+            ),
+        )
+    };
+    check("--migrate").expect(0, &["faults actions"]);
+    check("").expect(1, &["was asked for the action upgrade"]);
+}
+
+#[test]
 #[ignore = "long; quick: streams_survive_all_faults_and_one_seed_gives_one_trace"]
 fn etcd_survives_all_faults() {
     let Some(folder) = folder("etcd").filter(|_| have("etcd")) else {

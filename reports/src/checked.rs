@@ -233,13 +233,18 @@ impl Checked {
         }
     }
 
-    /// A sentence on each row that was declared and not tested: the recovery, and the patterns for logs.
+    /// A sentence on each row that was declared and not tested: the recovery, the extra faults, and the patterns for logs.
     fn untested_declarations(&self) -> Vec<String> {
         let recovery = self
             .basis
             .declares_recovery
             .then(|| self.row_of(Aspect::Recovery));
-        let rows = recovery.into_iter().chain(self.log_rows());
+        let extra = self
+            .basis
+            .declared_extra_faults
+            .iter()
+            .map(|fault| self.row_of(Aspect::Extra(*fault)));
+        let rows = recovery.into_iter().chain(extra).chain(self.log_rows());
         rows.filter(|row| self.proof.is_none() && row.state == RowState::NotTested)
             .map(|row| format!("{}: {}", Outside(row.name), row.detail))
             .collect()

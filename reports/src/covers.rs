@@ -1,13 +1,14 @@
 //! What a verdict covers: a row for everything that a replicated store goes through, which was tested or says why not.
 
 use serde::{Deserialize, Serialize};
+use sibcheck_base::extra_fault::ExtraFaultName;
 use sibcheck_campaign::{NodeFailure, had_no_effect, logs::PatternCount};
 use sibcheck_checkers::outside::Outside;
 use sibcheck_search::{KeptResult, KeptState};
 use sibcheck_simulator::{runner::RECOVERED, simulation::FaultName};
 
 use crate::{
-    Checked, Proof,
+    Basis, Checked, Proof,
     words::{count, thousands},
 };
 
@@ -18,6 +19,8 @@ pub enum Aspect {
     Replication,
     /// A kind of fault.
     Fault(FaultName),
+    /// A kind of extra fault.
+    Extra(ExtraFaultName),
     /// The store serves again once all faults have ended.
     Recovery,
 }
@@ -29,6 +32,7 @@ impl Aspect {
         [Self::Replication]
             .into_iter()
             .chain(faults)
+            .chain(ExtraFaultName::ALL.map(Self::Extra))
             .chain([Self::Recovery])
     }
 
@@ -37,6 +41,7 @@ impl Aspect {
         match self {
             Self::Replication => "replication",
             Self::Fault(fault) => fault.name(),
+            Self::Extra(fault) => fault.name(),
             Self::Recovery => "recovery",
         }
     }
@@ -100,7 +105,12 @@ const ENDED_AT_FINDING: &str = "the search ended at a finding";
 impl Checked {
     /// All rows of this result, with those of the kept cases of its report.
     pub(super) fn covers(&self, kept: &[KeptResult]) -> Vec<Row> {
-        let aspects = Aspect::all().map(|aspect| self.row_of(aspect));
+        // Only a program can have extra faults.
+        let is_possible =
+            |aspect: &Aspect| self.program.is_some() || !matches!(aspect, Aspect::Extra(_));
+        let aspects = Aspect::all()
+            .filter(is_possible)
+            .map(|aspect| self.row_of(aspect));
         aspects
             .chain(self.log_rows())
             .chain(self.dialect_rows())
@@ -125,7 +135,7 @@ impl Checked {
         if self
             .proof
             .as_ref()
-            .is_some_and(|proof| has_aspect(proof, aspect))
+            .is_some_and(|proof| has_aspect(proof, &self.basis, aspect))
         {
             return RowState::Failed.row(name, "the finding has it");
         }
@@ -156,6 +166,10 @@ impl Checked {
                     .get(&fault)
                     .map_or(0, |faults| faults.exercised),
                 "fault",
+            ),
+            Aspect::Extra(fault) => (
+                self.basis.extra_runs.get(&fault).copied().unwrap_or(0),
+                "run",
             ),
             Aspect::Recovery => (tally.situations.count(RECOVERED), "run"),
         };
@@ -201,6 +215,14 @@ impl Checked {
                 (RowState::NotTested, had_no_effect(&[FaultName::Clock]))
             }
             Aspect::Fault(_) => (RowState::NotTested, "no message was affected".to_owned()),
+            Aspect::Extra(ExtraFaultName::Actions) => (
+                RowState::NotTested,
+                "no node was asked for one; a node offers them in its init_ok".to_owned(),
+            ),
+            Aspect::Extra(_) => (
+                RowState::NotTested,
+                "it hit no file in a node's working directory".to_owned(),
+            ),
             Aspect::Recovery if !FaultName::ALL.iter().any(has_outage) => (
                 RowState::DoesNotApply,
                 "no run had a fault to recover from".to_owned(),
@@ -260,11 +282,12 @@ impl Checked {
 }
 
 /// Whether the shrunk plan of a finding has an aspect.
-fn has_aspect(proof: &Proof, aspect: Aspect) -> bool {
+fn has_aspect(proof: &Proof, basis: &Basis, aspect: Aspect) -> bool {
     let plan = &proof.shrunk.plan;
     match aspect {
         Aspect::Replication => plan.nodes > 1,
         Aspect::Fault(name) => plan.faults.iter().any(|fault| fault.what.name() == name),
+        Aspect::Extra(name) => basis.extra_faults_of_finding.contains(&name),
         Aspect::Recovery => proof
             .failure
             .as_ref()

@@ -12,12 +12,15 @@ pub use crate::compat::runner::*;
 
 mod behaviours;
 mod cost;
+mod extra_faults;
 mod final_reads;
 mod inspection;
 mod recovery;
 mod trace;
 
 pub use behaviours::Behaviours;
+#[doc(hidden)]
+pub use extra_faults::STAYED_DOWN;
 #[doc(hidden)]
 pub use recovery::RECOVERED;
 pub use trace::{Trace, sends_omitted_message};
@@ -31,7 +34,10 @@ use sibcheck_checkers_core::{
 };
 use sibcheck_stores::{Change, Load, Store};
 
-use self::final_reads::{FinalReadResults, Round};
+use self::{
+    extra_faults::ExtraFaults,
+    final_reads::{FinalReadResults, Round},
+};
 use crate::{
     nodes::{InProcess, Next, Nodes, Output, Progress, Serves},
     plans::{LONG_TIMEOUT, Plan, Time},
@@ -238,6 +244,9 @@ enum Alarm {
     Settled,
     /// A client resends the request of this operation.
     Retry(OpId),
+    /// The extra fault at this position begins.
+    ExtraFault(u32),
+    DiskErrorEnds,
 }
 
 impl Alarm {
@@ -247,6 +256,8 @@ impl Alarm {
             Self::Timeout(op) => 1 << 32 | op.0 as u64,
             Self::Settled => 2 << 32,
             Self::Retry(op) => 3 << 32 | op.0 as u64,
+            Self::ExtraFault(position) => 4 << 32 | position as u64,
+            Self::DiskErrorEnds => 5 << 32,
         }
     }
 
@@ -258,6 +269,8 @@ impl Alarm {
             0 => Self::Invoke(index),
             1 => Self::Timeout(OpId(index)),
             3 => Self::Retry(OpId(index)),
+            4 => Self::ExtraFault(index),
+            5 => Self::DiskErrorEnds,
             _ => Self::Settled,
         }
     }
@@ -309,6 +322,7 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     cost_at_check: u64,
     /// The operation whose timeout is to be extended, because a node produced output just before it expired.
     extended_timeout: Option<OpId>,
+    extra: ExtraFaults,
 }
 
 /// Implements [`Heard`] with the simulation's upper bounds on what each node knows of the others.
@@ -384,6 +398,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             retried_writes: 0,
             cost_at_check: 0,
             extended_timeout: None,
+            extra: ExtraFaults::default(),
         }
     }
 
@@ -505,6 +520,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                     .note_unsynced(node, FaultName::PowerLoss, files);
             }
         }
+        self.handle_disk_events();
     }
 
     fn start(&mut self) {
@@ -515,6 +531,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             self.flush(node);
         }
         self.nodes.begin();
+        self.schedule_extra_faults();
         for client in 0..self.plan.clients.len() {
             self.add_client(Work::Plan { client, next: 0 });
         }
@@ -531,11 +548,12 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             let is_over_budget = self.cost() >= self.max_events;
             cut_short = is_over_budget.then_some(self.simulation.events());
         }
-        let faults = self.simulation.fault_records();
+        let mut faults = self.simulation.fault_records();
         let with_records = self.simulation.faults().zip(&faults);
         self.history.faults = with_records
             .filter_map(|(fault, record)| history_fault(self.plan.nodes, fault, record))
             .collect();
+        faults.truncate(self.plan.faults.len());
         let channels = self.channels();
         self.client_state
             .attach_observations(&mut self.history, channels);
@@ -546,6 +564,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         if self.simulation.had_several_down && self.nodes.live_in_real_time() {
             situations.push((SEVERAL_DOWN, 1));
         }
+        situations.extend(self.extra.stays_down.then_some((STAYED_DOWN, 1)));
         let mut run = Run {
             planned: self.planned,
             first_final_read: self.first_final_read,
@@ -662,6 +681,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 self.planned = self.history.operations.len();
                 self.simulation.heal();
                 self.healed = self.simulation.now();
+                self.heal_extra_faults();
                 self.begin_settling();
             }
             Stage::FinalReads => self.end_final_reads(),
@@ -767,6 +787,8 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                     self.resend(client, op);
                 }
             }
+            Alarm::ExtraFault(position) => self.begin_extra_fault(position),
+            Alarm::DiskErrorEnds => self.restart_after_error(),
             Alarm::Settled if matches!(self.stage, Stage::Working | Stage::Recovery) => {
                 self.end_stage();
             }

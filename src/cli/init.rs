@@ -36,7 +36,7 @@ pub(super) struct Arguments {
     #[arg(long, default_value = "clock", conflicts_with = "bin")]
     model: Model,
 
-    /// Write a template of a shim for an HTTP server into this file (.py), together with a dialect file
+    /// Write a template of a shim for an HTTP server into this file (.py): for siblings, or with --dialect lin-kv for registers
     #[arg(long, value_name = "FILE", value_parser = super::format::file, conflicts_with_all = ["bin", "library", "model", "profile"])]
     shim: Option<PathBuf>,
 
@@ -57,7 +57,13 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
         return write_adapter(adapter, arguments.model, arguments.force);
     }
     if let Some(shim) = &arguments.shim {
-        return super::shim_files::write(shim, arguments.force).map(|()| Exit::Holds);
+        let has_registers = arguments
+            .declared
+            .dialect
+            .iter()
+            .any(|named| named.name == super::shim_files::REGISTERS);
+        return super::shim_files::write(shim, has_registers, arguments.force)
+            .map(|()| Exit::Holds);
     }
     let options = arguments.declared.options()?;
     if options.has_namespaces() && options.time().is_none() {
@@ -93,10 +99,12 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
         _ => Ok(()),
     };
     refuse_existing()?;
-    shared.survives = shared.faults.take();
+    shared.survives = shared.fault_list();
+    shared.faults = None;
     let profile = Profile {
         overrides: Options {
             added_faults: std::mem::take(&mut shared.added_faults),
+            extra_faults: std::mem::take(&mut shared.extra_faults),
             ..Options::default()
         },
         command: Some((command.clone(), PathBuf::new())),

@@ -208,9 +208,15 @@ impl NetworkFlags {
 
 impl ProfileFlags {
     pub(super) fn options(&self) -> Result<Options, Failure> {
-        let added_faults = values::added_faults(&self.faults).map_err(Failure::usage)?;
-        let faults = (!self.faults.is_empty() && added_faults.is_none())
-            .then(|| values::faults(&self.faults));
+        let (faults, added_faults, extra_faults) =
+            match values::added_faults(&self.faults).map_err(Failure::usage)? {
+                Some((added, extra)) => (None, added, extra),
+                None if self.faults.is_empty() => (None, Vec::new(), Vec::new()),
+                None => {
+                    let list = values::faults(&self.faults).map_err(Failure::usage)?;
+                    (Some(list.usual), Vec::new(), list.extra)
+                }
+            };
         Ok(Options {
             nodes: self.nodes,
             claim: self.claim,
@@ -231,8 +237,9 @@ impl ProfileFlags {
             leave_out: self.leave_out,
             max_txn_length: self.max_txn_length,
             node_names: self.node_names.clone(),
-            faults: faults.transpose().map_err(Failure::usage)?,
-            added_faults: added_faults.unwrap_or_default(),
+            faults,
+            added_faults,
+            extra_faults,
             ..self.network.options()?
         })
     }

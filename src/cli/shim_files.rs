@@ -1,4 +1,4 @@
-//! `sibcheck init --shim`: writes a shim and a dialect for an HTTP store.
+//! `sibcheck init --shim`: writes a shim for an HTTP store, and a dialect if it has siblings.
 
 use std::path::Path;
 
@@ -7,11 +7,15 @@ use sibcheck_checkers::outside::{self, Outside};
 use super::{Failure, flag, output};
 
 const SHIM: &str = include_str!("../../examples/servers/http_template.py");
+const REGISTER_SHIM: &str = include_str!("../../examples/servers/register_template.py");
 const DIALECT: &str = include_str!("../../examples/servers/http_template.toml");
 const MODULE: &str = include_str!("../../examples/servers/shim.py");
 
-/// Writes the shim to `path`, and next to it its dialect and the module that it imports.
-pub(super) fn write(path: &Path, overwrites: bool) -> Result<(), Failure> {
+/// The dialect of the shim for registers.
+pub(super) const REGISTERS: &str = "lin-kv";
+
+/// Writes the shim for registers or for siblings to `path`, and next to it the files that it needs.
+pub(super) fn write(path: &Path, has_registers: bool, overwrites: bool) -> Result<(), Failure> {
     let (dialect, module) = (path.with_extension("toml"), path.with_file_name("shim.py"));
     if path.extension() != Some("py".as_ref())
         || path == module
@@ -22,7 +26,14 @@ pub(super) fn write(path: &Path, overwrites: bool) -> Result<(), Failure> {
             outside::path(path)
         )));
     }
-    let mut files = vec![(path, SHIM), (&dialect, DIALECT)];
+    let (mut files, dialect_name) = if has_registers {
+        (vec![(path, REGISTER_SHIM)], REGISTERS.into())
+    } else {
+        (
+            vec![(path, SHIM), (&dialect, DIALECT)],
+            dialect.to_string_lossy(),
+        )
+    };
     if !std::fs::read(&module).is_ok_and(|text| text == MODULE.as_bytes()) {
         files.push((&module, MODULE));
     }
@@ -40,7 +51,7 @@ pub(super) fn write(path: &Path, overwrites: bool) -> Result<(), Failure> {
         output::tell(&format!("wrote {}", outside::path(file)));
     }
     let command = shell_words::join(["python3", &path.to_string_lossy()]);
-    let flags = flag("bin", &command) + &flag("dialect", &dialect.to_string_lossy());
+    let flags = flag("bin", &command) + &flag("dialect", &dialect_name);
     output::tell(&format!(
         "adapt the shim to your store, then run: sibcheck init --network namespaces{}",
         Outside(flags)

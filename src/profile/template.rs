@@ -13,7 +13,9 @@ use super::{
     PLANS_FOLDER, VERSION,
     keys::{KEYS, Key, list, quoted},
 };
-use crate::settings::{Claimed, Fact, Options, Prepared, Rule, TimeMode, Topic, promise_alike};
+use crate::settings::{
+    Claimed, Fact, FaultList, Options, Prepared, Rule, TimeMode, Topic, promise_alike,
+};
 
 /// The width of comments.
 const WIDTH: usize = 80;
@@ -120,8 +122,9 @@ fn declarations(one: &Prepared, all: &[Prepared]) -> Options {
                     .iter()
                     .any(|other| other.settings.faults.contains(fault))
     };
-    options.survives.get_or_insert_with(|| {
-        WantedFaults::Named(FaultName::ALL.into_iter().filter(survives).collect())
+    options.survives.get_or_insert_with(|| FaultList {
+        usual: WantedFaults::Named(FaultName::ALL.into_iter().filter(survives).collect()),
+        extra: declared.extra_faults.clone(),
     });
     options.claim = options
         .claim

@@ -2,6 +2,7 @@
 
 use std::{fmt, path::Path, str::FromStr, sync::LazyLock, time::Duration};
 
+use sibcheck_base::extra_fault::ExtraFaultName;
 use sibcheck_base::{files, time::nanos};
 use sibcheck_campaign::WantedFaults;
 use sibcheck_checkers::{outside::Outside, sorting::Order};
@@ -12,7 +13,7 @@ use sibcheck_simulator::{
     workloads::Dialect,
 };
 
-use crate::settings::{NamedDialect, Period, StartDate, TimeMode};
+use crate::settings::{FaultList, NamedDialect, Period, StartDate, TimeMode};
 
 /// The most operations in a run.
 pub(crate) const MAX_OPERATIONS: u32 = 100_000;
@@ -109,7 +110,9 @@ pub(crate) fn duration(given: &str) -> Result<Duration, String> {
 }
 
 /// Parses names of faults, `all` or `none`.
-pub(crate) fn faults(names: &[String]) -> Result<WantedFaults, String> {
+pub(crate) fn faults(names: &[String]) -> Result<FaultList, String> {
+    let is_named = |fault: &ExtraFaultName| names.iter().any(|name| name == fault.name());
+    let extra: Vec<_> = ExtraFaultName::ALL.into_iter().filter(is_named).collect();
     let fault = |name: &String| {
         FaultName::ALL
             .into_iter()
@@ -120,23 +123,28 @@ pub(crate) fn faults(names: &[String]) -> Result<WantedFaults, String> {
                 }
                 _ => format!(
                     "there is no fault {name:?}; the kinds are {}, all and none",
-                    fault_names(&FaultName::ALL).join(", ")
+                    fault_names(&FaultName::ALL, &ExtraFaultName::ALL).join(", ")
                 ),
             })
     };
-    match names {
-        [all] if all == "all" => Ok(WantedFaults::All),
-        [none] if none == "none" => Ok(WantedFaults::Named(Vec::new())),
-        _ => names
-            .iter()
-            .map(fault)
-            .collect::<Result<_, _>>()
-            .map(WantedFaults::Named),
-    }
+    let usual = match names {
+        [all] if all == "all" => WantedFaults::All,
+        [none] if none == "none" => WantedFaults::Named(Vec::new()),
+        _ => {
+            let others = names
+                .iter()
+                .filter(|name| extra.iter().all(|fault| fault.name() != *name));
+            WantedFaults::Named(others.map(fault).collect::<Result<_, _>>()?)
+        }
+    };
+    Ok(FaultList { usual, extra })
 }
 
+/// Faults and extra faults.
+type AddedFaults = (Vec<FaultName>, Vec<ExtraFaultName>);
+
 /// Parses names of faults if the first has a plus sign, which adds them to those that would be chosen.
-pub(crate) fn added_faults(names: &[String]) -> Result<Option<Vec<FaultName>>, String> {
+pub(crate) fn added_faults(names: &[String]) -> Result<Option<AddedFaults>, String> {
     let has_sign = |name: &String| name.starts_with('+');
     if !names.first().is_some_and(has_sign) {
         return match names.iter().find(|name| has_sign(name)) {
@@ -151,19 +159,24 @@ pub(crate) fn added_faults(names: &[String]) -> Result<Option<Vec<FaultName>>, S
         .map(|name| name.strip_prefix('+').unwrap_or(name).to_owned())
         .collect();
     match faults(&names)? {
-        WantedFaults::Named(mut added) if !added.is_empty() => {
+        FaultList {
+            usual: WantedFaults::Named(mut added),
+            extra,
+        } if !added.is_empty() || !extra.is_empty() => {
             added.order();
             added.dedup();
-            Ok(Some(added))
+            Ok(Some((added, extra)))
         }
         _ => Err("--faults: all and none cannot be added; drop the +".to_owned()),
     }
 }
 
 /// The names that [`faults`] reads as these faults.
-pub(crate) fn fault_names(faults: &[FaultName]) -> Vec<&'static str> {
-    let names = faults.iter().map(|fault| fault.name());
-    names.chain(faults.is_empty().then_some("none")).collect()
+pub(crate) fn fault_names(faults: &[FaultName], extra: &[ExtraFaultName]) -> Vec<&'static str> {
+    let mut names: Vec<_> = faults.iter().map(|fault| fault.name()).collect();
+    names.extend(extra.iter().map(|fault| fault.name()));
+    names.extend(names.is_empty().then_some("none"));
+    names
 }
 
 /// Whether a dialect is given as a file rather than by name.

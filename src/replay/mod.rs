@@ -13,7 +13,7 @@ use std::{
 };
 
 use sibcheck_campaign::{
-    Assumptions, FirstFailure, Observed, Purpose, RunError, Subject,
+    Assumptions, FirstFailure, Observed, Purpose, RunError, Subject, WithExtraFaults,
     kept::{self, KeptFailure, KeptPlan},
 };
 use sibcheck_checkers::{Outcome, outside};
@@ -244,7 +244,11 @@ impl<'a> Worker<'a> {
         let replay = kept
             .replay(subject, self.threads)
             .map_err(|error| Failure::machine(format!("{path}: {error}")))?;
-        let KeptFailure { first, variant } = match replay {
+        let KeptFailure {
+            first,
+            extra_faults,
+            variant,
+        } = match replay {
             Replay::Failed(failure) => failure,
             Replay::Passed | Replay::Foreign => {
                 return Ok(plain(Outcome::Valid, "valid".to_owned()));
@@ -257,6 +261,7 @@ impl<'a> Worker<'a> {
             .is_none()
             .then(|| (kept.file.clone(), first.observed.clone()));
         let which = variant.filter(|_| case.known.is_none()).map(|variant| {
+            let subject = &WithExtraFaults::new(subject, &extra_faults);
             let runs = SavedRuns::single(subject, first.seed, &first.plan, &first.observed);
             match self.observer.save(&runs) {
                 Ok(folder) => format!("; in {variant}, saved in {}", outside::path(&folder)),
@@ -404,7 +409,8 @@ fn shrink(
         plan,
         observed,
     };
-    let proof = handling.follow_up(&subject, 1, &failure, needs, None).proof;
+    let subject = WithExtraFaults::new(&subject, &setup.extra_faults);
+    let proof = handling.follow_up(subject, 1, &failure, needs, None).proof;
     let (before, after) = (proof.original, proof.shrunk.plan.operations());
     handling
         .observer

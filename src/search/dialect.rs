@@ -261,7 +261,9 @@ fn condition(rule: &Rule, settings: &Settings) -> Condition {
             Guarantee::Survives(fault) => {
                 let mut faults = settings.certain().faults;
                 faults.extend(holds.then_some(fault));
-                let names = fault_names(&faults);
+                let mut extra = settings.extra_faults.clone();
+                extra.retain(|fault| fault.is_of_disk());
+                let names = fault_names(&faults, &extra);
                 (
                     format!("faults = {}", list(names.clone())),
                     format!("--faults {}", names.join(",")),

@@ -3,8 +3,10 @@
 use sibcheck_campaign::{CampaignState, Search};
 use sibcheck_checkers::Claim;
 use sibcheck_programs::program_under_test::Experiment;
-use sibcheck_reports::{Checked, NO_VIRTUAL_TIME, Oddity, ProgramFigures, RowState};
-use sibcheck_simulator::{plans::Time, simulation::FaultName, workloads::Dialect};
+use sibcheck_reports::{Checked, NO_VIRTUAL_TIME, Oddity, ProgramFigures, RowState, words::count};
+use sibcheck_simulator::{
+    plans::Time, runner::STAYED_DOWN, simulation::FaultName, workloads::Dialect,
+};
 
 use crate::{
     settings::{Fact, NamedDialect, Prepared, Probes, Topic},
@@ -90,6 +92,39 @@ fn broken_claim(
     .then(|| "a probe saw a stale read; to forbid that: --claim quorum".to_owned())
 }
 
+/// Adds what the faults have done to a program's files, and what its actions have done.
+fn add_effects_of_faults(
+    checked: &mut Checked,
+    Prepared {
+        subject,
+        settings,
+        details,
+        ..
+    }: &Prepared,
+) {
+    let basis = &mut checked.basis;
+    basis.declared_extra_faults = details.declared.named_extra_faults();
+    basis.extra_runs = subject.extra_runs();
+    // Disk errors record the file operations, too.
+    if settings
+        .faults
+        .iter()
+        .any(|fault| matches!(fault, FaultName::Crash | FaultName::PowerLoss))
+    {
+        basis.crash_sites = subject.crash_sites();
+    }
+    if checked.proof.is_none() {
+        let runs = checked.tally.situations.count(STAYED_DOWN);
+        basis.warnings.extend((runs > 0).then(|| {
+            format!(
+                "in {}, a node stayed down after a fault of its disk, so there were no final reads",
+                count(runs, "run")
+            )
+        }));
+        basis.warnings.extend(subject.refused_actions());
+    }
+}
+
 /// Adds what the probes and the runs have shown of a program to a result.
 pub(super) fn add_figures(
     checked: &mut Checked,
@@ -147,7 +182,7 @@ pub(super) fn add_figures(
         checked.basis.broken_promises = broken_claim(prepared, campaign);
     }
     checked.basis.log_patterns = subject.log_checks.counts();
-    checked.basis.crash_sites = subject.crash_sites();
+    add_effects_of_faults(checked, prepared);
     checked
         .basis
         .inferred_faults

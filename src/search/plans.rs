@@ -4,7 +4,7 @@ use std::{path::PathBuf, rc::Rc, time::Duration};
 
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_campaign::{
-    Assumptions, CampaignState, FirstFailure, Origin, Search, Subject, kept,
+    Assumptions, CampaignState, FirstFailure, Origin, Search, Subject, WithExtraFaults, kept,
     schedule::{Request, Sizes},
 };
 use sibcheck_reports::{Basis, Checked, exit::Failure, words::count};
@@ -12,7 +12,7 @@ use sibcheck_search::{
     Account, Engine, FailureClass, Identity, KeptCase, Progress, Replay, Shard, ShouldStop,
     StopRule, Target,
 };
-use sibcheck_simulator::plans::{Guarantee, Shape};
+use sibcheck_simulator::plans::{ExtraFault, Guarantee, Shape};
 
 use super::{Session, kept::KeptPlans, pool_folder::PoolFolder};
 use crate::{
@@ -33,6 +33,7 @@ pub(super) struct Tested<S> {
 /// A failing plan, and the undeclared guarantees that it needs once it is identified.
 pub(super) struct PlanFailure<S> {
     first: FirstFailure,
+    extra_faults: Vec<ExtraFault>,
     needs: Assumptions,
     /// If it is that of a kept case: which plan failed, and the subject as that sets it up.
     kept: Option<(String, S)>,
@@ -124,7 +125,7 @@ impl<'a, S: Subject> Plans<'a, S> {
             command_line,
         } = &self.tested;
         if job.save_first {
-            subject.watch(self.search.first_plan(&**subject));
+            subject.watch(self.search.first_plan(&**subject).plan);
         }
         if let Some(root) = job.pool_folder() {
             let replaces_disks = self.search.request().replaces_disks;
@@ -211,16 +212,17 @@ impl<'a, S: Subject> Plans<'a, S> {
     /// Saves the first run of the lowest fault level.
     fn save_first(&self) -> Result<PathBuf, String> {
         let (search, subject) = (&self.search, &*self.tested.subject);
-        let (plan, observed) = search
+        let (first, observed) = search
             .first_run(subject)
             .map_err(|error| error.to_string())?;
         let seed = search
             .campaign()
             .seed
             .wrapping_add(search.request().rounds().start);
+        let subject = &WithExtraFaults::new(subject, &first.extra_faults);
         self.session
             .observer
-            .save(&SavedRuns::single(subject, seed, &plan, &observed))
+            .save(&SavedRuns::single(subject, seed, &first.plan, &observed))
     }
 }
 
@@ -249,8 +251,12 @@ pub(super) fn take_results<S: Subject>(
         }
         explain(&mut checked, &mut finding);
         let PlanFinding {
-            mut proof, kept, ..
+            mut proof,
+            kept,
+            extra_faults,
+            ..
         } = finding;
+        checked.basis.extra_faults_of_finding = extra_faults.iter().map(ExtraFault::name).collect();
         if let Some(which) = kept {
             // It has bounds of its own.
             let plan = &proof.shrunk.plan;
@@ -318,6 +324,7 @@ impl<S: Subject> Target for Plans<'_, S> {
                     .map_or_else(String::new, |variant| variant + " of ");
                 PlanFailure {
                     first: failure.first,
+                    extra_faults: failure.extra_faults,
                     needs: Assumptions::default(),
                     kept: Some((format!("{variant}the kept plan {path}"), subject)),
                 }
@@ -335,7 +342,7 @@ impl<S: Subject> Target for Plans<'_, S> {
         for why in self.search.pool().skipped.drain(..) {
             observer.note(&why);
         }
-        let failure = |mut first: FirstFailure| {
+        let failure = |(mut first, extra_faults): (FirstFailure, _)| {
             #[cfg(feature = "programs")]
             match &self.search.origin {
                 // No seed alone gives the plans of an open search, nor those that follow from earlier runs.
@@ -353,6 +360,7 @@ impl<S: Subject> Target for Plans<'_, S> {
             }
             PlanFailure {
                 first,
+                extra_faults,
                 needs: Assumptions::default(),
                 kept: None,
             }
@@ -360,10 +368,18 @@ impl<S: Subject> Target for Plans<'_, S> {
         Ok(failures.into_iter().map(failure).collect())
     }
 
-    fn identify(&mut self, PlanFailure { first, needs, kept }: &mut Self::Failure) -> Identity {
+    fn identify(
+        &mut self,
+        PlanFailure {
+            first,
+            extra_faults,
+            needs,
+            kept,
+        }: &mut Self::Failure,
+    ) -> Identity {
         if kept.is_none() {
             *needs = self.assumptions.needed_by(
-                &*self.tested.subject,
+                &WithExtraFaults::new(&*self.tested.subject, extra_faults),
                 &mut first.plan,
                 &mut first.observed,
             );
@@ -377,7 +393,12 @@ impl<S: Subject> Target for Plans<'_, S> {
 
     fn follow_up(
         &mut self,
-        PlanFailure { first, needs, kept }: Self::Failure,
+        PlanFailure {
+            first,
+            extra_faults,
+            needs,
+            kept,
+        }: Self::Failure,
         identity: &mut Identity,
     ) -> PlanFinding {
         let Session { job, observer } = self.session;
@@ -387,9 +408,10 @@ impl<S: Subject> Target for Plans<'_, S> {
         };
         let (which, own_subject) = kept.unzip();
         if which.is_some() {
-            self.search.count_failure(&first);
+            self.search.count_failure(&first, &extra_faults);
         }
         let subject = own_subject.as_ref().unwrap_or(&self.tested.subject);
+        let subject = WithExtraFaults::new(subject, &extra_faults);
         let finding = handling.follow_up(subject, self.search.jobs, &first, needs, which);
         let (proof, guesses) = (&finding.proof, &finding.needs.guarantees);
         self.search

@@ -1,6 +1,6 @@
 //! The jobs that repeat a search, or a part of it. None of them declares what was only guessed.
 
-use sibcheck_campaign::{Search, WantedFaults, schedule::Sizes};
+use sibcheck_campaign::{Search, Subject as _, WantedFaults, schedule::Sizes};
 use sibcheck_programs::driver::NodeNames;
 use sibcheck_reports::{Checked, Report};
 use sibcheck_search::Shard;
@@ -225,11 +225,19 @@ fn with_capabilities(
         }
         named => named.clone(),
     };
+    let mut extra_faults = declared.named_extra_faults();
+    // A list of faults would turn the actions off.
+    if matches!(faults, Some(WantedFaults::Named(_)))
+        && !prepared.subject.offered_actions().is_empty()
+    {
+        extra_faults.clone_from(&settings.extra_faults);
+    }
     let mut options = Options {
         // Without a number of operations, the size varies.
         ops: size.map(|size| size.operations),
         faults,
         added_faults: declared.added_faults.clone(),
+        extra_faults,
         no_ladder: declared.no_ladder,
         ..of_program(prepared, &shape)
     };

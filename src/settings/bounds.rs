@@ -91,7 +91,7 @@ pub(super) fn program_bounds(
     dialect: Option<&Dialect>,
 ) -> Result<Shape, SettingsError> {
     let needs_peers = matches!(
-        options.faults.as_ref().or(options.survives.as_ref()),
+        options.listed_faults(),
         Some(WantedFaults::Named(faults)) if faults.iter().any(|fault| fault.needs_peers())
     ) || options.added_faults.iter().any(|fault| fault.needs_peers());
     let is_cluster = options.has_namespaces()
@@ -173,7 +173,7 @@ fn bounds(
         left_out: options.leave_out.unwrap_or_default(),
         conditions: options.conditions,
     };
-    let mut faults = match options.faults.as_ref().or(options.survives.as_ref()) {
+    let mut faults = match options.listed_faults() {
         Some(WantedFaults::Named(faults)) => faults.clone(),
         _ => Shape::usual_faults(store, nodes),
     };

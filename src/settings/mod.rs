@@ -21,7 +21,9 @@ pub(crate) use {
     draft::Prepared,
     exclusions::Scope,
     facts::{Fact, Topic},
-    options::{NamedDialect, Options, Period, Profile, StartDate, TimeMode, promise_alike},
+    options::{
+        FaultList, NamedDialect, Options, Period, Profile, StartDate, TimeMode, promise_alike,
+    },
     probes::Probes,
     resolved::Settings,
     rules::Rule,

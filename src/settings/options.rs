@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, num::NonZeroU32, path::PathBuf, time::Duration};
 
+use sibcheck_base::extra_fault::ExtraFaultName;
 use sibcheck_campaign::WantedFaults;
 use sibcheck_programs::driver::{NodeNames, Program};
 use sibcheck_simulator::{
@@ -70,7 +71,7 @@ pub(crate) struct Options {
     pub(crate) claim: Option<Claimed>,
     pub(crate) replica_monotonic: Option<bool>,
     /// The faults that a profile declares. Unlike `faults`, they are injected only where they can occur.
-    pub(crate) survives: Option<WantedFaults>,
+    pub(crate) survives: Option<FaultList>,
     pub(crate) replace_disks: Option<bool>,
     pub(crate) recovers: Option<bool>,
     pub(crate) max_down: Option<NonZeroU32>,
@@ -84,10 +85,19 @@ pub(crate) struct Options {
     pub(crate) faults: Option<WantedFaults>,
     /// The faults that are injected besides those that would be chosen.
     pub(crate) added_faults: Vec<FaultName>,
+    /// The extra faults that `--faults` names, with or without a plus sign.
+    pub(crate) extra_faults: Vec<ExtraFaultName>,
     pub(crate) conditions: Conditions,
     pub(crate) schedule: Schedule,
     pub(crate) bursts: bool,
     pub(crate) no_ladder: bool,
+}
+
+/// A list of faults as users write it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct FaultList {
+    pub(crate) usual: WantedFaults,
+    pub(crate) extra: Vec<ExtraFaultName>,
 }
 
 impl Options {
@@ -144,6 +154,41 @@ impl Options {
             Some(WantedFaults::Named(faults)) => faults,
             _ => &self.added_faults,
         }
+    }
+
+    /// The list of `--faults` that replaces the default, or else that of the profile.
+    pub(crate) fn listed_faults(&self) -> Option<&WantedFaults> {
+        self.faults
+            .as_ref()
+            .or(self.survives.as_ref().map(|list| &list.usual))
+    }
+
+    /// The list of `--faults` with its extra faults, if it replaces the default.
+    pub(crate) fn fault_list(&self) -> Option<FaultList> {
+        Some(FaultList {
+            usual: self.faults.clone()?,
+            extra: self.extra_faults.clone(),
+        })
+    }
+
+    /// The extra faults that `--faults` or the profile names.
+    pub(crate) fn named_extra_faults(&self) -> Vec<ExtraFaultName> {
+        let is_named = |fault: &ExtraFaultName| {
+            self.extra_faults.contains(fault)
+                || self.survives.iter().any(|list| list.extra.contains(fault))
+        };
+        ExtraFaultName::ALL.into_iter().filter(is_named).collect()
+    }
+
+    /// These, and the actions unless a list of `--faults` leaves them out. A node that offers them declares them.
+    pub(crate) fn wanted_extra_faults(&self) -> Vec<ExtraFaultName> {
+        let mut faults = self.named_extra_faults();
+        let is_left_out = matches!(self.faults, Some(WantedFaults::Named(_)))
+            || self.schedule.steady_for.is_some();
+        if !is_left_out && !faults.contains(&ExtraFaultName::Actions) {
+            faults.push(ExtraFaultName::Actions);
+        }
+        faults
     }
 
     /// The patterns of all rules for logs.
@@ -256,7 +301,16 @@ impl Profile {
         if flags.faults.is_some() {
             (file.survives, file.replace_disks) = (None, None);
         }
-        flags.or(&file)
+        let mut options = flags.or(&file);
+        if options.time().is_none()
+            && options
+                .named_extra_faults()
+                .iter()
+                .any(|fault| fault.is_of_disk())
+        {
+            options.time = Some(TimeMode(Some(Time::Virtual)));
+        }
+        options
     }
 }
 

@@ -375,6 +375,12 @@ impl Probes {
         request.policy = policy;
         request.runs.extend(policy.is_small.then_some(1));
         request.replaces_disks = settings.replaces_disks;
+        request.extra_faults.clone_from(&settings.extra_faults);
+        request.guessed_faults.clone_from(&settings.faults);
+        let certain = settings.certain().faults;
+        request
+            .guessed_faults
+            .retain(|fault| !certain.contains(fault));
         request.follows_virtual_dialect = self.has_virtual_dialect;
         if policy.varies_size && draft.has_free_size() {
             request.sizes = Sizes::of(&subject, &settings.shape);

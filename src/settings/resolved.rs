@@ -1,6 +1,9 @@
 //! The settings of a campaign, as a pure function of the facts.
 
-use sibcheck_campaign::{Assumptions, FaultLevel, WantedFaults, fault_levels, single_level};
+use sibcheck_base::extra_fault::ExtraFaultName;
+use sibcheck_campaign::{
+    Assumptions, FaultLevel, WantedFaults, add_disk_levels, fault_levels, single_level,
+};
 use sibcheck_checkers::{Claim, sorting::Order};
 use sibcheck_search::Policy;
 use sibcheck_simulator::{
@@ -23,6 +26,7 @@ pub(crate) struct Settings {
     pub(crate) shape: Shape,
     /// The faults to inject.
     pub(crate) faults: Vec<FaultName>,
+    pub(crate) extra_faults: Vec<ExtraFaultName>,
     /// Whether some plans of a search replace a disk.
     pub(crate) replaces_disks: bool,
     /// Whether runs end with the check that the nodes serve again.
@@ -50,7 +54,7 @@ impl Settings {
             experiment,
         }
         .infer(policy.inference);
-        let wanted = options.faults.as_ref().or(options.survives.as_ref());
+        let wanted = options.listed_faults();
         let mut faults = wanted.unwrap_or(&WantedFaults::Usual).of(&shape.faults);
         let mut replaces_disks = options.replace_disks == Some(true) && shape.nodes > 1;
         let mut checks_recovery = options.recovers == Some(true) && can_recover(&shape);
@@ -71,6 +75,7 @@ impl Settings {
         Ok(Self {
             shape,
             faults,
+            extra_faults: options.wanted_extra_faults(),
             replaces_disks,
             checks_recovery,
             inferred,
@@ -82,7 +87,7 @@ impl Settings {
 
     /// The fault levels, without any runs.
     pub(crate) fn levels(&self) -> Vec<FaultLevel> {
-        if self.has_levels {
+        let mut levels = if self.has_levels {
             fault_levels(
                 &WantedFaults::Named(self.faults.clone()),
                 &self.faults,
@@ -90,7 +95,9 @@ impl Settings {
             )
         } else {
             single_level(self.faults.clone(), self.bursts)
-        }
+        };
+        add_disk_levels(&mut levels, &self.extra_faults, self.has_levels);
+        levels
     }
 
     /// The faults that are neither declared nor defaults.

@@ -43,6 +43,21 @@ pub(super) fn validate(options: &Options, shape: &Shape) -> Result<(), SettingsE
     for fault in options.named_faults() {
         validate_fault(*fault, options, shape)?;
     }
+    for fault in options.named_extra_faults() {
+        let name = fault.name();
+        refuse!(
+            shape.store.is_some(),
+            "--faults {name} is for programs (--bin); drop it, or check `sibcheck node` as a program"
+        );
+        refuse!(
+            options.schedule.steady_for.is_some(),
+            "--steady-for supports only the faults partition and reorder; leave {name} out of --faults"
+        );
+        refuse!(
+            fault.is_of_disk() && options.time() != Some(Time::Virtual),
+            "--faults {name} needs virtual time; add --time virtual or drop it"
+        );
+    }
     refuse!(
         options.localhost_ports.is_some() && !options.has_namespaces(),
         "--localhost-ports needs --network namespaces"

@@ -20,7 +20,7 @@ use crate::{
     job::Selector,
     observer::Observer,
     profile::{PLANS_FOLDER, in_own_words},
-    settings::{NamedDialect, Options, Prepared, Probes, Profile, SettingsError},
+    settings::{FaultList, NamedDialect, Options, Prepared, Probes, Profile, SettingsError},
 };
 
 /// Whether anything has had to do without virtual time.
@@ -177,11 +177,15 @@ fn for_this_machine(profile: &Profile, observer: &dyn Observer) -> Profile {
             options.forget_time(has_namespaces);
         }
         let needs_virtual = |fault: &FaultName| fault.in_virtual_time().is_some();
-        if let Some(WantedFaults::Named(faults)) = &mut options.survives
-            && faults.iter().any(needs_virtual)
+        if let Some(FaultList {
+            usual: WantedFaults::Named(faults),
+            extra,
+        }) = &mut options.survives
+            && (faults.iter().any(needs_virtual) || extra.iter().any(|fault| fault.is_of_disk()))
             && falls_back(&profile.overrides, observer)
         {
             faults.retain(|fault| !needs_virtual(fault));
+            extra.retain(|fault| !fault.is_of_disk());
         }
     }
     profile

@@ -20,6 +20,7 @@ mod dialects;
 mod directed;
 mod durability;
 mod evidence;
+mod extra_faults;
 mod files;
 mod first_hour;
 mod first_runs;

@@ -1,13 +1,13 @@
-//! Disk faults: a node's folder is lost, or restored from an old backup.
+//! Disk faults: a node's folder is lost, restored from an old backup, or has a bit flipped.
 
 use std::{
-    fs::{self, File},
+    fs::{self, File, Permissions},
     io,
-    os::unix::fs::symlink,
+    os::unix::fs::{FileExt, PermissionsExt, symlink},
     path::{Path, PathBuf},
 };
 
-use sibcheck_base::files::remove_folder;
+use sibcheck_base::{files::remove_folder, outside, random::mixed};
 use sibcheck_process::sparse;
 use sibcheck_simulator::workloads::Workload;
 
@@ -61,6 +61,14 @@ impl<W: Workload> External<'_, W> {
         changed.ok()
     }
 
+    /// Flips a bit in the files of a dead node, if they have any data. Returns its place in words.
+    pub(super) fn flip_bit(&mut self, node: u32, choice: u64) -> Option<String> {
+        let place = flip_bit(&self.folder_of(node), choice);
+        place
+            .map_err(|error| self.fail_disk(node, "corrupted", &error))
+            .ok()?
+    }
+
     fn fail_disk(&mut self, node: u32, what: &str, error: &io::Error) {
         let what = format!("its folder could not be {what}: {error}");
         let remedy = "it should create files and folders that its group may read and remove";
@@ -75,6 +83,58 @@ fn file_names(folder: &Path) -> io::Result<Vec<std::ffi::OsString>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
         Err(error) => Err(error),
     }
+}
+
+/// Adds the regular files below a folder that have data, each with the number of its bytes that are not zero.
+fn list_data(folder: &Path, files: &mut Vec<(PathBuf, u64)>) -> io::Result<()> {
+    for name in file_names(folder)? {
+        let path = folder.join(name);
+        let kind = fs::symlink_metadata(&path)?.file_type();
+        if kind.is_dir() {
+            list_data(&path, files)?;
+        } else if kind.is_file() {
+            let mut count = 0;
+            sparse::for_each_nonzero(&File::open(&path)?, |_| count += 1)?;
+            files.extend((count > 0).then_some((path, count)));
+        }
+    }
+    Ok(())
+}
+
+/// Flips a bit below a folder. Zeros are left alone, since they are mostly room that was reserved. The file keeps its time.
+fn flip_bit(folder: &Path, choice: u64) -> io::Result<Option<String>> {
+    let mut files = Vec::new();
+    list_data(folder, &mut files)?;
+    files.sort_unstable();
+    let chosen = mixed(choice, 0).checked_rem(files.len() as u64);
+    let Some((path, count)) = chosen.and_then(|at| files.get(usize::try_from(at).ok()?)) else {
+        return Ok(None);
+    };
+    let (wanted, bit) = (mixed(choice, 1) % count, mixed(choice, 2) % 8);
+    let (mut seen, mut offset) = (0, 0);
+    sparse::for_each_nonzero(&File::open(path)?, |at| {
+        if seen == wanted {
+            offset = at;
+        }
+        seen += 1;
+    })?;
+    let metadata = fs::metadata(path)?;
+    // A read-only file is made writable temporarily.
+    fs::set_permissions(
+        path,
+        Permissions::from_mode(metadata.permissions().mode() | 0o600),
+    )?;
+    let file = File::options().read(true).write(true).open(path)?;
+    let mut byte = [0];
+    file.read_exact_at(&mut byte, offset)?;
+    file.write_all_at(&[byte[0] ^ 1 << bit], offset)?;
+    file.set_modified(metadata.modified()?)?;
+    file.set_permissions(metadata.permissions())?;
+    let name = outside::path(path.strip_prefix(folder).unwrap_or(path));
+    Ok(Some(format!(
+        "bit {bit} at offset {offset} of {name} ({} bytes)",
+        metadata.len()
+    )))
 }
 
 /// Copies files, folders and links, the first two with their times. Sockets and pipes are skipped: their process is gone when the copy is used.
@@ -139,11 +199,30 @@ fn count_changed(one: &Path, other: &Path) -> io::Result<u64> {
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::{FileExt, MetadataExt};
+    use std::os::unix::fs::MetadataExt;
 
     use sibcheck_base::files::Temporary;
 
     use super::*;
+
+    #[test]
+    fn exactly_one_bit_of_data_is_flipped() {
+        let temporary = Temporary::of_process("flip");
+        let (folder, path) = (temporary.path(), temporary.path().join("wal/0"));
+        fs::create_dir_all(folder.join("wal")).unwrap();
+        fs::write(folder.join("lock"), "").unwrap();
+        assert_eq!(flip_bit(folder, 1).unwrap(), None);
+        for choice in 0..20 {
+            fs::write(&path, b"\0\0a\0").unwrap();
+            let place = flip_bit(folder, choice).unwrap().unwrap();
+            assert!(place.ends_with("at offset 2 of wal/0 (4 bytes)"), "{place}");
+            let bytes = fs::read(&path).unwrap();
+            assert_eq!(
+                (bytes[0], bytes[1], (bytes[2] ^ b'a').count_ones(), bytes[3]),
+                (0, 0, 1, 0)
+            );
+        }
+    }
 
     #[test]
     fn a_backup_keeps_holes_and_times() {

@@ -48,6 +48,14 @@ pub(super) fn of_malformed(node: &str, malformed: &Malformed) -> NodeFailure {
     })
 }
 
+/// Whether an error means that the process has ended by itself.
+pub(super) const fn is_exit(error: &ExternalError) -> bool {
+    matches!(
+        error,
+        ExternalError::Died { .. } | ExternalError::Closed { .. }
+    )
+}
+
 /// The failure of a process, whose error already contains the node and the remedy.
 pub(super) fn of_process(error: &ExternalError) -> NodeFailure {
     let kind = match error {

@@ -8,7 +8,7 @@ use sibcheck_process::{
 use sibcheck_simulator::{nodes::Output, simulation::Death, workloads::Workload};
 
 use super::{
-    Deviation, External, FailureKind, NodeFailure, Packet, Transport, framing::Framer,
+    Deviation, External, FailureKind, NodeFailure, Packet, Transport, failures, framing::Framer,
     silence::Silence,
 };
 
@@ -185,6 +185,7 @@ impl<W: Workload> External<'_, W> {
             Err(ExternalError::Died { .. }) if self.members[node as usize].is_stopping => {
                 self.kill(node, Death::Kill);
             }
+            Err(error) if failures::is_exit(&error) && self.excuse(node) => {}
             Err(error) => self.fail_process(&error),
         }
         self.continue_restart(node, out);
@@ -245,6 +246,7 @@ impl<W: Workload> External<'_, W> {
     /// Starts a node's process.
     pub(super) fn spawn(&mut self, node: u32) -> Result<(), ExternalError> {
         self.end_log(node);
+        self.corrupt_before_start(node);
         self.members[node as usize].framer = Framer::default();
         self.members[node as usize].initialised = false;
         self.members[node as usize].greeting_pending = false;
@@ -274,6 +276,7 @@ impl<W: Workload> External<'_, W> {
         self.starts += 1;
         self.file_operations.on_spawn(node);
         self.members[node as usize].process = Some(process);
+        self.carry_disk_error_over(node);
         self.push_time(node);
         Ok(())
     }
@@ -300,9 +303,13 @@ impl<W: Workload> External<'_, W> {
                 self.file_operations.record(node, member, site, time.get());
             }
         }
+        self.take_disk_error(node);
     }
 
     pub(super) fn fail_init_timeout(&mut self, node: u32) {
+        if self.excuse(node) {
+            return;
+        }
         self.fail_unresponsive(
             FailureKind::Silence,
             node,

@@ -8,7 +8,7 @@ use sibcheck_simulator::{
     simulation::{Death, Transition},
 };
 
-use super::{framing::Framer, wire::Packet};
+use super::{extra_faults::DiskState, framing::Framer, wire::Packet};
 
 /// A node of a run.
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
@@ -39,6 +39,7 @@ pub(super) struct Member {
     pub(super) crash_point: Option<u32>,
     /// How it dies at a crash point.
     pub(super) death: Death,
+    pub(super) disk: DiskState,
     pub(super) paused: bool,
     /// Whether it is a server in virtual time whose input was closed. It runs until it exits or has to restart.
     pub(super) is_stopping: bool,
@@ -64,6 +65,7 @@ impl Default for Member {
             got_request_last: false,
             crash_point: None,
             death: Death::Kill,
+            disk: DiskState::default(),
             paused: false,
             is_stopping: false,
             needs_settling: false,

@@ -8,10 +8,12 @@
 mod bursts;
 mod clients;
 mod conversation;
+mod delivery;
 mod deviations;
 mod disk;
 mod envelope;
 mod expectations;
+mod extra_faults;
 mod failures;
 mod file_operations;
 mod framing;
@@ -20,6 +22,7 @@ mod machine;
 mod member;
 mod message_class;
 mod names;
+mod operator;
 mod parse;
 mod probe_deaths;
 mod probes;
@@ -67,14 +70,13 @@ use std::{
 };
 
 use compact_str::CompactString;
-use serde_json::json;
 use sibcheck_base::{random::stable_hash, time::nanos};
 use sibcheck_campaign::{PREEMPTED_RUNS, SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS};
 use sibcheck_clocks::Actor;
 use sibcheck_process::{ExternalError, Leaks, Process, SpawnOptions, now};
 use sibcheck_simulator::{
-    nodes::{Grace, Nodes, Output, Usage},
-    plans::{Plan, Time},
+    nodes::{DiskEvent, ExtraRequest, Grace, Nodes, Output, Usage},
+    plans::{ExtraFault, Plan, Time},
     simulation::{Address, Death, FaultRules, Nanos, Packets, Transition},
     workloads::{Codec, Request, Schema as _, Topology, Workload},
 };
@@ -84,6 +86,7 @@ use crate::services::Services;
 
 use envelope::MessageIds;
 use expectations::Expectations;
+use extra_faults::ExtraFaults;
 use member::{Member, Starting};
 use quiescence::Quiescence;
 use recorder::Recorder;
@@ -166,8 +169,9 @@ pub struct External<'p, W: Workload> {
     topology: Topology,
     /// The services that nodes may call.
     services: Services,
-    /// The number of requests to join or to leave.
-    membership_requests: u64,
+    /// The number of the operator's requests.
+    operator_requests: u64,
+    pub(crate) extra: ExtraFaults,
     /// The number of messages delivered to nodes, from clients and from nodes.
     pub delivered: u64,
     /// How many messages of each type nodes have sent to each other.
@@ -181,9 +185,6 @@ const MIN_REAL_TIME_LIMIT: Duration = Duration::from_secs(30);
 
 /// The sender of `init`.
 const INITIATOR: &str = "c0";
-
-/// The sender of requests to join or to leave.
-const OPERATOR: &str = "operator";
 
 /// The remedy for a line that is not a message.
 const STDOUT_IS_FOR_MESSAGES: &str =
@@ -240,7 +241,8 @@ impl<'p, W: Workload> External<'p, W> {
             preempts_threads: false,
             topology: plan.topology,
             services: Services::new(plan.network.seed),
-            membership_requests: 0,
+            operator_requests: 0,
+            extra: ExtraFaults::default(),
             delivered: 0,
             sent: BTreeMap::new(),
             first_error: None,
@@ -306,6 +308,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
             && self.failure.is_none()
             && let Err(error) = self.launch(&nodes, first == 0)
             && !self.reap_crashed(node)
+            && !(failures::is_exit(&error) && self.excuse(node))
         {
             self.fail_process(&error);
         }
@@ -335,47 +338,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         message: Packet,
         out: &mut Vec<Output<Packet>>,
     ) {
-        let is_request = matches!(message.wire, Wire::Request { .. });
-        self.members[node as usize].got_request_last = is_request;
-        if let Some(relayed) = &message.relayed {
-            return self.deliver_relayed(node, relayed, out);
-        }
-        let line = match message.wire {
-            Wire::Line(line) => {
-                if !self.time.is_real() && self.storm.on_delivery(node, message.hop) {
-                    return self.fail_storm(node);
-                }
-                line
-            }
-            Wire::Service { service, body } => {
-                let sender = self.names[node as usize].as_str();
-                let response = self.services.answer(service, sender, &body).into();
-                out.push(Output::Send(
-                    Address::Node(node),
-                    Wire::Line(response).into(),
-                ));
-                return;
-            }
-            Wire::Request { request, line } => {
-                self.status.on_request(&line);
-                self.storm.on_request(node);
-                self.schedule_preemptions();
-                if let Some(sent) = self.requests.get_mut(&request) {
-                    sent.node = Some(node);
-                    self.in_flight.entry(sent.client).or_default().push(request);
-                    self.members[node as usize].sent_to_peer = false;
-                }
-                line
-            }
-            Wire::Answer { .. } => return,
-        };
-        if let Some(starting) = &mut self.members[node as usize].starting
-            && (is_request || !starting.hears_peers)
-        {
-            starting.held.push(line);
-            return;
-        }
-        self.send_line(node, &line, out);
+        self.deliver_packet(node, message, out);
     }
 
     fn are_busy(&self) -> bool {
@@ -457,16 +420,21 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn change_members(&mut self, node: u32, change: Change, out: &mut Vec<Output<Packet>>) {
-        let Some(membership) = self.schema.members() else {
-            return;
-        };
-        self.membership_requests += 1;
-        let mut body = membership.body(change);
-        body.insert("msg_id".into(), self.membership_requests.into());
-        let message = json!({"src": OPERATOR, "dest": self.names[node as usize], "body": body});
-        let line = message.to_string().into();
-        // The operator is local to the node: there is no network between them.
-        self.deliver(node, Address::Node(node), Wire::Line(line).into(), out);
+        if let Some(membership) = self.schema.members() {
+            self.send_as_operator(node, membership.body(change), out);
+        }
+    }
+
+    fn extra_faults(&self) -> Vec<ExtraFault> {
+        self.extra.planned.clone()
+    }
+
+    fn apply_extra(&mut self, node: u32, request: ExtraRequest<'_>, out: &mut Vec<Output<Packet>>) {
+        self.handle_extra(node, request, out);
+    }
+
+    fn take_disk_events(&mut self) -> Vec<DiskEvent> {
+        std::mem::take(&mut self.extra.events)
     }
 
     fn clock_was_used(&mut self, node: u32) -> bool {

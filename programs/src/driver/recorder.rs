@@ -250,21 +250,20 @@ impl<W: Workload> External<'_, W> {
         self.record(node, Event::Startup(sender, message));
     }
 
+    /// Records what a fault has done to a node, as a phrase that follows its name.
+    pub(super) fn record_fault(&mut self, node: u32, phrase: String) {
+        self.record(node, Event::Text(Kind::Files, phrase));
+    }
+
     /// Records the file operation at which a dead process crashed, and what it lost with its power.
     pub(super) fn record_death(&mut self, node: u32, process: &Process) {
         self.record_log(node);
         if let Some(call) = process.crashed_call() {
-            self.record(
-                node,
-                Event::Text(Kind::Files, format!("crashed just before {call}")),
-            );
+            self.record_fault(node, format!("crashed just before {call}"));
         }
         let files = process.reverted_files();
         if !files.is_empty() {
-            self.record(
-                node,
-                Event::Text(Kind::Files, format!("lost power: {}", files.join("; "))),
-            );
+            self.record_fault(node, format!("lost power: {}", files.join("; ")));
         }
     }
 

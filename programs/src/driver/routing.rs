@@ -16,10 +16,11 @@ use super::failures;
 use crate::{big_integers, services::Services};
 
 use super::{
-    Deviation, External, FailureKind, INITIATOR, OPERATOR, Output, Packet, STDOUT_IS_FOR_MESSAGES,
-    Wire, deviations,
+    Deviation, External, FailureKind, INITIATOR, Output, Packet, STDOUT_IS_FOR_MESSAGES, Wire,
+    deviations,
     failures::BadLine,
     framing::{Frame, Malformed},
+    operator::OPERATOR,
     parse,
 };
 
@@ -205,7 +206,8 @@ impl<W: Workload> External<'_, W> {
                 self.handle_init_response(node, &body, frame);
             }
         } else if to == OPERATOR {
-            if body.get("type") == Some(&"error".into()) {
+            if !self.take_action_response(node, &body) && body.get("type") == Some(&"error".into())
+            {
                 self.record_deviation(node, Deviation::RefusedMembership, frame);
             }
         } else if let Some(&client) = self.clients.get(to.as_str()) {
@@ -270,6 +272,9 @@ impl<W: Workload> External<'_, W> {
     fn handle_init_response(&mut self, node: u32, body: &Body, frame: &Frame) {
         self.check_types(node, body, frame);
         if body.get("type") == Some(&"error".into()) {
+            if self.excuse(node) {
+                return;
+            }
             return self.fail_at(
                 node,
                 (frame.number, &frame.text),
@@ -278,6 +283,7 @@ impl<W: Workload> External<'_, W> {
                 "accept any node_id and node_ids; if names are hard-coded, list them in --node-names",
             );
         }
+        self.extra.on_init(node, body);
         self.status.end_start(self.names[node as usize].as_str());
         if std::mem::replace(&mut self.members[node as usize].initialised, true) {
             self.record_deviation(node, Deviation::Repeated, frame);

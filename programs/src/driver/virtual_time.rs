@@ -33,7 +33,7 @@ pub(super) struct VirtualTime {
     /// The nodes whose file operations are traced, which is slow.
     pub(super) crash_points: Vec<u32>,
     /// The nodes that lose power. Each of their syncs costs a copy of the file.
-    power_losses: Vec<u32>,
+    pub(super) power_losses: Vec<u32>,
     /// The number of starts of each node.
     incarnations: Vec<u64>,
     /// The clock of each node's machine.

@@ -1,14 +1,14 @@
-//! Aims crashes at the distinct file operations of a program, after ALICE (Pillai et al. 2014).
+//! Aims crashes and disk errors at the distinct file operations of a program, after ALICE (Pillai et al. 2014).
 //!
 //! A run is a function of its plan. So the plan of a run that reached a file operation, with one more fault, crashes there.
 //! What follows that crash is no longer known. Further crashes in the same run are aimed only roughly, at sites that none has hit.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
 
 use sibcheck_campaign::CheckedRun;
 use sibcheck_simulator::{
     plans::{
-        Plan, Position, Shape,
+        ExtendedPlan, ExtraFault, Plan, Position, Shape,
         restarts::{AfterRestart, Aim, CrashPoint, Ending, Outage},
     },
     simulation::Nanos,
@@ -41,7 +41,7 @@ const MAX_PLANS_PER_CALL: usize = 14;
 /// A run in which a site was reached.
 #[derive(Debug)]
 struct Source {
-    plan: Plan,
+    run: ExtendedPlan,
     /// The time and the step of each client operation.
     begun: Vec<(Nanos, Position)>,
     cost: u64,
@@ -57,8 +57,8 @@ impl Source {
                 .filter(|fault| fault.what.death().is_some());
             (u64::from(plan.nodes) + deaths.count() as u64) * START_COST
         };
-        let events = self.cost.saturating_sub(starts(&self.plan));
-        starts(plan) + events * plan.operations() as u64 / self.plan.operations().max(1) as u64
+        let events = self.cost.saturating_sub(starts(&self.run.plan));
+        starts(plan) + events * plan.operations() as u64 / self.run.plan.operations().max(1) as u64
     }
 }
 
@@ -74,6 +74,8 @@ struct Site {
     count: usize,
     /// The number of plans that were aimed at it.
     tries: usize,
+    /// The same for disk errors.
+    error_tries: usize,
     /// Whether all plans for its source have been made.
     is_done: bool,
     is_hit: bool,
@@ -86,13 +88,15 @@ pub(super) struct CrashSites {
     sites: BTreeMap<u64, Site>,
     /// The number of aimed plans so far.
     plans: usize,
+    /// Whether the next plan has a disk error, if there are both kinds.
+    is_turn_of_errors: bool,
 }
 
 impl CrashSites {
     /// Adds the file operations of a run.
     pub(super) fn add_run(
         &mut self,
-        plan: &Plan,
+        (plan, extra_faults): (&Plan, &[ExtraFault]),
         checked: &CheckedRun,
         operations: &FileOperations,
         cost: u64,
@@ -104,7 +108,10 @@ impl CrashSites {
             .operations()
             .map(|operation| Nanos(operation.invoked));
         let source = Arc::new(Source {
-            plan: plan.clone(),
+            run: ExtendedPlan {
+                plan: plan.clone(),
+                extra_faults: extra_faults.to_vec(),
+            },
             begun: times.zip(checked.run.steps.iter().copied()).collect(),
             cost,
         });
@@ -120,6 +127,7 @@ impl CrashSites {
                 aim: operations.aims.get(hash).copied(),
                 count: points.len(),
                 tries: 0,
+                error_tries: 0,
                 is_done: false,
                 is_hit: operations.hit.contains(hash),
                 is_of_directed_run: false,
@@ -169,12 +177,18 @@ impl CrashSites {
             .collect()
     }
 
-    /// The next plans that crash at a site: one, and more while they are expected to cost less than `budget`.
-    pub(super) fn next_plans(&mut self, shape: &Shape, budget: u64) -> Vec<Plan> {
+    /// The next plans that are aimed at a site: one, and more while they are expected to cost less than `budget`. Given bounds
+    /// for disk errors, every other plan has one.
+    pub(super) fn next_plans(
+        &mut self,
+        shape: &Shape,
+        of_errors: Option<&Shape>,
+        budget: u64,
+    ) -> Vec<ExtendedPlan> {
         let (mut plans, mut spent) = (Vec::new(), 0);
         while spent <= budget
             && plans.len() < MAX_PLANS_PER_CALL
-            && let Some((plan, cost)) = self.next_plan(shape)
+            && let Some((plan, cost)) = self.next_plan(shape, of_errors)
         {
             plans.push(plan);
             spent += cost;
@@ -183,11 +197,46 @@ impl CrashSites {
     }
 
     /// The next such plan, and its expected cost.
+    fn next_plan(
+        &mut self,
+        shape: &Shape,
+        of_errors: Option<&Shape>,
+    ) -> Option<(ExtendedPlan, u64)> {
+        let Some(of_errors) = of_errors else {
+            return self.next_crash(shape);
+        };
+        self.is_turn_of_errors ^= true;
+        if self.is_turn_of_errors {
+            self.next_error(shape, of_errors)
+                .or_else(|| self.next_crash(shape))
+        } else {
+            self.next_crash(shape)
+                .or_else(|| self.next_error(shape, of_errors))
+        }
+    }
+
+    /// The next plan with a disk error. The sites take turns, the most frequent first: those of requests have the most to lose.
+    fn next_error(&mut self, shape: &Shape, of_errors: &Shape) -> Option<(ExtendedPlan, u64)> {
+        let open = self.sites.values_mut().filter(|site| {
+            site.error_tries < ExtendedPlan::AIMED_ERRORS && is_within(&site.source.run.plan, shape)
+        });
+        let site = open.min_by_key(|site| (site.error_tries, Reverse(site.count)))?;
+        let (Source { run, begun, .. }, point) = (
+            &*site.source,
+            site.points[site.error_tries % POINTS_PER_SITE],
+        );
+        let plan = run.with_error_at(begun, point, site.error_tries, of_errors);
+        site.error_tries += 1;
+        let cost = site.source.cost_of(&plan.plan) + START_COST;
+        Some((plan, cost))
+    }
+
+    /// The next plan with a crash.
     ///
     /// A site's run gets a plan for each allowed outage, and one in which all nodes go down and no write follows. That one comes
     /// first if there are peers, which would repair the damage. The sites take turns: first those that were not hit, and of
     /// these the rarest.
-    fn next_plan(&mut self, shape: &Shape) -> Option<(Plan, u64)> {
+    fn next_crash(&mut self, shape: &Shape) -> Option<(ExtendedPlan, u64)> {
         let mut outages = Outage::allowed(shape);
         outages.retain(|outage| *outage != Outage::Stop);
         let mildest = *outages
@@ -200,7 +249,7 @@ impl CrashSites {
         let open = self.sites.values_mut().filter(|site| {
             !site.is_done
                 && site.tries < RUNS_PER_SITE * outages.len()
-                && is_within(&site.source.plan, shape)
+                && is_within(&site.source.run.plan, shape)
         });
         let site = open.min_by_key(|site| {
             (
@@ -232,9 +281,12 @@ impl CrashSites {
             .filter_map(|site| site.aim.take())
             .take(MAX_FURTHER_SITES)
             .collect();
-        let plan = ending.at_crash_point(&source.plan, &source.begun, point, &further);
-        let cost = source.cost_of(&plan);
-        Some((plan, cost))
+        let plan = ending.at_crash_point(&source.run.plan, &source.begun, point, &further);
+        let (cost, extra_faults) = (
+            source.cost_of(&plan),
+            source.run.extra_faults_until(point.at),
+        );
+        Some((ExtendedPlan { plan, extra_faults }, cost))
     }
 }
 

@@ -11,6 +11,7 @@ mod logging;
 mod quiet_reads;
 mod servers;
 mod shown;
+mod statistics;
 mod subject;
 mod time;
 
@@ -31,7 +32,6 @@ pub use time::{
 
 use std::{
     any::Any,
-    collections::BTreeMap,
     fs, io,
     path::{Path, PathBuf},
     sync::{
@@ -50,21 +50,21 @@ use sibcheck_base::{
 use sibcheck_campaign::{
     CampaignOn, CheckedRun, LOST_COMMITS, OVERSIZED_RUNS, RunError, Subject, UNSEEN_TIMERS,
     check_run,
+    kept::EXTRA_FAULT_RUNS,
     logs::{LogViolation, RETESTED_PATTERN},
 };
 use sibcheck_checkers_core::{Claim, Outcome, calls, history::Status};
-use sibcheck_process::{self as process, CpuPin, Leaks};
+use sibcheck_process::{self as process, CpuPin};
 use sibcheck_simulator::{
     plans::{LocalhostPorts, Machine, NetworkKind, Plan, PlanFile, Schedule, Time},
     runner,
     simulation::Nanos,
     with_words,
-    workloads::{Dialect, Schema as _, Workload},
+    workloads::Workload,
 };
 
 use crate::driver::{
-    BadNames, Deviation, External, FailureKind, NodeFailure, NodeNames, ProbeDeaths, Program,
-    Tolerated,
+    BadNames, External, FailureKind, NodeFailure, NodeNames, ProbeDeaths, Program, Tolerated,
 };
 
 /// How much later than a node this process may get the signal that ends their job.
@@ -167,6 +167,9 @@ impl ProgramUnderTest {
         let mut subject = Self::new(program);
         (subject.schedule.network, subject.is_replay) = (file.setup.network, true);
         subject.schedule.max_down = file.setup.max_down;
+        lock(&subject.stats)
+            .extra_faults
+            .clone_from(&file.setup.extra_faults);
         subject.localhost_ports = file.setup.localhost_ports.clone();
         subject.preempts_threads = file.setup.preempts_threads;
         subject.set_recovery_check(file.setup.checks_recovery);
@@ -209,73 +212,6 @@ impl ProgramUnderTest {
     #[doc(hidden)]
     pub fn share_exit_habit(&mut self, ignores_eof: &Arc<AtomicBool>) {
         lock(&self.stats).tolerated.ignores_eof = Arc::clone(ignores_eof);
-    }
-
-    /// Reads the statistics of all runs so far.
-    fn with_stats<T>(&self, read: impl FnOnce(&Shown) -> T) -> T {
-        read(&lock(&self.stats))
-    }
-
-    /// Why plans for virtual time run in real time: the program never becomes idle, or this system cannot
-    /// show whether it is idle.
-    pub fn real_time_because(&self) -> Option<String> {
-        self.with_stats(|stats| stats.real_time_because.clone())
-    }
-
-    /// Makes all runs use real time, since the program was observed never to become idle.
-    pub fn expect_real_time(&self) {
-        let mut stats = lock(&self.stats);
-        let why = || "the program is never idle".to_owned();
-        stats.real_time_because.get_or_insert_with(why);
-    }
-
-    /// The behaviour that could not be bound to virtual time in any run.
-    pub fn leaks(&self) -> Leaks {
-        self.with_stats(|stats| stats.leaks.clone())
-    }
-
-    /// The deviations that were tolerated in all runs: each kind with its count and its first instance.
-    pub fn tolerated(&self) -> Vec<(Deviation, u64, String)> {
-        self.with_stats(|stats| stats.tolerated.iter().collect())
-    }
-
-    /// Whether the folders of its nodes have symlinks to the entries of this process's working directory, since the
-    /// nodes do not start without them.
-    pub fn has_links(&self) -> bool {
-        self.program.has_links()
-    }
-
-    /// The dialect of the program.
-    pub fn dialect(&self) -> &Dialect {
-        &self.program.dialect
-    }
-
-    /// What was not exercised with this number of nodes because the dialect cannot express it, one sentence
-    /// each.
-    pub fn not_exercised(&self, nodes: u32) -> Vec<String> {
-        let opaque = self.with_stats(|stats| stats.saw_opaque_clock);
-        with_words!(self.program.dialect.words(), W, schema => schema.not_exercised(nodes, opaque))
-    }
-
-    /// The number of messages that were delivered to nodes in all runs.
-    pub fn delivered(&self) -> u64 {
-        self.with_stats(|stats| stats.delivered)
-    }
-
-    /// The distinct file operations of all runs, each with whether a node has crashed at it.
-    #[doc(hidden)]
-    pub fn crash_sites(&self) -> BTreeMap<u64, bool> {
-        self.with_stats(|stats| stats.crash_sites.hits())
-    }
-
-    /// The first error that a client got in any run.
-    pub fn first_error(&self) -> Option<String> {
-        self.with_stats(|stats| stats.first_error.clone())
-    }
-
-    /// How many messages of each type its nodes have sent to each other in all runs.
-    pub fn sent(&self) -> BTreeMap<String, u64> {
-        self.with_stats(|stats| stats.sent.clone())
     }
 
     /// Runs a plan with new processes and checks the history. If a node fails, the history ends there.
@@ -388,9 +324,11 @@ impl ProgramUnderTest {
         nodes: &mut External<'_, W>,
         plan: &Plan,
         purpose: Purpose,
-        is_probe: bool,
+        known: &Shown,
     ) {
+        let is_probe = known.is_probe;
         nodes.use_machine(&self.machine, plan, is_probe);
+        nodes.use_extra_faults(&known.extra_faults);
         nodes.check_logs(if is_probe {
             &[]
         } else {
@@ -424,12 +362,12 @@ impl ProgramUnderTest {
     ) -> Result<Observed, RunError> {
         let mut nodes = self.create_nodes::<W>(schema, plan, &folder, &stats.tolerated)?;
         nodes.quiet_period = quiet_period;
-        self.set_up(&mut nodes, plan, purpose, stats.is_probe);
+        self.set_up(&mut nodes, plan, purpose, stats);
         let pin = (plan.time == Time::Virtual).then(|| CpuPin::new(None));
         let (mut recorded, trace) = runner::drive_recorded(plan, &mut nodes);
         let history = &recorded.history;
         nodes.check_final_reads(&history.operations, recorded.run.first_final_read);
-        add_limits(&mut recorded.run, nodes.has_unseen_timers());
+        add_situations(&mut recorded.run, &mut nodes);
         // A steady schedule gets Maelstrom's verdict.
         if self.schedule.steady_for.is_some()
             && plan.claim == Claim::Eventual
@@ -448,7 +386,7 @@ impl ProgramUnderTest {
         if let Some(behaviours) = &mut stats.behaviours {
             *behaviours = trace.behaviours(plan.nodes, &nodes);
         }
-        let counts = Shown::of_nodes(&nodes, plan, &recorded.run);
+        let counts = Shown::of_nodes(&nodes, plan, &recorded.run, purpose);
         let failure = nodes.failure_on(&self.machine);
         recorded.run.machine_was_busy = failure
             .as_ref()
@@ -467,8 +405,10 @@ impl ProgramUnderTest {
         );
         let checked = check_run::<W>(plan, recorded)?;
         if purpose == Purpose::Search {
-            let sites = &mut stats.crash_sites;
-            sites.add_run(plan, &checked, &nodes.file_operations, counts.cost);
+            let (run, operations) = ((plan, &stats.extra_faults[..]), &nodes.file_operations);
+            stats
+                .crash_sites
+                .add_run(run, &checked, operations, counts.cost);
         }
         let (of_machine, failure) = match failure {
             Some(failure) if failure.is_of_machine() => (Some(failure.without_place()), None),
@@ -563,9 +503,12 @@ fn gravest(
     }
 }
 
-/// Adds the situations that limit what a run has shown.
-fn add_limits(run: &mut runner::Run, has_unseen_timers: bool) {
-    if has_unseen_timers {
+/// Adds the situations that limit or extend what a run has shown.
+fn add_situations<W: Workload>(run: &mut runner::Run, nodes: &mut External<'_, W>) {
+    if !nodes.extra.struck.is_empty() {
+        run.situations.push((EXTRA_FAULT_RUNS, 1));
+    }
+    if nodes.has_unseen_timers() {
         run.situations.push((UNSEEN_TIMERS, 1));
     }
     if run.cut_short.is_some() {

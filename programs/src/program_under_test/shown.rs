@@ -1,12 +1,13 @@
 //! What the runs of a program have shown.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use sibcheck_campaign::add_counts;
+use sibcheck_base::extra_fault::ExtraFaultName;
+use sibcheck_campaign::{Purpose, add_counts};
 use sibcheck_process::Leaks;
 use sibcheck_simulator::{
     nodes::Nodes as _,
-    plans::{Plan, Time},
+    plans::{ExtraFault, Plan, Time},
     runner::{Behaviours, Run},
     workloads::Workload,
 };
@@ -44,6 +45,14 @@ pub struct Shown {
     /// The behaviours of the latest run, if they were asked for.
     pub(super) behaviours: Option<Behaviours>,
     pub(super) crash_sites: CrashSites,
+    /// The actions that nodes have offered, each with the position of a node.
+    pub(super) actions: BTreeSet<(u32, String)>,
+    /// The number of runs in which each kind of extra fault has happened.
+    pub(super) extra_runs: BTreeMap<ExtraFaultName, u64>,
+    /// For each action with a response, the text of an error, unless any response was none.
+    pub(super) action_errors: BTreeMap<String, Option<String>>,
+    /// The extra faults of the next run.
+    pub(super) extra_faults: Vec<ExtraFault>,
     /// Whether the next run is a probe.
     pub(super) is_probe: bool,
     /// Whether the next run keeps its trace even if it passes.
@@ -56,13 +65,24 @@ impl Shown {
         Self {
             tolerated: self.tolerated.without_counts(),
             real_time_because: self.real_time_because.clone(),
+            extra_faults: self.extra_faults.clone(),
             is_probe: self.is_probe,
             ..Self::default()
         }
     }
 
     /// What the nodes of a finished run have counted.
-    pub(super) fn of_nodes<W: Workload>(nodes: &External<'_, W>, plan: &Plan, run: &Run) -> Self {
+    pub(super) fn of_nodes<W: Workload>(
+        nodes: &External<'_, W>,
+        plan: &Plan,
+        run: &Run,
+        purpose: Purpose,
+    ) -> Self {
+        let struck = nodes
+            .extra
+            .struck
+            .iter()
+            .filter(|_| purpose == Purpose::Search);
         Self {
             cost: if plan.time == Time::Virtual {
                 nodes.starts * START_COST + run.traffic.sent + nodes.usage.timers
@@ -70,6 +90,10 @@ impl Shown {
                 u64::from(plan.nodes)
                     * (START_COST + plan.operations() as u64 * EVENTS_PER_OPERATION)
             },
+            actions: nodes.extra.offered.clone(),
+            extra_runs: struck.map(|kind| (*kind, 1)).collect(),
+            // Of the responses to an action, the one without an error comes first.
+            action_errors: nodes.extra.responses.iter().rev().cloned().collect(),
             delivered: nodes.delivered,
             timers_fired: nodes.usage.timers,
             sent: nodes.sent.clone(),
@@ -81,9 +105,23 @@ impl Shown {
         }
     }
 
+    /// Adds what the extra faults of another run have done.
+    pub(super) fn merge_extra_faults(&mut self, run: &Self) {
+        add_counts(&mut self.extra_runs, &run.extra_runs);
+        for (name, error) in &run.action_errors {
+            let known = self
+                .action_errors
+                .entry(name.clone())
+                .or_insert_with(|| error.clone());
+            known.take_if(|_| error.is_none());
+        }
+    }
+
     /// Adds the observations of another run.
     pub(super) fn merge(&mut self, run: Self) {
         self.tolerated.merge(&run.tolerated);
+        self.merge_extra_faults(&run);
+        self.actions.extend(run.actions);
         self.delivered += run.delivered;
         self.cost += run.cost;
         self.timers_fired += run.timers_fired;

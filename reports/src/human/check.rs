@@ -263,7 +263,9 @@ fn write_program(
             "network faults had no effect: the nodes send each other no messages, and need none";
         writeln!(out, "{}", wrapped(text, "    ", "      ", width))?;
     }
-    if let Some(text) = first_failure(&program.rungs, faultless) {
+    if let Some(text) = first_failure(&program.rungs, faultless)
+        .filter(|_| checked.basis.extra_faults_of_finding.is_empty())
+    {
         writeln!(out, "{}", wrapped(&text, "    ", "      ", width))?;
     }
     if checked.proof.is_some()

@@ -20,7 +20,10 @@ pub(super) fn rows_to_show(checked: &Checked, verbose: bool) -> Vec<Row> {
     if verbose {
         return rows;
     }
-    if checked.row_of(Aspect::Recovery).state == RowState::Failed || checked.basis.is_of_kept_plan {
+    if checked.row_of(Aspect::Recovery).state == RowState::Failed
+        || checked.basis.is_of_kept_plan
+        || !checked.basis.extra_faults_of_finding.is_empty()
+    {
         // Neither the steps nor the totals of such a finding need show its faults.
         rows.retain(|row| row.state == RowState::Failed);
         return rows;

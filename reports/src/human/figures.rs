@@ -21,12 +21,12 @@ pub(super) fn write_brief(out: &mut String, checked: &Checked, width: usize) -> 
     row("runs", &runs(checked))?;
     write_unknown(tally, &mut row)?;
     if checked.proof.is_some() {
-        return row("faults", &faults(tally));
+        return row("faults", &faults(checked));
     }
     row("responses", &answers(tally))?;
     row("messages", &messages(tally))?;
     write_efficiency(checked, &mut row)?;
-    row("faults", &faults(tally))?;
+    row("faults", &faults(checked))?;
     let tests: Vec<u64> = checked.tested().map(|(_, times)| times).collect();
     let made = tests.iter().filter(|times| **times > 0).count();
     let tests = format!(
@@ -122,7 +122,7 @@ pub(super) fn write_all(
     row("responses", &answers(tally))?;
     row("messages", &messages(tally))?;
     write_efficiency(checked, &mut row)?;
-    row("faults", &faults(tally))?;
+    row("faults", &faults(checked))?;
     if let Some(program) = checked
         .program
         .as_ref()
@@ -232,7 +232,11 @@ pub(crate) fn messages(tally: &Tally) -> String {
 }
 
 /// The kinds of faults that had an effect: how many affected something, and how many were planned.
-fn faults(tally: &Tally) -> String {
+fn faults(Checked { tally, basis, .. }: &Checked) -> String {
+    let extra = basis
+        .extra_runs
+        .iter()
+        .map(|(fault, runs)| format!("{} in {}", fault.name(), count(*runs, "run")));
     let told: Vec<String> = FaultName::ALL
         .into_iter()
         .filter_map(|name| Some((name.name(), tally.faults.get(&name)?)))
@@ -245,8 +249,9 @@ fn faults(tally: &Tally) -> String {
                 format!("{exercised} of {} {name}", thousands(faults.planned))
             }
         })
+        .chain(extra)
         .collect();
-    if tally.faults.is_empty() {
+    if told.is_empty() && tally.faults.is_empty() {
         "none".to_owned()
     } else if told.is_empty() {
         "none had an effect".to_owned()

@@ -29,15 +29,15 @@ impl CampaignState {
         }
     }
 
-    /// Counts the failure of a run that belongs to no level, at the lowest level that has its faults.
-    pub fn count_failure(&mut self, failure: &FirstFailure) {
+    /// Counts the failure of a run that belongs to no level, at the lowest level from `lowest` on that has its faults.
+    pub fn count_failure(&mut self, failure: &FirstFailure, lowest: usize) {
         let faults = &failure.plan.faults;
         let has_its_faults = |level: &&mut FaultLevel| {
             faults
                 .iter()
                 .all(|fault| level.faults.contains(&fault.what.name()))
         };
-        if let Some(level) = self.levels.iter_mut().find(has_its_faults) {
+        if let Some(level) = self.levels.iter_mut().skip(lowest).find(has_its_faults) {
             level.planned = level.planned.saturating_add(1);
             level.failed = true;
         }

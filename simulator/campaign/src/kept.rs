@@ -2,20 +2,23 @@
 
 use std::{ops::ControlFlow, time::Duration};
 
-use sibcheck_base::stopwatch::Stopwatch;
+use sibcheck_base::{extra_fault::ExtraFaultName, stopwatch::Stopwatch};
 use sibcheck_checkers_core::{
     AnyJudged, Claim, Outcome,
     history::{Fault, Status},
 };
 use sibcheck_search::{FailureClass, Identity, Replay, pool};
 use sibcheck_simulator::{
-    plans::{Plan, PlanFile, Shape, Time, neighbours},
+    plans::{ExtraFault, PlanFile, Shape, Time, neighbours},
     simulation::FaultName,
 };
 
 use super::{Assumptions, CheckedRun, FirstFailure, Observed, Purpose, Repeats, RunError, Subject};
 
 pub use crate::failure::NODE_FAILURE;
+
+/// The situation of a run in which an extra fault has happened.
+pub const EXTRA_FAULT_RUNS: &str = "runs with a disk fault or an action";
 
 /// The anomalies of a history, which are the causes of its failure.
 pub fn anomalies(judged: &dyn AnyJudged) -> Vec<String> {
@@ -74,6 +77,8 @@ pub struct Declared {
     pub replica_monotonic: Option<bool>,
     /// The faults that it survives.
     pub faults: Option<Vec<FaultName>>,
+    /// The same for extra faults.
+    pub extra_faults: Option<Vec<ExtraFaultName>>,
 }
 
 impl Declared {
@@ -84,11 +89,12 @@ impl Declared {
             claim: Some(shape.claim),
             replica_monotonic: Some(shape.replica_monotonic),
             faults: Some(shape.faults.clone()),
+            extra_faults: None,
         }
     }
 
     /// What a plan demands beyond the declaration, if anything.
-    fn excess_of(&self, plan: &Plan) -> Option<String> {
+    fn excess_of(&self, PlanFile { plan, setup, .. }: &PlanFile) -> Option<String> {
         if let Some(nodes) = self.nodes.filter(|nodes| plan.nodes > *nodes) {
             return Some(format!("it has more nodes than the declared {nodes}"));
         }
@@ -106,10 +112,19 @@ impl Declared {
         }
         let declared = self.faults.as_ref()?;
         let mut faults = plan.faults.iter().map(|fault| fault.what.name());
-        let fault = faults.find(|fault| !is_implied(*fault, declared))?;
+        let mut extra = setup.extra_faults.iter().map(ExtraFault::name);
+        let fault = match faults.find(|fault| !is_implied(*fault, declared)) {
+            Some(fault) => fault.name(),
+            None => extra
+                .find(|fault| {
+                    self.extra_faults
+                        .iter()
+                        .any(|declared| !declared.contains(fault))
+                })?
+                .name(),
+        };
         Some(format!(
-            "it has the fault {}, which is not among the declared ones",
-            fault.name()
+            "it has the fault {fault}, which is not among the declared ones"
         ))
     }
 }
@@ -156,6 +171,8 @@ pub struct KeptPlan {
 pub struct KeptFailure {
     /// The failing run. It has no command.
     pub first: FirstFailure,
+    /// Its extra faults.
+    pub extra_faults: Vec<ExtraFault>,
     /// Which plan that was, unless it was the kept one itself.
     pub variant: Option<String>,
 }
@@ -188,10 +205,10 @@ impl KeptPlan {
         declared: &Declared,
         on_left_out: impl FnOnce(String),
     ) -> Option<Replay<F>> {
-        if let Some(why) = declared.excess_of(&self.file.plan) {
+        if let Some(why) = declared.excess_of(&self.file) {
             return Some(Replay::Inconclusive(format!("not run, since {why}")));
         }
-        on_left_out(declared.excess_of(&self.original.as_ref()?.plan)?);
+        on_left_out(declared.excess_of(self.original.as_ref()?)?);
         self.original = None;
         None
     }
@@ -287,14 +304,18 @@ impl KeptPlan {
             .position(is_wanted)
             .or_else(|| all.iter().position(has_failed))
         {
-            let ((variant, PlanFile { plan, .. }), observed) = all.swap_remove(at);
+            let ((variant, PlanFile { plan, setup, .. }), observed) = all.swap_remove(at);
             let first = FirstFailure {
                 seed: plan.network.seed,
                 plan,
                 observed,
                 command: String::new(),
             };
-            return Ok(Replay::Failed(KeptFailure { first, variant }));
+            return Ok(Replay::Failed(KeptFailure {
+                first,
+                extra_faults: setup.extra_faults,
+                variant,
+            }));
         }
         if let Some(guarantee) = all
             .iter()
@@ -370,11 +391,14 @@ fn why_stale(
         run.told.outcome() == Outcome::Valid && setup.violated_pattern.is_none()
             || run.has_retested(plan)
     };
+    let has_extra_fault = |run: &&CheckedRun| run.run.situations.contains(&(EXTRA_FAULT_RUNS, 1));
     let needs_faults = !plan.faults.is_empty() && !setup.idle_faults;
     if setup.violated_pattern.is_none() && !runs.iter().any(has_success) {
         Some("no request succeeds")
     } else if needs_faults && !runs.iter().copied().any(has_effective_fault) {
         Some("no fault touches a message, in the plan or in a neighbour")
+    } else if !setup.extra_faults.is_empty() && !runs.iter().any(has_extra_fault) {
+        Some("its disk fault or its action no longer happens")
     } else if runs.iter().any(has_verdict) {
         None
     } else if setup.violated_pattern.is_some() {

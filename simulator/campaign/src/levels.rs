@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Deserializer, Serialize};
-use sibcheck_base::sorting::Order;
+use sibcheck_base::{extra_fault::ExtraFaultName, sorting::Order};
 use sibcheck_checkers_core::Outcome;
-use sibcheck_simulator::{plans::Plan, simulation::FaultName};
+use sibcheck_simulator::{plans::Plan, runner::STAYED_DOWN, simulation::FaultName};
 
 use super::CheckedRun;
 
@@ -28,6 +28,9 @@ const LEVELS: [(FaultName, &str); 14] = [
     (FaultName::ServiceLoss, "silent services"),
     (FaultName::ClientLoss, "lost requests"),
 ];
+
+/// The name of the only level.
+const ALL_AT_ONCE: &str = "all at once";
 
 /// The faults that get a level.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,9 +89,45 @@ pub fn single_level(faults: Vec<FaultName>, bursts: bool) -> Vec<FaultLevel> {
     let only = if faults.is_empty() {
         FaultLevel::lowest()
     } else {
-        FaultLevel::new("all at once", faults.clone(), faults)
+        FaultLevel::new(ALL_AT_ONCE, faults.clone(), faults)
     };
     vec![FaultLevel { bursts, ..only }]
+}
+
+/// The levels of the extra faults of disks, which follow all others.
+const DISK_LEVELS: [(ExtraFaultName, &str); 2] = [
+    (ExtraFaultName::DiskError, "disk errors"),
+    (ExtraFaultName::Corruption, "corruption"),
+];
+
+/// Adds a level for each of these kinds that is a fault of a disk. Without `has_levels`, the only one gets them all.
+#[doc(hidden)]
+pub fn add_disk_levels(levels: &mut Vec<FaultLevel>, kinds: &[ExtraFaultName], has_levels: bool) {
+    for (_, name) in DISK_LEVELS
+        .into_iter()
+        .filter(|(kind, _)| kinds.contains(kind))
+    {
+        let Some(highest) = levels.last_mut() else {
+            return;
+        };
+        if has_levels {
+            let faults = highest.faults.clone();
+            levels.push(FaultLevel::new(name, faults, Vec::new()));
+        } else {
+            highest.name = ALL_AT_ONCE;
+        }
+    }
+}
+
+/// Those of these kinds that a level has, if so many levels are `above` it.
+pub(crate) fn disk_faults_at(kinds: &[ExtraFaultName], above: usize) -> Vec<ExtraFaultName> {
+    let mut own: Vec<_> = DISK_LEVELS
+        .into_iter()
+        .map(|(kind, _)| kind)
+        .filter(|kind| kinds.contains(kind))
+        .collect();
+    own.truncate(own.len().saturating_sub(above));
+    own
 }
 
 /// A static name. Deserialized names are leaked.
@@ -155,7 +194,10 @@ impl FaultLevel {
             .collect();
         let exercised = self.own.is_empty() || !affected.is_empty();
         self.affected.extend(affected);
-        if checked.told.outcome() == Outcome::Unknown {
+        // A node may stay down after a fault of its disk, although that leaves the run without final reads.
+        if checked.told.outcome() == Outcome::Unknown
+            && !checked.run.situations.contains(&(STAYED_DOWN, 1))
+        {
             self.inconclusive += 1;
         } else if exercised {
             self.held += 1;

@@ -15,6 +15,7 @@ mod compat;
 mod coverage;
 mod efficiency;
 mod evidence;
+mod extra_faults;
 mod failure;
 #[doc(hidden)]
 pub mod kept;
@@ -44,13 +45,17 @@ pub use efficiency::PERCENTILES;
 pub use efficiency::{Delays, Efficiency, Limits, NoLimit};
 #[doc(hidden)]
 pub use evidence::Evidence;
+#[doc(hidden)]
+pub use extra_faults::WithExtraFaults;
 pub use failure::{FailureKind, NodeFailure};
+#[doc(hidden)]
+pub use levels::add_disk_levels;
 pub use levels::{FaultLevel, WantedFaults, fault_levels, had_no_effect, single_level};
 #[doc(hidden)]
 pub use reproduce::reproduce_with;
 pub use reproduce::{Repeats, Reproduction, reproduce_and_shrink};
 #[doc(hidden)]
-pub use search::{OnRun, Origin, Search};
+pub use search::{FailedRun, OnRun, Origin, Search};
 pub use shrink_limit::{MAX_SHRINK_TIME, ShrinkLimit};
 pub use sibcheck_search::{NoShard, Shard};
 pub use subject::{FirstFailure, Observed, Purpose, Subject, Traits};

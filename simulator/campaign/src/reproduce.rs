@@ -60,7 +60,7 @@ pub(super) enum Finding<'a> {
 }
 
 impl<'a> Finding<'a> {
-    fn of(observed: &'a Observed) -> Option<Self> {
+    pub(super) fn of(observed: &'a Observed) -> Option<Self> {
         if observed.judged.violates(None) {
             return Some(Self::Violation(observed.judged.gravest()));
         }
@@ -98,7 +98,7 @@ impl<'a> Finding<'a> {
         plan
     }
 
-    fn occurs_in(self, observed: &Observed) -> bool {
+    pub(super) fn occurs_in(self, observed: &Observed) -> bool {
         match self {
             Self::Violation(invariant) => observed.judged.violates(invariant),
             Self::Failure(kind) => {

@@ -4,7 +4,9 @@ use std::num::NonZeroU32;
 
 use sibcheck_checkers_core::Outcome;
 use sibcheck_simulator::{
-    plans::{NetworkKind, Plan, PlanFile, SeededChoices, Shape, Time, generate},
+    plans::{
+        ExtendedPlan, ExtraFault, NetworkKind, Plan, PlanFile, SeededChoices, Shape, Time, generate,
+    },
     runner::Behaviours,
     simulation::Nanos,
 };
@@ -138,9 +140,26 @@ pub trait Subject: Sync {
     }
 
     /// The next plans that crash a node at a file operation of an earlier run, within these bounds: one, and more as long as
-    /// they cost less than `budget`.
+    /// they cost less than `budget`. Given bounds for disk errors, others let such an operation fail.
     #[doc(hidden)]
-    fn next_aimed_plans(&self, _shape: &Shape, _budget: u64) -> Vec<Plan> {
+    fn next_aimed_plans(
+        &self,
+        _shape: &Shape,
+        _of_errors: Option<&Shape>,
+        _budget: u64,
+    ) -> Vec<ExtendedPlan> {
+        Vec::new()
+    }
+
+    /// The same facts for a run with these extra faults, if the subject can have any.
+    #[doc(hidden)]
+    fn with_extra_faults(_known: &Self::Shown, _faults: &[ExtraFault]) -> Option<Self::Shown> {
+        None
+    }
+
+    /// The actions that its nodes have offered so far, each with the position of a node.
+    #[doc(hidden)]
+    fn offered_actions(&self) -> Vec<(u32, String)> {
         Vec::new()
     }
 

@@ -3,6 +3,7 @@
 //! The runner drives all kinds of nodes through [`Nodes`]. It never inspects messages: the implementations encode
 //! requests and decode responses, and messages between nodes are opaque.
 
+mod extra_faults;
 mod in_process;
 mod region_node;
 mod serves;
@@ -10,6 +11,8 @@ mod state_log;
 #[doc(hidden)]
 pub mod store_messages;
 
+#[doc(hidden)]
+pub use extra_faults::{DiskEvent, ExtraRequest};
 pub use in_process::{InProcess, Packet, node_name};
 #[doc(hidden)]
 pub use region_node::SimulatedRegionNode;
@@ -22,6 +25,7 @@ use sibcheck_clocks::Actor;
 use sibcheck_stores::{Change, Load};
 
 use crate::{
+    plans::ExtraFault,
     simulation::{Address, Death, FaultRules, Nanos, Packets, Transition},
     workloads::{Request, Siblings, Workload},
 };
@@ -349,6 +353,28 @@ pub trait Nodes<W: Workload = Siblings> {
     #[doc(hidden)]
     fn fault_rules(&self) -> FaultRules {
         FaultRules::default()
+    }
+
+    /// The extra faults of their run.
+    #[doc(hidden)]
+    fn extra_faults(&self) -> Vec<ExtraFault> {
+        Vec::new()
+    }
+
+    /// Does to a node what an extra fault needs.
+    #[doc(hidden)]
+    fn apply_extra(
+        &mut self,
+        _node: u32,
+        _request: ExtraRequest<'_>,
+        _out: &mut Vec<Output<Self::Message>>,
+    ) {
+    }
+
+    /// Takes what has happened to the node with a failing disk since the last call.
+    #[doc(hidden)]
+    fn take_disk_events(&mut self) -> Vec<DiskEvent> {
+        Vec::new()
     }
 
     /// Whether a node is still stopping or starting.

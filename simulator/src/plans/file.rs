@@ -11,7 +11,7 @@ use super::{
     error::PlanError,
     machine::{Machine, REVISION},
     setup::WithoutSetup,
-    validation::{MOST_KEYS, check},
+    validation::{MOST_KEYS, check, check_extra_faults},
     version_1, workload_of,
 };
 use crate::workloads::{Act, Dialect, Workload, with_workload};
@@ -100,6 +100,7 @@ impl PlanFile {
         };
         plan.set_retries(setup.client_retries);
         plan.validated()?;
+        check_extra_faults(&plan, &setup.extra_faults)?;
         if let Some(Machine { revision, .. }) = setup.machine
             && !(1..=REVISION).contains(&revision)
         {

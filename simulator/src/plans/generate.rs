@@ -462,7 +462,7 @@ fn latency(typical_micros: u64, choices: &mut impl Choices) -> Latency {
 }
 
 /// The approximate duration of all operations, within which faults are placed.
-fn expected_length(clients: &[Vec<Step>], network: &NetworkPlan) -> Nanos {
+pub(super) fn expected_length(clients: &[Vec<Step>], network: &NetworkPlan) -> Nanos {
     let round_trip = network.client_latency.round_trip();
     // An interactive transaction has about two.
     let pauses = |step: &Step| match step.act {

@@ -7,6 +7,7 @@
 //! Every run ends, because it has a limit on its events ([`Plan::most_events`]). Plans that reach it cannot be
 //! refused in advance, since only the run shows that they do.
 
+mod aimed_errors;
 mod blank;
 mod clients;
 mod demands;
@@ -15,6 +16,7 @@ pub mod directed;
 mod durability;
 mod equal_values;
 mod error;
+mod extra_faults;
 mod faults;
 mod file;
 mod flags;
@@ -56,6 +58,8 @@ pub use crate::compat::plans::*;
 pub use crate::workloads::Act;
 pub use demands::{Demand, Denied, demands};
 pub use error::PlanError;
+#[doc(hidden)]
+pub use extra_faults::{ExtendedPlan, ExtraFault, ExtraFaultKind};
 pub use file::{PlanFile, write_plan};
 #[doc(hidden)]
 pub use flags::Flags;

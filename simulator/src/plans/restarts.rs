@@ -6,6 +6,8 @@
 
 use std::collections::VecDeque;
 
+use serde::{Deserialize, Serialize};
+
 use super::{LONG_TIMEOUT, Plan, Position, Shape, Step, Time, leaders::RECOVERIES_TO_START};
 use crate::{
     choices::narrow,
@@ -14,7 +16,7 @@ use crate::{
 };
 
 /// How long a node is down.
-pub(super) const DOWNTIME: Nanos = Nanos::from_millis(1);
+pub(crate) const DOWNTIME: Nanos = Nanos::from_millis(1);
 
 /// The most keys that are written after a restart.
 const MAX_KEYS: usize = 3;
@@ -51,7 +53,8 @@ pub struct Aim {
 }
 
 /// How a node goes down.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Outage {
     /// A power loss that keeps the names of files, and may tear their content.
     Torn,
@@ -71,12 +74,13 @@ impl Outage {
         all
     }
 
-    fn name(self) -> FaultName {
+    /// The kind of fault.
+    pub fn name(self) -> FaultName {
         self.of(0, None).name()
     }
 
     /// The fault of a node, at its n-th file operation or at once.
-    pub(super) const fn of(self, node: u32, nth: Option<u32>) -> FaultKind {
+    pub(crate) const fn of(self, node: u32, nth: Option<u32>) -> FaultKind {
         match (self, nth) {
             (Self::Stop, _) => FaultKind::Stop { node },
             (Self::Crash, None) => FaultKind::Crash { node },
@@ -122,16 +126,7 @@ impl Ending {
         point: CrashPoint,
         further: &[Aim],
     ) -> Plan {
-        let mut plan = plan.clone();
-        plan.faults.retain(|fault| fault.begin_ns <= point.at);
-        let mut reached = vec![0; plan.clients.len()];
-        let mut earlier = Vec::new();
-        for &(_, (client, step)) in begun.iter().filter(|(at, _)| *at <= point.at) {
-            reached[client] = reached[client].max(step + 1);
-            earlier.push(plan.clients[client][step].clone());
-        }
-        let keys = latest_keys(&earlier, point.node);
-        let mut spare = Spare::split_off(&mut plan, |client| reached[client]);
+        let (mut plan, keys, mut spare) = cut_at(plan, begun, point);
         let first = plan.faults.len();
         let mut at = self.add(
             &mut plan,
@@ -240,10 +235,28 @@ impl Ending {
     }
 }
 
+/// The part of a plan that had begun at a file operation, the keys that it has written last, and the other requests.
+pub(super) fn cut_at(
+    plan: &Plan,
+    begun: &[(Nanos, Position)],
+    point: CrashPoint,
+) -> (Plan, Vec<u32>, Spare) {
+    let mut plan = plan.clone();
+    plan.faults.retain(|fault| fault.begin_ns <= point.at);
+    let mut reached = vec![0; plan.clients.len()];
+    let mut earlier = Vec::new();
+    for &(_, (client, step)) in begun.iter().filter(|(at, _)| *at <= point.at) {
+        reached[client] = reached[client].max(step + 1);
+        earlier.push(plan.clients[client][step].clone());
+    }
+    let spare = Spare::split_off(&mut plan, |client| reached[client]);
+    (plan, latest_keys(&earlier, point.node), spare)
+}
+
 /// Requests that a plan's dialect can express, with values that it does not write.
-struct Spare {
-    read: Option<Step>,
-    writes: VecDeque<Step>,
+pub(super) struct Spare {
+    pub(super) read: Option<Step>,
+    pub(super) writes: VecDeque<Step>,
 }
 
 impl Spare {
@@ -297,7 +310,13 @@ fn latest_keys(steps: &[Step], node: u32) -> Vec<u32> {
 }
 
 /// Adds a client that takes steps on one key from a time on, without a pause.
-fn add_client(plan: &mut Plan, steps: [Option<Step>; 2], node: u32, key: u32, mut at: Nanos) {
+pub(super) fn add_client(
+    plan: &mut Plan,
+    steps: [Option<Step>; 2],
+    node: u32,
+    key: u32,
+    mut at: Nanos,
+) {
     let mut steps: Vec<Step> = steps.into_iter().flatten().collect();
     for step in &mut steps {
         (step.think_ns, step.node) = (std::mem::take(&mut at), node);

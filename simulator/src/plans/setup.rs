@@ -10,7 +10,7 @@ use serde::{
     },
 };
 
-use super::{LocalhostPorts, LogPattern, Machine, NetworkKind};
+use super::{ExtraFault, LocalhostPorts, LogPattern, Machine, NetworkKind};
 use crate::simulation::FaultName;
 
 /// What a replay needs besides the [`Plan`](super::Plan).
@@ -50,6 +50,10 @@ pub struct Setup {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub machine: Option<Machine>,
+    /// The faults of a program's disk, and the actions of its operator.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub extra_faults: Vec<ExtraFault>,
     /// The Rust test whose nodes the plan is for. The plan's store then only selects the workload.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub test: Option<String>,

@@ -118,10 +118,12 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
                 },
         };
         for node in 0..self.plan.nodes {
-            self.add_client(Work::FinalReads {
-                node,
-                keys: 0..keys,
-            });
+            if !self.extra.has_given_up(node) {
+                self.add_client(Work::FinalReads {
+                    node,
+                    keys: 0..keys,
+                });
+            }
         }
         self.begin_stage();
     }
@@ -181,6 +183,9 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// Ends the run if all nodes returned the same values, or if more time would not help. Otherwise repeats the final
     /// reads.
     pub(super) fn end_final_reads(&mut self) {
+        if self.lacks_damaged_node() {
+            return self.end_without_final_reads();
+        }
         if !self.nodes.live_in_real_time() || self.is_hung() {
             self.stage = Stage::Done;
             return;

@@ -83,6 +83,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
                 .any(|operation| operation.status == Status::Ok && !operation.action.is_write())
             && !self.nodes.failed()
             && !self.is_hung()
+            && !self.extra.is_damaged
             && faults().any(|kind| *kind != FaultKind::Reorder)
             && !faults().any(is_lasting)
     }

@@ -2,7 +2,7 @@
 
 use std::num::NonZeroU32;
 
-use super::{Address, FaultKind, Nanos, NodeState, Scheduled, Simulation};
+use super::{Event, Fault, FaultKind, Nanos, NodeState, Scheduled, Simulation};
 
 /// How long a server may take to shut down before it is restarted all the same.
 const STOP_GRACE: Nanos = Nanos::from_millis(5_000);
@@ -59,9 +59,11 @@ impl<M: Clone> Simulation<M> {
         self.nodes[node as usize].transition = transition;
     }
 
-    /// Whether any fault is active. O(faults).
+    /// Whether any fault is active that will end. O(faults).
     pub(crate) fn has_active_faults(&self) -> bool {
-        self.nemesis.active().next().is_some()
+        self.nemesis
+            .active()
+            .any(|index| Some(index) != self.lasting_outage)
     }
 
     /// Notes that a node has gone down. O(nodes).
@@ -69,17 +71,42 @@ impl<M: Clone> Simulation<M> {
         self.had_several_down |= self.nodes.iter().filter(|state| state.is_down()).count() > 1;
     }
 
-    /// Whether a fault would take more nodes down than are allowed. A node with a crash point counts as down.
-    pub(super) fn exceeds_max_down(&self, index: usize) -> bool {
+    /// Whether more nodes than are allowed would be down with those that a fault `hits`. A node with a crash point or a failing
+    /// disk counts as down.
+    pub(crate) fn exceeds_max_down(&self, hits: impl Fn(u32) -> bool) -> bool {
         self.rules.max_down.is_some_and(|max| {
-            let fault = self.nemesis.kind(index);
             let down = (0..).zip(&self.nodes).filter(|(node, state)| {
                 state.is_down()
                     || state.pending_crash.is_some()
-                    || fault.takes_down(Address::Node(*node))
+                    || state.has_failing_disk
+                    || hits(*node)
             });
             down.count() > max.get() as usize
         })
+    }
+
+    /// Notes that a node may go down by itself from now on.
+    pub(crate) fn note_failing_disk(&mut self, node: u32) {
+        self.nodes[node as usize].has_failing_disk = true;
+    }
+
+    /// How often a node has gone down.
+    pub(crate) fn incarnation(&self, node: u32) -> u32 {
+        self.nodes[node as usize].incarnation
+    }
+
+    /// Begins an outage that the plan does not have, even after the healing. Without an end, the node stays down.
+    pub(crate) fn begin_outage(&mut self, what: FaultKind, end: Option<Nanos>) -> Option<Event<M>> {
+        let index = self.nemesis.add(Fault {
+            what,
+            begin_ns: self.now,
+            end_ns: end.unwrap_or(Nanos(u64::MAX)),
+        });
+        match end {
+            Some(end) => self.queue.push(end, Scheduled::FaultEnds(index)),
+            None => self.lasting_outage = Some(index),
+        }
+        self.apply_fault(index, true)
     }
 
     /// Postpones the end of a fault whose server is still shutting down, and returns whether it did. A restart would kill it.

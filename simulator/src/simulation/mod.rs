@@ -168,6 +168,8 @@ struct NodeState<M> {
     pending_crash: Option<usize>,
     /// The fault that killed it at a file operation, until it restarts.
     crashed_by: Option<usize>,
+    /// Whether its disk has a fault, at which it may go down by itself.
+    has_failing_disk: bool,
     /// The number of active faults of its clock, and the sum of their drifts in parts per million.
     clock_faults: u32,
     drift_ppm: i64,
@@ -188,6 +190,7 @@ impl<M> Default for NodeState<M> {
             paused: 0,
             pending_crash: None,
             crashed_by: None,
+            has_failing_disk: false,
             clock_faults: 0,
             drift_ppm: 0,
             leave_faults: Vec::new(),
@@ -216,6 +219,8 @@ pub struct Simulation<M> {
     rules: FaultRules,
     /// Whether several nodes have been down at once.
     pub(crate) had_several_down: bool,
+    /// The fault of a node that stays down.
+    lasting_outage: Option<usize>,
     /// Set by [`Simulation::heal`]: no more faults begin.
     healed: bool,
     /// The message trace, if it is being recorded.
@@ -254,6 +259,7 @@ impl<M: Clone> Simulation<M> {
             nemesis: Nemesis::new(faults),
             rules: FaultRules::default(),
             had_several_down: false,
+            lasting_outage: None,
             healed: false,
             trace: None,
         }
@@ -441,7 +447,11 @@ impl<M: Clone> Simulation<M> {
     /// Ends all active faults now and prevents all later ones.
     pub fn heal(&mut self) {
         self.healed = true;
-        for index in self.nemesis.active() {
+        for index in self
+            .nemesis
+            .active()
+            .filter(|index| Some(*index) != self.lasting_outage)
+        {
             self.queue.push(self.now, Scheduled::FaultEnds(index));
         }
     }
@@ -626,9 +636,17 @@ impl<M: Clone> Simulation<M> {
             self.nemesis
                 .resolve_leader_fault(index, fault.of(leader, self.node_count()));
         }
-        if begins && self.exceeds_max_down(index) {
+        if begins
+            && self
+                .exceeds_max_down(|node| self.nemesis.kind(index).takes_down(Address::Node(node)))
+        {
             return None;
         }
+        self.apply_fault(index, begins)
+    }
+
+    /// Begins or ends a fault, whatever the rules say.
+    fn apply_fault(&mut self, index: usize, begins: bool) -> Option<Event<M>> {
         let fault = self.nemesis.switch(index, begins, self.now)?;
         self.network.apply(fault, begins);
         let event = match *fault {

@@ -89,15 +89,24 @@ const NEVER: Epoch = Epoch(u32::MAX);
 impl Nemesis {
     /// The faults of a plan, none of them active yet.
     pub(super) fn new(faults: &[Fault]) -> Self {
-        let tracked = faults.iter().map(|fault| TrackedFault {
-            fault: fault.clone(),
+        let mut nemesis = Self {
+            faults: Vec::with_capacity(faults.len()),
+            epoch: Epoch::default(),
+        };
+        for fault in faults {
+            nemesis.add(fault.clone());
+        }
+        nemesis
+    }
+
+    /// Adds a fault that is not active yet, and returns its position.
+    pub(super) fn add(&mut self, fault: Fault) -> usize {
+        self.faults.push(TrackedFault {
+            fault,
             active: NEVER..NEVER,
             record: FaultRecord::default(),
         });
-        Self {
-            faults: tracked.collect(),
-            epoch: Epoch::default(),
-        }
+        self.faults.len() - 1
     }
 
     /// The current epoch. O(1).

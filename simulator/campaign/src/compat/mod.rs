@@ -140,7 +140,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
         self.tally = state.tally.clone();
         match search.error {
             Some(why) if failure.is_none() => Err(RunError::Machine(why)),
-            _ => Ok(failure),
+            _ => Ok(failure.map(|(first, _)| first)),
         }
     }
 }

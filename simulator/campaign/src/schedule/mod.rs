@@ -22,9 +22,10 @@ pub use sizes::{SMALL_RUN, Sizes};
 
 use std::{collections::VecDeque, time::Duration};
 
-use sibcheck_simulator::plans::{Plan, Shape, Time, condense};
+use sibcheck_base::extra_fault::ExtraFaultName;
+use sibcheck_simulator::plans::{ExtendedPlan, ExtraFault, Shape, Time, condense};
 
-use crate::{CampaignState, FaultLevel, Subject};
+use crate::{CampaignState, FaultLevel, Subject, levels::disk_faults_at};
 use kind::Kind;
 use ledger::Ledger;
 use request::FIRST_ROUNDS;
@@ -43,6 +44,9 @@ const MAX_DEFAULT_ROUNDS: u64 = 500;
 /// How many later rounds are queued at once. That grows with the search, since threads idle at the end of the queue.
 const MIN_QUEUED_ROUNDS: u64 = 4;
 const MAX_QUEUED_ROUNDS: u64 = 256;
+
+/// How far the seeds of a level of disk faults are from those of the level below, whose plans it would otherwise repeat.
+const DISK_SEEDS: u64 = 1 << 32;
 
 /// The most saved plans that are queued at once.
 const MAX_QUEUED_PLANS: usize = 64;
@@ -81,17 +85,27 @@ pub(crate) struct Task {
     pub(crate) seed: u64,
     pub(crate) bounds: Shape,
     /// `None` for the random plan of the seed, which the thread that runs it generates.
-    pub(crate) plan: Option<Plan>,
+    pub(crate) plan: Option<ExtendedPlan>,
+    /// The kinds of the disk faults that a random plan gets.
+    disk_faults: Vec<ExtraFaultName>,
     /// The cost with which the ledger has it until it ends.
     pub(crate) estimate: u64,
 }
 
 impl Task {
     /// Takes its plan, or generates it.
-    pub(crate) fn take_plan(&mut self, subject: &impl Subject) -> Plan {
-        self.plan
-            .take()
-            .unwrap_or_else(|| subject.plan(self.seed, &self.bounds))
+    pub(crate) fn take_plan(&mut self, subject: &impl Subject, request: &Request) -> ExtendedPlan {
+        self.plan.take().unwrap_or_else(|| {
+            let seed = self
+                .seed
+                .wrapping_add(DISK_SEEDS * self.disk_faults.len() as u64);
+            let mut plan = ExtendedPlan::from(subject.plan(seed, &self.bounds));
+            if !self.disk_faults.is_empty() {
+                let shape = request.without_guesses(&self.bounds);
+                plan.add_disk_faults(&self.disk_faults, &shape, &mut random_of(seed));
+            }
+            plan
+        })
     }
 }
 
@@ -305,7 +319,9 @@ impl Schedule {
         if policy.mixes_faults && number == 0 && bounds.store.is_none() {
             // An open search has no level without faults. Its first run has none, and so need not wait for elections.
             bounds.faults.clear();
-            condense(plan.insert(subject.plan(seed, &bounds)), &bounds);
+            let mut first = subject.plan(seed, &bounds);
+            condense(&mut first, &bounds);
+            plan = Some(first.into());
         }
         Task {
             supplier: Supplier::Level(level),
@@ -313,8 +329,30 @@ impl Schedule {
             seed,
             bounds,
             plan,
+            disk_faults: self.disk_faults_of(level),
             estimate: 0,
         }
+    }
+
+    /// The kinds of disk fault at a level.
+    fn disk_faults_of(&self, level: usize) -> Vec<ExtraFaultName> {
+        disk_faults_at(
+            &self.request.extra_faults,
+            self.campaign.highest_level() - level,
+        )
+    }
+
+    /// The lowest level that has the disk faults among these, or else the lowest of all.
+    pub(crate) fn lowest_level_with(&self, faults: &[ExtraFault]) -> usize {
+        let kinds = || {
+            faults
+                .iter()
+                .map(ExtraFault::name)
+                .filter(|kind| kind.is_of_disk())
+        };
+        let has_all =
+            |level: &usize| kinds().all(|kind| self.disk_faults_of(*level).contains(&kind));
+        (0..self.campaign.levels.len()).find(has_all).unwrap_or(0)
     }
 
     /// Queues the runs that the levels lack up to this round.
@@ -374,7 +412,8 @@ impl Schedule {
             level: Some(self.campaign.highest_level()),
             seed: plan.network.seed,
             bounds: self.campaign.shape.clone(),
-            plan: Some(plan),
+            plan: Some(plan.into()),
+            disk_faults: Vec::new(),
             estimate: 0,
         }));
         if self.queue.is_empty() {
@@ -434,6 +473,7 @@ impl Schedule {
             seed,
             bounds: bounds.clone(),
             plan: Some(plan),
+            disk_faults: Vec::new(),
             estimate: 0,
         };
         (source.plans)(&input).into_iter().map(task).collect()

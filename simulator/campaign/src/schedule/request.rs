@@ -2,8 +2,12 @@
 
 use std::ops::Range;
 
+use sibcheck_base::extra_fault::ExtraFaultName;
 use sibcheck_search::{Policy, Shard};
-use sibcheck_simulator::plans::{STRATA, Shape, Time};
+use sibcheck_simulator::{
+    plans::{STRATA, Shape, Time},
+    simulation::FaultName,
+};
 
 use super::{kind::Kind, sizes::Sizes};
 
@@ -25,6 +29,10 @@ pub struct Request {
     pub sizes: Sizes,
     /// Whether some plans replace a disk, at a time when the other nodes have its acknowledged writes.
     pub replaces_disks: bool,
+    /// The kinds of extra fault. Those of disks have the highest fault levels.
+    pub extra_faults: Vec<ExtraFaultName>,
+    /// The faults that the subject is only guessed to survive.
+    pub guessed_faults: Vec<FaultName>,
     /// Whether the plans of the pool are changed.
     pub mutates: bool,
     /// Whether an earlier dialect of the program runs in virtual time. That one has the idle periods and the early races.
@@ -38,6 +46,15 @@ impl Request {
     pub fn rounds(&self) -> Range<u64> {
         self.shard
             .share(self.runs.iter().max().copied().unwrap_or(u64::MAX))
+    }
+
+    /// Bounds for the faults of disks. These restart their nodes, and no guess is to decide how.
+    pub(crate) fn without_guesses(&self, shape: &Shape) -> Shape {
+        let mut shape = shape.clone();
+        shape
+            .faults
+            .retain(|fault| !self.guessed_faults.contains(fault));
+        shape
     }
 
     /// The number of rounds by which the sources of a kind come later. Without fault levels a round has a single random run, so

@@ -1,9 +1,9 @@
 //! What a source gets in order to make its plans.
 
-use sibcheck_base::random::mixed;
+use sibcheck_base::{extra_fault::ExtraFaultName, random::mixed};
 use sibcheck_search::Policy;
 use sibcheck_simulator::{
-    plans::{Plan, Shape},
+    plans::{ExtendedPlan, Plan, Shape},
     simulation::{FaultName, Purpose, Random},
 };
 
@@ -16,7 +16,10 @@ pub(super) trait Planner {
     fn random(&self, seed: u64, shape: &Shape) -> Plan;
 
     /// As [`Subject::next_aimed_plans`].
-    fn aimed(&self, shape: &Shape, budget: u64) -> Vec<Plan>;
+    fn aimed(&self, shape: &Shape, of_errors: Option<&Shape>, budget: u64) -> Vec<ExtendedPlan>;
+
+    /// As [`Subject::offered_actions`].
+    fn actions(&self) -> Vec<(u32, String)>;
 
     /// As [`Subject::fit`], and gives the plan the command of its seed.
     fn fitted(&self, plan: Plan, seed: u64, shape: &Shape) -> Plan;
@@ -27,8 +30,12 @@ impl<S: Subject> Planner for S {
         self.plan(seed, shape)
     }
 
-    fn aimed(&self, shape: &Shape, budget: u64) -> Vec<Plan> {
-        self.next_aimed_plans(shape, budget)
+    fn aimed(&self, shape: &Shape, of_errors: Option<&Shape>, budget: u64) -> Vec<ExtendedPlan> {
+        self.next_aimed_plans(shape, of_errors, budget)
+    }
+
+    fn actions(&self) -> Vec<(u32, String)> {
+        self.offered_actions()
     }
 
     fn fitted(&self, mut plan: Plan, seed: u64, shape: &Shape) -> Plan {
@@ -60,6 +67,10 @@ impl SourceInput<'_> {
         self.bounds.faults.contains(&fault)
     }
 
+    pub(super) fn wants(&self, fault: ExtraFaultName) -> bool {
+        self.request.extra_faults.contains(&fault)
+    }
+
     pub(super) fn random(&self) -> Random {
         random_of(self.seed)
     }
@@ -68,7 +79,7 @@ impl SourceInput<'_> {
     pub(super) fn reshape(
         &self,
         scenario: impl FnOnce(&mut Plan, &Shape, &mut Random),
-    ) -> Vec<Plan> {
+    ) -> Vec<ExtendedPlan> {
         let random = &mut self.random();
         let shape = with_mixed_faults(self.bounds.clone(), self.request.policy, random);
         let original = self.subject.random(self.seed, &shape);
@@ -77,7 +88,7 @@ impl SourceInput<'_> {
         if plan == original {
             Vec::new()
         } else {
-            vec![plan]
+            vec![plan.into()]
         }
     }
 
@@ -85,10 +96,10 @@ impl SourceInput<'_> {
     pub(super) fn directed<P: IntoIterator<Item = Plan>>(
         &self,
         plans: impl FnOnce(&Shape, u64) -> P,
-    ) -> Vec<Plan> {
+    ) -> Vec<ExtendedPlan> {
         let plans = plans(self.bounds, self.seed).into_iter();
         plans
-            .map(|plan| self.subject.fitted(plan, self.seed, self.bounds))
+            .map(|plan| self.subject.fitted(plan, self.seed, self.bounds).into())
             .collect()
     }
 }

@@ -2,10 +2,11 @@
 //!
 //! A source may use what earlier runs have shown, but it starts no run and reads no clock.
 
+use sibcheck_base::extra_fault::ExtraFaultName::{Actions, DiskError};
 use sibcheck_simulator::{
     plans::{
-        Plan, Time, condense, delay_minority, delay_retries, directed, hold_messages, mutate,
-        race_for_new_keys, replace_disk, restarts::restart_quickly, schedule_leaders,
+        ExtendedPlan, Time, condense, delay_minority, delay_retries, directed, hold_messages,
+        mutate, race_for_new_keys, replace_disk, restarts::restart_quickly, schedule_leaders,
         stall_commits, takeover_reads,
     },
     simulation::{
@@ -16,7 +17,7 @@ use sibcheck_simulator::{
 
 use super::{
     kind::Kind::{self, Aimed, Directed, Idle, Race, Scenario},
-    source_input::SourceInput,
+    source_input::{SourceInput, with_mixed_faults},
 };
 
 /// The number of rounds whose calls of sources even a search of one run gets.
@@ -52,7 +53,7 @@ pub(crate) struct Source {
     /// Tests what `plans` does not test itself, or only at the cost of a plan.
     pub(super) applies: fn(&SourceInput<'_>) -> bool,
     /// The plans of a call; none if it has nothing new.
-    pub(super) plans: fn(&SourceInput<'_>) -> Vec<Plan>,
+    pub(super) plans: fn(&SourceInput<'_>) -> Vec<ExtendedPlan>,
 }
 
 /// All sources, in the order of a round: the cheap ones first.
@@ -99,6 +100,13 @@ pub(crate) const SOURCES: &[Source] = &[
         needs: "transactions with a leader, `pause`",
         applies: |input| input.bounds.has_leader() && input.bounds.has_transactions() && input.allows(Pause),
         plans: |input| input.reshape(stall_commits),
+    },
+    Source {
+        name: "actions", kind: Scenario, first_calls: [0, 2, 1, 1], weight: 60,
+        effect: "Nodes are asked for their actions in a random run, and may crash during them.",
+        needs: "a node that offers actions",
+        applies: |input| input.wants(Actions),
+        plans: actions,
     },
     Source {
         name: "restarts", kind: Directed, first_calls: [0, 1, 0, 0], weight: 3,
@@ -158,8 +166,8 @@ pub(crate) const SOURCES: &[Source] = &[
     },
     Source {
         name: "crash sites", kind: Aimed, first_calls: [0, 0, 1, 3], weight: 50,
-        effect: "Nodes crash at the distinct file operations of earlier runs, until none is left.",
-        needs: "`crash` or `power-loss`, virtual time",
+        effect: "Nodes crash at the distinct file operations of earlier runs, or these fail, until none is left.",
+        needs: "`crash`, `power-loss` or `disk-error`, virtual time",
         applies: |_| true,
         plans: crash_sites,
     },
@@ -186,31 +194,47 @@ pub(crate) const SOURCES: &[Source] = &[
     },
 ];
 
-fn lost_disk(input: &SourceInput<'_>) -> Vec<Plan> {
+fn actions(input: &SourceInput<'_>) -> Vec<ExtendedPlan> {
+    let (offered, random) = (input.subject.actions(), &mut input.random());
+    if offered.is_empty() {
+        return Vec::new();
+    }
+    let shape = with_mixed_faults(input.bounds.clone(), input.request.policy, random);
+    let mut plan = ExtendedPlan::from(input.subject.random(input.seed, &shape));
+    plan.add_actions(&offered, input.bounds, random);
+    vec![plan]
+}
+
+fn lost_disk(input: &SourceInput<'_>) -> Vec<ExtendedPlan> {
     // Another disk has each acknowledged write only as long as all nodes are members.
     let mut shape = input.bounds.clone();
     shape.faults.retain(|fault| *fault == Partition);
     shape.faults.push(DiskLoss);
-    vec![input.subject.random(input.seed, &shape)]
+    vec![input.subject.random(input.seed, &shape).into()]
 }
 
-fn crash_sites(input: &SourceInput<'_>) -> Vec<Plan> {
+fn crash_sites(input: &SourceInput<'_>) -> Vec<ExtendedPlan> {
     let budget = match (input.is_first_call, input.bounds.has_leader()) {
         (false, _) => 0,
         (true, false) => FIRST_CRASHES_COST,
         (true, true) => FIRST_CRASHES_COST_WITH_LEADER,
     };
-    input.subject.aimed(input.bounds, budget)
+    let of_errors = input
+        .wants(DiskError)
+        .then(|| input.request.without_guesses(input.bounds));
+    input
+        .subject
+        .aimed(input.bounds, of_errors.as_ref(), budget)
 }
 
-fn isolated_reads(input: &SourceInput<'_>) -> Vec<Plan> {
+fn isolated_reads(input: &SourceInput<'_>) -> Vec<ExtendedPlan> {
     [directed::isolated_reads, takeover_reads]
         .into_iter()
         .flat_map(|plan| input.directed(plan))
         .collect()
 }
 
-fn idle_period(input: &SourceInput<'_>) -> Vec<Plan> {
+fn idle_period(input: &SourceInput<'_>) -> Vec<ExtendedPlan> {
     let lasting = |events: u64| {
         let factor = events
             .checked_div(input.first_events.unwrap_or(0))
@@ -231,12 +255,12 @@ fn idle_period(input: &SourceInput<'_>) -> Vec<Plan> {
     input.directed(|bounds, seed| directed::idle_period(bounds, seed, length))
 }
 
-fn mutation(input: &SourceInput<'_>) -> Vec<Plan> {
+fn mutation(input: &SourceInput<'_>) -> Vec<ExtendedPlan> {
     let Some(mut plan) = input.pool.parent(&mut input.random()).cloned() else {
         return Vec::new();
     };
     mutate(&mut plan, input.seed);
-    vec![plan]
+    vec![plan.into()]
 }
 
 #[cfg(test)]

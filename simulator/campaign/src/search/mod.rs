@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_search::{Policy, Progress, Shard, StopRule, pool};
-use sibcheck_simulator::plans::{Plan, Shape, Time};
+use sibcheck_simulator::plans::{ExtendedPlan, ExtraFault, Shape, Time};
 
 use crate::{
-    CampaignState, FaultLevel, FirstFailure, Observed, Purpose, RunError, Subject,
+    CampaignState, FaultLevel, FirstFailure, Observed, Purpose, RunError, Subject, WithExtraFaults,
     schedule::{PlanPool, Request, Schedule, Supplier, Task, kind::Kind, sources::SOURCES},
 };
 use trial::{Executor, Outcome, Trial, drop_unreached_steps, use_real_time};
@@ -25,6 +25,9 @@ const OVERTIME_OF_FIRST_RUN: Duration = Duration::from_secs(20);
 
 /// Gets the numbers of counted and of other runs, after each run.
 pub type OnRun = Box<dyn FnMut(u64, u64) + Send>;
+
+/// A run that has failed, and its extra faults.
+pub type FailedRun = (FirstFailure, Vec<ExtraFault>);
 
 /// What repeats a failure.
 #[derive(Clone, Debug)]
@@ -94,9 +97,10 @@ impl Search {
         &self.schedule.campaign
     }
 
-    /// Counts the failure of a kept case.
-    pub fn count_failure(&mut self, failure: &FirstFailure) {
-        self.schedule.campaign.count_failure(failure);
+    /// Counts the failure of a run that belongs to no level, such as that of a kept case.
+    pub fn count_failure(&mut self, failure: &FirstFailure, extra_faults: &[ExtraFault]) {
+        let lowest = self.schedule.lowest_level_with(extra_faults);
+        self.schedule.campaign.count_failure(failure, lowest);
     }
 
     /// What was asked of it.
@@ -210,10 +214,10 @@ impl Search {
     }
 
     /// The plan of the first run of the lowest fault level.
-    pub fn first_plan(&self, subject: &impl Subject) -> Plan {
+    pub fn first_plan(&self, subject: &impl Subject) -> ExtendedPlan {
         self.schedule
             .level_task(subject, 0, self.request().rounds().start)
-            .take_plan(subject)
+            .take_plan(subject, self.request())
     }
 
     /// That run, which the subject may have kept, and the plan that repeats it.
@@ -221,18 +225,19 @@ impl Search {
     /// # Errors
     ///
     /// As [`Subject::run`].
-    pub fn first_run(&self, subject: &impl Subject) -> Result<(Plan, Observed), RunError> {
-        let mut plan = self.first_plan(subject);
+    pub fn first_run(&self, subject: &impl Subject) -> Result<(ExtendedPlan, Observed), RunError> {
+        let mut first = self.first_plan(subject);
         let observed = match subject.take_watched() {
             Some(observed) => observed,
-            None => subject.run(&plan, Purpose::Repeat)?,
+            None => WithExtraFaults::new(subject, &first.extra_faults)
+                .run(&first.plan, Purpose::Repeat)?,
         };
-        drop_unreached_steps(&mut plan, &observed);
-        Ok((plan, observed))
+        drop_unreached_steps(&mut first.plan, &observed);
+        Ok((first, observed))
     }
 
     /// Runs the rest of the queue, or the next rounds, up to a failure. Returns the runs that have failed.
-    pub fn advance(&mut self, subject: &impl Subject, on_run: OnRun) -> Vec<FirstFailure> {
+    pub fn advance(&mut self, subject: &impl Subject, on_run: OnRun) -> Vec<FailedRun> {
         self.phase = self.next_phase();
         if self.phase == Phase::Verdict {
             self.schedule.queue_for_verdict(subject);
@@ -283,13 +288,13 @@ impl Search {
     }
 
     /// Runs the queued tasks. Those of a round do not start after the time is over.
-    fn run_queue<S: Subject>(&mut self, subject: &S, on_run: OnRun) -> Vec<FirstFailure> {
+    fn run_queue<S: Subject>(&mut self, subject: &S, on_run: OnRun) -> Vec<FailedRun> {
         let watch = Stopwatch::start();
         let executor = Executor {
             subject,
             known: subject.known(),
             levels: self.schedule.campaign.levels.clone(),
-            records_behaviours: self.policy().records_behaviours,
+            request: self.request().clone(),
         };
         let time = self.schedule.campaign.shape.time;
         // Runs in real time would disturb each other.
@@ -363,9 +368,10 @@ impl Search {
         subject: &S,
         task: Task,
         outcome: Outcome<S>,
-    ) -> Option<FirstFailure> {
+    ) -> Option<FailedRun> {
         let Outcome {
             plan,
+            extra_faults,
             learned,
             counts,
             behaviours,
@@ -387,7 +393,7 @@ impl Search {
         }
         let Some(observed) = failure else {
             // Until the saved plans have run, every behaviour would seem new.
-            if let Some(behaviours) = behaviours
+            if let Some(behaviours) = behaviours.filter(|_| extra_faults.is_empty())
                 && (task.supplier == Supplier::Saved || self.pool().saved.is_none())
             {
                 self.pool().add(plan, &behaviours);
@@ -401,18 +407,20 @@ impl Search {
             observed,
             command,
         };
-        let is_learned = matches!(task.supplier.kind(), Some(Kind::Aimed | Kind::Idle));
+        // Bounds have no extra faults.
+        let is_learned = matches!(task.supplier.kind(), Some(Kind::Aimed | Kind::Idle))
+            || !extra_faults.is_empty();
         self.origin = Some(Origin {
             bounds: (!is_learned).then_some(task.bounds),
             runs: self.planned_by_level().collect(),
         });
         if task.level.is_none() {
-            self.schedule.campaign.count_failure(&failure);
+            self.count_failure(&failure, &extra_faults);
         }
         if policy.ends_at_failure {
             self.phase = Phase::Ended;
         }
-        Some(failure)
+        Some((failure, extra_faults))
     }
 }
 
@@ -430,7 +438,7 @@ struct RunningQueue<'t, S: Subject> {
     on_run: OnRun,
     /// The kind of time for which the number of threads was chosen.
     time: Time,
-    failures: Vec<FirstFailure>,
+    failures: Vec<FailedRun>,
     costs: Vec<Cost>,
 }
 

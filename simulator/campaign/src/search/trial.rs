@@ -5,14 +5,14 @@ use std::time::Duration;
 use sibcheck_base::stopwatch::Stopwatch;
 
 use sibcheck_simulator::{
-    plans::{Plan, Shape, Time},
+    plans::{ExtendedPlan, ExtraFault, Plan, Shape, Time},
     runner::Behaviours,
     simulation::Nanos,
 };
 
 use crate::{
     FaultLevel, Observed, Purpose, RunError, Subject, Tally,
-    schedule::{Supplier, Task, kind::Kind, plan_pool::add_outcomes},
+    schedule::{Request, Supplier, Task, kind::Kind, plan_pool::add_outcomes},
 };
 
 /// A task and what came of it.
@@ -26,6 +26,7 @@ pub(super) struct Trial<S: Subject> {
 /// What is kept of a finished run.
 pub(super) struct Outcome<S: Subject> {
     pub(super) plan: Plan,
+    pub(super) extra_faults: Vec<ExtraFault>,
     pub(super) learned: S::Shown,
     /// Its statistics, and its level with the result of this run alone, if it is counted.
     pub(super) counts: Option<(Tally, FaultLevel)>,
@@ -41,7 +42,7 @@ pub(super) struct Executor<'a, S: Subject> {
     /// What was known of the subject when they began.
     pub(super) known: S::Shown,
     pub(super) levels: Vec<FaultLevel>,
-    pub(super) records_behaviours: bool,
+    pub(super) request: Request,
 }
 
 impl<S: Subject> Executor<'_, S> {
@@ -57,10 +58,17 @@ impl<S: Subject> Executor<'_, S> {
     }
 
     fn run(&self, task: &mut Task, number: u64) -> Result<Option<Outcome<S>>, RunError> {
-        let Self { subject, known, .. } = self;
-        let mut plan = task.take_plan(*subject);
+        let Self {
+            subject, request, ..
+        } = self;
+        let ExtendedPlan {
+            mut plan,
+            extra_faults,
+        } = task.take_plan(*subject, request);
+        let own = S::with_extra_faults(&self.known, &extra_faults);
+        let known = own.as_ref().unwrap_or(&self.known);
         let mut behaviours = None;
-        let run = match (task.supplier.kind(), self.records_behaviours) {
+        let run = match (task.supplier.kind(), request.policy.records_behaviours) {
             (None, false) => Some(subject.attempt(&plan, Purpose::Search, number, known)?),
             (None | Some(Kind::Scenario), true) => {
                 let (observed, learned, mut seen) = subject.explore(&plan, number, known)?;
@@ -90,6 +98,7 @@ impl<S: Subject> Executor<'_, S> {
         }
         Ok(Some(Outcome {
             plan,
+            extra_faults,
             learned,
             counts,
             behaviours,

@@ -1,0 +1,232 @@
+//! Fails the disk of a node, and asks nodes for their actions.
+//!
+//! A node whose disk has failed may exit or refuse to start. That is no failure of the node.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Map, Value as Json, json};
+use sibcheck_base::{
+    extra_fault::{DiskError, ExtraFaultName},
+    outside::Outside,
+};
+use sibcheck_process::PlannedError;
+use sibcheck_simulator::{
+    nodes::{DiskEvent, ExtraRequest, Output},
+    plans::ExtraFault,
+    simulation::{Death, FaultName},
+    workloads::Workload,
+};
+
+use super::{External, Packet, deviations::excerpt, parse};
+
+/// The extra faults of a run, and what has come of them.
+#[derive(Default)]
+pub(crate) struct ExtraFaults {
+    pub(super) planned: Vec<ExtraFault>,
+    pub(super) events: Vec<DiskEvent>,
+    /// The name of each action that was requested, by its `msg_id`.
+    requested: BTreeMap<u64, String>,
+    /// Each action with a response, and the text of its error if that was one.
+    pub(crate) responses: BTreeSet<(String, Option<String>)>,
+    /// The actions that the nodes have offered, with the position of each node.
+    pub(crate) offered: BTreeSet<(u32, String)>,
+    /// The kinds that have had an effect.
+    pub(crate) struck: BTreeSet<ExtraFaultName>,
+}
+
+/// The faults of one node's disk.
+#[derive(Default)]
+pub(super) struct DiskState {
+    /// The error that each new process gets, until it has struck.
+    error: Option<PlannedError>,
+    /// Whether the current process has got an error.
+    has_failed: bool,
+    /// What chooses the bit that is flipped before the next start.
+    corruption: Option<u64>,
+    /// Whether the node's files may be damaged.
+    is_damaged: bool,
+}
+
+impl ExtraFaults {
+    /// Takes the actions that a node lists in its response to `init`.
+    pub(super) fn on_init(&mut self, node: u32, body: &Map<String, Json>) {
+        let names = body
+            .get("actions")
+            .and_then(Json::as_array)
+            .into_iter()
+            .flatten();
+        self.offered
+            .extend(names.filter_map(|name| Some((node, name.as_str()?.to_owned()))));
+    }
+}
+
+impl<W: Workload> External<'_, W> {
+    /// Gives the run these extra faults, before its nodes start.
+    pub(crate) fn use_extra_faults(&mut self, faults: &[ExtraFault]) {
+        self.extra.planned = faults.to_vec();
+        for fault in faults {
+            (
+                self.expectations.max_unanswered,
+                self.expectations.timely_responses,
+            ) = (None, false);
+            let Some(time) = self.time.simulated_mut() else {
+                continue;
+            };
+            if fault.name() == ExtraFaultName::DiskError {
+                time.crash_points = (0..).take(self.members.len()).collect();
+            }
+            if fault
+                .outage()
+                .is_some_and(|outage| outage.name() == FaultName::PowerLoss)
+            {
+                time.power_losses.push(fault.node);
+            }
+        }
+    }
+
+    /// Does to a node what an extra fault needs.
+    pub(super) fn handle_extra(
+        &mut self,
+        node: u32,
+        request: ExtraRequest<'_>,
+        out: &mut Vec<Output<Packet>>,
+    ) {
+        match request {
+            ExtraRequest::Fail(error, nth, duration) => {
+                let duration = duration.0;
+                self.set_disk_error(
+                    node,
+                    Some(PlannedError {
+                        error,
+                        nth,
+                        duration,
+                    }),
+                    out,
+                );
+            }
+            ExtraRequest::Repair => self.set_disk_error(node, None, out),
+            ExtraRequest::Corrupt(choice) => {
+                self.members[node as usize].disk.corruption = Some(choice);
+            }
+            ExtraRequest::Act(name) if self.extra.offered.contains(&(node, name.to_owned())) => {
+                self.record_fault(node, format!("was asked for the action {}", Outside(name)));
+                self.extra.struck.insert(ExtraFaultName::Actions);
+                self.extra
+                    .requested
+                    .insert(self.operator_requests + 1, name.to_owned());
+                let body = Map::from_iter([
+                    ("type".into(), json!("action")),
+                    ("name".into(), json!(name)),
+                ]);
+                self.send_as_operator(node, body, out);
+            }
+            ExtraRequest::Act(_) => {}
+        }
+    }
+
+    /// Takes a message for the operator if it is the response to an action, which may be any. Returns whether it is.
+    pub(super) fn take_action_response(&mut self, node: u32, body: &Map<String, Json>) -> bool {
+        let Some(name) = parse::id(body, "in_reply_to")
+            .and_then(|id| self.extra.requested.get(&id))
+            .cloned()
+        else {
+            return false;
+        };
+        let is_error = body.get("type").is_some_and(|kind| kind == "error");
+        let error =
+            is_error.then(|| excerpt(body.get("text").and_then(Json::as_str).unwrap_or("no text")));
+        if let Some(error) = &error {
+            self.record_fault(
+                node,
+                format!(
+                    "responded to the action {} with an error: {error}",
+                    Outside(&name)
+                ),
+            );
+        }
+        self.extra.responses.insert((name, error));
+        true
+    }
+
+    fn set_disk_error(
+        &mut self,
+        node: u32,
+        error: Option<PlannedError>,
+        out: &mut Vec<Output<Packet>>,
+    ) {
+        self.push_time(node);
+        let member = &mut self.members[node as usize];
+        member.disk.error = error;
+        if member
+            .process
+            .as_mut()
+            .is_some_and(|process| process.set_disk_error(error))
+            && !member.paused
+        {
+            member.needs_settling = true;
+            self.end_burst(node, out);
+        }
+    }
+
+    /// Flips a bit of a node that is about to start, if that is due.
+    pub(super) fn corrupt_before_start(&mut self, node: u32) {
+        let choice = self.members[node as usize].disk.corruption.take();
+        if let Some(place) = choice.and_then(|choice| self.flip_bit(node, choice)) {
+            self.record_fault(node, format!("was corrupted: {place} was flipped"));
+            self.extra.struck.insert(ExtraFaultName::Corruption);
+            self.members[node as usize].disk.is_damaged = true;
+        }
+    }
+
+    /// Gives a node's new process the error that has not struck yet.
+    pub(super) fn carry_disk_error_over(&mut self, node: u32) {
+        let member = &mut self.members[node as usize];
+        member.disk.has_failed = false;
+        if let Some(process) = &mut member.process {
+            process.set_disk_error(member.disk.error);
+        }
+    }
+
+    /// Records the error that has struck a node since the last call, if any.
+    pub(super) fn take_disk_error(&mut self, node: u32) {
+        let member = &mut self.members[node as usize];
+        if let Some(phrase) = member
+            .process
+            .as_mut()
+            .and_then(sibcheck_process::Process::take_disk_error)
+        {
+            let planned = member.disk.error.take();
+            member.disk.has_failed = true;
+            member.disk.is_damaged |=
+                planned.is_some_and(|planned| planned.error != DiskError::Stall);
+            self.extra.events.push(DiskEvent::Struck);
+            self.extra.struck.insert(ExtraFaultName::DiskError);
+            self.record_fault(node, phrase);
+        }
+    }
+
+    /// Ends a node that has exited or will not start, if a fault of its disk excuses that. Returns whether it does.
+    pub(super) fn excuse(&mut self, node: u32) -> bool {
+        self.take_disk_error(node);
+        let disk = &self.members[node as usize].disk;
+        let (event, phrase) = if disk.has_failed {
+            (
+                DiskEvent::Exited,
+                "gave up at the disk error, and is restarted",
+            )
+        } else if disk.is_damaged {
+            (
+                DiskEvent::GaveUp,
+                "gave up on its damaged files, and stays down",
+            )
+        } else {
+            return false;
+        };
+        if self.members[node as usize].process.is_some() {
+            self.kill(node, Death::Kill);
+            self.record_fault(node, phrase.to_owned());
+            self.extra.events.push(event);
+        }
+        true
+    }
+}

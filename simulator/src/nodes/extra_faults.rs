@@ -1,0 +1,29 @@
+//! What the runner and the nodes tell each other about extra faults.
+
+use sibcheck_base::extra_fault::DiskError;
+
+use crate::simulation::Nanos;
+
+/// What is done to a node.
+#[derive(Clone, Copy, Debug)]
+pub enum ExtraRequest<'a> {
+    /// Its disk gets an error, from the file operation with this number on and for this long.
+    Fail(DiskError, u32, Nanos),
+    /// Its disk works again.
+    Repair,
+    /// Before its next start, this number chooses a bit of its files that is flipped.
+    Corrupt(u64),
+    /// It is asked for the action with this name.
+    Act(&'a str),
+}
+
+/// What has happened to a node with a failing disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DiskEvent {
+    /// The error has struck.
+    Struck,
+    /// The process that got the error has ended, and is to be restarted.
+    Exited,
+    /// A process that was started on damaged files has ended, and the node stays down.
+    GaveUp,
+}

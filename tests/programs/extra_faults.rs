@@ -1,0 +1,118 @@
+//! Disks that fail, and the actions of an operator.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::{fs, path::Path};
+
+use serde_json::{Value as Json, json};
+
+use crate::support::{Said, empty_folder, have, of_each, run_line};
+
+const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+const PLAN: &str = "sibcheck-results/program-seed-1/plan.json";
+
+fn bin(way: &str) -> String {
+    format!("--bin 'python3 -SB {ROOT}/tests/nodes/failing_disk.py {way}'")
+}
+
+fn check_in(folder: &Path, way: &str, flags: &str) -> Said {
+    let usual = "--dialect lin-kv --nodes 1 --leave-out all,cas --seed 1 --ops 40 --runs 4";
+    run_line(folder, &format!("check {} {usual} {flags}", bin(way)))
+}
+
+fn check(way: &str, faults: &str) -> Said {
+    let folder = empty_folder(&format!("extra-{way}-{faults}"));
+    check_in(&folder, way, &format!("--faults {faults} --shrink-for 0s"))
+}
+
+#[test]
+fn each_mistake_is_found_and_its_control_passes() {
+    if !have("python3") {
+        return;
+    }
+    let cases = [
+        ("", "swallows", "disk-error", "had a disk error: "),
+        ("redirect", "no-count", "disk-error", "of log was short"),
+        (
+            "rewrites",
+            "resyncs",
+            "power-loss,disk-error",
+            "fsync of log failed with EIO",
+        ),
+        ("", "trusts", "corruption", "was corrupted: bit "),
+        ("dsync", "header", "power-loss", "lost power: log lost"),
+        (
+            "redirect",
+            "empties",
+            "crash",
+            "crashed just before write of log",
+        ),
+    ];
+    of_each(&cases, |(control, mistake, faults, words)| {
+        check(control, faults).expect(0, &["VALID"]);
+        check(mistake, faults).expect(1, &[words]);
+    });
+}
+
+#[test]
+fn a_disk_fault_is_shrunk_saved_and_replayed() {
+    if !have("python3") {
+        return;
+    }
+    let folder = empty_folder("extra-replay");
+    let said = check_in(&folder, "swallows", "--faults disk-error,corruption");
+    said.expect(1, &["disk-error, dialect lin-kv: the finding has it"]);
+    let mut plan: Json = serde_json::from_slice(&fs::read(folder.join(PLAN)).unwrap()).unwrap();
+    assert_eq!(
+        plan["setup"]["extra_faults"].as_array().unwrap().len(),
+        1,
+        "{plan}"
+    );
+    run_line(&folder, &format!("replay {} {PLAN}", bin("swallows"))).expect(1, &[]);
+    run_line(&folder, &format!("keep {} {PLAN}", bin("swallows"))).expect(0, &[]);
+    check_in(&folder, "swallows", "--faults +disk-error").expect(1, &["kept plan"]);
+    check_in(&folder, "swallows", "--faults none").expect(0, &["it has the fault disk-error"]);
+    plan["setup"]["extra_faults"][0]["node"] = json!(7);
+    fs::write(folder.join("bad.json"), plan.to_string()).unwrap();
+    run_line(&folder, &format!("replay {} bad.json", bin("")))
+        .expect(2, &["setup.extra_faults[0].node"]);
+}
+
+#[test]
+fn a_named_fault_must_happen_and_needs_virtual_time() {
+    if !have("python3") {
+        return;
+    }
+    let folder = empty_folder("extra-named");
+    let echo = format!(
+        "check --bin 'python3 -SB {ROOT}/examples/nodes/python/echo.py' --dialect echo --runs 1 --ops 10"
+    );
+    run_line(&folder, &format!("{echo} --faults disk-error"))
+        .expect(3, &["disk-error: it hit no file"]);
+    run_line(&folder, &format!("{echo} --faults actions"))
+        .expect(3, &["actions: no node was asked"]);
+    run_line(&folder, &format!("{echo} --faults corruption --time real"))
+        .expect(2, &["needs virtual time"]);
+    run_line(&folder, "check --faults +disk-error").expect(2, &["is for programs"]);
+    let all = check("swallows", "all").expect(0, &[]);
+    assert!(
+        all.unwrapped().contains("disk-error, corruption"),
+        "{all:?}"
+    );
+}
+
+#[test]
+fn offered_actions_are_used_unless_a_list_leaves_them_out() {
+    if !have("python3") {
+        return;
+    }
+    let folder = empty_folder("extra-actions");
+    for time in ["virtual", "lockstep"] {
+        let flags = format!("--time {time} --shrink-for 0s");
+        check_in(&folder, "forgets", &flags).expect(1, &["n1 was asked for the action compact"]);
+    }
+    check("forgets", "none").expect(0, &[]);
+    check("keeps", "crash,actions").expect(0, &["crash, actions"]);
+    check("refuses", "actions").expect(0, &["the action compact got only errors", "not now"]);
+}
