@@ -3,9 +3,11 @@
 
 --serializable-reads  each member reads from its own state
 --log-info            the log also has elections and snapshots
+--actions             offers compaction, defragmentation, a snapshot and the transfer of leadership
 """
 
 import base64
+import contextlib
 import json
 import sys
 
@@ -31,8 +33,8 @@ class Etcd(shim.Shim):
     def ready(self):
         return self.call("range", key=encode("ready"))
 
-    def call(self, method, **body):
-        status, response = shim.request(self.address, 2379, "POST", "/v3/kv/" + method, body)
+    def call(self, method, service="kv", **body):
+        status, response = shim.request(self.address, 2379, "POST", f"/v3/{service}/{method}", body)
         if not isinstance(response, dict):
             raise shim.Error(shim.UNKNOWN, f"status {status}: {response!r:.200}")
         if status != 200:
@@ -57,4 +59,22 @@ class Etcd(shim.Shim):
             raise shim.Error(shim.MISMATCH if response["responses"][0]["response_range"].get("kvs") else shim.ABSENT)
 
 
-Etcd().run()
+class OperatedEtcd(Etcd):
+    def action_compact(self):
+        self.call("compaction", revision=self.call("status", "maintenance")["header"]["revision"], physical=True)
+
+    def action_defragment(self):
+        self.call("defragment", "maintenance")
+
+    def action_snapshot(self):
+        shim.fetch(self.address, 2379, "POST", "/v3/maintenance/snapshot", {}).expect(200)
+
+    def action_transfer_leadership(self):
+        # Only the leader takes this request, so it goes to all members.
+        own = self.call("status", "maintenance")["header"]["member_id"]
+        for address in self.addresses.values():
+            with contextlib.suppress(shim.Error, OSError):
+                shim.fetch(address, 2379, "POST", "/v3/maintenance/transfer-leadership", {"targetID": own})
+
+
+(OperatedEtcd if "--actions" in sys.argv else Etcd)().run()
