@@ -190,6 +190,7 @@ impl Checked {
         let has_outage = |fault: &FaultName| {
             *fault != FaultName::Reorder && self.exercised(Aspect::Fault(*fault)).is_some()
         };
+        let has_damage = self.basis.extra_runs.keys().any(|fault| fault.is_of_disk());
         let (state, detail) = match aspect {
             _ if self.tally.outcomes.is_empty() => {
                 (RowState::NotTested, "no run has ended".to_owned())
@@ -223,12 +224,12 @@ impl Checked {
                 RowState::NotTested,
                 "it hit no file in a node's working directory".to_owned(),
             ),
-            Aspect::Recovery if !FaultName::ALL.iter().any(has_outage) => (
+            Aspect::Recovery if !FaultName::ALL.iter().any(has_outage) && !has_damage => (
                 RowState::DoesNotApply,
                 "no run had a fault to recover from".to_owned(),
             ),
             Aspect::Recovery => {
-                let why = "each run with a fault had a lost disk or a wrong clock, served no write or no read, or was cut short";
+                let why = "each run with a fault had a lost or damaged disk or a wrong clock, served no write or no read, or was cut short";
                 (RowState::NotTested, why.to_owned())
             }
         };

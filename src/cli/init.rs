@@ -57,13 +57,12 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
         return write_adapter(adapter, arguments.model, arguments.force);
     }
     if let Some(shim) = &arguments.shim {
-        let has_registers = arguments
+        let dialect = arguments
             .declared
             .dialect
-            .iter()
-            .any(|named| named.name == super::shim_files::REGISTERS);
-        return super::shim_files::write(shim, has_registers, arguments.force)
-            .map(|()| Exit::Holds);
+            .as_ref()
+            .map(|named| named.name.as_str());
+        return super::shim_files::write(shim, dialect, arguments.force).map(|()| Exit::Holds);
     }
     let options = arguments.declared.options()?;
     if options.has_namespaces() && options.time().is_none() {

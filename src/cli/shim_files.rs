@@ -12,10 +12,10 @@ const DIALECT: &str = include_str!("../../examples/servers/http_template.toml");
 const MODULE: &str = include_str!("../../examples/servers/shim.py");
 
 /// The dialect of the shim for registers.
-pub(super) const REGISTERS: &str = "lin-kv";
+const REGISTERS: &str = "lin-kv";
 
-/// Writes the shim for registers or for siblings to `path`, and next to it the files that it needs.
-pub(super) fn write(path: &Path, has_registers: bool, overwrites: bool) -> Result<(), Failure> {
+/// Writes the shim for registers if their dialect is `wanted`, or else that for siblings, to `path`, and next to it the files that it needs.
+pub(super) fn write(path: &Path, wanted: Option<&str>, overwrites: bool) -> Result<(), Failure> {
     let (dialect, module) = (path.with_extension("toml"), path.with_file_name("shim.py"));
     if path.extension() != Some("py".as_ref())
         || path == module
@@ -26,14 +26,21 @@ pub(super) fn write(path: &Path, has_registers: bool, overwrites: bool) -> Resul
             outside::path(path)
         )));
     }
-    let (mut files, dialect_name) = if has_registers {
-        (vec![(path, REGISTER_SHIM)], REGISTERS.into())
-    } else {
-        (
-            vec![(path, SHIM), (&dialect, DIALECT)],
-            dialect.to_string_lossy(),
-        )
-    };
+    let (mut files, dialect_name) =
+        if let Some(name) = wanted.filter(|name| name.starts_with(REGISTERS)) {
+            (vec![(path, REGISTER_SHIM)], name.into())
+        } else {
+            if let Some(name) = wanted {
+                output::tell(&format!(
+                    "there is no template for the dialect {}, so this one is for siblings",
+                    Outside(name)
+                ));
+            }
+            (
+                vec![(path, SHIM), (&dialect, DIALECT)],
+                dialect.to_string_lossy(),
+            )
+        };
     if !std::fs::read(&module).is_ok_and(|text| text == MODULE.as_bytes()) {
         files.push((&module, MODULE));
     }

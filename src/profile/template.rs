@@ -162,7 +162,7 @@ fn heading(key: &str, prepared: &[Prepared]) -> Vec<String> {
                 .to_owned()
         }
         "claim" => "The claim: the default for this dialect and number of nodes.".to_owned(),
-        "faults" => "The faults that it must survive. No others are injected.".to_owned(),
+        "faults" => "The faults that it must survive. Besides these, it gets only the actions that it offers.".to_owned(),
         _ => return Vec::new(),
     }];
     let rules = prepared.iter().flat_map(|one| &one.settings.inferred);

@@ -112,6 +112,10 @@ fn offered_actions_are_used_unless_a_list_leaves_them_out() {
         let flags = format!("--time {time} --shrink-for 0s");
         check_in(&folder, "forgets", &flags).expect(1, &["n1 was asked for the action compact"]);
     }
+    run_line(&folder, &format!("keep {} {PLAN}", bin("forgets"))).expect(0, &[]);
+    let replay = |way| run_line(&folder, &format!("replay {} sibcheck-plans", bin(way)));
+    replay("keeps").expect(0, &[]);
+    replay("").expect(3, &["its action no longer happens"]);
     check("forgets", "none").expect(0, &[]);
     check("keeps", "crash,actions").expect(0, &["crash, actions"]);
     check("refuses", "actions").expect(0, &["the action compact got only errors", "not now"]);

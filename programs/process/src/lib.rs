@@ -55,7 +55,7 @@ pub use {
     launch::SpawnOptions,
     namespaces::Tap,
     stderr::StderrFile,
-    tracer::{PlannedError, Role, WorkTimes},
+    tracer::{DiskReport, PlannedError, Role, WorkTimes},
 };
 
 use std::{

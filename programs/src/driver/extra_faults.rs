@@ -9,7 +9,7 @@ use sibcheck_base::{
     extra_fault::{DiskError, ExtraFaultName},
     outside::Outside,
 };
-use sibcheck_process::PlannedError;
+use sibcheck_process::{PlannedError, Process};
 use sibcheck_simulator::{
     nodes::{DiskEvent, ExtraRequest, Output},
     plans::ExtraFault,
@@ -187,21 +187,24 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    /// Records the error that has struck a node since the last call, if any.
+    /// Records the errors of a node since the last call.
     pub(super) fn take_disk_error(&mut self, node: u32) {
         let member = &mut self.members[node as usize];
-        if let Some(phrase) = member
+        let report = member
             .process
             .as_mut()
-            .and_then(sibcheck_process::Process::take_disk_error)
-        {
+            .map(Process::take_disk_report)
+            .unwrap_or_default();
+        if report.has_struck {
             let planned = member.disk.error.take();
             member.disk.has_failed = true;
             member.disk.is_damaged |=
                 planned.is_some_and(|planned| planned.error != DiskError::Stall);
             self.extra.events.push(DiskEvent::Struck);
             self.extra.struck.insert(ExtraFaultName::DiskError);
-            self.record_fault(node, phrase);
+        }
+        for failure in report.failures {
+            self.record_fault(node, format!("had a disk error: {failure}"));
         }
     }
 

@@ -50,7 +50,7 @@ use sibcheck_base::{
 use sibcheck_campaign::{
     CampaignOn, CheckedRun, LOST_COMMITS, OVERSIZED_RUNS, RunError, Subject, UNSEEN_TIMERS,
     check_run,
-    kept::EXTRA_FAULT_RUNS,
+    kept::situation_of,
     logs::{LogViolation, RETESTED_PATTERN},
 };
 use sibcheck_checkers_core::{Claim, Outcome, calls, history::Status};
@@ -505,9 +505,8 @@ fn gravest(
 
 /// Adds the situations that limit or extend what a run has shown.
 fn add_situations<W: Workload>(run: &mut runner::Run, nodes: &mut External<'_, W>) {
-    if !nodes.extra.struck.is_empty() {
-        run.situations.push((EXTRA_FAULT_RUNS, 1));
-    }
+    run.situations
+        .extend(nodes.extra.struck.iter().copied().map(situation_of));
     if nodes.has_unseen_timers() {
         run.situations.push((UNSEEN_TIMERS, 1));
     }

@@ -17,8 +17,15 @@ use super::{Assumptions, CheckedRun, FirstFailure, Observed, Purpose, Repeats, R
 
 pub use crate::failure::NODE_FAILURE;
 
-/// The situation of a run in which an extra fault has happened.
-pub const EXTRA_FAULT_RUNS: &str = "runs with a disk fault or an action";
+/// The situation of a run in which an extra fault of this kind has happened.
+pub const fn situation_of(fault: ExtraFaultName) -> (&'static str, u64) {
+    let name = match fault {
+        ExtraFaultName::DiskError => "runs with a disk error",
+        ExtraFaultName::Corruption => "runs with a flipped bit",
+        _ => "runs with an action",
+    };
+    (name, 1)
+}
 
 /// The anomalies of a history, which are the causes of its failure.
 pub fn anomalies(judged: &dyn AnyJudged) -> Vec<String> {
@@ -391,13 +398,19 @@ fn why_stale(
         run.told.outcome() == Outcome::Valid && setup.violated_pattern.is_none()
             || run.has_retested(plan)
     };
-    let has_extra_fault = |run: &&CheckedRun| run.run.situations.contains(&(EXTRA_FAULT_RUNS, 1));
+    let has_extra_faults = |run: &&CheckedRun| {
+        let mut situations = setup
+            .extra_faults
+            .iter()
+            .map(|fault| situation_of(fault.name()));
+        situations.all(|situation| run.run.situations.contains(&situation))
+    };
     let needs_faults = !plan.faults.is_empty() && !setup.idle_faults;
     if setup.violated_pattern.is_none() && !runs.iter().any(has_success) {
         Some("no request succeeds")
     } else if needs_faults && !runs.iter().copied().any(has_effective_fault) {
         Some("no fault touches a message, in the plan or in a neighbour")
-    } else if !setup.extra_faults.is_empty() && !runs.iter().any(has_extra_fault) {
+    } else if !runs.iter().any(has_extra_faults) {
         Some("its disk fault or its action no longer happens")
     } else if runs.iter().any(has_verdict) {
         None

@@ -5,7 +5,7 @@ use std::{path::Path, time::Duration};
 use sibcheck_base::{node_clock::NodeClock, time::nanos};
 
 use super::{ExternalError, OPEN_LOG, Process, Tracer};
-use crate::{Leaks, PlannedError};
+use crate::{DiskReport, Leaks, PlannedError};
 
 impl Process {
     /// Whether the program is traced, that is on a simulated clock.
@@ -104,10 +104,13 @@ impl Process {
             .is_some_and(|tracer| tracer.set_disk_error(planned))
     }
 
-    /// Takes a phrase on the call, the file and the error, once that has struck.
+    /// Takes what has happened to its disk since the last call.
     #[doc(hidden)]
-    pub fn take_disk_error(&mut self) -> Option<String> {
-        self.tracer.as_mut()?.take_disk_error()
+    pub fn take_disk_report(&mut self) -> DiskReport {
+        self.tracer
+            .as_mut()
+            .map(Tracer::take_disk_report)
+            .unwrap_or_default()
     }
 
     /// Takes the sites of the file operations since the last call. A *site* is a number that is equal for operations of one kind.

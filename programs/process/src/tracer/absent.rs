@@ -77,7 +77,7 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn take_disk_error(&mut self) -> Option<String> {
+    pub(crate) fn take_disk_report(&mut self) -> super::DiskReport {
         match *self {}
     }
 

@@ -90,6 +90,16 @@ pub struct PlannedError {
     pub duration: u64,
 }
 
+/// What has happened to a program's disk.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct DiskReport {
+    /// Whether the planned error has struck.
+    pub has_struck: bool,
+    /// A phrase for each call that has failed, with its file and its error.
+    pub failures: Vec<String>,
+}
+
 /// The name in reports for packets that did not fit into a tap.
 const DROPPED_PACKETS: &str = "packets that the kernel dropped (raise net.core.rmem_max)";
 

@@ -12,10 +12,13 @@ use super::{
     operands::{Change, Effect},
     sites,
 };
-use crate::PlannedError;
+use crate::{DiskReport, PlannedError};
 
 /// The time of a call that finds the disk full, so that a loop of retries comes to an end.
 const FAILED_CALL_TIME: Run = 1_000_000;
+
+/// The most distinct calls that are reported of a full disk.
+const MAX_REFUSED: usize = 4;
 
 /// The state of a disk that is to fail.
 #[derive(Debug, Default)]
@@ -25,8 +28,10 @@ pub(in super::super) struct FailingDisk {
     full_until: Run,
     /// The thread whose sync stalls.
     stalled: Option<i32>,
-    /// What has struck, as a phrase that follows the node's name, until that is taken.
-    struck: Option<String>,
+    /// The calls that have found the disk full since it filled.
+    refused: Vec<String>,
+    /// What has happened, until that is taken.
+    report: DiskReport,
 }
 
 /// What a fault does to a file operation.
@@ -75,9 +80,9 @@ impl Tracer {
         true
     }
 
-    /// Takes the description of the error, once it has struck.
-    pub(crate) fn take_disk_error(&mut self) -> Option<String> {
-        self.disk.struck.take()
+    /// Takes what has happened to the disk since the last call.
+    pub(crate) fn take_disk_report(&mut self) -> DiskReport {
+        std::mem::take(&mut self.disk.report)
     }
 
     /// Counts a file operation, and returns the error that strikes it.
@@ -86,6 +91,13 @@ impl Tracer {
             self.operation_of(call)
                 .filter(|kind| *kind != Operation::Sync)?;
             self.advance_to(self.now + FAILED_CALL_TIME);
+            let (call, disk) = (sites::describe(call), &mut self.disk);
+            if disk.refused.len() < MAX_REFUSED && !disk.refused.contains(&call) {
+                disk.report
+                    .failures
+                    .push(format!("{call} failed with ENOSPC"));
+                disk.refused.push(call);
+            }
             return Some(FileFault::Error(Errno::ENOSPC));
         }
         let planned = self.disk.planned.as_mut()?;
@@ -99,7 +111,7 @@ impl Tracer {
                 (FileFault::Error(Errno::EIO), "failed with EIO".to_owned())
             }
             (DiskError::NoSpace, Operation::Write | Operation::Creation) => {
-                self.disk.full_until = until;
+                (self.disk.full_until, self.disk.refused) = (until, vec![sites::describe(call)]);
                 (
                     FileFault::Error(Errno::ENOSPC),
                     "failed with ENOSPC".to_owned(),
@@ -120,10 +132,11 @@ impl Tracer {
             _ => return None,
         };
         self.disk.planned = None;
-        self.disk.struck = Some(format!(
-            "had a disk error: {} {effect}",
-            sites::describe(call)
-        ));
+        self.disk.report.has_struck = true;
+        self.disk
+            .report
+            .failures
+            .push(format!("{} {effect}", sites::describe(call)));
         Some(fault)
     }
 
