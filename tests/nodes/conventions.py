@@ -2,7 +2,7 @@
 
 The first one names the workload: broadcast, counter, kafka, ids, echo or registers. Several may be joined by `+`.
 """
-import ctypes, json, os, select, sys, threading, time
+import ctypes, json, mmap, os, select, sys, threading, time
 
 WORKLOADS, TRAITS = sys.argv[1].split("+"), set(sys.argv[2:])
 me, nodes, lock = None, [], threading.RLock()
@@ -244,9 +244,27 @@ def polled(nap):
         time.sleep(nap)
 
 
+def read_into_cold_pages():
+    """The lines of stdin. Each read has to wait for the disk, since its buffer maps a file that is not in the cache."""
+    with open("buffer", "w+b") as file:
+        file.write(b"x" * 4096)
+        file.flush()
+        os.fsync(file)
+        rest = b""
+        while True:
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            with mmap.mmap(file.fileno(), 4096, access=mmap.ACCESS_COPY) as page:
+                if not (length := os.readv(0, [page])):
+                    return
+                *lines, rest = (rest + page[:length]).split(b"\n")
+            yield from lines
+
+
 assert "processors" not in TRAITS or len(os.sched_getaffinity(0)) > 1
 if "idle-thread" in TRAITS:
     later(3600, lambda: None)
+if "cold-pages" in TRAITS:
+    sys.stdin = read_into_cold_pages()
 for line in polled(0.001) if "naps" in TRAITS else polled(0) if "polls" in TRAITS else sys.stdin:
     message = json.loads(line)
     "computes" in TRAITS and sum(range(2_000_000))

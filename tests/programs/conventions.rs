@@ -165,6 +165,12 @@ fn the_last_writes_race_to_a_service() {
 }
 
 #[test]
+fn a_read_that_waits_for_its_buffer_is_no_silence() {
+    let options = "--dialect echo --faults none --time virtual --runs 8";
+    expect_all(&[("echo cold-pages", options, 0, &["VALID"])]);
+}
+
+#[test]
 fn envelopes_have_an_id_as_in_maelstrom() {
     expect_all(&[
         (

@@ -100,7 +100,7 @@ impl Silence {
                     .to_owned(),
             ),
             SilenceCause::Buffered(count) => (
-                format!("{what}, but {count} lines came when its input ended: stdout is block-buffered"),
+                format!("{what}, but {count} {} came when its input ended: stdout is block-buffered", if count == 1 { "line" } else { "lines" }),
                 "flush stdout after each line: flush=True or `python3 -u`, fflush, setvbuf, `stdbuf -oL`; if the program already \
                  flushes, the code that writes the response is blocked waiting for input"
                     .to_owned(),

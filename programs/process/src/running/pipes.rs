@@ -164,7 +164,7 @@ impl Process {
     }
 
     /// Notes that a change of its pipes may wake the program.
-    fn on_input(&mut self) {
+    pub(super) fn on_input(&mut self) {
         if let Some(tracer) = &mut self.tracer {
             tracer.on_input();
         }

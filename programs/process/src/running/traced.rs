@@ -70,12 +70,25 @@ impl Process {
         let mut checked_at = began + SHORT_WAIT;
         let mut deadline = None;
         let (mut reads, mut read_at) = (0, None);
+        let mut looked_again_at = None;
         loop {
             let unsettled = match self.run_traced()? {
                 None => return Ok(Idle::Never(Unsettled::Unobservable)),
                 Some(Activity::Dead) => return Err(self.on_exit(out)),
                 Some(Activity::Busy) => Unsettled::Running,
                 Some(Activity::Idle) if self.exchange_with_idle(out)? => Unsettled::Running,
+                // A thread that waits for a page of memory within its `read` seems blocked. It holds the pipe, so the
+                // question for unread input waits for it, and a second look finds it awake.
+                Some(Activity::Idle)
+                    if self.new_inputs > 0
+                        && out.len() == lines_before
+                        && looked_again_at != Some(self.progress())
+                        && !self.leaves_input_unread() =>
+                {
+                    looked_again_at = Some(self.progress());
+                    self.on_input();
+                    Unsettled::Running
+                }
                 // It may be in a timed wait before it reads.
                 Some(Activity::Idle) if self.due().is_some() || !self.leaves_input_unread() => {
                     break;
