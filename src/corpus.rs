@@ -20,7 +20,9 @@ use std::{
 use serde_json::Value as Json;
 use sibcheck_base::files;
 use sibcheck_campaign::{
-    Assumptions, Observed, RunError, Subject, annotation, kept::UNTESTED_PATTERN, logs::anomaly_of,
+    Assumptions, Observed, RunError, Subject, annotation,
+    kept::UNTESTED_PATTERN,
+    logs::{PatternCount, anomaly_of},
 };
 use sibcheck_checkers::{
     Anomaly, AnyJudged, Claim, Invariant, Outcome, history::Header, import, outside,
@@ -220,6 +222,8 @@ pub(crate) struct PlanRunner<'a> {
     pub(crate) program: &'a dyn Fn(&mut PlanFile) -> Option<Program>,
     pub(crate) purpose: Purpose,
     pub(crate) run: Option<(PlanFile, Observed)>,
+    /// What the patterns for logs have matched in that run.
+    pub(crate) log_counts: Vec<PatternCount>,
 }
 
 impl Saved {
@@ -235,6 +239,7 @@ impl Saved {
             program,
             purpose: Purpose::Search,
             run: None,
+            log_counts: Vec::new(),
         })?;
         Ok(Judged {
             trace: annotation::events(&judged.trace).collect(),
@@ -361,7 +366,11 @@ impl Saved {
     }
 
     /// Runs a plan. What violated something comes with its trace.
-    fn run(&self, file: &mut PlanFile, runner: &PlanRunner<'_>) -> Result<Observed, CorpusError> {
+    fn run(
+        &self,
+        file: &mut PlanFile,
+        runner: &mut PlanRunner<'_>,
+    ) -> Result<Observed, CorpusError> {
         if file.setup.test.is_some() {
             return Err(self.malformed(
                 &"this plan was made for the nodes of a Rust test: run it with Check::replay",
@@ -376,7 +385,10 @@ impl Saved {
             })?;
             let subject = ProgramUnderTest::for_replay(program, file)
                 .map_err(|error| self.malformed(&error))?;
-            Assumptions::replay(&subject.annotated(), file, runner.purpose)
+            let subject = subject.annotated();
+            let observed = Assumptions::replay(&subject, file, runner.purpose);
+            runner.log_counts = subject.log_checks.counts();
+            observed
         } else {
             let store = file
                 .store

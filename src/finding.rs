@@ -112,6 +112,8 @@ impl Handling<'_> {
     ) -> Reproduction {
         let interrupt = self.observer.interrupt();
         let progress = &mut self.observer.begin_shrinking();
+        self.observer
+            .expect_end(self.shrink_for.unwrap_or_default());
         let mut reproduction =
             reproduce_with(jobs, subject, first, self.shrink_for, &interrupt, progress);
         if let Some((plan, observed)) = &mut reproduction.smallest {
@@ -161,7 +163,7 @@ impl Handling<'_> {
             self.observer
                 .on_violation(&name, &format!("({what}); {how}"));
         } else {
-            self.observer.note(&format!("{name}: {what}; {how}"));
+            self.observer.announce(&format!("{name}: {what}; {how}"));
         }
     }
 }

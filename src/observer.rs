@@ -1,6 +1,6 @@
 //! What shows a search or a replay to its user, and saves its files. It decides nothing.
 
-use std::{any::Any, path::PathBuf};
+use std::{any::Any, path::PathBuf, time::Duration};
 
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{Observed, OnRun, Subject};
@@ -18,6 +18,14 @@ pub(crate) trait Observer: Sync {
 
     /// Shows a line on the progress, or a warning.
     fn note(&self, _line: &str) {}
+
+    /// Shows a line on the progress, unless a bar shows that.
+    fn announce(&self, line: &str) {
+        self.note(line);
+    }
+
+    /// Shows how long the work is still expected to take.
+    fn expect_end(&self, _left: Duration) {}
 
     /// Shows an error that does not end the command.
     fn error(&self, _message: &str) {}

@@ -95,8 +95,7 @@ fn a_violation_is_explained_saved_and_replayed() {
     let output = sibcheck(&folder, &check);
     assert_eq!(code(&output), 1);
     let report = stdout(&output);
-    let (_, proof) = report.rsplit_once("\n\n").unwrap();
-    let first_five: Vec<_> = proof
+    let first_five: Vec<_> = report
         .lines()
         .take(5)
         .flat_map(str::split_whitespace)
@@ -137,7 +136,10 @@ fn a_violation_is_explained_saved_and_replayed() {
     let folder_replay = sibcheck(&folder, &["replay", saved]);
     assert_eq!(code(&folder_replay), 1);
     assert!(stdout(&folder_replay).contains("3 cases checked, 0 as expected\nhint: "));
-    let verify = sibcheck(&folder, &["verify", &format!("{saved}/history.jsonl")]);
+    let verify = sibcheck(
+        &folder,
+        &["verify", "--verbose", &format!("{saved}/history.jsonl")],
+    );
     assert_eq!(code(&verify), 1);
     let told = stdout(&verify);
     assert!(told.starts_with("VIOLATED (claim eventual)\n"), "{told}");
@@ -256,10 +258,7 @@ fn the_printed_command_gives_the_same_run() {
     let (_, command) = found.unwrap().split_once("repeat with: sibcheck ").unwrap();
     let words: Vec<_> = command.split_whitespace().collect();
     let again = stdout(&sibcheck(&folder, &words));
-    let proof = |report: &str| {
-        let (_, proof) = report.rsplit_once("\n\n").unwrap();
-        proof.split_once("  report  ").unwrap().0.to_owned()
-    };
+    let proof = |report: &str| report.split_once("  report  ").unwrap().0.to_owned();
     assert_eq!(proof(&report), proof(&again));
 }
 
@@ -291,7 +290,7 @@ fn histories_are_judged_by_any_claim_and_by_all() {
         sibcheck(&folder, &[&["verify", &file], flags].concat())
     };
     let causal = "causal-photo-before-the-new-rights.jsonl";
-    let named = verify(causal, &[]);
+    let named = verify(causal, &["--verbose"]);
     assert_eq!(code(&named), 1);
     let told = stdout(&named);
     assert!(told.starts_with("VIOLATED (claim causal)\n"), "{told}");

@@ -155,7 +155,7 @@ fn a_node_that_cannot_start_after_the_power_loss_of_a_probe_has_not_survived_it(
             )
         };
         check("Renames", "").expect(0, &["not promised power-loss", "--faults +power-loss"]);
-        check("Renames", "--faults +power-loss")
+        check("Renames", "--faults +power-loss --verbose")
             .expect(1, &["crashes", "first failed with power losses"]);
         check("SyncsOnlyFolder", "").expect(3, &["needs the fault power-loss"]);
     }
@@ -174,7 +174,7 @@ fn no_recovery_is_conditional_until_it_is_declared_or_declined() {
             &format!("check {node} --seed 1 --runs 2 --ops 30 {flags}"),
         )
     };
-    let said = check("").expect(
+    let said = check("--verbose").expect(
         3,
         &[
             "No recovery",

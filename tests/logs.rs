@@ -112,6 +112,11 @@ fn a_conflict_is_shrunk_kept_and_replayed() {
     let said = replay("SharedLock", &format!("{saved}/plan.json"))
         .expect(1, &["conflicting log lines", "owns shared-lock"]);
     assert!(!said.stdout.contains(['\x1b', '\x07']));
+    replay(
+        "Owners",
+        &format!("{saved}/plan.json --log-agree 'absent (?<key>.)'"),
+    )
+    .expect(0, &["absent", "was not tested: no line of stderr matched"]);
 
     run_line(&folder, &format!("keep {} {saved}", bin("SharedLock")))
         .expect(0, &["conflicting-log-lines-", "3 of 3"]);
@@ -148,7 +153,7 @@ fn a_forbidden_line_outranks_the_death_that_follows() {
     }
     let folder = empty_folder("logs-death");
     check(&folder, "Panics", "--shrink-for 0s").expect(4, &[]);
-    check(&folder, "Panics", "--log-never 'panicked at'").expect(
+    check(&folder, "Panics", "--log-never 'panicked at' --verbose").expect(
         1,
         &[
             "VIOLATED (log-never)",

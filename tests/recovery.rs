@@ -16,7 +16,7 @@ fn planted_bugs_are_found_shrunk_and_replayed() {
     of_each(&stores, |store| {
         let name = store.to_string();
         let folder = empty_folder(&name.replace(':', "-"));
-        let check = format!("check --store {store} --seed 1 --runs 50");
+        let check = format!("check --store {store} --seed 1 --runs 50 --verbose");
         let said = run_line(&folder, &check).expect(4, &["No recovery", "shrunk from"]);
         let replay = said
             .stdout

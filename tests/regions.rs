@@ -191,7 +191,7 @@ fn versions_timestamps_and_regions_in_a_history_are_checked() {
             .map(|line| line.to_string() + "\n")
             .collect();
         fs::write(folder.join("h.jsonl"), lines.concat()).unwrap();
-        run(&folder, "verify h.jsonl").expect(code, &[words]);
+        run(&folder, "verify h.jsonl --verbose").expect(code, &[words]);
     }
 }
 

@@ -103,9 +103,8 @@ fn a_proof_of_few_operations_fits_the_screen_with_its_outcome_and_its_place() {
         // Shrinking ends by itself, so the proof does not depend on the machine's speed.
         let command = format!("sibcheck check --store {store} --seed 4 --shrink-for 1h");
         let report = printed(flaw.name(), &command, "");
-        let (_, proof) = report.rsplit_once("\n\n").unwrap();
-        let (proof, _) = proof.split_once("exit code 1").unwrap();
-        assert!(height(proof) <= 24, "{proof}");
+        let (proof, _) = report.split_once("exit code 1").unwrap();
+        assert!(height(proof) <= 20, "{proof}");
         assert!(
             proof.contains("  report      sibcheck-results/faulty-"),
             "{proof}"

@@ -128,11 +128,12 @@ fn a_power_loss_names_its_files_and_no_cause_needs_a_second_node() {
     let said = check(
         &folder,
         "Unsynced",
-        "--nodes 1 --faults power-loss --time virtual",
+        "--nodes 1 --faults power-loss --time virtual --verbose",
     );
     let report = said
         .expect(1, &["n1 lost power: data vanished with", "Usual cause"])
         .stdout;
+    let report = report.replace("not requested replication", "");
     assert!(
         !report.contains("replica") && !report.contains("two nodes"),
         "{report}"

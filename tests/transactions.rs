@@ -54,8 +54,7 @@ fn long_each_control_holds_exactly_its_levels() {
 #[test]
 fn a_write_skew_is_shrunk_saved_drawn_and_replayed() {
     let folder = empty_folder("transactions-skew");
-    let check =
-        "check --store txn:snapshot-isolation --claim serializable --max-txn-length 6 --seed 1";
+    let check = "check --store txn:snapshot-isolation --claim serializable --max-txn-length 6 --seed 1 --verbose";
     run(&folder, check).expect(
         1,
         &[
@@ -236,7 +235,7 @@ fn small_files_are_judged_as_their_options_say() {
         (&plume, "--initial 1", 2, "leave --initial and --null out"),
     ] {
         fs::write(folder.join("h"), text).unwrap();
-        run(&folder, &format!("verify h {options}")).expect(code, &[words]);
+        run(&folder, &format!("verify h {options} --verbose")).expect(code, &[words]);
     }
 }
 
@@ -307,8 +306,11 @@ fn plain_registers_are_checked_for_sessions_and_causality() {
             "{junit:?}"
         );
         for (claim, code) in claims.into_iter().zip(codes) {
-            let said =
-                run(&folder, &format!("verify h.jsonl --claim {claim}")).expect(code, &[claim]);
+            let said = run(
+                &folder,
+                &format!("verify h.jsonl --claim {claim} --verbose"),
+            )
+            .expect(code, &[claim]);
             assert!(
                 claim != "session" || said.stdout.contains(anomaly),
                 "{said:?}"

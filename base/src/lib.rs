@@ -24,3 +24,5 @@ pub mod sorting;
 pub mod stopwatch;
 pub mod time;
 pub mod timers;
+#[doc(hidden)]
+pub mod traceback;

@@ -459,6 +459,7 @@ impl Finding {
 }
 
 /// The steps and the failing call, without the headline.
+/// The steps and the evidence. The alternate form leaves out how far it was shrunk.
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (number, event) in (1..).zip(&self.events) {
@@ -489,7 +490,7 @@ impl fmt::Display for Finding {
         for note in &self.notes {
             writeln!(f, "  note        {}", Outside(note))?;
         }
-        if self.original_steps > self.events.len() {
+        if self.original_steps > self.events.len() && !f.alternate() {
             writeln!(
                 f,
                 "  shrunk      from {} steps to {}",

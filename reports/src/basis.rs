@@ -129,7 +129,10 @@ impl Basis {
     pub(super) fn and_other_runs(&self) -> String {
         match self.other_runs {
             0 => String::new(),
-            runs => format!(", {}", crate::words::count(runs, "other run")),
+            runs => format!(
+                ", plus {} of special scenarios",
+                crate::words::count(runs, "run")
+            ),
         }
     }
 

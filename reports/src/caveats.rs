@@ -138,6 +138,6 @@ fn few_runs(checked: &Checked) -> Option<String> {
         }
     };
     Some(format!(
-        "only {few}; {enough} are needed to vary the workload: raise --runs or --for"
+        "the search was short: only {few}, where {enough} are advised; raise --runs or --for"
     ))
 }

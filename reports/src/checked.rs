@@ -225,6 +225,17 @@ impl Checked {
             || program.is_some_and(|program| program.refused.is_some())
     }
 
+    /// Advice for a violation of nodes that share state, but have not talked to each other.
+    #[cfg(feature = "command-line")]
+    pub(super) fn lacks_peer_traffic(&self) -> Option<&'static str> {
+        let coverage = self.coverage();
+        let applies = self.proof.is_some()
+            && !self.failed()
+            && coverage.has_no_peer_traffic()
+            && !coverage.needs_no_messages();
+        applies.then_some("the nodes sent no messages to each other; if the program is meant for one node, use --nodes 1")
+    }
+
     /// The verdict on the whole check.
     pub fn outcome(&self) -> Outcome {
         match self.evidence().outcome() {
@@ -482,6 +493,35 @@ impl Proof {
     /// The violation in the logs of its run, if any.
     pub(super) fn log_violation(&self) -> Option<&LogViolation> {
         self.failure.as_ref()?.log_violation()
+    }
+
+    /// How many operations shrinking has removed, and in how many runs.
+    #[cfg(feature = "command-line")]
+    pub(super) fn how_far_shrunk(&self) -> String {
+        let (before, runs) = (
+            crate::words::count(self.original as u64, "operation"),
+            crate::words::count(self.shrunk.tries, "run"),
+        );
+        match self.shrunk.plan.operations() {
+            after if after == self.original => format!("not below {before} in {runs}"),
+            after => format!("from {before} to {after} in {runs}"),
+        }
+    }
+
+    /// A sentence on the latencies between its nodes, if they are long enough to make timers fire.
+    #[cfg(feature = "command-line")]
+    pub(super) fn slow_links(&self) -> Option<String> {
+        const SLOW: Duration = Duration::from_secs(1);
+        let network = &self.shrunk.plan.network;
+        let latencies = network
+            .links
+            .iter()
+            .map(|link| link.latency)
+            .chain([network.node_latency]);
+        let longest = Duration::from_nanos(latencies.map(|latency| latency.longest().0).max()?);
+        (longest >= SLOW && self.judged.run.traffic.between > 0).then(|| {
+            format!("messages between nodes had latencies of up to {longest:.1?} in this run")
+        })
     }
 
     /// The command that runs the shrunk plan again, if it was saved.

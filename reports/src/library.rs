@@ -49,8 +49,12 @@ impl From<&Finding> for Exit {
 
 impl LibraryFinding {
     /// The proof and the rows as text.
-    pub(super) fn details(&self) -> String {
-        let mut text = self.finding.to_string();
+    pub(super) fn details(&self, verbose: bool) -> String {
+        let mut text = if verbose {
+            self.finding.to_string()
+        } else {
+            format!("{:#}", self.finding)
+        };
         for (label, row) in &self.rows {
             // Writing to a string cannot fail.
             let _ = writeln!(text, "  {label:<12}{}", Outside(row));

@@ -244,7 +244,7 @@ pub(super) fn library(checked: &CheckedLibrary, report: &Report) -> Vec<Item> {
             End::Failed
         },
         line: found.finding.headline(),
-        details: found.details() + &repeat,
+        details: found.details(true) + &repeat,
     };
     if !checked.findings.is_empty() {
         return checked.findings.iter().map(item).collect();

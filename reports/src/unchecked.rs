@@ -73,6 +73,16 @@ impl Unchecked {
         (!names.is_empty()).then(|| names.join(", "))
     }
 
+    /// The same without single invariants of clocks, which most dialects cannot show.
+    #[cfg(feature = "command-line")]
+    pub(super) fn short_summary(mut self) -> Option<String> {
+        let lacks = |invariant: &Invariant| !invariant.is_of_clocks() || self.0.contains(invariant);
+        if !Invariant::OF_SIBLINGS.iter().all(lacks) {
+            self.0.retain(|invariant| !invariant.is_of_clocks());
+        }
+        self.summary()
+    }
+
     /// The end of the verdict's first line: empty, unless sibling preservation was not checked.
     pub(super) fn headline(&self, remedy: Option<&str>) -> String {
         if !self.0.contains(&Invariant::SiblingPreservation) {

@@ -68,17 +68,16 @@ impl StopRule {
     /// Takes the progress of all targets after one has run. Once they are covered, their runs share the mean of their default
     /// times.
     pub fn observe(&self, targets: &[Progress]) {
-        let mut end = None;
-        if targets
+        let are_covered = targets
             .iter()
-            .all(|target| target.is_covered || target.is_finished)
-        {
-            let times: Option<Duration> = targets.iter().map(|target| target.default_time).sum();
-            let count = u32::try_from(targets.len()).unwrap_or(u32::MAX).max(1);
-            let spent = targets.iter().map(|target| target.elapsed).sum();
-            end = times.map(|sum| self.started.elapsed() + (sum / count).saturating_sub(spent));
-        }
-        *lock(&self.default_end) = end;
+            .all(|target| target.is_covered || target.is_finished);
+        let left = default_time_left(targets).filter(|_| are_covered);
+        *lock(&self.default_end) = left.map(|left| self.started.elapsed() + left);
+    }
+
+    /// The time that is left if the targets are covered by then, to show to the user.
+    pub fn expected_time_left(&self, targets: &[Progress]) -> Option<Duration> {
+        self.time_left().or_else(|| default_time_left(targets))
     }
 
     /// What is left of the time, if there is one.
@@ -86,4 +85,14 @@ impl StopRule {
         let end = self.duration.or(*lock(&self.default_end))?;
         Some(end.saturating_sub(self.started.elapsed()))
     }
+}
+
+/// What the targets have not spent of the mean of their default times, if all have one.
+fn default_time_left(targets: &[Progress]) -> Option<Duration> {
+    let sum: Duration = targets
+        .iter()
+        .map(|target| target.default_time)
+        .sum::<Option<_>>()?;
+    let count = u32::try_from(targets.len()).unwrap_or(u32::MAX).max(1);
+    Some((sum / count).saturating_sub(targets.iter().map(|target| target.elapsed).sum()))
 }

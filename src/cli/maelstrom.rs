@@ -437,7 +437,10 @@ pub(super) fn test(arguments: &Arguments) -> Result<Exit, Failure> {
     let mut check = command
         .try_get_matches_from(words)
         .and_then(|matches| flags::Arguments::from_arg_matches(&matches))
-        .map_err(|error| Failure::usage(outside::OutsideLines(error.render()).to_string()))?;
+        .map_err(|error| {
+            let text = outside::OutsideLines(error.render()).to_string();
+            Failure::usage(text.trim_start_matches("error: ").to_owned())
+        })?;
     // Maelstrom's verdict depends on no earlier failure.
     check.budget.no_kept = true;
     let report = super::check::run(

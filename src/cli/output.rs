@@ -26,10 +26,12 @@ static LAST_OUTPUT: LazyLock<Mutex<Stopwatch>> = LazyLock::new(|| Mutex::new(Sto
 /// Writes a whole report to stdout. It is no error if the reader has closed the pipe.
 pub(super) fn print(report: &str) -> Result<(), Failure> {
     let mut stdout = anstream::stdout().lock();
-    match stdout
-        .write_all(harmless(report).as_bytes())
-        .and_then(|()| stdout.flush())
-    {
+    let write = || {
+        stdout
+            .write_all(harmless(report).as_bytes())
+            .and_then(|()| stdout.flush())
+    };
+    match BARS.suspend(write) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(Failure::machine(format!(
             "failed to write the report to standard output: {error}"
         ))),
@@ -56,7 +58,7 @@ pub(super) fn save(path: &Path, report: &str) -> Result<(), Failure> {
 pub(super) fn tell(line: &str) {
     let line = without_runner_commands(&harmless(line));
     let _ = BARS.suspend(|| writeln!(anstream::stderr(), "{line}"));
-    end_silence();
+    *LAST_OUTPUT.lock().unwrap_or_else(PoisonError::into_inner) = Stopwatch::start();
 }
 
 /// Adds a progress bar below all lines on stderr. It disappears when it is dropped.
@@ -64,9 +66,9 @@ pub(super) fn add_bar() -> ProgressBar {
     BARS.add(ProgressBar::new(0).with_finish(ProgressFinish::AndClear))
 }
 
-/// Records that stderr shows something new.
-pub(super) fn end_silence() {
-    *LAST_OUTPUT.lock().unwrap_or_else(PoisonError::into_inner) = Stopwatch::start();
+/// Whether stderr is a terminal that can show a bar.
+pub(super) fn shows_bars() -> bool {
+    !BARS.is_hidden()
 }
 
 /// The time since stderr last showed something new.

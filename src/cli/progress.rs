@@ -1,14 +1,14 @@
-//! Says on stderr what a command is doing, whenever it has been silent for some seconds.
+//! Says on stderr what a command is doing: in one line of a terminal, and elsewhere after some seconds of silence.
 
 use std::{
-    io::{self, IsTerminal},
-    sync::{Arc, Mutex, Once},
+    sync::{Arc, LazyLock, Mutex, Once},
     thread,
     time::Duration,
 };
 
 use indicatif::{ProgressBar, ProgressStyle};
 use sibcheck_base::{
+    outside::Outside,
     registry::{Registry, lock},
     stopwatch::Stopwatch,
 };
@@ -30,14 +30,38 @@ const SPINNING_HINT: &str = "hint: a thread of a node keeps running without bloc
 /// The descriptions of the tasks, the newest last.
 static TASKS: Registry<String> = Registry::new();
 
+/// When the first task began, and how long after that the work is expected to end.
+static BEGAN: LazyLock<Stopwatch> = LazyLock::new(Stopwatch::start);
+static EXPECTED_END: Mutex<Duration> = Mutex::new(Duration::ZERO);
+
+/// The line in a terminal, while there is a task.
+static BAR: Mutex<Option<ProgressBar>> = Mutex::new(None);
+
+/// Sets the time that the work is expected to take from now on.
+pub(super) fn expect_end(left: Duration) {
+    *lock(&EXPECTED_END) = BEGAN.elapsed().saturating_add(left);
+}
+
 /// Some work of a command, which lasts until this is dropped. Progress lines describe the newest task.
 #[must_use]
 pub(super) struct Task(Arc<Mutex<String>>);
+
+impl Drop for Task {
+    fn drop(&mut self) {
+        let mut bar = lock(&BAR);
+        // The description is let go under the lock, so that no bar is drawn for it again.
+        self.0 = Arc::default();
+        if TASKS.all().is_empty() {
+            *bar = None;
+        }
+    }
+}
 
 impl Task {
     pub(super) fn begin(description: impl Into<String>) -> Self {
         static REPORTER: Once = Once::new();
         REPORTER.call_once(|| {
+            LazyLock::force(&BEGAN);
             // If no thread can be started, the work is done in silence.
             let _ = thread::Builder::new()
                 .name("progress".to_owned())
@@ -52,9 +76,45 @@ impl Task {
     }
 }
 
-/// Prints the newest task and the status of the oldest cluster after each silence.
+/// Draws the bar, the time and the newest task, if there is one.
+fn draw() {
+    const WIDTH: u64 = 1_000;
+    let mut bar = lock(&BAR);
+    let Some(task) = TASKS.all().pop() else {
+        return;
+    };
+    let bar = bar.get_or_insert_with(|| {
+        let style = ProgressStyle::with_template("{bar:16} {prefix}  {wide_msg}");
+        let bar =
+            output::add_bar().with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()));
+        bar.set_length(WIDTH);
+        bar
+    });
+    let (elapsed, end) = (BEGAN.elapsed(), *lock(&EXPECTED_END));
+    let mut time = format!("{}s", elapsed.as_secs());
+    if let Some(left) = end.checked_sub(elapsed) {
+        let done = elapsed.as_millis() * u128::from(WIDTH) / end.as_millis().max(1);
+        bar.set_position(u64::try_from(done).unwrap_or(WIDTH));
+        time = format!("{time}, about {}s left", left.as_secs() + 1);
+    }
+    bar.set_prefix(time);
+    bar.set_message(Outside(describe(&task)).to_string());
+}
+
+/// A task, and the status of the oldest cluster.
+fn describe(task: &Mutex<String>) -> String {
+    let mut text = lock(task).clone();
+    text.extend(
+        ClusterStatus::all()
+            .first()
+            .map(|cluster| format!("; {cluster}")),
+    );
+    text
+}
+
+/// Shows the newest task: all the time in a terminal, and elsewhere after each silence.
 fn report_forever() {
-    let (watch, mut next_hint) = (Stopwatch::start(), Duration::ZERO);
+    let (watch, mut next_hint) = (*BEGAN, Duration::ZERO);
     let (mut steps, mut first_step, mut last_step) = (0, watch, watch);
     loop {
         thread::sleep(POLL_INTERVAL);
@@ -73,57 +133,60 @@ fn report_forever() {
             next_hint = watch.elapsed() * 4;
             output::tell(SPINNING_HINT);
         }
-        let task = TASKS.all().pop();
-        if let Some(task) = task.filter(|_| output::silence() >= MAX_SILENCE) {
-            let mut line = format!("{}s: {}", watch.elapsed().as_secs(), lock(&task));
-            line.extend(clusters.first().map(|cluster| format!("; {cluster}")));
-            output::tell(&line);
+        if output::shows_bars() {
+            draw();
+        } else if output::silence() >= MAX_SILENCE
+            && let Some(task) = TASKS.all().pop()
+        {
+            output::tell(&format!(
+                "{}s: {}",
+                watch.elapsed().as_secs(),
+                describe(&task)
+            ));
         }
     }
 }
 
-/// The task that makes the runs of a subject. On a terminal it has a bar, if their number is known.
+/// The task that makes the runs of a subject.
 pub(super) struct RunCounter {
     name: String,
     total: Option<u64>,
     task: Task,
-    bar: Option<ProgressBar>,
+    /// The number of finished runs at the first update, and its time.
+    first: Option<(u64, Stopwatch)>,
 }
 
 impl RunCounter {
     pub(super) fn new(name: String, total: Option<u64>) -> Self {
-        let mut bar = None;
-        if let Some(total) = total
-            && io::stderr().is_terminal()
-            && let Ok(style) = ProgressStyle::with_template("{prefix} {wide_bar} {msg}")
-        {
-            bar.insert(
-                output::add_bar()
-                    .with_prefix(name.clone())
-                    .with_style(style),
-            )
-            .set_length(total);
-        }
         Self {
             task: Task::begin(name.clone()),
             name,
             total,
-            bar,
+            first: None,
         }
     }
 
     /// Shows the number of finished runs that count towards the total, and of the others.
-    pub(super) fn update(&self, done: u64, others: u64) {
-        let text = match (self.total, others) {
-            (Some(total), 0) => format!("{done} of {total} runs"),
-            (Some(total), _) => format!("{done} of {total} runs, {}", count(others, "other run")),
-            (None, _) => count(done + others, "run"),
+    pub(super) fn update(&mut self, done: u64, others: u64) {
+        let text = match self.total {
+            Some(total) if others == 0 => format!("{done} of {total} runs"),
+            Some(total) => format!("{done} of {total} runs, plus {others} of special scenarios"),
+            None => count(done + others, "run"),
         };
-        self.task.describe(format!("{}: {text}", self.name));
-        if let Some(bar) = &self.bar {
-            bar.set_position(done);
-            bar.set_message(text);
-            output::end_silence();
+        // A terminal cuts off the end of a long line.
+        self.task.describe(if output::shows_bars() {
+            format!("{text} of {}", self.name)
+        } else {
+            format!("{}: {text}", self.name)
+        });
+        let (before, since) = *self.first.get_or_insert_with(|| (done, Stopwatch::start()));
+        let clamp = |runs: u64| u32::try_from(runs).unwrap_or(u32::MAX);
+        if let Some(total) = self.total
+            && let Some(each) = since
+                .elapsed()
+                .checked_div(clamp(done.saturating_sub(before)))
+        {
+            expect_end(each.saturating_mul(clamp(total.saturating_sub(done))));
         }
     }
 }

@@ -80,7 +80,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "TIME", requires = "shrink")]
     shrink_for: Option<humantime::Duration>,
 
-    /// Print the timeline of each plan: its messages, faults and log lines
+    /// Print all violations, and the timeline of each plan: its messages, faults and log lines
     #[arg(long)]
     verbose: bool,
     /// Where runs and shrunk plans are saved
@@ -381,7 +381,7 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
     }
     arguments
         .format
-        .print(false, ReportContent::Replay(&replayed))?;
+        .print(arguments.verbose, ReportContent::Replay(&replayed))?;
     for (_, failure) in &replayed.unreadable {
         output::complain(&failure.message);
     }

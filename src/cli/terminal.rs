@@ -4,6 +4,7 @@ use std::{
     any::Any,
     path::{Path, PathBuf},
     sync::Mutex,
+    time::Duration,
 };
 
 use sibcheck_base::{interrupt::Interrupt, registry::lock};
@@ -14,7 +15,7 @@ use sibcheck_search::Progress;
 
 use super::{
     Failure, output,
-    progress::{RunCounter, Task},
+    progress::{self, RunCounter, Task},
     signals::{Listening, listen},
     status::Status,
 };
@@ -30,6 +31,8 @@ pub(super) struct Terminal {
     listening: Listening,
     /// What is printed of the runs of programs.
     pub(super) logging: Option<Logging>,
+    /// Whether a bar shows the progress in place of lines.
+    pub(super) is_brief: bool,
     /// The status line of `fuzz`.
     pub(super) status: Option<Mutex<Status>>,
 }
@@ -61,6 +64,16 @@ impl Observer for Terminal {
         output::tell(line);
     }
 
+    fn announce(&self, line: &str) {
+        if !self.is_brief {
+            output::tell(line);
+        }
+    }
+
+    fn expect_end(&self, left: Duration) {
+        progress::expect_end(left);
+    }
+
     fn error(&self, message: &str) {
         output::complain(message);
     }
@@ -70,7 +83,7 @@ impl Observer for Terminal {
     }
 
     fn begin_runs(&self, name: &str, total: Option<u64>) -> OnRun {
-        let counter = RunCounter::new(name.to_owned(), total);
+        let mut counter = RunCounter::new(name.to_owned(), total);
         Box::new(move |done, others| counter.update(done, others))
     }
 
@@ -88,19 +101,24 @@ impl Observer for Terminal {
 
     fn begin_shrinking(&self) -> Box<dyn FnMut(u64, usize)> {
         let task = Task::begin("repeating the failing run");
-        let mut is_announced = false;
+        let (mut is_announced, is_brief) = (self.is_brief, self.is_brief);
         Box::new(move |tries, smallest| {
             if !std::mem::replace(&mut is_announced, true) {
                 output::tell("shrinking; Ctrl-C keeps the smallest so far");
             }
             let operations = count(smallest as u64, "operation");
-            task.describe(format!("shrinking: {operations} after try {tries}"));
+            let hint = if is_brief {
+                "; Ctrl-C keeps the smallest so far"
+            } else {
+                ""
+            };
+            task.describe(format!("shrinking: {operations} after try {tries}{hint}"));
         })
     }
 
     fn on_violation(&self, subject: &str, details: &str) {
         let line = format!("{subject}: {} {details}", output::bold_red("VIOLATED"));
-        output::tell(&line);
+        self.announce(&line);
         self.listening.found(line);
     }
 

@@ -7,7 +7,7 @@ use std::{
 };
 
 use serde_json::Value as Json;
-use sibcheck_base::registry::lock;
+use sibcheck_base::{registry::lock, traceback};
 use sibcheck_campaign::Observed;
 use sibcheck_checkers::{AnyJudged, history::OpId, outside};
 use sibcheck_reports::{ReplayedRun, cases::Kind, timeline};
@@ -40,6 +40,10 @@ pub(crate) struct Evidence<'a> {
     pub(crate) is_verbose: bool,
 }
 
+/// How many of the last operations are shown of a failure, and the width of their lines.
+const LAST_OPERATIONS: usize = 4;
+const STEP_COLUMNS: usize = 100;
+
 impl Evidence<'_> {
     /// The folder for the runs.
     pub(crate) fn folder(self) -> PathBuf {
@@ -60,7 +64,18 @@ impl Evidence<'_> {
         if self.is_single || observed.is_finding() && !as_expected {
             run.notes
                 .extend(observed.log_violation().map(ToString::to_string));
-            run.notes.extend(timeline::notes(judged, &observed.trace));
+            if observed.failure.is_some() && !observed.is_violation() {
+                run.notes
+                    .push(timeline::last_steps(judged, LAST_OPERATIONS, STEP_COLUMNS));
+            }
+            let failure = observed
+                .failure
+                .as_ref()
+                .map(ToString::to_string)
+                .unwrap_or_default();
+            let notes = timeline::notes(judged, &observed.trace).into_iter();
+            run.notes
+                .extend(notes.filter(|note| !traceback::is_quoted_in(note, &failure)));
             match self.save(path, file, observed) {
                 Ok(folder) => run.saved = Some(folder),
                 Err(error) => run.notes.push(format!(

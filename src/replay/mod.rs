@@ -331,8 +331,10 @@ impl<'a> Worker<'a> {
                 Purpose::Search
             },
             run: None,
+            log_counts: Vec::new(),
         };
         let verdict = case.saved.judge_on(&mut runner);
+        let log_counts = runner.log_counts;
         self.run = runner.run;
         self.labels = match (&self.run, &verdict) {
             (Some((_, observed)), _) => kept::identity(observed).labels,
@@ -350,6 +352,16 @@ impl<'a> Worker<'a> {
             .as_ref()
             .is_ok_and(|judged| judged.outcome == Outcome::Valid);
         self.has_passed_in_real_time |= has_passed && time.get() == Some(Time::Real);
+        // Of many plans, few are meant to match a given pattern.
+        for count in log_counts
+            .iter()
+            .filter(|_| has_passed && self.evidence.is_single)
+        {
+            if let Some(why) = count.why_untested() {
+                self.observer
+                    .note(&format!("warning: {} was not tested: {why}", count.pattern));
+            }
+        }
         verdict.map_err(to_failure)
     }
 }
@@ -412,9 +424,11 @@ fn shrink(
     let subject = WithExtraFaults::new(&subject, &setup.extra_faults);
     let proof = handling.follow_up(subject, 1, &failure, needs, None).proof;
     let (before, after) = (proof.original, proof.shrunk.plan.operations());
-    handling
-        .observer
-        .note(&format!("shrunk from {before} to {after} operations"));
+    handling.observer.note(&if after < before {
+        format!("shrunk from {before} to {after} operations")
+    } else {
+        format!("no plan with fewer than {before} operations has failed")
+    });
     Some(
         proof
             .saved

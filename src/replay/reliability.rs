@@ -1,7 +1,7 @@
 //! Measures how reliably a kept plan fails.
 
 use sibcheck_base::files::Temporary;
-use sibcheck_campaign::kept::{KeptPlan, Reliability};
+use sibcheck_campaign::kept::{KeptPlan, MAX_MEASURING_TIME, Reliability};
 use sibcheck_reports::exit::Failure;
 use sibcheck_search::pool::processors;
 
@@ -16,6 +16,8 @@ pub(crate) fn measure(
     program: Option<&Selected>,
     observer: &dyn Observer,
 ) -> Result<Reliability, Failure> {
+    let _task = observer.begin_task("replaying the case, to see how reliably it fails");
+    observer.expect_end(MAX_MEASURING_TIME);
     let reliability = match (kept.file.store, program) {
         _ if kept.file.setup.test.is_some() => {
             return Err(Failure::usage(

@@ -89,7 +89,7 @@ fn broken_claim(
     (has_stale_read
         && settings.shape.claim != Claim::Quorum
         && !campaign.coverage().has_no_peer_traffic())
-    .then(|| "a probe saw a stale read; to forbid that: --claim quorum".to_owned())
+    .then(|| "a trial run had a stale read; to forbid that: --claim quorum".to_owned())
 }
 
 /// Adds what the faults have done to a program's files, and what its actions have done.

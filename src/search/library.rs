@@ -64,10 +64,10 @@ impl<'a> LibrarySearch<'a> {
         let name = outside::path(&library.adapter.path).to_string();
         if job.policy().plans_runs {
             let work = total.map_or_else(
-                || "scripts until its time is over".to_owned(),
+                || "as many scripts as fit in the time".to_owned(),
                 |scripts| count(scripts, "script"),
             );
-            observer.note(&format!("checking {name}: {work}"));
+            observer.announce(&format!("checking {name}: {work}"));
         }
         let search = Search::new(job.first_seed(0), share.unwrap_or(0..u64::MAX));
         let mut scripts = Scripts::new(hosts, search, Files { session, library }, rule.clone());
@@ -162,7 +162,7 @@ impl Frontend<Host> for Files<'_> {
 
     fn on_failure(&self, finding: &Finding, kept: Option<&Path>, scripts: u64) {
         let cause = Outside(finding.cause());
-        self.session.observer.note(&match kept {
+        self.session.observer.announce(&match kept {
             Some(path) => format!("found in {}: {cause}", outside::path(path)),
             None => format!("found in script {scripts}: {cause}; shrinking"),
         });

@@ -70,6 +70,7 @@ pub(crate) fn search(
     let (session, policy) = (Session { job, observer }, job.policy());
     let mut rule = StopRule::until_finding(observer.interrupt());
     rule.duration = job.duration;
+    observer.expect_end(job.duration.unwrap_or_default());
     rule.has_limit = policy.plans_runs || job.has_limit();
     rule.stops_at_first = policy.ends_at_failure || job.first;
 
@@ -166,6 +167,9 @@ fn run(
                 .collect();
             rule.observe(&all);
             observer.on_progress(&all, false);
+            if let Some(left) = rule.expected_time_left(&all) {
+                observer.expect_end(left);
+            }
             // Targets are finished once the rule has found that their default time is over.
             progress = subjects.iter().map(|subject| subject.progress()).collect();
             let own = progress[at][target].unwrap_or_default();

@@ -95,7 +95,7 @@ impl<'a, S: Subject> Plans<'a, S> {
             has_node_failure: false,
         };
         if job.policy().plans_runs {
-            session.observer.note(&format!(
+            session.observer.announce(&format!(
                 "checking {}: {}",
                 plans.title(),
                 announcement(&plans.search)
@@ -287,7 +287,7 @@ fn announcement(search: &Search) -> String {
     let request = search.request();
     let mut runs = match search.planned_runs() {
         runs if request.policy.is_small => count(runs, "small run"),
-        _ if request.runs.is_empty() => "runs until the time is over".to_owned(),
+        _ if request.runs.is_empty() => "as many runs as fit in the time".to_owned(),
         runs => count(runs, "run"),
     };
     if levels.len() > 1 {

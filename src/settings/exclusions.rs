@@ -141,7 +141,7 @@ impl<'a> Scope<'a> {
         match self.probe_of(fault) {
             Some((what, Ok(()))) => (
                 NotPromised,
-                format!("it did not survive {what} in a probe; to demand it: {flags}"),
+                format!("it did not survive {what} in a trial run; to demand it: {flags}"),
             ),
             Some((_, Err(why))) => (NotTested, format!("{why}; to test it: {flags}")),
             None => (NotRequested, format!("to test it: {flags}")),

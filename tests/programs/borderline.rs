@@ -65,7 +65,7 @@ fn a_run_in_real_time_ends_once_it_is_violated() {
     }
     let said = check(
         "ReusesClock",
-        "--dialect mv --nodes 2 --time real --runs 1 --faults none --ops 900",
+        "--dialect mv --nodes 2 --time real --runs 1 --faults none --ops 900 --verbose",
     );
     let text = said
         .expect(1, &["Reused version", "and 0 final reads"])

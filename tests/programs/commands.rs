@@ -44,20 +44,15 @@ fn behind<'r>(report: &'r str, words: &str) -> &'r str {
 }
 
 /// Runs all commands in the reports of a violation, for people and for programs, and checks that each shows the
-/// same invariant.
+/// same finding.
 fn assert_repeats(folder: &Path, arguments: &[&str]) {
     let report = &sibcheck(folder, arguments);
     let json = sibcheck(folder, &[arguments, &["--format", "json"]].concat());
     let json: Json = serde_json::from_str(&json).unwrap();
-    let proof = report.lines().find(|line| line.starts_with("  violations"));
-    let Some(proof) = proof else {
+    let name = report.lines().nth(1).and_then(|line| line.split_once(':'));
+    let Some((name, _)) = name.filter(|_| report.contains("VIOLATED")) else {
         panic!("nothing is violated:\n{report}");
     };
-    let invariant = proof["  violations".len()..]
-        .split(['(', ','])
-        .next()
-        .unwrap()
-        .trim();
     assert!(
         !report.contains("repeat with"),
         "one command is enough: {report}"
@@ -70,7 +65,7 @@ fn assert_repeats(folder: &Path, arguments: &[&str]) {
         let again = paste(folder, command);
         let said = support::stdout(&again);
         assert_eq!(again.status.code(), Some(1), "{command}: {again:?}");
-        assert!(said.contains(invariant), "{command}: {said}");
+        assert!(said.contains(name), "{command}: {said}");
     }
     assert!(!folder.join("acted").exists(), "{report}");
 }

@@ -83,7 +83,7 @@ fn a_stale_read_of_a_probe_is_reported() {
         let folder = empty_folder("durability-quorum");
         run_line(&folder, &check).expect(
             0,
-            &["a probe saw a stale read; to forbid that: --claim quorum"],
+            &["a trial run had a stale read; to forbid that: --claim quorum"],
         );
         assert!(
             !run_line(&folder, &format!("{check} --claim eventual"))

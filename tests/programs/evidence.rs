@@ -186,7 +186,7 @@ fn an_end_of_a_node_that_explains_a_loss_is_part_of_its_proof() {
     if !have("python3") {
         return;
     }
-    let brief = "--dialect vc --nodes 1 --runs 8 --ops 40 --leave-out all --shrink-for 5s --faults";
+    let brief = "--dialect vc --nodes 1 --runs 8 --ops 40 --leave-out all --shrink-for 5s --verbose --faults";
     let brief: Vec<&str> = brief.split(' ').collect();
     // A crash may be shrunk to an orderly stop, which explains the loss as well.
     of_each(&["crash", "stop"], |fault| {

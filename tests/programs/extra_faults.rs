@@ -61,7 +61,11 @@ fn a_disk_fault_is_shrunk_saved_and_replayed() {
         return;
     }
     let folder = empty_folder("extra-replay");
-    let said = check_in(&folder, "swallows", "--faults disk-error,corruption");
+    let said = check_in(
+        &folder,
+        "swallows",
+        "--faults disk-error,corruption --verbose",
+    );
     said.expect(1, &["disk-error, dialect lin-kv: the finding has it"]);
     let mut plan: Json = serde_json::from_slice(&fs::read(folder.join(PLAN)).unwrap()).unwrap();
     assert_eq!(

@@ -79,7 +79,7 @@ fn runs_grow_and_dialects_take_turns() {
     check(
         &folder,
         "Workloads wraps",
-        "--seed 1 --nodes 1 --runs 100000",
+        "--seed 1 --nodes 1 --runs 100000 --verbose",
     )
     .expect(
         1,
@@ -190,13 +190,20 @@ fn a_death_in_a_probe_is_reported_with_its_request_and_its_log() {
     let options = "--seed 1 --dialect lin-kv --nodes 1 --runs 1 --ops 20";
     check(&folder, "DiesOnLists", options).expect(
         0,
-        &["died in a probe", "\"value\":[", "a list cannot be hashed"],
+        &[
+            "died while sibcheck was finding out",
+            "\"value\":[",
+            "a list cannot be hashed",
+        ],
     );
     run_line(
         &folder,
         &format!("check --bin 'python3 -S storage.py CannotRestart' {options}"),
     )
-    .expect(0, &["died in a probe", "FileExistsError"]);
+    .expect(
+        0,
+        &["died while sibcheck was finding out", "FileExistsError"],
+    );
     let said = check(&folder, "Workloads", "--seed 1 --nodes 1 --runs 1").expect(0, &[]);
     assert!(!said.stderr.contains("died"), "{said:?}");
 }

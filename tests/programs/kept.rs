@@ -47,7 +47,7 @@ fn neighbours_catch_what_escapes_a_narrow_plan() {
     run(folder, "keep narrow.json --name lost", "0").expect(0, &["fails in 3 of 3 replays"]);
     for delay in search::sample(3, ["1", "200", "4000"]) {
         run(folder, "replay sibcheck-plans/lost.json", delay).expect(0, &[]);
-        let said = run(folder, "replay", delay).expect(1, &["in neighbour", "ms longer"]);
+        let said = run(folder, "replay", delay).expect(1, &["in variation", "ms longer"]);
         let saved = said
             .stdout
             .split("saved in ")
@@ -59,7 +59,7 @@ fn neighbours_catch_what_escapes_a_narrow_plan() {
         run(folder, &format!("replay {saved}/plan.json"), delay).expect(1, &[]);
     }
     let check = "check --dialect broadcast --nodes 2 --ops 10 --runs 1 --seed 1";
-    run(folder, check, "1").expect(1, &["this is neighbour 1", "of the kept plan"]);
+    run(folder, check, "1").expect(1, &["this is variation 1", "of the kept plan"]);
     run(folder, "replay --only lost", "gossip").expect(0, &["1 as expected"]);
     run(folder, "replay --only other", "gossip").expect(2, &["--list"]);
     run(folder, "keep narrow.json --name fixed", "gossip")

@@ -195,7 +195,8 @@ fn the_command_for_details_demands_no_fault_that_was_only_inferred() {
     }
     let said =
         check("durable_store", &["--runs", "1", "--ops", "6"]).expect(0, &["not tested crash"]);
-    assert!(!said.stdout.contains("--faults"), "{said:?}");
+    let (_, command) = said.stdout.split_once("for details: ").unwrap();
+    assert!(!command.contains("--faults"), "{said:?}");
 }
 
 /// Checks one of the small nodes of others' habits, with default settings but fewer runs.
@@ -225,7 +226,7 @@ fn nodes_are_asked_with_their_peers_and_told_what_is_wrong() {
         ("owner", "3", 0, "dialect lin-kv"),
         ("duel", "3", 0, "dialect lin-kv"),
         ("heartbeat", "3", 4, "although it writes other messages"),
-        ("init_seqkv", "3", 1, "violations  exact sum"),
+        ("init_seqkv", "3", 1, "Wrong sum: "),
         ("spin", "1", 0, "dialect g-set"),
         ("topology", "3", 0, "dialect broadcast"),
     ];

@@ -120,7 +120,11 @@ fn a_classic_mistake_is_caught_shrunk_saved_and_replayed() {
     // In this version, a new value replaces everything.
     let program = SMALL_NODE.replace("[o for o in old if not covers(vc, o[\"vc\"])]", "[]");
     assert_ne!(program, SMALL_NODE);
-    let output = check_python("mistake", &program, &SHRINK_FULLY);
+    let output = check_python(
+        "mistake",
+        &program,
+        &[&SHRINK_FULLY[..], &["--verbose"]].concat(),
+    );
     let report = text(&output.stdout);
     assert_eq!(
         output.status.code(),
@@ -493,7 +497,10 @@ fn this_programs_own_nodes_can_be_checked_from_outside() {
         "{} node --store faulty:dot-from-context",
         env!("CARGO_BIN_EXE_sibcheck")
     );
-    let output = sibcheck(&folder, &["check", "--bin", &bin, "--seed", "1"]);
+    let output = sibcheck(
+        &folder,
+        &["check", "--bin", &bin, "--seed", "1", "--verbose"],
+    );
     assert_eq!(output.status.code(), Some(1), "{}", text(&output.stdout));
     assert!(
         text(&output.stdout).contains("clock identity"),

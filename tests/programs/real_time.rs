@@ -105,6 +105,7 @@ fn a_faulty_node_is_caught_in_real_time() {
         "20",
         "--shrink-for",
         "5s",
+        "--verbose",
     ];
     let Some(Checked {
         output,

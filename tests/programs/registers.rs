@@ -82,7 +82,7 @@ fn faulty_stores_are_caught_shrunk_saved_and_replayed() {
         let folder = empty_folder(&format!("registers-faulty-{many}"));
         let node = bin(node);
         let check = ["check", "--bin", &node, "--seed", "1", "--nodes", many];
-        let brief = ["--ops", "60", "--leave-out", "all"];
+        let brief = ["--ops", "60", "--leave-out", "all", "--verbose"];
         let check = [&check[..], &brief, &SHRINK_FULLY].concat();
         let (code, told) = said(&folder, &check);
         assert_eq!(code, Some(1), "{told}");
@@ -251,7 +251,7 @@ request = { type = "write", key = "${key}", value = "${value}" }
             "--dialect",
             dialect,
         ];
-        let shrink = ["--shrink-for", "0s"];
+        let shrink = ["--shrink-for", "0s", "--verbose"];
         let (came, told) = said(&folder, &[&check[..], &brief, &how, &shrink].concat());
         assert!(told.contains(expected), "{told}");
         assert_eq!(came, Some(code), "{told}");
@@ -266,7 +266,16 @@ fn nodes_that_do_not_talk_to_each_other_are_caught() {
     }
     let folder = empty_folder("registers-apart");
     let node = bin("tests/nodes/lin_kv.py");
-    let check = ["check", "--bin", &node, "--seed", "1", "--nodes", "3"];
+    let check = [
+        "check",
+        "--bin",
+        &node,
+        "--seed",
+        "1",
+        "--nodes",
+        "3",
+        "--verbose",
+    ];
     let (code, told) = said(&folder, &[&check[..], &SHRINK_FULLY].concat());
     assert_eq!(code, Some(1), "{told}");
     assert!(

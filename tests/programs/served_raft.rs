@@ -47,7 +47,16 @@ fn older_values_are_no_older_than_asked_for() {
         ),
     ] {
         let bin = format!("{} node --store {store}", env!("CARGO_BIN_EXE_sibcheck"));
-        let check = ["check", "--bin", &bin, "--nodes", "3", "--seed", "1"];
+        let check = [
+            "check",
+            "--bin",
+            &bin,
+            "--nodes",
+            "3",
+            "--seed",
+            "1",
+            "--verbose",
+        ];
         let brief = ["--runs", "1", "--no-ladder", "--shrink-for", "0s"];
         let how = [
             "--faults",

@@ -17,7 +17,7 @@ fn levels_are_found_and_required() {
     let check = "check --seed 1 --ops 60 --runs 3 --faults none --shrink-for 0s";
     let test = "test -w txn-rw-register --seed 1 --node-count 2 --concurrency 2n --time-limit 2 --rate 100 --shrink-for 0s";
     let cases: [(&str, String, i32, &[&str]); 8] = [
-("txn_rw_register.py --key-clocks", "check --seed 1 --ops 300 --clients 15 --keys 9 --groups 3 --runs 20 --faults none --shrink-for 0s".to_owned(), 1, &["violations  G0"]),
+("txn_rw_register.py --key-clocks", "check --seed 1 --ops 300 --clients 15 --keys 9 --groups 3 --runs 20 --faults none --shrink-for 0s --verbose".to_owned(), 1, &["violations  G0"]),
         (
             "txn_list_append.py",
             check.to_owned(),

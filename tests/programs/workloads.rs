@@ -91,7 +91,11 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
             let shrink = if Path::new(bin).is_file() { "1s" } else { "0s" };
             let wrong = check(
                 &format!("{bin} {mistake}"),
-                &[faults, &["--dialect", dialect, "--shrink-for", shrink]].concat(),
+                &[
+                    faults,
+                    &["--dialect", dialect, "--shrink-for", shrink, "--verbose"],
+                ]
+                .concat(),
             );
             assert_eq!(wrong.code, Some(1), "{bin} {mistake}: {wrong:?}");
             assert!(
@@ -191,7 +195,7 @@ fn a_finding_is_saved_verified_and_replayed() {
     assert_eq!(run(&check).code, Some(1));
     let saved = "sibcheck-results/program-seed-1";
     let history = format!("{saved}/history.jsonl");
-    run(&["verify", &history]).expect(1, &["violations  no repeated element"]);
+    run(&["verify", "--verbose", &history]).expect(1, &["violations  no repeated element"]);
     run(&["replay", &history]).expect(1, &[]);
     let plan = format!("{saved}/plan.json");
     run(&["replay", "--bin", &bin, &plan]).expect(1, &[]);
@@ -233,8 +237,14 @@ fn stronger_promises_are_tested_on_request() {
     let check = ["check", "--bin", &bin, "--seed", "1", "--faults", "none"];
     let with = |more: &[&str]| Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()));
     let brief = ["--runs", "2", "--ops", "40", "--shrink-for", "0s"];
-    with(&[&["--claim", "quorum", "--nodes", "3"], &brief[..]].concat())
-        .expect(1, &["violations  regular reads"]);
+    with(
+        &[
+            &["--claim", "quorum", "--nodes", "3", "--verbose"],
+            &brief[..],
+        ]
+        .concat(),
+    )
+    .expect(1, &["violations  regular reads"]);
     with(&[&["--replica-monotonic"], &brief[..]].concat()).expect(0, &[]);
     with(&["--claim", "causal"]).expect(2, &["does not apply"]);
 }
@@ -337,6 +347,7 @@ fn programs_with_other_words_are_checked_by_a_file() {
         run("check", &bin, &brief).expect(0, &[&format!("dialect {kind}")]);
         run("conform", &bin, &[]).expect(0, &["passed"]);
         let wrong = format!("{bin} --lose");
-        run("check", &wrong, &brief).expect(1, &[&format!("violations  {invariant}")]);
+        run("check", &wrong, &[&brief[..], &["--verbose"]].concat())
+            .expect(1, &[&format!("violations  {invariant}")]);
     });
 }

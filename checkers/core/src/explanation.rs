@@ -28,6 +28,7 @@ use crate::{
 
 pub(crate) use crate::finding_kinds as kinds;
 pub use crate::finding_kinds::{Explanation, FindingKind};
+pub(crate) use timeline::last_moments;
 pub use timeline::{Moment, Timeline, What};
 
 /// The largest number of siblings of one answer that are listed.

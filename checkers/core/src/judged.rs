@@ -18,7 +18,7 @@ use serde_json::Value as Json;
 use crate::{
     anomaly::Anomaly,
     claim::{Claim, Promise},
-    explanation::{Explanation, FindingKind, Timeline, told_operations},
+    explanation::{Explanation, FindingKind, Moment, Timeline, last_moments, told_operations},
     history::{self, Action, Fault, Header, History, Name, OpId, Status, TimeNs},
     object::{Numbers, Object},
     relations::Link,
@@ -212,6 +212,12 @@ pub trait AnyJudged: Any + Debug + Send + Sync {
 
     /// The given operations as reports list them, in the given order.
     fn told(&self, operations: &[OpId]) -> Vec<Step>;
+
+    /// So many of the last operations, and the faults among and after them.
+    #[doc(hidden)]
+    fn last_moments(&self, _most: usize) -> Vec<Moment> {
+        Vec::new()
+    }
 
     /// Writes the history as a file.
     ///
@@ -419,6 +425,10 @@ impl<A: Object> AnyJudged for Judged<A> {
 
     fn told(&self, operations: &[OpId]) -> Vec<Step> {
         told_operations(&self.history, operations)
+    }
+
+    fn last_moments(&self, most: usize) -> Vec<Moment> {
+        last_moments(&self.history, most)
     }
 
     fn write_history(&self, writer: &mut dyn Write) -> io::Result<()> {

@@ -9,7 +9,7 @@ use std::{
 };
 
 use rustix::fs::Access;
-use sibcheck_base::{files, outside::Outside, readable};
+use sibcheck_base::{files, outside::Outside, readable, traceback};
 
 use super::{ExternalError, shims};
 
@@ -99,10 +99,8 @@ pub(super) fn read_stderr_tail(path: &Path) -> StderrTail {
 }
 
 fn stderr_tail_of(text: &str) -> StderrTail {
-    let lines: Vec<String> = text
-        .lines()
-        .map(|line| readable::log_line(line.as_bytes()))
-        .collect();
+    let lines = text.lines().map(|line| readable::log_line(line.as_bytes()));
+    let lines: Vec<String> = traceback::without_runtime(lines).collect();
     let truncate = |line: &String| {
         Outside(line.chars().take(MAX_TAIL_LINE_CHARS).collect::<String>()).to_string()
     };

@@ -217,8 +217,8 @@ pub enum ExternalError {
     },
     /// The program is dead.
     #[error(
-        "node {name} died ({}); a node or shim must not exit until its stdin closes{}",
-        format_status(*status), format_stderr_tail(last_words)
+        "node {name} died ({}){}{}",
+        format_status(*status), rule_of_exit(*status), format_stderr_tail(last_words)
     )]
     Died {
         /// The node.
@@ -280,6 +280,14 @@ impl ExternalError {
             ),
             _ => matches!(self, Self::Create { .. } | Self::System { .. }),
         }
+    }
+}
+
+/// The rule that a node has broken if it ended on purpose.
+fn rule_of_exit(status: Option<ExitStatus>) -> &'static str {
+    match status {
+        Some(status) if !status.success() => "",
+        _ => "; a node or shim must not exit until its stdin closes",
     }
 }
 

@@ -115,12 +115,24 @@ pub(super) fn probe_tracing(machine: &Machine, node: u32, watches_syncs: bool) -
     }
 }
 
-/// Names the date in the failure of a node that did not start in virtual time.
+/// What interpreters print if they cannot load a program.
+const LOAD_ERRORS: [&str; 5] = [
+    "SyntaxError",
+    "IndentationError",
+    "ImportError",
+    "ModuleNotFoundError",
+    "Cannot find module",
+];
+
+/// Names the date in the failure of a node that did not start in virtual time, unless its code has not even run.
 pub(super) fn with_date(failure: NodeFailure, date: Date) -> NodeFailure {
-    if !matches!(
+    let is_of_start = matches!(
         failure.kind(),
         FailureKind::Death | FailureKind::Silence | FailureKind::Mute
-    ) {
+    );
+    let text = failure.to_string();
+    let has_other_cause = LOAD_ERRORS.iter().any(|error| text.contains(error));
+    if !is_of_start || has_other_cause {
         return failure;
     }
     failure.with_note(&format!("its clock started at {date}; if it needs another date, as for a new certificate, pass --date now"))

@@ -292,7 +292,14 @@ impl<'p, W: Workload> External<'p, W> {
     }
 
     fn fail_process(&mut self, error: &ExternalError) {
-        self.failure.get_or_insert(failures::of_process(error));
+        let mut failure = failures::of_process(error);
+        if let ExternalError::Closed { name, .. } = error
+            && let Some(process) =
+                member::processes(&self.members).find(|process| process.name() == name)
+        {
+            failure = failure.with_log(&process.stderr_excerpt());
+        }
+        self.failure.get_or_insert(failure);
     }
 }
 

@@ -46,7 +46,10 @@ impl ProbeDeaths {
                 Some(request) => format!("after the request {}", excerpt(request)),
                 None => "before its first request".to_owned(),
             };
-            format!("a node died in a probe, {when}\n{}", death.failure)
+            format!(
+                "a node died while sibcheck was finding out what it supports, {when}\n{}",
+                death.failure
+            )
         };
         lock(&self.0).drain(..).map(describe).collect()
     }

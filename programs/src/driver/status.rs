@@ -83,7 +83,7 @@ impl fmt::Display for ClusterStatus {
             .collect();
         if names.is_empty() {
             if let Some(operations) = self.operations {
-                write!(f, "a {operations}-operation run is ")?;
+                write!(f, "a run of {operations} operations is ")?;
             }
             write!(f, "at request {}", self.requests)?;
             if self

@@ -1,4 +1,4 @@
-//! The report of `sibcheck check`, in short or with every count and sentence.
+//! The report of `sibcheck check`, with every count and sentence, or with the main ones if it has no verdict.
 //!
 //! The configuration comes first and the findings last, since the end of the output is what users see when a
 //! command has ended. Stores without a violation come before those with one.
@@ -21,7 +21,7 @@ use sibcheck_programs::{
 use sibcheck_search::Work;
 use sibcheck_simulator::plans::{Kind, Shape, Time};
 
-use crate::{Checked, ProgramFigures, Proof, Report, caveats::warnings, writer::Canvas};
+use crate::{Checked, Oddity, ProgramFigures, Proof, Report, caveats::warnings, writer::Canvas};
 
 use crate::{
     levels::Levels,
@@ -30,14 +30,11 @@ use crate::{
 
 use super::{
     covers::{rows_to_show, write_rows},
-    diagram::write_picture,
+    diagram::picture,
     figures,
     proof::write_proof,
-    text::{BOLD, color, count, height, row, thousands, verdict_word, wrapped},
+    text::{BOLD, color, count, row, thousands, verdict_word, wrapped},
 };
-
-/// The number of lines of a usual terminal.
-const SCREEN: usize = 24;
 
 pub(super) fn write_check(
     out: &mut String,
@@ -66,23 +63,31 @@ pub(super) fn write_check(
         None => Some(&report.command),
     };
     let last = last.map(|command| format!("repeat with: {}", Outside(command)));
-    let height_of_last = last.as_ref().map_or(0, |last| height(last, width));
-    let room = (!verbose).then(|| SCREEN.saturating_sub(height_of_last));
     for checked in &checked {
         writeln!(out)?;
-        write_checked(out, checked, report, room, (canvas, width))?;
+        write_checked(out, checked, report, verbose, (canvas, width))?;
     }
-    let told = |checked: &&Checked| checked.interrupted_after(report).is_some();
-    if let Some(signal) = report.interrupted
-        && !checked.iter().any(told)
-    {
-        let name = signal.name();
-        writeln!(out, "\ninterrupted by {name}: the check is incomplete")?;
-    }
+    write_interruption(out, report)?;
     if let Some(line) = report.longer_search() {
         writeln!(out, "{line}")?;
     }
     last.map_or(Ok(()), |last| writeln!(out, "{last}"))
+}
+
+/// Writes that a signal has ended the check, unless a headline says so.
+pub(super) fn write_interruption(out: &mut String, report: &Report) -> fmt::Result {
+    let is_told = |checked: &Checked| checked.interrupted_after(report).is_some();
+    match report
+        .interrupted
+        .filter(|_| !report.checked.iter().any(is_told))
+    {
+        Some(signal) => writeln!(
+            out,
+            "\ninterrupted by {}: the check is incomplete",
+            signal.name()
+        ),
+        None => Ok(()),
+    }
 }
 
 /// The runs and the time of each part of a search, and of all.
@@ -156,14 +161,14 @@ pub(super) fn write_headline(
     writeln!(out, "){scope}{unchecked}")
 }
 
-fn write_checked(
+/// Writes a result with its figures.
+pub(super) fn write_checked(
     out: &mut String,
     checked: &Checked,
     report: &Report,
-    room: Option<usize>,
+    verbose: bool,
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
-    let verbose = room.is_none();
     let shape = &checked.shape;
     write_headline(out, checked, report, "")?;
     if let Some(unchecked) = Unchecked::of_runs(checked).summary() {
@@ -188,13 +193,9 @@ fn write_checked(
         }
     }
     if let Some(program) = &checked.program {
-        let proof = checked.proof.as_ref();
-        // A crash loses the node's state, even if it affects no message.
-        let faultless =
-            proof.is_some_and(|proof| proof.is_faultless() && proof.shrunk.plan.faults.is_empty());
-        write_program(out, program, (checked, faultless, verbose), width)?;
+        write_program(out, program, (checked, verbose), width)?;
     }
-    if !checked.tally.outcomes.is_empty() {
+    if !checked.tally.outcomes.is_empty() || checked.tally.traffic.sent > 0 {
         if verbose {
             figures::write_all(out, checked, report.threads, width)?;
         } else {
@@ -213,9 +214,8 @@ fn write_checked(
     match &checked.proof {
         Some(proof) => {
             writeln!(out)?;
-            write_picture(out, &*proof.judged.told, &proof.trace, canvas)?;
-            let room = room.filter(|_| !checked.basis.is_conditional());
-            write_proof(out, proof, checked, room, width)
+            out.push_str(&picture(&*proof.judged.told, &proof.trace, canvas));
+            write_proof(out, proof, checked, width)
         }
         None => Ok(()),
     }
@@ -225,7 +225,7 @@ fn write_checked(
 fn write_program(
     out: &mut String,
     program: &ProgramFigures,
-    (checked, faultless, verbose): (&Checked, bool, bool),
+    (checked, verbose): (&Checked, bool),
     width: usize,
 ) -> fmt::Result {
     writeln!(
@@ -248,7 +248,7 @@ fn write_program(
     }
     write_time(out, program, &checked.shape, width)?;
     for rung in &program.rungs {
-        writeln!(out, "    {:<22}{}", rung.name, rung_result(rung))?;
+        writeln!(out, "    {:<21} {}", rung.name, rung_result(rung))?;
     }
 
     let coverage = checked.coverage();
@@ -263,17 +263,11 @@ fn write_program(
             "network faults had no effect: the nodes send each other no messages, and need none";
         writeln!(out, "{}", wrapped(text, "    ", "      ", width))?;
     }
-    if let Some(text) = first_failure(&program.rungs, faultless)
-        .filter(|_| checked.basis.extra_faults_of_finding.is_empty())
+    for text in first_failure(checked)
+        .as_deref()
+        .into_iter()
+        .chain(checked.lacks_peer_traffic())
     {
-        writeln!(out, "{}", wrapped(&text, "    ", "      ", width))?;
-    }
-    if checked.proof.is_some()
-        && !checked.failed()
-        && coverage.has_no_peer_traffic()
-        && !coverage.needs_no_messages()
-    {
-        let text = "the nodes sent no messages to each other; if the program is meant for one node, use --nodes 1";
         writeln!(out, "{}", wrapped(text, "    ", "      ", width))?;
     }
     if let Some(text) = checked.basis.crash_coverage() {
@@ -291,11 +285,8 @@ fn write_program(
             )?;
         }
     }
-    for oddity in &program.tolerated {
-        let (count, name) = (thousands(oddity.count), oddity.deviation.name());
-        let remedy = oddity.deviation.remedy();
-        let text = format!("tolerated   {count} {name} ({}): {remedy}", oddity.first);
-        writeln!(out, "{}", wrapped(&text, "  ", "              ", width))?;
+    for text in program.tolerated.iter().map(tolerated) {
+        writeln!(out, "{}", row("tolerated", &text, width))?;
     }
     if let Some(UnknownRequest { request, how }) = &program.unknown_request {
         let text = format!(
@@ -311,14 +302,7 @@ fn write_program(
         writeln!(out, "{}", row(label, &kinds_not_taken(&kinds), width))?;
     }
     if !verbose {
-        let left_out = program.not_exercised.iter();
-        // The reason after the colon is left out.
-        let left_out = left_out.filter_map(|left_out| left_out.split(": ").next());
-        let left_out = left_out.collect::<Vec<_>>().join("; ");
-        return match left_out.as_str() {
-            left_out if left_out.is_empty() || checked.proof.is_some() => Ok(()),
-            left_out => writeln!(out, "{}", row("skipped", left_out, width)),
-        };
+        return Ok(());
     }
     if !program.not_exercised.is_empty() {
         writeln!(out, "  not exercised by this dialect")?;
@@ -327,6 +311,16 @@ fn write_program(
         writeln!(out, "{}", wrapped(left_out, "    ", "      ", width))?;
     }
     Ok(())
+}
+
+/// What a program did wrong without failing: how often, where first, and the remedy.
+pub(super) fn tolerated(oddity: &Oddity) -> String {
+    let (count, name) = (thousands(oddity.count), oddity.deviation.name());
+    format!(
+        "{count} {name} ({}): {}",
+        oddity.first,
+        oddity.deviation.remedy()
+    )
 }
 
 /// The kind of time in which a program ran, and what did not follow it.
@@ -412,22 +406,36 @@ pub(super) fn notes_on_time(program: &ProgramFigures) -> Vec<String> {
     notes
 }
 
+/// The fault level at which a program first failed, unless an extra fault is the cause.
+pub(super) fn first_failure(checked: &Checked) -> Option<String> {
+    let program = checked
+        .program
+        .as_ref()
+        .filter(|_| checked.basis.extra_faults_of_finding.is_empty())?;
+    // A crash loses the node's state, even if it affects no message.
+    let is_faultless = |proof: &Proof| proof.is_faultless() && proof.shrunk.plan.faults.is_empty();
+    first_failed_rung(
+        &program.rungs,
+        checked.proof.as_ref().is_some_and(is_faultless),
+    )
+}
+
 /// The rung on which a program first failed, unless there is one rung with all faults. `faultless` is true if the shrunk plan
 /// fails without any fault.
-fn first_failure(rungs: &[FaultLevel], faultless: bool) -> Option<String> {
+fn first_failed_rung(rungs: &[FaultLevel], faultless: bool) -> Option<String> {
     if matches!(rungs, [only] if !only.faults.is_empty()) {
         return None;
     }
     let first = rungs.iter().position(|rung| rung.failed)?;
     let name = rungs[first].name;
     let passed = rungs[..first].iter().filter(|rung| rung.held > 0);
-    let below: Vec<_> = passed.map(|rung| rung.name).collect();
+    let below: Vec<_> = passed.map(|rung| format!("\"{}\"", rung.name)).collect();
     let faultless = faultless && !rungs[first].bursts;
     Some(match (below.join(", "), faultless) {
         _ if first == 0 => format!("first failed at the lowest fault level, {name}"),
-        (_, true) => format!("found with {name}, but the shrunk plan fails without any fault"),
+        (_, true) => format!("found with {name}, but it needs no fault"),
         (below, false) if below.is_empty() => format!("first failed with {name}"),
-        (below, false) => format!("first failed with {name}; passed with {below}"),
+        (below, false) => format!("first failed with {name}; passed the levels {below}"),
     })
 }
 
@@ -500,12 +508,13 @@ mod tests {
             ..FaultLevel::new(name, Vec::new(), Vec::new())
         };
         let rungs = [rung("no faults", false), rung("partitions", true)];
-        let told =
-            |rungs: &[FaultLevel], faultless| first_failure(rungs, faultless).unwrap_or_default();
-        assert!(told(&rungs, false).starts_with("first failed with partitions; passed with"));
-        assert!(told(&rungs, true).starts_with("found with partitions, but the shrunk plan"));
+        let told = |rungs: &[FaultLevel], faultless| {
+            first_failed_rung(rungs, faultless).unwrap_or_default()
+        };
+        assert!(told(&rungs, false).starts_with("first failed with partitions; passed the"));
+        assert!(told(&rungs, true).starts_with("found with partitions, but it needs no fault"));
         assert!(told(&rungs[1..], true).starts_with("first failed at the lowest"));
-        assert_eq!(first_failure(&rungs[..1], false), None);
+        assert_eq!(first_failed_rung(&rungs[..1], false), None);
         let untested = FaultLevel::new("no faults", Vec::new(), Vec::new());
         assert_eq!(
             told(&[untested, rungs[1].clone()], false),
@@ -514,6 +523,6 @@ mod tests {
         let mut only = rung("all at once", true);
         only.faults
             .push(sibcheck_simulator::simulation::FaultName::Loss);
-        assert_eq!(first_failure(&[only], false), None);
+        assert_eq!(first_failed_rung(&[only], false), None);
     }
 }

@@ -2,7 +2,9 @@
 
 use std::fmt::{self, Write};
 
-use super::{check, conform, library, passed, replay, text::wrapped, verify};
+use super::{
+    check, conform, finding, judged::Others, library, passed, replay, text::wrapped, verify,
+};
 use crate::writer::{Canvas, Page, ReportContent, Writer};
 use crate::{Report, exit::Exit};
 
@@ -30,11 +32,14 @@ impl Writer for Human {
                 conform::write_conform(&mut text, report, width.max(20))
             }
             ReportContent::Replay(replayed) => {
-                replay::write_replay(&mut text, replayed, (canvas, width))
+                replay::write_replay(&mut text, replayed, Others::of(verbose), (canvas, width))
             }
-            ReportContent::Verify(verified, remarks) => {
-                verify::write_verified(&mut text, (verified, remarks), canvas, width)
-            }
+            ReportContent::Verify(verified, remarks) => verify::write_verified(
+                &mut text,
+                (verified, remarks),
+                (canvas, Others::of(verbose)),
+                width,
+            ),
             // This is written to standard error instead.
             ReportContent::Failure(_) => Ok(()),
         };
@@ -46,7 +51,7 @@ impl Writer for Human {
     }
 }
 
-/// Writes the report of `check` or `fuzz`, in short if all has passed.
+/// Writes the report of `check` or `fuzz`, in short unless that is `verbose` or has no verdict.
 fn write_search(
     out: &mut String,
     report: &Report,
@@ -60,11 +65,13 @@ fn write_search(
             wrapped(&format!("{name}: {line}"), "", "  ", width)
         )?;
     }
-    library::write_libraries(out, report, width)?;
+    library::write_libraries(out, report, verbose, width)?;
     if report.checked.is_empty() && !report.libraries.is_empty() {
         Ok(())
     } else if !verbose && report.exit() == Exit::Holds {
         passed::write_passed(out, report, width)
+    } else if !verbose && report.checked.iter().any(|checked| checked.proof.is_some()) {
+        finding::write_findings(out, report, (canvas, width))
     } else {
         check::write_check(out, report, verbose, (canvas, width))
     }

@@ -3,7 +3,7 @@
 use std::fmt::{self, Write};
 
 use super::text::{count, wrapped};
-use crate::{Aspect, Checked, Row, RowState, covers::grouped};
+use crate::{Checked, Row, RowState, covers::grouped};
 
 /// Writes a labelled line, which may be wrapped.
 fn write_line(out: &mut String, label: &str, text: &str, width: usize) -> fmt::Result {
@@ -16,17 +16,8 @@ fn write_line(out: &mut String, label: &str, text: &str, width: usize) -> fmt::R
 
 /// The rows in the long report on a result. Unless it is `verbose`, these are what its other lines do not say.
 pub(super) fn rows_to_show(checked: &Checked, verbose: bool) -> Vec<Row> {
-    let mut rows = checked.covers(&[]);
     if verbose {
-        return rows;
-    }
-    if checked.row_of(Aspect::Recovery).state == RowState::Failed
-        || checked.basis.is_of_kept_plan
-        || !checked.basis.extra_faults_of_finding.is_empty()
-    {
-        // Neither the steps nor the totals of such a finding need show its faults.
-        rows.retain(|row| row.state == RowState::Failed);
-        return rows;
+        return checked.covers(&[]);
     }
     let mut rows = checked.omissions();
     if !checked.untested().is_empty() {
@@ -58,11 +49,10 @@ pub(super) fn write_logs(out: &mut String, checked: &Checked, width: usize) -> f
     write_line(out, "logs", &text, width)
 }
 
-/// Writes the names of what a passed check has left out by design, which `--verbose` explains.
+/// Writes the faults that a passed check could have had. `--verbose` also lists what does not apply.
 pub(super) fn write_left_out(out: &mut String, checked: &Checked, width: usize) -> fmt::Result {
     let rows = checked.covers(&[]);
-    let is_left_out =
-        |row: &&Row| matches!(row.state, RowState::NotRequested | RowState::DoesNotApply);
+    let is_left_out = |row: &&Row| row.state == RowState::NotRequested;
     let names: Vec<_> = rows
         .iter()
         .filter(is_left_out)
@@ -71,5 +61,14 @@ pub(super) fn write_left_out(out: &mut String, checked: &Checked, width: usize) 
     if names.is_empty() {
         return Ok(());
     }
-    write_line(out, "left out", &names.join(", "), width)
+    let remedy = if rows
+        .iter()
+        .filter(is_left_out)
+        .any(|row| row.detail.contains("--faults +"))
+    {
+        "; add a fault with --faults +NAME"
+    } else {
+        ""
+    };
+    write_line(out, "left out", &(names.join(", ") + remedy), width)
 }

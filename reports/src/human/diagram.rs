@@ -22,22 +22,17 @@ const NARROWEST: usize = 28;
 /// The longest name above a lane.
 const LONGEST_NAME: usize = 8;
 
-/// Draws the first violation, if diagrams are wanted, with an empty line below it.
-pub(super) fn write_picture(
-    out: &mut String,
-    judged: &dyn AnyJudged,
-    trace: &str,
-    canvas: Option<Canvas>,
-) -> fmt::Result {
+/// Draws the first violation, with an empty line below it. It is empty unless diagrams are wanted, and this one fits.
+pub(super) fn picture(judged: &dyn AnyJudged, trace: &str, canvas: Option<Canvas>) -> String {
+    let mut text = String::new();
     let Some(canvas) = canvas.filter(|_| !judged.violations().is_empty()) else {
-        return Ok(());
+        return text;
     };
     let run = (&Trace::read(trace, judged), &States::read(trace));
-    write_diagram(
-        out,
-        &Scene::of(judged, Some(judged.lead()), run, Scope::Proof),
-        canvas,
-    )
+    let scene = Scene::of(judged, Some(judged.lead()), run, Scope::Proof);
+    // Writing to a string cannot fail.
+    let _ = write_diagram(&mut text, &scene, canvas);
+    text
 }
 
 /// Writes the picture, if it is small enough and the terminal is wide enough for it.

@@ -11,7 +11,7 @@ use sibcheck_simulator::simulation::FaultName;
 
 use crate::{Checked, situations};
 
-use super::text::{count, height, row, thousands, wrapped};
+use super::text::{count, row, thousands, wrapped};
 
 /// Writes a few rows, at most `width` columns wide.
 pub(super) fn write_brief(out: &mut String, checked: &Checked, width: usize) -> fmt::Result {
@@ -20,26 +20,9 @@ pub(super) fn write_brief(out: &mut String, checked: &Checked, width: usize) -> 
     write_saved_first(checked, &mut row)?;
     row("runs", &runs(checked))?;
     write_unknown(tally, &mut row)?;
-    if checked.proof.is_some() {
-        return row("faults", &faults(checked));
-    }
     row("responses", &answers(tally))?;
-    row("messages", &messages(tally))?;
     write_efficiency(checked, &mut row)?;
-    row("faults", &faults(checked))?;
-    let tests: Vec<u64> = checked.tested().map(|(_, times)| times).collect();
-    let made = tests.iter().filter(|times| **times > 0).count();
-    let tests = format!(
-        "{} for {}; --verbose lists them",
-        thousands(tests.iter().sum()),
-        count(made as u64, "invariant")
-    );
-    row("checks", &tests)?;
-    let missing = nothing_of(situations(tally));
-    if missing.is_empty() {
-        return Ok(());
-    }
-    row("not seen", &in_one_line(&missing, width))
+    row("faults", &faults(checked))
 }
 
 /// Writes what a program costs, and what of that is too much.
@@ -72,20 +55,6 @@ pub(super) fn write_efficiency(
     Ok(())
 }
 
-/// As many names as fit in one row, but at least one, and the number of the others.
-fn in_one_line(names: &[&str], width: usize) -> String {
-    let told = |shown: usize| {
-        let names_shown = names[..shown].join("; ");
-        match names.len() - shown {
-            0 => names_shown,
-            more => format!("{names_shown} and {more} more"),
-        }
-    };
-    let fits = |shown: &usize| height(&row("", &told(*shown), width), width) == 1;
-    let shown = (1..=names.len()).rev().find(fits);
-    told(shown.unwrap_or(1))
-}
-
 /// Writes every count, at most `width` columns wide.
 pub(super) fn write_all(
     out: &mut String,
@@ -116,7 +85,18 @@ pub(super) fn write_all(
         thousands(speed),
         count(threads as u64, "thread")
     );
-    if !checked.elapsed.is_zero() {
+    // The time also has that of the runs whose operations are not counted.
+    if checked.basis.other_runs > 0 {
+        let runs = checked.basis.other_runs + tally.outcomes.values().sum::<u64>();
+        let (runs, threads) = (count(runs, "run"), count(threads as u64, "thread"));
+        row(
+            "speed",
+            &format!(
+                "{runs} in {:.1} s on {threads}",
+                checked.elapsed.as_secs_f64()
+            ),
+        )?;
+    } else if !checked.elapsed.is_zero() {
         row("speed", &speed)?;
     }
     row("responses", &answers(tally))?;
@@ -294,29 +274,4 @@ fn some_of<const N: usize>(counts: [(u64, &str); N]) -> Option<String> {
         .map(|(number, what)| format!("{} {what}", thousands(number)))
         .collect();
     (!some.is_empty()).then(|| some.join(", "))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_is_missing_fits_one_line() {
-        let names = [
-            "deletes",
-            "reads of two siblings",
-            "messages delivered twice",
-        ];
-        for (width, told) in [
-            (
-                80,
-                "deletes; reads of two siblings; messages delivered twice",
-            ),
-            (60, "deletes; reads of two siblings and 1 more"),
-            (40, "deletes and 2 more"),
-            (10, "deletes and 2 more"),
-        ] {
-            assert_eq!(in_one_line(&names, width), told);
-        }
-    }
 }

@@ -11,12 +11,12 @@ use crate::levels::{self, Levels};
 use super::text::{color, count, first_lines, row, thousands, verdict_word, wrapped};
 use crate::{kept::kept, unchecked::Unchecked};
 
-/// Writes the verdict, which `scope` follows, what was tested, the picture if there is one, and the violations.
+/// Writes the verdict, which `scope` follows, the violations with the picture if there is one, and what was tested.
 pub(super) fn write_judged(
     out: &mut String,
     judged: &dyn AnyJudged,
-    picture: &str,
-    scope: &str,
+    (picture, scope): (&str, &str),
+    others: Others,
     width: usize,
 ) -> fmt::Result {
     let promise = judged.promise();
@@ -36,6 +36,7 @@ pub(super) fn write_judged(
         verdict_word(judged.outcome()),
         judged.claim_name()
     )?;
+    write_violations(out, judged, picture, others, width)?;
     let tests = judged
         .exercised()
         .into_iter()
@@ -52,24 +53,23 @@ pub(super) fn write_judged(
         figures.push(count(judged.nodes().len() as u64, "node"));
     }
     writeln!(out, "{}", row("history", &figures.join(", "), width))?;
-    if !tests.is_empty() {
+    let is_brief = others == Others::Number && judged.outcome() == Outcome::Violated;
+    if !tests.is_empty() && !is_brief {
         writeln!(out, "{}", row("checks", &tests, width))?;
     }
     if let Some(unchecked) = unchecked.summary() {
         writeln!(out, "{}", row("not checked", &unchecked, width))?;
     }
-    if let Some(how) = judged.how_decided() {
+    if let Some(how) = judged.how_decided().filter(|_| !is_brief) {
         writeln!(out, "{}", row("method", &how, width))?;
     }
     for (label, text) in Levels::of_history(judged).iter().flat_map(Levels::rows) {
         writeln!(out, "{}", row(label, &text, width))?;
     }
     write_unknown(out, judged, width)?;
-    out.push_str(picture);
-    write_violations(out, judged, Others::Sentences, width)?;
     for failure in levels::failures(judged) {
         writeln!(out, "\n  not {}:", failure.claim_name())?;
-        write_violations(out, &failure, Others::Sentences, width)?;
+        write_violations(out, &failure, "", others, width)?;
     }
     match kept(judged, "the history") {
         Some(kept) => writeln!(out, "{}", wrapped(&kept, "  ", "    ", width)),
@@ -84,21 +84,25 @@ pub(super) enum Others {
     Sentences,
     /// All names in a line or two.
     Names,
+    /// Only their number. The usual cause of the first is left out as well, since it is a guess.
+    Number,
 }
 
-/// Writes the leading violation in full, and the others in short.
+/// Writes the leading violation in full, and the others in short. A picture replaces its steps.
 pub(super) fn write_violations(
     out: &mut String,
     judged: &dyn AnyJudged,
+    picture: &str,
     others: Others,
     width: usize,
 ) -> fmt::Result {
     let Some((lead, rest)) = lead_and_others(judged) else {
         return Ok(());
     };
-    for paragraph in paragraphs(&lead, "  ", width) {
+    for paragraph in paragraphs(&lead, picture.is_empty(), width) {
         writeln!(out, "{}", paragraph.text)?;
     }
+    out.push_str(picture);
     others.write(out, &lead, &rest, width)
 }
 
@@ -123,20 +127,27 @@ impl From<String> for Paragraph {
     }
 }
 
-/// A violation in paragraphs: its headline after `indent`, details, steps, and its usual cause.
-pub(super) fn paragraphs(violation: &Violated<'_>, indent: &str, width: usize) -> Vec<Paragraph> {
+/// A violation in paragraphs: its headline, details, and steps if it `has_steps`.
+pub(super) fn paragraphs(
+    violation: &Violated<'_>,
+    has_steps: bool,
+    width: usize,
+) -> Vec<Paragraph> {
     let explanation = violation.explanation();
     let (name, red) = (explanation.kind.name, color(Outcome::Violated));
+    // The literature on isolation knows these only by their codes, such as G2-item.
+    let code = match violation.anomaly.name {
+        code if code.starts_with('G') => format!(" Its code is {code}."),
+        _ => String::new(),
+    };
     // The colour is added after wrapping, since it takes no columns.
-    let headline = wrapped(&explanation.to_string(), indent, "  ", width);
+    let headline = wrapped(&format!("{explanation}{code}"), "", "  ", width);
     let headline = headline.replacen(name, &format!("{red}{name}{red:#}"), 1);
     let mut all = vec![Paragraph::from(headline)];
     let paragraph = |text: &String| Paragraph::from(wrapped(text, "  ", "    ", width));
     all.extend(explanation.details.iter().map(paragraph));
-    all.extend(steps(violation, width));
-    let cause = explanation.usual_cause;
-    if !cause.is_empty() {
-        all.push(paragraph(&format!("Usual cause: {cause}")));
+    if has_steps {
+        all.extend(steps(violation, width));
     }
     all
 }
@@ -169,6 +180,17 @@ fn steps(violation: &Violated<'_>, width: usize) -> Vec<Paragraph> {
 }
 
 impl Others {
+    /// That of a report in short, or of one that is `verbose`.
+    #[cfg(feature = "command-line")]
+    pub(super) const fn of(verbose: bool) -> Self {
+        if verbose {
+            Self::Sentences
+        } else {
+            Self::Number
+        }
+    }
+
+    /// Writes what follows the proof of the leading violation.
     pub(super) fn write(
         self,
         out: &mut String,
@@ -176,6 +198,24 @@ impl Others {
         others: &[Violated<'_>],
         width: usize,
     ) -> fmt::Result {
+        if self == Self::Number {
+            if others.is_empty() {
+                return Ok(());
+            }
+            let text = format!(
+                "{}; see --verbose",
+                count(others.len() as u64, "more violation")
+            );
+            return writeln!(out, "{}", row("also", &text, width));
+        }
+        let cause = lead.explanation().usual_cause;
+        if !cause.is_empty() {
+            writeln!(
+                out,
+                "{}",
+                wrapped(&format!("Usual cause: {cause}"), "  ", "    ", width)
+            )?;
+        }
         let listed = if self == Self::Names { others } else { &[] };
         let names: Vec<String> = [lead].into_iter().chain(listed).map(invariant).collect();
         writeln!(

@@ -8,9 +8,14 @@ use super::text::{BOLD, color, row, verdict_word, wrapped};
 use crate::{CheckedLibrary, Report};
 
 /// Writes the results of all libraries, and the end of the report if it has no others.
-pub(super) fn write_libraries(out: &mut String, report: &Report, width: usize) -> fmt::Result {
+pub(super) fn write_libraries(
+    out: &mut String,
+    report: &Report,
+    verbose: bool,
+    width: usize,
+) -> fmt::Result {
     for checked in &report.libraries {
-        write_library(out, checked, report, width)?;
+        write_library(out, checked, report, verbose, width)?;
     }
     if report.libraries.is_empty() || !report.checked.is_empty() {
         return Ok(());
@@ -22,6 +27,14 @@ pub(super) fn write_libraries(out: &mut String, report: &Report, width: usize) -
             row("interrupted", &format!("by {}", signal.name()), width)
         )?;
     }
+    // A saved finding has a command of its own that runs it again.
+    let mut findings = report
+        .libraries
+        .iter()
+        .flat_map(|checked| &checked.findings);
+    if !verbose && findings.any(|found| found.folder.is_some()) {
+        return Ok(());
+    }
     writeln!(out, "repeat with: {}", Outside(&report.command))
 }
 
@@ -29,6 +42,7 @@ fn write_library(
     out: &mut String,
     checked: &CheckedLibrary,
     report: &Report,
+    verbose: bool,
     width: usize,
 ) -> fmt::Result {
     let red = color(Outcome::Violated);
@@ -41,15 +55,18 @@ fn write_library(
         Outside(&checked.adapter),
         checked.contract.model
     )?;
-    for (label, text) in checked.rows() {
-        writeln!(out, "{}", row(label, &text, width))?;
+    if verbose || checked.findings.is_empty() {
+        for (label, text) in checked.rows() {
+            writeln!(out, "{}", row(label, &text, width))?;
+        }
     }
-    for found in &checked.findings {
+    for (position, found) in checked.findings.iter().enumerate() {
+        out.extend((verbose || position > 0).then_some('\n'));
         write!(
             out,
-            "\n{}\n{}",
+            "{}\n{}",
             wrapped(&found.finding.headline(), "", "  ", width),
-            found.details()
+            found.details(verbose)
         )?;
     }
     Ok(())

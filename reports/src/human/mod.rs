@@ -12,6 +12,8 @@ mod covers;
 mod diagram;
 #[cfg(feature = "command-line")]
 pub(super) mod figures;
+#[cfg(feature = "command-line")]
+mod finding;
 mod judged;
 #[cfg(feature = "command-line")]
 mod library;
@@ -36,6 +38,12 @@ pub(super) use commands::Human;
 pub fn verdict(judged: &dyn AnyJudged, width: usize) -> String {
     let mut text = String::new();
     // Writing to a string cannot fail.
-    let _ = judged::write_judged(&mut text, judged, "", "", width);
+    let _ = judged::write_judged(
+        &mut text,
+        judged,
+        ("", ""),
+        judged::Others::Sentences,
+        width,
+    );
     text
 }

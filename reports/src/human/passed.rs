@@ -9,7 +9,7 @@ use super::{
     check::{kinds_left_out, notes_on_time, write_headline},
     covers::{write_left_out, write_logs, write_rows},
     figures::{write_efficiency, write_saved_first},
-    text::{count, first_lines, height, row},
+    text::{count, row, thousands},
 };
 use crate::{
     Checked, ProgramFigures, Report,
@@ -17,9 +17,6 @@ use crate::{
     levels::Levels,
     unchecked::Unchecked,
 };
-
-/// The lines that the report should fit in. Only requested results, warnings and what was not checked may add more.
-const MAX_LINES: usize = 6;
 
 /// Writes a line for each subject, more for a single one, and the command that repeats the check.
 pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> fmt::Result {
@@ -31,10 +28,9 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
         let (runs, nodes) = (checked.tally.outcomes.values().sum(), checked.shape.nodes);
         write!(
             scope,
-            ", {} on {}{}",
+            ", {} on {}",
             count(runs, "run"),
-            count(nodes.into(), "node"),
-            checked.basis.and_other_runs()
+            count(nodes.into(), "node")
         )?;
         let mut text = String::new();
         write_headline(&mut text, checked, report, &scope)?;
@@ -57,25 +53,18 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
         if levels.is_some() {
             warnings.insert(
                 0,
-                "no level was required; require one with --claim LEVEL".to_owned(),
+                "only the weakest level was required; require another with --claim LEVEL"
+                    .to_owned(),
             );
         }
         warnings.extend(weaknesses(checked));
         if !warnings.is_empty() {
-            let last_lines = 1 + usize::from(report.longer_search().is_some());
-            let room = MAX_LINES
-                .saturating_sub(height(&text, width) + last_lines)
-                .max(2);
-            writeln!(
-                text,
-                "{}",
-                first_lines(&row("warning", &warnings.join("; "), width), room, width)
-            )?;
+            writeln!(text, "{}", row("warning", &warnings.join("; "), width))?;
         }
         if let Some(broken) = &checked.basis.broken_promises {
             writeln!(text, "{}", row("allowed", broken, width))?;
         }
-        if let Some(unchecked) = Unchecked::of_runs(checked).summary() {
+        if let Some(unchecked) = Unchecked::of_runs(checked).short_summary() {
             writeln!(text, "{}", row("not checked", &unchecked, width))?;
         }
         let because = checked
@@ -140,12 +129,13 @@ fn program_warnings(program: &ProgramFigures) -> Vec<String> {
         let kinds: Vec<&str> = kinds.iter().map(|each| each.kind.name()).collect();
         warnings.push(format!("{label}: {}", kinds.join(", ")));
     }
-    warnings.extend(
-        program
-            .tolerated
-            .iter()
-            .map(|oddity| format!("tolerated: {}", oddity.deviation.name())),
-    );
+    warnings.extend(program.tolerated.iter().map(|oddity| {
+        format!(
+            "tolerated {} {}",
+            thousands(oddity.count),
+            oddity.deviation.name()
+        )
+    }));
     if program.time == Time::Real && program.real_time_because.is_some() {
         warnings.push("ran in real time, not virtual".to_owned());
     }

@@ -3,56 +3,53 @@
 use std::fmt::{self, Write};
 
 use sibcheck_campaign::annotation::{self, Kind};
-use sibcheck_checkers::{
-    history::OpId,
-    outside::{self, Outside, OutsideLines},
-};
+use sibcheck_checkers::outside::{self, Outside, OutsideLines};
 use sibcheck_programs::program_under_test::Repeats;
 use sibcheck_simulator::plans::Time;
 
-use crate::{Basis, Checked, Proof};
+use crate::{Basis, Checked, Proof, timeline::last_steps};
 
 use super::judged::{Others, Paragraph, lead_and_others, paragraphs};
-use super::text::{count, first_lines, height, indented, row, wrapped};
+use super::text::{first_lines, height, indented, row, wrapped};
 
-/// The proof of a finding: what is wrong, the operations that show it, and where it is saved. If
-/// `room` is given and there are few operations, the proof fits this many lines, if necessary by
-/// shortening long paragraphs. `None` writes everything.
+/// The number of last operations that the long report shows of a failure.
+const LAST_OPERATIONS: usize = 10;
+
+/// The whole proof of a finding: what is wrong, the operations that show it, and where it is saved.
 pub(super) fn write_proof(
     out: &mut String,
     proof: &Proof,
     checked: &Checked,
-    room: Option<usize>,
     width: usize,
 ) -> fmt::Result {
-    let Some((lead, others)) = lead_and_others(&*proof.judged.told) else {
-        write_failure(out, proof, width)?;
-        return write_origin(out, proof, checked, width);
-    };
-    let paragraphs = paragraphs(&lead, "", width);
-    let mut end = String::new();
-    let how = if room.is_some() {
-        Others::Names
+    if let Some((lead, others)) = lead_and_others(&*proof.judged.told) {
+        out.push_str(&fitted(&paragraphs(&lead, true, width), None, width));
+        Others::Sentences.write(out, &lead, &others, width)?;
+        if let Some(failure) = &proof.failure {
+            writeln!(
+                out,
+                "{}",
+                indented(&format!("then {}", OutsideLines(failure)), "  ")
+            )?;
+        }
     } else {
-        Others::Sentences
-    };
-    how.write(&mut end, &lead, &others, width)?;
-    if let Some(failure) = &proof.failure {
-        writeln!(
-            end,
-            "{}",
-            indented(&format!("then {}", OutsideLines(failure)), "  ")
-        )?;
+        write_failure(out, proof, LAST_OPERATIONS, width)?;
     }
-    write_origin(&mut end, proof, checked, width)?;
-    let room = room.map(|room| room.saturating_sub(height(&end, width)));
-    out.push_str(&fitted(&paragraphs, room, width));
-    out.push_str(&end);
-    Ok(())
+    write_notes(
+        out,
+        "note",
+        proof.notes.iter().cloned().chain(proof.slow_links()),
+        width,
+    )?;
+    if proof.shrunk.tries > 0 && proof.shrunk.plan.operations() > 0 {
+        writeln!(out, "  shrunk      {}", proof.how_far_shrunk())?;
+    }
+    write_repeats(out, proof, checked, width)?;
+    write_commands(out, proof, checked, width)
 }
 
 /// The paragraphs, shortened as little as `room` allows: all to two lines at most, and as a last resort faults to one.
-fn fitted(paragraphs: &[Paragraph], room: Option<usize>, width: usize) -> String {
+pub(super) fn fitted(paragraphs: &[Paragraph], room: Option<usize>, width: usize) -> String {
     let shortened = |lines: usize, fault_lines: usize| -> String {
         let texts = paragraphs.iter().map(|Paragraph { text, is_fault }| {
             first_lines(text, if *is_fault { fault_lines } else { lines }, width) + "\n"
@@ -69,64 +66,54 @@ fn fitted(paragraphs: &[Paragraph], room: Option<usize>, width: usize) -> String
         .unwrap_or_else(|| shortened(2, 2))
 }
 
-/// Writes how a node failed, and after which operations.
-fn write_failure(out: &mut String, proof: &Proof, width: usize) -> fmt::Result {
-    /// The number of last operations shown; the saved history has all of them.
-    const SHOWN: usize = 10;
-    if let Some(failure) = &proof.failure {
-        writeln!(
-            out,
-            "{}",
-            indented(&OutsideLines(failure).to_string(), "  ")
-        )?;
+/// Writes how a node failed, and so many of the last operations with their faults.
+pub(super) fn write_failure(
+    out: &mut String,
+    proof: &Proof,
+    operations: usize,
+    width: usize,
+) -> fmt::Result {
+    let failure = proof
+        .failure
+        .iter()
+        .map(|failure| OutsideLines(failure).to_string());
+    for (number, line) in failure.collect::<String>().lines().enumerate() {
+        // The other lines quote a log or a message, and keep their layout.
+        match number {
+            0 => writeln!(out, "{}", wrapped(line, "", "  ", width))?,
+            _ => writeln!(out, "  {line}")?,
+        }
     }
-    let judged = &proof.judged.told;
-    let begun: Vec<OpId> = OpId::all(judged.operations()).collect();
-    let last = &begun[begun.len().saturating_sub(SHOWN)..];
-    let all = begun.len();
-    if all == 0 {
-        return writeln!(out, "  it failed before the first operation");
-    }
-    let of_which = if all > SHOWN {
-        format!(", of which the last {SHOWN}")
-    } else {
-        String::new()
-    };
-    let operations = count(all as u64, "operation");
-    writeln!(out, "  it failed after {operations}{of_which}:")?;
-    for (number, step) in (all - last.len() + 1..).zip(judged.told(last)) {
-        let text = format!("{number}. {}", step.text);
-        writeln!(out, "{}", wrapped(&text, "    ", "       ", width))?;
-    }
-    Ok(())
+    let steps = last_steps(&*proof.judged.told, operations, width);
+    writeln!(out, "{}", indented(&steps, "  "))
 }
 
-/// Writes notes. Those of several lines keep their layout.
-pub(super) fn write_notes(out: &mut String, notes: &[String], width: usize) -> fmt::Result {
+/// Writes notes with a label. Those of several lines keep their layout.
+pub(super) fn write_notes(
+    out: &mut String,
+    label: &str,
+    notes: impl IntoIterator<Item = String>,
+    width: usize,
+) -> fmt::Result {
     for note in notes {
         let note = OutsideLines(note).to_string();
         let told = if note.contains('\n') {
             indented(&note, "  ")
         } else {
-            row("note", &note, width)
+            row(label, &note, width)
         };
         writeln!(out, "{told}")?;
     }
     Ok(())
 }
 
-/// Writes what the proof was shrunk from, and where it is saved.
-fn write_origin(out: &mut String, proof: &Proof, checked: &Checked, width: usize) -> fmt::Result {
-    write_notes(out, &proof.notes, width)?;
-    if proof.shrunk.tries > 0 && proof.shrunk.plan.operations() > 0 {
-        let before = count(proof.original as u64, "operation");
-        let sizes = match proof.shrunk.plan.operations() {
-            after if after == proof.original => format!("not below {before}"),
-            after => format!("from {before} to {after}"),
-        };
-        let runs = count(proof.shrunk.tries, "run");
-        writeln!(out, "  shrunk      {sizes} in {runs}")?;
-    }
+/// Writes how often a finding occurred again, unless every run was the same.
+pub(super) fn write_repeats(
+    out: &mut String,
+    proof: &Proof,
+    checked: &Checked,
+    width: usize,
+) -> fmt::Result {
     if let Some(Repeats { failed, runs }) = proof.repeats {
         let why = match checked.program.as_ref().map(|program| program.time) {
             Some(Time::Real) => "runs in real time differ",
@@ -136,6 +123,16 @@ fn write_origin(out: &mut String, proof: &Proof, checked: &Checked, width: usize
         let what = format!("in {failed} of {runs} replays ({why})");
         writeln!(out, "{}", row("reproduced", &what, width))?;
     }
+    Ok(())
+}
+
+/// Writes where a proof is saved, the commands for it, and the settings for the promises that it needs.
+pub(super) fn write_commands(
+    out: &mut String,
+    proof: &Proof,
+    checked: &Checked,
+    width: usize,
+) -> fmt::Result {
     match &proof.saved {
         Ok(folder) => {
             let saved = outside::path(folder);

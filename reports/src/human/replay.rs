@@ -10,11 +10,12 @@ use sibcheck_checkers::{
 use crate::{
     Replayed,
     cases::{CaseFile, Kind},
+    exit::Exit,
     writer::Canvas,
 };
 
 use super::{
-    diagram::write_picture,
+    diagram::picture,
     judged::{Others, write_unknown, write_violations},
     proof::write_notes,
     text::{color, count, row},
@@ -25,6 +26,7 @@ use super::{
 pub(super) fn write_replay(
     out: &mut String,
     replayed: &Replayed,
+    others: Others,
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
     let cases = &replayed.judged;
@@ -58,14 +60,16 @@ pub(super) fn write_replay(
         if let Some(evidence) = &judged.evidence
             && (!judged.as_expected || cases.len() == 1)
         {
-            if cases.len() == 1 {
-                write_picture(out, &**evidence, &judged.trace, canvas)?;
-            }
-            write_violations(out, &**evidence, Others::Sentences, width)?;
+            let picture = picture(
+                &**evidence,
+                &judged.trace,
+                canvas.filter(|_| cases.len() == 1),
+            );
+            write_violations(out, &**evidence, &picture, others, width)?;
             write_unknown(out, &**evidence, width)?;
         }
         if let Some(run) = run {
-            write_notes(out, &run.notes, width)?;
+            write_notes(out, "note", run.notes.iter().cloned(), width)?;
         }
     }
     for (path, _) in &replayed.unreadable {
@@ -78,7 +82,7 @@ pub(super) fn write_replay(
                 run.timeline,
                 outside::path(path)
             )?;
-            write_notes(out, &run.notes, width)?;
+            write_notes(out, "note", run.notes.iter().cloned(), width)?;
         }
     }
     for caveat in replayed.caveats() {
@@ -93,9 +97,16 @@ pub(super) fn write_replay(
             && judged.expected.is_none()
             && judged.outcome == Outcome::Violated
     }) && cases.iter().any(|(case, _)| case.kind == Kind::Plan);
-    let cases = count(cases.len() as u64, "case");
+    let failures = replayed.unreadable.iter();
+    let failed = failures
+        .filter(|(_, failure)| failure.exit == Exit::Node)
+        .count();
+    let cases = count((cases.len() + failed) as u64, "case");
     write!(out, "{cases} checked, {good} as expected")?;
-    match replayed.unreadable.len() {
+    if failed > 0 {
+        write!(out, "; a node failed in {failed}")?;
+    }
+    match replayed.unreadable.len() - failed {
         0 => writeln!(out)?,
         errors => writeln!(out, "; {errors} more ended with an error")?,
     }

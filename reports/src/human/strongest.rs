@@ -15,9 +15,10 @@ pub(super) fn write_strongest(
     out: &mut String,
     history: &Arc<History>,
     strongest: &Strongest,
+    others: Others,
     width: usize,
 ) -> fmt::Result {
-    write_claims(out, history, strongest.by_claim(), width)?;
+    write_claims(out, history, strongest.by_claim(), others, width)?;
     let switched = strongest.replica_monotonic();
     let backwards = what_it_adds(switched);
     let broken = !backwards.violations.is_empty();
@@ -27,7 +28,7 @@ pub(super) fn write_strongest(
         (false, _) => "undecided",
     };
     writeln!(out, "nodes never go backwards (replica-monotonic): {word}")?;
-    write_violations(out, &judged(history, backwards), Others::Sentences, width)
+    write_violations(out, &judged(history, backwards), "", others, width)
 }
 
 /// Writes the strongest claims that hold, the weakest that fail, and those that stay undecided.
@@ -35,6 +36,7 @@ pub(super) fn write_claims<A: Object>(
     out: &mut String,
     history: &Arc<History<A>>,
     verdicts: &ByClaim<A>,
+    others: Others,
     width: usize,
 ) -> fmt::Result {
     let holding = verdicts.holding();
@@ -63,7 +65,7 @@ pub(super) fn write_claims<A: Object>(
             A::summary(verdict.claim)
         )?;
         let judged = judged(history, what_it_adds(verdict));
-        write_violations(out, &judged, Others::Sentences, width)?;
+        write_violations(out, &judged, "", others, width)?;
     }
     let mut previous = String::new();
     for verdict in verdicts.undecided() {

@@ -11,8 +11,8 @@ use crate::{
 };
 
 use super::{
-    diagram::write_picture,
-    judged::write_judged,
+    diagram::picture,
+    judged::{Others, write_judged},
     strongest::{write_claims, write_strongest},
     text::{row, wrapped},
 };
@@ -20,7 +20,7 @@ use super::{
 pub(super) fn write_verified(
     out: &mut String,
     (verified, remarks): (&Verified, &[Remark]),
-    canvas: Option<Canvas>,
+    (canvas, others): (Option<Canvas>, Others),
     width: usize,
 ) -> fmt::Result {
     let Ok(judgement) = &verified.judgement else {
@@ -30,11 +30,11 @@ pub(super) fn write_verified(
     if !verified.alone {
         write!(out, "{}: ", outside::path(&verified.file))?;
     }
-    write_judgement(out, judgement, canvas, width)?;
+    write_judgement(out, judgement, (canvas, others), width)?;
     let Some(source) = &judgement.source else {
         return Ok(());
     };
-    let (faults, others): (Vec<_>, Vec<_>) = source
+    let (faults, rest): (Vec<_>, Vec<_>) = source
         .remarks(remarks)
         .into_iter()
         .partition(|remark| remark.kind == Remark::NEMESIS);
@@ -46,7 +46,7 @@ pub(super) fn write_verified(
         Some(fault) => writeln!(out, ", but only up to the error in line {}", fault.line)?,
         None => writeln!(out)?,
     }
-    for Remark { label, text, .. } in others {
+    for Remark { label, text, .. } in rest {
         writeln!(
             out,
             "{}",
@@ -59,13 +59,12 @@ pub(super) fn write_verified(
 fn write_judgement(
     out: &mut String,
     judgement: &Judgement,
-    canvas: Option<Canvas>,
+    (canvas, others): (Option<Canvas>, Others),
     width: usize,
 ) -> fmt::Result {
     match &judgement.found {
         Found::Judged(judged) => {
-            let mut picture = String::new();
-            write_picture(&mut picture, &**judged, "", canvas)?;
+            let picture = picture(&**judged, "", canvas);
             let fault = judgement
                 .source
                 .as_ref()
@@ -73,13 +72,23 @@ fn write_judgement(
             let scope =
                 fault.map(|fault| format!(" only before line {}, which has an error", fault.line));
             let scope = scope.filter(|_| judged.outcome() == Outcome::Valid);
-            write_judged(out, &**judged, &picture, &scope.unwrap_or_default(), width)?;
+            write_judged(
+                out,
+                &**judged,
+                (&picture, &scope.unwrap_or_default()),
+                others,
+                width,
+            )?;
         }
         Found::Strongest { history, strongest } => {
-            write_strongest(out, history, strongest, width)?;
+            write_strongest(out, history, strongest, others, width)?;
         }
-        Found::ByClaim { history, verdicts } => write_claims(out, history, verdicts, width)?,
-        Found::CallsByClaim { history, verdicts } => write_claims(out, history, verdicts, width)?,
+        Found::ByClaim { history, verdicts } => {
+            write_claims(out, history, verdicts, others, width)?;
+        }
+        Found::CallsByClaim { history, verdicts } => {
+            write_claims(out, history, verdicts, others, width)?;
+        }
     }
     Ok(())
 }

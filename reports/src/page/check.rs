@@ -1,6 +1,6 @@
 //! The check as a whole on the page: levels of faults, what was exercised and what was not, and what it cost.
 
-use crate::words::{count, thousands};
+use crate::words::thousands;
 use maud::{Markup, html};
 use sibcheck_checkers::{
     Outcome,
@@ -13,7 +13,7 @@ use crate::{
     Checked, Proof,
     caveats::caveats,
     human::figures::{answers, messages, runs},
-    situations,
+    situations, timeline,
     unchecked::Unchecked,
 };
 
@@ -49,16 +49,24 @@ pub(super) fn checked(checked: &Checked, outcome: Outcome, at: usize) -> Part {
     }
 }
 
+/// The observed causes of a finding, which stand above its proof.
+pub(super) fn causes(all: impl IntoIterator<Item = String>) -> Markup {
+    html! {
+        @for cause in all { p { strong { "Cause: " } (Outside(cause)) } }
+    }
+}
+
 fn found(checked: &Checked, proof: &Proof, at: usize) -> Markup {
+    let causes_of_run = timeline::causes(&*proof.judged.told, &proof.trace);
     html! {
         @if checked.basis.is_conditional() { (text(&checked.basis.text())) }
         @if let Some(failure) = &proof.failure { (text(&failure.to_string())) }
+        (causes(causes_of_run.iter().cloned().chain(proof.slow_links())))
         (proof::judged(&*proof.judged.told, &proof.trace, at))
         h2 { "Reproduce it" }
         p {
             @if proof.shrunk.tries > 0 && proof.shrunk.plan.operations() > 0 {
-                "Shrunk from " (count(proof.original as u64, "operation")) " to " (proof.shrunk.plan.operations())
-                " in " (count(proof.shrunk.tries, "run")) "."
+                "Shrunk " (proof.how_far_shrunk()) "."
             }
             @if let Some(repeats) = proof.repeats { " Reproduced in " (repeats.failed) " of " (repeats.runs) " replays." }
         }
@@ -72,7 +80,7 @@ fn found(checked: &Checked, proof: &Proof, at: usize) -> Markup {
             Ok(folder) => p { "Plan, history, timeline and verdict are in " code { (outside::path(folder)) } "." },
             Err(why) => p { "It was not saved: " (Outside(why)) },
         }
-        @for note in &proof.notes {
+        @for note in proof.notes.iter().filter(|note| !causes_of_run.contains(note)) {
             @if note.contains('\n') { (text(note)) } @else { p { (Outside(note)) } }
         }
     }

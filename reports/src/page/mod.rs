@@ -50,10 +50,14 @@ struct Part {
 pub fn of_run(observed: &Observed) -> String {
     let judged = &*observed.judged.told;
     let failure = observed.failure.as_ref().map(ToString::to_string);
+    let notes = crate::timeline::notes(judged, &observed.trace);
+    let mut causes = crate::timeline::causes(judged, &observed.trace);
+    causes.retain(|_| observed.is_finding());
     let content = html! {
         @if let Some(failure) = &failure { (text(failure)) }
+        (check::causes(causes.iter().cloned()))
         (proof::judged(judged, &observed.trace, 0))
-        @for note in crate::timeline::notes(judged, &observed.trace) { p { (note) } }
+        @for note in notes.iter().filter(|note| !causes.contains(note)) { p { (note) } }
         (run(&observed.judged))
     };
     document(&[Part {

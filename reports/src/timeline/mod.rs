@@ -15,7 +15,7 @@ use std::fmt::{self, Write as _};
 
 use sibcheck_checkers::{AnyJudged, outside::Outside};
 
-pub use notes::notes;
+pub use notes::{causes, last_steps, notes};
 #[cfg(feature = "command-line")]
 pub use pcap::pcap;
 

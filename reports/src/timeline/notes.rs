@@ -1,9 +1,10 @@
-//! What a report has to say from a trace: what faults did to files, and what limits have cut.
+//! What a report has to say from a trace: what faults did to files, which thread failed, and what limits have cut.
 
+use sibcheck_base::traceback;
 use sibcheck_campaign::annotation::{self, Annotation, Kind};
 use sibcheck_checkers::{AnyJudged, explanation::moment, history::Clock, outside::Outside};
 
-use crate::words::{count, shortened};
+use crate::words::{count, shortened, wrapped};
 
 /// The most notes on files, and the characters of each. The timeline has them all.
 const MAX_FILE_NOTES: usize = 4;
@@ -12,6 +13,7 @@ const MAX_NOTE_LENGTH: usize = 400;
 /// The notes on a run, one line each.
 pub fn notes(judged: &dyn AnyJudged, trace: &str) -> Vec<String> {
     let mut notes = on_files(judged, trace);
+    notes.extend(first_thread_error(trace));
     notes.extend(annotation::of_kind(trace, Kind::Limit).map(|limit| limit.text));
     let omitted = annotation::events(trace).filter(|line| annotation::sends_omitted_message(line));
     let abridged = omitted.count() as u64;
@@ -22,6 +24,46 @@ pub fn notes(judged: &dyn AnyJudged, trace: &str) -> Vec<String> {
         )
     }));
     notes.iter().map(|note| Outside(note).to_string()).collect()
+}
+
+/// Those notes that may explain a finding: what faults did to files, and the first error of a thread.
+pub fn causes(judged: &dyn AnyJudged, trace: &str) -> Vec<String> {
+    let all = on_files(judged, trace)
+        .into_iter()
+        .chain(first_thread_error(trace));
+    all.map(|note| Outside(note).to_string()).collect()
+}
+
+/// The first panic or traceback in a log, with its message and its innermost frame of the user's code.
+fn first_thread_error(trace: &str) -> Option<String> {
+    let mut lines = annotation::of_kind(trace, Kind::Log);
+    let Annotation { ns, node, text, .. } = lines.find(|line| traceback::is_start(&line.text))?;
+    let rest = lines.filter(|line| line.node == node).map(|line| line.text);
+    let summary = traceback::summary(&text, rest);
+    let when = u64::try_from(ns).map_or_else(
+        |_| "at its start,".to_owned(),
+        |ns| moment(Clock::Nanoseconds, ns),
+    );
+    Some(shortened(
+        format!("{when} {node} logged an error: {summary}"),
+        MAX_NOTE_LENGTH,
+    ))
+}
+
+/// The last operations of a run that a failure has ended, with the faults among and after them.
+pub fn last_steps(judged: &dyn AnyJudged, most: usize, width: usize) -> String {
+    let mut text = match judged.operations() {
+        0 => "it failed before the first operation".to_owned(),
+        all if all > most => format!(
+            "it failed after {}, of which the last {most}:",
+            count(all as u64, "operation")
+        ),
+        all => format!("it failed after {}:", count(all as u64, "operation")),
+    };
+    for moment in judged.last_moments(most) {
+        text = text + "\n" + &wrapped(&moment.line(), "  ", "     ", width.saturating_sub(2));
+    }
+    text
 }
 
 /// The last effects on files before the proof ends.

@@ -41,10 +41,12 @@ impl CampaignState {
             level.planned = level.planned.saturating_add(1);
             level.failed = true;
         }
-        if failure.observed.is_violation() {
-            let FirstFailure { plan, observed, .. } = failure;
+        let FirstFailure { plan, observed, .. } = failure;
+        if observed.is_violation() {
             self.tally
                 .count_as(observed.outcome(), plan, &observed.judged);
+        } else {
+            self.tally.count_failed(plan, &observed.judged);
         }
     }
 

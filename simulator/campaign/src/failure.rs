@@ -163,6 +163,14 @@ impl NodeFailure {
         Self { log: None, ..self }
     }
 
+    /// Appends an excerpt of the node's log.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_log(mut self, excerpt: &str) -> Self {
+        self.message += excerpt;
+        self
+    }
+
     /// Marks it as caused by this machine or by sibcheck, and not by the node.
     #[doc(hidden)]
     #[must_use]

@@ -156,8 +156,8 @@ pub const UNTESTED_PATTERN: &str = "its pattern for logs no longer matches any l
 /// How often [`KeptPlan::reliability`] runs the plan itself.
 const REPLAYS: usize = 3;
 
-/// It starts no run after this time. It only gives advice, so the clock may end it.
-const MAX_MEASURING_TIME: Duration = Duration::from_secs(10);
+/// Measuring the reliability of a case starts no run after this time. It only gives advice, so the clock may end it.
+pub const MAX_MEASURING_TIME: Duration = Duration::from_secs(10);
 
 /// The most runs of a case on real servers, each of which takes many seconds.
 const MAX_LONG_RUNS: usize = 3;
@@ -409,7 +409,7 @@ fn why_stale(
     if setup.violated_pattern.is_none() && !runs.iter().any(has_success) {
         Some("no request succeeds")
     } else if needs_faults && !runs.iter().copied().any(has_effective_fault) {
-        Some("no fault touches a message, in the plan or in a neighbour")
+        Some("no fault touches a message, in the plan or in a variation")
     } else if !runs.iter().any(has_extra_faults) {
         Some("its disk fault or its action no longer happens")
     } else if runs.iter().any(has_verdict) {

@@ -191,6 +191,12 @@ impl Tally {
         self.count_as(checked.told.outcome(), plan, checked);
     }
 
+    /// Counts the messages and the faults of a run that the failure of a node has ended. It has no outcome.
+    pub(crate) fn count_failed(&mut self, plan: &Plan, checked: &CheckedRun) {
+        self.traffic.add(&checked.run.traffic);
+        self.count_faults(plan, checked);
+    }
+
     /// Counts a run with this outcome, which may follow from its logs.
     pub(crate) fn count_as(&mut self, outcome: Outcome, plan: &Plan, checked: &CheckedRun) {
         let CheckedRun { run, told: history } = checked;

@@ -76,12 +76,12 @@ pub fn neighbours(plan: &Plan, original: Option<&Plan>) -> Vec<(String, Plan)> {
         let is_new = neighbour != *parent && all.iter().all(|(_, known)| *known != neighbour);
         if is_new && neighbour.validated().is_ok() && !(is_real && recipe.extra_ms > 1_000) {
             let of = if original.is_some() {
-                " of the original"
+                " of the unshrunk plan"
             } else {
                 ""
             };
             all.push((
-                format!("neighbour {number}{of} ({})", recipe.describe()),
+                format!("variation {number}{of} ({})", recipe.describe()),
                 neighbour,
             ));
         }

@@ -59,6 +59,8 @@ pub(super) fn run(
     can_save(job.results())?;
     let mut terminal = Terminal::listen(job.results())?;
     terminal.logging = logging;
+    // The findings of an open search are shown when they occur.
+    terminal.is_brief = output::shows_bars() && !arguments.verbose && job.mode != Mode::Fuzz;
     terminal.status = (job.mode == Mode::Fuzz).then(|| Status::new(Stopwatch::start()).into());
     let subjects = if own.is_empty() {
         stores::select(&job)?

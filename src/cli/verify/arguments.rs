@@ -148,6 +148,10 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, value_name = "BYTES", default_value_t = Budget::default().bytes)]
     pub(super) budget_bytes: u64,
 
+    /// Print every violation, the usual cause of the first, and the counts of checks
+    #[arg(long)]
+    pub(super) verbose: bool,
+
     #[command(flatten)]
     pub(in crate::cli) format: GivenFormat,
 }

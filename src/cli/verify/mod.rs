@@ -74,7 +74,7 @@ fn verify_all(arguments: &Arguments, filter: Option<&dyn import::Filter>) -> Res
     options.joined = arguments.join.then_some(&joined);
 
     let mut exit = Exit::Holds;
-    let mut reporter = arguments.format.begin(false);
+    let mut reporter = arguments.format.begin(arguments.verbose);
     for file in files {
         let mut remarks = Vec::new();
         let verified = Verified {

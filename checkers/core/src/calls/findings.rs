@@ -39,6 +39,13 @@ impl Explainer<'_> {
             )),
             Finding::GivenTwice {
                 ops: [first, second],
+            } if name(first) == name(second) => kinds::DUPLICATE_ID.explain(format!(
+                "{} got the id {} twice",
+                name(first),
+                returned(first)
+            )),
+            Finding::GivenTwice {
+                ops: [first, second],
             } => kinds::DUPLICATE_ID.explain(format!(
                 "{} and {} both got the id {}",
                 name(first),

@@ -13,7 +13,7 @@ impl<A: Object> Teller<'_, A> {
     /// What a fault did during a span of time.
     pub(super) fn fault(&self, within: &Within<'_>) -> String {
         let fault = within.fault;
-        let (messages, known) = within.messages();
+        let (messages, _) = within.messages();
         let many = counted(messages, "message");
         let lasted = match fault.ended {
             Some(ended) => format!("from {} to {}", time(fault.began), time(ended)),
@@ -21,10 +21,10 @@ impl<A: Object> Teller<'_, A> {
         };
         match &fault.kind {
             FaultKind::Loss | FaultKind::ClientLoss | FaultKind::ServiceLoss => {
-                self.messages("was lost", messages, known)
+                self.messages("was lost", within)
             }
-            FaultKind::Duplicate => self.messages("arrived a second time", messages, known),
-            FaultKind::Reorder => self.messages("arrived after a later one", messages, known),
+            FaultKind::Duplicate => self.messages("arrived a second time", within),
+            FaultKind::Reorder => self.messages("arrived after a later one", within),
             FaultKind::Partition(cut) => {
                 format!("{lasted} {}: {many} cut off", self.links(cut))
             }
@@ -68,13 +68,17 @@ impl<A: Object> Teller<'_, A> {
     }
 
     /// `at 14 ms a message from n1 to n2 was lost`
-    fn messages(&self, what: &str, number: u64, known: &[AffectedMessage]) -> String {
-        let told = known.iter().take(NAMED);
+    fn messages(&self, what: &str, within: &Within<'_>) -> String {
+        let (number, known) = (within.messages().0, within.nearest(NAMED));
+        let told = known.iter();
         let told: Vec<String> = told
             .map(|message| format!("at {} {} {what}", time(message.at), self.message(message)))
             .collect();
         match number.saturating_sub(told.len() as u64) {
             0 => told.join(", "),
+            _ if told.is_empty() => {
+                format!("a message {what}, up to {number} times; the timeline shows which")
+            }
             more => format!("{} and {more} more", told.join(", ")),
         }
     }

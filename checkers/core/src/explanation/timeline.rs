@@ -11,7 +11,7 @@ use serde_json::{Value as Json, json};
 use super::Teller;
 use crate::{
     format::fault_as_json,
-    history::{Fault, History, OpId, TimeNs},
+    history::{AffectedMessage, Fault, History, OpId, Party, TimeNs},
     object::Object,
     relations::{MOST_OPERATIONS, Relation},
     sorting::Order,
@@ -82,7 +82,14 @@ impl<A: Object> Violation<A> {
             });
         }
         moments.extend(left_out(all.len() - next, "operation"));
-        add_faults(history, &shown, &mut moments);
+        let operations = shown.iter().map(|op| &history.operations[op.at()]);
+        let begin = operations.clone().map(|op| op.invoked).min();
+        let end = operations
+            .map(|op| op.completed.unwrap_or(op.invoked))
+            .max();
+        if let Some(span) = begin.zip(end) {
+            add_faults(history, (&shown, 0), span, &mut moments);
+        }
         let links = A::proof(history, self).unwrap_or_else(|| self.links_in_words(history, &shown));
         Timeline { moments, links }
     }
@@ -148,27 +155,65 @@ fn left_out(number: usize, what: &str) -> Option<Moment> {
     })
 }
 
-/// Inserts the relevant faults into the timeline, each after the operation that it followed.
-/// Relevant faults affected something, or may have, between the first invocation and the last
-/// completion of these operations.
-fn add_faults<A: Object>(history: &History<A>, shown: &[OpId], moments: &mut Vec<Moment>) {
-    let operations = shown.iter().map(|op| &history.operations[op.at()]);
-    let ends = operations
-        .clone()
-        .map(|op| op.completed.unwrap_or(op.invoked));
-    let begin = operations.map(|op| op.invoked).min();
-    let (Some(begin), Some(end)) = (begin, ends.max()) else {
-        return;
+/// The last operations of a history, and the faults among and after them, or else the last one.
+pub(crate) fn last_moments<A: Object>(history: &History<A>, most: usize) -> Vec<Moment> {
+    let skipped = history.operations.len().saturating_sub(most);
+    let shown: Vec<OpId> = OpId::all(history.operations.len()).skip(skipped).collect();
+    let moment = |(number, op): (usize, &OpId)| Moment {
+        label: number.to_string(),
+        text: Teller(history, &[]).step(*op).text,
+        what: What::Operation(*op),
     };
+    let mut moments = (skipped + 1..).zip(&shown).map(moment).collect();
+    let first = shown.first().filter(|_| skipped > 0);
+    let first = first.map_or(0, |op| history.operations[op.at()].invoked);
+    // A cluster that has not recovered may fail long after its last fault.
+    let faults = history
+        .faults
+        .iter()
+        .filter(|fault| fault.may_have_affected());
+    let begin = faults
+        .map(|fault| fault.began)
+        .max()
+        .map_or(first, |last| last.min(first));
+    add_faults(
+        history,
+        (&shown, skipped),
+        (begin, TimeNs::MAX),
+        &mut moments,
+    );
+    moments
+}
+
+/// Inserts the faults that affected something in a span of time, or may have, each after the operation that it followed. The
+/// numbers of the `shown` operations follow those of `skipped` ones.
+fn add_faults<A: Object>(
+    history: &History<A>,
+    (shown, skipped): (&[OpId], usize),
+    (begin, end): (TimeNs, TimeNs),
+    moments: &mut Vec<Moment>,
+) {
+    let nodes: BTreeSet<u32> = shown
+        .iter()
+        .map(|op| history.operations[op.at()].node)
+        .collect();
     let mut faults: Vec<(TimeNs, usize, String)> = (0..)
         .zip(&history.faults)
         .filter(|(_, fault)| fault.may_have_affected())
         .filter_map(|(at, fault)| {
-            let within = Within { fault, begin, end };
+            let within = Within {
+                fault,
+                begin,
+                end,
+                nodes: &nodes,
+            };
             Some((within.shows_at()?, at, Teller(history, &[]).fault(&within)))
         })
         .collect();
     faults.order_by_key(|(time, at, _)| (*time, *at));
+    // Faults that overlap may have had the same effects.
+    let mut seen = BTreeSet::new();
+    faults.retain(|(_, _, text)| seen.insert(text.clone()));
     let more = faults.len().saturating_sub(MOST_FAULTS);
     faults.truncate(MOST_FAULTS);
     for (time, at, text) in faults {
@@ -181,7 +226,8 @@ fn add_faults<A: Object>(history: &History<A>, shown: &[OpId], moments: &mut Vec
             .iter()
             .rposition(earlier)
             .map_or(0, |before| before + 1);
-        let number = shown.partition_point(|op| history.operations[op.at()].invoked <= time);
+        let number =
+            skipped + shown.partition_point(|op| history.operations[op.at()].invoked <= time);
         let same = |moment: &&Moment| {
             let of_fault = matches!(moment.what, What::Fault(_));
             of_fault && moment.label.trim_end_matches(char::is_alphabetic) == number.to_string()
@@ -203,20 +249,42 @@ pub(super) struct Within<'h> {
     pub(super) fault: &'h Fault,
     begin: TimeNs,
     end: TimeNs,
+    /// The nodes of the steps.
+    nodes: &'h BTreeSet<u32>,
 }
 
 impl Within<'_> {
-    /// The messages that it affected during the span. If not all of its messages are known, the
-    /// total number and all known ones.
-    pub(super) fn messages(&self) -> (u64, &[crate::history::AffectedMessage]) {
+    /// The number of messages that it affected during the span, or may have, and those of them that are known.
+    pub(super) fn messages(&self) -> (u64, &[AffectedMessage]) {
         let first = self.fault.first.as_slice();
-        if self.fault.messages > first.len() as u64 {
-            return (self.fault.messages, first);
-        }
         let from = first.partition_point(|message| message.at < self.begin);
         let to = first.partition_point(|message| message.at <= self.end);
         let within = first.get(from..to).unwrap_or_default();
+        if to == first.len() {
+            let unknown = self.fault.messages.saturating_sub(first.len() as u64);
+            return (within.len() as u64 + unknown, within);
+        }
         (within.len() as u64, within)
+    }
+
+    /// The messages to name, in their order: first those between the nodes of the steps, and of a failure the last ones.
+    pub(super) fn nearest(&self, most: usize) -> Vec<AffectedMessage> {
+        let is_elsewhere =
+            |party| matches!(party, Party::Node(node) if !self.nodes.contains(&node));
+        let mut all = self.messages().1.to_vec();
+        if self.end == TimeNs::MAX {
+            all.reverse();
+        } else {
+            all.order_by_key(|message| {
+                (
+                    is_elsewhere(message.from) || is_elsewhere(message.to),
+                    message.at,
+                )
+            });
+        }
+        all.truncate(most);
+        all.order_by_key(|message| message.at);
+        all
     }
 
     /// When it first had an effect during the span; `None` if it had none.
@@ -232,7 +300,11 @@ impl Within<'_> {
         }
         match self.fault.kind {
             Kind::Reorder | Kind::Loss | Kind::ClientLoss | Kind::ServiceLoss | Kind::Duplicate => {
-                Some(known.first().map_or(self.fault.began, |message| message.at))
+                Some(
+                    known
+                        .first()
+                        .map_or(self.fault.began.max(self.begin), |message| message.at),
+                )
             }
             Kind::Partition(_)
             | Kind::Crash(_)

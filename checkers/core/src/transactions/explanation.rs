@@ -80,9 +80,14 @@ pub(super) fn transaction(history: &History, op: OpId) -> [String; 2] {
     if let Some(details) = history.tables.details.get(&op.0) {
         parts.extend(details.shown());
     }
+    let has_no_result = parts.is_empty() && status != Status::Ok;
+    if has_no_result {
+        let reads = steps(history, op).iter().take(MAX_STEPS);
+        parts.extend(reads.map(|step| format!("read {}", key(history, step.key))));
+    }
     let outcome = match status {
         Status::Ok if steps(history, op).is_empty() => "done",
-        Status::Fail if steps(history, op).is_empty() => "no result",
+        Status::Fail if has_no_result || steps(history, op).is_empty() => "no result",
         Status::Ok if history.operations[op.at()].action.is_final => "final read",
         Status::Ok => "committed",
         Status::Fail => "aborted",
@@ -166,7 +171,10 @@ pub(super) fn explain(history: &History, violation: &Violation<Transaction>) -> 
         }
         Local::LostWrite => (
             kinds::LOST_WRITE,
-            format!("{that} committed {value}, but after all faults had healed, {read}"),
+            format!(
+                "{that} committed {value} to {}, but after all faults had healed, {read}",
+                key(history, violation.key)
+            ),
         ),
         Local::DirtyUpdate => (
             kinds::ABORTED_READ,

@@ -112,6 +112,8 @@ fn count(level: &FaultLevel, plan: &Plan, observed: &Observed) -> (Tally, FaultL
     let mut tally = Tally::default();
     if observed.failure.is_none() || observed.is_violation() {
         tally.count_as(observed.outcome(), plan, &observed.judged);
+    } else {
+        tally.count_failed(plan, &observed.judged);
     }
     let mut level = FaultLevel::new(level.name, Vec::new(), level.own.clone());
     if observed.is_finding() {

@@ -83,7 +83,10 @@ impl Workload for Siblings {
             Situation::ConcurrentWrites.name(),
             "no two writes of a key were concurrent",
         );
-        let ahead = (CONTEXTS_AHEAD, "no context was ahead of its coordinator");
+        let ahead = (
+            CONTEXTS_AHEAD,
+            "no write came with a context that was new to its node",
+        );
         let several = (nodes > 1).then_some(ahead);
         std::iter::once(concurrent).chain(several).collect()
     }

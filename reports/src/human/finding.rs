@@ -1,0 +1,156 @@
+//! The short report of a search with a finding: what is wrong, why, and what to type next.
+
+use std::fmt::{self, Write};
+
+use sibcheck_base::traceback;
+use sibcheck_checkers::{Outcome, outside::Outside};
+use sibcheck_programs::driver::Deviation;
+
+use super::{
+    check::{
+        first_failure, notes_on_time, tolerated, write_checked, write_headline, write_interruption,
+    },
+    diagram::picture,
+    judged::{lead_and_others, paragraphs},
+    proof::{fitted, write_commands, write_failure, write_notes, write_repeats},
+    text::{height, row},
+};
+use crate::{Checked, Proof, Report, caveats::RANDOM_ADDRESSES, timeline, writer::Canvas};
+
+/// The lines that a finding should fit in. Long steps are shortened for that.
+const MAX_LINES: usize = 20;
+
+/// The number of last operations that are shown of a failure. The timeline has all of them.
+const LAST_OPERATIONS: usize = 4;
+
+/// Writes the findings, and then the other results.
+pub(super) fn write_findings(
+    out: &mut String,
+    report: &Report,
+    (canvas, width): (Option<Canvas>, usize),
+) -> fmt::Result {
+    let mut has_earlier = false;
+    for checked in &report.checked {
+        if let Some(proof) = &checked.proof {
+            out.extend(std::mem::replace(&mut has_earlier, true).then_some('\n'));
+            write_finding(out, (checked, proof), report, (canvas, width))?;
+        }
+    }
+    for checked in report
+        .checked
+        .iter()
+        .filter(|checked| checked.proof.is_none())
+    {
+        if report.outcome_of(checked) == Outcome::Valid && !checked.failed() {
+            write_headline(out, checked, report, &dialect_of(checked))?;
+        } else {
+            write_checked(out, checked, report, false, (canvas, width))?;
+        }
+    }
+    write_interruption(out, report)
+}
+
+/// The end of a headline that names the dialect of a program.
+fn dialect_of(checked: &Checked) -> String {
+    let program = checked.program.as_ref();
+    program.map_or_else(String::new, |program| {
+        format!(", dialect {}", program.dialect)
+    })
+}
+
+fn write_finding(
+    out: &mut String,
+    (checked, proof): (&Checked, &Proof),
+    report: &Report,
+    (canvas, width): (Option<Canvas>, usize),
+) -> fmt::Result {
+    let (mut headline, mut end, judged) = (String::new(), String::new(), &*proof.judged.told);
+    write_headline(&mut headline, checked, report, &dialect_of(checked))?;
+    write_context(&mut end, checked, proof, width)?;
+    write_commands(&mut end, proof, checked, width)?;
+    if proof.saved.is_err() {
+        writeln!(end, "repeat with: {}", Outside(&proof.command))?;
+    }
+    out.push_str(&headline);
+    if let Some((lead, _)) = lead_and_others(judged) {
+        let picture = picture(judged, &proof.trace, canvas);
+        let all = paragraphs(&lead, picture.is_empty(), width);
+        let room = MAX_LINES.saturating_sub(height(&headline, width) + height(&end, width));
+        out.push_str(&fitted(&all, Some(room), width));
+        out.push_str(&picture);
+        write_notes(
+            out,
+            "then",
+            proof.failure.iter().map(ToString::to_string),
+            width,
+        )?;
+    } else {
+        write_failure(out, proof, LAST_OPERATIONS, width)?;
+    }
+    out.push_str(&end);
+    Ok(())
+}
+
+/// Writes the observed causes of a finding, and what else is needed to understand it.
+fn write_context(out: &mut String, checked: &Checked, proof: &Proof, width: usize) -> fmt::Result {
+    let causes = timeline::causes(&*proof.judged.told, &proof.trace);
+    // The failure of a node quotes the end of its log.
+    let failure = proof
+        .failure
+        .as_ref()
+        .map(ToString::to_string)
+        .unwrap_or_default();
+    let is_new = |cause: &&String| !traceback::is_quoted_in(cause, &failure);
+    write_notes(
+        out,
+        "cause",
+        causes
+            .iter()
+            .filter(is_new)
+            .cloned()
+            .chain(proof.slow_links()),
+        width,
+    )?;
+    let mut add = |label: &str, text: &str| writeln!(out, "{}", row(label, text, width));
+    if let Some(because) = checked.claim_because() {
+        add(
+            "claim",
+            &format!("{}, since {because}", checked.shape.claim),
+        )?;
+    }
+    let mut warnings = checked.basis.warnings.clone();
+    warnings.extend(
+        checked
+            .basis
+            .has_random_addresses
+            .then(|| RANDOM_ADDRESSES.to_owned()),
+    );
+    if let Some(program) = &checked.program {
+        if let Some(text) = first_failure(checked)
+            .filter(|_| program.rungs.first().is_some_and(|lowest| !lowest.failed))
+        {
+            add("faults", &text)?;
+        }
+        if let Some(text) = checked.lacks_peer_traffic() {
+            add("hint", text)?;
+        }
+        warnings.extend(notes_on_time(program));
+        // How nodes end after a run cannot explain what happened in it.
+        let oddities = program.tolerated.iter();
+        let oddities = oddities.filter(|oddity| oddity.deviation != Deviation::StaysAlive);
+        warnings.extend(oddities.map(|oddity| format!("tolerated {}", tolerated(oddity))));
+        warnings.extend(program.refused.clone());
+    }
+    write_notes(
+        out,
+        "note",
+        proof
+            .notes
+            .iter()
+            .filter(|note| !causes.contains(note))
+            .cloned(),
+        width,
+    )?;
+    write_notes(out, "warning", warnings, width)?;
+    write_repeats(out, proof, checked, width)
+}
