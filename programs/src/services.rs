@@ -69,14 +69,19 @@ fn apply(body: &Body, stored: Option<&Json>) -> (Effect, Json) {
         )
     };
     let absent = || error(ErrorCode::KeyDoesNotExist, "key does not exist");
+    // As in Clojure, all other values are true.
+    let creates = !matches!(
+        field("create_if_not_exists"),
+        Json::Null | Json::Bool(false)
+    );
     match (body.get("type").and_then(Json::as_str), stored) {
         (Some("read"), Some(value)) => {
             (Effect::Nothing, json!({"type": "read_ok", "value": value}))
         }
         (Some("write"), _) => (Effect::Set(field("value")), json!({"type": "write_ok"})),
-        (Some("cas"), None) if field("create_if_not_exists") != true => absent(),
+        (Some("cas"), None) if !creates => absent(),
         (Some("cas"), Some(value)) if field("from") != *value => {
-            let text = format!("expected {}, but had {value}", field("from"));
+            let text = format!("current value {value} is not {}", field("from"));
             error(ErrorCode::PreconditionFailed, &text)
         }
         (Some("cas"), _) => (Effect::Set(field("to")), json!({"type": "cas_ok"})),
@@ -185,7 +190,7 @@ impl Services {
     /// Handles a node's request to a service, and returns the response as a whole line. O(log keys), and O(keys) for
     /// `lww-kv`.
     pub fn answer(&mut self, service: &str, client: &str, body: &Body) -> String {
-        let key = body.get("key").map(ToString::to_string).unwrap_or_default();
+        let key = body.get("key").unwrap_or(&Json::Null).to_string();
         self.requests += 1;
         let mut response = match service {
             "lin-kv" => {
@@ -238,8 +243,7 @@ impl Services {
             .map(|(_, value)| value);
         self.stale_replicas += u64::from(stored != newest && response["type"] != "write_ok");
         if let Effect::Set(value) = effect {
-            let timestamp = self.take_timestamp();
-            self.replicas[target].0.insert(key, (timestamp, value));
+            self.replicas[target].0.insert(key, (self.requests, value));
         }
         response
     }
@@ -290,6 +294,27 @@ mod tests {
     }
 
     #[test]
+    fn any_flag_but_null_and_false_creates_a_key() {
+        let flags = json!([true, "true", "false", 0, "", [], false, null]);
+        for service in ["lin-kv", "seq-kv", "lww-kv"] {
+            for (at, flag) in flags.as_array().unwrap().iter().enumerate() {
+                let cas = json!({"type": "cas", "key": 1, "from": 0, "to": 1, "create_if_not_exists": flag});
+                let response = TestClient(Services::new(1)).send(service, "n1", &cas);
+                assert_eq!(response["type"] == "cas_ok", at < 6, "{service} {flag}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_missing_key_is_the_key_null() {
+        let mut services = TestClient(Services::new(1));
+        services.send("lin-kv", "n1", &json!({"type": "write", "value": 4}));
+        let cas = json!({"type": "cas", "key": null, "from": 3, "to": 5});
+        let response = services.send("lin-kv", "n1", &cas);
+        assert_eq!(response["text"], "current value 4 is not 3");
+    }
+
+    #[test]
     fn seq_kv_reads_are_stale_but_monotonic() {
         let (mut stale, mut services) = (0, TestClient(Services::new(1)));
         let mut latest = 0;
@@ -323,6 +348,7 @@ mod tests {
     #[test]
     fn timestamps_increase() {
         let mut services = TestClient(Services::new(1));
+        services.write("lww-kv", "n1", 1);
         let timestamps: Vec<Json> = (0..3)
             .map(|_| services.send("lin-tso", "n1", &json!({"type": "ts"}))["ts"].clone())
             .collect();
