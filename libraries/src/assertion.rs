@@ -1,12 +1,13 @@
 //! Compares what a library returned with what its model expects.
 
-use std::{cmp::Ordering, rc::Rc};
+use std::{cmp::Ordering, rc::Rc, time::Duration};
 
 use serde_json::{Value as Json, json};
 
 use crate::{
     contract::{Contract, Model, Values},
     siblings::ExpectedSiblings,
+    wall_time::to_milliseconds,
 };
 
 /// The results of `compare`.
@@ -52,7 +53,7 @@ pub(crate) enum Expected {
         by: &'static str,
     },
     /// The wall time of a stamp, and by how much it may differ.
-    WallTime(u64, u32),
+    WallTime(Duration, u32),
     Siblings(ExpectedSiblings),
     Count(i64),
     /// For the elements or keys that are certain: the current values, none if it is absent. With the law that
@@ -233,11 +234,19 @@ impl Assertion {
                 })
             }
             Expected::WallTime(time, error) => {
-                ((actual.as_f64()? - json!(time).as_f64()?).abs() > f64::from(*error)).then(|| {
+                let time = to_milliseconds(*time);
+                let expected = time.as_f64()?;
+                // A library may compute a fraction in another way, which rounds differently.
+                let rounding = if time.is_f64() {
+                    expected * f64::EPSILON
+                } else {
+                    0.0
+                };
+                ((actual.as_f64()? - expected).abs() > f64::from(*error) + rounding).then(|| {
                     Mismatch::new(
                         "physical time",
                         "a stamp's time is not the greatest wall time of its event and its causes",
-                        json!(time),
+                        time,
                     )
                 })
             }

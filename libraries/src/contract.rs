@@ -1,6 +1,6 @@
 //! What an adapter declares: its model, its functions, and what its library promises.
 
-use std::{fmt, str::FromStr};
+use std::{fmt, str::FromStr, time::Duration};
 
 use serde::{Deserialize, Serialize, de::IntoDeserializer};
 
@@ -15,7 +15,7 @@ pub(crate) const DEFAULT_MAX_COUNTER: u64 = (1 << 31) - 1;
 
 /// The options that only adapters of edition 2 have. An older one may use these names for something else.
 #[cfg(feature = "hosts")]
-pub(crate) const OPTIONS_OF_EDITION_2: [&str; 10] = [
+pub(crate) const OPTIONS_OF_EDITION_2: [&str; 11] = [
     "aliasing",
     "values",
     "names",
@@ -24,6 +24,7 @@ pub(crate) const OPTIONS_OF_EDITION_2: [&str; 10] = [
     "receive_ticks",
     "max_drift_ms",
     "resolution_ms",
+    "time_resolution_ms",
     "local_effect",
     "unit",
 ];
@@ -215,6 +216,9 @@ pub struct Contract {
     pub time_error_ms: u32,
     /// Whether an increment may add more than 1 to a counter of a clock.
     pub counters_leap: bool,
+    /// The step by which wall clocks move, which may be less than a millisecond. An adapter calls it `time_resolution_ms`.
+    #[serde(rename = "time_resolution_ms", with = "crate::wall_time")]
+    pub time_resolution: Option<Duration>,
 }
 
 impl Default for Contract {
@@ -296,6 +300,7 @@ impl Contract {
             detects_equality: true,
             time_error_ms: 0,
             counters_leap: false,
+            time_resolution: None,
         }
     }
 
@@ -337,8 +342,19 @@ impl Contract {
 
     /// Whether an operation must act on its own replica as on a plain collection.
     pub(crate) fn has_local_effect(&self) -> bool {
-        self.local_effect.unwrap_or(self.edition >= 2)
+        self.local_effect
+            .unwrap_or(self.edition >= 2 && !self.may_order_by_time())
             && (self.model.is_sequence() || self.model.has_entries())
+    }
+
+    /// Whether it is a replicated type whose wall clocks scripts can set.
+    pub(crate) fn has_replica_clocks(&self) -> bool {
+        self.model.is_replicated() && self.offers("set_time")
+    }
+
+    /// Whether it is a set or a map that may rightly ignore an operation with an old time.
+    fn may_order_by_time(&self) -> bool {
+        self.model.has_entries() && self.has_replica_clocks()
     }
 
     /// Whether a receiver may ever make updates of its own.
@@ -412,6 +428,9 @@ impl Contract {
         };
         let of_edition = match self.model {
             _ if self.local_effect == Some(false) => Some("local effects"),
+            _ if self.local_effect.is_none() && self.may_order_by_time() => {
+                Some("local effects (local_effect = true)")
+            }
             _ if self.edition >= 2 => None,
             Model::Clock => Some("shared objects, equality and hashes (edition = 2)"),
             Model::Siblings => Some("shared contexts and unusual values (edition = 2)"),
@@ -547,6 +566,14 @@ impl Contract {
             (
                 !(1..=86_400_000).contains(&self.resolution_ms),
                 "resolution_ms is at least 1, and at most a day",
+            ),
+            (
+                self.resolution().is_zero() || self.resolution() > Duration::from_hours(24),
+                "time_resolution_ms is at least 0.000001, and at most a day",
+            ),
+            (
+                self.time_resolution.is_some() && self.resolution_ms != 1,
+                "time_resolution_ms replaces resolution_ms; remove one of them",
             ),
         ];
         errors

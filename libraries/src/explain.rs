@@ -77,6 +77,10 @@ impl Finding {
                 .notes
                 .push("if the counter has a limit, declare max_counter".to_owned());
         }
+        if machine.contract().has_replica_clocks() {
+            let note = "all wall clocks show the same time, until a step calls set_time";
+            finding.notes.push(note.to_owned());
+        }
         finding.show_objects(machine);
         finding
     }
@@ -210,21 +214,32 @@ impl Finding {
     }
 }
 
-/// Whether the first increment of a clock gives another counter than 1.
+/// Whether an increment adds more than 1 to a counter: the first one of a clock, or one that follows a merge.
 fn counters_leap(machine: &mut dyn Machine) -> bool {
     let contract = machine.contract().clone();
-    let increment = Action::Update {
-        function: "increment".to_owned(),
-        n: 0,
-        context: Context::Current,
-    };
-    let steps = [increment, Action::Decode(0)].map(|action| Step {
-        replica: 0,
+    let step = |replica, action| Step {
+        replica,
         key: 0,
         action,
-    });
-    let program = compile(&Script::new(Model::Clock, steps.into()), &contract);
-    Run::of(machine, &program, false).is_ok_and(|run| run.failure.is_some())
+    };
+    let increment = |replica| {
+        let action = Action::Update {
+            function: "increment".to_owned(),
+            n: 0,
+            context: Context::Current,
+        };
+        step(replica, action)
+    };
+    let merge = || step(1, Action::Merge(0));
+    // The last step compares the clock with the one that `from_counters` makes of its events.
+    let mut differs = |mut steps: Vec<Step>| {
+        steps.push(step(1, Action::Decode(0)));
+        let program = compile(&Script::new(Model::Clock, steps), &contract);
+        Run::of(machine, &program, false).is_ok_and(|run| run.failure.is_some())
+    };
+    differs(vec![increment(1)])
+        || differs(vec![increment(0), merge(), increment(1)])
+            && !differs(vec![increment(0), increment(1), merge()])
 }
 
 /// Whether merging the empty clock into another one gives a later clock.

@@ -206,8 +206,10 @@ pub fn replay(machine: &mut dyn Machine, script: &Script) -> Result<Replay, Libr
                     .edits()
                     .into_iter()
                     .map(|edit| edit.function)
-                    .find(|function| !contract.mutators().contains(&function.as_str()))
-                {
+                    .find(|function| {
+                        !contract.mutators().contains(&function.as_str())
+                            && !contract.offers(function)
+                    }) {
                     Some(function) => {
                         format!(
                             "step {} calls {function}, which the adapter no longer has",

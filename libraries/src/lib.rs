@@ -78,6 +78,7 @@ mod templates;
 #[cfg(feature = "hosts")]
 mod toolchain;
 mod traits;
+mod wall_time;
 
 #[cfg(feature = "hosts")]
 #[doc(hidden)]

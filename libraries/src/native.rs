@@ -15,6 +15,7 @@ use crate::{
     panics,
     program::{Argument, Call, Crash, Execution, LibraryError, Machine, Origin, Target, Variable},
     traits::{Crdt, Operation, ProcessClock, SiblingStore},
+    wall_time::{from_milliseconds, to_milliseconds},
 };
 
 type Object = Box<dyn Any>;
@@ -127,13 +128,13 @@ fn call_process_clock<C: ProcessClock>(frame: &mut Frame<'_>) -> Option<Object> 
             Box::new(frame.replica::<C>().map(|clock| clock.advance(events)))
         }
         "set_time" => {
-            let time = frame.value(1).as_u64()?;
-            Box::new(frame.replica::<C>().map(|clock| clock.set_time(time)))
+            let time = from_milliseconds(frame.value(1))?;
+            Box::new(frame.replica::<C>().map(|clock| clock.set_exact_time(time)))
         }
         "save" => Box::new(frame.get::<C>(0)?.save()),
         "load" => Box::new(C::load(frame.text(0), frame.get::<Vec<u8>>(1)?)),
         "compare" => report(order_word(C::compare(frame.get(0)?, frame.get(1)?)))?,
-        "physical" => report(C::physical(frame.get(0)?))?,
+        "physical" => report(to_milliseconds(C::exact_physical(frame.get(0)?)))?,
         _ => report(format!("{:?}", frame.get::<C::Stamp>(0)?))?,
     })
 }
@@ -199,6 +200,10 @@ fn call_crdt<C: Crdt>(frame: &mut Frame<'_>) -> Option<Object> {
         // An adapter's own operation may have any of the newer names, but has other arguments.
         name => match &frame.call.arguments[..] {
             [_] => Box::new(frame.replica::<C>()?.version()),
+            [_, Argument::Value([time])] if name == "set_time" => {
+                let time = from_milliseconds(time)?;
+                Box::new(frame.replica::<C>().map(|replica| replica.set_time(time)))
+            }
             [_, Argument::Variable(_)] => {
                 let version: Vec<u8> = frame.get(1).cloned()?;
                 Box::new(frame.replica::<C>()?.read_at(&version))

@@ -231,6 +231,11 @@ const REPLICATION: &[Signature] = &[
         "replica, version",
         "returns what read has returned at that version",
     ),
+    (
+        "set_time",
+        "replica, ms",
+        "sets the wall clock that this replica reads",
+    ),
 ];
 
 const REPLICA: &[Signature] = &[
@@ -270,7 +275,7 @@ impl Model {
             Self::Clock => matches!(function, "descends" | "equal" | "hash_of"),
             Self::Siblings => matches!(function, "reconcile" | "clock_of" | "compare"),
             Self::ProcessClock => false,
-            _ => matches!(function, "transaction" | "version" | "read_at"),
+            _ => matches!(function, "transaction" | "version" | "read_at" | "set_time"),
         }
     }
 

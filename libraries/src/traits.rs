@@ -1,6 +1,6 @@
 //! The traits by which Rust types become libraries under test.
 
-use std::{cmp::Ordering, fmt::Debug};
+use std::{cmp::Ordering, fmt::Debug, time::Duration};
 
 use serde::Serialize;
 
@@ -61,6 +61,10 @@ pub trait Crdt: Sized + 'static {
     /// What [`Crdt::read`] has returned at an earlier version.
     fn read_at(&mut self, version: &[u8]) -> serde_json::Value {
         unimplemented!("the contract names read_at")
+    }
+    /// Sets the wall clock that it reads, as the time since 1970. It needs [`Contract::edition`] 2.
+    fn set_time(&mut self, time: Duration) {
+        unimplemented!("the contract names set_time")
     }
     /// Merges a state or a diff.
     fn merge(&mut self, state: Self::State) {
@@ -151,6 +155,14 @@ pub trait ProcessClock: Sized + 'static {
     /// Sets the wall clock that it reads.
     fn set_time(&mut self, milliseconds: u64) {
         unimplemented!("the contract names set_time")
+    }
+    /// Replaces [`ProcessClock::set_time`] if [`Contract::time_resolution`] is less than a millisecond.
+    fn set_exact_time(&mut self, time: Duration) {
+        self.set_time(time.as_millis().try_into().unwrap_or(u64::MAX));
+    }
+    /// Replaces [`ProcessClock::physical`] in the same way.
+    fn exact_physical(stamp: &Self::Stamp) -> Duration {
+        Duration::from_millis(Self::physical(stamp))
     }
     /// Adds a large number to its own counter, as so many ticks would.
     fn advance(&mut self, events: u64) {

@@ -107,6 +107,8 @@ export interface ProcessClockAdapter<Clock = any, Stamp = any> extends Common {
   max_counter?: number;
   /** The unit to which wall times are rounded. Default 1. */
   resolution_ms?: number;
+  /** The step by which wall clocks move, such as 0.001. It replaces `resolution_ms`. */
+  time_resolution_ms?: number;
   /** By how much `physical` may differ from the time that was set. Default 0. */
   time_error_ms?: number;
   /** Whether a stamp compares as equal to itself, and not as concurrent. Default true. */
@@ -172,6 +174,12 @@ interface Crdt<Replica, Update, Value> extends Replicated<Replica> {
   version?(replica: Replica): unknown;
   /** Returns what `read` has returned at that version. */
   read_at?(replica: Replica, version: any): Async<Value>;
+  /** Sets the wall clock that this replica reads. Scripts then make times tie, and go back. */
+  set_time?(replica: Replica, ms: number): unknown;
+  /** The step by which wall clocks move, such as 0.001. Default 1. */
+  time_resolution_ms?: number;
+  /** Two wall clocks differ by less than this. */
+  max_drift_ms?: number;
   /** With "distinct", all values are ASCII. Default "strings" in edition 2. */
   values?: "distinct" | "strings";
   /** Whether an operation acts on its own replica as on a plain collection. Default true in edition 2. */

@@ -57,5 +57,6 @@ mod time;
 mod transactions;
 mod virtual_time;
 mod vocabulary;
+mod wall_clocks;
 mod wild;
 mod workloads;

@@ -101,6 +101,7 @@ enum Kind {
     Reload,
     Decode,
     ReadAt,
+    Time,
 }
 
 struct Generator<'a, 'c> {
@@ -245,6 +246,9 @@ impl Generator<'_, '_> {
                 kinds.extend(vec![kind; weight * [1, 0, 2][(self.choose)(3)]]);
             }
         }
+        if self.contract.has_replica_clocks() {
+            kinds.extend(vec![Kind::Time; [4, 1, 12][(self.choose)(3)]]);
+        }
         kinds
     }
 
@@ -288,6 +292,11 @@ impl Generator<'_, '_> {
                 key = self.steps[source].key;
                 Action::Deliver(source)
             }
+            Kind::Time => Action::Update {
+                function: "set_time".to_owned(),
+                n: (self.choose)(self.range) as u64,
+                context: Context::Current,
+            },
             Kind::Merge => Action::Merge(peer),
             Kind::Diff => Action::Diff(peer),
             Kind::Export => Action::Export,

@@ -83,10 +83,14 @@ public final class SibcheckHost {
                 return null;
             }
             int start = at++;
-            while (Character.isDigit(text.charAt(at))) {
+            while ("0123456789.e+-".indexOf(text.charAt(at)) >= 0) {
                 at++;
             }
-            return Long.parseUnsignedLong(text.substring(start, at));
+            String number = text.substring(start, at);
+            if (number.contains(".") || number.contains("e")) {
+                return Double.valueOf(number);
+            }
+            return Long.parseUnsignedLong(number);
         }
 
         private String string() {
@@ -276,7 +280,7 @@ public final class SibcheckHost {
         return text.toString();
     }
 
-    /** Converts a number to an integer type, which also takes the number in a name. Other values stay as they are. */
+    /** Converts an integer to the type of a parameter, which also takes the number in a name. Other values stay as they are. */
     private static Object fit(Object value, Type type) {
         Object plain = value instanceof String name && name.matches("n\\d+") ? Long.valueOf(name.substring(1)) : value;
         if (!(plain instanceof Long number)) {
@@ -285,6 +289,8 @@ public final class SibcheckHost {
             return number.intValue();
         } else if (type == short.class || type == Short.class) {
             return number.shortValue();
+        } else if (type == double.class || type == Double.class) {
+            return number.doubleValue();
         }
         return type == long.class || type == Long.class ? number : value;
     }

@@ -67,12 +67,18 @@ const packagesOf = (file, seen = new Set()) => {
 };
 
 const seedRandom = replaceRandom();
-const isTypeScript = /\.[cm]?ts$/i.test(path);
-const loader = isTypeScript && manifestOf("tsx", path) ? pathToFileURL(createRequire(path).resolve("tsx")).href : null;
+/** @type {Set<string>} The adapter and its local imports. */
+const files = new Set();
+packagesOf(path, files);
+const isTypeScript = [...files].some((file) => /\.[cm]?ts$/i.test(file)) || /\.[cm]?ts$/i.test(path);
+const hasTsx = Boolean(manifestOf("tsx", path));
+const loader = isTypeScript && hasTsx ? pathToFileURL(createRequire(path).resolve("tsx")).href : null;
 if (loader) await import(loader);
 const loaded = await import(pathToFileURL(path).href).catch((error) => {
   if (error?.code !== "ERR_UNKNOWN_FILE_EXTENSION") throw error;
-  console.error("TypeScript needs Node.js 22.18 or later, or tsx in the project: npm install --save-dev tsx");
+  if (loader || !/\.[cm]?ts"/.test(error.message)) throw error;
+  const remedy = hasTsx ? "an adapter that tsx loads: name it .mts" : "tsx in the project: npm install --save-dev tsx";
+  console.error(`TypeScript needs Node.js 22.18 or later, or ${remedy}`);
   process.exit(1);
 });
 // A compiler wraps the default export of CommonJS once more.

@@ -209,6 +209,8 @@ def serve(adapter: dict[str, Any]) -> None:
     functions["__show__"] = show
     functions["__seed__"] = random.seed
     options = {name: value for name, value in adapter.items() if type(value) in (str, int, bool)}
+    if type(adapter.get("time_resolution_ms")) is float:
+        options["time_resolution_ms"] = adapter["time_resolution_ms"]
     responses = open(3, "w", buffering=1, closefd=False)
     print(encode({**options, "operations": adapter.get("operations", []), "functions": [*functions]}), file=responses)
     functions.setdefault("copy", deep_copy)

@@ -4,6 +4,7 @@ mod clock;
 mod edits;
 mod entries;
 mod process_clock;
+mod replica_clocks;
 mod replicated;
 mod siblings;
 
@@ -14,6 +15,7 @@ use crate::{
     contract::{Contract, MAX_KEYS, MAX_REPLICAS, Model, Names},
     program::{Argument, Call, Program, Target, Variable},
     script::{Action, MAX_STEPS, Script, Step},
+    wall_time::to_milliseconds,
 };
 
 /// The variable for a copy that the next call consumes.
@@ -95,6 +97,7 @@ struct Emitter<'c> {
     /// The position of the current step.
     step: usize,
     created: [bool; MAX_REPLICAS],
+    replica_clocks: replica_clocks::ReplicaClocks,
 }
 
 impl<'c> Emitter<'c> {
@@ -191,6 +194,7 @@ impl<'c> Emitter<'c> {
     fn replica(&mut self, replica: usize) -> Argument {
         if !std::mem::replace(&mut self.created[replica], true) {
             self.store(replica, "new", vec![self.node_name(replica)]);
+            self.start_replica_clock(replica);
         }
         Argument::Variable(replica)
     }
@@ -200,7 +204,18 @@ impl<'c> Emitter<'c> {
         let old = self.replica(replica);
         let saved = self.store(TEMPORARY, "save", vec![old]);
         self.store(replica, "load", vec![self.node_name(replica), saved]);
+        self.start_replica_clock(replica);
         Some(())
+    }
+
+    /// Sets the wall clock of a replica or a process clock.
+    fn set_time(&mut self, replica: usize, units: u64) {
+        let time = Argument::value(to_milliseconds(self.contract.wall_time(units)));
+        self.call(
+            "set_time",
+            Target::Discard,
+            vec![Argument::Variable(replica), time],
+        );
     }
 
     /// The adapter's function of this name, if it has one.
@@ -238,6 +253,7 @@ impl<'c> Compiler<'c> {
                 },
                 step: 0,
                 created: [false; MAX_REPLICAS],
+                replica_clocks: replica_clocks::ReplicaClocks::new(contract),
             },
         }
     }
@@ -246,7 +262,10 @@ impl<'c> Compiler<'c> {
     pub(crate) fn push(&mut self, step: &Step) -> bool {
         let contract = self.out.contract;
         let is_known = match &step.action {
-            Action::Update { function, .. } => self.mutators.contains(&function.as_str()),
+            Action::Update { function, .. } => {
+                self.mutators.contains(&function.as_str())
+                    || function == "set_time" && contract.has_replica_clocks()
+            }
             Action::Edits(edits) => edits.iter().all(|edit| {
                 self.mutators.contains(&edit.function.as_str()) && edit.key < contract.max_keys
             }),

@@ -14,9 +14,6 @@ use crate::{
     script::{Action, Step},
 };
 
-/// A wall time of today, to which the clocks may jump once. Its lower 32 bits are about to wrap.
-const PRESENT_MS: u64 = (396 << 32) - 2;
-
 const CAUSALITY: Law = (
     "causal order",
     "a stamp does not sort strictly before those of its effects",
@@ -77,22 +74,13 @@ impl Oracle for ProcessClocks {
     }
 }
 
-/// The greatest difference between two wall clocks. It stays below the limit, which a stamp's counter may exceed otherwise.
-fn max_drift(out: &Emitter<'_>) -> u64 {
-    out.contract
-        .max_drift_ms
-        .unwrap_or(u64::MAX)
-        .saturating_sub(1)
-        / out.contract.resolution_ms
-}
-
 impl ProcessClocks {
     fn emit(&mut self, step: &Step, out: &mut Emitter<'_>) -> Option<()> {
         let replica = step.replica;
         match &step.action {
             Action::Update { function, n, .. } if function == "set_time" => {
                 self.prepare(replica, out);
-                let time = self.next_wall_time(*n, out);
+                let time = out.contract.next_wall_time(self.now, *n);
                 self.set_time(replica, time, out)
             }
             Action::Update { n, .. } => {
@@ -142,35 +130,17 @@ impl ProcessClocks {
             wall_time: 0,
             latest: None,
         });
-        let earliest = self.now.saturating_sub(max_drift(out));
+        let earliest = self.now.saturating_sub(out.contract.max_drift());
         if is_new || node.wall_time < earliest {
             self.set_time(replica, earliest, out);
         }
         clock
     }
 
-    /// The time that the number of a step stands for: ahead of all wall clocks if it is even, and else behind the first.
-    fn next_wall_time(&self, n: u64, out: &Emitter<'_>) -> u64 {
-        let distance = if n < 100 { n.div_ceil(2) } else { n * n };
-        let present = PRESENT_MS / out.contract.resolution_ms;
-        match n {
-            2 | 10 if self.now < present => present,
-            _ if n.is_multiple_of(2) => self.now + distance,
-            _ => self.now.saturating_sub(distance.min(max_drift(out))),
-        }
-    }
-
     fn set_time(&mut self, replica: usize, time: u64, out: &mut Emitter<'_>) -> Option<()> {
         if out.contract.has("set_time") {
             (self.nodes.get_mut(&replica)?.wall_time, self.now) = (time, self.now.max(time));
-            out.call(
-                "set_time",
-                Target::Discard,
-                vec![
-                    Argument::Variable(replica),
-                    Argument::value(time * out.contract.resolution_ms),
-                ],
-            );
+            out.set_time(replica, time);
         }
         Some(())
     }
@@ -264,7 +234,7 @@ impl ProcessClocks {
                 "physical",
                 vec![stamp],
                 Expected::WallTime(
-                    past.wall_time * out.contract.resolution_ms,
+                    out.contract.wall_time(past.wall_time),
                     out.contract.time_error_ms,
                 )
                 .into(),

@@ -91,6 +91,11 @@ impl Oracle for Replicated {
         let replica = step.replica;
         let ours = self.bounds(replica);
         match step.action {
+            Action::Update {
+                ref function, n, ..
+            } if function == "set_time" && out.contract.has_replica_clocks() => {
+                out.move_replica_clock(replica, n);
+            }
             Action::Update { .. } | Action::Edits(_) => self.update(replica, &step.edits(), out)?,
             Action::Export => {
                 let function = out.function("state")?;
