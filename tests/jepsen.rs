@@ -43,13 +43,92 @@ fn the_nemesis_is_shown_near_a_proof() {
         (&edn, "--format html"),
     ] {
         let shown = [
-            "before step 1, in line 2: resume",
-            "before step 2, in line 6: start [",
+            "before step 1, in line 1: pause; healed by resume in line 2",
+            "before step 1, in lines 3 and 6: start [",
             "during step 2, in line 8: kill",
         ];
         let said = verify("nemesis", &history.concat(), flags).expect(1, &shown);
-        assert!(!said.stdout.contains("line 1: pause") && !said.stdout.contains("line 10: stop"));
+        assert!(!said.stdout.contains("line 10: stop"));
     }
+}
+
+const STALE_READ: &str =
+    "0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read nil\n1 :ok :read nil\n";
+
+#[test]
+fn faults_are_in_force_until_their_own_kind_is_healed() {
+    for (operations, shown, hidden) in [
+        (
+            &["start-partition n1", "kill n2", "start n2", "resume all"][..],
+            &[
+                "start-partition \"n1\"; still in force",
+                "kill \"n2\"; healed by start in line 6",
+            ][..],
+            "resume",
+        ),
+        (
+            &["start n1", "stop all", "start n2", "stop all"],
+            &["start \"n2\"; healed by stop in line 8"],
+            "n1",
+        ),
+        (
+            &["kill n3", "start n1", "stop all"],
+            &[
+                "kill \"n3\"; still in force",
+                "start \"n1\"; healed by stop",
+            ],
+            "healed by start",
+        ),
+        (
+            &["pause n3", "grow n4", "grow n5", "grow n6"],
+            &[
+                "pause \"n3\"; still in force",
+                "grow \"n6\"\n",
+                "and 1 earlier",
+            ],
+            "n4",
+        ),
+    ] {
+        let events = operations.iter().map(|operation| {
+            let (name, nodes) = operation.split_once(' ').unwrap();
+            format!(":nemesis :info :{name} nil\n:nemesis :info :{name} \"{nodes}\"\n")
+        });
+        let history = events.collect::<Vec<_>>().concat() + STALE_READ;
+        let said = verify("in-force", &history, "").expect(1, shown);
+        assert!(!said.stdout.contains(hidden), "{}", said.stdout);
+    }
+}
+
+#[test]
+fn a_logger_may_have_any_name() {
+    for logger in ["jepsen.print:", "jepsen.util", "my-test.core:"] {
+        let line = |event| format!("2026-07-30 12:00:01,000 INFO [worker 0] {logger} {event}\n");
+        let log: Vec<_> = STALE_READ.lines().map(line).collect();
+        verify("logger", &log.concat(), "").expect(1, &["2 operations"]);
+    }
+}
+
+#[test]
+fn the_numbers_of_events_have_no_unit() {
+    let history = r#"{"type":"invoke","client":"ann","f":"write","key":"k","value":"tea"}
+{"type":"ok","client":"ann"}
+{"type":"invoke","client":"ann","f":"read","key":"k","final":true}
+{"type":"ok","client":"ann","siblings":[]}
+"#;
+    let said =
+        verify("numbers", history, "").expect(1, &["1. at 1 ann: write", "2. at 3 ann: final"]);
+    assert!(
+        !said.stdout.contains(" ns") && !said.stdout.contains("at ?"),
+        "{}",
+        said.stdout
+    );
+}
+
+#[test]
+fn a_start_that_is_no_time_is_not_called_missing() {
+    let history = "client,op,key,value,start,end\nann,put,x,1,n/a,20\n";
+    let said = verify("start", history, "").expect(2, &["not a time: .start"]);
+    assert!(!said.stderr.contains("not under a known name"));
 }
 
 #[test]

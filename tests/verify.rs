@@ -69,7 +69,7 @@ fn every_format_is_found_out_and_judged() {
             ],
         ),
     ] {
-        let output = sibcheck(&["verify", &sample(name)]);
+        let output = sibcheck(&["verify", "--verbose", &sample(name)]);
         assert_eq!(
             code(&output),
             exit,
@@ -354,6 +354,11 @@ fn a_result_folder_is_judged_and_compared_with_its_results() {
             "--initial",
         ],
     );
+    write(
+        "results.edn",
+        "{:workload {:valid? true}, :panics {:valid? false}, :valid? false}",
+    );
+    verify(".").expect(0, &["for the workload; but the test did not pass :panics"]);
     write("results.edn", "{:workload {:valid? false}, :valid? true}");
     verify(".").expect(0, &["results.edn says invalid", "--initial nil"]);
 

@@ -34,6 +34,16 @@ pub(super) struct RunFolder {
     level: Option<Level>,
     /// The result of the workload's checker, or else of the whole test.
     results: Option<Json>,
+    /// The checkers beside the workload's that did not find the test valid.
+    other_failures: Vec<String>,
+}
+
+/// The names of the checkers in a result that did not say valid.
+fn failed_checkers(results: &Json) -> impl Iterator<Item = &String> {
+    let checkers = results.as_object().into_iter().flatten();
+    checkers
+        .filter(|(_, result)| result.get(":valid?").is_some_and(|valid| valid != true))
+        .map(|(name, _)| name)
 }
 
 fn beginning(file: &Path, bytes: u64) -> Option<String> {
@@ -84,8 +94,15 @@ impl RunFolder {
         let workload = option(&log, &["-w", "--workload"]).unwrap_or_default();
         let level = option(&log, &["--consistency-models"])
             .map_or(Some(Level::STRICT_SERIALIZABLE), |name| name.parse().ok());
+        let with_workload = results.iter().filter(|all| all.get(":workload").is_some());
+        let other_failures = with_workload
+            .flat_map(failed_checkers)
+            .filter(|name| *name != ":workload")
+            .map(|name| Outside(name).to_string())
+            .collect();
         Ok(Self {
             history,
+            other_failures,
             object: if workload == "lin-kv" {
                 Some(Described::Registers)
             } else {
@@ -138,18 +155,22 @@ impl RunFolder {
             Some(false) => (Outcome::Violated, "invalid"),
             None => (Outcome::Unknown, "unknown"),
         };
+        let others = match self.other_failures.join(", ") {
+            names if names.is_empty() => names,
+            names => format!(", for the workload; but the test did not pass {names}"),
+        };
         remarks.push(if theirs == judgement.found.outcome() {
             Remark::new(
                 "results_agree",
                 "agrees",
-                format!("results.edn says {word}, too"),
+                format!("results.edn says {word}, too{others}"),
             )
         } else {
             let why = why_differs(judgement, theirs, results);
             Remark::new(
                 "results_differ",
                 "differs",
-                format!("results.edn says {word}: {why}"),
+                format!("results.edn says {word}{others}: {why}"),
             )
         });
         remarks
@@ -164,10 +185,8 @@ fn why_differs(judgement: &Judgement, theirs: Outcome, results: &Json) -> String
         Note::Initial { value } if value != "null" => Some(value),
         _ => None,
     });
-    let checkers = results.as_object().into_iter().flatten();
-    let failed =
-        checkers.filter(|(_, result)| result.get(":valid?").is_some_and(|valid| valid != true));
-    let failed: Vec<String> = failed.map(|(name, _)| Outside(name).to_string()).collect();
+    let failed = failed_checkers(results).map(|name| Outside(name).to_string());
+    let failed: Vec<String> = failed.collect();
     match (&judgement.found, judgement.found.outcome(), initial) {
         (_, Outcome::Unknown, _) => "the history shows too little for a verdict, as listed above".to_owned(),
         (_, Outcome::Violated, _) if has_nulls => "Knossos lets a read of nil match any value; for that, use --null unknown".to_owned(),

@@ -16,8 +16,8 @@ use serde_json::{Value as Json, json};
 
 use crate::{
     history::{
-        Action, Clock, Data, History, OpId, Operation, Read, ReportedClock, Sibling, Status,
-        TimeNs, Version, Write,
+        Action, Clock, Data, History, NAMELESS, Name, OpId, Operation, Read, ReportedClock,
+        Sibling, Status, TimeNs, Version, Write,
     },
     object::{Numbers, Object},
     object_model::ObjectModel,
@@ -250,16 +250,30 @@ impl<A: Object> Teller<'_, A> {
 
     /// One line for an operation: time, client, node, and the `step` with its request and answer.
     fn line(&self, id: OpId, step: &str) -> String {
-        let op = &self.0.operations[id.at()];
-        let when = moment(A::clock(self.0), op.invoked);
-        format!("{when} {}: {step}", self.who(id))
+        format!("at {} {}: {step}", self.when(id), self.who(id))
+    }
+
+    /// The time at which an operation was invoked: `2 ms`, or `7` for a position.
+    fn when(&self, id: OpId) -> String {
+        let invoked = self.0.operations[id.at()].invoked;
+        if A::clock(self.0) == Clock::Positions || self.0.header.is_numbered() {
+            invoked.to_string()
+        } else {
+            time(invoked)
+        }
+    }
+
+    /// The node of an operation, if the history names it.
+    fn named_node(&self, id: OpId) -> Option<&Name> {
+        let node = self.0.nodes.get(self.0.operations[id.at()].node as usize);
+        node.filter(|node| **node != NAMELESS)
     }
 
     /// `c1 at n2`
     fn who(&self, id: OpId) -> String {
         let op = &self.0.operations[id.at()];
         let client = shown::client(self.0.client_name(op.client));
-        match self.0.nodes.get(op.node as usize) {
+        match self.named_node(id) {
             Some(node) => format!("{client} at {node}"),
             None => client,
         }
@@ -348,7 +362,7 @@ impl Teller<'_> {
             Action::Write(write) if write.tombstone => "delete".to_owned(),
             Action::Write(_) => format!("write of {}", self.value(id)),
         };
-        format!("the {what} at {}", time(self.op(id).invoked))
+        format!("the {what} at {}", self.when(id))
     }
 
     fn op(&self, id: OpId) -> &Operation {
@@ -372,11 +386,7 @@ impl Teller<'_> {
         if self.answered(id).is_some_and(|read| read.last) {
             format!("the final read by {}", self.who(id))
         } else {
-            format!(
-                "the read by {} at {}",
-                self.who(id),
-                time(self.op(id).invoked)
-            )
+            format!("the read by {} at {}", self.who(id), self.when(id))
         }
     }
 
@@ -405,7 +415,7 @@ impl Teller<'_> {
                 {
                     None => value,
                     Some(false) => format!("{}'s {value}", self.client(id)),
-                    Some(true) => format!("{value} of {}", time(self.op(id).invoked)),
+                    Some(true) => format!("{value} of {}", self.when(id)),
                 }
             }
             Action::Read(_) => self.read(id),

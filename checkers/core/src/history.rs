@@ -166,6 +166,21 @@ pub struct Header {
     pub expect: Option<Expectation>,
 }
 
+/// The end of the origin of a history of siblings whose times are the numbers of its events.
+const NUMBERED: &str = " (times are event numbers)";
+
+impl Header {
+    /// Records that the times are the numbers of events. A history of siblings has no field for its [`Clock`].
+    #[doc(hidden)]
+    pub fn mark_as_numbered(&mut self) {
+        self.origin.push_str(NUMBERED);
+    }
+
+    pub(crate) fn is_numbered(&self) -> bool {
+        self.origin.ends_with(NUMBERED)
+    }
+}
+
 /// Whether a read shows the tombstones among its siblings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, VariantArray)]
 pub enum Tombstones {

@@ -134,12 +134,11 @@ pub(super) fn read_object(input: &dyn Input, options: &Options<'_>) -> Result<Co
         return Ok(content);
     }
     let known = (&options.known, options.choices);
-    Ok(Content::Foreign(pipeline::interpret(
-        paired,
-        &input.name(),
-        known,
-        true,
-    )?))
+    let mut read = pipeline::interpret(paired, &input.name(), known, true)?;
+    if let AnyHistory::Siblings(history) = &mut read.history {
+        history.header.mark_as_numbered();
+    }
+    Ok(Content::Foreign(read))
 }
 
 /// Reads a history without interpreting its operations.

@@ -8,6 +8,7 @@ mod claimed;
 mod explain;
 mod files;
 mod models;
+mod nemesis;
 mod objects;
 mod options;
 #[cfg(feature = "foreign-formats")]

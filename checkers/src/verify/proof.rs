@@ -4,22 +4,18 @@ use std::{collections::BTreeMap, io::BufReader};
 
 use sibcheck_checkers_core::raw_json::Raw;
 
-use super::{Input, files, reading::Reading};
+use super::{Input, files, nemesis, reading::Reading};
 use crate::{
     explanation::What,
     import::{
         Remark,
-        mapping::{nemesis::NemesisEvent, roles::find},
+        mapping::roles::find,
         pairing::places::Line,
         syntax::{encoding::decode, values::Values},
     },
     outside::Outside,
     shown,
 };
-
-/// The most events of the nemesis that are shown before a proof, and during it. One fault mostly has two.
-const MAX_EVENTS_BEFORE: usize = 2;
-const MAX_EVENTS_DURING: usize = 6;
 
 /// A remark for each step of the main violation, and for each fault near it.
 pub(super) fn sources(reading: &Reading<'_>) -> Vec<Remark> {
@@ -81,46 +77,11 @@ pub(super) fn sources(reading: &Reading<'_>) -> Vec<Remark> {
     };
     // The lines of joined files do not show which came first.
     let mut remarks = match inputs.len() {
-        1 => faults(&reading.places.nemesis, &steps),
+        1 => nemesis::remarks(&reading.places.nemesis, &steps),
         _ => Vec::new(),
     };
     remarks.extend(steps.into_iter().map(remark));
     remarks
-}
-
-/// Remarks on the last events of the nemesis before the steps of a proof, and between them.
-fn faults(events: &[NemesisEvent], steps: &[(String, [Line; 2])]) -> Vec<Remark> {
-    let lines = || {
-        steps
-            .iter()
-            .flat_map(|(_, lines)| lines)
-            .map(|line| line.number)
-    };
-    let Some((first, last)) = lines().min().zip(lines().max()) else {
-        return Vec::new();
-    };
-    let [start, end] = [first, last].map(|line| events.partition_point(|event| event.line < line));
-    let shown_from = start.max(end.saturating_sub(MAX_EVENTS_DURING));
-    let describe = |event: &NemesisEvent| {
-        // The first step that had not ended.
-        let open = steps.iter().filter(|(_, [_, end])| end.number > event.line);
-        let place = match open.min_by_key(|(_, [start, _])| start.number) {
-            Some((label, [start, _])) if start.number > event.line => {
-                format!("before step {label}")
-            }
-            Some((label, _)) => format!("during step {label}"),
-            None => "after the steps".to_owned(),
-        };
-        format!("{place}, in line {}: {}", event.line, Outside(&event.text))
-    };
-    let before = &events[start.saturating_sub(MAX_EVENTS_BEFORE)..start];
-    let omitted =
-        (shown_from > start).then(|| format!("further events in between: {}", shown_from - start));
-    let texts = before.iter().map(describe).chain(omitted);
-    texts
-        .chain(events[shown_from..end].iter().map(describe))
-        .map(|text| Remark::new(Remark::NEMESIS, "nemesis", text))
-        .collect()
 }
 
 /// Fills in the records that begin in some lines, as JSON, as far as the files can be read again.

@@ -1,6 +1,6 @@
 //! Explains the findings of the sibling checker.
 
-use super::{Explanation, Teller, counted, kinds, time};
+use super::{Explanation, Teller, counted, kinds};
 use crate::{
     history::{Action, OpId, Status},
     object_model::ObjectModel,
@@ -411,7 +411,7 @@ impl Teller<'_> {
                 .with(format!(
                     "{} invoked the write at {}",
                     self.client(write),
-                    time(self.op(write).invoked)
+                    self.when(write)
                 )),
         }
     }
@@ -478,7 +478,7 @@ impl Teller<'_> {
 
     /// `the final read at n2` or `c1's read at n2`
     fn reader(&self, read: OpId) -> String {
-        match self.0.nodes.get(self.op(read).node as usize) {
+        match self.named_node(read) {
             Some(node) => format!("{} at {node}", self.read_of(read)),
             None => self.read_of(read),
         }

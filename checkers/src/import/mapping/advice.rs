@@ -29,6 +29,8 @@ pub(crate) struct Advice {
     record: Outside<String>,
     /// The parts of an operation that it does not have under a known name.
     missing: Vec<String>,
+    /// The paths of the fields that are named as a start, but hold no time.
+    not_times: Vec<String>,
     /// The paths of its fields that the filter does not use.
     left_out: Vec<String>,
     pub(crate) filter: String,
@@ -40,6 +42,7 @@ impl fmt::Display for Advice {
         writeln!(f, "  first record: {}", self.record)?;
         for (label, names) in [
             ("not under a known name", &self.missing),
+            ("not a time", &self.not_times),
             ("not in the filter below", &self.left_out),
         ] {
             if !names.is_empty() {
@@ -55,6 +58,13 @@ struct Field<'t> {
     path: String,
     column: Option<Column>,
     value: Raw<'t>,
+}
+
+impl Field<'_> {
+    /// Whether it is named as a start, but holds something else, such as the first key of a range.
+    fn is_false_start(&self) -> bool {
+        self.column == Some(Column::Start) && Moment::of(self.value).is_none()
+    }
 }
 
 /// The path of a member, in the syntax of jq.
@@ -80,9 +90,7 @@ fn fields_of<'t>(object: Raw<'t>, outer: &str, declared: &[FieldRole]) -> Vec<Fi
         let column = role.map_or_else(|| Column::named(&name), |field| field.role.column());
         all.push(Field {
             path,
-            column: column
-                .map(|(column, _)| column)
-                .filter(|column| *column != Column::Start || Moment::of(value).is_some()),
+            column: column.map(|(column, _)| column),
             value,
         });
     }
@@ -104,6 +112,7 @@ impl Advice {
         let mut advice = Self {
             record: excerpt(&first),
             missing: Vec::new(),
+            not_times: Vec::new(),
             left_out: Vec::new(),
             filter: OF_WORDS.to_owned(),
         };
@@ -122,7 +131,7 @@ impl Advice {
         let named = |column| {
             fields
                 .iter()
-                .filter(move |field| field.column == Some(column))
+                .filter(move |field| field.column == Some(column) && !field.is_false_start())
         };
         let kind = fields
             .iter()
@@ -164,7 +173,12 @@ impl Advice {
                     Client | Key | Value | Start | End => None,
                     _ => continue,
                 };
-                self.missing.push(column.name().to_owned());
+                let false_starts = fields.iter().filter(|field| field.is_false_start());
+                if column == Start && false_starts.clone().next().is_some() {
+                    self.not_times = false_starts.map(|field| field.path.clone()).collect();
+                } else {
+                    self.missing.push(column.name().to_owned());
+                }
                 paths.push(by_value.map_or(".FIELD", |field| &field.path));
             }
             self.left_out.retain(|path| !paths.contains(&path.as_str()));

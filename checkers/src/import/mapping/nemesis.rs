@@ -11,8 +11,9 @@ const MAX_VALUE_BYTES: usize = 200;
 #[derive(Clone, Debug)]
 pub(crate) struct NemesisEvent {
     pub(crate) line: u64,
-    /// Its function, and the beginning of its value.
-    pub(crate) text: String,
+    pub(crate) function: String,
+    /// The beginning of its value, which may be empty.
+    pub(crate) value: String,
 }
 
 impl NemesisEvent {
@@ -23,10 +24,10 @@ impl NemesisEvent {
         };
         let kept = &value[..value.floor_char_boundary(MAX_VALUE_BYTES)];
         let ellipsis = if kept.len() < value.len() { "…" } else { "" };
-        let text = format!("{} {kept}{ellipsis}", function.trim_start_matches(':'));
         Self {
             line,
-            text: text.trim().to_owned(),
+            function: function.trim_start_matches(':').to_owned(),
+            value: format!("{kept}{ellipsis}"),
         }
     }
 

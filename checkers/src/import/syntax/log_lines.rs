@@ -33,7 +33,7 @@ pub(crate) fn is_event(line: &[u8]) -> bool {
 /// Splits a line of a log that holds an event into process, type, function and the rest.
 ///
 /// The process comes first in the line, or after the prefix of a Jepsen logger, which ends in `-`
-/// or in the logger's name, or after a time in brackets. So output of nodes and other programs is not mistaken for events.
+/// or in any name with a dot, or after a time in brackets. So output of nodes and other programs is not mistaken for events.
 fn words(line: &[u8]) -> Option<[&[u8]; 4]> {
     let mut rest = line;
     let mut word = || {
@@ -49,7 +49,7 @@ fn words(line: &[u8]) -> Option<[&[u8]; 4]> {
             && word
                 .iter()
                 .all(|byte| byte.is_ascii_digit() || b"[]:.,+-TZms".contains(byte));
-        is_time || word.is_empty() || word == b"-" || word == b"jepsen.util"
+        is_time || word.is_empty() || word == b"-" || is_logger_name(word)
     };
     let (mut before, mut process, mut kind) = (&b""[..], word().0, word().0);
     loop {
@@ -64,6 +64,17 @@ fn words(line: &[u8]) -> Option<[&[u8]; 4]> {
         }
         (before, process, kind) = (process, kind, function);
     }
+}
+
+/// True when a word names a namespace of Clojure or a class of Java, as `jepsen.print` does.
+fn is_logger_name(word: &[u8]) -> bool {
+    let is_part = |part: &[u8]| {
+        part.first().is_some_and(u8::is_ascii_alphabetic)
+            && part
+                .iter()
+                .all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(byte))
+    };
+    word.contains(&b'.') && word.split(|byte| *byte == b'.').all(is_part)
 }
 
 /// True when a word is a number or a keyword.
