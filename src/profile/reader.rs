@@ -85,8 +85,13 @@ pub(crate) fn parse(
     })?;
     let file = file.get_ref();
     if let Some(version) = file.get_key_value("version") {
-        let newer = |_| format!("this build reads version {VERSION}; use a newer sibcheck");
-        reader.value(version, |value| count(VERSION)(value).map_err(newer))?;
+        reader.value(version, |value| match count(u32::MAX)(value) {
+            Ok(number) if number <= VERSION => Ok(()),
+            Ok(_) => Err(format!(
+                "this build reads version {VERSION}; use a newer sibcheck"
+            )),
+            Err(_) => Err(format!("expected the number {VERSION}, without quotes")),
+        })?;
     }
     let seed = file.get_key_value("seed").map(|entry| {
         reader.value(entry, |value| {

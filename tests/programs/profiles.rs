@@ -164,6 +164,7 @@ fn errors_in_a_profile_have_a_place_and_a_remedy() {
             "no dialect \"dvv\" in dialects",
         ),
         ("version = 2\nlater = 1", "newer sibcheck"),
+        ("version = '1'", "the number 1, without quotes"),
         ("command = \"", "line 1, column"),
         ("", "no command"),
     ] {

@@ -53,7 +53,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 const HOW_TO_ALLOW: &str = "user namespaces are switched off or used up. To allow them: `sudo sysctl \
     user.max_user_namespaces=10000`; on Ubuntu also `kernel.apparmor_restrict_unprivileged_userns=0`, on older Debian \
-    `kernel.unprivileged_userns_clone=1`; in Docker `--security-opt seccomp=unconfined --security-opt apparmor=unconfined`";
+    `kernel.unprivileged_userns_clone=1`; in Docker `--security-opt seccomp=unconfined --security-opt apparmor=unconfined \
+    --security-opt systempaths=unconfined`. Root also needs the capability CAP_SETFCAP (`--cap-add SETFCAP`)";
 
 /// Takes the helper role that the arguments name, and returns the exit code. The process must not have started a thread.
 pub fn run_namespace_helper(arguments: &[OsString]) -> i32 {
