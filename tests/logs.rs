@@ -112,11 +112,12 @@ fn a_conflict_is_shrunk_kept_and_replayed() {
     let said = replay("SharedLock", &format!("{saved}/plan.json"))
         .expect(1, &["conflicting log lines", "owns shared-lock"]);
     assert!(!said.stdout.contains(['\x1b', '\x07']));
-    replay(
+    let said = replay(
         "Owners",
         &format!("{saved}/plan.json --log-agree 'absent (?<key>.)'"),
     )
     .expect(0, &["absent", "was not tested: no line of stderr matched"]);
+    assert_eq!(said.stderr.matches("was not tested").count(), 1, "{said:?}");
 
     run_line(&folder, &format!("keep {} {saved}", bin("SharedLock")))
         .expect(0, &["conflicting-log-lines-", "3 of 3"]);

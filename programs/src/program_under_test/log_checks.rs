@@ -12,6 +12,8 @@ pub struct LogChecks {
     pub(super) patterns: Vec<LogPattern>,
     /// For a replay, the one that its plan once violated.
     pub(super) violated: Option<LogPattern>,
+    /// Whether every run counts. In a search, those of probes and of shrinking do not.
+    pub(super) is_of_replay: bool,
     counts: Arc<Mutex<Vec<PatternCount>>>,
 }
 
@@ -31,7 +33,7 @@ impl LogChecks {
         checks
     }
 
-    /// How far the runs of searches have tested each pattern.
+    /// How far the runs have tested each pattern.
     pub fn counts(&self) -> Vec<PatternCount> {
         let mut counts: Vec<_> = self
             .patterns

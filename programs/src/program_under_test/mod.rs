@@ -180,6 +180,7 @@ impl ProgramUnderTest {
             .iter()
             .chain(&file.setup.violated_pattern);
         subject.log_checks = subject.log_checks.with(patterns.cloned());
+        subject.log_checks.is_of_replay = true;
         subject
             .log_checks
             .violated
@@ -447,7 +448,7 @@ impl ProgramUnderTest {
         if let Some(failure) = of_machine.filter(|_| checked.told.outcome() != Outcome::Violated) {
             return Err(RunError::Machine(failure.to_string()));
         }
-        if purpose == Purpose::Search && quiet_period.is_none() {
+        if purpose == Purpose::Search && quiet_period.is_none() || self.log_checks.is_of_replay {
             self.log_checks.add(&log_counts);
         }
         Ok(Observed {
