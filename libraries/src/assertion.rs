@@ -6,8 +6,8 @@ use serde_json::{Value as Json, json};
 
 use crate::{
     contract::{Contract, Model, Values},
+    milliseconds::to_milliseconds,
     siblings::ExpectedSiblings,
-    wall_time::to_milliseconds,
 };
 
 /// The results of `compare`.

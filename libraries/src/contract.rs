@@ -217,7 +217,7 @@ pub struct Contract {
     /// Whether an increment may add more than 1 to a counter of a clock.
     pub counters_leap: bool,
     /// The step by which wall clocks move, which may be less than a millisecond. An adapter calls it `time_resolution_ms`.
-    #[serde(rename = "time_resolution_ms", with = "crate::wall_time")]
+    #[serde(rename = "time_resolution_ms", with = "crate::milliseconds")]
     pub time_resolution: Option<Duration>,
 }
 

@@ -48,6 +48,7 @@ mod finding;
 mod generate;
 #[cfg(feature = "hosts")]
 mod host;
+mod milliseconds;
 mod misuse;
 mod models;
 mod native;

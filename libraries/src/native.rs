@@ -12,10 +12,10 @@ use sibcheck_clocks::contract::{ACTORS, Clock};
 use crate::{
     assertion::order_word,
     contract::{Contract, Model, Names, SHOW, Values},
+    milliseconds::{from_milliseconds, to_milliseconds},
     panics,
     program::{Argument, Call, Crash, Execution, LibraryError, Machine, Origin, Target, Variable},
     traits::{Crdt, Operation, ProcessClock, SiblingStore},
-    wall_time::{from_milliseconds, to_milliseconds},
 };
 
 type Object = Box<dyn Any>;

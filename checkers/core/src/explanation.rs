@@ -6,6 +6,7 @@ mod replicas;
 mod sibling_findings;
 mod siblings;
 mod timeline;
+mod times;
 
 use std::{
     borrow::Cow,
@@ -17,7 +18,7 @@ use serde_json::{Value as Json, json};
 use crate::{
     history::{
         Action, Clock, Data, History, NAMELESS, Name, OpId, Operation, Read, ReportedClock,
-        Sibling, Status, TimeNs, Version, Write,
+        Sibling, Status, Version, Write,
     },
     object::{Numbers, Object},
     object_model::ObjectModel,
@@ -30,6 +31,8 @@ pub(crate) use crate::finding_kinds as kinds;
 pub use crate::finding_kinds::{Explanation, FindingKind};
 pub(crate) use timeline::last_moments;
 pub use timeline::{Moment, Timeline, What};
+pub use times::moment;
+pub(crate) use times::time;
 
 /// The largest number of siblings of one answer that are listed.
 const SIBLINGS: usize = 10;
@@ -544,31 +547,6 @@ fn shown_version(version: Option<&Version>) -> String {
         Some(version @ Version::Dotted { .. }) => format!("the {}", Shown(version)),
         None => "an unreported clock".to_owned(),
     }
-}
-
-/// A time as reports tell it: `at 2 ms`, or `at 7` for a position.
-pub fn moment(clock: Clock, at: TimeNs) -> String {
-    match clock {
-        Clock::Nanoseconds => format!("at {}", time(at)),
-        Clock::Positions => format!("at {at}"),
-    }
-}
-
-/// A time in a suitable unit, with up to three decimal places.
-pub(crate) fn time(at: TimeNs) -> String {
-    let (unit, name) = match at {
-        0..1_000 => return format!("{at} ns"),
-        1_000..1_000_000 => (1_000, "µs"),
-        1_000_000..10_000_000_000 => (1_000_000, "ms"),
-        _ => (1_000_000_000, "s"),
-    };
-    let thousandths = at % unit * 1_000 / unit;
-    let fraction = format!(".{thousandths:03}");
-    format!(
-        "{}{} {name}",
-        at / unit,
-        fraction.trim_end_matches(['0']).trim_end_matches('.')
-    )
 }
 
 /// Displays a version or context in the usual notation.

@@ -13,9 +13,9 @@ use std::{cmp::Ordering, rc::Rc};
 use crate::{
     assertion::{Assertion, Expected, Law, order_word},
     contract::{Contract, MAX_KEYS, MAX_REPLICAS, Model, Names},
+    milliseconds::to_milliseconds,
     program::{Argument, Call, Program, Target, Variable},
     script::{Action, MAX_STEPS, Script, Step},
-    wall_time::to_milliseconds,
 };
 
 /// The variable for a copy that the next call consumes.
