@@ -341,7 +341,7 @@ fn transactions_keep_their_marks_and_may_repeat_values() {
             &[(write, ""), (bump, ""), (bump, ""), (r#"["r",1,5]"#, "")][..],
             snapshot,
             1,
-            "lost-update",
+            "Lost update",
         ),
         (
             &[(write, ""), (bump, ""), (write, ""), (bump, "")],
@@ -395,12 +395,7 @@ fn transactions_keep_their_marks_and_may_repeat_values() {
             "1 is 5",
         ),
     ] {
-        verify(
-            "transactions",
-            &records(transactions),
-            &format!("{flags} --verbose"),
-        )
-        .expect(code, &[words]);
+        verify("transactions", &records(transactions), flags).expect(code, &[words]);
     }
     let bank =
         edn("1 transfer :value {:from 0 :to 1 :amount 1} > :ok; 1 read > :ok :value {0 5, 1 5}");

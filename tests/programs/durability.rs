@@ -99,16 +99,21 @@ fn old_keys_and_long_values_show_a_damaged_file() {
     if have("python3") {
         let options = "--dialect lin-kv --nodes 1";
         let crashes = format!("{PLAIN} --faults crash");
-        let set = "--dialect g-set --nodes 1";
-        let cases: [(_, _, _, _, &[&str]); 4] = [
-            (LONGER, "OverwritesSnapshot", crashes.as_str(), 1, &[]),
-            (LONGER, "TrustsTail", options, 4, &["power-loss"]),
-            (LONGER, "Synced", options, 0, &["--faults crash,power-loss"]),
-            (BRIEF, "Set", set, 0, &["crash, power-loss"]),
+        let cases: [(_, _, _, &[&str], &[&str]); 2] = [
+            ("OverwritesSnapshot", crashes.as_str(), 1, &[], &[]),
+            (
+                "TrustsTail",
+                options,
+                4,
+                &["power-loss"],
+                &["--faults crash,power-loss"],
+            ),
         ];
-        for (command, class, options, code, words) in search::sample(2, cases) {
-            run(command, class, options).expect(code, words);
+        for (class, options, code, words, words_of_control) in search::sample(2, cases) {
+            run(LONGER, class, options).expect(code, words);
+            run(LONGER, "Synced", options).expect(0, words_of_control);
         }
+        run(BRIEF, "Set", "--dialect g-set --nodes 1").expect(0, &["crash, power-loss"]);
     }
 }
 
@@ -117,7 +122,7 @@ fn a_restart_without_a_write_shows_what_was_never_sent() {
     if have("python3") {
         let options =
             "--dialect lin-kv --claim eventual --nodes 3 --leave-out all,cas --faults crash";
-        for (class, code) in search::sample(2, [("SilentAfterStart", 1), ("GossipsChanges", 0)]) {
+        for (class, code) in [("SilentAfterStart", 1), ("GossipsChanges", 0)] {
             run(LONGER, class, options).expect(code, &[]);
         }
     }

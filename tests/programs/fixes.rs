@@ -167,7 +167,7 @@ fn of_a_library_with_random_numbers() {
             continue;
         }
         let folder = project(&format!("fix-{interpreter}"), &[(file, source)]);
-        let check = format!("sibcheck check --library {file} --seed 1 --runs 100");
+        let check = format!("sibcheck check --library {file} --seed 1 --runs 100 --verbose");
         // The standalone test has its own copy of the adapter.
         let fix =
             format!("sed -i 's/True$/False/; s/= true/= false/' {file} sibcheck-results/*/repro.*");

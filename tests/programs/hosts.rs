@@ -33,15 +33,12 @@ fn one_store_gets_the_same_results_on_every_host() {
         ("go", "store.go"),
         ("javac", "Store.java"),
     ];
-    for (bug, code, words) in search::sample(
-        4,
-        [
-            ("none", 0, "\"scripts\""),
-            ("ascii", 1, "no lost update"),
-            ("shares", 1, "has changed the context of step"),
-            ("throws", 4, "planted"),
-        ],
-    ) {
+    let bugs = [
+        ("ascii", 1, "no lost update"),
+        ("shares", 1, "has changed the context of step"),
+        ("throws", 4, "planted"),
+    ];
+    for (bug, code, words) in [vec![("none", 0, "\"scripts\"")], search::sample(3, bugs)].concat() {
         let mut results = Vec::new();
         for (_, file) in hosts.into_iter().filter(|(tool, _)| have(tool)) {
             let profile = format!("library = '{file}'\nenv.BUG = '{bug}'");
@@ -87,11 +84,14 @@ fn the_examples_are_valid_and_a_compiler_has_the_last_word() {
     ] {
         let example = source(&format!("examples/libraries/{file}"));
         let cases = [
-            (right, 0, vec!["VALID"]),
-            (wrong, 1, vec![law]),
-            ("missing(1", 2, vec![file, "failed:"]),
+            vec![(right, 0, vec!["VALID"]), (wrong, 1, vec![law])],
+            vec![("missing(1", 2, vec![file, "failed:"])],
         ];
-        for (text, code, words) in search::sample(2, cases).into_iter().filter(|_| have(tool)) {
+        for (text, code, words) in search::sample(2, cases)
+            .into_iter()
+            .flatten()
+            .filter(|_| have(tool))
+        {
             let folder = project("examples", &[(file, &example.replace(right, text))]);
             run_line(
                 &folder,

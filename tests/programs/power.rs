@@ -24,21 +24,26 @@ fn python(way: &str) -> String {
 
 const FLAGS: [&str; 4] = ["--runs", "4", "--shrink-for", "0s"];
 
+/// Some correct ways to store, each with its faulty variants.
+fn ways() -> Vec<(&'static str, &'static [&'static str])> {
+    let ways: [(_, &[_]); 7] = [
+        ("log", &["log-unsynced"]),
+        ("log-dsync", &["log-range"]),
+        ("log-second", &["log-late"]),
+        ("mmap", &["mmap-unsynced"]),
+        ("replace", &["replace-unsynced", "replace-name"]),
+        ("sqlite-extra", &["sqlite-full", "sqlite-off"]),
+        ("sqlite-wal", &["sqlite-normal"]),
+    ];
+    search::sample(3, ways)
+}
+
 #[test]
 fn what_is_synced_before_it_is_acknowledged_is_not_lost() {
     if !have("python3") {
         return;
     }
-    let ways = [
-        "log",
-        "log-dsync",
-        "log-second",
-        "mmap",
-        "replace",
-        "sqlite-extra",
-        "sqlite-wal",
-    ];
-    of_each(&search::sample(3, ways), |way| {
+    of_each(&ways(), |(way, _)| {
         let said = check(way, &python(way), "power-loss", &FLAGS);
         assert_eq!(said.code, Some(0), "{said:?}");
     });
@@ -49,18 +54,8 @@ fn what_is_not_synced_before_it_is_acknowledged_is_lost() {
     if !have("python3") {
         return;
     }
-    let ways = [
-        "log-unsynced",
-        "log-late",
-        "log-range",
-        "mmap-unsynced",
-        "replace-unsynced",
-        "replace-name",
-        "sqlite-full",
-        "sqlite-normal",
-        "sqlite-off",
-    ];
-    of_each(&search::sample(3, ways), |way| {
+    let faulty: Vec<_> = ways().into_iter().flat_map(|(_, faulty)| faulty).collect();
+    of_each(&faulty, |way| {
         let said = check(way, &python(way), "power-loss", &FLAGS);
         assert_eq!(said.code, Some(1), "{said:?}");
         assert!(said.stdout.contains("n1 lost power"), "{said:?}");

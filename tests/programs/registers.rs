@@ -104,7 +104,7 @@ fn faulty_stores_are_caught_shrunk_saved_and_replayed() {
             (&"register".into(), &"violated".into())
         );
         let history = format!("{saved}/history.jsonl");
-        let (code, told) = said(&folder, &["verify", &history]);
+        let (code, told) = said(&folder, &["verify", &history, "--verbose"]);
         assert_eq!(code, Some(1), "{told}");
         assert!(told.contains("linearizability (key 0)"), "{told}");
         let plan = format!("{saved}/plan.json");
@@ -125,7 +125,6 @@ fn stores_that_promise_less_are_judged_by_what_they_promise() {
             "violations linearizability",
             "satisfies a weaker claim: eventual",
         ),
-        ("", "eventual", "VALID (claim eventual)", "no lost update"),
         (
             " --no-stamps",
             "convergent",
@@ -139,8 +138,9 @@ fn stores_that_promise_less_are_judged_by_what_they_promise() {
             "satisfies a weaker claim: convergent",
         ),
     ];
+    let control = ("", "eventual", "VALID (claim eventual)", "no lost update");
     of_each(
-        &search::sample(3, cases),
+        &[vec![control], search::sample(3, cases)].concat(),
         |&(flag, claim, expected, also)| {
             if !have("python3") {
                 return;

@@ -100,7 +100,11 @@ fn broken_stores_fail_and_so_do_their_saved_histories() {
             .unwrap()
             .unwrap()
             .path();
-        Said::by(&mut sibcheck(&saved, &["verify", "history.jsonl"])).expect(1, &[invariant]);
+        Said::by(&mut sibcheck(
+            &saved,
+            &["verify", "history.jsonl", "--verbose"],
+        ))
+        .expect(1, &[invariant]);
         let plan = fs::read_to_string(saved.join("plan.json")).unwrap();
         assert_eq!(plan.contains("\"siblings\": true"), dialect == REPLICA);
     }

@@ -64,7 +64,14 @@ fn levels_are_found_and_required() {
         ),
     ];
     let folder = empty_folder("transactions-levels");
-    of_each(&search::sample(3, cases), |(node, line, code, words)| {
+    // The cases of one program go together.
+    let programs = search::sample(2, ["txn_list_append.py", "txn_rw_register.py"]);
+    let is_sampled = |node: &str| programs.iter().any(|program| node.starts_with(program));
+    let cases: Vec<_> = cases
+        .into_iter()
+        .filter(|case| is_sampled(case.0))
+        .collect();
+    of_each(&cases, |(node, line, code, words)| {
         let bin = format!("python3 {NODES}/{node}");
         let line: Vec<&str> = line.split(' ').chain(["--bin", &bin]).collect();
         Said::by(&mut sibcheck(&folder, &line)).expect(*code, words);

@@ -48,10 +48,12 @@ fn examples(folder: &Path) -> Vec<(String, &'static str, &'static str, &'static 
     all
 }
 
-/// Each example once, with its dialect.
-fn correct_examples(folder: &Path) -> Vec<(String, &'static str)> {
-    let all = examples(folder).into_iter();
-    let mut all: Vec<_> = all.map(|(bin, dialect, ..)| (bin, dialect)).collect();
+/// Each of these examples once, with its dialect.
+fn correct(examples: &[(String, &'static str, &str, &str)]) -> Vec<(String, &'static str)> {
+    let all = examples
+        .iter()
+        .map(|(bin, dialect, ..)| (bin.clone(), *dialect));
+    let mut all: Vec<_> = all.collect();
     all.dedup();
     all
 }
@@ -65,45 +67,40 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
         ];
         Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()))
     };
-    of_each(
-        &search::sample(4, correct_examples(&folder)),
-        |(bin, dialect)| {
-            let right = check(bin, &[]);
-            assert_eq!(right.code, Some(0), "{bin}: {right:?}");
-            assert!(
-                right.stdout.contains(&format!("dialect {dialect}")),
-                "{right:?}"
-            );
-        },
-    );
-    of_each(
-        &search::sample(2, examples(&folder)),
-        |(bin, dialect, mistake, invariant)| {
-            if mistake.is_empty() {
-                return;
-            }
-            let faults: &[&str] = if *mistake == "--time" {
-                &["--faults", "clock"]
-            } else {
-                &[]
-            };
-            // Only compiled programs start quickly enough to be shrunk in a moment.
-            let shrink = if Path::new(bin).is_file() { "1s" } else { "0s" };
-            let wrong = check(
-                &format!("{bin} {mistake}"),
-                &[
-                    faults,
-                    &["--dialect", dialect, "--shrink-for", shrink, "--verbose"],
-                ]
-                .concat(),
-            );
-            assert_eq!(wrong.code, Some(1), "{bin} {mistake}: {wrong:?}");
-            assert!(
-                wrong.stdout.contains(&format!("violations  {invariant}")),
-                "{wrong:?}"
-            );
-        },
-    );
+    let examples = search::sample(3, examples(&folder));
+    of_each(&correct(&examples), |(bin, dialect)| {
+        let right = check(bin, &[]);
+        assert_eq!(right.code, Some(0), "{bin}: {right:?}");
+        assert!(
+            right.stdout.contains(&format!("dialect {dialect}")),
+            "{right:?}"
+        );
+    });
+    of_each(&examples, |(bin, dialect, mistake, invariant)| {
+        if mistake.is_empty() {
+            return;
+        }
+        let faults: &[&str] = if *mistake == "--time" {
+            &["--faults", "clock"]
+        } else {
+            &[]
+        };
+        // Only compiled programs start quickly enough to be shrunk in a moment.
+        let shrink = if Path::new(bin).is_file() { "1s" } else { "0s" };
+        let wrong = check(
+            &format!("{bin} {mistake}"),
+            &[
+                faults,
+                &["--dialect", dialect, "--shrink-for", shrink, "--verbose"],
+            ]
+            .concat(),
+        );
+        assert_eq!(wrong.code, Some(1), "{bin} {mistake}: {wrong:?}");
+        assert!(
+            wrong.stdout.contains(&format!("violations  {invariant}")),
+            "{wrong:?}"
+        );
+    });
 }
 
 #[test]
@@ -209,7 +206,7 @@ fn a_finding_is_saved_verified_and_replayed() {
 #[test]
 fn example_nodes_conform() {
     let folder = empty_folder("workloads-conform");
-    of_each(&correct_examples(&folder), |(bin, dialect)| {
+    of_each(&correct(&examples(&folder)), |(bin, dialect)| {
         for nodes in search::sample(2, ["1", "3"]) {
             let conform = [
                 "conform",

@@ -52,6 +52,8 @@ pub(crate) fn quick_or_full<T>(quick: T, full: T) -> T {
 }
 
 /// One of every `step` cases on each change, and all cases in `.ci/long`. `SIBCHECK_SAMPLE` selects which; without it, the first.
+///
+/// A bug and the correct program that passes the same check are one case. Apart, a check that accuses both would pass.
 pub(crate) fn sample<T>(step: usize, cases: impl IntoIterator<Item = T>) -> Vec<T> {
     rotated_sample(
         number("SIBCHECK_SAMPLE").unwrap_or(0),

@@ -406,6 +406,7 @@ mod tests {
                 assert!(
                     plans
                         .iter()
+                        .filter(|plan| !plan.faults.is_empty())
                         .any(|plan| plan.faults.iter().all(|fault| fault.what.nodes() == [node]))
                 );
             }
