@@ -577,8 +577,8 @@ fn what_has_a_name_is_documented() {
             "the guide does not name the fault {name}"
         );
     }
-    let store_page = ["overview", "demo", "planted-bugs"]
-        .map(|page| read(&format!("docs/stores/{page}.md")))
+    let store_page = ["stores/overview", "stores/demo", "development/planted-bugs"]
+        .map(|page| read(&format!("docs/{page}.md")))
         .concat();
     for command in COMMANDS {
         let begin = format!("`{}", command.name);

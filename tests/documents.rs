@@ -177,7 +177,7 @@ fn the_tables_of_claims_and_planted_bugs_are_up_to_date() {
         )
         .unwrap();
     }
-    let path = root().join("docs/stores/planted-bugs.md");
+    let path = root().join("docs/development/planted-bugs.md");
     compare(&path, "flaws", &flaws, same);
 }
 

@@ -66,7 +66,12 @@ fn each_kind_of_finding_has_an_example() {
             );
             writeln!(text, "{}", wrapped(&explanation.to_string(), "", "  ", 116)).unwrap();
             let steps = timeline.moments.iter().map(Moment::line);
-            let links = timeline.links.lines().map(str::to_owned);
+            // The order of numbered steps can be seen from their times.
+            let links = timeline
+                .links
+                .lines()
+                .filter(|line| !line.starts_with("step "));
+            let links = links.map(str::to_owned);
             for line in explanation.details.into_iter().chain(steps).chain(links) {
                 writeln!(text, "{}", wrapped(&line, "  ", "    ", 116)).unwrap();
             }
@@ -85,18 +90,12 @@ fn each_kind_of_finding_has_an_example() {
             kind.name, kind.usual_cause
         )
         .unwrap();
-        let mut of_kind = examples
-            .iter()
-            .filter(|((name, _), _)| *name == kind.name)
-            .peekable();
-        assert!(
-            of_kind.peek().is_some(),
-            "corpora/histories has no example of {}",
-            kind.name
-        );
-        for (_, (.., text)) in of_kind {
-            writeln!(page, "{text}").unwrap();
-        }
+        // Invariants are in order, so this is the most basic one among the examples that lead their reports.
+        let of_kind = examples.iter().filter(|((name, _), _)| *name == kind.name);
+        let (_, (.., text)) = of_kind
+            .min_by_key(|(_, (is_secondary, ..))| *is_secondary)
+            .unwrap_or_else(|| panic!("corpora/histories has no example of {}", kind.name));
+        writeln!(page, "{text}").unwrap();
     }
     crate::support::blocks::compare(
         &root.join("docs/reference/findings.md"),

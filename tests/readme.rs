@@ -123,19 +123,13 @@ fn hand_written_pages_are_short() {
 }
 
 #[test]
-fn the_finding_in_the_readme_is_what_its_command_prints() {
-    let (_, rest) = include_str!("../README.md")
-        .split_once("`cargo run -- ")
-        .unwrap();
-    let (command, rest) = rest.split_once('`').unwrap();
-    let finding = rest
-        .split("```")
-        .nth(1)
-        .unwrap()
-        .strip_prefix("text\n")
-        .unwrap();
-    let folder = crate::support::empty_folder("readme-finding");
-    crate::support::run_line(&folder, command).expect(1, &[finding]);
+fn the_pages_for_users_have_at_most_55_000_words() {
+    let for_users = crate::support::manual().into_iter().filter(|page| {
+        !page.parent().unwrap().ends_with("development") && !page.ends_with("README.md")
+    });
+    let words = |page| fs::read_to_string(page).unwrap().split_whitespace().count();
+    let words: usize = for_users.map(words).sum();
+    assert!(words <= 55_000, "{words} words");
 }
 
 /// `tutorials.rs` runs them.

@@ -1,7 +1,7 @@
 //! Follows the manual's complete examples, step by step. A comment above a block of code makes it a step:
 //!
 //! - `file: NAME` saves the block.
-//! - `edit: NAME` applies the block, which is a diff of one line.
+//! - `edit: NAME` applies the block, which is a diff that replaces one line by one or more.
 //! - `exits: CODE` runs the block in a shell.
 //! - `prints` requires that the last command printed the block's lines in this order. `…` matches any text.
 
@@ -19,7 +19,11 @@ use crate::support::{Said, empty_folder, have, shell};
 /// Follows a page that has this many commands, and returns the folder.
 fn follow(page: &str, commands: usize) -> PathBuf {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let text = fs::read_to_string(root.join(format!("docs/guide/{page}.md"))).unwrap();
+    let file = match page {
+        "README" => "README.md".to_owned(),
+        _ => format!("docs/guide/{page}.md"),
+    };
+    let text = fs::read_to_string(root.join(file)).unwrap();
     let folder = empty_folder(&format!("tutorial-{page}"));
     symlink(root.join("examples"), folder.join("examples")).unwrap();
     let mut outputs = Vec::new();
@@ -60,7 +64,11 @@ fn edit(file: &Path, diff: &str) {
     let (old, new) = diff.strip_prefix('-').unwrap().split_once("\n+").unwrap();
     let text = fs::read_to_string(file).unwrap();
     assert_eq!(text.matches(old).count(), 1, "{old}");
-    fs::write(file, text.replace(old, new.trim_end())).unwrap();
+    fs::write(
+        file,
+        text.replace(old, &new.trim_end().replace("\n+", "\n")),
+    )
+    .unwrap();
 }
 
 fn expect_excerpt(output: &str, excerpt: &str) {
@@ -84,6 +92,20 @@ fn fuzz_a_clock() {
 fn check_a_node() {
     if have("python3") {
         follow("first-check", 6);
+    }
+}
+
+#[test]
+fn the_uses_in_the_readme() {
+    if have("python3") {
+        follow("README", 4);
+    }
+}
+
+#[test]
+fn build_a_store_with_vector_clocks() {
+    if have("python3") {
+        follow("vector-clock-store", 6);
     }
 }
 

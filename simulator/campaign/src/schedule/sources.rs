@@ -287,11 +287,11 @@ mod tests {
         let table = format!("--- |\n{}\n", SOURCES.iter().map(row).collect::<String>());
         let manual = std::fs::read_to_string(concat!(
             env!("CARGO_MANIFEST_DIR"),
-            "/../../docs/reference/search.md"
+            "/../../docs/development/search.md"
         ));
         assert!(
             manual.unwrap().contains(&table),
-            "docs/reference/search.md should have:\n{table}"
+            "docs/development/search.md should have:\n{table}"
         );
     }
 }
