@@ -64,8 +64,10 @@ fn a_broken_broadcast_is_reached_before_other_dialects_and_probes() {
     let Some(folder) = project("order") else {
         return;
     };
-    let said = check(&folder, "Workloads", "--seed 1 --jobs 1")
-        .expect(1, &["small runs", "30 operations"]);
+    let said = check(&folder, "Workloads", "--seed 1 --jobs 1").expect(
+        1,
+        &["small runs", "30 operations", "not tested other dialects"],
+    );
     assert!(!said.stderr.contains("dialect echo"), "{said:?}");
     let starts = fs::read(folder.join("starts")).unwrap().len();
     assert!(starts <= 20, "{starts}");

@@ -10,6 +10,7 @@ use super::{
     check::{
         first_failure, notes_on_time, tolerated, write_checked, write_headline, write_interruption,
     },
+    covers::write_rows,
     diagram::picture,
     judged::{lead_and_others, paragraphs},
     proof::{fitted, write_commands, write_failure, write_notes, write_repeats},
@@ -152,5 +153,6 @@ fn write_context(out: &mut String, checked: &Checked, proof: &Proof, width: usiz
         width,
     )?;
     write_notes(out, "warning", warnings, width)?;
+    write_rows(out, &checked.basis.other_dialects, width)?;
     write_repeats(out, proof, checked, width)
 }
