@@ -44,7 +44,7 @@ fn the_nemesis_is_shown_near_a_proof() {
     ] {
         let shown = [
             "before step 1, in line 1: pause; healed by resume in line 2",
-            "before step 1, in lines 3 and 6: start [",
+            "begun before step 1, in lines 3 and 6: start [",
             "during step 2, in line 8: kill",
         ];
         let said = verify("nemesis", &history.concat(), flags).expect(1, &shown);
@@ -61,7 +61,7 @@ fn faults_are_in_force_until_their_own_kind_is_healed() {
         (
             &["start-partition n1", "kill n2", "start n2", "resume all"][..],
             &[
-                "start-partition \"n1\"; still in force",
+                "start-partition \"n1\"; not healed by then",
                 "kill \"n2\"; healed by start in line 6",
             ][..],
             "resume",
@@ -74,7 +74,7 @@ fn faults_are_in_force_until_their_own_kind_is_healed() {
         (
             &["kill n3", "start n1", "stop all"],
             &[
-                "kill \"n3\"; still in force",
+                "kill \"n3\"; not healed by then",
                 "start \"n1\"; healed by stop",
             ],
             "healed by start",
@@ -82,7 +82,7 @@ fn faults_are_in_force_until_their_own_kind_is_healed() {
         (
             &["pause n3", "grow n4", "grow n5", "grow n6"],
             &[
-                "pause \"n3\"; still in force",
+                "pause \"n3\"; not healed by then",
                 "grow \"n6\"\n",
                 "and 1 earlier",
             ],

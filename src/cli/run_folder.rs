@@ -19,7 +19,14 @@ use super::Failure;
 use crate::settings::Claimed;
 
 /// The files that hold the history, the most complete one first.
-const HISTORIES: [&str; 4] = ["history.edn", "history.edn.gz", "history.txt", "jepsen.log"];
+const HISTORIES: [&str; 6] = [
+    "history.edn",
+    "history.edn.gz",
+    "history.txt",
+    "history.txt.gz",
+    "jepsen.log",
+    "jepsen.log.gz",
+];
 
 /// How much of the log is searched for the command line, and the largest `results.edn` that is read.
 const LOG_BYTES: u64 = 1 << 14;

@@ -73,7 +73,10 @@ impl Operation<'_> {
         // The first step that had not ended.
         let open = steps.iter().filter(|(_, [_, end])| end.number > line);
         let place = match open.min_by_key(|(_, [start, _])| start.number) {
-            Some((label, [start, _])) if start.number > line => format!("before step {label}"),
+            Some((label, [start, _])) if start.number > last => format!("before step {label}"),
+            Some((label, [start, _])) if start.number > line => {
+                format!("begun before step {label}")
+            }
             Some((label, _)) => format!("during step {label}"),
             None => "after the steps".to_owned(),
         };
@@ -142,7 +145,7 @@ pub(super) fn remarks(events: &[NemesisEvent], steps: &[Step]) -> Vec<Remark> {
         let is_known = HEALS
             .iter()
             .any(|(_, fault)| *fault == parts(operation.name()).0);
-        let state = if is_known { "; still in force" } else { "" };
+        let state = if is_known { "; not healed by then" } else { "" };
         texts.insert(operation.first.line, operation.describe(steps) + state);
     }
     for operation in late_during {

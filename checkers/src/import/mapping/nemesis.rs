@@ -4,8 +4,8 @@ use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{columns::Column, fields::Fields};
 
-/// The most bytes that are kept of an event's value.
-const MAX_VALUE_BYTES: usize = 200;
+/// The most bytes that are kept of an event's value: enough for a partition of five nodes with long names.
+const MAX_VALUE_BYTES: usize = 1_000;
 
 /// What the nemesis began or did.
 #[derive(Clone, Debug)]
