@@ -429,7 +429,7 @@ impl Contract {
         let of_edition = match self.model {
             _ if self.local_effect == Some(false) => Some("local effects"),
             _ if self.local_effect.is_none() && self.may_order_by_time() => {
-                Some("local effects (local_effect = true)")
+                Some("local effects (unless local_effect = true)")
             }
             _ if self.edition >= 2 => None,
             Model::Clock => Some("shared objects, equality and hashes (edition = 2)"),

@@ -5,7 +5,7 @@ use std::{fmt::Write as _, path::PathBuf};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{Outcome, outside::Outside};
-use sibcheck_libraries::{Contract, Finding, Statistics, target::Verdict};
+use sibcheck_libraries::{Contract, Finding, Model, Statistics, target::Verdict};
 
 use crate::{Report, exit::Exit, json::objects, words::count};
 
@@ -155,7 +155,16 @@ impl CheckedLibrary {
                     ),
                 )
             }));
-            rows.extend(self.statistics.complete_scope().map(|updates| ("complete", format!("every history of up to {updates} updates, on 2 replicas and 2 keys or positions"))));
+            let places = match self.contract.model {
+                Model::Set | Model::Map if self.contract.max_keys == 1 => "1 key",
+                _ => "2 keys or positions",
+            };
+            rows.extend(self.statistics.complete_scope().map(|updates| {
+                (
+                    "complete",
+                    format!("every history of up to {updates} updates, on 2 replicas and {places}"),
+                )
+            }));
             let names = self.not_checked().join(", ");
             rows.extend((!names.is_empty()).then_some(("not checked", names)));
             let mut kinds = self.statistics.not_reached();

@@ -38,8 +38,7 @@ use crate::{
 };
 
 /// The warning for a case that has passed every replay.
-const DOES_NOT_FAIL: &str =
-    "warning: this case does not fail; unless the bug is fixed already, it will not notice it";
+const DOES_NOT_FAIL: &str = "warning: this case does not fail; unless you have fixed the bug already, the case does not guard against it";
 
 /// A case is called unreliable if fewer of its runs fail, apart from repeats of its plan.
 const MIN_FAILURES: u32 = 3;

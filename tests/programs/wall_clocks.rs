@@ -77,7 +77,7 @@ fn check_ties(name: &str, languages: usize, seeds: u64) {
                 1 + seed * 100_000
             );
             let folder = project(name, file, &source.replace("TIE", right));
-            run_line(&folder, &check).expect(0, &["local effects (local_effect = true)"]);
+            run_line(&folder, &check).expect(0, &["local effects (unless local_effect = true)"]);
             let folder = project(name, file, &source.replace("TIE", wrong));
             let said = run_line(&folder, &check).expect(1, &["Convergence", "show the same time"]);
             follow(&folder, &said, "replay ").expect(1, &[]);

@@ -83,7 +83,7 @@ fn each_kind_of_fault_has_its_words() {
     let cases = [
         (
             r#""kind":"crash","node":"n1","began_ns":61000000,"affected":2"#.to_owned(),
-            "at 61 ms n1 was killed; it did not restart and missed 2 messages",
+            "at 61 ms n1 was killed; it stayed down until the run ended and missed 2 messages",
         ),
         (
             r#""kind":"crash","node":"n1","began_ns":61000000,"ended_ns":70000000,"affected":1,"unsynced":0"#.to_owned(),

@@ -223,7 +223,7 @@ fn got_old_disk(fault: &Fault) -> String {
 fn back(fault: &Fault, messages: u64) -> String {
     let back = match fault.ended {
         Some(ended) => format!("it restarted at {}", time(ended)),
-        None => "it did not restart".to_owned(),
+        None => "it stayed down until the run ended".to_owned(),
     };
     match messages {
         0 => back,
