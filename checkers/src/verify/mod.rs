@@ -8,6 +8,7 @@ mod claimed;
 mod explain;
 mod files;
 mod models;
+#[cfg(feature = "foreign-formats")]
 mod nemesis;
 mod objects;
 mod options;

@@ -49,19 +49,12 @@ pub(super) fn checked(checked: &Checked, outcome: Outcome, at: usize) -> Part {
     }
 }
 
-/// The observed causes of a finding, which stand above its proof.
-pub(super) fn causes(all: impl IntoIterator<Item = String>) -> Markup {
-    html! {
-        @for cause in all { p { strong { "Cause: " } (Outside(cause)) } }
-    }
-}
-
 fn found(checked: &Checked, proof: &Proof, at: usize) -> Markup {
     let causes_of_run = timeline::causes(&*proof.judged.told, &proof.trace);
     html! {
         @if checked.basis.is_conditional() { (text(&checked.basis.text())) }
         @if let Some(failure) = &proof.failure { (text(&failure.to_string())) }
-        (causes(causes_of_run.iter().cloned().chain(proof.slow_links())))
+        (super::causes(causes_of_run.iter().cloned().chain(proof.slow_links())))
         (proof::judged(&*proof.judged.told, &proof.trace, at))
         h2 { "Reproduce it" }
         p {

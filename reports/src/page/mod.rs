@@ -46,6 +46,13 @@ struct Part {
     content: Markup,
 }
 
+/// The observed causes of a finding, which stand above its proof.
+fn causes(all: impl IntoIterator<Item = String>) -> Markup {
+    html! {
+        @for cause in all { p { strong { "Cause: " } (Outside(cause)) } }
+    }
+}
+
 /// The page that is saved with a finding: its proof, and the run that shows it.
 pub fn of_run(observed: &Observed) -> String {
     let judged = &*observed.judged.told;
@@ -55,7 +62,7 @@ pub fn of_run(observed: &Observed) -> String {
     causes.retain(|_| observed.is_finding());
     let content = html! {
         @if let Some(failure) = &failure { (text(failure)) }
-        (check::causes(causes.iter().cloned()))
+        (self::causes(causes.iter().cloned()))
         (proof::judged(judged, &observed.trace, 0))
         @for note in notes.iter().filter(|note| !causes.contains(note)) { p { (note) } }
         (run(&observed.judged))
