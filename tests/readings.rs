@@ -373,7 +373,7 @@ fn transactions_keep_their_marks_and_may_repeat_values() {
             &[append, append, (r#"["r",1,[7]]"#, r#","final":true"#)],
             "",
             1,
-            "lost-write",
+            "Lost write",
         ),
         (&many, strict, 0, ""),
         (
