@@ -32,8 +32,8 @@ pub(crate) fn is_event(line: &[u8]) -> bool {
 
 /// Splits a line of a log that holds an event into process, type, function and the rest.
 ///
-/// The process comes first in the line, or after the prefix of a Jepsen logger, which ends in `-`
-/// or in any name with a dot, or after a time in brackets. So output of nodes and other programs is not mistaken for events.
+/// The process comes first in the line, after a time in brackets, or after the prefix of a logger. That ends in `-`, or in the
+/// logger's name if the logger or its thread is Jepsen's own. So output of nodes and other programs is not mistaken for events.
 fn words(line: &[u8]) -> Option<[&[u8]; 4]> {
     let mut rest = line;
     let mut word = || {
@@ -43,20 +43,24 @@ fn words(line: &[u8]) -> Option<[&[u8]; 4]> {
         rest = after;
         (word, after)
     };
-    let logger = |word: &[u8]| {
+    let logger = |word: &[u8], is_of_worker: bool| {
         let word = word.strip_suffix(b":").unwrap_or(word);
         let is_time = word.ends_with(b"]")
             && word
                 .iter()
                 .all(|byte| byte.is_ascii_digit() || b"[]:.,+-TZms".contains(byte));
-        is_time || word.is_empty() || word == b"-" || is_logger_name(word)
+        let is_of_jepsen = is_of_worker || word.starts_with(b"jepsen.");
+        is_time || word.is_empty() || word == b"-" || is_of_jepsen && is_logger_name(word)
     };
     let (mut before, mut process, mut kind) = (&b""[..], word().0, word().0);
+    let mut is_of_worker = false;
     loop {
+        is_of_worker |= matches!(before, b"worker" | b"[worker");
         let (function, after) = word();
         let known = [&b":invoke"[..], b":ok", b":fail", b":info"].contains(&kind);
         if known {
-            let holds = logger(before) && is_process(process) && function.starts_with(b":");
+            let holds =
+                logger(before, is_of_worker) && is_process(process) && function.starts_with(b":");
             return holds.then_some([process, kind, function, after]);
         }
         if function.is_empty() {
