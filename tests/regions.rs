@@ -96,7 +96,7 @@ fn long_planted_bugs_are_caught_within_twenty_runs() {
             let seed = 1_000 * seed;
             run(
                 &folder,
-                &format!("check --store {bug} --seed {seed} --shrink-for 0s{options}"),
+                &format!("check --store {bug} --seed {seed} --shrink-for 0s --verbose{options}"),
             )
         };
         let runs = search::seeds(0..50).map(|seed| {

@@ -37,11 +37,12 @@ fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
         } else {
             breaks
         };
-        run(&check).expect(1, &[&format!("{name}: VIOLATED"), breaks]);
+        run(&[&check[..], &["--verbose"]].concat())
+            .expect(1, &[&format!("{name}: VIOLATED"), breaks]);
 
         let mut saved = crate::support::results_in(folder.join("sibcheck-results")).unwrap();
         let plan = saved.next().unwrap().unwrap().path().join("plan.json");
-        let replay = ["replay", plan.to_str().unwrap()];
+        let replay = ["replay", "--verbose", plan.to_str().unwrap()];
         run(&replay).expect(1, &[breaks]);
         let text = fs::read_to_string(&plan).unwrap();
         let is_its_own = |other: &Store| {

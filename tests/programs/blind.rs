@@ -97,7 +97,7 @@ fn served_bugs_are_found_with_what_is_inferred() {
         fuzz(
             bug,
             &served(&format!("faulty:{bug}")),
-            "--runs 100 --ops 100",
+            "--runs 100 --ops 100 --verbose",
         )
         .expect(1, &[words]);
     });

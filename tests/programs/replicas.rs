@@ -92,7 +92,11 @@ fn broken_stores_fail_and_so_do_their_saved_histories() {
             ("OneClockForAllKeys", &undeclared, "no lost update"),
         ],
     ) {
-        let (said, folder) = check(class, dialect, &format!("{CLUSTER} --runs {RUNS}"));
+        let (said, folder) = check(
+            class,
+            dialect,
+            &format!("{CLUSTER} --runs {RUNS} --verbose"),
+        );
         said.expect(1, &[invariant]);
         let saved = crate::support::results_in(folder.join("sibcheck-results"))
             .unwrap()
