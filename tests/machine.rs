@@ -362,6 +362,18 @@ fn a_timeout_during_a_wait_in_real_time_is_no_finding() {
 }
 
 #[test]
+fn a_death_at_a_restart_is_not_blamed_on_the_date() {
+    let Some(folder) = folder("date-restart") else {
+        return;
+    };
+    let node = bin("Command mkdir once");
+    let check = "sibcheck check --seed 1 --dialect echo --nodes 1 --faults crash --ops 20";
+    let said = run(&folder, &format!("{check} {node}"))
+        .expect(4, &["before the first operation", "restart"]);
+    assert!(!said.stdout.contains("--date"), "{}", said.stdout);
+}
+
+#[test]
 fn the_date_is_fixed_unless_it_is_given_and_plans_record_it() {
     let Some(folder) = folder("date") else { return };
     fs::write(

@@ -72,7 +72,8 @@ impl<W: Workload> External<'_, W> {
         let mut failure = self.failure.clone()?.unless_disk_is_full(&self.folder);
         if let Some(leaks) = self.leaks() {
             failure = unless_waiting_in_real_time(failure, leaks);
-            if self.requests.is_empty() {
+            let has_restarted = self.members.iter().any(|member| member.has_restarted);
+            if self.requests.is_empty() && !has_restarted {
                 failure = with_date(failure, machine.date);
             }
         }

@@ -19,6 +19,8 @@ pub(super) struct Member {
     pub(super) framer: Framer,
     /// Whether it has responded to its `init`.
     pub(super) initialised: bool,
+    /// Whether it was started more than once.
+    pub(super) has_restarted: bool,
     /// Whether it was sent the workload's greeting, such as `topology`, and has not responded yet.
     pub(super) greeting_pending: bool,
     /// Its output during startup.
@@ -55,6 +57,7 @@ impl Default for Member {
             process: None,
             framer: Framer::default(),
             initialised: false,
+            has_restarted: false,
             greeting_pending: false,
             outbox: Vec::new(),
             starting: None,

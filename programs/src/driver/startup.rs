@@ -48,6 +48,9 @@ impl<W: Workload> External<'_, W> {
         nodes.clone().try_for_each(|node| self.spawn(node))?;
         let traced = self.time.simulated().is_some();
         let starting = &mut self.members[nodes.start as usize..nodes.end as usize];
+        for member in &mut *starting {
+            member.has_restarted |= is_restart;
+        }
         // Servers share a PID namespace, so they start one by one to get the same ids in every run.
         if traced && !self.transport.is_relayed() {
             let processes = starting.iter_mut().flat_map(|member| &mut member.process);
