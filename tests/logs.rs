@@ -126,6 +126,7 @@ fn a_conflict_is_shrunk_kept_and_replayed() {
         replay("SharedLock", path).expect(1, &[]);
         replay("Owners", path).expect(0, &[]);
         replay("Renamed", path).expect(3, &["no longer matches"]);
+        replay("Refuses", path).expect(3, &["no request succeeds"]);
     }
     run_line(
         &folder,

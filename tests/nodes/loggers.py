@@ -34,6 +34,12 @@ class Renamed(Owners):
         log("holds a lock")
 
 
+class Refuses(Owners):
+    def on_echo(self, request):
+        self.log()
+        self.reply(request, code=11)
+
+
 class ForgetsStep(Owners):
     """Logs another value after a restart."""
 

@@ -172,9 +172,14 @@ impl CheckedRun {
     }
 
     /// Whether a run without a finding has tested what its plan once violated: an invariant, or a pattern for logs.
+    /// A store that refuses all requests may never reach the line that it once logged.
     #[doc(hidden)]
     pub fn has_retested(&self, plan: &Plan) -> bool {
-        self.run.situations.contains(&(RETESTED_PATTERN, 1))
+        let has_served = plan.operations() == 0
+            || self
+                .operations()
+                .any(|operation| operation.status == Status::Ok);
+        has_served && self.run.situations.contains(&(RETESTED_PATTERN, 1))
             || plan
                 .violated
                 .is_some_and(|violated| self.has_tested(violated.0))

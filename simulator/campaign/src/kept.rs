@@ -151,7 +151,7 @@ fn is_implied(fault: FaultName, survived: &[FaultName]) -> bool {
 }
 
 /// Why a replay proves nothing about the pattern that its plan once violated.
-pub const UNTESTED_PATTERN: &str = "its pattern for logs no longer matches any line; correct violated_pattern and log_patterns in the plan, or remove the plan";
+pub const UNTESTED_PATTERN: &str = "no request succeeds, or its pattern for logs no longer matches any line; if you reworded the lines, correct violated_pattern and log_patterns in the plan";
 
 /// How often [`KeptPlan::reliability`] runs the plan itself.
 const REPLAYS: usize = 3;
