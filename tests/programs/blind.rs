@@ -89,17 +89,14 @@ fn a_store_that_reads_its_clock_gets_clock_faults() {
 #[test]
 fn served_bugs_are_found_with_what_is_inferred() {
     let cases = [
-        ("merge-equal-values", "VIOLATED"),
-        ("reconcile-one-parent", "dominance"),
-        ("wall-clock-dots", "inferred the fault clock"),
+        ("merge-equal-values", "dotted", "VIOLATED"),
+        ("reconcile-one-parent", "versioned", "dominance"),
+        ("wall-clock-dots", "dotted", "inferred the fault clock"),
     ];
-    of_each(&search::sample(3, cases), |(bug, words)| {
-        fuzz(
-            bug,
-            &served(&format!("faulty:{bug}")),
-            "--runs 100 --ops 100 --verbose",
-        )
-        .expect(1, &[words]);
+    of_each(&search::sample(3, cases), |(bug, control, words)| {
+        let options = "--runs 12 --ops 100 --verbose";
+        fuzz(bug, &served(&format!("faulty:{bug}")), options).expect(1, &[words]);
+        fuzz(&format!("{bug}-control"), &served(control), options).expect(0, &["VALID"]);
     });
 }
 

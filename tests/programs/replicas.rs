@@ -60,14 +60,15 @@ fn assert_correct(stores: &[(&str, bool)], seed: u64, runs: u64) {
 
 #[test]
 fn correct_stores_pass_and_say_what_was_not_checked() {
-    let stores = [
-        ("State", true),
+    // Each broken store is this one with a bug, so it always runs.
+    assert_correct(&[("State", true)], 1, RUNS);
+    let others = [
         ("Operations", true),
         ("StaleReads", true),
         ("Quorum", false),
         ("SharedFiles", false),
     ];
-    assert_correct(&search::sample(5, stores), 1, RUNS);
+    assert_correct(&search::sample(4, others), 1, RUNS);
 }
 
 #[test]
