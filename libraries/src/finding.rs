@@ -460,8 +460,7 @@ impl Finding {
     }
 }
 
-/// The steps and the failing call, without the headline.
-/// The steps and the evidence. The alternate form leaves out how far it was shrunk.
+/// The steps and the failing call, without the headline. The alternate form leaves out how far it was shrunk.
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (number, event) in (1..).zip(&self.events) {
