@@ -16,7 +16,7 @@ const LEAD_TIME: Nanos = Nanos::from_micros(200);
 /// The most file operations that are recorded in a run.
 const MAX_RECORDED: usize = 100_000;
 
-/// The file operations of a run, apart from those of its first start.
+/// The file operations of a run, apart from those of its first start and of the check of its recovery.
 #[derive(Debug, Default)]
 pub(crate) struct FileOperations {
     /// The operations of each site, oldest first.
@@ -24,6 +24,7 @@ pub(crate) struct FileOperations {
     /// The sites at which a node crashed.
     pub(crate) hit: BTreeSet<u64>,
     recorded: usize,
+    has_plan_ended: bool,
     /// The time of the current event, once the run has begun.
     event: Option<Nanos>,
     /// The latest operation of each running node, with its site.
@@ -37,6 +38,11 @@ pub(crate) struct FileOperations {
 impl FileOperations {
     pub(super) const fn on_event(&mut self, now: Nanos) {
         self.event = Some(now);
+    }
+
+    /// Stops recording, since no crash can be aimed at what follows the plan.
+    pub(super) const fn end_plan(&mut self) {
+        self.has_plan_ended = true;
     }
 
     /// Records an operation that a node has reached by `now`. The tracer's site is refined by what the node is handling.
@@ -72,7 +78,7 @@ impl FileOperations {
             }
             None => (since, nth),
         };
-        if self.recorded < MAX_RECORDED {
+        if self.recorded < MAX_RECORDED && !self.has_plan_ended {
             self.recorded += 1;
             self.by_site.entry(site).or_default().push(point);
             let delay = now.since(since);
@@ -95,5 +101,22 @@ impl FileOperations {
     pub(super) fn on_crash(&mut self, node: u32) {
         self.hit
             .extend(self.latest.get(&node).map(|(site, _)| *site));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn operations_after_the_plan_are_no_sites() {
+        let (mut operations, member) = (FileOperations::default(), Member::default());
+        operations.on_event(Nanos(1));
+        operations.record(0, &member, 1, Nanos(1));
+        operations.end_plan();
+        operations.record(0, &member, 1, Nanos(2));
+        operations.record(0, &member, 2, Nanos(3));
+        let counts: Vec<_> = operations.by_site.values().map(Vec::len).collect();
+        assert_eq!((counts, operations.aims.len()), (vec![1], 1));
     }
 }

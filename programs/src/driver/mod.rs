@@ -440,6 +440,10 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         self.handle_extra(node, request, out);
     }
 
+    fn end_plan(&mut self) {
+        self.file_operations.end_plan();
+    }
+
     fn take_disk_events(&mut self) -> Vec<DiskEvent> {
         std::mem::take(&mut self.extra.events)
     }

@@ -371,6 +371,10 @@ pub trait Nodes<W: Workload = Siblings> {
     ) {
     }
 
+    /// Announces that the next requests are no steps of the plan, so that no other plan can repeat them.
+    #[doc(hidden)]
+    fn end_plan(&mut self) {}
+
     /// Takes what has happened to the node with a failing disk since the last call.
     #[doc(hidden)]
     fn take_disk_events(&mut self) -> Vec<DiskEvent> {

@@ -53,6 +53,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             history.clients.len(),
         );
         let events = self.simulation.trace_length();
+        self.nodes.end_plan();
         let has_recovered = self.serves_again(write);
         self.history.operations.truncate(operations);
         self.history.keys.truncate(keys);
