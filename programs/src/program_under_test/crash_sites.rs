@@ -6,6 +6,7 @@
 use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
 
 use sibcheck_campaign::CheckedRun;
+use sibcheck_checkers_core::Claim;
 use sibcheck_simulator::{
     plans::{
         ExtendedPlan, ExtraFault, Plan, Position, Shape,
@@ -273,13 +274,15 @@ impl CrashSites {
         site.tries += 1;
         site.is_done = site.tries.is_multiple_of(outages.len());
         let source = Arc::clone(&site.source);
+        // Further crashes come with writes. Under the claim eventual, these could repair a loss before a read must show it.
+        let is_last = hits_all && shape.claim == Claim::Eventual;
         let unhit = self
             .sites
             .values_mut()
             .filter(|site| !site.is_hit && site.tries == 0);
         let further: Vec<_> = unhit
             .filter_map(|site| site.aim.take())
-            .take(MAX_FURTHER_SITES)
+            .take(if is_last { 0 } else { MAX_FURTHER_SITES })
             .collect();
         let plan = ending.at_crash_point(&source.run.plan, &source.begun, point, &further);
         let (cost, extra_faults) = (
@@ -297,4 +300,65 @@ fn is_within(plan: &Plan, shape: &Shape) -> bool {
             .faults
             .iter()
             .all(|fault| shape.faults.contains(&fault.what.name()))
+}
+
+#[cfg(test)]
+mod tests {
+    use sibcheck_simulator::{
+        plans::{SeededChoices, Time, generate},
+        simulation::FaultName,
+        workloads::Dialect,
+    };
+
+    use super::*;
+
+    /// The number of faults in the first plan for two sites on three nodes.
+    fn first_faults(claim: Claim) -> usize {
+        let mut shape = Shape {
+            claim,
+            faults: Vec::new(),
+            time: Time::Virtual,
+            ..Shape::of_program(Dialect::LinKv, 3)
+        };
+        let source = Arc::new(Source {
+            run: generate(&shape, &mut SeededChoices::new(1), String::new()).into(),
+            begun: Vec::new(),
+            cost: 1,
+        });
+        let mut sites = CrashSites::default();
+        for nth in [1, 2] {
+            let point = CrashPoint {
+                node: 0,
+                since: Nanos(1),
+                nth,
+                at: Nanos(2),
+                is_of_start: false,
+            };
+            let site = Site {
+                source: Arc::clone(&source),
+                points: [point; POINTS_PER_SITE],
+                aim: Some(Aim {
+                    node: 0,
+                    nth,
+                    delay: Nanos(1),
+                    is_of_start: false,
+                }),
+                count: 1,
+                tries: 0,
+                error_tries: 0,
+                is_done: false,
+                is_hit: false,
+                is_of_directed_run: false,
+            };
+            sites.add(nth.into(), site);
+        }
+        shape.faults.push(FaultName::Crash);
+        sites.next_plans(&shape, None, 0)[0].plan.faults.len()
+    }
+
+    #[test]
+    fn nothing_follows_a_crash_of_all_nodes_if_only_final_reads_show_a_loss() {
+        assert_eq!(first_faults(Claim::Eventual), 3);
+        assert_eq!(first_faults(Claim::Linearizable), 4);
+    }
 }
