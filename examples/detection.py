@@ -28,6 +28,8 @@ QUORUMS = "3-1-1 3-1-2 3-2-1 3-1-3 3-3-1 3-2-2-sloppy 3-2-2-blocking 3-2-2-slopp
 CORRECT = ["versioned", "dotted", "dynamo", *(f"dynamo:{name}" for name in QUORUMS.split()), "raft", "raft:log", "raft:lease"]
 # With W = 1, a new disk may lose a write (docs/stores/overview.md). With R = 1 and the claim quorum, a read may hit that disk.
 NEED_THEIR_DISKS = ["dynamo:3-1-1", "dynamo:3-2-1", "dynamo:3-3-1", "dynamo:3-1-3"]
+# These break no invariant, so only a declared recovery makes them fail.
+BUGS_OF_RECOVERY = ["faulty:suspected-for-ever", "faulty:loyal-for-ever"]
 VERDICTS = ["VIOLATED", "FAILED", "conditional", "UNKNOWN", "VALID"]
 SECONDS, MAX_RUNS, SEEDS_IN_PROCESS = 60, 5000, 5
 
@@ -103,7 +105,8 @@ def row(store):
 
 
 bases = dict(re.findall(r"(faulty:[a-z-]+) +([a-z]+):", output("stores")))
-stores = [f"faulty:{name}" if f"faulty:{name}" in bases else name for name in rest[2:]] or [*CORRECT, *bases]
+violating = [store for store in bases if store not in BUGS_OF_RECOVERY]
+stores = [f"faulty:{name}" if f"faulty:{name}" in bases else name for name in rest[2:]] or [*CORRECT, *violating]
 header = ["store", "runs in process", "without a profile", "with a profile"] + ["`check`"] * (check_seeds > 0)
 print("|", " | ".join(header), "|\n|" + " --- |" * len(header))
 found, false_alarms = Counter(), Counter()
