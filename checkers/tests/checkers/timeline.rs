@@ -167,6 +167,16 @@ fn a_node_that_was_ended_may_have_forgotten_something() {
 }
 
 #[test]
+fn a_power_loss_is_told_although_all_was_synced() {
+    let fault = r#""kind":"power-loss","node":"n1","began_ns":61000000,"ended_ns":61500000,"affected":0,"unsynced":0"#;
+    let told = told(&lost(&[fault]));
+    assert!(
+        told[2].starts_with("2a. at 61 ms n1 lost power"),
+        "{told:?}"
+    );
+}
+
+#[test]
 fn what_affected_nothing_or_was_before_or_after_is_not_told() {
     let faults = [
         r#""kind":"crash","node":"n1","began_ns":1000000,"ended_ns":2000000,"affected":0,"unsynced":0"#,

@@ -11,7 +11,7 @@ use serde_json::{Value as Json, json};
 use super::Teller;
 use crate::{
     format::fault_as_json,
-    history::{AffectedMessage, Fault, History, OpId, Party, TimeNs},
+    history::{AffectedMessage, Fault, FaultKind, History, OpId, Party, TimeNs},
     object::Object,
     relations::{MOST_OPERATIONS, Relation},
     sorting::Order,
@@ -171,7 +171,7 @@ pub(crate) fn last_moments<A: Object>(history: &History<A>, most: usize) -> Vec<
     let faults = history
         .faults
         .iter()
-        .filter(|fault| fault.may_have_affected());
+        .filter(|fault| fault.messages > 0 || is_relevant_restart(fault));
     let begin = faults
         .map(|fault| fault.began)
         .max()
@@ -183,6 +183,11 @@ pub(crate) fn last_moments<A: Object>(history: &History<A>, most: usize) -> Vec<
         &mut moments,
     );
     moments
+}
+
+/// Whether a node may have forgotten something. A power loss takes a program's memory, even if its files were synced.
+fn is_relevant_restart(fault: &Fault) -> bool {
+    fault.may_have_forgotten() || matches!(fault.kind, FaultKind::PowerLoss(_))
 }
 
 /// Inserts the faults that affected something in a span of time, or may have, each after the operation that it followed. The
@@ -199,7 +204,7 @@ fn add_faults<A: Object>(
         .collect();
     let mut faults: Vec<(TimeNs, usize, String)> = (0..)
         .zip(&history.faults)
-        .filter(|(_, fault)| fault.may_have_affected())
+        .filter(|(_, fault)| fault.messages > 0 || is_relevant_restart(fault))
         .filter_map(|(at, fault)| {
             let within = Within {
                 fault,
@@ -293,7 +298,7 @@ impl Within<'_> {
 
         let (messages, known) = self.messages();
         let lost =
-            self.fault.may_have_forgotten() && (self.begin..=self.end).contains(&self.fault.began);
+            is_relevant_restart(self.fault) && (self.begin..=self.end).contains(&self.fault.began);
         let lasts = self.fault.ended.is_none_or(|ended| ended >= self.begin);
         if self.fault.began > self.end || !lasts || (messages == 0 && !lost) {
             return None;
