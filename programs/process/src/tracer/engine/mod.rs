@@ -276,7 +276,12 @@ impl Tracer {
     /// if the durable state is unknown and nothing was changed.
     pub(crate) fn lose_power(&mut self, keeps_names: bool) -> io::Result<Option<u64>> {
         match &mut self.storage {
-            Some(storage) => storage.lose_power(keeps_names),
+            Some(storage) => {
+                // The state may have been unknown since the start, which no call has recorded.
+                let unknown = storage.unknown().map(str::to_owned);
+                self.leaks.storage.extend(unknown);
+                storage.lose_power(keeps_names)
+            }
             None => Ok(None),
         }
     }
