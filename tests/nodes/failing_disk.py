@@ -1,13 +1,15 @@
 """Registers in a log with checksums, for one node. The argument names how it writes, or what it gets wrong.
 
-correct under all faults: (none), rewrites, dsync, redirect, keeps (an action)
-under disk-error: swallows, no-count, resyncs (with a power loss)
+correct under all faults: (none), rewrites, dsync, redirect, cuts-back, reopens, keeps (an action)
+under disk-error: swallows, no-count, leaves-part, denies; with a power loss: resyncs, duplicates
 under corruption: trusts
 under power-loss: header
 under crash: empties
 with actions: forgets; refuses responds to each with an error
 """
 
+import contextlib
+import errno
 import json
 import os
 import sys
@@ -15,7 +17,9 @@ import zlib
 
 WAY = sys.argv[1] if len(sys.argv) > 1 else ""
 HEADER = 4096 if WAY == "header" else 0
-log = os.open("log", os.O_RDWR | os.O_CREAT | (os.O_DSYNC if WAY == "dsync" else 0))
+IS_SYNCHRONOUS = WAY in ("dsync", "denies")
+log = os.open("log", os.O_RDWR | os.O_CREAT | (os.O_DSYNC if IS_SYNCHRONOUS else 0))
+second = os.open("log", os.O_RDWR) if WAY == "reopens" else os.dup(log)
 data, length = {}, HEADER
 
 
@@ -24,7 +28,7 @@ def load():
     *lines, tail = os.pread(log, 1 << 24, HEADER).split(b"\n")
     for line in lines:
         if not is_intact(line):
-            if WAY in ("trusts", "swallows", "no-count", "resyncs", "header"):
+            if WAY in ("trusts", "swallows", "no-count", "resyncs", "header", "leaves-part", "duplicates"):
                 break
             sys.exit("damaged")
         data.update(json.loads(line[8:]))
@@ -64,10 +68,13 @@ def write(part, offset):
 
 
 def sync(record):
+    if WAY in ("reopens", "duplicates"):
+        with contextlib.suppress(OSError):
+            os.fsync(second)
     try:
         if WAY == "header":
             os.pwritev(log, [b"%8d" % length], 0, os.RWF_DSYNC)
-        elif WAY != "dsync":
+        elif not IS_SYNCHRONOUS:
             os.fsync(log)
     except OSError:
         if WAY not in ("resyncs", "rewrites"):
@@ -84,11 +91,20 @@ def store(key, value):
     try:
         append(record)
         sync(record)
-    except OSError:
+    except OSError as error:
+        if WAY == "denies" and error.errno == errno.EIO:
+            length = os.fstat(log).st_size
+            return {"type": "error", "code": 11}
+        if WAY in ("cuts-back", "leaves-part") and error.errno == errno.ENOSPC:
+            if WAY == "cuts-back":
+                os.ftruncate(log, length)
+            length = os.fstat(log).st_size
+            return {"type": "error", "code": 11}
         if WAY != "swallows":
             raise
     data[key] = value
     length += len(record)
+    return {}
 
 
 def handle(body):
@@ -100,8 +116,7 @@ def handle(body):
             data.clear()
         return {"type": "error", "code": 11, "text": "not now"} if WAY == "refuses" else {}
     if kind == "write":
-        store(key, body["value"])
-        return {}
+        return store(key, body["value"])
     if kind != "read":
         return {"type": "error", "code": 10}
     return {"value": data[key]} if key in data else {"type": "error", "code": 20}

@@ -33,7 +33,7 @@ fn each_mistake_is_found_and_its_control_passes() {
     }
     let cases = [
         ("", "swallows", "disk-error", "had a disk error: "),
-        ("redirect", "no-count", "disk-error", "of log was short"),
+        ("redirect", "no-count", "disk-error", "ended after byte"),
         (
             "rewrites",
             "resyncs",
@@ -52,6 +52,22 @@ fn each_mistake_is_found_and_its_control_passes() {
     of_each(&cases, |(control, mistake, faults, words)| {
         check(control, faults).expect(0, &["VALID"]);
         check(mistake, faults).expect(1, &[words]);
+    });
+}
+
+#[test]
+fn a_store_is_judged_by_what_a_failed_call_leaves_on_linux() {
+    if !have("python3") {
+        return;
+    }
+    let cases = [
+        ("cuts-back", "leaves-part", "of log filled the disk"),
+        ("dsync", "denies", "of log failed with EIO"),
+        ("reopens", "duplicates", "fsync of log failed with EIO"),
+    ];
+    of_each(&cases, |(control, mistake, words)| {
+        check(control, "power-loss,disk-error").expect(0, &["VALID"]);
+        check(mistake, "power-loss,disk-error").expect(1, &[words]);
     });
 }
 

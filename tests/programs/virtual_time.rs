@@ -8,6 +8,7 @@
     clippy::disallowed_methods
 )]
 
+mod disk_errors;
 mod hostile;
 use std::{
     fs,
@@ -54,6 +55,7 @@ impl Traced {
         let launch = Launch {
             argv: argv.iter().map(|word| (*word).to_owned()).collect(),
             folder: folder.join("data"),
+            variables: &[],
             stderr_file: folder.join("stderr"),
             name: name.to_owned(),
             guard: None,

@@ -1,7 +1,12 @@
 //! What a program's file descriptors refer to.
 
 use std::{
-    collections::BTreeMap, fs, io::Read, ops::RangeInclusive, os::fd::OwnedFd, sync::OnceLock,
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    io::Read,
+    ops::RangeInclusive,
+    os::fd::OwnedFd,
+    sync::OnceLock,
 };
 
 use nix::libc;
@@ -143,6 +148,16 @@ impl Descriptors {
 /// The path by which we open a thread's descriptor.
 pub(super) fn path(tid: i32, number: u32) -> String {
     format!("/proc/{tid}/fd/{number}")
+}
+
+/// The descriptors that a thread has open, in ascending order.
+pub(super) fn numbers(tid: i32) -> BTreeSet<u32> {
+    let entries = fs::read_dir(format!("/proc/{tid}/fd"))
+        .into_iter()
+        .flatten();
+    entries
+        .filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok())
+        .collect()
 }
 
 /// Our own duplicate of a descriptor of a process; `None` where `pidfd_getfd` is refused.

@@ -7,10 +7,10 @@ use std::{
     fs::{self, File, OpenOptions},
     io,
     ops::Range,
-    os::unix::fs::FileExt,
+    os::unix::fs::{FileExt, MetadataExt},
 };
 
-use super::{super::memory::page_bytes, Snapshot, Storage, SyncId};
+use super::{super::memory::page_bytes, Extent, Snapshot, Storage, SyncId};
 use crate::sparse::{for_each_difference, read_range};
 
 /// The content of each such page, by inode and offset. A page with other content was written through a mapping.
@@ -32,16 +32,27 @@ impl Storage {
         }
     }
 
+    /// Records a synchronous write that has changed its file, but whose sync has failed.
+    pub(in super::super) fn record_failed_write(&mut self, extent: Extent, drops_pages: bool) {
+        if let Ok(file) = extent.file.metadata() {
+            self.on_write(file.ino(), extent.range.clone().unwrap_or(0..u64::MAX));
+        }
+        let sync = self.begin_sync([extent]);
+        self.fail_sync(sync, drops_pages);
+    }
+
     fn drop_pages(&mut self, snapshot: &Snapshot) -> io::Result<()> {
         let (content, durable) = (
             File::open(&snapshot.path)?,
             self.synced_content(snapshot.inode)?,
         );
+        let length = content.metadata()?.len();
+        let range = snapshot.range.clone().unwrap_or(0..length);
         let mut pages = BTreeSet::new();
         for_each_difference(
             &content,
             durable.as_ref(),
-            0..content.metadata()?.len(),
+            range.start..range.end.min(length),
             |offset| {
                 pages.insert(offset - offset % page_bytes());
             },

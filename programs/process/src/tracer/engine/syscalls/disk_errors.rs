@@ -2,15 +2,17 @@
 //!
 //! An error counts the same operations as a crash point. From its own on, it strikes the first one that can have it.
 
-use nix::{errno::Errno, libc};
+use nix::errno::Errno;
 use sibcheck_base::{extra_fault::DiskError, node_clock::Run};
 
 use super::{
-    super::{Tracer, descriptors, processor::Syscall, scheduling::Switch, thread::State},
+    super::{Tracer, scheduling::Switch, thread::State},
     Call,
     mappings::Mapping,
     operands::{Change, Effect},
+    short_write::ShortWrite,
     sites,
+    sync_errors::SyncErrors,
 };
 use crate::{DiskReport, PlannedError};
 
@@ -26,6 +28,9 @@ pub(in super::super) struct FailingDisk {
     /// The error that has not struck yet. Its `nth` counts down.
     planned: Option<PlannedError>,
     full_until: Run,
+    /// A write has filled the disk, and no call has failed yet. The next one does, however long that write has taken.
+    has_just_filled: bool,
+    pub(super) sync_errors: SyncErrors,
     /// The thread whose sync stalls.
     stalled: Option<i32>,
     /// The calls that have found the disk full since it filled.
@@ -35,14 +40,14 @@ pub(in super::super) struct FailingDisk {
 }
 
 /// What a fault does to a file operation.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(super) enum FileFault {
     /// The program dies before it.
     Crash,
-    /// It is not executed, and fails.
+    /// It fails. Only a synchronous write is executed first.
     Error(Errno),
     /// This shorter write is executed in its place.
-    Short(Syscall),
+    Short(ShortWrite),
     /// It is handled again at this time.
     Stall(Run),
 }
@@ -61,6 +66,12 @@ impl FailingDisk {
     pub(super) fn ends_stall(&mut self, tid: i32) -> bool {
         self.stalled.take_if(|stalled| *stalled == tid).is_some()
     }
+
+    /// Reports that a call has returned the error of an earlier sync.
+    pub(super) fn report_earlier_error(&mut self, call: &str) {
+        let phrase = format!("{call} reported the earlier EIO");
+        self.report.failures.push(phrase);
+    }
 }
 
 impl Tracer {
@@ -71,6 +82,7 @@ impl Tracer {
             return false;
         }
         self.disk.full_until = 0;
+        self.disk.has_just_filled = false;
         let is_held = |tid: &i32| matches!(self.threads.state(*tid), Some(State::Held(_)));
         let Some(tid) = self.disk.stalled.filter(is_held) else {
             return false;
@@ -87,9 +99,10 @@ impl Tracer {
 
     /// Counts a file operation, and returns the error that strikes it.
     pub(super) fn disk_error_at(&mut self, call: &Call) -> Option<FileFault> {
-        if self.now < self.disk.full_until {
+        if self.now < self.disk.full_until || self.disk.has_just_filled {
             self.operation_of(call)
                 .filter(|kind| *kind != Operation::Sync)?;
+            self.disk.has_just_filled = false;
             self.advance_to(self.now + FAILED_CALL_TIME);
             let (call, disk) = (sites::describe(call), &mut self.disk);
             if disk.refused.len() < MAX_REFUSED && !disk.refused.contains(&call) {
@@ -111,19 +124,24 @@ impl Tracer {
                 (FileFault::Error(Errno::EIO), "failed with EIO".to_owned())
             }
             (DiskError::NoSpace, Operation::Write | Operation::Creation) => {
-                (self.disk.full_until, self.disk.refused) = (until, vec![sites::describe(call)]);
-                (
-                    FileFault::Error(Errno::ENOSPC),
-                    "failed with ENOSPC".to_owned(),
-                )
+                self.disk.full_until = until;
+                self.disk.refused.clear();
+                if let Some(part) = ShortWrite::filling_disk(call) {
+                    self.disk.has_just_filled = true;
+                    let effect = format!("filled the disk, and ended after byte {}", part.length);
+                    (FileFault::Short(part), effect)
+                } else {
+                    self.disk.refused.push(sites::describe(call));
+                    (
+                        FileFault::Error(Errno::ENOSPC),
+                        "failed with ENOSPC".to_owned(),
+                    )
+                }
             }
             (DiskError::ShortWrite, Operation::Write) => {
-                let shorter = shortened(call)?;
-                let written = shorter.arguments[2];
-                (
-                    FileFault::Short(shorter),
-                    format!("was short, and ended after byte {written}"),
-                )
+                let part = ShortWrite::half_of(call)?;
+                let effect = format!("was short, and ended after byte {}", part.length);
+                (FileFault::Short(part), effect)
             }
             (DiskError::Stall, Operation::Sync) => {
                 self.disk.stalled = Some(call.tid);
@@ -166,28 +184,4 @@ impl Tracer {
         };
         applies.then_some(operation)
     }
-}
-
-/// A write of the first half of a call's first buffer.
-fn shortened(call: &Call) -> Option<Syscall> {
-    let [descriptor, mut buffer, mut length, offset, ..] = call.syscall.arguments;
-    let has_flags = call.syscall.int(5) != 0;
-    let number = match call.name {
-        "write" | "writev" => libc::SYS_write,
-        "pwrite64" | "pwritev" => libc::SYS_pwrite64,
-        "pwritev2" if !has_flags && offset == u64::MAX => libc::SYS_write,
-        "pwritev2" if !has_flags => libc::SYS_pwrite64,
-        _ => return None,
-    };
-    if call.name.contains('v') && length > 0 {
-        [buffer, length] = call
-            .memory
-            .read_word_pair(buffer)
-            .ok()?
-            .map(i64::cast_unsigned);
-    }
-    // Such a write would have to be aligned.
-    let is_direct = descriptors::flags(call.tid, call.syscall.int(0)) & libc::O_DIRECT != 0;
-    (length > 1 && !is_direct)
-        .then(|| Syscall::new(number, [descriptor, buffer, length / 2, offset]))
 }

@@ -5,7 +5,7 @@
 
 use std::{cell::LazyCell, fs::File, os::unix::fs::MetadataExt};
 
-use nix::libc;
+use nix::{errno::Errno, libc};
 use sibcheck_ptrace::Alarm;
 
 use super::{
@@ -13,6 +13,7 @@ use super::{
         Tracer,
         descriptors::{self, Descriptor},
         preemption::CLOCK_TICK,
+        processor::Syscall,
         storage::{Extent, Storage, SyncId},
     },
     Action, Call, Decision, ExitHandler,
@@ -20,6 +21,7 @@ use super::{
     mappings::Mapping,
     operands::{Change, Effect, Operand},
     sites, status,
+    sync_errors::{self, DoubtfulSync, Outcome},
     written::Destination,
 };
 
@@ -85,6 +87,9 @@ impl Tracer {
 /// The calls that were no crash points under the legacy rules for files, although they stopped.
 const LEGACY_OMISSIONS: [&str; 4] = ["sendfile", "splice", "copy_file_range", "fallocate"];
 
+/// The calls that write from the program's memory. If they are synchronous, their sync can fail after they have written.
+const PLAIN_WRITES: [&str; 5] = ["write", "writev", "pwrite64", "pwritev", "pwritev2"];
+
 /// Handles every call that changes a file: it takes its time, may be the crash point, and is recorded at its exit.
 pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
     let change = Change::of(call);
@@ -115,12 +120,24 @@ pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
         }
     }
     let fault = (is_operation && tracer.rules.file_operations).then(|| tracer.fault_at(call));
-    let (original, executed) = match fault.flatten() {
-        None => (call.syscall, call.syscall),
-        Some(FileFault::Short(shorter)) => (call.syscall, shorter),
+    let writes_and_syncs = || PLAIN_WRITES.contains(&call.name) && *is_synced;
+    let mut short_write = None;
+    let mut fails_to_sync = false;
+    match fault.flatten() {
+        None => {}
+        Some(FileFault::Short(part)) => short_write = Some(part),
+        Some(FileFault::Error(Errno::EIO)) if writes_and_syncs() => fails_to_sync = true,
         Some(FileFault::Error(errno)) => return Ok(Err(errno).into()),
         Some(FileFault::Stall(until)) => return Ok(Action::Hold(until)),
         Some(FileFault::Crash) => return Ok(Action::Crash),
+    }
+    let original = call.syscall;
+    let executed = short_write.as_ref().map_or(original, |part| part.syscall);
+    let doubtful = if fails_to_sync || tracer.disk.sync_errors.exist() && writes_and_syncs() {
+        let position = descriptors::position(call.tid, original.int(0));
+        DoubtfulSync::of(tracer, call, fails_to_sync).map(|sync| (sync, position))
+    } else {
+        None
     };
     let is_own = tracer.rules.follows_files && prepare(tracer, call, &change);
     let syncs = tracer.rules.durability && *is_synced;
@@ -135,10 +152,11 @@ pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
             let file = tracer.with_storage(|storage| open(storage, call.tid, number))??;
             Some((file, number, Destination::of(call, number)))
         });
-    if !is_own && written.is_none() {
+    if !is_own && written.is_none() && short_write.is_none() && doubtful.is_none() {
         return Ok(Action::Pass);
     }
     let at_exit = move |tracer: &mut Tracer, call: &Call| {
+        drop(short_write);
         call.replace(original)?;
         let Ok(length) = u64::try_from(call.registers.result()) else {
             return Ok(None);
@@ -146,13 +164,41 @@ pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
         if is_own {
             record(tracer, call, &change)?;
         }
-        if let Some((file, number, destination)) = written {
+        let extent = written.map(|(file, number, destination)| {
             let range = destination.pages(length, &file, call.tid, number);
-            tracer.with_storage(|storage| storage.record_write(Extent { file, range }, syncs));
+            Extent { file, range }
+        });
+        let outcome = match doubtful {
+            Some((sync, position)) => end_doubtful_write(tracer, call, original, &sync, position)?,
+            None => Outcome::Succeeds,
+        };
+        if let Some(extent) = extent {
+            tracer.with_storage(|storage| match outcome {
+                Outcome::Succeeds => storage.record_write(extent, syncs),
+                Outcome::Fails { drops_pages } => storage.record_failed_write(extent, drops_pages),
+            });
         }
         Ok(None)
     };
     Ok(Action::Inspect(executed, ExitHandler(Box::new(at_exit))))
+}
+
+/// Decides whether a synchronous write fails, after it has written. If so, its descriptor is back at its earlier `position`.
+fn end_doubtful_write(
+    tracer: &mut Tracer,
+    call: &Call,
+    original: Syscall,
+    sync: &DoubtfulSync,
+    position: Option<u64>,
+) -> nix::Result<Outcome> {
+    let outcome = sync.decide(tracer, call)?;
+    if let (Outcome::Fails { .. }, Some(position)) = (outcome, position) {
+        let arguments = [original.arguments[0], position, libc::SEEK_SET as u64];
+        let seek = Syscall::new(libc::SYS_lseek, arguments);
+        tracer.inject(call.tid, call.registers.syscall_address(), seek)?;
+    }
+    outcome.finish(call, original, call.registers.result())?;
+    Ok(outcome)
 }
 
 /// Whether a call that opens a file with these flags creates or empties one in the node's folder.
@@ -192,6 +238,9 @@ fn record(tracer: &mut Tracer, call: &Call, change: &Change) -> nix::Result<()> 
         .ok()
         .filter(|_| change.effect == Effect::Open)
         .map(Operand::Descriptor);
+    if opened.is_some() {
+        sync_errors::on_open(tracer, call)?;
+    }
     let file = opened.as_ref().unwrap_or(&change.file);
     if let Some(file) = file.within(&tracer.folder, call.tid) {
         tracer.stamp(&file);
@@ -245,10 +294,17 @@ pub(super) fn sync(tracer: &mut Tracer, call: &Call) -> Decision {
 }
 
 pub(super) fn syncfs(tracer: &mut Tracer, call: &Call) -> Decision {
-    match tracer.descriptor(call) {
-        Descriptor::Unknown => Ok(Action::Pass),
-        _ => sync(tracer, call),
+    let descriptor = tracer.descriptor(call);
+    if descriptor == Descriptor::Unknown {
+        return Ok(Action::Pass);
     }
+    let action = sync(tracer, call)?;
+    let has_ended = !matches!(action, Action::Hold(_));
+    if has_ended && descriptor.is_on_disk() && tracer.disk.sync_errors.take_for_syncfs() {
+        tracer.disk.report_earlier_error(call.name);
+        return Ok(Err(Errno::EIO).into());
+    }
+    Ok(action)
 }
 
 pub(super) fn msync(tracer: &mut Tracer, call: &Call) -> Decision {
@@ -294,20 +350,30 @@ fn begin_sync(
 
 /// Like [`end_sync`], for a sync that is a file operation and may have a fault.
 fn end_or_fail_sync(tracer: &mut Tracer, call: &Call, then: Action) -> Action {
-    match tracer.fault_at(call) {
-        None | Some(FileFault::Short(_)) => end_sync(tracer, call, then),
-        Some(FileFault::Crash) => Action::Crash,
-        Some(FileFault::Stall(until)) => Action::Hold(until),
-        Some(FileFault::Error(errno)) => {
-            if let Some(sync) = tracer.work.finish(call.tid) {
-                // Through a mapping, the same bytes could be written again unseen.
-                let is_mapped =
-                    call.name == "msync" || Mapping::can_write(call.tid, call.syscall.int(0));
-                tracer.with_storage(|storage| storage.fail_sync(sync, !is_mapped));
-            }
-            Err(errno).into()
+    let fails = match tracer.fault_at(call) {
+        None | Some(FileFault::Short(_)) => false,
+        Some(FileFault::Error(_)) => true,
+        Some(FileFault::Crash) => return Action::Crash,
+        Some(FileFault::Stall(until)) => return Action::Hold(until),
+    };
+    let Some(doubtful) = DoubtfulSync::of(tracer, call, fails) else {
+        return end_sync(tracer, call, then);
+    };
+    let original = call.syscall;
+    let sync = tracer.work.finish(call.tid);
+    let at_exit = move |tracer: &mut Tracer, call: &Call| {
+        let outcome = doubtful.decide(tracer, call)?;
+        if let Some(sync) = sync {
+            tracer.with_storage(|storage| match outcome {
+                Outcome::Succeeds => storage.end_sync(sync),
+                Outcome::Fails { drops_pages } => storage.fail_sync(sync, drops_pages),
+            });
         }
-    }
+        outcome.finish(call, original, 0).map(|()| None)
+    };
+    // A call without an effect leads to the exit.
+    let nothing = Syscall::new(libc::SYS_getpid, []);
+    Action::Inspect(nothing, ExitHandler(Box::new(at_exit)))
 }
 
 /// Makes durable what the sync of a call covers, and returns `then`.

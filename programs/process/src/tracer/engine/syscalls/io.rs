@@ -6,7 +6,7 @@ use super::{
     super::{Tracer, descriptors::Descriptor, preemption, processor, thread::Channel},
     Action, Call, Decision, files, machine, open_instead, random, redirect_filter,
     row::Condition,
-    signals, sockets, waits,
+    signals, sockets, sync_errors, waits,
 };
 
 /// The requests of `ioctl` that set `O_NONBLOCK` and `O_ASYNC`.
@@ -72,7 +72,7 @@ fn open_path(tracer: &mut Tracer, call: &Call, position: usize) -> Decision {
     if files::changes_by_opening(tracer, call, flags) {
         return files::change(tracer, call);
     }
-    Ok(Action::Pass)
+    Ok(sync_errors::pass_open(tracer, call))
 }
 
 /// Passes a call after which the descriptor at this position may be a file, and sees to it that writes to it stop.

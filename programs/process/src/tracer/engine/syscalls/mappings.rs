@@ -15,6 +15,7 @@ use super::{
         descriptors,
         memory::page_bytes,
         storage::{Extent, Storage},
+        thread::Threads,
     },
     Call,
 };
@@ -42,12 +43,20 @@ impl Mapping {
         Self::list(call.tid, &(address..end.unwrap_or(address)))
     }
 
-    /// Whether a thread can write to one of its open files through a mapping.
-    pub(super) fn can_write(tid: i32, number: u32) -> bool {
+    /// Whether any of these threads can write through a mapping to a file that the thread `tid` has open.
+    pub(super) fn can_write(tid: i32, number: u32, threads: &Threads) -> bool {
         let path = fs::read_link(descriptors::path(tid, number)).unwrap_or_default();
-        let all = Self::list(tid, &(0..u64::MAX));
-        all.iter()
+        threads
+            .keys()
+            .flat_map(|thread| Self::list(*thread, &(0..u64::MAX)))
             .any(|mapping| mapping.is_writable && mapping.path == path)
+    }
+
+    /// The path by which we reach the file that a thread has mapped.
+    pub(super) fn path_for_tracer(&self, tid: i32) -> PathBuf {
+        let mut path = OsString::from(format!("/proc/{tid}/root"));
+        path.push(&self.path);
+        path.into()
     }
 
     /// Those in a range of a thread's addresses.
@@ -82,9 +91,7 @@ impl Mapping {
 
     /// Opens the mapped part of the file, unless that has no name any more.
     pub(super) fn open(self, storage: &mut Storage, tid: i32) -> Option<Extent> {
-        let mut path = OsString::from(format!("/proc/{tid}/root"));
-        path.push(&self.path);
-        let file = File::open(path).ok();
+        let file = File::open(self.path_for_tracer(tid)).ok();
         let file = if storage.syncs_exactly {
             file.or_else(|| storage.open_inode(self.inode))
         } else {
