@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use sibcheck_base::files::Temporary;
+use sibcheck_base::temporary::Temporary;
 use sibcheck_campaign::{RunError, WantedFaults};
 use sibcheck_programs::{
     driver::{FailureKind, Program, converse},
@@ -32,7 +32,8 @@ pub(crate) fn run(
     cases: &[(String, Case)],
     observer: &dyn Observer,
 ) -> Result<Report, Failure> {
-    let (interrupt, folder) = (observer.interrupt(), Temporary::of_process("conform"));
+    let interrupt = observer.interrupt();
+    let folder = Temporary::new("conform").map_err(|error| Failure::machine(error.to_string()))?;
     let mut report = Report::default();
     for Selected { mut profile, .. } in programs {
         let first = report.cases.len();

@@ -32,14 +32,13 @@ pub fn read_text(path: &Path, kind: Kind) -> io::Result<String> {
 mod tests {
     use std::fs;
 
-    use sibcheck_base::files::Temporary;
+    use sibcheck_base::temporary::Temporary;
 
     use super::*;
 
     #[test]
     fn text_is_bounded_and_decoded() {
-        let folder = Temporary::of_process("text-file");
-        fs::create_dir_all(folder.path()).unwrap();
+        let folder = Temporary::new("test").unwrap();
         let path = folder.path().join("dialect");
         fs::write(&path, vec![b'#'; 1 << 20]).unwrap();
         assert_eq!(read_text(&path, Kind::Dialect).unwrap().len(), 1 << 20);

@@ -39,6 +39,7 @@ fn at_node(cluster: &Namespaces, node: usize, argv: &[&str]) -> Command {
     let launch = Launch {
         argv: argv.iter().map(|word| (*word).to_owned()).collect(),
         folder: PathBuf::new(),
+        variables: &[],
         stderr_file: PathBuf::new(),
         name: String::new(),
         guard: None,

@@ -10,6 +10,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use tempfile::{Builder, NamedTempFile};
+
 /// The kind of a file that is read as a whole.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
@@ -117,58 +119,26 @@ pub fn write(path: &Path, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) 
         write(&mut writer)?;
         return writer.flush();
     }
-    let unfinished = Unfinished::beside(path);
-    let mut writer = buffered(File::create(&unfinished.0)?);
+    let unfinished = temporary_file_in(path.parent().unwrap_or(Path::new("")))?;
+    let mut writer = buffered(unfinished.as_file());
     write(&mut writer)?;
     writer.flush()?;
-    writer.get_ref().sync_all()?;
     drop(writer);
-    fs::rename(&unfinished.0, path)
+    unfinished.as_file().sync_all()?;
+    unfinished.persist(path)?;
+    Ok(())
 }
 
-fn buffered(file: File) -> BufWriter<File> {
+fn buffered<W: Write>(file: W) -> BufWriter<W> {
     BufWriter::with_capacity(1 << 16, file)
 }
 
-/// A temporary file that is removed unless it was renamed.
-struct Unfinished(PathBuf);
-
-impl Unfinished {
-    fn beside(path: &Path) -> Self {
-        let mut name = std::ffi::OsString::from(".");
-        name.push(path.file_name().unwrap_or_default());
-        name.push(format!(".{}.part", std::process::id()));
-        Self(path.with_file_name(name))
-    }
-}
-
-impl Drop for Unfinished {
-    fn drop(&mut self) {
-        let _ = fs::remove_file(&self.0);
-    }
-}
-
-/// A temporary folder. It is removed with its content when this value is dropped.
-#[derive(Debug)]
-pub struct Temporary(PathBuf);
-
-impl Temporary {
-    /// A folder for this process in the system's temporary folder. It is created when first used.
-    pub fn of_process(what: &str) -> Self {
-        let pid = std::process::id();
-        Self(std::env::temp_dir().join(format!("sibcheck-{what}-{pid}")))
-    }
-
-    /// The path of the folder.
-    pub fn path(&self) -> &Path {
-        &self.0
-    }
-}
-
-impl Drop for Temporary {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
-    }
+/// Creates a hidden file with a new name and the usual permissions. It is removed unless it is persisted.
+pub(crate) fn temporary_file_in(folder: &Path) -> io::Result<NamedTempFile> {
+    Builder::new()
+        .prefix(".sibcheck-")
+        .suffix(".part")
+        .make_in(folder, |path| File::create_new(path))
 }
 
 /// Removes a folder when this value is dropped, if the folder is empty and did not exist before.
@@ -200,7 +170,7 @@ const ATTEMPTS: usize = 100;
 /// # Errors
 ///
 /// When the folder cannot be created, or `write` fails.
-pub fn in_folder(folder: &Path, mut write: impl FnMut() -> io::Result<()>) -> io::Result<()> {
+pub fn in_folder<T>(folder: &Path, mut write: impl FnMut() -> io::Result<T>) -> io::Result<T> {
     let mut attempt = || make(folder).and_then(|()| write());
     for _ in 1..ATTEMPTS {
         match attempt() {
@@ -229,16 +199,51 @@ fn make(folder: &Path) -> io::Result<()> {
     })
 }
 
-/// Removes a folder with all that is in it, if it exists.
+/// Removes a folder with all that is in it, if it exists, although a part of it is read-only. Follows no link.
 ///
 /// # Errors
 ///
 /// When it exists and cannot be removed.
 pub fn remove_folder(folder: &Path) -> io::Result<()> {
     match fs::remove_dir_all(folder) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        _ => Ok(()),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        #[cfg(unix)]
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+            unlock_folders(folder)?;
+            fs::remove_dir_all(folder)
+        }
+        result => result,
     }
+}
+
+/// Gives the owner full access to a folder and to those below it. Follows no link. Returns the folders that lacked it,
+/// outermost first, with their former permissions.
+///
+/// # Errors
+///
+/// When a folder belongs to another user.
+#[cfg(unix)]
+pub fn unlock_folders(folder: &Path) -> io::Result<Vec<(PathBuf, fs::Permissions)>> {
+    use std::os::unix::fs::PermissionsExt;
+    const FULL_ACCESS: u32 = 0o700;
+
+    let mut unlocked = Vec::new();
+    let mut pending = vec![folder.to_owned()];
+    while let Some(path) = pending.pop() {
+        let metadata = fs::symlink_metadata(&path)?;
+        if !metadata.is_dir() {
+            continue;
+        }
+        let mode = metadata.permissions().mode();
+        if mode & FULL_ACCESS != FULL_ACCESS {
+            fs::set_permissions(&path, fs::Permissions::from_mode(mode | FULL_ACCESS))?;
+            unlocked.push((path.clone(), metadata.permissions()));
+        }
+        for entry in fs::read_dir(&path)? {
+            pending.push(entry?.path());
+        }
+    }
+    Ok(unlocked)
 }
 
 /// Checks that files can be written into a folder, which need not exist yet. Leaves nothing behind.
@@ -251,10 +256,7 @@ pub fn can_hold_files(folder: &Path) -> io::Result<()> {
         .ancestors()
         .take_while(|part| !part.as_os_str().is_empty() && !part.exists())
         .collect();
-    let tried = in_folder(folder, || {
-        let probe = Unfinished::beside(&folder.join("probe"));
-        fs::write(&probe.0, b"probe")
-    });
+    let tried = in_folder(folder, || temporary_file_in(folder)?.write_all(b"probe"));
     for made in missing {
         let _ = fs::remove_dir(made);
     }
@@ -264,9 +266,8 @@ pub fn can_hold_files(folder: &Path) -> io::Result<()> {
 /// Whether the disk of a folder, or the user's quota on it, lacks room for another MiB.
 #[doc(hidden)]
 pub fn is_disk_full(folder: &Path) -> bool {
-    let probe = folder.join(".sibcheck-space");
-    let written = fs::write(&probe, vec![1; 1 << 20]);
-    let _ = fs::remove_file(probe);
+    let written =
+        temporary_file_in(folder).and_then(|mut probe| probe.write_all(&vec![1; 1 << 20]));
     written.is_err_and(|error| {
         matches!(
             error.kind(),
@@ -279,10 +280,8 @@ pub fn is_disk_full(folder: &Path) -> bool {
 mod tests {
     use super::*;
 
-    fn folder(name: &str) -> Temporary {
-        let folder = Temporary::of_process(&format!("files-{name}"));
-        fs::create_dir_all(folder.path()).unwrap();
-        folder
+    fn folder() -> tempfile::TempDir {
+        tempfile::tempdir().unwrap()
     }
 
     fn inside(folder: &Path) -> Vec<String> {
@@ -303,7 +302,7 @@ mod tests {
 
     #[test]
     fn a_file_is_written_whole_or_not_at_all() {
-        let folder = folder("whole");
+        let folder = folder();
         let path = folder.path().join("file");
         write(&path, |out| out.write_all(b"first")).unwrap();
         assert_eq!(fs::read(&path).unwrap(), b"first");
@@ -336,7 +335,7 @@ mod tests {
 
     #[test]
     fn a_folder_that_others_remove_is_made_again() {
-        let folder = folder("shared");
+        let folder = folder();
         let shared = folder.path().join("results");
         std::thread::scope(|scope| {
             for _ in 0..4 {
@@ -352,7 +351,7 @@ mod tests {
 
     #[test]
     fn a_folder_is_tried_and_nothing_is_left() {
-        let folder = folder("tried");
+        let folder = folder();
         let deep = folder.path().join("a/b");
         can_hold_files(&deep).unwrap();
         assert_eq!(inside(folder.path()), [""; 0]);

@@ -22,6 +22,7 @@ pub mod readable;
 pub mod registry;
 pub mod sorting;
 pub mod stopwatch;
+pub mod temporary;
 pub mod time;
 pub mod timers;
 #[doc(hidden)]

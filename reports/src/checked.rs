@@ -159,6 +159,11 @@ pub struct Checked {
 }
 
 impl Checked {
+    /// What the nodes of a program got from the working directory, if anything.
+    pub fn provided_files(&self) -> Option<&str> {
+        self.program.as_ref()?.provided_files.as_deref()
+    }
+
     /// The name of the store, or `program`.
     pub fn subject(&self) -> String {
         let store = self.store.map(|store| store.to_string());
@@ -428,9 +433,8 @@ pub struct ProgramFigures {
     /// The kinds of keys and values that it does not accept, which were therefore left out.
     #[cfg(feature = "programs")]
     pub not_taken: Vec<UnsupportedKind>,
-    /// Whether the folders of its nodes have links to what is in the working folder of this process, since they do
-    /// not start without.
-    pub links: bool,
+    /// What its nodes get from the working directory, if anything.
+    pub provided_files: Option<String>,
     /// The request that it does not know, which was therefore left out.
     #[cfg(feature = "programs")]
     pub unknown_request: Option<UnknownRequest>,

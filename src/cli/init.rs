@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args};
-use sibcheck_base::files::IfEmpty;
+use sibcheck_base::temporary::Temporary;
 
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_libraries::Model;
@@ -112,11 +112,12 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
         ..Profile::default()
     };
     // The folder stays if a node has failed in it.
-    let folder = std::env::temp_dir().join(format!("sibcheck-init-{}", std::process::id()));
-    let _nodes = IfEmpty::goes(&folder);
+    let folder = Temporary::new("init")
+        .map_err(|error| Failure::machine(error.to_string()))?
+        .keeping_content();
     let terminal = Terminal::listen(RESULTS_FOLDER)?;
 
-    let mut probes = program::probes(&profile, &folder, Policy::FUZZ, &terminal)?;
+    let mut probes = program::probes(&profile, folder.path(), Policy::FUZZ, &terminal)?;
     let (mut names, mut prepared) = (Vec::new(), Vec::new());
     for dialect in program::dialects(&mut probes, &profile, &terminal)? {
         output::tell(&format!("probing the dialect {}", Outside(&dialect.name)));

@@ -7,7 +7,7 @@ use std::{
 };
 
 use clap::Args;
-use sibcheck_base::files::Temporary;
+use sibcheck_base::temporary::Temporary;
 use sibcheck_campaign::Shard;
 use sibcheck_checkers::outside;
 use sibcheck_programs::driver::NodeNames;
@@ -295,7 +295,8 @@ fn find_cases<'s>(
 
 pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, Failure> {
     let task = Task::begin("replaying");
-    let (folder, machine) = (Temporary::of_process("replay"), RwLock::new(()));
+    let folder = Temporary::new("replay").map_err(|error| Failure::machine(error.to_string()))?;
+    let machine = RwLock::new(());
     let sources = arguments.sources(folder.path(), line)?;
     let threads = arguments.jobs.map_or_else(pool::processors, |_| 1);
     let terminal = Terminal::new(&arguments.results);

@@ -1,10 +1,15 @@
 //! Names the nodes whose start is interrupted, and keeps their logs.
 
-use std::{fs, io, path::Path, time::Duration};
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
-use sibcheck_base::files;
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_programs::driver::{ClusterStatus, StartingNode};
+
+use crate::results::write_folder;
 
 /// A shorter start was only caught by chance: each run begins with one.
 const MIN_START_TIME: Duration = Duration::from_secs(1);
@@ -16,11 +21,12 @@ pub(super) fn save_logs(results: &Path) -> Option<String> {
     let nodes = clusters
         .find(|cluster| cluster.starting.iter().any(is_late))?
         .starting;
-    let folder = results.join("not-ready");
-    let place = outside::path(&folder);
-    let logs = match copy_logs(&nodes, &folder) {
-        Ok(()) => format!("their logs are in {place}"),
-        Err(error) => format!("failed to save their logs in {place}: {error}"),
+    let logs = match copy_logs(&nodes, results) {
+        Ok(folder) => format!("their logs are in {}", outside::path(&folder)),
+        Err(error) => format!(
+            "failed to save their logs in {}: {error}",
+            outside::path(results)
+        ),
     };
     let names: Vec<_> = nodes.iter().map(|node| node.name.as_str()).collect();
     Some(format!(
@@ -29,11 +35,10 @@ pub(super) fn save_logs(results: &Path) -> Option<String> {
     ))
 }
 
-fn copy_logs(nodes: &[StartingNode], folder: &Path) -> io::Result<()> {
-    files::remove_folder(folder)?;
-    files::create_folder(folder)?;
+fn copy_logs(nodes: &[StartingNode], results: &Path) -> io::Result<PathBuf> {
+    let mut logs = Vec::new();
     for node in nodes {
-        fs::copy(&node.log, folder.join(format!("{}.stderr", node.name)))?;
+        logs.push((format!("{}.stderr", node.name), fs::read(&node.log)?));
     }
-    Ok(())
+    write_folder(results, "not-ready", &logs, |_| false)
 }

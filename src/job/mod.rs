@@ -146,11 +146,6 @@ impl Job {
         self.results.as_deref().unwrap_or(RESULTS_FOLDER.as_ref())
     }
 
-    /// The folder with those of the nodes, which stays if something in it is worth a look.
-    pub(crate) fn nodes_folder(&self) -> PathBuf {
-        self.results().join(format!("nodes-{}", std::process::id()))
-    }
-
     /// The folder of the plans that reached new behaviour, if there is one.
     pub(crate) fn pool_folder(&self) -> Option<PathBuf> {
         let folder = self

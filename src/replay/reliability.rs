@@ -1,6 +1,6 @@
 //! Measures how reliably a kept plan fails.
 
-use sibcheck_base::files::Temporary;
+use sibcheck_base::temporary::Temporary;
 use sibcheck_campaign::kept::{KeptPlan, MAX_MEASURING_TIME, Reliability};
 use sibcheck_reports::exit::Failure;
 use sibcheck_search::pool::processors;
@@ -26,7 +26,8 @@ pub(crate) fn measure(
         }
         (Some(store), _) => kept.reliability(&store, processors()),
         (None, Some(program)) => {
-            let folder = Temporary::of_process("keep");
+            let folder =
+                Temporary::new("keep").map_err(|error| Failure::machine(error.to_string()))?;
             let subject = Replayer::new(program.profile.clone(), folder.path())?.subject_for(
                 &mut kept,
                 observer,

@@ -179,6 +179,7 @@ fn kept_plans<'a>(
         network = Some(prepared.details.declared.network());
     }
     let dialect = prepared.subject.dialect().clone();
+    let folder = prepared.details.program.folder.clone();
     let subject_for = move |kept: &mut KeptPlan| {
         let file = &kept.file;
         let is_own = program.has_file
@@ -191,7 +192,7 @@ fn kept_plans<'a>(
         if !is_own || file.store.is_some() || file.plan.program.is_none() {
             return Ok(None);
         }
-        let replayer = Replayer::new(program.profile.clone(), &job.nodes_folder())?;
+        let replayer = Replayer::new(program.profile.clone(), &folder)?;
         replayer
             .subject_for(kept, observer, |own| own.interrupt = observer.interrupt())
             .map(Some)

@@ -215,7 +215,7 @@ pub(super) fn add_figures(
         sent: subject.sent(),
         first_error: subject.first_error(),
         not_taken: details.vocabulary.not_taken.clone(),
-        links: subject.has_links(),
+        provided_files: subject.provided_files(),
         unknown_request: details.vocabulary.unknown.clone(),
         replicates: false,
         not_exercised: subject.not_exercised(nodes),

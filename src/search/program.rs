@@ -1,6 +1,6 @@
 //! The phases of the search in a program: small runs in each dialect as soon as it is known, and then all dialects together.
 
-use sibcheck_base::{sorting::Order, stopwatch::Stopwatch};
+use sibcheck_base::{sorting::Order, stopwatch::Stopwatch, temporary::Temporary};
 use sibcheck_checkers::{Outcome, outside::Outside};
 use sibcheck_programs::driver::ClusterStatus;
 use sibcheck_reports::{Checked, exit::Failure};
@@ -14,6 +14,7 @@ use super::{
     kept::{cases_in, not_taken},
 };
 use crate::{
+    results::unwritable,
     settings::{NamedDialect, Prepared, Probes},
     subjects::program::{self, Selected},
 };
@@ -53,6 +54,8 @@ pub(super) struct ProgramSearch<'a> {
     announced: Vec<String>,
     /// The guesses that findings in any dialect need.
     refuted: Vec<Guarantee>,
+    /// The folder of its nodes, unless a Rust test has one. It is dropped after all that uses it.
+    _folder: Option<Temporary>,
 }
 
 impl<'a> ProgramSearch<'a> {
@@ -63,16 +66,19 @@ impl<'a> ProgramSearch<'a> {
         is_alone: bool,
     ) -> Result<Self, Failure> {
         let Session { job, observer } = session;
+        let folder = match program.profile.program {
+            Some(_) => None,
+            None => Some(
+                Temporary::for_nodes(job.results())
+                    .map_err(|error| unwritable(job.results(), &error))?,
+            ),
+        };
+        let path = folder.as_ref().map_or(job.results(), Temporary::path);
         Ok(Self {
             session,
             program,
             is_alone,
-            probes: program::probes(
-                &program.profile,
-                &job.nodes_folder(),
-                job.policy(),
-                observer,
-            )?,
+            probes: program::probes(&program.profile, path, job.policy(), observer)?,
             kept: Vec::new(),
             steps: vec![Step::Start],
             dialects: Vec::new(),
@@ -80,6 +86,7 @@ impl<'a> ProgramSearch<'a> {
             begun: Vec::new(),
             announced: Vec::new(),
             refuted: Vec::new(),
+            _folder: folder,
         })
     }
 

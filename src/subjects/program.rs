@@ -7,7 +7,7 @@ use std::{
 
 use sibcheck_campaign::{Purpose, RunError, Subject as _, WantedFaults};
 use sibcheck_checkers::outside;
-use sibcheck_programs::driver::{FailureKind, Program, why_no_virtual_time};
+use sibcheck_programs::driver::{FailureKind, Program, WorkingFiles, why_no_virtual_time};
 use sibcheck_reports::exit::{Exit, Failure};
 use sibcheck_search::Policy;
 use sibcheck_simulator::{
@@ -78,23 +78,33 @@ fn words(command_line: &str, base: &Path, key: &str) -> Result<Vec<String>, Fail
             "{key}: {name}=… sets a variable only in a shell, and there is none: {remedy}"
         )));
     }
-    // A node runs in its own folder, so paths of existing files are made absolute. A first word without a
-    // slash is left alone, since it is searched in `PATH`.
-    let absolute = |(index, word): (usize, String)| {
-        let path = base.join(&word);
-        let is_program_path = index == 0 && word.contains('/');
-        // A missing program must not be looked for in another folder.
-        let names_a_file = if is_program_path {
-            path.exists() || base != Path::new("")
-        } else {
-            index > 0 && !word.is_empty() && path.exists()
+    Ok(words)
+}
+
+/// Prepares the words of a command line for nodes, which run in their own folders. Returns what they get there.
+///
+/// The paths of existing files become absolute. The bare name of a folder stays, and nodes get a copy of that folder: the
+/// word may be no path at all, as in `python3 -m store`, or name the user's data, as in `--data-dir data`.
+fn resolve_paths(words: &mut [String], base: &Path) -> WorkingFiles {
+    let mut folders = Vec::new();
+    for (index, word) in words.iter_mut().enumerate() {
+        let Ok(path) = std::path::absolute(base.join(&word)) else {
+            continue;
         };
-        match std::path::absolute(path) {
-            Ok(absolute) if names_a_file => absolute.to_string_lossy().into_owned(),
-            _ => word,
+        let is_bare = !word.contains('/') && word != "." && word != "..";
+        let is_path = if index == 0 {
+            // A bare name is searched in `PATH`. A missing program must not be looked for in another folder.
+            word.contains('/') && (path.exists() || base != Path::new(""))
+        } else {
+            !word.is_empty() && path.exists()
+        };
+        if is_path && is_bare && path.is_dir() {
+            folders.push(path);
+        } else if is_path {
+            *word = path.to_string_lossy().into_owned();
         }
-    };
-    Ok(words.into_iter().enumerate().map(absolute).collect())
+    }
+    WorkingFiles::with_folders(folders)
 }
 
 /// Looks up the program of a profile. Its nodes get folders in `folder`.
@@ -108,13 +118,11 @@ pub(crate) fn look_up(profile: &Profile, folder: &Path) -> Result<Program, Failu
         || FLAG.to_owned(),
         |file| format!("{}: command", outside::path(file)),
     );
+    let mut argv = words(&command_line, &base, &key)?;
     let mut program = Program {
         guard: std::env::current_exe().ok(),
-        ..Program::new(
-            words(&command_line, &base, &key)?,
-            Dialect::Vc,
-            folder.to_owned(),
-        )
+        files: resolve_paths(&mut argv, &base).into(),
+        ..Program::new(argv, Dialect::Vc, folder.to_owned())
     };
     if let (Err(failure), false) = (program.look_up(), profile.env.contains_key("PATH")) {
         let is_of_shell = |word: &String| ["&&", "||", ";", "|"].contains(&word.as_str());

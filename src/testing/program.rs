@@ -1,7 +1,6 @@
 //! Checks of programs from a Rust test.
 
-use std::sync::atomic::{AtomicU64, Ordering};
-
+use sibcheck_base::temporary::Temporary;
 use sibcheck_campaign::{Tally, WantedFaults};
 use sibcheck_programs::{
     driver::{Program, why_no_virtual_time},
@@ -19,9 +18,6 @@ use crate::{
 
 /// The usual number of runs of a program under each kind of fault.
 const USUAL_RUNS_OF_PROGRAMS: u64 = 10;
-
-/// The number of the next program: several tests run side by side, each with a folder of its own.
-static NEXT: AtomicU64 = AtomicU64::new(0);
 
 impl Check {
     /// Makes it a violation if a line of a program's stderr matches this regular expression. Each call adds a pattern.
@@ -74,9 +70,11 @@ impl Check {
             ..Options::default()
         };
         let argv = command_line.into_iter().map(Into::into).collect();
-        let own = (std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
-        let folder = std::env::temp_dir().join(format!("sibcheck-{}-{}", own.0, own.1));
-        let program = Program::new(argv, dialect.clone(), folder);
+        // The folder stays if a node has failed in it.
+        let folder = Temporary::new("test")
+            .map_err(Problem::unknown)?
+            .keeping_content();
+        let program = Program::new(argv, dialect.clone(), folder.path().to_owned());
         program.look_up().map_err(|failure| Problem {
             kind: ProblemKind::NodeFailure,
             ..Problem::new(Outcome::Violated, failure.to_string())

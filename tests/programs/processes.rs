@@ -44,6 +44,7 @@ impl Scratch {
         Launch {
             argv: argv.iter().map(|word| (*word).to_owned()).collect(),
             folder: self.0.join("data"),
+            variables: &[],
             stderr_file: self.0.join("logs/n1.stderr"),
             interrupt: Interrupt::default(),
             tracing: None,

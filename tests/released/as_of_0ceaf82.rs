@@ -13,7 +13,7 @@ use sibcheck::corpus::{CorpusError as _, LOG_EXTENSION as _, PAGE_FILE as _, PRO
 use sibcheck::demo::{Answer as _, Asked as _, COMMANDS as _, Command as _, MOST_NODES as _, NoCommand as _, ObjectOf as _, Operation as _, OperationOf as _, Play as _, Playable as _, Refusal as _, Session as _, Steppable as _, SteppedCluster as _, Usage as _, What as _, Wrong as _, play_script as _, raft as _};
 use sibcheck::demo::raft::{COMMANDS as _, Command as _, Play as _, What as _, play_script as _};
 use sibcheck::exit::{Exit as _, Failure as _};
-use sibcheck::files::{IfEmpty as _, Kind as _, Temporary as _, can_hold_files as _, holds as _, in_folder as _, read as _, read_end as _, read_text as _, write as _};
+use sibcheck::files::{IfEmpty as _, Kind as _, can_hold_files as _, holds as _, in_folder as _, read as _, read_end as _, read_text as _, write as _};
 use sibcheck::fuzzing::{TARGETS as _, Target as _, clock_merge as _, cluster_plan as _, dynamo_messages as _, histories as _, importers as _, protocol_decode as _, reports as _};
 use sibcheck::fuzzing::clock_merge::{ACTORS as _, Broken as _, CausalHistory as _, DvvOperations as _, Explicit as _, Form as _, Input as _, Law as _, MAX_COUNTER as _, MAX_STEPS as _, REPLICAS as _, Source as _, Step as _, Verdict as _, canonical as _, ceiling as _, dotted_translation as _, inclusion as _, json_form as _, least_upper_bound as _, one_event as _, raise_and_contain as _, run as _, semilattice as _, serde_round_trip as _, simulation as _, translation as _};
 use sibcheck::fuzzing::cluster_plan::{decode as _, run as _};
@@ -862,11 +862,7 @@ const _: () = {
     fn traits() where sibcheck::files::Kind: Clone + Copy + Eq + PartialEq + Send + Sync + std::fmt::Debug {}
 };
 
-// sibcheck::files::Temporary
 const _: () = {
-    fn f1(a0: &str) -> sibcheck::files::Temporary { <sibcheck::files::Temporary>::of_process(a0) }
-    fn f2(a0: &sibcheck::files::Temporary) -> &std::path::Path { <sibcheck::files::Temporary>::path(a0) }
-    fn traits() where sibcheck::files::Temporary: Send + Sync + std::fmt::Debug {}
 };
 
 // sibcheck::files::can_hold_files
@@ -1425,9 +1421,7 @@ const _: () = {
 
 // sibcheck::nodes::external::Program
 const _: () = {
-    fn build(v0: Vec<String>, v1: sibcheck::testing::Dialect, v2: std::path::PathBuf, v3: std::time::Duration, v4: std::time::Duration, v5: std::time::Duration, v6: std::time::Duration, v7: Option<std::path::PathBuf>, v8: sibcheck::nodes::external::NodeNames, v9: bool, v10: sibcheck::interrupt::Interrupt, v11: std::sync::Arc<std::sync::atomic::AtomicBool>) -> sibcheck::nodes::external::Program { sibcheck::nodes::external::Program { argv: v0, dialect: v1, folder: v2, start_patience: v3, patience: v4, busy_patience: v5, timer_patience: v6, guard: v7, names: v8, strict: v9, interrupt: v10, links: v11 } }
     fn f1(a0: &sibcheck::nodes::external::Program) -> Result<(), sibcheck::nodes::NodeFailure> { <sibcheck::nodes::external::Program>::look_up(a0) }
-    fn f2(a0: &sibcheck::nodes::external::Program) -> bool { <sibcheck::nodes::external::Program>::has_links(a0) }
     fn f3(a0: Vec<String>, a1: sibcheck::testing::Dialect, a2: std::path::PathBuf) -> sibcheck::nodes::external::Program { <sibcheck::nodes::external::Program>::new(a0, a1, a2) }
     fn traits() where sibcheck::nodes::external::Program: Clone + Send + Sync + std::fmt::Debug {}
 };
@@ -1574,7 +1568,6 @@ const _: () = {
 
 // sibcheck::nodes::process::Launch
 const _: () = {
-    fn build(v0: Vec<String>, v1: std::path::PathBuf, v2: std::path::PathBuf, v3: String, v4: Option<std::path::PathBuf>, v5: sibcheck::interrupt::Interrupt, v6: Option<sibcheck::nodes::process::Tracing>) -> sibcheck::nodes::process::Launch { sibcheck::nodes::process::Launch { argv: v0, folder: v1, stderr_file: v2, name: v3, guard: v4, interrupt: v5, tracing: v6 } }
     fn traits() where sibcheck::nodes::process::Launch: Clone + Send + Sync + std::fmt::Debug {}
 };
 
@@ -2179,7 +2172,6 @@ const _: () = {
     fn f7(a0: &sibcheck::program_under_test::ProgramUnderTest) { <sibcheck::program_under_test::ProgramUnderTest>::expect_real_time(a0) }
     fn f8(a0: &sibcheck::program_under_test::ProgramUnderTest) -> sibcheck::nodes::process::Leaks { <sibcheck::program_under_test::ProgramUnderTest>::leaks(a0) }
     fn f9(a0: &sibcheck::program_under_test::ProgramUnderTest) -> Vec<(sibcheck::nodes::external::Deviation, u64, String)> { <sibcheck::program_under_test::ProgramUnderTest>::tolerated(a0) }
-    fn f10(a0: &sibcheck::program_under_test::ProgramUnderTest) -> bool { <sibcheck::program_under_test::ProgramUnderTest>::has_links(a0) }
     fn f11(a0: &sibcheck::program_under_test::ProgramUnderTest) -> &sibcheck::testing::Dialect { <sibcheck::program_under_test::ProgramUnderTest>::dialect(a0) }
     fn f12<'s>(a0: &'s sibcheck::program_under_test::ProgramUnderTest, a1: u32) -> Vec<String> { <sibcheck::program_under_test::ProgramUnderTest>::not_exercised(a0, a1) }
     fn f13(a0: &sibcheck::program_under_test::ProgramUnderTest) -> u64 { <sibcheck::program_under_test::ProgramUnderTest>::delivered(a0) }
@@ -2431,7 +2423,6 @@ const _: () = {
 
 // sibcheck::reports::ProgramFigures
 const _: () = {
-    fn build(v0: String, v1: String, v2: sibcheck::testing::Dialect, v3: sibcheck::plans::Time, v4: Option<String>, v5: sibcheck::nodes::process::Leaks, v6: Option<String>, v7: Option<String>, v8: Vec<sibcheck::campaign::Rung>, v9: u64, v10: std::collections::BTreeMap<String, u64>, v11: Option<String>, v12: Vec<sibcheck::nodes::external::NotTaken>, v13: bool, v14: Option<sibcheck::nodes::external::UnknownRequest>, v15: bool, v16: Vec<String>, v17: Vec<sibcheck::reports::Oddity>, v18: Option<String>) -> sibcheck::reports::ProgramFigures { sibcheck::reports::ProgramFigures { command_line: v0, names_flag: v1, dialect: v2, time: v3, clock_refused: v4, leaks: v5, real_time_because: v6, nodes_because: v7, rungs: v8, messages: v9, sent: v10, first_error: v11, not_taken: v12, links: v13, unknown_request: v14, replicates: v15, not_exercised: v16, tolerated: v17, refused: v18 } }
     fn traits() where sibcheck::reports::ProgramFigures: Clone + Send + Sync + for<'de> serde::de::Deserialize<'de> + serde::ser::Serialize + std::fmt::Debug {}
 };
 

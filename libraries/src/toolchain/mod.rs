@@ -9,10 +9,9 @@ use std::{
     fs, io,
     path::{Path, PathBuf},
     process::{Command, Stdio},
-    sync::atomic::{AtomicU64, Ordering},
 };
 
-use sibcheck_base::files::{self, Temporary};
+use sibcheck_base::{files, temporary::Temporary};
 
 use crate::program::LibraryError;
 
@@ -66,13 +65,7 @@ impl Toolchain {
         folder: &Path,
         env: &BTreeMap<String, String>,
     ) -> Result<Build, LibraryError> {
-        static BUILDS: AtomicU64 = AtomicU64::new(0);
-        let output =
-            Temporary::of_process(&format!("host-{}", BUILDS.fetch_add(1, Ordering::Relaxed)));
-        // Nobody else may have prepared the folder from which a program is started.
-        files::remove_folder(output.path())
-            .and_then(|()| fs::create_dir(output.path()))
-            .map_err(machine)?;
+        let output = Temporary::new("host").map_err(machine)?;
         let builder = Builder {
             source: &path.canonicalize().map_err(machine)?,
             output: &output.path().canonicalize().map_err(machine)?,

@@ -113,6 +113,7 @@ impl Launch {
             command.env(GOMAXPROCS, "1");
         }
         command
+            .envs(self.variables.iter().copied())
             .current_dir(folder)
             .env(DATA_DIR_VARIABLE, folder)
             .process_group(0)

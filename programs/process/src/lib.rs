@@ -24,6 +24,7 @@ mod idle;
 mod launch;
 mod lines;
 mod namespaces;
+pub mod node_folder;
 mod running;
 mod shims;
 #[cfg(test)]
@@ -93,6 +94,8 @@ pub struct Launch {
     /// The program's working folder, also passed in [`DATA_DIR_VARIABLE`]; created when missing.
     /// Running nodes must not share one, since their descendants are identified by it.
     pub folder: PathBuf,
+    /// The variables that it gets in any case.
+    pub variables: &'static [(&'static str, &'static str)],
     /// The file to which its stderr is appended; parent folders are created when missing.
     pub stderr_file: PathBuf,
     /// The node's name in messages, such as `n1`.

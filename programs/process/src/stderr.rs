@@ -140,13 +140,13 @@ fn trim_forever() {
 mod tests {
     use std::io::Write;
 
-    use sibcheck_base::files::Temporary;
+    use sibcheck_base::temporary::Temporary;
 
     use super::*;
 
     #[test]
     fn a_cut_keeps_the_end_and_its_offset() {
-        let folder = Temporary::of_process("stderr-test");
+        let folder = Temporary::new("test").unwrap();
         let path = folder.path().join("n1.stderr");
         let mut program = crate::files::open_for_append(&path).unwrap();
         program.set_len(5 * KEPT_BYTES).unwrap();

@@ -51,8 +51,10 @@ fn run_script(
     lines: &mut Vec<Line>,
 ) -> Result<(), NodeFailure> {
     let folder = &program.folder;
-    let launch = program.launch(name, folder.join(name), folder.join("stderr"));
     let failed = |error: ExternalError| failures::of_process(&error);
+    let launch = program
+        .launch(name, folder.join(name), folder.join("stderr"))
+        .map_err(failed)?;
     let mut node = ProbeNode::spawn(&launch, &SpawnOptions::default(), program.busy_patience)
         .map_err(failed)?;
     let mut start_timeout = program.start_patience;

@@ -256,7 +256,7 @@ impl<W: Workload> External<'_, W> {
             tracing: self.time.simulated_mut().map(|time| time.tracing(node)),
             ..self
                 .program
-                .launch(name.as_str(), folder, self.stderr_file(node))
+                .launch(name.as_str(), folder, self.stderr_file(node))?
         };
         if let Some(namespaces) = self.transport.namespaces() {
             launch = namespaces.wrap(node as usize, launch)?;

@@ -41,6 +41,7 @@ mod transport;
 mod virtual_time;
 mod waiting;
 mod wire;
+mod working_files;
 
 pub use conversation::converse;
 pub use deviations::{Deviation, Tolerated};
@@ -62,6 +63,7 @@ pub use timers::{IsolatedBehaviour, PERIODS, probe_isolated};
 pub(crate) use timers::{MAX_IDLE_PERIOD, Observation, observe_in_real_time, observe_isolated};
 use wire::Packet;
 pub use wire::Wire;
+pub use working_files::WorkingFiles;
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -1,21 +1,16 @@
 //! The program under test, and how it is started.
 
 use std::{
-    fs,
-    os::unix::fs::symlink,
     path::{Path, PathBuf},
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::Arc,
     time::Duration,
 };
 
 use sibcheck_base::interrupt::Interrupt;
-use sibcheck_process::{Launch, locate};
+use sibcheck_process::{ExternalError, Launch, locate};
 use sibcheck_simulator::workloads::Dialect;
 
-use super::{NodeFailure, failures, names::NodeNames};
+use super::{NodeFailure, WorkingFiles, failures, names::NodeNames};
 
 /// Enough for two rounds of gossip at the usual interval of five seconds, and some more.
 const TIMER_TIMEOUT: Duration = Duration::from_millis(12_500);
@@ -46,9 +41,8 @@ pub struct Program {
     pub strict: bool,
     /// Aborts every wait for a node once it is raised.
     pub interrupt: Interrupt,
-    /// Whether each node's folder has symlinks to the entries of this process's working directory. Clones share the
-    /// flag. It is set when the program does not start otherwise, as with `python3 -m store`.
-    pub links: Arc<AtomicBool>,
+    /// What its nodes get from the working directory. Clones share what is learned about that.
+    pub files: Arc<WorkingFiles>,
 }
 
 impl Program {
@@ -63,54 +57,50 @@ impl Program {
         Ok(())
     }
 
-    /// The launch settings for a node of this name, on the real clock.
-    pub(super) fn launch(&self, name: &str, folder: PathBuf, stderr_file: PathBuf) -> Launch {
-        self.create_links(&folder);
-        Launch {
+    /// Prepares the folder of a node of this name, and returns its launch settings on the real clock.
+    pub(super) fn launch(
+        &self,
+        name: &str,
+        folder: PathBuf,
+        stderr_file: PathBuf,
+    ) -> Result<Launch, ExternalError> {
+        let variables = self
+            .files
+            .provide(&folder)
+            .map_err(|source| ExternalError::Create {
+                name: name.to_owned(),
+                path: folder.clone(),
+                source,
+            })?;
+        Ok(Launch {
             argv: self.argv.clone(),
             folder,
+            variables,
             stderr_file,
             name: name.to_owned(),
             guard: self.guard.clone(),
             interrupt: self.interrupt.clone(),
             tracing: None,
-        }
+        })
     }
 
-    /// Whether the folders of nodes have symlinks to the entries of this process's working directory.
-    pub fn has_links(&self) -> bool {
-        self.links.load(Ordering::Relaxed)
+    /// Notes which copies the nodes of a cluster with this folder have changed. Returns whether later nodes get fewer.
+    pub(crate) fn find_data(&self, folder: &Path, nodes: u32) -> bool {
+        let mut has_found = false;
+        for node in 0..nodes {
+            has_found |= self
+                .files
+                .find_data(&folder.join(self.names.of(node).as_str()));
+        }
+        has_found
     }
 
-    /// Creates the symlinks in a node's folder, if the program needs them. The node's own files are kept.
-    fn create_links(&self, folder: &Path) {
-        let working_dir = std::env::current_dir().ok().filter(|_| self.has_links());
-        let Some(working_dir) = working_dir.filter(|_| fs::create_dir_all(folder).is_ok()) else {
-            return;
-        };
-        for entry in fs::read_dir(working_dir).into_iter().flatten().flatten() {
-            // This fails for names that the node has used itself, as intended.
-            let _ = symlink(entry.path(), folder.join(entry.file_name()));
+    /// Names the files that a node lacked in its failure, if it has died at its start.
+    pub(crate) fn with_missing_files(&self, failure: NodeFailure) -> NodeFailure {
+        match self.files.advice() {
+            Some(advice) => failure.with_note(&advice),
+            None => failure,
         }
-    }
-
-    /// If the program died before its first request, retries with symlinks to the entries of this process's working
-    /// directory. The symlinks stay enabled if the program then survives.
-    pub(crate) fn retry_with_links<T>(
-        &self,
-        started: T,
-        has_died: impl Fn(&T) -> bool,
-        retry: impl FnOnce() -> T,
-    ) -> T {
-        if !has_died(&started) || self.links.swap(true, Ordering::Relaxed) {
-            return started;
-        }
-        let retried = retry();
-        if has_died(&retried) {
-            self.links.store(false, Ordering::Relaxed);
-            return started;
-        }
-        retried
     }
 
     /// A program with the default timeouts.
@@ -127,7 +117,7 @@ impl Program {
             names: NodeNames::default(),
             strict: false,
             interrupt: Interrupt::default(),
-            links: Arc::default(),
+            files: Arc::default(),
         }
     }
 }

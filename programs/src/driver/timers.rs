@@ -6,11 +6,11 @@
 //! within `MAX_REACTION_TIME` of a message. This costs the start of one process, plus the program's own work during
 //! that time.
 
-use std::{fs, sync::OnceLock, time::Duration};
+use std::{sync::OnceLock, time::Duration};
 
 use serde_json::{Map, Value as Json, json};
-use sibcheck_base::files::Temporary;
 use sibcheck_base::time::nanos;
+use sibcheck_base::{files::remove_folder, temporary::Temporary};
 use sibcheck_process::{ExternalError, Idle, Launch, Line, Process, now};
 use sibcheck_simulator::{
     plans::Machine,
@@ -100,7 +100,7 @@ pub(crate) fn observe_isolated(
         observe::<W>(program, machine, schema, nodes, &folder, true)
     });
     // The folder is useful only after a failure, and nothing here counts as one.
-    let _ = fs::remove_dir_all(&folder);
+    let _ = remove_folder(&folder);
     match found {
         Ok(observation) => observation.ok_or_else(|| NEVER_IDLE.to_owned()),
         Err(ExternalError::System {
@@ -118,7 +118,7 @@ pub(crate) fn observe_isolated(
 pub fn why_no_virtual_time() -> Option<&'static str> {
     static REASON: OnceLock<Option<String>> = OnceLock::new();
     let reason = REASON.get_or_init(|| {
-        let folder = Temporary::of_process("tracer");
+        let folder = Temporary::new("tracer").ok()?;
         let shell = Program::new(
             vec!["/bin/sh".to_owned()],
             Dialect::Vc,
@@ -144,7 +144,7 @@ pub(crate) fn observe_in_real_time(
 ) -> Option<Observation> {
     let folder = program.folder.join("timers");
     let found = with_words!(program.dialect.words(), W, schema => observe::<W>(program, machine, schema, nodes, &folder, false));
-    let _ = fs::remove_dir_all(&folder);
+    let _ = remove_folder(&folder);
     found.unwrap_or(Some(Observation::NONE))
 }
 
@@ -195,7 +195,7 @@ fn start(
 ) -> Result<ProbeNode, ExternalError> {
     let launch = Launch {
         tracing: is_virtual.then(|| probe_tracing(machine, 0, false)),
-        ..program.launch(node, folder.join("data"), folder.join("stderr"))
+        ..program.launch(node, folder.join("data"), folder.join("stderr"))?
     };
     let timeout = if is_virtual {
         program.start_patience

@@ -257,15 +257,20 @@ impl ProgramUnderTest {
         number: u64,
         stats: &mut Shown,
     ) -> Result<Observed, RunError> {
-        let observed = self.run_in_folder(plan, purpose, number, stats)?;
-        let has_died = |observed: &Result<Observed, RunError>| {
-            observed.as_ref().is_ok_and(|observed| {
-                let failure = observed.failure.as_ref().map(NodeFailure::kind);
-                failure == Some(FailureKind::Death) && observed.judged.run.steps.is_empty()
-            })
+        let has_died = |observed: &Observed| {
+            let failure = observed.failure.as_ref().map(NodeFailure::kind);
+            failure == Some(FailureKind::Death) && observed.judged.run.steps.is_empty()
         };
-        let retry = || self.run_in_folder(plan, purpose, number, stats);
-        self.program.retry_with_links(Ok(observed), has_died, retry)
+        let mut observed = self.program.files.until_started(
+            || self.run_in_folder(plan, purpose, number, stats),
+            |result| result.as_ref().is_ok_and(has_died),
+        )?;
+        if has_died(&observed) {
+            observed.failure = observed
+                .failure
+                .map(|failure| self.program.with_missing_files(failure));
+        }
+        Ok(observed)
     }
 
     /// Runs a plan in the folder of the run with this number.
@@ -432,6 +437,7 @@ impl ProgramUnderTest {
         }
         // Ends the processes before their folders are removed.
         drop(nodes);
+        self.program.find_data(&folder, plan.nodes);
         stats.merge(counts);
         let node_failed = kind
             .is_some_and(|kind| kind != FailureKind::Restless && kind != FailureKind::Interrupted);
@@ -440,7 +446,7 @@ impl ProgramUnderTest {
             .is_some_and(|failure| failure.log_violation().is_none());
         let keeps_folder = purpose == Purpose::Search && node_failed && is_of_node;
         if !keeps_folder {
-            fs::remove_dir_all(&folder).map_err(|error| io_error("remove", &folder, &error))?;
+            remove_folder(&folder).map_err(|error| io_error("remove", &folder, &error))?;
         }
         if kind == Some(FailureKind::Interrupted) {
             return Err(RunError::Interrupted);

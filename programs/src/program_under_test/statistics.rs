@@ -41,10 +41,9 @@ impl ProgramUnderTest {
         self.with_stats(|stats| stats.tolerated.iter().collect())
     }
 
-    /// Whether the folders of its nodes have symlinks to the entries of this process's working directory, since the
-    /// nodes do not start without them.
-    pub fn has_links(&self) -> bool {
-        self.program.has_links()
+    /// What its nodes get from the working directory, if anything.
+    pub fn provided_files(&self) -> Option<String> {
+        self.program.files.description()
     }
 
     /// The dialect of the program.

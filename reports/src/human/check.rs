@@ -241,10 +241,8 @@ fn write_program(
         let contexts = "some writes carry the context of another key (--mix-contexts)";
         writeln!(out, "{}", row("contexts", contexts, width))?;
     }
-    if program.links {
-        let folders =
-            "each node's folder links to the files of this one, which the program needs to start";
-        writeln!(out, "{}", row("folders", folders, width))?;
+    if let Some(files) = &program.provided_files {
+        writeln!(out, "{}", row("files", files, width))?;
     }
     write_time(out, program, &checked.shape, width)?;
     for rung in &program.rungs {

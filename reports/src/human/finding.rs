@@ -68,6 +68,9 @@ fn write_finding(
     let (mut headline, mut end, judged) = (String::new(), String::new(), &*proof.judged.told);
     write_headline(&mut headline, checked, report, &dialect_of(checked))?;
     write_context(&mut end, checked, proof, width)?;
+    if let Some(files) = checked.provided_files() {
+        writeln!(end, "{}", row("files", files, width))?;
+    }
     write_commands(&mut end, proof, checked, width)?;
     if proof.saved.is_err() {
         writeln!(end, "repeat with: {}", Outside(&proof.command))?;

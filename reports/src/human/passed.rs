@@ -67,6 +67,9 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
         if let Some(unchecked) = Unchecked::of_runs(checked).short_summary() {
             writeln!(text, "{}", row("not checked", &unchecked, width))?;
         }
+        if let Some(files) = checked.provided_files() {
+            writeln!(text, "{}", row("files", files, width))?;
+        }
         let because = checked
             .program
             .as_ref()

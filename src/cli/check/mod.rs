@@ -79,11 +79,7 @@ pub(super) fn run(
             )
             .collect()
     };
-    // The inner folder has to go first.
-    let _folders = [
-        IfEmpty::goes(&job.nodes_folder()),
-        IfEmpty::goes(job.results()),
-    ];
+    let _results = IfEmpty::goes(job.results());
     search(&job, &subjects, &terminal)
 }
 

@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, fs, path::Path};
 
 use clap::{CommandFactory, FromArgMatches};
 use serde::Deserialize;
-use sibcheck_base::files::Temporary;
+use sibcheck_base::temporary::Temporary;
 
 use super::{Arguments, Exit, exit_for, verify_path};
 use crate::property_tests::search;
@@ -96,8 +96,7 @@ fn assert_exit_codes(file: &str, step: usize) {
     let mut changed = Vec::new();
     for (number, line) in search::sample(step, (1..).zip(records.lines())) {
         let record: Record = serde_json::from_str(line).unwrap();
-        let folder = Temporary::of_process(file);
-        fs::create_dir_all(folder.path()).unwrap();
+        let folder = Temporary::new("test").unwrap();
         write_files(&record.files, folder.path());
         for (
             position,

@@ -134,7 +134,9 @@ impl Cluster {
         for (node, name) in (0_u32..).zip(&names) {
             let mut launch = Launch {
                 tracing: simulated.then(|| probe_tracing(machine, node, watches_syncs)),
-                ..program.launch(name.as_str(), folder.join(name.as_str()), stderr_file(name))
+                ..program
+                    .launch(name.as_str(), folder.join(name.as_str()), stderr_file(name))
+                    .map_err(not_started)?
             };
             if let Some(namespaces) = &namespaces {
                 launch = namespaces

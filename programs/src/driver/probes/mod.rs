@@ -30,6 +30,7 @@ pub use vocabulary::{UnknownRequest, UnsupportedKind, Vocabulary};
 
 use std::{collections::BTreeSet, fs, time::Duration};
 
+use sibcheck_base::files::remove_folder;
 use sibcheck_process::CpuPin;
 use sibcheck_simulator::{
     plans::{LocalhostPorts, Machine, NetworkKind, Time},
@@ -197,9 +198,15 @@ impl Prober {
                 Some(cluster) => Ok(cluster),
                 None => self.start(),
             };
+            let mut had_old_data = false;
             let result = cluster.and_then(|mut cluster| {
                 cluster.begin_probe();
                 let result = probe(&mut cluster);
+                let folder = self.program.folder.join(self.started.to_string());
+                had_old_data = self.program.find_data(&folder, self.nodes);
+                if had_old_data {
+                    return result;
+                }
                 self.misaddressed |= cluster.misaddressed();
                 self.peer_types.append(&mut cluster.peer_types);
                 self.is_busy_polling |= cluster.is_busy_polling();
@@ -215,6 +222,9 @@ impl Prober {
                 }
                 result
             });
+            if had_old_data {
+                continue;
+            }
             match &result {
                 Err(ProbeError::NotStarted(failure)) => {
                     self.deaths.record(failure, None);
@@ -262,7 +272,7 @@ impl Prober {
             Err(ProbeError::NotStarted(failure)) => failure.kind() == FailureKind::Death,
             _ => false,
         };
-        let mut start = || {
+        let start = || {
             let started = start_with(self.needs_ids);
             if self.needs_ids || !has_died(&started) {
                 return started;
@@ -271,13 +281,18 @@ impl Prober {
             self.needs_ids = with_ids.is_ok();
             with_ids.or(started)
         };
-        let started = start();
-        match program.retry_with_links(started, has_died, start) {
-            Err(ProbeError::NotStarted(failure)) if self.simulated => Err(ProbeError::NotStarted(
-                super::machine::with_date(failure, self.machine.date),
-            )),
-            started => started,
+        let started = program.files.until_started(start, has_died);
+        let is_dead = has_died(&started);
+        let Err(ProbeError::NotStarted(mut failure)) = started else {
+            return started;
+        };
+        if is_dead {
+            failure = program.with_missing_files(failure);
         }
+        if self.simulated {
+            failure = super::machine::with_date(failure, self.machine.date);
+        }
+        Err(ProbeError::NotStarted(failure))
     }
 
     /// The response timeout on the cluster's clock.
@@ -300,7 +315,7 @@ impl Prober {
 
     /// Removes the files of all clusters, which are useful only after a failure.
     fn remove_files(&self) {
-        let _ = fs::remove_dir_all(&self.program.folder);
+        let _ = remove_folder(&self.program.folder);
     }
 }
 

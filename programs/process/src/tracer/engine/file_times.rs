@@ -46,7 +46,11 @@ pub(super) struct OwnFile {
 impl Folder {
     /// The folder at this absolute path. A server sees it elsewhere.
     pub(super) fn new(path: &Path, is_of_server: bool) -> io::Result<Self> {
-        let mut paths = vec![path.to_owned(), path.canonicalize()?];
+        let mut paths = vec![path.to_owned()];
+        // A link in the folder's place leads to files of others.
+        if !path.is_symlink() {
+            paths.push(path.canonicalize()?);
+        }
         paths.extend(is_of_server.then(|| NODE_FOLDER.into()));
         Ok(Self {
             paths,

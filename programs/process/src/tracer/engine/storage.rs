@@ -431,6 +431,7 @@ fn inodes(names: &Names) -> impl Iterator<Item = u64> {
 
 /// Lists the names in a folder and below. Names removed meanwhile may be missing.
 fn scan(folder: &Path, device: u64) -> io::Result<(Names, Times)> {
+    crate::node_folder::refuse_link(folder)?;
     let (mut names, mut times) = (Names::new(), Times::new());
     let own_time = fs::metadata(folder).ok().as_ref().and_then(stamp_of);
     times.extend(own_time.map(|time| (PathBuf::new(), time)));

@@ -4,28 +4,39 @@ use std::{
     collections::BTreeMap,
     fs::{self, File, OpenOptions, Permissions},
     io,
-    os::unix::fs::{MetadataExt, PermissionsExt, symlink},
+    os::unix::fs::{MetadataExt, PermissionsExt},
     path::{Path, PathBuf},
 };
 
-use rustix::fs::AtFlags;
 use sibcheck_base::random::{mixed, stable_hash};
 
 use super::{
-    super::file_times::set_modified, Entry, Names, Storage, SyncId, Times, change::Change, scan,
-    tear,
+    super::file_times::stamp_of, Entry, Names, Storage, SyncId, SyncedFile, Times, change::Change,
+    scan, tear,
 };
-use crate::sparse::{copy, copy_from, have_same_content};
+use crate::{
+    node_folder::{NodeFolder, refuse_link},
+    sparse::{copy, copy_from, have_same_content},
+};
 
 impl Storage {
     /// Simulates a power loss, after all processes have exited: reverts the folder to its durable state. Returns how
     /// many names were reverted or lost content; `None` if the durable state is unknown.
     pub(in super::super) fn lose_power(&mut self, keeps_names: bool) -> io::Result<Option<u64>> {
+        if let Err(error) = refuse_link(&self.folder) {
+            self.mark_unknown(error.to_string());
+        }
         if self.unknown.is_some() {
             return Ok(None);
         }
-        fs::create_dir_all(&self.folder)?;
+        // This comes first, since opening the folder gives some files new inodes.
         let (present, present_times) = scan(&self.folder, self.device)?;
+        let folder = NodeFolder::open(&self.folder)?;
+        for path in folder.detached_files() {
+            if let Some(Entry::File(inode)) = present.get(path) {
+                self.adopt(*inode, path)?;
+            }
+        }
         let (names, times) = if keeps_names {
             (present.clone(), present_times)
         } else {
@@ -40,7 +51,7 @@ impl Storage {
             let removable = *entry != Entry::Other || names.contains_key(path);
             if removable && names.get(path) != Some(entry) {
                 reverted.insert(path.clone(), Change::Vanished(self.length(path)));
-                remove(&self.folder.join(path), entry)?;
+                folder.remove(path)?;
             }
         }
         let unchanged = |(path, entry): (&PathBuf, &Entry)| match entry {
@@ -50,9 +61,12 @@ impl Storage {
         // The paths at which files exist at this point.
         let mut paths: BTreeMap<u64, PathBuf> = present.iter().filter_map(unchanged).collect();
         for (inode, path) in &paths {
-            if let Some(change) =
-                self.restore(*inode, path, self.tear_seed.filter(|_| keeps_names))?
-            {
+            if let Some(change) = self.restore(
+                &folder,
+                *inode,
+                path,
+                self.tear_seed.filter(|_| keeps_names),
+            )? {
                 reverted.insert(path.clone(), change);
             }
         }
@@ -60,16 +74,15 @@ impl Storage {
             if present.get(path) == Some(entry) {
                 continue;
             }
-            let full_path = self.folder.join(path);
             match entry {
                 Entry::Other => continue,
-                Entry::Folder => fs::create_dir(&full_path)?,
-                Entry::Symlink(target) => symlink(target, &full_path)?,
+                Entry::Folder => folder.create_folder(path)?,
+                Entry::Symlink(target) => folder.create_symlink(path, target)?,
                 Entry::File(inode) => {
                     if let Some(existing) = paths.get(inode) {
-                        fs::hard_link(self.folder.join(existing), &full_path)?;
+                        folder.create_hard_link(path, existing)?;
                     } else {
-                        self.recreate(*inode, &full_path)?;
+                        self.recreate(*inode, folder.create_file(path)?)?;
                         paths.insert(*inode, path.clone());
                     }
                 }
@@ -83,13 +96,31 @@ impl Storage {
         }
         self.reverted = reverted;
         if self.restores_times {
-            self.restore_times(&names, &times);
+            self.restore_times(&folder, &names, &times);
         }
         Ok(Some(self.reverted.len() as u64))
     }
 
+    /// Takes the content of a file that was linked from outside the folder as durable, unless the program has synced it.
+    fn adopt(&mut self, inode: u64, path: &Path) -> io::Result<()> {
+        if self.files.contains_key(&inode) {
+            return Ok(());
+        }
+        let mut file = File::open(self.folder.join(path))?;
+        copy(&mut file, &mut File::create(self.copy_path(inode))?)?;
+        let metadata = file.metadata()?;
+        let synced = SyncedFile {
+            file,
+            mode: metadata.mode(),
+            modified: stamp_of(&metadata),
+            unlinked: false,
+        };
+        self.files.insert(inode, synced);
+        Ok(())
+    }
+
     /// Gives the reverted files and their folders their durable times.
-    fn restore_times(&self, names: &Names, times: &Times) {
+    fn restore_times(&self, folder: &NodeFolder, names: &Names, times: &Times) {
         let paths = self
             .reverted
             .keys()
@@ -100,7 +131,8 @@ impl Storage {
                 _ => None,
             };
             if let Some(time) = synced.or_else(|| times.get(path).copied()) {
-                set_modified(&self.folder.join(path), time, AtFlags::SYMLINK_NOFOLLOW);
+                // The name may have vanished.
+                let _ = folder.set_modified(path, time);
             }
         }
     }
@@ -116,6 +148,7 @@ impl Storage {
     /// Reverts a file to its durable content, apart from a prefix that a seed chooses. Returns `None` if it loses nothing.
     fn restore(
         &self,
+        folder: &NodeFolder,
         inode: u64,
         path: &Path,
         tear_seed: Option<u64>,
@@ -130,26 +163,24 @@ impl Storage {
         if unchanged {
             return Ok(None);
         }
-        // A read-only file is made writable temporarily.
-        fs::set_permissions(&full_path, Permissions::from_mode(metadata.mode() | 0o600))?;
-        let file = OpenOptions::new().read(true).write(true).open(&full_path)?;
         let seed = tear_seed.map(|seed| mixed(seed, stable_hash(&path.to_string_lossy())));
-        let kept = match seed {
-            Some(seed) if self.keeps_truncation(inode, synced.as_ref(), seed)? => {
-                tear::surviving_prefix(&file, synced.as_ref(), seed)?
+        folder.change_file(path, |file| {
+            let kept = match seed {
+                Some(seed) if self.keeps_truncation(inode, synced.as_ref(), seed)? => {
+                    tear::surviving_prefix(file, synced.as_ref(), seed)?
+                }
+                _ => 0,
+            };
+            if kept > 0 && kept >= metadata.len() {
+                return Ok(None);
             }
-            _ => 0,
-        };
-        let mut change = None;
-        if kept == 0 || kept < metadata.len() {
-            change = Some(Change::of_content(&file, synced.as_ref(), kept)?);
+            let change = Change::of_content(file, synced.as_ref(), kept)?;
             file.set_len(kept)?;
             if let Some(synced) = &synced {
-                copy_from(synced, &file, kept)?;
+                copy_from(synced, file, kept)?;
             }
-        }
-        fs::set_permissions(&full_path, metadata.permissions())?;
-        Ok(change.filter(|change| !change.is_empty()))
+            Ok((!change.is_empty()).then_some(change))
+        })
     }
 
     /// Chooses whether the unsynced truncations of a file have reached the disk, and if so applies them to its durable
@@ -169,9 +200,8 @@ impl Storage {
         }
     }
 
-    /// Recreates a file that no longer has a name.
-    fn recreate(&self, inode: u64, full_path: &Path) -> io::Result<()> {
-        let mut file = File::create_new(full_path)?;
+    /// Makes an empty file a copy of one that no longer has a name.
+    fn recreate(&self, inode: u64, mut file: File) -> io::Result<()> {
         if let Some(synced) = &mut self.synced_content(inode)? {
             copy(synced, &mut file)?;
         }
@@ -185,13 +215,5 @@ impl Storage {
     pub(super) fn synced_content(&self, inode: u64) -> io::Result<Option<File>> {
         let known = self.files.contains_key(&inode);
         known.then(|| File::open(self.copy_path(inode))).transpose()
-    }
-}
-
-fn remove(path: &Path, entry: &Entry) -> io::Result<()> {
-    match entry {
-        // It may still hold a socket.
-        Entry::Folder => fs::remove_dir_all(path),
-        _ => fs::remove_file(path),
     }
 }
