@@ -12,6 +12,7 @@ mod format;
 mod fuzz;
 mod generate;
 mod init;
+mod inputs;
 mod invocation;
 mod keep;
 
@@ -218,6 +219,10 @@ pub fn main() -> Exit {
     reaper::run_as_init(&words);
     signals::end_without_memory();
     invocation::FIRST_WORD.get_or_init(|| words.first().cloned().unwrap_or_default());
+    if let Err(failure) = inputs::protect(&words) {
+        output::complain(&failure.message);
+        return failure.exit;
+    }
     let (arguments, line) = match parse(&words) {
         Ok(parsed) => parsed,
         Err(error) => return report_unparsed(&error, &words),

@@ -67,6 +67,14 @@ fn has_content(file: &Path) -> bool {
     fs::metadata(file).is_ok_and(|file| file.is_file() && file.len() > 0)
 }
 
+/// The files that are read of the folder of a run, if they exist.
+pub(super) fn files_in(folder: &Path) -> impl Iterator<Item = PathBuf> {
+    HISTORIES
+        .iter()
+        .chain(&["results.edn"])
+        .map(|name| folder.join(name))
+}
+
 /// The `history.txt` of the same run as a `history.edn`.
 pub(super) fn text_beside(history: &Path) -> Option<PathBuf> {
     let text = history.with_file_name("history.txt");
