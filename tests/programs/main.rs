@@ -55,6 +55,7 @@ mod store_tasks;
 mod strata;
 mod time;
 mod transactions;
+mod user_files;
 mod virtual_time;
 mod vocabulary;
 mod wall_clocks;
