@@ -21,7 +21,7 @@ use serde_json::Value as Json;
 use sibcheck_base::files;
 use sibcheck_campaign::{
     Assumptions, Observed, RunError, Subject, annotation,
-    kept::UNTESTED_PATTERN,
+    kept::{UNTESTED_PATTERN, not_tested},
     logs::{PatternCount, anomaly_of},
 };
 use sibcheck_checkers::{
@@ -319,6 +319,9 @@ impl Saved {
                 path: self.path.clone(),
                 failure,
             });
+        }
+        if !is_violation && let Some(shortfall) = observed.judged.run.shortfalls.first() {
+            return Ok(plain(Outcome::Unknown, not_tested(shortfall)));
         }
         let judged = match &plan.expect {
             Some(expect) if observed.log_violation().is_none() => {

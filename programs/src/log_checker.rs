@@ -11,7 +11,10 @@ use std::{
 
 use sibcheck_base::readable;
 use sibcheck_campaign::logs::PatternCount;
-use sibcheck_simulator::plans::{LogPattern, LogRule};
+use sibcheck_simulator::{
+    plans::{LogPattern, LogRule},
+    runner::LogLoss,
+};
 
 /// The most keys that a run remembers, of all patterns together.
 const MAX_KEYS: usize = 2_000_000;
@@ -45,6 +48,8 @@ pub(crate) struct LogChecker {
     /// The patterns, and how far each was tested.
     pub(crate) counts: Vec<PatternCount>,
     pub(crate) violation: Option<Violation>,
+    /// Why some lines were not checked against a pattern that they could have violated.
+    pub(crate) loss: Option<LogLoss>,
     /// The first value and line of each key. With 128 bits, two keys never get one entry.
     keys: BTreeMap<[u64; 2], (u64, Quote)>,
     quoted_bytes: usize,
@@ -91,9 +96,12 @@ impl LogChecker {
     }
 
     /// Notes that some lines could not be checked.
-    pub(crate) fn add_gap(&mut self, why: &str) {
+    pub(crate) fn add_gap(&mut self, loss: LogLoss) {
         for count in &mut self.counts {
-            count.gap.get_or_insert_with(|| why.to_owned());
+            count.gap.get_or_insert_with(|| loss.to_string());
+            if count.pattern.can_fail() {
+                self.loss.get_or_insert(loss);
+            }
         }
     }
 
@@ -130,8 +138,10 @@ impl LogChecker {
                     .then(|| (Some(quote(key).into()), vec![first_line.clone()]));
             }
             Entry::Vacant(_) if is_full => {
-                let why = || format!("a run had more than {MAX_KEYS} keys; lower --ops");
-                count.gap.get_or_insert_with(why);
+                count
+                    .gap
+                    .get_or_insert_with(|| LogLoss::ManyKeys.to_string());
+                self.loss.get_or_insert(LogLoss::ManyKeys);
             }
             Entry::Vacant(entry) => {
                 let text = (self.quoted_bytes < MAX_QUOTED_BYTES).then(|| quote(line));

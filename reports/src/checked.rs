@@ -314,7 +314,10 @@ impl Checked {
         let program = self.program.as_ref();
         let time = program.map(|program| program.time);
         let gaps = self.evidence().gaps();
-        let first = gaps.first()?;
+        // A shortfall names its own remedy.
+        let first = gaps
+            .first()
+            .filter(|gap| !matches!(gap, Gap::Shortfall(_)))?;
         if let Some(error) = program.and_then(|program| program.first_error.as_ref())
             && matches!(first, Gap::Writes | Gap::Reads)
         {

@@ -5,7 +5,10 @@ use sibcheck_base::extra_fault::ExtraFaultName;
 use sibcheck_campaign::{NodeFailure, had_no_effect, logs::PatternCount};
 use sibcheck_checkers::outside::Outside;
 use sibcheck_search::{KeptResult, KeptState};
-use sibcheck_simulator::{runner::RECOVERED, simulation::FaultName};
+use sibcheck_simulator::{
+    runner::{RECOVERED, Shortfall},
+    simulation::FaultName,
+};
 
 use crate::{
     Basis, Checked, Proof,
@@ -34,6 +37,16 @@ impl Aspect {
             .chain(faults)
             .chain(ExtraFaultName::ALL.map(Self::Extra))
             .chain([Self::Recovery])
+    }
+
+    /// Whether a shortfall has kept it from being tested.
+    fn lacks(self, shortfall: &Shortfall) -> bool {
+        match self {
+            Self::Fault(fault) => shortfall.fault() == Some(fault),
+            Self::Extra(ExtraFaultName::DiskError) => *shortfall == Shortfall::DiskError,
+            Self::Extra(ExtraFaultName::Corruption) => *shortfall == Shortfall::Corruption,
+            _ => false,
+        }
     }
 
     /// The name of its row.
@@ -138,6 +151,10 @@ impl Checked {
             .is_some_and(|proof| has_aspect(proof, &self.basis, aspect))
         {
             return RowState::Failed.row(name, "the finding has it");
+        }
+        let mut shortfalls = self.tally.shortfalls.iter();
+        if let Some(shortfall) = shortfalls.find(|shortfall| aspect.lacks(shortfall)) {
+            return RowState::NotTested.row(name, shortfall.to_string());
         }
         let exercised = self.exercised(aspect);
         let excluded = self.basis.excluded.iter().find(|row| row.name == name);
@@ -301,7 +318,7 @@ fn row_of_case(case: &KeptResult) -> Row {
         KeptState::Passed => RowState::Passed,
         KeptState::Violated | KeptState::Failed | KeptState::Fixed => RowState::Failed,
         KeptState::Known => RowState::NotPromised,
-        KeptState::Stale | KeptState::Inconclusive => RowState::NotTested,
+        KeptState::Stale | KeptState::Untested | KeptState::Inconclusive => RowState::NotTested,
     };
     state.row(format!("kept case {}", case.path), &case.detail)
 }

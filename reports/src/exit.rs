@@ -98,7 +98,7 @@ impl From<KeptState> for Exit {
         match state {
             KeptState::Passed | KeptState::Known | KeptState::Inconclusive => Self::Holds,
             KeptState::Violated | KeptState::Fixed => Self::Violation,
-            KeptState::Stale => Self::Inconclusive,
+            KeptState::Stale | KeptState::Untested => Self::Inconclusive,
             KeptState::Failed => Self::Node,
         }
     }

@@ -220,7 +220,7 @@ pub(super) fn kept(report: &Report) -> Vec<Item> {
         end: match state {
             KeptState::Passed => End::Judged(Outcome::Valid),
             KeptState::Known | KeptState::Inconclusive => End::Skipped,
-            KeptState::Stale => End::Judged(Outcome::Unknown),
+            KeptState::Stale | KeptState::Untested => End::Judged(Outcome::Unknown),
             KeptState::Violated | KeptState::Fixed => End::Judged(Outcome::Violated),
             KeptState::Failed => End::Failed,
         },

@@ -26,6 +26,8 @@ pub enum Replay<F> {
     Failed(F),
     /// It no longer exercises anything, for this reason.
     Stale(String),
+    /// This machine could not inject its fault or keep its evidence, for this reason.
+    Untested(String),
     /// It was not run or proved nothing, for this reason.
     Inconclusive(String),
     /// It is a case of another target.
@@ -40,6 +42,7 @@ impl<F> Replay<F> {
             Self::Failed(failure) => Replay::Failed(convert(failure)),
             Self::Inconclusive(why) => Replay::Inconclusive(why),
             Self::Stale(why) => Replay::Stale(why),
+            Self::Untested(why) => Replay::Untested(why),
             Self::Foreign => Replay::Foreign,
         }
     }
@@ -193,6 +196,7 @@ impl<T: Target> Engine<T> {
             Replay::Foreign => return Ok(()),
             Replay::Passed => case.passed(),
             Replay::Stale(why) => case.result(KeptState::Stale, format!("stale: {why}")),
+            Replay::Untested(why) => case.result(KeptState::Untested, why),
             Replay::Inconclusive(why) => case.result(KeptState::Inconclusive, why),
             Replay::Failed(mut failure) => {
                 let identity = self.target.identify(&mut failure);

@@ -164,6 +164,8 @@ pub enum KeptState {
     Fixed,
     /// It no longer exercises anything.
     Stale,
+    /// This machine could not inject its fault, or lost its evidence.
+    Untested,
     /// It was not run, or proved nothing.
     Inconclusive,
 }
@@ -173,7 +175,7 @@ pub enum KeptState {
 pub struct KeptResult {
     /// Its file.
     pub path: String,
-    /// How it has ended: `passed`, `violated`, `failed`, `known`, `fixed`, `stale` or `inconclusive`.
+    /// How it has ended: `passed`, `violated`, `failed`, `known`, `fixed`, `stale`, `untested` or `inconclusive`.
     pub state: KeptState,
     /// A description of the outcome; empty if the case passed.
     pub detail: String,

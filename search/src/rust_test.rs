@@ -98,10 +98,14 @@ pub fn list(kept: &[KeptResult]) -> String {
         .collect()
 }
 
-/// Whether a kept case is stale, or passes although it is a known bug.
+/// Whether a kept case is stale, could not be tested, or passes although it is a known bug.
 pub fn is_outdated(kept: &[KeptResult]) -> bool {
-    kept.iter()
-        .any(|case| matches!(case.state, KeptState::Fixed | KeptState::Stale))
+    kept.iter().any(|case| {
+        matches!(
+            case.state,
+            KeptState::Fixed | KeptState::Stale | KeptState::Untested
+        )
+    })
 }
 
 /// A name without the characters that a file name should not have.

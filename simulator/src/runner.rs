@@ -16,6 +16,7 @@ mod extra_faults;
 mod final_reads;
 mod inspection;
 mod recovery;
+mod shortfall;
 mod trace;
 
 pub use behaviours::Behaviours;
@@ -23,9 +24,10 @@ pub use behaviours::Behaviours;
 pub use extra_faults::STAYED_DOWN;
 #[doc(hidden)]
 pub use recovery::RECOVERED;
+pub use shortfall::{LogLoss, Shortfall};
 pub use trace::{Trace, sends_omitted_message};
 
-use std::ops::Range;
+use std::{collections::BTreeSet, ops::Range};
 
 use compact_str::format_compact;
 use sibcheck_checkers_core::{
@@ -85,6 +87,8 @@ pub struct Run {
     pub cut_short: Option<u64>,
     /// Whether the run was aborted because other programs starved the nodes of CPU time.
     pub machine_was_busy: bool,
+    /// The faults that this machine could not inject, and the evidence that it lost.
+    pub shortfalls: BTreeSet<Shortfall>,
     /// The step of the plan for each operation: the client's position in the plan, and the step's position.
     /// Final reads have none.
     pub steps: Vec<(usize, usize)>,
@@ -576,6 +580,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             load: self.nodes.load(),
             cut_short,
             machine_was_busy: false,
+            shortfalls: BTreeSet::new(),
         };
         self.check_recovery(&mut run);
         let history = self.history;

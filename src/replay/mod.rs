@@ -80,7 +80,8 @@ pub(crate) struct Worker<'a> {
     /// Held by each run of a program, and exclusively by one in real time.
     machine: &'a RwLock<()>,
     evidence: Evidence<'a>,
-    observer: &'a dyn Observer,
+    /// Its interrupt ends the runs of programs.
+    pub(crate) observer: &'a dyn Observer,
     /// The run of the current case, if it is a plan.
     run: Option<(PlanFile, Observed)>,
     /// The labels of the latest failure of a plan or a history.
@@ -254,7 +255,9 @@ impl<'a> Worker<'a> {
                 return Ok(plain(Outcome::Valid, "valid".to_owned()));
             }
             Replay::Stale(why) => return Ok(plain(Outcome::Unknown, format!("stale: {why}"))),
-            Replay::Inconclusive(why) => return Ok(plain(Outcome::Unknown, why)),
+            Replay::Untested(why) | Replay::Inconclusive(why) => {
+                return Ok(plain(Outcome::Unknown, why));
+            }
         };
         // A variation is a new finding, and is saved as one.
         self.run = variant
@@ -403,8 +406,7 @@ fn shrink(
     let (_, mut file) = read_plan(path)
         .ok()
         .filter(|(_, file)| file.plan.program.is_some())?;
-    let mut program = replayer.adapt(&mut file, handling.observer);
-    program.interrupt = handling.observer.interrupt();
+    let program = replayer.adapt(&mut file, handling.observer);
     let subject = ProgramUnderTest::for_replay(program, &file)
         .ok()?
         .annotated();

@@ -31,7 +31,7 @@ pub(crate) fn measure(
             let subject = Replayer::new(program.profile.clone(), folder.path())?.subject_for(
                 &mut kept,
                 observer,
-                |program| program.interrupt = observer.interrupt(),
+                |_| {},
             )?;
             kept.reliability(&subject, processors())
         }

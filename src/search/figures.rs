@@ -10,7 +10,7 @@ use sibcheck_simulator::{
 
 use crate::{
     settings::{Fact, NamedDialect, Prepared, Probes, Topic},
-    subjects::program::{Selected, has_fallen_back},
+    subjects::program::{Selected, has_fallen_back, omitted_faults},
 };
 
 /// Adds the dialects of a program that have no result to its last one. `begun` names those that have had runs.
@@ -155,6 +155,8 @@ pub(super) fn add_figures(
     checked.basis.profile =
         (program.has_file || program.selector.no_profile).then(|| program.selector.to_string());
     checked.basis.warnings = facts.unknowns_without_row();
+    let omitted = omitted_faults(&program.profile.options(Some(subject.dialect())), declared);
+    checked.tally.shortfalls.extend(omitted);
     checked.basis.declares_recovery = declared.recovers == Some(true);
     checked
         .basis

@@ -7,6 +7,7 @@ use sibcheck_campaign::{
     RunError, Subject,
     kept::{Declared, KeptFailure, KeptPlan},
 };
+use sibcheck_checkers::history::Status;
 use sibcheck_reports::exit::Failure;
 use sibcheck_search::{KeptCase, Mode, Replay};
 use sibcheck_simulator::plans::Shape;
@@ -76,6 +77,16 @@ fn no_kept(job: &Job) -> &'static str {
     }
 }
 
+/// Whether a case that was kept for a violation in another dialect has only made a node fail, before it served any request.
+fn is_unspoken(kept: &KeptPlan, failure: &KeptFailure, shape: &Shape) -> bool {
+    let (plan, observed) = (&kept.file.plan, &failure.first.observed);
+    let mut operations = observed.judged.operations();
+    plan.program != shape.program
+        && (plan.violated.is_some() || kept.file.setup.violated_pattern.is_some())
+        && !observed.is_violation()
+        && operations.all(|operation| operation.status != Status::Ok)
+}
+
 /// Returns the subject for a plan, and adapts the plan to it; `None` if the plan is for another one.
 type SubjectFor<'a, S> = Box<dyn Fn(&mut KeptPlan) -> Result<Option<S>, Failure> + 'a>;
 
@@ -90,10 +101,11 @@ pub(super) struct KeptPlans<'a, S> {
 }
 
 impl<S: Subject> KeptPlans<'_, S> {
-    /// Runs a case. A failure comes with the subject as its plan sets it up.
+    /// Runs a case before a search within these bounds. A failure comes with the subject as its plan sets it up.
     pub(super) fn replay(
         &self,
         case: &KeptCase,
+        shape: &Shape,
         Session { job, observer }: Session<'_>,
     ) -> Result<Replay<(KeptFailure, S)>, Failure> {
         let kept = read_kept(case).map_err(|failure| Failure {
@@ -118,10 +130,16 @@ impl<S: Subject> KeptPlans<'_, S> {
         {
             return Ok(skipped);
         }
+        let may_be_of_another_program = self.declared.is_some() && !job.policy().has_own_cases;
         match kept.replay(&subject, job.threads()) {
-            // It may be the case of another program.
-            Ok(Replay::Stale(why)) if self.declared.is_some() && !job.policy().has_own_cases => {
+            Ok(Replay::Stale(why)) if may_be_of_another_program => {
                 Ok(Replay::Inconclusive(format!("stale: {why}")))
+            }
+            Ok(Replay::Failed(failure))
+                if may_be_of_another_program && is_unspoken(&kept, &failure, shape) =>
+            {
+                let why = "not run, since the program does not speak its dialect";
+                Ok(Replay::Inconclusive(why.to_owned()))
             }
             Ok(replay) => Ok(replay.map(|mut failure| {
                 #[cfg(feature = "programs")]

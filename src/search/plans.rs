@@ -317,7 +317,7 @@ impl<S: Subject> Target for Plans<'_, S> {
             .begin_task(&format!("replaying {path}"));
         Ok(self
             .kept
-            .replay(case, self.session)?
+            .replay(case, &self.search.campaign().shape, self.session)?
             .map(|(failure, subject)| {
                 let variant = failure
                     .variant

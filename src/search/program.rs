@@ -196,8 +196,8 @@ impl<'a> ProgramSearch<'a> {
             self.program,
             (dialect, prepared),
             job.first_seed(at),
-            // All kept plans of a profile are run with its first dialect.
-            if at == 0 || !self.program.has_file {
+            // All kept plans run before the first dialect, each in its own.
+            if at == 0 {
                 self.kept.clone()
             } else {
                 Vec::new()
@@ -267,7 +267,7 @@ impl<'a> ProgramSearch<'a> {
             let others = not_taken(
                 &self.kept,
                 &own.report.kept,
-                "a dialect and a network that were checked",
+                "the given dialect and network",
             );
             own.report.kept.extend(others);
         }
@@ -340,7 +340,9 @@ fn report_those_with_time(targets: Vec<DialectSearch<'_>>, results: &mut Results
         target.report(results);
         if !is_covered {
             let is_open = |checked: &mut Checked| {
-                checked.proof.is_none() && checked.outcome() == Outcome::Unknown
+                checked.proof.is_none()
+                    && checked.outcome() == Outcome::Unknown
+                    && checked.tally.shortfalls.is_empty()
             };
             unfinished.extend(results.report.checked.extract_if(earlier.., is_open));
         }

@@ -5,6 +5,7 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
 };
 
+use sibcheck_base::extra_fault::ExtraFaultName;
 use sibcheck_campaign::{Purpose, RunError, Subject as _, WantedFaults};
 use sibcheck_checkers::outside;
 use sibcheck_programs::driver::{FailureKind, Program, WorkingFiles, why_no_virtual_time};
@@ -12,6 +13,7 @@ use sibcheck_reports::exit::{Exit, Failure};
 use sibcheck_search::Policy;
 use sibcheck_simulator::{
     plans::{Shape, Time},
+    runner::Shortfall,
     simulation::FaultName,
     workloads::Dialect,
 };
@@ -197,6 +199,25 @@ fn for_this_machine(profile: &Profile, observer: &dyn Observer) -> Profile {
         }
     }
     profile
+}
+
+/// A shortfall for each declared fault that [`for_this_machine`] has taken from the options that are used.
+pub(crate) fn omitted_faults(declared: &Options, used: &Options) -> Vec<Shortfall> {
+    let (Some(declared), Some(used)) = (&declared.survives, &used.survives) else {
+        return Vec::new();
+    };
+    let mut usual = declared.usual.of(&FaultName::ALL);
+    usual.retain(|fault| used.usual.of(&[*fault]).is_empty());
+    let mut omitted: Vec<_> = usual.into_iter().map(Shortfall::Fault).collect();
+    for (fault, shortfall) in [
+        (ExtraFaultName::DiskError, Shortfall::DiskError),
+        (ExtraFaultName::Corruption, Shortfall::Corruption),
+    ] {
+        if declared.extra.contains(&fault) && !used.extra.contains(&fault) {
+            omitted.push(shortfall);
+        }
+    }
+    omitted
 }
 
 /// The probes for a profile's program, of which none has run yet.

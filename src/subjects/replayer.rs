@@ -83,6 +83,7 @@ impl Replayer {
                 .all(|faults| faults.usual.of(&[*fault]).is_empty()),
         });
         let mut program = self.program.clone();
+        program.interrupt = observer.interrupt();
         options.configure(&mut program);
         program
     }

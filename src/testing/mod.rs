@@ -319,6 +319,9 @@ impl Check {
             ));
         }
         let run = &observed.judged;
+        if let Some(shortfall) = run.run.shortfalls.first() {
+            return Err(Problem::unknown(shortfall));
+        }
         if file.setup.violated_pattern.is_some() && !run.has_retested(&plan) {
             return Err(Problem::unknown(UNTESTED_PATTERN));
         }

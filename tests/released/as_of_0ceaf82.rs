@@ -311,7 +311,6 @@ const _: () = {
 
 // sibcheck::campaign::Tally
 const _: () = {
-    fn build(v0: std::collections::BTreeMap<sibcheck_checkers::Outcome, u64>, v1: u64, v2: u64, v3: sibcheck::simulation::Traffic, v4: std::collections::BTreeMap<sibcheck::simulation::FaultName, sibcheck::campaign::FaultCount>, v5: sibcheck::campaign::Counts, v6: sibcheck::stores::Load, v7: u64, v8: sibcheck_checkers::verdict::Exercised, v9: std::collections::BTreeMap<String, u64>, v10: sibcheck::campaign::Answers, v11: sibcheck::campaign::Answers, v12: sibcheck::campaign::Answers, v13: std::collections::BTreeMap<u64, u64>, v14: std::collections::BTreeMap<u32, u64>) -> sibcheck::campaign::Tally { sibcheck::campaign::Tally { outcomes: v0, operations: v1, final_reads: v2, traffic: v3, faults: v4, situations: v5, load: v6, writes_during_partition: v7, exercised: v8, unknown: v9, reads: v10, writes: v11, big_writes: v12, delays: v13, latencies: v14 } }
     fn f1(a0: &sibcheck::campaign::Tally) -> Option<sibcheck::campaign::Efficiency> { <sibcheck::campaign::Tally>::efficiency(a0) }
     fn f2<'s>(a0: &'s sibcheck::campaign::Tally, a1: sibcheck_checkers::Outcome) -> u64 { <sibcheck::campaign::Tally>::runs(a0, a1) }
     fn f3(a0: &sibcheck::campaign::Tally) -> sibcheck_checkers::Outcome { <sibcheck::campaign::Tally>::outcome(a0) }
@@ -2542,7 +2541,6 @@ const _: () = {
 
 // sibcheck::runner::Run
 const _: () = {
-    fn build(v0: usize, v1: sibcheck::simulation::Traffic, v2: Vec<sibcheck::simulation::FaultRecord>, v3: Option<u64>, v4: bool, v5: Vec<(usize, usize)>, v6: usize, v7: sibcheck::simulation::Nanos, v8: Vec<(&'static str, u64)>, v9: sibcheck::stores::Load) -> sibcheck::runner::Run { sibcheck::runner::Run { planned: v0, traffic: v1, faults: v2, cut_short: v3, machine_was_busy: v4, steps: v5, first_final_read: v6, healed: v7, situations: v8, load: v9 } }
     fn traits() where sibcheck::runner::Run: Clone + Default + PartialEq + Send + Sync + std::fmt::Debug {}
 };
 
@@ -5945,6 +5943,7 @@ const _: () = {
         Enum::Appends => {}
         Enum::CutShort { events: v0 } => { let _: u64 = v0; }
         Enum::BusyMachine => {}
+        _ => {}
     } }
     fn traits() where sibcheck_checkers::verdict::Reason: Clone + Eq + PartialEq + Send + Sync + serde::ser::Serialize + std::fmt::Debug {}
 };

@@ -833,7 +833,6 @@ const _: () = {
 
 // sibcheck::testing::Tally
 const _: () = {
-    fn build(v0: std::collections::BTreeMap<sibcheck_checkers::Outcome, u64>, v1: u64, v2: u64, v3: sibcheck::simulation::Traffic, v4: std::collections::BTreeMap<sibcheck::testing::FaultName, sibcheck::campaign::FaultCount>, v5: sibcheck::campaign::Counts, v6: sibcheck::stores::Load, v7: u64, v8: sibcheck_checkers::verdict::Exercised, v9: std::collections::BTreeMap<String, u64>, v10: sibcheck::campaign::Answers, v11: sibcheck::campaign::Answers, v12: sibcheck::campaign::Answers, v13: std::collections::BTreeMap<u64, u64>, v14: std::collections::BTreeMap<u32, u64>) -> sibcheck::testing::Tally { sibcheck::testing::Tally { outcomes: v0, operations: v1, final_reads: v2, traffic: v3, faults: v4, situations: v5, load: v6, writes_during_partition: v7, exercised: v8, unknown: v9, reads: v10, writes: v11, big_writes: v12, delays: v13, latencies: v14 } }
     fn f1(a0: &sibcheck::testing::Tally) -> Option<sibcheck::campaign::Efficiency> { <sibcheck::testing::Tally>::efficiency(a0) }
     fn f2(a0: &sibcheck::testing::Tally) -> Option<[std::time::Duration; 5]> { <sibcheck::testing::Tally>::stable_latencies(a0) }
     fn f3(a0: &sibcheck::testing::Tally) -> [f64; 2] { <sibcheck::testing::Tally>::messages_per_operation(a0) }
@@ -2199,6 +2198,7 @@ const _: () = {
         Enum::Appends => {}
         Enum::CutShort { events: v0 } => { let _: u64 = v0; }
         Enum::BusyMachine => {}
+        _ => {}
     } }
     fn traits() where sibcheck_checkers::verdict::Reason: Clone + Eq + PartialEq + Send + Sync + serde::ser::Serialize + std::fmt::Debug {}
 };

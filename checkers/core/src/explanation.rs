@@ -194,6 +194,7 @@ impl Unknown {
                  is not known what they would have answered; run fewer programs during the check"
                     .to_owned()
             }
+            Reason::Shortfall { ref what } => what.clone(),
             Reason::TooManyClients => {
                 "causality was not tested: there are too many clients for so many operations; \
                  check a shorter history"
@@ -229,6 +230,7 @@ impl Reason {
             Self::Appends => "a key has appends".to_owned(),
             Self::CutShort { .. } => "the run exceeded its event budget".to_owned(),
             Self::BusyMachine => "this machine was busy".to_owned(),
+            Self::Shortfall { .. } => "a fault was not injected, or evidence was lost".to_owned(),
             Self::TooManyClients => "there are too many clients to test causality".to_owned(),
         }
     }

@@ -326,7 +326,10 @@ fn next(reason: &Reason) -> Option<Reason> {
         Reason::Steps { .. } => Reason::Memory { bytes: 7 },
         Reason::Memory { .. } => Reason::CutShort { events: 7 },
         Reason::CutShort { .. } => Reason::BusyMachine,
-        Reason::BusyMachine => return None,
+        Reason::BusyMachine => Reason::Shortfall {
+            what: "a log was lost".to_owned(),
+        },
+        Reason::Shortfall { .. } => return None,
     })
 }
 

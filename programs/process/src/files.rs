@@ -11,7 +11,7 @@ use std::{
 use rustix::fs::Access;
 use sibcheck_base::{files, outside::Outside, readable, traceback};
 
-use super::{ExternalError, shims};
+use super::{ExternalError, shims, stderr::MARK};
 
 /// The limits for the part of stderr that a report shows.
 const MAX_TAIL_LINES: usize = 10;
@@ -95,7 +95,8 @@ pub struct StderrTail {
 /// file cannot be read.
 pub(super) fn read_stderr_tail(path: &Path) -> StderrTail {
     let bytes = files::read_end(path, MAX_TAIL_BYTES).unwrap_or_default();
-    stderr_tail_of(&String::from_utf8_lossy(&bytes))
+    let log = bytes.strip_prefix(MARK).unwrap_or(&bytes);
+    stderr_tail_of(&String::from_utf8_lossy(log))
 }
 
 fn stderr_tail_of(text: &str) -> StderrTail {

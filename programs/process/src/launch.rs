@@ -36,6 +36,8 @@ pub struct SpawnOptions {
     pub tears_writes: bool,
     /// Whether the sites of its file operations are recorded.
     pub records_sites: bool,
+    /// Whether every line of its stderr is to be read.
+    pub keeps_whole_stderr: bool,
     /// How long its calls take.
     pub work_times: WorkTimes,
     /// Its variables, if it does not inherit all. Those without a value are inherited.

@@ -55,7 +55,7 @@ pub use tracer::{addresses_stay_random, forced_steps};
 pub use {
     launch::SpawnOptions,
     namespaces::Tap,
-    stderr::StderrFile,
+    stderr::{StderrFile, StderrLoss},
     tracer::{DiskReport, PlannedError, Role, WorkTimes},
 };
 

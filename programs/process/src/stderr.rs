@@ -1,7 +1,11 @@
-//! Limits the size of a program's stderr.
+//! Limits the size of a program's stderr, and notices when it loses lines.
 //!
 //! It is a file, since a full pipe would block the program, and so change its run. A program may write while nobody waits for it,
 //! so one thread watches all these files, and cuts off the start of those that grow too long.
+//!
+//! A file can lose lines without anybody's notice: a program that opens `/dev/stderr` anew may truncate it or write over it, and
+//! loggers ignore a full disk. So a file whose every line is to be read begins with a mark, which the former destroys, and has
+//! room reserved beyond its end, which rules out the latter.
 
 use std::{
     fs::{File, OpenOptions},
@@ -14,6 +18,7 @@ use std::{
     time::Duration,
 };
 
+use rustix::process::{Resource, getrlimit};
 use sibcheck_base::registry::{Registry, lock};
 
 /// How much of the end of a file is kept. It is cut when it has twice that.
@@ -22,6 +27,22 @@ const KEPT_BYTES: u64 = 16 << 20;
 const MAX_WHOLE_BYTES: u64 = 1 << 30;
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 const CHUNK_BYTES: usize = 64 << 10;
+
+/// The first line of a file whose every line is to be read. It is no part of the log.
+pub(crate) const MARK: &[u8] = b"sibcheck: this log is checked against patterns\n";
+/// The room that is reserved beyond the end of such a file. It is renewed when half of it is used.
+const RESERVED_BYTES: u64 = 128 << 10;
+
+/// Why a file may lack some of what was written to it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StderrLoss {
+    /// The program has truncated it, or written over its start.
+    Overwritten,
+    /// It could not grow.
+    NoRoom,
+    /// Its start was cut off.
+    Cut,
+}
 
 static FILES: Registry<State> = Registry::new();
 
@@ -34,11 +55,33 @@ struct State {
     dropped: u64,
     /// The length beyond which it is cut.
     max_length: u64,
+    /// The length of its mark, or 0.
+    marked: u64,
+    /// The length up to which it has room.
+    reserved: u64,
+    loss: Option<StderrLoss>,
 }
 
 impl State {
     fn length(&self) -> u64 {
         self.file.metadata().map_or(0, |file| file.len())
+    }
+
+    fn has_mark(&self) -> bool {
+        let mut start = [0; MARK.len()];
+        self.file.read_exact_at(&mut start, 0).is_ok() && start == MARK
+    }
+
+    /// Makes sure that it can grow for a while, and returns whether it can.
+    fn reserve(&mut self) -> bool {
+        let length = self.length();
+        // Asking for more than the limit would end this process by a signal.
+        let limit = getrlimit(Resource::Fsize).current.unwrap_or(u64::MAX);
+        if length + RESERVED_BYTES / 2 > self.reserved {
+            self.reserved = limit.min(length + RESERVED_BYTES);
+            return length < limit && allocate(&self.file, length..self.reserved);
+        }
+        true
     }
 
     /// Moves the end of a long file to its start, with what is appended meanwhile.
@@ -61,6 +104,25 @@ impl State {
         self.dropped += self.length().saturating_sub(moved);
         self.file.set_len(moved)
     }
+}
+
+/// Reserves room for a range of a file without changing its length. Where that is not supported, returns whether the room is free.
+fn allocate(file: &File, range: Range<u64>) -> bool {
+    let bytes = range.end - range.start;
+    #[cfg(target_os = "linux")]
+    {
+        use rustix::{
+            fs::{FallocateFlags, fallocate},
+            io::{Errno, retry_on_intr},
+        };
+        match retry_on_intr(|| fallocate(file, FallocateFlags::KEEP_SIZE, range.start, bytes)) {
+            Ok(()) => return true,
+            Err(Errno::NOSPC | Errno::DQUOT | Errno::FBIG) => return false,
+            Err(_) => {}
+        }
+    }
+    rustix::fs::fstatvfs(file)
+        .is_ok_and(|disk| disk.f_bavail.saturating_mul(disk.f_frsize) >= bytes)
 }
 
 /// The stderr of all incarnations of a node. Its size is limited as long as this exists.
@@ -89,20 +151,46 @@ impl StderrFile {
                 identity,
                 dropped: 0,
                 max_length: 2 * KEPT_BYTES,
+                marked: 0,
+                reserved: 0,
+                loss: None,
             })
         })))
     }
 
-    /// Keeps up to 1 GiB of it, for a reader of all lines.
-    pub fn keep_whole(&self) {
-        lock(&self.0).max_length = MAX_WHOLE_BYTES;
+    /// Keeps up to 1 GiB of it, for a reader of all lines. No program may have written to it before the first call.
+    pub(crate) fn keep_whole(&self) {
+        let mut state = lock(&self.0);
+        if state.marked == 0 {
+            state.max_length = MAX_WHOLE_BYTES;
+            state.marked = MARK.len() as u64;
+            if !state.reserve() || state.file.write_all_at(MARK, 0).is_err() {
+                state.loss = Some(StderrLoss::NoRoom);
+            }
+        }
+    }
+
+    /// Why a file that is kept whole may lack some lines, if it may. Call it whenever the file has grown, since it renews the
+    /// reserved room.
+    pub fn loss(&self) -> Option<StderrLoss> {
+        let mut state = lock(&self.0);
+        if state.loss.is_none() {
+            state.loss = if state.dropped > 0 {
+                Some(StderrLoss::Cut)
+            } else if !state.has_mark() {
+                Some(StderrLoss::Overwritten)
+            } else {
+                (!state.reserve()).then_some(StderrLoss::NoRoom)
+            };
+        }
+        state.loss
     }
 
     /// Some of the bytes that were ever written, unless they are gone.
     pub fn read_range(&self, range: Range<u64>) -> Option<Vec<u8>> {
         let state = lock(&self.0);
         let mut bytes = vec![0; usize::try_from(range.end - range.start).ok()?];
-        let offset = range.start.checked_sub(state.dropped)?;
+        let offset = (range.start + state.marked).checked_sub(state.dropped)?;
         state.file.read_exact_at(&mut bytes, offset).ok()?;
         Some(bytes)
     }
@@ -110,19 +198,20 @@ impl StderrFile {
     /// The number of bytes that were ever written.
     pub fn written(&self) -> u64 {
         let state = lock(&self.0);
-        state.dropped + state.length()
+        (state.dropped + state.length()).saturating_sub(state.marked)
     }
 
     /// The number of bytes that were not kept, and the bytes after them.
     pub fn read(&self) -> (u64, Vec<u8>) {
         let state = lock(&self.0);
         let (mut file, mut bytes) = (&state.file, Vec::new());
-        let start = state.length().saturating_sub(KEPT_BYTES);
+        let first = if state.has_mark() { state.marked } else { 0 };
+        let start = state.length().saturating_sub(KEPT_BYTES).max(first);
         // A log that cannot be read must not hide a finding.
         let _ = file
             .seek(SeekFrom::Start(start))
             .and_then(|_| file.take(KEPT_BYTES).read_to_end(&mut bytes));
-        (state.dropped + start, bytes)
+        ((state.dropped + start).saturating_sub(state.marked), bytes)
     }
 }
 

@@ -5,7 +5,9 @@ use std::{path::PathBuf, sync::atomic::Ordering, time::Duration};
 use sibcheck_process::{
     ExternalError, Idle, Launch, Line, Process, Role, Unsettled, WaitOutcome, now,
 };
-use sibcheck_simulator::{nodes::Output, simulation::Death, workloads::Workload};
+use sibcheck_simulator::{
+    nodes::Output, runner::Shortfall, simulation::Death, workloads::Workload,
+};
 
 use super::{
     Deviation, External, FailureKind, NodeFailure, Packet, Transport, failures, framing::Framer,
@@ -262,6 +264,7 @@ impl<W: Workload> External<'_, W> {
             launch = namespaces.wrap(node as usize, launch)?;
         }
         let mut options = self.spawn_options.clone();
+        options.keeps_whole_stderr = self.recorder.has_patterns();
         options.tap = self.reconnect(node);
         options.role = match options.tap {
             Some(_) => Role::Server,
@@ -436,7 +439,7 @@ impl<W: Workload> External<'_, W> {
         let rolled_back = match death {
             // Everything written to files survives.
             Death::Kill => Ok(None),
-            Death::PowerLoss { keeps_names } => process.lose_power(keeps_names),
+            Death::PowerLoss { keeps_names } => self.lose_power(&mut process, keeps_names),
             Death::DiskLoss => {
                 self.lose_disk(node);
                 Ok(None)
@@ -449,6 +452,20 @@ impl<W: Workload> External<'_, W> {
             self.fail_process(&error);
             None
         })
+    }
+
+    /// Reverts the files of a dead process. It is a shortfall if its tracer does not know what was synced.
+    fn lose_power(
+        &mut self,
+        process: &mut Process,
+        keeps_names: bool,
+    ) -> Result<Option<u64>, ExternalError> {
+        let reverted = process.lose_power(keeps_names)?;
+        if let (None, Some(leaks)) = (reverted, process.leaks()) {
+            let why = leaks.storage.first().cloned().unwrap_or_default();
+            self.shortfalls.insert(Shortfall::UnknownDurableState(why));
+        }
+        Ok(reverted)
     }
 
     /// Abandons the in-flight requests of a node that has ended, since they will get no response.

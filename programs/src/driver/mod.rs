@@ -79,6 +79,7 @@ use sibcheck_process::{ExternalError, Leaks, Process, SpawnOptions, now};
 use sibcheck_simulator::{
     nodes::{DiskEvent, ExtraRequest, Grace, Nodes, Output, Usage},
     plans::{ExtraFault, Plan, Time},
+    runner::Shortfall,
     simulation::{Address, Death, FaultRules, Nanos, Packets, Transition},
     workloads::{Codec, Request, Schema as _, Topology, Workload},
 };
@@ -138,6 +139,8 @@ pub struct External<'p, W: Workload> {
     /// The in-flight requests of each client.
     in_flight: BTreeMap<u32, Vec<u32>>,
     failure: Option<NodeFailure>,
+    /// What this machine has failed to do during the run.
+    pub(crate) shortfalls: BTreeSet<Shortfall>,
     expectations: Expectations,
     /// The number of gossip rounds granted since the faults ended.
     rounds: u32,
@@ -221,6 +224,7 @@ impl<'p, W: Workload> External<'p, W> {
             clients: BTreeMap::new(),
             in_flight: BTreeMap::new(),
             failure: None,
+            shortfalls: BTreeSet::new(),
             expectations: Expectations::of(plan, W::AGREES_FIRST),
             rounds: 0,
             quiescence: Quiescence::default(),

@@ -15,7 +15,9 @@ use sibcheck_campaign::{
 };
 use sibcheck_clocks::Actor;
 use sibcheck_process::{Process, StderrFile};
-use sibcheck_simulator::{plans::LogPattern, simulation::Nanos, workloads::Workload};
+use sibcheck_simulator::{
+    plans::LogPattern, runner::Shortfall, simulation::Nanos, workloads::Workload,
+};
 
 use super::{External, Packet};
 use crate::{
@@ -68,13 +70,14 @@ pub(super) struct Recorder {
 impl Recorder {
     /// Follows the log of a node that has been started.
     pub(super) fn on_spawn(&mut self, node: u32, process: &Process) {
-        let (file, _) = self
-            .logs
+        self.logs
             .entry(node)
             .or_insert_with(|| (process.stderr(), 0));
-        if self.reader.is_some() {
-            file.keep_whole();
-        }
+    }
+
+    /// Whether the logs are checked against patterns.
+    pub(super) const fn has_patterns(&self) -> bool {
+        self.reader.is_some()
     }
 
     /// Whether the logs have violated a pattern so far.
@@ -211,6 +214,10 @@ impl<W: Workload> External<'_, W> {
             self.record_log(node);
         }
         if let Some(reader) = &mut self.recorder.reader {
+            // A log may have lost lines although its length is the same.
+            if let Some((file, _)) = self.recorder.logs.get(&node) {
+                reader.check_loss(file);
+            }
             reader.end_line(node);
         }
     }
@@ -223,6 +230,7 @@ impl<W: Workload> External<'_, W> {
         let Some(LogReader { checker, .. }) = self.recorder.reader.take() else {
             return (Vec::new(), None);
         };
+        self.shortfalls.extend(checker.loss.map(Shortfall::Log));
         self.recorder
             .place(usize::MAX, self.recorder.now, self.time.is_real());
         let line = |(Origin { node, stamp }, text): (_, Option<Box<str>>)| LogLine {

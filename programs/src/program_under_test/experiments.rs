@@ -324,6 +324,14 @@ fn survives(
         return Ok(false);
     }
     let checked = observed.judged;
+    if checked
+        .run
+        .shortfalls
+        .iter()
+        .any(|shortfall| !shortfall.is_of_time())
+    {
+        return Err(Inconclusive::Unavailable);
+    }
     // The first run only suggested the time of the faults: this one may have gone differently.
     let is_in_order = gap_before_faults(&checked).is_some_and(|gap| delay(0) > 0 || gap <= BRIEF);
     let mut final_reads = checked.operations().skip(checked.run.first_final_read);

@@ -10,6 +10,7 @@ mod log_checks;
 mod logging;
 mod quiet_reads;
 mod servers;
+mod shortfalls;
 mod shown;
 mod statistics;
 mod subject;
@@ -387,6 +388,7 @@ impl ProgramUnderTest {
         if self.log_checks.is_retested_by(&log_counts) {
             recorded.run.situations.push((RETESTED_PATTERN, 1));
         }
+        recorded.run.shortfalls = self.shortfalls(plan, &stats.extra_faults, &nodes);
         nodes.finish();
         drop(pin);
         if let Some(behaviours) = &mut stats.behaviours {

@@ -91,24 +91,28 @@ fn judged_as<A: Object>(
     run: Run,
 ) -> Result<CheckedRun, RunError> {
     let verdict = A::judge(&history, plan.promise()).map_err(senseless)?;
-    let verdict = unknown_if_cut_short(verdict, &run);
+    let verdict = unknown_if_incomplete(verdict, &run);
     let history = Arc::new(history);
     let checked = Arc::new(Judged { history, verdict });
     Ok(CheckedRun { run, told: checked })
 }
 
-/// Turns a valid verdict into an unknown one if the run was cut short. Violations that were found
-/// before that stay.
-fn unknown_if_cut_short<A: Object>(mut verdict: Verdict<A>, run: &Run) -> Verdict<A> {
-    let reason = match run.cut_short {
-        _ if run.machine_was_busy => Reason::BusyMachine,
-        Some(events) => Reason::CutShort { events },
-        None => return verdict,
+/// Turns a valid verdict into an unknown one if the run was cut short, if the machine could not inject one of its faults, or if
+/// it lost evidence. Violations stay.
+fn unknown_if_incomplete<A: Object>(mut verdict: Verdict<A>, run: &Run) -> Verdict<A> {
+    let early_end = match run.cut_short {
+        _ if run.machine_was_busy => Some(Reason::BusyMachine),
+        events => events.map(|events| Reason::CutShort { events }),
     };
-    if verdict.outcome == Outcome::Valid {
-        verdict.outcome = Outcome::Unknown;
+    let shortfalls = run.shortfalls.iter().map(|shortfall| Reason::Shortfall {
+        what: shortfall.to_string(),
+    });
+    for reason in shortfalls.chain(early_end) {
+        if verdict.outcome == Outcome::Valid {
+            verdict.outcome = Outcome::Unknown;
+        }
+        verdict.unknown.insert(0, Unknown { key: None, reason });
     }
-    verdict.unknown.insert(0, Unknown { key: None, reason });
     verdict
 }
 
@@ -179,7 +183,9 @@ impl CheckedRun {
             || self
                 .operations()
                 .any(|operation| operation.status == Status::Ok);
-        has_served && self.run.situations.contains(&(RETESTED_PATTERN, 1))
+        has_served
+            && self.run.shortfalls.is_empty()
+            && self.run.situations.contains(&(RETESTED_PATTERN, 1))
             || plan
                 .violated
                 .is_some_and(|violated| self.has_tested(violated.0))

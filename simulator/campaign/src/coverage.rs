@@ -5,7 +5,9 @@
 use std::fmt;
 
 use sibcheck_checkers_core::Outcome;
-use sibcheck_simulator::{plans::Shape, simulation::FaultName, workloads::Dialect};
+use sibcheck_simulator::{
+    plans::Shape, runner::Shortfall, simulation::FaultName, workloads::Dialect,
+};
 
 use super::{FaultLevel, Tally, had_no_effect};
 use crate::SERVICE_REQUESTS;
@@ -19,6 +21,8 @@ const MAX_RUNS_WITHOUT_RESPONSES: u64 = 4;
 /// Something that the claim depends on, and that no run exercised.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Gap {
+    /// This machine could not do something for a run. Other runs do not make up for that.
+    Shortfall(Shortfall),
     /// No write was acknowledged.
     Writes,
     /// No read succeeded.
@@ -36,6 +40,7 @@ pub enum Gap {
 impl fmt::Display for Gap {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Shortfall(shortfall) => shortfall.fmt(f),
             Self::Writes => f.write_str("no write was acknowledged"),
             Self::Reads => f.write_str("no read was answered"),
             Self::BigValues => f.write_str("big values: every write of one was refused"),
@@ -66,7 +71,12 @@ impl Coverage<'_> {
     /// Returns what was not exercised. A valid campaign with any gap is inconclusive.
     pub fn gaps(&self) -> Vec<Gap> {
         let Self { shape, tally, .. } = *self;
-        let mut gaps = Vec::new();
+        let mut gaps: Vec<_> = tally
+            .shortfalls
+            .iter()
+            .cloned()
+            .map(Gap::Shortfall)
+            .collect();
         if !tally.outcomes.is_empty() && tally.outcome() != Outcome::Violated {
             // Stores that start empty pass every check as long as nothing is written.
             gaps.extend((tally.writes.ok == 0).then_some(Gap::Writes));

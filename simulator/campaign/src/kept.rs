@@ -5,11 +5,12 @@ use std::{ops::ControlFlow, time::Duration};
 use sibcheck_base::{extra_fault::ExtraFaultName, stopwatch::Stopwatch};
 use sibcheck_checkers_core::{
     AnyJudged, Claim, Outcome,
-    history::{Fault, Status},
+    history::{Fault, FaultKind, Status},
 };
 use sibcheck_search::{FailureClass, Identity, Replay, pool};
 use sibcheck_simulator::{
     plans::{ExtraFault, PlanFile, Shape, Time, neighbours},
+    runner::Shortfall,
     simulation::FaultName,
 };
 
@@ -204,6 +205,21 @@ fn has_failed(((_, file), observed): &Tried) -> bool {
     observed.is_finding() && file.setup.assumes.is_empty()
 }
 
+/// The first shortfall in the runs of a case, which begin with that of its plan. Only that run needs virtual time: the failure
+/// was seen without the further faults of the original.
+fn first_shortfall(all: &[Tried]) -> Option<&Shortfall> {
+    let mut runs = all
+        .iter()
+        .map(|(_, observed)| &observed.judged.run.shortfalls);
+    let own = runs.next()?.first();
+    own.or_else(|| runs.flatten().find(|shortfall| !shortfall.is_of_time()))
+}
+
+/// What a report says of a saved plan whose run has a shortfall and no finding.
+pub fn not_tested(shortfall: &Shortfall) -> String {
+    format!("not tested: {shortfall}")
+}
+
 impl KeptPlan {
     /// Leaves out an original that demands more than is declared, and tells `on_left_out` why. Returns the result if the plan
     /// itself does.
@@ -324,6 +340,9 @@ impl KeptPlan {
                 variant,
             }));
         }
+        if let Some(shortfall) = first_shortfall(&all) {
+            return Ok(Replay::Untested(not_tested(shortfall)));
+        }
         if let Some(guarantee) = all
             .iter()
             .find_map(|((_, file), _)| file.setup.assumes.first())
@@ -378,10 +397,12 @@ impl KeptPlan {
     }
 }
 
-/// Whether a fault has affected a run, or may have.
+/// Whether a fault has affected a run, or may have. A power loss counts even if all was synced, as it is once the bug is fixed.
 pub fn has_effective_fault(run: &CheckedRun) -> bool {
+    let is_effective =
+        |fault: &Fault| fault.may_have_affected() || matches!(fault.kind, FaultKind::PowerLoss(_));
     run.run.faults.iter().any(|fault| fault.affected() > 0)
-        || run.told.faults().iter().any(Fault::may_have_affected)
+        || run.told.faults().iter().any(is_effective)
 }
 
 /// Why the runs of a case prove nothing although none has failed, if they do not.

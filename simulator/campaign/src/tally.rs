@@ -7,6 +7,7 @@ use serde_json::Value as Json;
 use sibcheck_checkers_core::{Outcome, history::Status, judged::Operation, verdict::Exercised};
 use sibcheck_simulator::{
     plans::Plan,
+    runner::Shortfall,
     simulation::{FaultName, Traffic},
     with_words,
     workloads::Schema as _,
@@ -52,6 +53,9 @@ pub struct Tally {
     pub exercised: Exercised,
     /// Inconclusive runs by reason.
     pub unknown: BTreeMap<String, u64>,
+    /// What this machine could not do in any run, even in one that is not counted otherwise.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub shortfalls: BTreeSet<Shortfall>,
     /// The outcomes of reads, final reads included.
     pub reads: Answers,
     /// The outcomes of writes and deletes.
@@ -316,5 +320,6 @@ impl Tally {
         add_counts(&mut self.delays, &other.delays);
         add_counts(&mut self.latencies, &other.latencies);
         add_counts(&mut self.unknown, &other.unknown);
+        self.shortfalls.extend(other.shortfalls.iter().cloned());
     }
 }

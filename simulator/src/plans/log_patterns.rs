@@ -3,7 +3,12 @@
 use std::fmt;
 
 #[cfg(feature = "programs")]
-use regex_automata::{PatternID, meta::Regex};
+use regex_automata::{
+    PatternID,
+    meta::Regex,
+    nfa::thompson::{NFA, State, Transition},
+    util::look::Look,
+};
 use serde::{Deserialize, Serialize};
 
 /// The longest pattern.
@@ -59,8 +64,21 @@ impl LogPattern {
     ///
     /// # Errors
     ///
-    /// When it is no regular expression, is too large, or lacks a group that the rule needs.
+    /// When it is no regular expression, is too large, lacks a group that the rule needs, or can match no line.
     pub fn new(rule: LogRule, pattern: &str) -> Result<Self, String> {
+        let compiled = Self::of_saved(rule, pattern)?;
+        #[cfg(feature = "programs")]
+        if NFA::new(pattern).is_ok_and(|automaton| !can_match_line(&automaton)) {
+            return Err(
+                r"the pattern can never match, since it gets one line at a time, without its line feed and its colours; write $ for the end of the line, and leave out \n, \x1b and whatever follows the end"
+                    .to_owned(),
+            );
+        }
+        Ok(compiled)
+    }
+
+    /// Compiles a pattern even if it can match no line, since a saved plan has to open.
+    fn of_saved(rule: LogRule, pattern: &str) -> Result<Self, String> {
         if pattern.is_empty() || pattern.contains('\n') {
             return Err("a pattern is matched against single lines, so it cannot be empty or have a line feed".to_owned());
         }
@@ -134,6 +152,51 @@ fn compile(rule: LogRule, pattern: &str) -> Result<Regex, String> {
     Ok(regex)
 }
 
+/// Whether an automaton has a path to a match that needs no line feed, no escape character, and nothing before the start of a
+/// line or after its end. Other assertions are taken to hold. O(size of the automaton).
+#[cfg(feature = "programs")]
+fn can_match_line(automaton: &NFA) -> bool {
+    /// Where in a line a path is: bit 0 is set once it has taken a byte, and bit 1 once it has asserted the end.
+    const HAS_BEGUN: usize = 1;
+    const HAS_ENDED: usize = 2;
+
+    let takes_text =
+        |step: &&Transition| (step.start..=step.end).any(|byte| !b"\n\x1b".contains(&byte));
+    let mut seen = vec![[false; 4]; automaton.states().len()];
+    let mut pending = vec![(automaton.start_anchored(), 0)];
+    while let Some((state, place)) = pending.pop() {
+        if std::mem::replace(&mut seen[state.as_usize()][place], true) {
+            continue;
+        }
+        let mut steps: &[Transition] = &[];
+        match automaton.state(state) {
+            State::Match { .. } | State::Dense(_) => return true,
+            State::Fail => {}
+            State::ByteRange { trans } => steps = std::slice::from_ref(trans),
+            State::Sparse(sparse) => steps = &sparse.transitions,
+            State::Look { look, next } => match look {
+                Look::Start | Look::StartLF if place & HAS_BEGUN != 0 => {}
+                Look::End | Look::EndLF => pending.push((*next, place | HAS_ENDED)),
+                _ => pending.push((*next, place)),
+            },
+            State::Union { alternates } => {
+                pending.extend(alternates.iter().map(|next| (*next, place)))
+            }
+            State::BinaryUnion { alt1, alt2 } => pending.extend([(*alt1, place), (*alt2, place)]),
+            State::Capture { next, .. } => pending.push((*next, place)),
+        }
+        if place & HAS_ENDED == 0 {
+            pending.extend(
+                steps
+                    .iter()
+                    .filter(takes_text)
+                    .map(|step| (step.next, HAS_BEGUN)),
+            );
+        }
+    }
+    false
+}
+
 impl PartialEq for LogPattern {
     fn eq(&self, other: &Self) -> bool {
         self.source == other.source
@@ -153,12 +216,46 @@ impl TryFrom<Source> for LogPattern {
     type Error = String;
 
     fn try_from(Source { rule, pattern }: Source) -> Result<Self, String> {
-        Self::new(rule, &pattern).map_err(|why| format!("{}: {why}", rule.name()))
+        Self::of_saved(rule, &pattern).map_err(|why| format!("{}: {why}", rule.name()))
     }
 }
 
 impl From<LogPattern> for Source {
     fn from(pattern: LogPattern) -> Self {
         pattern.source
+    }
+}
+
+#[cfg(all(test, feature = "programs"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pattern_that_no_line_can_match_is_refused_unless_it_was_saved() {
+        for text in [
+            r"oops\n",
+            r"a\x0Ab",
+            r"[\n]+",
+            r"(?m)a$\s^b",
+            "a^b",
+            r"\x1b\[31m",
+            r"a\n|b\r\n",
+        ] {
+            let why = LogPattern::new(LogRule::Never, text).unwrap_err();
+            assert!(why.contains("write $"), "{text}: {why}");
+            let saved = serde_json::json!({"rule": "never", "pattern": text});
+            assert!(serde_json::from_value::<LogPattern>(saved).is_ok());
+        }
+        for text in [
+            r"oops\n?",
+            r"oops(\n|$)",
+            r"[^\n]+",
+            r"a\s",
+            r"a\\n",
+            "^$",
+            r"^\s*\bé$",
+        ] {
+            assert!(LogPattern::new(LogRule::Never, text).is_ok(), "{text}");
+        }
     }
 }

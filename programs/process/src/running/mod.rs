@@ -148,6 +148,9 @@ impl Process {
             .ok_or_else(|| ExternalError::NoProgram { name: name.clone() })?;
         let executable = locate(name, program)?;
         let (folder, stderr, watched) = launch.create_files()?;
+        if options.keeps_whole_stderr {
+            watched.keep_whole();
+        }
         let mut command = launch.command(&executable, &folder, options);
         command.args(arguments).stderr(stderr);
         let guardian = launch.guard.as_deref().and_then(Guardian::of_this_process);

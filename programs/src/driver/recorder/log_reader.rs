@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use sibcheck_process::StderrFile;
-use sibcheck_simulator::plans::LogPattern;
+use sibcheck_process::{StderrFile, StderrLoss};
+use sibcheck_simulator::{plans::LogPattern, runner::LogLoss};
 
 use crate::log_checker::{LogChecker, Origin};
 
@@ -37,30 +37,52 @@ impl LogReader {
         }
     }
 
+    /// Notes and returns why a log may lack some lines, if it may.
+    pub(super) fn check_loss(&mut self, file: &StderrFile) -> Option<LogLoss> {
+        let loss = match file.loss()? {
+            StderrLoss::Overwritten => LogLoss::Overwritten,
+            StderrLoss::NoRoom => LogLoss::NoRoom,
+            StderrLoss::Cut => LogLoss::LongLog,
+        };
+        self.checker.add_gap(loss);
+        Some(loss)
+    }
+
     /// Checks the lines that a log has completed up to this length.
     pub(super) fn read(&mut self, origin: Origin, file: &StderrFile, length: u64) {
+        let loss = self.check_loss(file);
         let position = self.positions.entry(origin.node).or_default();
+        // What follows may be pieces of lines, which could match or disagree although no line does.
+        if loss == Some(LogLoss::Overwritten) {
+            return position.line.clear();
+        }
         position.stamp = origin.stamp;
         while position.offset < length && self.checker.violation.is_none() {
             let end = length.min(position.offset + CHUNK_BYTES);
             let Some(chunk) = file.read_range(position.offset..end) else {
-                self.checker
-                    .add_gap("a node logged more than 1 GiB in a run, or truncated its stderr");
+                let is_cut = file.loss() == Some(StderrLoss::Cut);
+                self.checker.add_gap(if is_cut {
+                    LogLoss::LongLog
+                } else {
+                    LogLoss::Overwritten
+                });
                 (position.offset, position.is_cut) = (length, true);
                 return position.line.clear();
             };
             position.offset = end;
+            // A write that has failed in part leaves a line without its end, so lines are no longer compared.
+            position.is_cut |= loss == Some(LogLoss::NoRoom);
             let mut start = 0;
             for feed in memchr::memchr_iter(b'\n', &chunk) {
                 let end = feed + usize::from(!position.is_cut);
                 position.line.extend_from_slice(&chunk[start..end]);
                 self.checker.check(origin, &position.line);
                 position.line.clear();
-                (start, position.is_cut) = (feed + 1, false);
+                (start, position.is_cut) = (feed + 1, loss == Some(LogLoss::NoRoom));
             }
             position.line.extend_from_slice(&chunk[start..]);
             if position.line.len() > MAX_LINE_BYTES {
-                self.checker.add_gap("a line had more than 16 MiB");
+                self.checker.add_gap(LogLoss::LongLine);
                 self.checker.check(origin, &position.line);
                 position.line.clear();
                 position.is_cut = true;

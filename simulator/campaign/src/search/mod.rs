@@ -375,6 +375,7 @@ impl Search {
             learned,
             counts,
             behaviours,
+            shortfalls,
             failure,
         } = outcome;
         let policy = self.policy();
@@ -383,6 +384,7 @@ impl Search {
             .settle(task.supplier, task.estimate, S::cost(&learned));
         self.learn(subject, &task, learned);
         self.runs += 1;
+        self.schedule.campaign.tally.shortfalls.extend(shortfalls);
         if let Some((level, (tally, result))) = task.level.zip(counts) {
             self.schedule.campaign.tally.add(&tally);
             let level = &mut self.schedule.campaign.levels[level];

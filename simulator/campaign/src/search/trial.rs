@@ -1,12 +1,12 @@
 //! Executes one run of a search, on any thread.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use sibcheck_base::stopwatch::Stopwatch;
 
 use sibcheck_simulator::{
     plans::{ExtendedPlan, ExtraFault, Plan, Shape, Time},
-    runner::Behaviours,
+    runner::{Behaviours, Shortfall},
     simulation::Nanos,
 };
 
@@ -32,6 +32,7 @@ pub(super) struct Outcome<S: Subject> {
     pub(super) counts: Option<(Tally, FaultLevel)>,
     /// Its behaviours, if it has passed and the plan pool wants them.
     pub(super) behaviours: Option<Behaviours>,
+    pub(super) shortfalls: BTreeSet<Shortfall>,
     /// The run itself, if it has failed.
     pub(super) failure: Option<Observed>,
 }
@@ -92,6 +93,7 @@ impl<S: Subject> Executor<'_, S> {
         let counts = task
             .level
             .map(|level| count(&self.levels[level], &plan, &observed));
+        let shortfalls = observed.judged.run.shortfalls.clone();
         let failure = Some(observed).filter(Observed::is_finding);
         if let Some(observed) = &failure {
             drop_unreached_steps(&mut plan, observed);
@@ -102,6 +104,7 @@ impl<S: Subject> Executor<'_, S> {
             learned,
             counts,
             behaviours,
+            shortfalls,
             failure,
         }))
     }

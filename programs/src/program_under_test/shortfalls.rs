@@ -1,0 +1,52 @@
+//! Collects what this machine could not do for a run. `check_run` turns that into its verdict.
+
+use std::collections::BTreeSet;
+
+use sibcheck_base::extra_fault::ExtraFaultName;
+use sibcheck_simulator::{
+    plans::{ExtraFault, Plan, Time},
+    runner::Shortfall,
+    simulation::{FaultKind, Nanos},
+    workloads::Workload,
+};
+
+use super::ProgramUnderTest;
+use crate::driver::External;
+
+impl ProgramUnderTest {
+    /// The shortfalls of a finished run, once its logs are checked.
+    pub(super) fn shortfalls<W: Workload>(
+        &self,
+        plan: &Plan,
+        extra_faults: &[ExtraFault],
+        nodes: &External<'_, W>,
+    ) -> BTreeSet<Shortfall> {
+        let mut all = nodes.shortfalls.clone();
+        if plan.time == Time::Virtual {
+            return all;
+        }
+        let faults = plan.faults.iter().map(|fault| fault.what.name());
+        let outages = extra_faults.iter().filter_map(ExtraFault::outage);
+        for fault in faults.chain(outages.map(|outage| outage.name())) {
+            if fault.in_virtual_time().is_some() {
+                all.insert(Shortfall::Fault(fault));
+            }
+        }
+        let mut names = extra_faults.iter().map(ExtraFault::name);
+        if names.any(|name| name == ExtraFaultName::DiskError) {
+            all.insert(Shortfall::DiskError);
+        }
+        // A search asks only for crashes and bursts, which need no virtual time. A saved failure may need their exact place.
+        if self.is_replay {
+            let mut faults = plan.faults.iter();
+            if faults.any(|fault| matches!(fault.what, FaultKind::CrashAtFileOperation { .. })) {
+                all.insert(Shortfall::CrashPoint);
+            }
+            let has_bursts = plan.network.together_ns > Nanos::ZERO;
+            if self.preempts_threads && has_bursts && nodes.have_threads() {
+                all.insert(Shortfall::Preemption);
+            }
+        }
+        all
+    }
+}
