@@ -14,6 +14,7 @@ use sibcheck_campaign::{
 };
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_search::KeptCase;
+use sibcheck_simulator::plans::PlanFile;
 
 use super::{
     Exit, Failure,
@@ -219,6 +220,19 @@ fn has_passed(plan: &Path) -> bool {
         && verdict["log_violation"].is_null()
 }
 
+/// Reads a plan, with the text to keep. That is written anew if reading has taken a command line out of its origin.
+fn read_to_keep(path: &Path) -> Result<(String, PlanFile), Failure> {
+    let (text, file) = read_plan(path)?;
+    let saved: Json = serde_json::from_str(&text).unwrap_or_default();
+    if saved["origin"] == file.plan.origin {
+        return Ok((text, file));
+    }
+    let mut text = Vec::new();
+    // Writing to memory cannot fail.
+    let _ = file.write(&mut text);
+    Ok((String::from_utf8_lossy(&text).into_owned(), file))
+}
+
 /// Keeps a plan with its original, and says how reliably it fails.
 fn keep_plan(
     arguments: &Arguments,
@@ -235,7 +249,7 @@ fn keep_plan(
             ));
         }
     };
-    let (text, file) = read_plan(path).map_err(|failure| Failure {
+    let (text, file) = read_to_keep(path).map_err(|failure| Failure {
         message: failure.message
             + "\nkeep takes a plan or a script; for a recorded history, run sibcheck verify in CI",
         ..failure
@@ -243,7 +257,7 @@ fn keep_plan(
     let original = original_of(path);
     let original = original
         .exists()
-        .then(|| read_plan(&original))
+        .then(|| read_to_keep(&original))
         .transpose()?;
     let violated = file.plan.violated.map(|violated| violated.0.name());
     let violated = violated.or(file.setup.violated_pattern.as_ref().map(anomaly_of));
@@ -380,11 +394,12 @@ fn path_in(
     Ok(folder.join(format!("{}.json", name.trim_end_matches(".json"))))
 }
 
-/// Whether a file has this case, whatever its line endings, its layout and its number of repeats.
+/// Whether a file has this case, whatever its line endings, its layout, its origin and its number of repeats.
 fn holds(path: &Path, text: &str) -> bool {
     let parse = |text: &str| {
         let mut case: Json = serde_json::from_str(text).ok()?;
         case.as_object_mut()?.remove("repeats");
+        case.as_object_mut()?.remove("origin");
         Some(case)
     };
     crate::text_file::read_text(path, files::Kind::Plan)

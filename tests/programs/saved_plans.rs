@@ -1,6 +1,6 @@
 //! Replays the plans in `plans/`. Each shows the bug of one program, and its correct counterpart passes it.
 //!
-//! The searches that found these plans run in `.ci/long`. The `origin` of a plan is the command that found it.
+//! The searches that found these plans run in `.ci/long`. The `origin` of a plan has the flags of the command that found it.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 

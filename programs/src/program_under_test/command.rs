@@ -1,6 +1,6 @@
 //! The parts of the commands that repeat a check.
 
-use sibcheck_simulator::plans::{Date, Flags};
+use sibcheck_simulator::plans::{Date, Flags, Shape};
 
 use super::ProgramUnderTest;
 
@@ -14,6 +14,12 @@ impl ProgramUnderTest {
     pub fn command(&self) -> String {
         let (bin, dialect) = (shell_words::quote(&self.command_line), &self.dialect_name);
         format!("sibcheck check --bin {bin} --dialect {dialect}")
+    }
+
+    /// The flags that select the run with this seed and within these bounds, each after a space.
+    pub(super) fn flags_of_run(&self, seed: u64, shape: &Shape) -> String {
+        let (bounds, nodes) = (shape.flags(), self.flags());
+        format!(" --seed {seed} --runs 1 --all-faults-at-once{bounds}{nodes}")
     }
 
     /// The flags for node names, strictness, the machine, the logs and the schedule, each after a space.

@@ -22,12 +22,17 @@ impl Subject for ProgramUnderTest {
     }
 
     fn command_of_run(&self, seed: u64, shape: &Shape) -> String {
-        let (command, flags, nodes) = (self.command(), shape.flags(), self.flags());
-        format!("{command} --seed {seed} --runs 1 --all-faults-at-once{flags}{nodes}")
+        self.command() + &self.flags_of_run(seed, shape)
+    }
+
+    /// Leaves out the command line, which may set secrets, as in `env TOKEN=… ./node`.
+    fn origin(&self, seed: u64, shape: &Shape) -> String {
+        let flags = self.flags_of_run(seed, shape);
+        format!("sibcheck check --dialect {}{flags}", self.dialect_name)
     }
 
     fn plan(&self, seed: u64, shape: &Shape) -> Plan {
-        let origin = self.command_of_run(seed, shape);
+        let origin = self.origin(seed, shape);
         self.schedule
             .generate(shape, &mut SeededChoices::new(seed), origin)
     }

@@ -57,6 +57,10 @@ impl<S: Subject> Subject for WithExtraFaults<'_, S> {
         self.subject.command_of_run(seed, shape)
     }
 
+    fn origin(&self, seed: u64, shape: &Shape) -> String {
+        self.subject.origin(seed, shape)
+    }
+
     fn plan_file(&self, plan: Plan) -> PlanFile {
         let mut file = self.subject.plan_file(plan);
         file.setup.extra_faults.clone_from(&self.faults);

@@ -36,12 +36,17 @@ pub trait Subject: Sync {
     /// The command line that reproduces only the run with this seed and within these bounds.
     fn command_of_run(&self, seed: u64, shape: &Shape) -> String;
 
+    /// The origin of that run's plan. Plans are committed and shared, so it must hold no secret.
+    fn origin(&self, seed: u64, shape: &Shape) -> String {
+        self.command_of_run(seed, shape)
+    }
+
     /// The plan of the run with this seed and within these bounds.
     fn plan(&self, seed: u64, shape: &Shape) -> Plan {
         generate(
             shape,
             &mut SeededChoices::new(seed),
-            self.command_of_run(seed, shape),
+            self.origin(seed, shape),
         )
     }
 

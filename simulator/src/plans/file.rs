@@ -40,7 +40,7 @@ impl PlanFile {
         Self { plan, store, setup }
     }
 
-    /// Reads and validates a plan.
+    /// Reads and validates a plan. Its origin loses the command line of a program, which may hold secrets.
     ///
     /// # Errors
     ///
@@ -98,6 +98,10 @@ impl PlanFile {
             },
             setup => setup.unwrap_or_default(),
         };
+        #[cfg(feature = "programs")]
+        {
+            plan.origin = without_program(plan.origin);
+        }
         plan.set_retries(setup.client_retries);
         plan.validated()?;
         check_extra_faults(&plan, &setup.extra_faults)?;
@@ -156,6 +160,27 @@ impl PlanFile {
 
 fn allows_namespaces(plan: &Plan) -> bool {
     plan.program.is_some() && plan.time != Time::Lockstep
+}
+
+/// An origin without `--bin` and its value.
+#[cfg(feature = "programs")]
+fn without_program(origin: String) -> String {
+    let Some((before, _)) = origin.split_once(" --bin") else {
+        return origin;
+    };
+    let Ok(words) = shell_words::split(&origin) else {
+        return before.to_owned();
+    };
+    let mut words = words.into_iter();
+    let mut rest = Vec::new();
+    while let Some(word) = words.next() {
+        if word == "--bin" {
+            words.next();
+        } else if !word.starts_with("--bin=") {
+            rest.push(word);
+        }
+    }
+    shell_words::join(rest)
 }
 
 /// Decodes the setup of a plan of version 1 to 4 from its version and its origin.

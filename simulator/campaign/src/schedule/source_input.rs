@@ -21,7 +21,7 @@ pub(super) trait Planner {
     /// As [`Subject::offered_actions`].
     fn actions(&self) -> Vec<(u32, String)>;
 
-    /// As [`Subject::fit`], and gives the plan the command of its seed.
+    /// As [`Subject::fit`], and gives the plan the origin of its seed.
     fn fitted(&self, plan: Plan, seed: u64, shape: &Shape) -> Plan;
 }
 
@@ -39,7 +39,7 @@ impl<S: Subject> Planner for S {
     }
 
     fn fitted(&self, mut plan: Plan, seed: u64, shape: &Shape) -> Plan {
-        plan.origin = self.command_of_run(seed, shape);
+        plan.origin = self.origin(seed, shape);
         self.fit(&mut plan, shape);
         plan
     }
