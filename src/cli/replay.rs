@@ -9,9 +9,9 @@ use std::{
 use clap::Args;
 use sibcheck_base::temporary::Temporary;
 use sibcheck_campaign::Shard;
-use sibcheck_checkers::outside;
+use sibcheck_checkers::{Outcome, outside};
 use sibcheck_programs::driver::NodeNames;
-use sibcheck_reports::{Replayed, ReportContent};
+use sibcheck_reports::{Replayed, ReportContent, words::count};
 use sibcheck_search::{KeptCase, pool};
 
 use super::{
@@ -23,13 +23,13 @@ use super::{
     profile_flags::NetworkFlags,
     progress::Task,
     selection::{Selection, Subjects},
-    signals::end_on_signal,
     terminal::Terminal,
 };
 use crate::{
     corpus::{TIMELINE_FILE, find},
     finding::Handling,
     job::RESULTS_FOLDER,
+    observer::Observer,
     profile::PLANS_FOLDER,
     replay::{Case, Source, Worker, evidence::Evidence, to_failure},
     settings::{Options, Profile, TimeMode},
@@ -299,7 +299,8 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
     let machine = RwLock::new(());
     let sources = arguments.sources(folder.path(), line)?;
     let threads = arguments.jobs.map_or_else(pool::processors, |_| 1);
-    let terminal = Terminal::new(&arguments.results);
+    let terminal = Terminal::listen(&arguments.results)?;
+    let uninterrupted = Terminal::new(&arguments.results);
     let mut workers: Vec<_> = (0..arguments.jobs.unwrap_or(1))
         .map(|number| Worker::new(number, &machine, arguments.evidence(), &terminal, threads))
         .collect();
@@ -311,12 +312,6 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
             .map(|library| workers[0].runner(library))
             .transpose()?;
     }
-    let listening = if arguments.shrink {
-        Some(Terminal::listen(&arguments.results)?)
-    } else {
-        end_on_signal(&arguments.results)?;
-        None
-    };
     let mut replayed = Replayed {
         shard: arguments.shard,
         ..Replayed::default()
@@ -335,30 +330,37 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
     let share = arguments.shard.share(cases.len() as u64);
     let here = |(number, case)| share.contains(&number).then_some(case);
     let mut cases: Vec<_> = (0..).zip(cases).filter_map(here).collect();
-    if let Some(listening) = &listening {
+    let mut unfinished = Vec::new();
+    if arguments.shrink {
         let handling = Handling {
-            observer: listening,
+            observer: &terminal,
             shrink_for: arguments.shrink_for.map(Into::into),
         };
-        for case in &mut cases {
-            workers[0].shrink(case, handling)?;
+        for mut case in std::mem::take(&mut cases) {
+            if terminal.interrupt().is_raised() {
+                unfinished.push(case.saved.path);
+            } else {
+                workers[0].shrink(&mut case, handling)?;
+                cases.push(case);
+            }
+        }
+        // Ctrl-C keeps the smallest plan so far, which still needs its verdict.
+        if terminal.interrupt().is_raised() {
+            workers[0].observer = &uninterrupted;
         }
     }
-    // One bad file must not hide the verdicts of the others.
-    let verdicts = pool::map(cases.iter(), &mut workers, Worker::judge, |_| {
-        ControlFlow::Continue(())
-    });
+    unfinished.extend(judge_all(cases, &mut workers, &terminal, &mut replayed));
     drop(task);
-    for (Case { saved, .. }, (verdict, finding)) in cases.into_iter().zip(verdicts) {
-        match verdict {
-            Ok(verdict) => {
-                replayed
-                    .scripts
-                    .extend(finding.map(|finding| (saved.path.clone(), finding)));
-                replayed.judged.push((saved.into(), verdict));
-            }
-            Err(failure) => replayed.unreadable.push((saved.path, failure)),
-        }
+    let interrupted = terminal.interrupt().signal().map(Exit::Interrupted);
+    if let (Some(exit), Some(first)) = (interrupted, unfinished.first()) {
+        let cases = count(unfinished.len() as u64, "case");
+        let message = format!(
+            "interrupted: no verdict on {cases}, from {}",
+            outside::path(first)
+        );
+        replayed
+            .unreadable
+            .push((first.clone(), Failure { exit, message }));
     }
     for worker in &mut workers {
         replayed.runs.append(&mut worker.runs);
@@ -387,7 +389,47 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
         output::complain(&failure.message);
     }
     tell_folders(&replayed);
-    Ok(replayed.exit())
+    Ok(replayed.exit().and(interrupted.unwrap_or(Exit::Holds)))
+}
+
+/// Adds the verdicts on cases to `replayed`, and returns the paths of those that an interrupt has left without one.
+fn judge_all(
+    cases: Vec<Case<'_>>,
+    workers: &mut [Worker<'_>],
+    terminal: &Terminal,
+    replayed: &mut Replayed,
+) -> Vec<PathBuf> {
+    let judge = |worker: &mut Worker<'_>, case: &Case<'_>| {
+        let interrupt = worker.observer.interrupt();
+        if interrupt.is_raised() {
+            return None;
+        }
+        let (verdict, finding) = worker.judge(case);
+        let is_violation = verdict
+            .as_ref()
+            .is_ok_and(|judged| judged.outcome == Outcome::Violated && !judged.as_expected);
+        if is_violation {
+            terminal.remember(format!("{} has failed", outside::path(&case.saved.path)));
+        }
+        // Any other result may be an effect of the signal.
+        (is_violation || !interrupt.is_raised()).then_some((verdict, finding))
+    };
+    // One bad file must not hide the verdicts of the others.
+    let verdicts = pool::map(cases.iter(), workers, judge, |_| ControlFlow::Continue(()));
+    let mut unfinished = Vec::new();
+    for (Case { saved, .. }, verdict) in cases.into_iter().zip(verdicts) {
+        match verdict {
+            Some((Ok(verdict), finding)) => {
+                replayed
+                    .scripts
+                    .extend(finding.map(|finding| (saved.path.clone(), finding)));
+                replayed.judged.push((saved.into(), verdict));
+            }
+            Some((Err(failure), _)) => replayed.unreadable.push((saved.path, failure)),
+            None => unfinished.push(saved.path),
+        }
+    }
+    unfinished
 }
 
 /// Says on stderr where the runs were saved. That differs from one replay to the next, which the report should not.

@@ -15,7 +15,6 @@ use signal_hook::{
     consts::{SIGABRT, SIGINT, SIGTERM},
     flag,
     iterator::Signals,
-    low_level::emulate_default_handler,
 };
 
 use super::{Exit, Failure, output, unready};
@@ -68,18 +67,6 @@ fn on_signals(mut handle: impl FnMut(i32) + Send + 'static) -> Result<(), Failur
         .spawn(listener)
         .map_err(refused)?;
     Ok(())
-}
-
-/// Lets the first signal end this process, once the logs of starting nodes are saved in `results`.
-pub(super) fn end_on_signal(results: &Path) -> Result<(), Failure> {
-    let results = results.to_owned();
-    on_signals(move |number| {
-        if let Some(line) = unready::save_logs(&results) {
-            output::tell(&line);
-        }
-        // It fails only for an unknown signal.
-        let _ = emulate_default_handler(number);
-    })
 }
 
 /// Installs the signal handler. It saves the logs of starting nodes in `results`.

@@ -53,6 +53,11 @@ impl Terminal {
             ..Self::new(results.as_ref())
         })
     }
+
+    /// Remembers a line on a violation, which is printed if a second signal ends this process.
+    pub(super) fn remember(&self, line: String) {
+        self.listening.found(line);
+    }
 }
 
 impl Observer for Terminal {
