@@ -50,6 +50,7 @@ mod schedule;
 mod search;
 mod served_raft;
 mod shims;
+mod shortfalls;
 mod stalls;
 mod store_tasks;
 mod strata;
