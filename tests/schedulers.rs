@@ -108,6 +108,8 @@ fn script_of(recipe: &str, next: &str) -> String {
         .unwrap()
         .0
         .replace("/shards", "shards")
+        // The tests search a built-in store instead.
+        .replace(" --profile sibcheck.toml", "")
 }
 
 #[test]

@@ -9,7 +9,7 @@ fuzz:
     - |
       results=shards/$CI_NODE_INDEX
       mkdir -p $results
-      sibcheck fuzz --for 30m --shard auto --results $results --format json --output $results/report.json
+      sibcheck fuzz --profile sibcheck.toml --for 30m --shard auto --results $results --format json --output $results/report.json
   artifacts:
     when: always
     paths: [shards]
