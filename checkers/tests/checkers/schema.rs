@@ -354,5 +354,5 @@ fn verdicts_of_every_unknown_satisfy_their_schema() {
         assert!(!accepts(&schema, &schema, &json), "{json:#}");
         seen += 1;
     }
-    assert_eq!(seen, 12);
+    assert_eq!(seen, 13);
 }
