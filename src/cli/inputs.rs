@@ -46,7 +46,7 @@ fn split_options(words: &[OsString]) -> Vec<OsString> {
     for word in words {
         match word.to_str().and_then(|word| word.split_once('=')) {
             Some((option, value)) if option.starts_with("--") => {
-                split.extend([option.into(), value.into()])
+                split.extend([option.into(), value.into()]);
             }
             _ => split.push(word.clone()),
         }

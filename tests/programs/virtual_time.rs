@@ -56,7 +56,6 @@ impl Traced {
             argv: argv.iter().map(|word| (*word).to_owned()).collect(),
             folder: folder.join("data"),
             variables: &[],
-            variables: &[],
             stderr_file: folder.join("stderr"),
             name: name.to_owned(),
             guard: None,

@@ -418,7 +418,7 @@ impl ProgramUnderTest {
                 .crash_sites
                 .add_run(run, &checked, operations, counts.cost);
         }
-        let (of_machine, failure) = match failure {
+        let (of_machine, mut failure) = match failure {
             Some(failure) if failure.is_of_machine() => (Some(failure.without_place()), None),
             failure => (None, failure.or_else(|| NodeFailure::of_recovery(&checked))),
         };
@@ -448,6 +448,7 @@ impl ProgramUnderTest {
             .is_some_and(|failure| failure.log_violation().is_none());
         let keeps_folder = purpose == Purpose::Search && node_failed && is_of_node;
         if !keeps_folder {
+            failure = failure.map(NodeFailure::without_place);
             remove_folder(&folder).map_err(|error| io_error("remove", &folder, &error))?;
         }
         if kind == Some(FailureKind::Interrupted) {
@@ -463,13 +464,7 @@ impl ProgramUnderTest {
             judged: checked,
             trace,
             logs,
-            failure: failure.map(|failure| {
-                if keeps_folder {
-                    failure
-                } else {
-                    failure.without_place()
-                }
-            }),
+            failure,
         })
     }
 

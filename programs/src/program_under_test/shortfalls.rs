@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use sibcheck_base::extra_fault::ExtraFaultName;
 use sibcheck_simulator::{
-    plans::{ExtraFault, Plan, Time},
+    plans::{ExtraFault, Plan, Time, restarts::Outage},
     runner::Shortfall,
     simulation::{FaultKind, Nanos},
     workloads::Workload,
@@ -27,7 +27,7 @@ impl ProgramUnderTest {
         }
         let faults = plan.faults.iter().map(|fault| fault.what.name());
         let outages = extra_faults.iter().filter_map(ExtraFault::outage);
-        for fault in faults.chain(outages.map(|outage| outage.name())) {
+        for fault in faults.chain(outages.map(Outage::name)) {
             if fault.in_virtual_time().is_some() {
                 all.insert(Shortfall::Fault(fault));
             }

@@ -180,7 +180,7 @@ fn can_match_line(automaton: &NFA) -> bool {
                 _ => pending.push((*next, place)),
             },
             State::Union { alternates } => {
-                pending.extend(alternates.iter().map(|next| (*next, place)))
+                pending.extend(alternates.iter().map(|next| (*next, place)));
             }
             State::BinaryUnion { alt1, alt2 } => pending.extend([(*alt1, place), (*alt2, place)]),
             State::Capture { next, .. } => pending.push((*next, place)),

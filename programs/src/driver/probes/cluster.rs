@@ -16,8 +16,8 @@ use std::{
 use serde_json::{Map, Value as Json, json};
 use sibcheck_clocks::Actor;
 use sibcheck_process::{
-    ExternalError, Idle, Launch, Line, Namespaces, Process, Unsettled, WaitOutcome, WorkTimes,
-    await_any, await_startup, now,
+    ExternalError, Idle, Line, Namespaces, Process, Unsettled, WaitOutcome, WorkTimes, await_any,
+    await_startup, now,
 };
 use sibcheck_simulator::{
     plans::Machine,
@@ -132,12 +132,10 @@ impl Cluster {
         let stderr_file = |name: &Actor| folder.join(format!("{name}.stderr"));
         let (mut members, status) = (Vec::new(), StatusWriter::new(None, simulated));
         for (node, name) in (0_u32..).zip(&names) {
-            let mut launch = Launch {
-                tracing: simulated.then(|| probe_tracing(machine, node, watches_syncs)),
-                ..program
-                    .launch(name.as_str(), folder.join(name.as_str()), stderr_file(name))
-                    .map_err(not_started)?
-            };
+            let mut launch = program
+                .launch(name.as_str(), folder.join(name.as_str()), stderr_file(name))
+                .map_err(not_started)?;
+            launch.tracing = simulated.then(|| probe_tracing(machine, node, watches_syncs));
             if let Some(namespaces) = &namespaces {
                 launch = namespaces
                     .wrap(node as usize, launch)

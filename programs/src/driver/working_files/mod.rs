@@ -47,7 +47,7 @@ struct Needs {
     /// The entries in which a node has changed a file.
     data: BTreeSet<PathBuf>,
     /// Whether the program has died without those.
-    needs_data: bool,
+    keeps_data: bool,
 }
 
 /// The files that the nodes of a program get from the working directory.
@@ -125,7 +125,7 @@ impl WorkingFiles {
         let folder = NodeFolder::emptied(path)?;
         for entry in self.entries_at(needs.stage) {
             let mut listing = entry.listing.clone();
-            if needs.data.contains(&entry.name) && !needs.needs_data {
+            if needs.data.contains(&entry.name) && !needs.keeps_data {
                 listing.retain(|_, metadata| metadata.is_dir());
             }
             folder.copy_from(&entry.parent, &listing)?;
@@ -148,7 +148,7 @@ impl WorkingFiles {
     /// Notes the copies that a node has changed in its folder. Returns whether later nodes get fewer for that.
     pub(super) fn find_data(&self, folder: &Path) -> bool {
         let needs = self.needs();
-        if needs.needs_data {
+        if needs.keeps_data {
             return false;
         }
         let is_changed = |(path, source): (&PathBuf, &Metadata)| {
@@ -184,8 +184,8 @@ impl WorkingFiles {
                 self.sufficient.get_or_init(|| needs.stage);
                 return result;
             }
-            if !needs.data.is_empty() && !needs.needs_data {
-                needs.needs_data = true;
+            if !needs.data.is_empty() && !needs.keeps_data {
+                needs.keeps_data = true;
                 continue;
             }
             if needs.is_final {
@@ -228,7 +228,7 @@ impl WorkingFiles {
     pub fn description(&self) -> Option<String> {
         self.sufficient.get()?;
         let needs = self.needs();
-        let is_data = |name: &Path| needs.data.contains(name) && !needs.needs_data;
+        let is_data = |name: &Path| needs.data.contains(name) && !needs.keeps_data;
         let mut entries = self.entries_at(needs.stage);
         entries.retain(|entry| !entry.listing.is_empty());
         let names = entries.iter().map(|entry| entry.name.as_path());
