@@ -250,7 +250,7 @@ fn nothing_is_left_after_a_signal() {
         return;
     }
     let send = |pid, signal| kill_process(Pid::from_raw(pid).unwrap(), signal);
-    // The last case is `pkill -9 sibcheck`, which leaves no helper to remove files.
+    // The last case is `pkill -9 sibcheck`.
     for (signal, hits_helpers) in [
         (Signal::INT, false),
         (Signal::KILL, false),
@@ -276,9 +276,13 @@ fn nothing_is_left_after_a_signal() {
         }
         run.wait().unwrap();
         eventually(|| processes_in(&folder).is_empty());
-        let files =
-            crate::support::results_in(folder.join("sibcheck-results")).map_or(0, Iterator::count);
-        assert!(hits_helpers || files == 0, "{signal:?}");
+        let results = folder.join("sibcheck-results");
+        if signal == Signal::KILL {
+            // Each later check of a program does this.
+            drop(sibcheck_base::temporary::Temporary::for_nodes(&results).unwrap());
+        }
+        let files = crate::support::results_in(results).map_or(0, Iterator::count);
+        assert_eq!(files, 0, "{signal:?}");
     }
 }
 

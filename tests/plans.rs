@@ -40,12 +40,13 @@ fn again(plan: &Plan) -> Plan {
 }
 
 /// Asserts that two histories are equal after both were written and read. Faults are ignored, since
-/// they were not recorded then.
+/// they were not recorded then, and so is the origin, which then had the program's command line.
 fn assert_same(now: &History, then: &History) {
     let mut bytes = Vec::new();
     write_history(now, &mut bytes).unwrap();
     let mut now = read_history(&bytes[..]).unwrap();
     now.faults.clear();
+    now.header.origin.clone_from(&then.header.origin);
     assert_eq!(&now, then);
 }
 

@@ -162,8 +162,11 @@ mod tests {
         let log = nodes.path().join("n1.stderr");
         fs::write(&log, "").unwrap();
         drop(nodes);
-        drop(Temporary::for_nodes(results.path()).unwrap());
+        let second = Temporary::for_nodes(results.path())
+            .unwrap()
+            .path()
+            .to_owned();
         assert!(log.exists());
-        assert_eq!(fs::read_dir(results.path()).unwrap().count(), 1);
+        assert!(!second.exists());
     }
 }
