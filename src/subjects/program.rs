@@ -106,7 +106,20 @@ fn resolve_paths(words: &mut [String], base: &Path) -> WorkingFiles {
             *word = path.to_string_lossy().into_owned();
         }
     }
-    WorkingFiles::with_folders(folders)
+    WorkingFiles::new(folders, package_of(words))
+}
+
+/// The folder of the nearest `package.json`, if a command line has a tool that runs its scripts there. The folders of nodes
+/// are usually below that one.
+fn package_of(words: &[String]) -> Option<PathBuf> {
+    const TOOLS: [&str; 4] = ["npm", "pnpm", "yarn", "bun"];
+    let mut parts = words.iter().flat_map(|word| word.split_whitespace());
+    parts.find(|part| TOOLS.iter().any(|tool| Path::new(part).ends_with(tool)))?;
+    let here = std::env::current_dir().ok()?;
+    let package = here
+        .ancestors()
+        .find(|folder| folder.join("package.json").exists());
+    package.map(Path::to_owned)
 }
 
 /// Looks up the program of a profile. Its nodes get folders in `folder`.

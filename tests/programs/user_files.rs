@@ -109,7 +109,7 @@ fn nodes_get_copies_of_the_working_directory_without_its_data() {
         large.set_len(1 << 30).unwrap();
         let before = snapshot(&folder.join("user"));
         let files = format!(
-            "each node gets its own copy of {}, user; not the data in data",
+            "each node gets its own copy of {}, user; no old data from data",
             store.split('/').next().unwrap()
         );
         check(&folder, "python3 -S -m store", "--faults none").expect(0, &[&files]);
@@ -127,7 +127,7 @@ fn old_data_in_the_working_directory_accuses_no_store() {
     Said::by(&mut support::shell(&folder, script)).expect(0, &["write_ok"]);
     let before = snapshot(&folder.join("data"));
     for bin in ["python3 -S -m store", "python3 -S store.py data"] {
-        check(&folder, bin, "--faults none").expect(0, &["not the data in data"]);
+        check(&folder, bin, "--faults none").expect(0, &["no old data from data"]);
     }
     // A store that cannot start without the file gets it.
     check(
@@ -137,6 +137,19 @@ fn old_data_in_the_working_directory_accuses_no_store() {
     )
     .expect(1, &["copy of data"]);
     assert_eq!(snapshot(&folder.join("data")), before);
+}
+
+#[test]
+fn a_package_manager_does_not_run_nodes_in_the_package() {
+    if !support::have("python3") {
+        return;
+    }
+    let folder = project("package", "store.py");
+    put(&folder.join("package.json"), b"{}");
+    let tool = b"while [ ! -e package.json ]; do cd ..; done; exec python3 -S store.py";
+    put(&folder.join("tools/npm"), tool);
+    check(&folder, "sh tools/npm start", "--faults none").expect(0, &["copy of package.json"]);
+    assert!(!folder.join("data").exists());
 }
 
 #[test]

@@ -53,6 +53,8 @@ struct Needs {
 /// The files that the nodes of a program get from the working directory.
 #[derive(Debug, Default)]
 pub struct WorkingFiles {
+    /// The folder whose entries are copied, if not the working directory.
+    project: Option<PathBuf>,
     /// The folders that the command line names without a path.
     named: Vec<PathBuf>,
     entries: OnceLock<Vec<Entry>>,
@@ -62,22 +64,18 @@ pub struct WorkingFiles {
 }
 
 impl WorkingFiles {
-    /// The files of a program whose command line has the names of these folders. If there are any, its nodes get copies from
-    /// their first start on.
-    pub fn with_folders(named: Vec<PathBuf>) -> Self {
-        let stage = if named.is_empty() {
-            Stage::Empty
-        } else {
-            Stage::Small
-        };
+    /// The files of a program whose command line has the names of these folders, or that would run in the folder of a
+    /// `project` if it found that one above its own. In both cases its nodes get copies from their first start on.
+    pub fn new(named: Vec<PathBuf>, project: Option<PathBuf>) -> Self {
+        let mut needs = Needs::default();
+        if !named.is_empty() || project.is_some() {
+            needs.stage = Stage::Small;
+        }
         Self {
+            project,
             named,
-            entries: OnceLock::new(),
-            sufficient: OnceLock::new(),
-            needs: Mutex::new(Needs {
-                stage,
-                ..Needs::default()
-            }),
+            needs: Mutex::new(needs),
+            ..Self::default()
         }
     }
 
@@ -86,8 +84,10 @@ impl WorkingFiles {
     }
 
     fn all_entries(&self) -> &[Entry] {
-        let read = || entries::read(&env::current_dir().unwrap_or_default(), &self.named);
-        self.entries.get_or_init(read)
+        self.entries.get_or_init(|| {
+            let folder = self.project.clone().or_else(|| env::current_dir().ok());
+            entries::read(&folder.unwrap_or_default(), &self.named)
+        })
     }
 
     fn entries_at(&self, stage: Stage) -> Vec<&Entry> {
@@ -238,7 +238,7 @@ impl WorkingFiles {
                 .map(|names| format!("its own copy of {names}")),
             listed(links.iter().map(|(link, _)| *link)).map(|names| format!("a link to {names}")),
             listed(names.filter(|name| is_data(name)))
-                .map(|names| format!("not the data in {names}")),
+                .map(|names| format!("no old data from {names}")),
         ];
         let parts: Vec<String> = parts.into_iter().flatten().collect();
         (!parts.is_empty()).then(|| format!("each node gets {}", parts.join("; ")))
