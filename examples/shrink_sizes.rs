@@ -11,13 +11,10 @@
 
 use std::{env, time::Instant};
 
-use sibcheck::{
-    campaign::{Campaign, run_and_judge, shrink_failure},
-    interrupt::Interrupt,
-    plans::Shape,
-    stores::StoreName,
-    stores::faulty::Flaw,
-};
+use sibcheck_base::interrupt::Interrupt;
+use sibcheck_campaign::{Campaign, run_and_judge, shrink_failure};
+use sibcheck_simulator::plans::Shape;
+use sibcheck_stores::{StoreName, faulty::Flaw};
 
 /// The distance between two seeds: far more runs than are needed to catch a bug.
 const APART: u64 = 1_000;

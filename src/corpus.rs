@@ -18,15 +18,14 @@ use std::{
 };
 
 use serde_json::Value as Json;
-use sibcheck_base::files;
+use sibcheck_base::{files, outside, sorting::Order};
 use sibcheck_campaign::{
     Assumptions, Observed, RunError, Subject, annotation,
     kept::{UNTESTED_PATTERN, not_tested},
     logs::{PatternCount, anomaly_of},
 };
 use sibcheck_checkers::{
-    Anomaly, AnyJudged, Claim, Invariant, Outcome, history::Header, import, outside,
-    sorting::Order, verify,
+    Anomaly, AnyJudged, Claim, Invariant, Outcome, history::Header, import, verify,
 };
 use sibcheck_libraries::Script;
 use sibcheck_programs::{

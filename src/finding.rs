@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use sibcheck_base::outside::{self, Outside};
 use sibcheck_campaign::{
     Assumptions, FirstFailure, NodeFailure, Observed, Reproduction, Subject, WithExtraFaults,
     kept::NODE_FAILURE, reproduce_with,
 };
-use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_reports::{Proof, kept_by_both, timeline};
 use sibcheck_simulator::{
     plans::{ExtraFault, Shrunk},

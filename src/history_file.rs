@@ -7,7 +7,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use sibcheck_checkers::{outside, verify};
+use sibcheck_base::outside;
+use sibcheck_checkers::verify;
 
 /// The most bytes of a pipe that are kept for a second reading.
 const MAX_KEPT: usize = 1 << 30;

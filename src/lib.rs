@@ -30,7 +30,6 @@
 
 #[cfg(feature = "command-line")]
 pub mod cli;
-mod compat;
 mod job;
 mod search;
 
@@ -64,7 +63,5 @@ mod text_file;
 #[doc(hidden)]
 pub mod workloads;
 
-#[doc(hidden)]
-pub use compat::*;
 #[doc(no_inline)]
 pub use {sibcheck_clocks as clocks, sibcheck_stores as stores};

@@ -16,7 +16,7 @@ const MARKS: [&[u8]; 4] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff", b"\x1f\x8b
 /// # Errors
 ///
 /// As [`read`], and when it is not UTF-8.
-pub fn read_text(path: &Path, kind: Kind) -> io::Result<String> {
+pub(crate) fn read_text(path: &Path, kind: Kind) -> io::Result<String> {
     let mut text = read(path, kind)?;
     if MARKS.iter().any(|mark| text.starts_with(mark)) {
         let opened = import::open(&text[..]).map_err(|error| match error {

@@ -16,10 +16,11 @@ use std::{
     str::Chars,
 };
 
-use sibcheck::{
-    demo::COMMANDS, fuzzing::TARGETS, reports::FORMATS, simulation::FaultName, stores::Store,
-    workloads::Dialect,
-};
+use sibcheck::{fuzzing::TARGETS, workloads::Dialect};
+use sibcheck_demo::COMMANDS;
+use sibcheck_reports::FORMATS;
+use sibcheck_simulator::simulation::FaultName;
+use sibcheck_stores::Store;
 
 fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))

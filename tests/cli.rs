@@ -83,7 +83,7 @@ fn short_help_fits_a_screen_and_long_help_has_headings() {
         "{long}"
     );
     let listed = stdout(&sibcheck(&folder, &["stores"]));
-    for store in sibcheck::stores::Store::all() {
+    for store in sibcheck_stores::Store::all() {
         assert!(listed.contains(&format!("  {store} ")), "{store}");
     }
 }

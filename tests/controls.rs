@@ -8,15 +8,14 @@
     reason = "a panic fails the test"
 )]
 
-use sibcheck::{
-    campaign::{Campaign, Tally, run_and_judge},
-    interrupt::Interrupt,
+use sibcheck_base::interrupt::Interrupt;
+use sibcheck_campaign::{Campaign, Tally, run_and_judge};
+use sibcheck_checkers::{Claim, Outcome};
+use sibcheck_simulator::{
     plans::{Plan, SeededChoices, Shape, generate, plans},
     simulation::{FaultKind, FaultName, Nanos},
-    stores::faulty::Flaw,
-    stores::{Store, StoreName},
 };
-use sibcheck_checkers::{Claim, Outcome};
+use sibcheck_stores::{Store, StoreName, faulty::Flaw};
 
 use crate::support::search;
 
@@ -147,7 +146,7 @@ fn correct_stores_get_all_that_they_survive() {
     assert!(
         run(&raft)
             .situations
-            .count(sibcheck::runner::RETRIED_WRITES)
+            .count(sibcheck_simulator::runner::RETRIED_WRITES)
             > 0
     );
 }

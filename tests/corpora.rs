@@ -74,7 +74,6 @@ fn the_histories_show_every_invariant_violated_and_some_held() {
             AnyHistory::Registers(history) => history.header,
             AnyHistory::Calls(history) => history.header,
             AnyHistory::Transactions(history) => history.header,
-            other => panic!("{other:?}"),
         };
         let expect = header.expect.unwrap();
         assert!(

@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, fs, path::Path};
 
 use serde_json::Value as Json;
-use sibcheck::simulation::FaultName;
+use sibcheck_simulator::simulation::FaultName;
 
 use crate::support::{empty_folder, has_virtual_time, have, of_each, run_line};
 

@@ -9,8 +9,8 @@ use std::{
     process::{Command, Output, Stdio},
 };
 
-use sibcheck::demo::raft;
-use sibcheck_checkers::outside;
+use sibcheck_base::outside;
+use sibcheck_demo::raft;
 
 use crate::support::{code, empty_folder, search, stderr, stdout};
 

@@ -9,13 +9,13 @@
 
 use std::collections::BTreeMap;
 
-use sibcheck::{
+use sibcheck_checkers::format::write_history;
+use sibcheck_simulator::{
     plans::{Plan, SeededChoices, Shape, generate, read_plan, write_plan},
     runner,
     simulation::FaultName,
-    stores::StoreName,
 };
-use sibcheck_checkers::format::write_history;
+use sibcheck_stores::StoreName;
 
 use crate::support::search;
 

@@ -15,8 +15,9 @@ use std::{
     sync::OnceLock,
 };
 
-use sibcheck::{fuzzing::TARGETS, stores::Store, workloads::glossary};
+use sibcheck::{fuzzing::TARGETS, workloads::glossary};
 use sibcheck_checkers::{Claim, Invariant, Object, registers};
+use sibcheck_stores::Store;
 
 use crate::support::{self, Said, blocks::compare, have, of_each, search, sibcheck};
 

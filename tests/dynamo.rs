@@ -3,14 +3,14 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a panic fails the test")]
 
-use sibcheck::{
-    campaign::{Campaign, Tally, run_and_judge},
-    interrupt::Interrupt,
+use sibcheck_base::interrupt::Interrupt;
+use sibcheck_campaign::{Campaign, Tally, run_and_judge};
+use sibcheck_checkers::{Claim, Outcome};
+use sibcheck_simulator::{
     plans::{Shape, read_plan},
     simulation::FaultName,
-    stores::StoreName,
 };
-use sibcheck_checkers::{Claim, Outcome};
+use sibcheck_stores::StoreName;
 
 use crate::support::search;
 

@@ -12,7 +12,8 @@ use std::{
     process::{Command, Output},
 };
 
-use sibcheck::{nodes::external::Deviation, simulation::FaultName};
+use sibcheck_programs::driver::Deviation;
+use sibcheck_simulator::simulation::FaultName;
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))

@@ -9,12 +9,10 @@ use std::{
     sync::atomic::{AtomicUsize, Ordering},
 };
 
-use sibcheck::{
-    campaign::{Purpose, Subject},
-    corpus,
-    plans::{Plan, PlanFile, Shape, neighbours},
-    stores::Store,
-};
+use sibcheck::corpus;
+use sibcheck_campaign::{Purpose, Subject};
+use sibcheck_simulator::plans::{Plan, PlanFile, Shape, neighbours};
+use sibcheck_stores::Store;
 
 use crate::support::{of_each, search};
 

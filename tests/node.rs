@@ -15,7 +15,7 @@ use std::{
 };
 
 use serde_json::{Value as Json, json};
-use sibcheck::protocol::Case;
+use sibcheck_simulator::protocol::Case;
 
 struct Node {
     child: Child,

@@ -10,17 +10,17 @@ use std::{
 };
 
 use serde_json::json;
-use sibcheck::{
-    campaign::run_and_judge_traced,
-    picture::{Fate, Picture, Reason, Replaced, Scope, SpanKind, Trace, Versions, Way},
-    plans::read_plan,
-    stores::Store,
-};
+use sibcheck_campaign::run_and_judge_traced;
 use sibcheck_checkers::{
     Claim, Judged, calls,
     format::{AnyHistory, read_recorded},
     registers::{self, Budget},
 };
+use sibcheck_reports::picture::{
+    Fate, Picture, Reason, Replaced, Scope, SpanKind, Trace, Versions, Way,
+};
+use sibcheck_simulator::plans::read_plan;
+use sibcheck_stores::Store;
 
 use crate::support::search;
 
@@ -465,7 +465,7 @@ fn traces_of_earlier_versions_are_read() {
         .collect();
     let [new, old] = [text, old.join("\n")].map(|text| Trace::read(&text, &*judged.told).messages);
     assert_eq!(new.len(), old.len());
-    let arrived = |messages: &[sibcheck::picture::Message]| -> Vec<_> {
+    let arrived = |messages: &[sibcheck_reports::picture::Message]| -> Vec<_> {
         messages
             .iter()
             .map(|message| (message.sent, message.ended, message.fate.arrives()))

@@ -4,18 +4,18 @@
 
 use std::{fs, path::PathBuf};
 
-use sibcheck::{
-    campaign::run_and_judge,
-    plans::{Plan, SeededChoices, Shape, generate, read_plan, write_plan},
-    runner,
-    simulation::Nanos,
-    stores::StoreName,
-};
+use sibcheck_campaign::run_and_judge;
 use sibcheck_checkers::{
     Outcome,
     format::{read_history, write_history},
     history::History,
 };
+use sibcheck_simulator::{
+    plans::{Plan, SeededChoices, Shape, generate, read_plan, write_plan},
+    runner,
+    simulation::Nanos,
+};
+use sibcheck_stores::StoreName;
 
 fn saved(name: &str) -> PathBuf {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/plans/version-1");
@@ -66,11 +66,11 @@ fn plans_of_version_1_for_stores_run_as_they_did() {
 #[cfg(target_os = "linux")]
 #[test]
 fn plans_of_version_1_for_programs_run_as_they_did() {
-    use sibcheck::{
-        nodes::external::Program,
+    use sibcheck_checkers::history::Action;
+    use sibcheck_programs::{
+        driver::Program,
         program_under_test::{ProgramUnderTest, Purpose},
     };
-    use sibcheck_checkers::history::Action;
 
     if std::process::Command::new("python3")
         .arg("--version")

@@ -9,14 +9,11 @@ use std::{
 };
 
 use serde_json::{Value as Json, json};
-use sibcheck::{
-    campaign::{Campaign, Tally},
-    interrupt::Interrupt,
-    plans::Shape,
-    simulation::FaultName,
-    stores::StoreName,
-};
+use sibcheck_base::interrupt::Interrupt;
+use sibcheck_campaign::{Campaign, Tally};
 use sibcheck_checkers::Outcome;
+use sibcheck_simulator::{plans::Shape, simulation::FaultName};
+use sibcheck_stores::StoreName;
 
 use crate::support::{self, search};
 

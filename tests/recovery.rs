@@ -5,7 +5,7 @@
 use std::fs;
 
 use serde_json::Value as Json;
-use sibcheck::stores::Store;
+use sibcheck_stores::Store;
 
 use crate::support::{empty_folder, of_each, run_line, search};
 

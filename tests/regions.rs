@@ -6,8 +6,8 @@
 use std::{fs, path::Path, time::Duration};
 
 use serde_json::{Value as Json, json};
-use sibcheck::stores::Store;
 use sibcheck_server::Server;
+use sibcheck_stores::Store;
 
 use crate::support::{Said, empty_folder, search, sibcheck};
 

@@ -5,7 +5,6 @@
 use std::{convert::Infallible, fs, io, sync::Arc};
 
 use serde_json::Value as Json;
-use sibcheck::{plans::read_plan, reports, stores::Store};
 use sibcheck_checkers::{
     Anomaly, AnyJudged, Claim, History, Invariant, Judged, Object, Outcome, Promise, Verdict,
     Violation,
@@ -14,6 +13,9 @@ use sibcheck_checkers::{
     relations::Link,
     verdict::{Exercised, Judgeable},
 };
+use sibcheck_reports as reports;
+use sibcheck_simulator::plans::read_plan;
+use sibcheck_stores::Store;
 
 use crate::support::{Said, empty_folder, of_each, search, sibcheck};
 

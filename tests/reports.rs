@@ -13,7 +13,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use sibcheck::stores::faulty::Flaw;
+use sibcheck_stores::faulty::Flaw;
 
 use crate::support::search;
 

@@ -9,7 +9,7 @@ use std::{
 };
 
 use serde_json::{Value as Json, json};
-use sibcheck::simulation::{Purpose, Random};
+use sibcheck_simulator::simulation::{Purpose, Random};
 
 use crate::support::{empty_folder, of_each, run_line, search};
 

@@ -8,15 +8,17 @@
     reason = "a panic fails the test"
 )]
 
-use sibcheck::{
-    campaign::{Campaign, run_and_judge, shrink_failure},
-    interrupt::Interrupt,
+use sibcheck_base::interrupt::Interrupt;
+use sibcheck_campaign::{Campaign, run_and_judge, shrink_failure};
+use sibcheck_checkers::Invariant;
+use sibcheck_simulator::{
     plans::{Plan, Shape, Shrunk},
     simulation::FaultName,
-    stores::StoreName,
-    stores::faulty::{Basis, Flaw},
 };
-use sibcheck_checkers::Invariant;
+use sibcheck_stores::{
+    StoreName,
+    faulty::{Basis, Flaw},
+};
 
 use crate::support::{of_each, search};
 

@@ -21,7 +21,6 @@ use crate::names::variants;
 )]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
-#[non_exhaustive]
 pub enum ExtraFaultName {
     /// A file operation fails or stalls.
     DiskError,

@@ -264,7 +264,6 @@ pub fn can_hold_files(folder: &Path) -> io::Result<()> {
 }
 
 /// Whether the disk of a folder, or the user's quota on it, lacks room for another MiB.
-#[doc(hidden)]
 pub fn is_disk_full(folder: &Path) -> bool {
     let written =
         temporary_file_in(folder).and_then(|mut probe| probe.write_all(&vec![1; 1 << 20]));

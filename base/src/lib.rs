@@ -5,7 +5,6 @@
 
 pub mod claim;
 pub mod disk;
-#[doc(hidden)]
 pub mod extra_fault;
 pub mod fault_name;
 pub mod files;
@@ -25,5 +24,4 @@ pub mod stopwatch;
 pub mod temporary;
 pub mod time;
 pub mod timers;
-#[doc(hidden)]
 pub mod traceback;

@@ -25,7 +25,6 @@ pub struct UnknownName {
 
 impl UnknownName {
     /// The error for `name`, which is none of the `known` names of this kind.
-    #[doc(hidden)]
     pub fn new(kind: &'static str, name: &str, known: &[&str]) -> Self {
         Self {
             kind,
@@ -36,7 +35,6 @@ impl UnknownName {
 }
 
 /// Implements display, parsing and serialization by name for an enum that has `ALL` and `name`.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! named {
     ($type:ty, $kind:literal) => {
@@ -72,7 +70,6 @@ macro_rules! named {
     };
 }
 
-#[doc(hidden)]
 pub use named;
 
 /// Serializes what is displayed and parsed as a text: `#[serde(with = "as_text")]`.

@@ -75,7 +75,6 @@ pub struct Name(CompactString);
 
 impl Name {
     /// A name that is a constant of this program.
-    #[doc(hidden)]
     pub const fn constant(name: &'static str) -> Self {
         Self(CompactString::const_new(name))
     }
@@ -88,7 +87,6 @@ impl Name {
 
     /// Whether the name has these bytes. Most names have so few that a call of `memcmp` costs more than this loop.
     #[inline]
-    #[doc(hidden)]
     pub fn is(&self, bytes: &[u8]) -> bool {
         let own = self.0.as_bytes();
         own.len() == bytes.len() && (0..own.len()).all(|at| own[at] == bytes[at])
@@ -180,7 +178,6 @@ impl Write for Escaping<'_, '_> {
 /// # Errors
 ///
 /// When the writer fails.
-#[doc(hidden)]
 pub fn write_units(out: &mut impl Write, letter: char) -> fmt::Result {
     let units = letter.encode_utf16(&mut [0; 2]).to_vec();
     units

@@ -12,8 +12,8 @@ use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use sibcheck::{
     clocks::{Actor, VectorClock},
     fuzzing,
-    simulation::{Purpose, Random},
 };
+use sibcheck_simulator::simulation::{Purpose, Random};
 
 /// A clock of entries `n{first}`, `n{first + 1}`, … with counters that differ by `phase`.
 fn clock(first: u64, entries: u64, phase: u64) -> VectorClock {

@@ -7,13 +7,13 @@
 )]
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use sibcheck::{
-    campaign::run_and_judge,
+use sibcheck_campaign::run_and_judge;
+use sibcheck_checkers::judge;
+use sibcheck_simulator::{
     plans::{Plan, SeededChoices, Shape, generate},
     runner,
-    stores::StoreName,
 };
-use sibcheck_checkers::judge;
+use sibcheck_stores::StoreName;
 
 /// The number of plans in one measurement, since their sizes differ.
 const PLANS: u64 = 64;

@@ -30,15 +30,11 @@ pub mod models;
 #[cfg(test)]
 #[path = "../../tests/support/property_tests.rs"]
 mod property_tests;
-#[doc(hidden)]
 pub mod verify;
 
 pub use sibcheck_checkers_core::{
-    Anomaly, AnyJudged, Claim, History, HistoryFault, Invariant, Judged, Outcome, Promise, Verdict,
-    Violation, calls, claim, format, history, invariant, judge, registers, sequential, strongest,
-    transactions, verdict,
+    Anomaly, AnyJudged, Claim, History, HistoryFault, Invariant, Judged, Object, ObjectModel,
+    Outcome, Promise, Scarcity, Situation, Situations, Verdict, Violation, by_claim, calls, claim,
+    explanation, format, history, invariant, judge, judged, object, object_model, registers,
+    relations, sequential, shown, situations, strongest, told_operations, transactions, verdict,
 };
-
-mod compat;
-#[doc(hidden)]
-pub use compat::*;

@@ -3,14 +3,13 @@
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use serde::{Deserialize, Serialize};
-use sibcheck_base::interrupt::EndSignal;
+use sibcheck_base::{interrupt::EndSignal, names::as_text, outside::Outside};
 use sibcheck_campaign::{
     CheckedRun, Coverage, Evidence, FailureKind, FaultLevel, Gap, Limits, NodeFailure, Repeats,
     Shard, Tally, logs::LogViolation,
 };
 use sibcheck_checkers::{
-    Claim, Invariant, Object, Outcome, Promise, history::Fault, names::as_text, outside::Outside,
-    transactions::Level,
+    Claim, Invariant, Object, Outcome, Promise, history::Fault, transactions::Level,
 };
 #[cfg(feature = "programs")]
 use sibcheck_process::Leaks;

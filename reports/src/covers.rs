@@ -1,9 +1,8 @@
 //! What a verdict covers: a row for everything that a replicated store goes through, which was tested or says why not.
 
 use serde::{Deserialize, Serialize};
-use sibcheck_base::extra_fault::ExtraFaultName;
+use sibcheck_base::{extra_fault::ExtraFaultName, outside::Outside};
 use sibcheck_campaign::{NodeFailure, had_no_effect, logs::PatternCount};
-use sibcheck_checkers::outside::Outside;
 use sibcheck_search::{KeptResult, KeptState};
 use sibcheck_simulator::{
     runner::{RECOVERED, Shortfall},

@@ -5,13 +5,10 @@
 //! and if this makes the outcome inconclusive, there is an error.
 
 use crate::words::count;
+use sibcheck_base::outside::{Outside, OutsideLines, path};
 use sibcheck_checkers::{
-    AnyJudged, History, Invariant, Judged, Object, Outcome, Promise, Verdict,
-    by_claim::ByClaim,
-    explanation::Moment,
-    import::Remark,
-    judged::Violated,
-    outside::{Outside, OutsideLines, path},
+    AnyJudged, History, Invariant, Judged, Object, Outcome, Promise, Verdict, by_claim::ByClaim,
+    explanation::Moment, import::Remark, judged::Violated,
 };
 use sibcheck_simulator::protocol::{Compared, Difference};
 use std::sync::Arc;

@@ -4,7 +4,8 @@ use std::{fmt::Write as _, path::PathBuf};
 
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
-use sibcheck_checkers::{Outcome, outside::Outside};
+use sibcheck_base::outside::Outside;
+use sibcheck_checkers::Outcome;
 use sibcheck_libraries::{Contract, Finding, Model, Statistics, target::Verdict};
 
 use crate::{Report, exit::Exit, json::objects, words::count};

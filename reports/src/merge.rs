@@ -8,8 +8,8 @@ use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use serde::Deserialize;
 use serde_json::Value as Json;
+use sibcheck_base::{outside, sorting::Order};
 use sibcheck_campaign::{Shard, Tally, add_counts};
-use sibcheck_checkers::{outside, sorting::Order};
 
 use sibcheck_search::{Account, Work};
 

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
+use sibcheck_base::names::as_text;
 use sibcheck_campaign::{Limits, Shard, Tally};
-use sibcheck_checkers::names::as_text;
 use sibcheck_simulator::{plans::Shape, simulation::FaultName};
 
 use super::{Basis, Checked, ProgramFigures, Replayed, Report};

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 use serde_json::Value as Json;
-use sibcheck_checkers::outside;
+use sibcheck_base::outside;
 use sibcheck_search::Mode;
 
 use crate::json::objects::Job;

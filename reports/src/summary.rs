@@ -1,11 +1,8 @@
 //! The results of a command in short, for the formats that show them beside other things.
 
 use crate::words::{count, thousands, uncoloured};
-use sibcheck_checkers::{
-    AnyJudged, Object, Outcome,
-    by_claim::ByClaim,
-    outside::{Outside, OutsideLines, path},
-};
+use sibcheck_base::outside::{Outside, OutsideLines, path};
+use sibcheck_checkers::{AnyJudged, Object, Outcome, by_claim::ByClaim};
 
 use sibcheck_search::KeptState;
 

@@ -10,7 +10,6 @@ use sibcheck_base::registry::lock;
 
 /// The cost of a source of plans, or of another part of a search.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Work {
     /// The name of the source, or `probes`, `kept cases`, `scripts`, `shrinking` or `other`.
     pub name: String,

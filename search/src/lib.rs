@@ -16,7 +16,6 @@ mod kept;
 mod order;
 mod policy;
 pub mod pool;
-#[doc(hidden)]
 pub mod rust_test;
 mod shard;
 mod stop_rule;

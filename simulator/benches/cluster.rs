@@ -17,7 +17,7 @@ mod cluster;
 use std::time::{Duration, Instant};
 
 use cluster::{Cluster, key};
-use sibcheck_simulator::stores::{Change, StoreNode};
+use sibcheck_stores::{Change, StoreNode};
 
 /// Lets the last node of five leave and join again.
 fn rebalance(keys: u32) {

@@ -20,7 +20,5 @@ pub mod simulation;
 pub mod workloads;
 
 #[cfg(feature = "fuzzing")]
-#[doc(hidden)]
 pub use compat::fuzzing;
-#[doc(hidden)]
 pub use compat::{clocks, stores, with_store};

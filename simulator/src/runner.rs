@@ -20,9 +20,7 @@ mod shortfall;
 mod trace;
 
 pub use behaviours::Behaviours;
-#[doc(hidden)]
 pub use extra_faults::STAYED_DOWN;
-#[doc(hidden)]
 pub use recovery::RECOVERED;
 pub use shortfall::{LogLoss, Shortfall};
 pub use trace::{Trace, sends_omitted_message};
@@ -62,7 +60,6 @@ const MAX_BACKOFF_FACTOR: u32 = 16;
 pub const RETRIED_WRITES: &str = "writes sent again after a timeout";
 
 /// The situation of a program with several nodes down at once. It is listed only if it arose.
-#[doc(hidden)]
 pub const SEVERAL_DOWN: &str = "runs with several nodes down at once";
 
 /// The result of one run. The object is siblings, unless another one is named.

@@ -6,7 +6,8 @@ use std::{
 };
 
 use clap::builder::PossibleValuesParser;
-use sibcheck_checkers::{Outcome, outside::Outside};
+use sibcheck_base::outside::Outside;
+use sibcheck_checkers::Outcome;
 use sibcheck_demo::{
     Answer, COMMANDS, MOST_NODES, Play, Playable, Session, SteppedCluster, Usage, Wrong,
     play_script, raft,

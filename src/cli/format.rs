@@ -7,7 +7,7 @@ use clap::{
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
 };
 
-use sibcheck_checkers::outside;
+use sibcheck_base::outside;
 use sibcheck_reports::{FORMATS, Format, Page, ReportContent, Writer};
 
 use super::{Failure, output};

@@ -3,9 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args};
-use sibcheck_base::temporary::Temporary;
+use sibcheck_base::{
+    outside::{self, Outside},
+    temporary::Temporary,
+};
 
-use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_libraries::Model;
 use sibcheck_search::Policy;
 use sibcheck_simulator::plans::Time;

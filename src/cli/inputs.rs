@@ -9,7 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use sibcheck_checkers::outside;
+use sibcheck_base::outside;
 
 use super::{Failure, run_folder};
 use crate::{corpus, profile};

@@ -7,12 +7,15 @@ use std::{
 
 use clap::Args;
 use serde_json::Value as Json;
-use sibcheck_base::{files, random::stable_hash};
+use sibcheck_base::{
+    files,
+    outside::{self, Outside},
+    random::stable_hash,
+};
 use sibcheck_campaign::{
     kept::{NODE_FAILURE, Reliability},
     logs::anomaly_of,
 };
-use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_search::KeptCase;
 use sibcheck_simulator::plans::PlanFile;
 

@@ -8,12 +8,12 @@ use std::{
 };
 
 use clap::{Args, Command, FromArgMatches as _, ValueEnum, value_parser};
-use sibcheck_base::files;
-use sibcheck_campaign::Tally;
-use sibcheck_checkers::{
+use sibcheck_base::{
+    files,
     outside::{self, Outside},
-    transactions::Level,
 };
+use sibcheck_campaign::Tally;
+use sibcheck_checkers::transactions::Level;
 use sibcheck_programs::program_under_test::Logging;
 use sibcheck_simulator::{simulation::Distribution, workloads::Topology};
 

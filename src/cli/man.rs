@@ -3,7 +3,7 @@
 use std::{fs, path::PathBuf};
 
 use clap::{Args, CommandFactory as _};
-use sibcheck_checkers::outside;
+use sibcheck_base::outside;
 
 use super::{Exit, Failure};
 

@@ -56,7 +56,7 @@ use clap::{
     CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum,
     error::{ContextKind, ContextValue, ErrorKind},
 };
-use sibcheck_checkers::outside::Outside;
+use sibcheck_base::outside::Outside;
 use sibcheck_process::{
     GUARD_COMMAND, GUARDIAN_COMMAND, NAMESPACE_COMMAND, exec_guarded, run_guardian,
     run_namespace_helper,

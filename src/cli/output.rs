@@ -11,8 +11,12 @@ use std::{
 use anstyle::{AnsiColor, Style};
 use indicatif::{MultiProgress, ProgressBar, ProgressFinish};
 
-use sibcheck_base::{files, readable, stopwatch::Stopwatch};
-use sibcheck_checkers::outside::{self, Outside, OutsideLines};
+use sibcheck_base::{
+    files,
+    outside::{self, Outside, OutsideLines},
+    readable,
+    stopwatch::Stopwatch,
+};
 use sibcheck_reports::Canvas;
 
 use super::{Failure, invocation::as_started};

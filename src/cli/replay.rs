@@ -7,9 +7,9 @@ use std::{
 };
 
 use clap::Args;
-use sibcheck_base::temporary::Temporary;
+use sibcheck_base::{outside, temporary::Temporary};
 use sibcheck_campaign::Shard;
-use sibcheck_checkers::{Outcome, outside};
+use sibcheck_checkers::Outcome;
 use sibcheck_programs::driver::NodeNames;
 use sibcheck_reports::{Replayed, ReportContent, words::count};
 use sibcheck_search::{KeptCase, pool};

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use sibcheck_checkers::outside::Outside;
+use sibcheck_base::outside::Outside;
 use sibcheck_clocks::Actor;
 use sibcheck_reports::words::count;
 use sibcheck_simulator::nodes::node_name;

@@ -7,10 +7,10 @@ use std::{
 };
 
 use serde_json::Value as Json;
+use sibcheck_base::outside::{self, Outside};
 use sibcheck_checkers::{
     Claim, Outcome,
     import::{Described, Note, Remark, edn_to_json},
-    outside::{self, Outside},
     transactions::Level,
 };
 use sibcheck_reports::{Found, Judgement};

@@ -3,8 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use sibcheck_base::files;
-use sibcheck_checkers::outside::{self, Outside};
+use sibcheck_base::{
+    files,
+    outside::{self, Outside},
+};
 
 use super::{Failure, library::LibraryFlags, output};
 use crate::{

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use sibcheck_checkers::outside::{self, Outside};
+use sibcheck_base::outside::{self, Outside};
 
 use super::{Failure, flag, output};
 

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use sibcheck_checkers::outside::{self, Outside};
+use sibcheck_base::outside::{self, Outside};
 use sibcheck_programs::driver::{ClusterStatus, StartingNode};
 
 use crate::results::write_folder;

@@ -8,11 +8,12 @@ use std::sync::Arc;
 
 use arbitrary::{Arbitrary, Unstructured};
 use serde_json::{Map, Value as Json, json};
+use sibcheck_base::outside;
 use sibcheck_checkers::{
     Claim, History, Judged,
     format::{Recorded, read_any},
     import::{Content, import},
-    judge, outside, registers, strongest,
+    judge, registers, strongest,
 };
 use sibcheck_reports::{
     FORMATS, Found, Judgement, Page, ReportContent, Source, Verified, json as json_report,

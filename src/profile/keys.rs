@@ -2,10 +2,12 @@
 
 use std::{fmt::Display, num::NonZeroU32, str::FromStr};
 
+use sibcheck_base::outside;
 use sibcheck_campaign::WantedFaults;
-use sibcheck_checkers::outside;
-use sibcheck_simulator::plans::{LocalhostPorts, LogPattern, LogRule, Variables};
-use sibcheck_simulator::workloads::calls::MAX_TXN_LENGTH;
+use sibcheck_simulator::{
+    plans::{LocalhostPorts, LogPattern, LogRule, Variables},
+    workloads::calls::MAX_TXN_LENGTH,
+};
 use toml::de::DeValue;
 
 use super::values::{self, MAX_OPERATIONS};

@@ -1,7 +1,7 @@
 //! Writes the profile that `sibcheck init` suggests. It declares what was observed, and mentions guesses in comments.
 
+use sibcheck_base::outside::Outside;
 use sibcheck_campaign::WantedFaults;
-use sibcheck_checkers::outside::Outside;
 use sibcheck_reports::words::wrapped;
 use sibcheck_simulator::{
     plans::{Guarantee, Time},

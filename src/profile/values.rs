@@ -2,10 +2,10 @@
 
 use std::{fmt, path::Path, str::FromStr, sync::LazyLock, time::Duration};
 
-use sibcheck_base::extra_fault::ExtraFaultName;
-use sibcheck_base::{files, time::nanos};
+use sibcheck_base::{
+    extra_fault::ExtraFaultName, files, outside::Outside, sorting::Order, time::nanos,
+};
 use sibcheck_campaign::WantedFaults;
-use sibcheck_checkers::{outside::Outside, sorting::Order};
 use sibcheck_programs::driver::PERIODS;
 use sibcheck_simulator::{
     plans::Time,

@@ -7,9 +7,9 @@ use std::{
 };
 
 use serde_json::Value as Json;
-use sibcheck_base::{registry::lock, traceback};
+use sibcheck_base::{outside, registry::lock, traceback};
 use sibcheck_campaign::Observed;
-use sibcheck_checkers::{AnyJudged, history::OpId, outside};
+use sibcheck_checkers::{AnyJudged, history::OpId};
 use sibcheck_reports::{ReplayedRun, cases::Kind, timeline};
 use sibcheck_simulator::plans::PlanFile;
 

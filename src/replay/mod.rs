@@ -12,11 +12,12 @@ use std::{
     sync::RwLock,
 };
 
+use sibcheck_base::outside;
 use sibcheck_campaign::{
     Assumptions, FirstFailure, Observed, Purpose, RunError, Subject, WithExtraFaults,
     kept::{self, KeptFailure, KeptPlan},
 };
-use sibcheck_checkers::{Outcome, outside};
+use sibcheck_checkers::Outcome;
 use sibcheck_libraries::Finding;
 use sibcheck_programs::program_under_test::ProgramUnderTest;
 use sibcheck_reports::{

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_checkers::{Outcome, outside};
+use sibcheck_base::{outside, stopwatch::Stopwatch};
+use sibcheck_checkers::Outcome;
 use sibcheck_libraries::{Finding, Host, Machine, Replay, Script, replay};
 use sibcheck_reports::{
     cases::Judged,

@@ -7,9 +7,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use sibcheck_base::files;
+use sibcheck_base::{files, outside};
 use sibcheck_campaign::{Observed, annotation, kept};
-use sibcheck_checkers::outside;
 
 use sibcheck_reports::{exit::Failure, json, page, timeline};
 use sibcheck_simulator::plans::{InvariantName, PlanFile};

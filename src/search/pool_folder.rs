@@ -11,9 +11,10 @@ use std::{
 
 use sibcheck_base::{
     files::{self, Kind},
+    outside,
     random::stable_hash,
+    sorting::Order,
 };
-use sibcheck_checkers::{outside, sorting::Order};
 use sibcheck_reports::exit::Failure;
 use sibcheck_simulator::{
     plans::{Plan, PlanFile, Shape},

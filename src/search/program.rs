@@ -1,7 +1,7 @@
 //! The phases of the search in a program: small runs in each dialect as soon as it is known, and then all dialects together.
 
-use sibcheck_base::{sorting::Order, stopwatch::Stopwatch, temporary::Temporary};
-use sibcheck_checkers::{Outcome, outside::Outside};
+use sibcheck_base::{outside::Outside, sorting::Order, stopwatch::Stopwatch, temporary::Temporary};
+use sibcheck_checkers::Outcome;
 use sibcheck_programs::driver::ClusterStatus;
 use sibcheck_reports::{Checked, exit::Failure};
 use sibcheck_search::{KeptCase, Progress, Shard, StopRule, is_required};

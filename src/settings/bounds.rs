@@ -1,7 +1,8 @@
 //! The bounds of plans that follow from options and defaults.
 
+use sibcheck_base::sorting::Order;
 use sibcheck_campaign::WantedFaults;
-use sibcheck_checkers::{Claim, calls::Model, sorting::Order};
+use sibcheck_checkers::{Claim, calls::Model};
 use sibcheck_simulator::{
     plans::{Kinds, NetworkKind, Shape, Time},
     simulation::FaultName,

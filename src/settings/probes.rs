@@ -5,8 +5,9 @@ use std::{
     sync::{Arc, atomic::AtomicBool},
 };
 
+use sibcheck_base::sorting::Order;
 use sibcheck_campaign::schedule::{Request, Sizes};
-use sibcheck_checkers::{Claim, sorting::Order};
+use sibcheck_checkers::Claim;
 use sibcheck_programs::{
     driver::{Inconclusive, NodeNames, ProbeDeaths, Prober, Program, Undetected, Vocabulary},
     program_under_test::{

@@ -1,10 +1,10 @@
 //! The settings of a campaign, as a pure function of the facts.
 
-use sibcheck_base::extra_fault::ExtraFaultName;
+use sibcheck_base::{extra_fault::ExtraFaultName, sorting::Order};
 use sibcheck_campaign::{
     Assumptions, FaultLevel, WantedFaults, add_disk_levels, fault_levels, single_level,
 };
-use sibcheck_checkers::{Claim, sorting::Order};
+use sibcheck_checkers::Claim;
 use sibcheck_search::Policy;
 use sibcheck_simulator::{
     plans::{Guarantee, Shape},

@@ -1,7 +1,8 @@
 //! Refuses options that contradict each other or their subject.
 
+use sibcheck_base::outside::Outside;
 use sibcheck_campaign::WantedFaults;
-use sibcheck_checkers::{Claim, outside::Outside, transactions::Level};
+use sibcheck_checkers::{Claim, transactions::Level};
 use sibcheck_process::Namespaces;
 use sibcheck_simulator::{
     plans::{Shape, Time},

@@ -5,8 +5,11 @@ use std::{
     time::Duration,
 };
 
-use sibcheck_base::{files, interrupt::Interrupt};
-use sibcheck_checkers::outside::{self, Outside, OutsideLines};
+use sibcheck_base::{
+    files,
+    interrupt::Interrupt,
+    outside::{self, Outside, OutsideLines},
+};
 use sibcheck_libraries::{
     Adapter, Contract, Host, Language, LibraryError, Machine, Script, Toolchain, Watchdog,
 };

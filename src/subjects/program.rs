@@ -5,9 +5,8 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
 };
 
-use sibcheck_base::extra_fault::ExtraFaultName;
+use sibcheck_base::{extra_fault::ExtraFaultName, outside};
 use sibcheck_campaign::{Purpose, RunError, Subject as _, WantedFaults};
-use sibcheck_checkers::outside;
 use sibcheck_programs::driver::{FailureKind, Program, WorkingFiles, why_no_virtual_time};
 use sibcheck_reports::exit::{Exit, Failure};
 use sibcheck_search::Policy;

@@ -5,9 +5,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use sibcheck_base::files;
+use sibcheck_base::{files, outside};
 use sibcheck_campaign::kept::KeptPlan;
-use sibcheck_checkers::{Claim, outside};
+use sibcheck_checkers::Claim;
 use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_reports::exit::Failure;
 use sibcheck_simulator::plans::{Guarantee, Machine, PlanFile, Time};

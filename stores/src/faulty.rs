@@ -4,7 +4,6 @@ mod clocks;
 mod dots;
 mod steps;
 
-#[doc(hidden)]
 pub use crate::compat::Flaw;
 
 use sibcheck_clocks::{DvvSet, VectorClock};

@@ -21,7 +21,6 @@
 mod compat;
 mod dotted;
 pub mod dynamo;
-#[doc(hidden)]
 pub mod faulty;
 mod load;
 mod name;
@@ -30,7 +29,6 @@ mod node;
 #[path = "../../tests/support/property_tests.rs"]
 mod property_tests;
 pub mod raft;
-#[doc(hidden)]
 pub mod regions;
 mod registry;
 mod replica;
@@ -45,7 +43,6 @@ pub use dotted::DottedStore;
 pub use load::{Amount, Load};
 pub use name::UnknownStore;
 pub use node::{Change, Effect, EffectsOf, Membership, RequestId, Setting, StoreNode};
-#[doc(hidden)]
 pub use registry::Isolation;
 pub use registry::PlantedBug;
 pub use replica::Replica;
@@ -55,7 +52,6 @@ pub use requests::{
 pub use siblings::{MaybeTombstone, Sibling, Siblings, Stamp, StoredValue};
 pub use store::Store;
 pub use versioned::VersionedStore;
-#[doc(hidden)]
 pub use {
     dotted::{DotCounter, DottedRules},
     name::StoreName,

@@ -102,25 +102,21 @@ impl StoreName {
     }
 
     /// Whether it keeps one value for each key, and no siblings.
-    #[doc(hidden)]
     pub const fn has_registers(self) -> bool {
         matches!(self.basis(), Basis::Raft)
     }
 
     /// Whether its nodes keep state besides their replicas, which crashes of several nodes may lose.
-    #[doc(hidden)]
     pub const fn has_cluster_state(self) -> bool {
         matches!(self.basis(), Basis::Dynamo | Basis::Raft)
     }
 
     /// Whether its plans may have this optional kind of fault by default.
-    #[doc(hidden)]
     pub fn draws_by_default(self, fault: FaultName) -> bool {
         self.survives(fault, self.nodes())
     }
 
     /// Whether a correct cluster of this size is designed for an optional kind of fault.
-    #[doc(hidden)]
     pub fn survives(self, fault: FaultName, nodes: u32) -> bool {
         match fault {
             FaultName::Leave => self.members_change(),
@@ -132,7 +128,6 @@ impl StoreName {
     }
 
     /// Whether its clients retried in every plan of version 1 or 2. Later plans say it themselves.
-    #[doc(hidden)]
     pub fn clients_retry(self) -> bool {
         self.flaw().is_some_and(Flaw::implied_retries)
     }
@@ -242,7 +237,6 @@ impl StoreName {
 
 /// Evaluates `$body` for any store of siblings, with `$Node<V>` as the type of its nodes for values of type `V`, and
 /// `$other` for a store of registers. Has one arm for each store without a planted bug.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! with_store {
     ($store:expr, siblings $Node:ident => $body:expr, registers => $other:expr $(,)?) => {

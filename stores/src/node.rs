@@ -64,13 +64,11 @@ pub trait StoreNode: Sized {
     }
 
     /// The released form of [`StoreNode::create`].
-    #[doc(hidden)]
     fn new(_store: StoreName, setting: Setting) -> Self {
         Self::create(setting)
     }
 
     /// What drivers call. Built-in stores take their configuration and their planted bug from `store`.
-    #[doc(hidden)]
     fn build(store: Store, setting: Setting) -> Self {
         Self::new(store.profile(), setting)
     }

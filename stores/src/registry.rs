@@ -33,7 +33,6 @@ pub(crate) struct Row {
 
 /// What a control of the checker of transactions gives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Isolation {
     /// Read committed.
     ReadCommitted,
@@ -45,7 +44,6 @@ pub enum Isolation {
 
 /// A small change to a correct store, modelled on a bug that a real store had: a positive control for the checks.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct PlantedBug {
     /// One line for help texts.
     pub summary: &'static str,

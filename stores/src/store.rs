@@ -33,7 +33,6 @@ impl Store {
     }
 
     /// The store `raft` with the clients of optimistic transactions across regions.
-    #[doc(hidden)]
     pub fn of_transactions() -> Self {
         Self::of_row(&OCC)
     }
@@ -82,25 +81,23 @@ impl Store {
         self.row?.dialect
     }
 
-    #[doc(hidden)]
+    /// The isolation of its transactions, if it has any.
     pub fn isolation(self) -> Option<Isolation> {
         self.row?.isolation
     }
 
     /// Makes `raft` send the messages of the releases with plans up to version 4, whose failures depend on that timing.
-    #[doc(hidden)]
     #[must_use]
     pub const fn with_legacy(self, is_legacy: bool) -> Self {
         Self { is_legacy, ..self }
     }
 
-    #[doc(hidden)]
+    /// Whether it orders its writes as for plans up to version 4.
     pub const fn is_legacy(self) -> bool {
         self.is_legacy
     }
 
     /// Sets whether its runs end with the check that it serves again.
-    #[doc(hidden)]
     #[must_use]
     pub const fn with_recovery_check(self, checks_recovery: bool) -> Self {
         Self {
@@ -109,7 +106,7 @@ impl Store {
         }
     }
 
-    #[doc(hidden)]
+    /// Whether its runs end with the check that it serves again.
     pub const fn checks_recovery(self) -> bool {
         self.checks_recovery
     }

@@ -6,7 +6,7 @@
 use std::{fs, path::Path};
 
 use serde_json::Value as Json;
-use sibcheck::plans::{SeededChoices, Shape, generate};
+use sibcheck_simulator::plans::{SeededChoices, Shape, generate};
 
 use crate::support::{Said, empty_folder, have, of_each, search, sibcheck};
 

@@ -2,11 +2,12 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
-use sibcheck::{plans::Shape, testing::Dialect};
+use sibcheck::testing::Dialect;
 use sibcheck_programs::{
     driver::{Inconclusive, Program},
     program_under_test::{Experiment, ProgramUnderTest},
 };
+use sibcheck_simulator::plans::Shape;
 
 use crate::support::{Said, empty_folder, have, python, run_line, search, storage_project};
 

@@ -7,7 +7,7 @@ use std::{fs, path::Path};
 
 use crate::support::{Said, empty_folder, have, search, sibcheck};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus};
-use sibcheck::reports::FORMATS;
+use sibcheck_reports::FORMATS;
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))

@@ -13,14 +13,16 @@ use std::{
     },
 };
 
-use sibcheck::{
-    nodes::external::Program,
-    plans::{SeededChoices, Shape, Time, generate},
-    program_under_test::{ProgramUnderTest, Purpose},
-    simulation::{FaultName, Nanos},
-    workloads::Dialect,
-};
+use sibcheck::workloads::Dialect;
 use sibcheck_checkers::Outcome;
+use sibcheck_programs::{
+    driver::Program,
+    program_under_test::{ProgramUnderTest, Purpose},
+};
+use sibcheck_simulator::{
+    plans::{SeededChoices, Shape, Time, generate},
+    simulation::{FaultName, Nanos},
+};
 
 use crate::support::{Said, empty_folder, have, of_each, python, search, sibcheck};
 

@@ -5,18 +5,17 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use sibcheck::{
-    interrupt::Interrupt,
-    nodes::external::Program,
-    plans::Shape,
+use sibcheck::workloads::Dialect;
+use sibcheck_base::interrupt::Interrupt;
+use sibcheck_checkers::Outcome;
+use sibcheck_programs::{
+    driver::Program,
     program_under_test::{
         Effort, FirstFailure, ProgramCampaign, ProgramUnderTest, WantedFaults, fault_levels,
         reproduce_and_shrink,
     },
-    simulation::FaultName,
-    workloads::Dialect,
 };
-use sibcheck_checkers::Outcome;
+use sibcheck_simulator::{plans::Shape, simulation::FaultName};
 
 use crate::support::{self, have};
 

@@ -14,14 +14,16 @@ use std::{
 };
 
 use serde_json::Value as Json;
-use sibcheck::{
-    nodes::external::Program,
-    plans::{SeededChoices, Shape, generate},
-    program_under_test::{ProgramUnderTest, Purpose},
-    simulation::{Fault, FaultKind, Nanos},
-    workloads::Dialect,
-};
+use sibcheck::workloads::Dialect;
 use sibcheck_checkers::Outcome;
+use sibcheck_programs::{
+    driver::Program,
+    program_under_test::{ProgramUnderTest, Purpose},
+};
+use sibcheck_simulator::{
+    plans::{SeededChoices, Shape, generate},
+    simulation::{Fault, FaultKind, Nanos},
+};
 
 use crate::support::{self, SHRINK_FULLY, have, search};
 

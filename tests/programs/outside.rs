@@ -17,15 +17,16 @@ use std::{
 };
 
 use serde_json::{Map, Value as Json, json};
-use sibcheck::reports::{FORMATS, Found, Judgement, Page, ReportContent, Source, Verified};
+use sibcheck_base::outside;
 use sibcheck_checkers::{
     Claim, History, Judged, Object, Verdict, calls,
     format::{AnyHistory, read_history, read_recorded},
     import::{Content, import},
-    judge, outside, registers,
-    registers::Budget,
+    judge,
+    registers::{self, Budget},
     strongest,
 };
+use sibcheck_reports::{FORMATS, Found, Judgement, Page, ReportContent, Source, Verified};
 
 use crate::support::{self, of_each, search};
 

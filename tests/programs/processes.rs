@@ -20,12 +20,10 @@ use rustix::{
     process::Pid,
     thread::{CpuSet, sched_getcpu, sched_setaffinity},
 };
-use sibcheck::{
-    interrupt::Interrupt,
-    nodes::process::{
-        Ended, ExternalError, Idle, Launch, Limits, Line, Process, Storm, Unsettled, WaitOutcome,
-        supported,
-    },
+use sibcheck_base::interrupt::Interrupt;
+use sibcheck_process::{
+    Ended, ExternalError, Idle, Launch, Limits, Line, Process, Storm, Unsettled, WaitOutcome,
+    supported,
 };
 
 const SOON: Duration = Duration::from_secs(10);

@@ -4,7 +4,7 @@
 
 use std::{fs, path::Path};
 
-use sibcheck::plans::PlanFile;
+use sibcheck_simulator::plans::PlanFile;
 
 use crate::support::{Said, compiled, empty_folder, have, run_line, search};
 

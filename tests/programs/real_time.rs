@@ -6,10 +6,10 @@
 use std::{fs, path::PathBuf, process::Output};
 
 use serde_json::Value as Json;
-use sibcheck::{
+use sibcheck::workloads::Dialect;
+use sibcheck_simulator::{
     plans::{SeededChoices, Shape, Step, Time, generate},
     simulation::{FaultName, Nanos},
-    workloads::Dialect,
 };
 
 use crate::support::{CHECK_NODE, check_test_node, empty_folder, have, search, sibcheck};

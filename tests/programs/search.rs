@@ -304,7 +304,7 @@ fn kept_failures_run_first_in_every_format() {
         .expect(0, &[]);
         run_line(folder, &format!("replay {selection} --jobs 2")).expect(1, &["regression.json"]);
         let line = format!("{buggy} --seed 5 --runs 3 --shrink-for 0s");
-        for format in sibcheck::reports::FORMATS {
+        for format in sibcheck_reports::FORMATS {
             run_line(folder, &format!("check {line} --format {}", format.name))
                 .expect(1, &[])
                 .unwrapped()

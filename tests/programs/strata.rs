@@ -6,20 +6,22 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use sibcheck::{
-    campaign::CheckedRun,
-    nodes::external::Program,
-    plans::{Kinds, Plan, STRATA, SeededChoices, Shape, Step, Stratum, generate},
+use sibcheck::workloads::{
+    self, Dialect,
+    siblings::{Act, CONTEXTS_AHEAD, ContextChoice},
+};
+use sibcheck_campaign::CheckedRun;
+use sibcheck_checkers::Outcome;
+use sibcheck_programs::{
+    driver::Program,
     program_under_test::{ProgramUnderTest, Purpose},
+};
+use sibcheck_simulator::{
+    plans::{Kinds, Plan, STRATA, SeededChoices, Shape, Step, Stratum, generate},
     runner,
     simulation::{Latency, Nanos},
-    stores::StoreName,
-    workloads::{
-        self, Dialect,
-        siblings::{Act, CONTEXTS_AHEAD, ContextChoice},
-    },
 };
-use sibcheck_checkers::Outcome;
+use sibcheck_stores::StoreName;
 
 use crate::support::{self, have, of_each};
 

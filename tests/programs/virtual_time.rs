@@ -18,12 +18,9 @@ use std::{
 
 use crate::support::{compiled, empty_folder, have};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
-use sibcheck::{
-    interrupt::Interrupt,
-    nodes::process::{ExternalError, Idle, Launch, Leaks, Line, Process, Tracing},
-    simulation::NodeClock,
-};
-use sibcheck_process::SpawnOptions;
+use sibcheck_base::interrupt::Interrupt;
+use sibcheck_process::{ExternalError, Idle, Launch, Leaks, Line, Process, SpawnOptions, Tracing};
+use sibcheck_simulator::simulation::NodeClock;
 
 const MILLIS: u64 = 1_000_000;
 

@@ -7,13 +7,13 @@
 use std::{fs, ops::Range, path::PathBuf, process::Output};
 
 use serde_json::Value as Json;
-use sibcheck::{
-    nodes::external::Program,
-    plans::{Kinds, SeededChoices, Shape, generate},
-    program_under_test::{ProgramUnderTest, Purpose},
-    workloads::Dialect,
-};
+use sibcheck::workloads::Dialect;
 use sibcheck_checkers::Outcome;
+use sibcheck_programs::{
+    driver::Program,
+    program_under_test::{ProgramUnderTest, Purpose},
+};
+use sibcheck_simulator::plans::{Kinds, SeededChoices, Shape, generate};
 
 use crate::support::{have, of_each, python, sibcheck};
 

@@ -13,7 +13,7 @@ use std::{
     process::Output,
 };
 
-use sibcheck::nodes::external::Deviation;
+use sibcheck_programs::driver::Deviation;
 
 use crate::support::{self, have, of_each, search};
 

@@ -9,7 +9,6 @@ use crate::invariant::Invariant;
 /// It is the open successor of [`Invariant`], which cannot grow: a checker defines its kinds as constants. Each
 /// refines an invariant, which is what released fields and the counts of tests have in its place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Anomaly {
     /// Its name in the literature.
     pub name: &'static str,

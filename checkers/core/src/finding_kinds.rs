@@ -6,7 +6,6 @@ use crate::history::{Fault, FaultKind};
 
 /// A kind of finding. Several objects and invariants may share one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct FindingKind {
     /// Its usual name, such as `Stale read`.
     pub name: &'static str,
@@ -44,7 +43,6 @@ impl Evidence {
 
 /// A finding in words. It displays as its headline: `Stale read: c1 read …`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Explanation {
     /// Its kind.
     pub kind: FindingKind,
@@ -58,7 +56,6 @@ pub struct Explanation {
 
 impl FindingKind {
     /// Whether a value was read that nobody wrote.
-    #[doc(hidden)]
     pub fn is_garbage_read(self) -> bool {
         self == GARBAGE_READ
     }

@@ -171,7 +171,6 @@ const NUMBERED: &str = " (times are event numbers)";
 
 impl Header {
     /// Records that the times are the numbers of events. A history of siblings has no field for its [`Clock`].
-    #[doc(hidden)]
     pub fn mark_as_numbered(&mut self) {
         self.origin.push_str(NUMBERED);
     }

@@ -10,14 +10,18 @@ use crate::{history::Name, index};
 /// The names that operations refer to, by number.
 #[derive(Clone, Debug, Default)]
 pub struct Interned {
+    /// The names of the clients.
     pub clients: NameTable,
+    /// The names of the nodes.
     pub nodes: NameTable,
+    /// The keys.
     pub keys: NameTable,
 }
 
 /// Names, numbered in the order in which they first appear.
 #[derive(Clone, Debug, Default)]
 pub struct NameTable {
+    /// The names, in the order in which they first appeared.
     pub names: Vec<Name>,
     numbers: HashTable<u32>,
 }

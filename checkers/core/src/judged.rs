@@ -2,7 +2,6 @@
 
 mod conditional;
 
-#[doc(hidden)]
 pub use conditional::Conditional;
 
 use std::{
@@ -214,7 +213,6 @@ pub trait AnyJudged: Any + Debug + Send + Sync {
     fn told(&self, operations: &[OpId]) -> Vec<Step>;
 
     /// So many of the last operations, and the faults among and after them.
-    #[doc(hidden)]
     fn last_moments(&self, _most: usize) -> Vec<Moment> {
         Vec::new()
     }

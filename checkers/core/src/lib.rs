@@ -7,33 +7,26 @@
 //! This crate is internal: users depend on `sibcheck-checkers`.
 
 mod anomaly;
-#[doc(hidden)]
 pub mod bounded;
 pub mod by_claim;
 pub mod calls;
-#[doc(hidden)]
 pub mod ending;
 pub mod explanation;
 mod finding_kinds;
 pub mod format;
 pub mod history;
-#[doc(hidden)]
 pub mod index;
-#[doc(hidden)]
 pub mod interned;
 pub mod judged;
 mod linearize;
-#[doc(hidden)]
 pub mod numbers;
 pub mod object;
 pub mod object_model;
 mod parallel;
-#[doc(hidden)]
 pub mod pieces;
 #[cfg(test)]
 #[path = "../../../tests/support/property_tests.rs"]
 mod property_tests;
-#[doc(hidden)]
 pub mod raw_json;
 pub mod registers;
 pub mod relations;

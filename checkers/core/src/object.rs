@@ -137,7 +137,6 @@ pub trait Object: Judgeable {
     fn step(history: &History<Self>, op: OpId, numbers: Numbers<'_>) -> String;
 
     /// The same in the proof of a violation, where a long answer keeps the part that the violation names.
-    #[doc(hidden)]
     fn step_of_proof(
         history: &History<Self>,
         _violation: &Violation<Self>,

@@ -16,6 +16,7 @@ const BATCH: usize = 8 * PIECE;
 
 /// Some whole lines.
 pub struct Piece {
+    /// Its bytes.
     pub text: Vec<u8>,
     /// The number of lines before it.
     pub line: u64,

@@ -11,24 +11,30 @@ use crate::numbers::make_numbers_exact;
 pub struct Raw<'t>(pub &'t str);
 
 impl<'t> Raw<'t> {
+    /// The value `null`.
     pub const NULL: Self = Self("null");
 
+    /// Whether it is `null`.
     pub const fn is_null(self) -> bool {
         matches!(self.0.as_bytes(), b"null")
     }
 
+    /// Whether it is a string.
     pub const fn is_string(self) -> bool {
         matches!(self.0.as_bytes(), [b'"', ..])
     }
 
+    /// Whether it is an array.
     pub const fn is_array(self) -> bool {
         matches!(self.0.as_bytes(), [b'[', ..])
     }
 
+    /// Whether it is an object.
     pub const fn is_object(self) -> bool {
         matches!(self.0.as_bytes(), [b'{', ..])
     }
 
+    /// Its value, if it is an integer that fits.
     #[inline]
     pub fn as_i64(self) -> Option<i64> {
         match self.0.as_bytes() {
@@ -37,11 +43,13 @@ impl<'t> Raw<'t> {
         }
     }
 
+    /// Its value, if it is an unsigned integer that fits.
     #[inline]
     pub fn as_u64(self) -> Option<u64> {
         self.0.parse().ok()
     }
 
+    /// Its text, if it is a string.
     #[inline]
     pub fn as_str(self) -> Option<Cow<'t, str>> {
         let [b'"', inner @ .., b'"'] = self.0.as_bytes() else {

@@ -41,20 +41,16 @@ use std::{
 use serde_json::Value as Json;
 use sibcheck_checkers_core::raw_json::Raw;
 
-#[doc(hidden)]
 pub use mapping::outcome_words::OutcomeWord;
 pub(crate) use mapping::outcome_words::is_result_field;
 pub use notes::{Note, Remark};
 pub use objects::described::Described;
-#[doc(hidden)]
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;
 pub use syntax::encoding::open;
 pub use syntax::plain::write_registers;
 #[cfg(feature = "foreign-formats")]
-#[doc(hidden)]
 pub use syntax::values::check_depth;
 
-#[doc(hidden)]
 pub use mapping::roles::{FieldRole, OtherRoles, Role};
 use mapping::{columns::Column, fields::Fields};
 use mapping::{layout, records};
@@ -179,7 +175,6 @@ impl fmt::Display for Format {
 }
 
 /// Turns the values of a file into events or records, as a jq filter does.
-#[doc(hidden)]
 pub trait Filter {
     /// Gives each output to `take`, until that breaks. Inputs and outputs are JSON texts.
     fn run(
@@ -249,7 +244,6 @@ pub struct Imported {
 
 /// The result of [`import_verbatim`].
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Verbatim {
     /// The format.
     pub format: Format,
@@ -260,7 +254,6 @@ pub struct Verbatim {
     /// What was assumed.
     pub notes: Vec<Note>,
     /// What else was assumed.
-    #[doc(hidden)]
     pub remarks: Vec<Remark>,
 }
 
@@ -401,7 +394,6 @@ pub fn import_with_remarks(
 
 /// How to read what a file leaves open, besides [`Known`]. An assumption in place of a choice gets a [`Remark`].
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Choices {
     /// Whether a put with an empty `expected` requires that its key is absent.
     pub expects_absent: Option<bool>,

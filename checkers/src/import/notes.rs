@@ -10,7 +10,6 @@ use crate::{history::Name, shown};
 
 /// Something that a report says about a file besides its verdict. It succeeds [`Note`], which cannot grow.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Remark {
     /// A stable name for programs.
     pub kind: &'static str,
@@ -19,10 +18,8 @@ pub struct Remark {
     /// The text.
     pub text: String,
     /// The fields that it lists as unused.
-    #[doc(hidden)]
     pub unused: Vec<String>,
     /// The other reading, if it is about an assumption that roles can replace.
-    #[doc(hidden)]
     pub other_roles: Option<OtherRoles>,
     /// The assumed value and the other possible ones, if it is about the initial value.
     pub(crate) values: Vec<serde_json::Value>,
@@ -54,7 +51,6 @@ impl Remark {
     /// The kind of the remark that the sets in transactions were read as sorted lists.
     pub(crate) const SORTED_SETS: &str = "sorted_sets";
     /// The kind of the remarks on the events of Jepsen's nemesis near a proof.
-    #[doc(hidden)]
     pub const NEMESIS: &str = "nemesis";
     /// How the list of ignored fields names the numbers that the additions of a counter return.
     pub(crate) const SUMS: &str = "the results of additions";

@@ -51,7 +51,6 @@ pub struct Source {
 
 impl Source {
     /// The notes, and then further remarks.
-    #[doc(hidden)]
     pub fn remarks(&self, further: &[Remark]) -> Vec<Remark> {
         let notes = self.notes.iter().map(Remark::from);
         notes.chain(further.iter().cloned()).collect()

@@ -18,7 +18,6 @@ use crate::{
 
 impl BuiltIn {
     /// Does the same as [`BuiltIn::detect`] with what the user says about the file.
-    #[doc(hidden)]
     pub fn detect_with(history: &History, options: &Options) -> Option<Self> {
         let options = &Options {
             explains: true,

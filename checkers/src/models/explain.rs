@@ -12,10 +12,10 @@ use super::{
 use crate::{
     history::Operation,
     import::{FieldRole, Remark, mapping::roles::Role},
-    outside::Outside,
     sequential::{Exchange, History},
     shown,
 };
+use sibcheck_base::outside::Outside;
 
 /// The most fields, and the most operations, that are described.
 const MAX_SHOWN: usize = 60;

@@ -37,7 +37,6 @@ use crate::{
 };
 use event::{Event, REQUEST, RESPONSE};
 pub(crate) use explain::explain_fields;
-#[doc(hidden)]
 pub use readings::{Convention, Options};
 pub(crate) use schema::role_of_name;
 use schema::{Path, Schema};
@@ -53,7 +52,6 @@ const MIN_FOR_NEXT_VERSION: usize = 20;
     Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::EnumString, strum::VariantNames,
 )]
 #[strum(serialize_all = "kebab-case")]
-#[non_exhaustive]
 pub enum BuiltIn {
     /// A register whose version counts its puts, which may name the version that they expect.
     Versioned,
@@ -105,7 +103,6 @@ trait Decode: Model {
 }
 
 /// Why a history that fits a model shows nothing about its conditions or owners.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub enum Untested {
     /// Those in this field seem to name versions, but none can match one.
@@ -120,7 +117,6 @@ pub enum Untested {
 
 /// A verdict, and the fields that it does not depend on.
 #[derive(Debug)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Checked {
     /// The history with its verdict.
@@ -128,40 +124,28 @@ pub struct Checked {
     /// The names of the fields that the model did not read.
     pub unused: BTreeSet<String>,
     /// The fields that it has read neither in requests nor in responses, or of which only some texts have roles.
-    #[doc(hidden)]
     pub unread: Vec<String>,
     /// The conventions that the store may follow, unless they were given.
-    #[doc(hidden)]
     pub conventions: Vec<Convention>,
     /// The other roles that fields may have.
-    #[doc(hidden)]
     pub other_roles: Vec<OtherRoles>,
     /// The field of requests that `versioned` has taken for their condition, unless errors show the store to be that of MIT.
-    #[doc(hidden)]
     pub bare_condition: Option<FieldRole>,
     /// The first field that it has read as a condition.
-    #[doc(hidden)]
     pub condition: Option<String>,
     /// The role that takes the order from an entity tag which was declared as the version.
-    #[doc(hidden)]
     pub possible_hash: Option<FieldRole>,
     /// The role that ignores the results of a function which returns sizes.
-    #[doc(hidden)]
     pub ignored_sizes: Option<FieldRole>,
     /// Why conditions or owners were not really tested, if they were not.
-    #[doc(hidden)]
     pub untested: Option<Untested>,
     /// Whether every request's value is a pair, whose first item may be a key.
-    #[doc(hidden)]
     pub has_pairs: bool,
     /// Whether events have a field for their result, or writes return something else as their value.
-    #[doc(hidden)]
     pub has_results: bool,
     /// Whether requests have an owner, which may be their client.
-    #[doc(hidden)]
     pub has_owners: bool,
     /// The description of the reading, if one was asked for.
-    #[doc(hidden)]
     pub explanation: Vec<Remark>,
     /// Whether the model stores values, but all are null.
     pub(crate) lacks_values: bool,
@@ -169,7 +153,6 @@ pub struct Checked {
 
 impl Checked {
     /// Whether only the very first operation of keys is refused, which another initial state could explain.
-    #[doc(hidden)]
     pub fn fails_at_once(&self) -> bool {
         let mut ends = self
             .judged
@@ -206,7 +189,6 @@ impl BuiltIn {
     }
 
     /// Does the same with what the user says about the file.
-    #[doc(hidden)]
     pub fn check_with(
         self,
         history: History,

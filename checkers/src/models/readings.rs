@@ -11,7 +11,6 @@ use crate::import::{FieldRole, OtherRoles, OutcomeWord, mapping::roles::Role};
     Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::EnumString, strum::VariantNames,
 )]
 #[strum(serialize_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Convention {
     /// None but those that are given.
     Usual,
@@ -90,7 +89,6 @@ impl Convention {
 
 /// What the user says about a file.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Options {
     /// The roles of fields.
     pub fields: Vec<FieldRole>,

@@ -9,8 +9,8 @@ use crate::{
     history::Tombstones,
     import::{FieldRole, OtherRoles, OutcomeWord, Role},
     models::{BuiltIn, Convention},
-    outside::Outside,
 };
+use sibcheck_base::outside::Outside;
 
 /// A flag that settles a question.
 #[derive(Clone)]

@@ -7,7 +7,9 @@ use crate::{Claim, transactions::Level};
 /// A claim, or an isolation level. `causal` and `linearizable` are both, and count as claims here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Claimed {
+    /// A claim.
     Claim(Claim),
+    /// An isolation level.
     Level(Level),
 }
 

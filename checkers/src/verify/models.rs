@@ -6,9 +6,9 @@ use crate::{
     history::Status,
     import::{Format, OutcomeWord, Remark, Role, pipeline::Read},
     models::{self, BuiltIn, Checked, Convention},
-    outside::Outside,
     sequential::History,
 };
+use sibcheck_base::outside::Outside;
 
 /// Reads a file without interpreting its operations.
 pub(super) fn import(input: &dyn Input, options: &Options<'_>) -> Result<Read<History>, Error> {

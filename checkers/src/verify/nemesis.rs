@@ -4,10 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{
-    import::{Remark, mapping::nemesis::NemesisEvent, pairing::places::Line},
-    outside::Outside,
-};
+use crate::import::{Remark, mapping::nemesis::NemesisEvent, pairing::places::Line};
+use sibcheck_base::outside::Outside;
 
 /// The first word of an operation that heals, and that of the fault. The rest is equal, as in `stop-partition`.
 const HEALS: [(&str, &str); 7] = [

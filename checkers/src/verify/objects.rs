@@ -15,7 +15,6 @@ pub(super) fn check(options: &Options<'_>, history: AnyHistory) -> Result<Found,
         AnyHistory::Registers(history) => registers(options, history),
         AnyHistory::Calls(history) => calls(options, history),
         AnyHistory::Transactions(history) => isolation(options, history),
-        _ => Err("no checker supports its data type".to_owned()),
     };
     found.map_err(Error::Invalid)
 }

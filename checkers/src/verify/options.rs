@@ -34,34 +34,49 @@ pub trait OwnModel {
 
 /// The options of [`verify`](super::verify). Most are flags of `sibcheck verify`, whose help describes them.
 #[derive(Clone, Default)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub struct Options<'a> {
+    /// The claim or level to check.
     pub claim: Option<Claimed>,
     /// Whether a claim that an object lacks is checked as far as it applies. Otherwise it is an error.
     pub allows_any_claim: bool,
     /// The level for transactions, if neither the user nor the file names one.
     pub default_level: Option<Level>,
+    /// Whether to find the strongest claim that holds.
     pub strongest: bool,
+    /// Whether reads at one node must never go back.
     pub replica_monotonic: bool,
+    /// The built-in model.
     pub model: Option<BuiltIn>,
+    /// The user's model.
     pub own_model: Option<&'a dyn OwnModel>,
     /// The other files of the history, if several are joined.
     pub joined: Option<&'a [&'a dyn Input]>,
     /// Whether other files are checked too, each by itself.
     pub is_one_of_several: bool,
+    /// The filter for each record.
     pub filter: Option<&'a dyn Filter>,
     /// Whether the filter gets each line as a string.
     pub has_raw_input: bool,
+    /// The conventions of the model.
     pub conventions: Vec<Convention>,
+    /// The roles of fields.
     pub fields: Vec<FieldRole>,
+    /// The meanings of the names of functions.
     pub functions: Vec<FieldRole>,
+    /// The meanings of statuses and errors.
     pub outcomes: Vec<OutcomeWord>,
+    /// What is known about the file.
     pub known: Known,
+    /// The answers to questions about the file.
     pub choices: Choices,
+    /// Whether keys may have values before the history begins.
     pub preloaded: bool,
+    /// The value that stands for a missing key.
     pub absent: Option<Json>,
+    /// Whether to report how the file was read.
     pub explains: bool,
+    /// The limits of a search.
     pub budget: Budget,
 }
 

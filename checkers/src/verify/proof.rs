@@ -13,9 +13,9 @@ use crate::{
         pairing::places::Line,
         syntax::{encoding::decode, values::Values},
     },
-    outside::Outside,
     shown,
 };
+use sibcheck_base::outside::Outside;
 
 /// A remark for each step of the main violation, and for each fault near it.
 pub(super) fn sources(reading: &Reading<'_>) -> Vec<Remark> {

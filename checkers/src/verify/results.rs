@@ -59,7 +59,6 @@ impl Found {
 
 /// Why a file has no verdict.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// Reading its bytes failed.
     #[error(transparent)]

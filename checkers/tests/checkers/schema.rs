@@ -293,7 +293,6 @@ fn verdicts_satisfy_their_schema() {
                     .for_each(|verdict| satisfies(&verdict.to_json(&history)));
                 continue;
             }
-            other => panic!("{other:?}"),
         };
         for claim in Claim::OF_SIBLINGS {
             // Some histories are not of the model that a claim speaks of.

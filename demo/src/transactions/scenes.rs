@@ -9,7 +9,6 @@ const BOLD: Style = Style::new().bold();
 
 /// A short play on a new cluster of at least three nodes.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Scene {
     /// Its name for `--scene`.
     pub name: &'static str,

@@ -46,7 +46,6 @@ const SCAN_INTERVAL: Duration = Duration::from_millis(5);
 
 /// A connection to the guardian of this process.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Guardian {
     token: String,
     pipe: Mutex<ChildStdin>,

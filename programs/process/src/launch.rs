@@ -21,7 +21,6 @@ const GOMAXPROCS: &str = "GOMAXPROCS";
 
 /// How a program is started, besides what its [`Launch`] says.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct SpawnOptions {
     /// What it is to the tracer.

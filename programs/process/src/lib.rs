@@ -30,7 +30,6 @@ mod shims;
 #[cfg(test)]
 #[path = "../../../tests/support/skip.rs"]
 mod skip;
-#[doc(hidden)]
 pub mod sparse;
 mod stderr;
 mod threads;
@@ -49,9 +48,7 @@ pub use lines::{
 pub use namespaces::{NAMESPACE_COMMAND, Namespaces, run_namespace_helper};
 pub use running::{Ended, Process, await_any, await_startup};
 pub use tracer::{Leaks, Tracing};
-#[doc(hidden)]
 pub use tracer::{addresses_stay_random, forced_steps};
-#[doc(hidden)]
 pub use {
     launch::SpawnOptions,
     namespaces::Tap,
@@ -273,7 +270,6 @@ pub enum ExternalError {
 
 impl ExternalError {
     /// Whether the machine has failed or run out of something, as opposed to the program.
-    #[doc(hidden)]
     pub fn is_of_machine(&self) -> bool {
         use rustix::io::Errno;
         match self {

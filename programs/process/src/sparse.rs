@@ -85,7 +85,6 @@ pub(crate) fn differing_sectors(
 /// # Errors
 ///
 /// When the file cannot be read.
-#[doc(hidden)]
 pub fn for_each_nonzero(file: &File, visit: impl FnMut(u64)) -> io::Result<()> {
     for_each_difference(file, None, 0..file.metadata()?.len(), visit)
 }

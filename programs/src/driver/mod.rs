@@ -47,7 +47,6 @@ pub use conversation::converse;
 pub use deviations::{Deviation, Tolerated};
 pub(crate) use file_operations::FileOperations;
 pub use names::{BadNames, NodeNames};
-#[doc(hidden)]
 pub use probe_deaths::ProbeDeaths;
 pub use probes::{
     Followers, Inconclusive, Prober, Survey, Uncheckable, Undetected, UnknownRequest,
@@ -55,9 +54,7 @@ pub use probes::{
 };
 pub use program::Program;
 pub use sibcheck_campaign::{FailureKind, NodeFailure};
-#[doc(hidden)]
 pub use status::{ClusterStatus, StartingNode};
-#[doc(hidden)]
 pub use timers::why_no_virtual_time;
 pub use timers::{IsolatedBehaviour, PERIODS, probe_isolated};
 pub(crate) use timers::{MAX_IDLE_PERIOD, Observation, observe_in_real_time, observe_isolated};

@@ -89,7 +89,6 @@ impl fmt::Display for NodeNames {
 
 impl NodeNames {
     /// Maelstrom's names: `n0`, `n1`, …
-    #[doc(hidden)]
     pub fn from_zero() -> Self {
         Self::Numbered("n".to_owned(), 0)
     }

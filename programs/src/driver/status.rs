@@ -26,7 +26,6 @@ static STARTED: AtomicU64 = AtomicU64::new(0);
 
 /// A node that has not responded to its `init` yet.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct StartingNode {
     /// Its name.
     pub name: String,

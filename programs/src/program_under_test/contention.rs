@@ -17,7 +17,6 @@ const CONTENDED_INTERVAL: Nanos = Nanos::from_millis(40);
 
 /// Makes a run without faults, and gives the bounds a period if its clients contend. If the program fails, the first counted
 /// run will report why.
-#[doc(hidden)]
 pub fn pace_clients(subject: &ProgramUnderTest, shape: &mut Shape) {
     // The clients of Maelstrom's workloads wait for seconds.
     if shape.time == Time::Real

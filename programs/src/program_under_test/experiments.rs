@@ -62,7 +62,6 @@ impl Experiment {
     }
 
     /// Whether it can be made on real servers in this kind of time.
-    #[doc(hidden)]
     pub fn suits_servers(self, time: Time) -> bool {
         match self {
             Self::Kill => true,

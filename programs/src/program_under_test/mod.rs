@@ -19,7 +19,6 @@ mod time;
 pub use compat::size_runs;
 pub use contention::pace_clients;
 pub use experiments::Experiment;
-#[doc(hidden)]
 pub use log_checks::LogChecks;
 pub use logging::Logging;
 pub use shown::Shown;
@@ -96,16 +95,12 @@ pub struct ProgramUnderTest {
     stats: Mutex<Shown>,
     schedule: Schedule,
     /// The ports on localhost, in namespaces.
-    #[doc(hidden)]
     pub localhost_ports: LocalhostPorts,
     /// The machine of its nodes.
-    #[doc(hidden)]
     pub machine: Machine,
     /// The nodes that have died in its experiments.
-    #[doc(hidden)]
     pub probe_deaths: ProbeDeaths,
     /// The patterns for the logs of its runs. Probes have none.
-    #[doc(hidden)]
     pub log_checks: LogChecks,
     logging: Option<Logging>,
     /// Whether its traces have annotations.
@@ -190,7 +185,6 @@ impl ProgramUnderTest {
     }
 
     /// Adds logs, effects on files and packets to its traces, for timelines.
-    #[doc(hidden)]
     #[must_use]
     pub const fn annotated(mut self) -> Self {
         self.is_annotated = true;
@@ -205,13 +199,11 @@ impl ProgramUnderTest {
     }
 
     /// Sets whether its next runs end with the check that the nodes serve again.
-    #[doc(hidden)]
     pub fn set_recovery_check(&self, is_on: bool) {
         self.checks_recovery.store(is_on, Ordering::Relaxed);
     }
 
     /// Shares with other subjects of its program whether the nodes ignore the end of their input.
-    #[doc(hidden)]
     pub fn share_exit_habit(&mut self, ignores_eof: &Arc<AtomicBool>) {
         lock(&self.stats).tolerated.ignores_eof = Arc::clone(ignores_eof);
     }

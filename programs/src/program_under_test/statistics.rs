@@ -64,7 +64,6 @@ impl ProgramUnderTest {
     }
 
     /// The distinct file operations of all runs, each with whether a node has crashed at it.
-    #[doc(hidden)]
     pub fn crash_sites(&self) -> BTreeMap<u64, bool> {
         self.with_stats(|stats| stats.crash_sites.hits())
     }
@@ -80,7 +79,6 @@ impl ProgramUnderTest {
     }
 
     /// A sentence on each action whose responses were all errors.
-    #[doc(hidden)]
     pub fn refused_actions(&self) -> Vec<String> {
         let sentence = |(name, error): (&String, &Option<String>)| {
             Some(format!(
@@ -93,7 +91,6 @@ impl ProgramUnderTest {
     }
 
     /// The number of runs in which each kind of extra fault has happened.
-    #[doc(hidden)]
     pub fn extra_runs(&self) -> BTreeMap<ExtraFaultName, u64> {
         self.with_stats(|stats| stats.extra_runs.clone())
     }

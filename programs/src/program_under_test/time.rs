@@ -83,7 +83,6 @@ pub fn settle_time(
 }
 
 /// Does the same as [`settle_time`] for nodes on a machine. Those that die are added to `deaths`.
-#[doc(hidden)]
 pub fn settle_time_on(
     program: &mut Program,
     machine: &Machine,
@@ -163,7 +162,6 @@ pub fn settle_time_on(
 }
 
 /// Detects the period of a program that will run in real time, if its nodes have to replicate and the shape has none.
-#[doc(hidden)]
 pub fn settle_real_time(program: &Program, machine: &Machine, shape: &mut Shape) {
     if shape.nodes > 1 && program.dialect.has_shared_state() {
         measure_real_period(program, machine, shape);

@@ -8,12 +8,12 @@ use std::{
     time::Duration,
 };
 
-use sibcheck_campaign::{OVERSIZED_RUNS, SLOW_RUNS, THROTTLED_RUNS};
-use sibcheck_checkers::{
-    Outcome,
+use sibcheck_base::{
     outside::{Outside, OutsideLines},
     sorting::Order,
 };
+use sibcheck_campaign::{OVERSIZED_RUNS, SLOW_RUNS, THROTTLED_RUNS};
+use sibcheck_checkers::Outcome;
 use sibcheck_programs::{
     driver::{UnknownRequest, UnsupportedKind},
     program_under_test::FaultLevel,

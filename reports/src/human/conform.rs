@@ -4,10 +4,8 @@ use std::fmt::{self, Write};
 
 use anstyle::{AnsiColor, Style};
 use serde_json::Value as Json;
-use sibcheck_checkers::{
-    Outcome,
-    outside::{Outside, OutsideLines},
-};
+use sibcheck_base::outside::{Outside, OutsideLines};
+use sibcheck_checkers::Outcome;
 use sibcheck_simulator::protocol::{Compared, Difference};
 
 use crate::conform::{CaseResult, Conformed, Ran, Report, silence};

@@ -3,7 +3,8 @@
 
 use std::fmt::{self, Write};
 
-use sibcheck_checkers::{AnyJudged, Outcome, history::TimeNs, outside::Outside, sorting::Order};
+use sibcheck_base::{outside::Outside, sorting::Order};
+use sibcheck_checkers::{AnyJudged, Outcome, history::TimeNs};
 use textwrap::core::display_width;
 
 use crate::{

@@ -2,11 +2,9 @@
 
 use std::fmt::{self, Write};
 
+use sibcheck_base::outside::{self, Outside};
 use sibcheck_campaign::{Answers, Delays, Efficiency, Tally};
-use sibcheck_checkers::{
-    Outcome, Promise,
-    outside::{self, Outside},
-};
+use sibcheck_checkers::{Outcome, Promise};
 use sibcheck_simulator::simulation::FaultName;
 
 use crate::{Checked, situations};

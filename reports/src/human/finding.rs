@@ -2,8 +2,8 @@
 
 use std::fmt::{self, Write};
 
-use sibcheck_base::traceback;
-use sibcheck_checkers::{Outcome, outside::Outside};
+use sibcheck_base::{outside::Outside, traceback};
+use sibcheck_checkers::Outcome;
 use sibcheck_programs::driver::Deviation;
 
 use super::{

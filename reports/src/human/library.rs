@@ -2,7 +2,8 @@
 
 use std::fmt::{self, Write};
 
-use sibcheck_checkers::{Outcome, outside::Outside};
+use sibcheck_base::outside::Outside;
+use sibcheck_checkers::Outcome;
 
 use super::text::{BOLD, color, row, verdict_word, wrapped};
 use crate::{CheckedLibrary, Report};

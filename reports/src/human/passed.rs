@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Write};
 
-use sibcheck_checkers::outside::Outside;
+use sibcheck_base::outside::Outside;
 use sibcheck_simulator::{plans::Time, simulation::FaultName};
 
 use super::{

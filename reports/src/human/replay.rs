@@ -2,10 +2,8 @@
 
 use std::fmt::{self, Write};
 
-use sibcheck_checkers::{
-    Outcome,
-    outside::{self, Outside},
-};
+use sibcheck_base::outside::{self, Outside};
+use sibcheck_checkers::Outcome;
 
 use crate::{
     Replayed,

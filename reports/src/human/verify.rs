@@ -3,7 +3,8 @@
 
 use std::fmt::{self, Write};
 
-use sibcheck_checkers::{Outcome, import::Remark, outside};
+use sibcheck_base::outside;
+use sibcheck_checkers::{Outcome, import::Remark};
 
 use crate::{
     verified::{Found, Judgement, Verified},

@@ -5,12 +5,12 @@ pub(crate) mod objects;
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use serde_json::{Value as Json, json};
-use sibcheck_base::interrupt::EndSignal;
+use sibcheck_base::{interrupt::EndSignal, outside};
 use sibcheck_campaign::{
     Answers, CheckedRun, Efficiency, FaultCount, NodeFailure, PERCENTILES, Shard, Tally,
     logs::anomaly_of,
 };
-use sibcheck_checkers::{Outcome, import::Remark, outside};
+use sibcheck_checkers::{Outcome, import::Remark};
 use sibcheck_simulator::{
     protocol::{Compared, Difference},
     simulation::Traffic,

@@ -9,7 +9,7 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
-use sibcheck_checkers::names::as_text;
+use sibcheck_base::names::as_text;
 use sibcheck_libraries::{Event, Statistics};
 use sibcheck_search::{KeptResult, Mode, Shard, Work};
 

@@ -2,10 +2,8 @@
 
 use crate::words::thousands;
 use maud::{Markup, html};
-use sibcheck_checkers::{
-    Outcome,
-    outside::{self, Outside, OutsideLines},
-};
+use sibcheck_base::outside::{self, Outside, OutsideLines};
+use sibcheck_checkers::Outcome;
 use sibcheck_programs::program_under_test::FaultLevel;
 use sibcheck_simulator::simulation::FaultName;
 

@@ -1,12 +1,11 @@
 //! The results of commands as parts of a page.
 
 use maud::html;
-use sibcheck_checkers::{
-    Outcome,
-    import::Remark,
+use sibcheck_base::{
     outside::{self, Outside, OutsideLines},
     sorting::Order,
 };
+use sibcheck_checkers::{Outcome, import::Remark};
 use sibcheck_search::KeptState;
 
 use super::{Part, check, document, library, proof, text, title};

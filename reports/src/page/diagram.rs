@@ -1,11 +1,8 @@
 //! Draws a picture as SVG: what is in the file is all that is needed to see it.
 
 use maud::{Markup, html};
-use sibcheck_checkers::{
-    explanation::moment,
-    history::Status,
-    outside::{Outside, OutsideLines},
-};
+use sibcheck_base::outside::{Outside, OutsideLines};
+use sibcheck_checkers::{explanation::moment, history::Status};
 use textwrap::core::display_width;
 
 use crate::picture::{Arrow, Bar, Fate, Lane, Picture, Reason, Relation, Scene, Span, SpanKind};

@@ -5,7 +5,8 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
-use sibcheck_checkers::{AnyJudged, sorting::Order};
+use sibcheck_base::sorting::Order;
+use sibcheck_checkers::AnyJudged;
 
 use crate::{
     timeline::{self, Category, Row},

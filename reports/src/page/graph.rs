@@ -1,6 +1,6 @@
 //! Draws how the siblings of a key came to be: its versions from left to right, and which replaced which.
 
-use sibcheck_checkers::sorting::Order;
+use sibcheck_base::sorting::Order;
 
 use maud::{Markup, html};
 

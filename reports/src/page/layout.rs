@@ -6,7 +6,8 @@
 
 use std::{collections::BTreeMap, ops::Range};
 
-use sibcheck_checkers::{history::TimeNs, outside::Outside, sorting::Order};
+use sibcheck_base::{outside::Outside, sorting::Order};
+use sibcheck_checkers::history::TimeNs;
 
 use super::rows::{Event, Phase, Rows};
 use crate::picture::{Arrow, Bar, Fate, Picture, Relation, Scene, Span};

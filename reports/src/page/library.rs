@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use maud::html;
+use sibcheck_base::outside::Outside;
 use sibcheck_checkers::{
     Outcome,
     history::{Clock, OpId, Party, Status, TimeNs},
-    outside::Outside,
 };
 use sibcheck_libraries::Finding;
 

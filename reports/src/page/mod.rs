@@ -26,11 +26,9 @@ pub use commands::{HtmlReport, of_findings};
 pub use library::of_script;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+use sibcheck_base::outside::{Outside, OutsideLines};
 use sibcheck_campaign::{CheckedRun, Observed, logs::LogViolation};
-use sibcheck_checkers::{
-    AnyJudged, Outcome,
-    outside::{Outside, OutsideLines},
-};
+use sibcheck_checkers::{AnyJudged, Outcome};
 
 const STYLE: &str = include_str!("style.css");
 const SCRIPT: &str = include_str!("script.js");

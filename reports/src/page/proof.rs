@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use crate::words::{count, thousands};
 use maud::{Markup, html};
+use sibcheck_base::outside::Outside;
 use sibcheck_checkers::{
     AnyJudged, History, Judged, Object, Outcome, by_claim::ByClaim, explanation::What,
-    judged::Violated, outside::Outside,
+    judged::Violated,
 };
 
 use crate::{

@@ -5,7 +5,8 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, ops::Range};
 
-use sibcheck_checkers::{history::TimeNs, sorting::Order};
+use sibcheck_base::sorting::Order;
+use sibcheck_checkers::history::TimeNs;
 
 /// The kinds of events, in the order in which those of one time are drawn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

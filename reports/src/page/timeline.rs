@@ -3,10 +3,10 @@
 //! For registers the rows follow the longest valid order, each with the register's value after it.
 
 use maud::{Markup, html};
+use sibcheck_base::outside::Outside;
 use sibcheck_checkers::{
     AnyJudged, Invariant,
     history::{OpId, Status, TimeNs},
-    outside::Outside,
     registers::{self, LongestOrder},
     sequential::Exchange,
 };

@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
     AnyJudged,
     history::{FaultKind, Name, Party},
-    sorting::Order,
 };
 
 use super::{Lane, faults::Shown, steps::Steps, trace::Message};

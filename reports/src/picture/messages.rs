@@ -9,10 +9,10 @@ use std::{
 };
 
 use serde_json::Value as Json;
+use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
     AnyJudged,
     history::{Party, TimeNs},
-    sorting::Order,
 };
 
 use super::{

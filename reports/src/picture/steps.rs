@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
     AnyJudged,
     explanation::What,
     history::{Action, Clock, OpId, Party, TimeNs},
     shown,
-    sorting::Order,
     verdict::{Difference, Finding},
 };
 

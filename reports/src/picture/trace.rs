@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde_json::Value as Json;
+use sibcheck_base::sorting::Order;
 use sibcheck_campaign::annotation;
 use sibcheck_checkers::{
     AnyJudged,
     history::{FaultKind, Name, Party, TimeNs},
-    sorting::Order,
 };
 
 /// What became of a message.

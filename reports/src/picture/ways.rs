@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
+use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
     AnyJudged, calls,
     history::{Name, OpId, Party, TimeNs},
     shown,
-    sorting::Order,
 };
 
 use super::trace::{Fate, Message, Trace};

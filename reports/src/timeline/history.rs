@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
     AnyJudged,
     explanation::What,
     history::{Fault, FaultKind, Name, OpId, TimeNs},
-    sorting::Order,
 };
 
 use super::{Category, FROM, Row, TO};

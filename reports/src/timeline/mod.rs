@@ -13,7 +13,8 @@ mod trace;
 
 use std::fmt::{self, Write as _};
 
-use sibcheck_checkers::{AnyJudged, outside::Outside};
+use sibcheck_base::outside::Outside;
+use sibcheck_checkers::AnyJudged;
 
 pub use notes::{causes, last_steps, notes};
 #[cfg(feature = "command-line")]

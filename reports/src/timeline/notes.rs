@@ -1,8 +1,8 @@
 //! What a report has to say from a trace: what faults did to files, which thread failed, and what limits have cut.
 
-use sibcheck_base::traceback;
+use sibcheck_base::{outside::Outside, traceback};
 use sibcheck_campaign::annotation::{self, Annotation, Kind};
-use sibcheck_checkers::{AnyJudged, explanation::moment, history::Clock, outside::Outside};
+use sibcheck_checkers::{AnyJudged, explanation::moment, history::Clock};
 
 use crate::words::{count, shortened, wrapped};
 

@@ -6,7 +6,6 @@ use super::{Coverage, FaultLevel, FirstFailure, Tally};
 
 /// The bounds of a subject's plans, and the results of its runs so far.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct CampaignState {
     /// The bounds of the plans. Each level replaces the faults.
     pub shape: Shape,

@@ -152,7 +152,6 @@ impl CheckedRun {
     }
 
     /// Whether the history had anything to which an invariant applies.
-    #[doc(hidden)]
     pub fn has_exercised(&self, invariant: Invariant) -> bool {
         let mut counts = self.told.exercised().into_iter();
         counts.any(|(each, times)| each == invariant && times > 0)
@@ -177,7 +176,6 @@ impl CheckedRun {
 
     /// Whether a run without a finding has tested what its plan once violated: an invariant, or a pattern for logs.
     /// A store that refuses all requests may never reach the line that it once logged.
-    #[doc(hidden)]
     pub fn has_retested(&self, plan: &Plan) -> bool {
         let has_served = plan.operations() == 0
             || self

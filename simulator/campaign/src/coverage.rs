@@ -57,9 +57,9 @@ impl fmt::Display for Gap {
 /// The coverage that a campaign requires, and the statistics of its runs.
 #[derive(Clone, Copy, Debug)]
 pub struct Coverage<'a> {
-    #[doc(hidden)]
+    /// The bounds of the plans.
     pub shape: &'a Shape,
-    #[doc(hidden)]
+    /// The statistics of the runs.
     pub tally: &'a Tally,
     /// The fault levels, each of which has to be exercised.
     pub levels: &'a [FaultLevel],
@@ -167,7 +167,6 @@ impl Coverage<'_> {
     }
 
     /// Whether a node has called one of these services.
-    #[doc(hidden)]
     pub fn uses_services(&self) -> bool {
         self.tally.situations.count(SERVICE_REQUESTS) > 0
     }

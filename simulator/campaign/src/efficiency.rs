@@ -155,7 +155,7 @@ impl fmt::Display for Limits {
 }
 
 impl Limits {
-    #[doc(hidden)]
+    /// The same limits without those of latencies.
     #[must_use]
     pub const fn without_latencies(self) -> Self {
         Self {

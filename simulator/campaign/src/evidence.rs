@@ -8,7 +8,6 @@ use crate::{Coverage, Gap, Limits, UNSEEN_TIMERS};
 
 /// All that the outcome of a campaign follows from.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Evidence<'a> {
     /// What its runs have exercised.
     pub coverage: Coverage<'a>,

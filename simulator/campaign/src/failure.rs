@@ -89,7 +89,6 @@ impl NodeFailure {
     }
 
     /// The failure of a run in which the cluster did not serve again, unless the run has a violation.
-    #[doc(hidden)]
     pub fn of_recovery(checked: &CheckedRun) -> Option<Self> {
         let message = "No recovery: after all faults had healed, no node served a write of a new key and its read\n\
                        writes had succeeded before; look for a state that a fault enters, and that nothing leaves";
@@ -100,13 +99,11 @@ impl NodeFailure {
     }
 
     /// Whether it is such a failure.
-    #[doc(hidden)]
     pub const fn is_of_recovery(&self) -> bool {
         matches!(self.cause, Cause::NoRecovery)
     }
 
     /// The failure of a run whose logs violate a pattern.
-    #[doc(hidden)]
     pub fn of_log(violation: LogViolation) -> Self {
         let failure = Self::with_message(FailureKind::Output, violation.to_string(), None);
         Self {
@@ -116,7 +113,6 @@ impl NodeFailure {
     }
 
     /// That violation, if it is such a failure.
-    #[doc(hidden)]
     pub fn log_violation(&self) -> Option<&LogViolation> {
         match &self.cause {
             Cause::Log(violation) => Some(violation),
@@ -125,7 +121,6 @@ impl NodeFailure {
     }
 
     /// Its name in progress lines and in the marks of known bugs.
-    #[doc(hidden)]
     pub fn label(&self) -> &'static str {
         match &self.cause {
             Cause::Node => NODE_FAILURE,
@@ -164,7 +159,6 @@ impl NodeFailure {
     }
 
     /// Appends an excerpt of the node's log.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_log(mut self, excerpt: &str) -> Self {
         self.message += excerpt;
@@ -172,7 +166,6 @@ impl NodeFailure {
     }
 
     /// Marks it as caused by this machine or by sibcheck, and not by the node.
-    #[doc(hidden)]
     #[must_use]
     pub fn of_machine(self) -> Self {
         Self {
@@ -182,7 +175,6 @@ impl NodeFailure {
     }
 
     /// Adds a line to its message.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_note(self, note: &str) -> Self {
         Self {
@@ -192,7 +184,6 @@ impl NodeFailure {
     }
 
     /// Blames the machine if the disk of the node's folder is full.
-    #[doc(hidden)]
     #[must_use]
     pub fn unless_disk_is_full(self, folder: &Path) -> Self {
         if self.kind == FailureKind::Interrupted || !files::is_disk_full(folder) {
@@ -209,7 +200,7 @@ impl NodeFailure {
         }
     }
 
-    #[doc(hidden)]
+    /// Whether this machine or sibcheck has caused it.
     pub const fn is_of_machine(&self) -> bool {
         self.is_of_machine
     }

@@ -101,7 +101,6 @@ const DISK_LEVELS: [(ExtraFaultName, &str); 2] = [
 ];
 
 /// Adds a level for each of these kinds that is a fault of a disk. Without `has_levels`, the only one gets them all.
-#[doc(hidden)]
 pub fn add_disk_levels(levels: &mut Vec<FaultLevel>, kinds: &[ExtraFaultName], has_levels: bool) {
     for (_, name) in DISK_LEVELS
         .into_iter()

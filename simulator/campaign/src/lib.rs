@@ -6,7 +6,6 @@
 //!
 //! This crate is internal: users depend on `sibcheck`.
 
-#[doc(hidden)]
 pub mod annotation;
 mod assumptions;
 mod campaign;
@@ -17,15 +16,12 @@ mod efficiency;
 mod evidence;
 mod extra_faults;
 mod failure;
-#[doc(hidden)]
 pub mod kept;
 mod levels;
-#[doc(hidden)]
 pub mod logs;
 #[cfg(feature = "stores")]
 mod of_store;
 mod reproduce;
-#[doc(hidden)]
 pub mod schedule;
 mod search;
 mod shrink_limit;
@@ -34,7 +30,6 @@ mod subject;
 mod tally;
 
 pub use assumptions::Assumptions;
-#[doc(hidden)]
 pub use campaign::CampaignState;
 pub use checked_run::{CheckedRun, RunError, check_run, judged};
 #[cfg(feature = "stores")]
@@ -43,18 +38,13 @@ pub use compat::{CampaignOn, Effort};
 pub use coverage::{Coverage, Gap};
 pub use efficiency::PERCENTILES;
 pub use efficiency::{Delays, Efficiency, Limits, NoLimit};
-#[doc(hidden)]
 pub use evidence::Evidence;
-#[doc(hidden)]
 pub use extra_faults::WithExtraFaults;
 pub use failure::{FailureKind, NodeFailure};
-#[doc(hidden)]
 pub use levels::add_disk_levels;
 pub use levels::{FaultLevel, WantedFaults, fault_levels, had_no_effect, single_level};
-#[doc(hidden)]
 pub use reproduce::reproduce_with;
 pub use reproduce::{Repeats, Reproduction, reproduce_and_shrink};
-#[doc(hidden)]
 pub use search::{FailedRun, OnRun, Origin, Search};
 pub use shrink_limit::{MAX_SHRINK_TIME, ShrinkLimit};
 pub use sibcheck_search::{NoShard, Shard};

@@ -106,18 +106,15 @@ pub trait Subject: Sync {
     }
 
     /// What decides which sources of plans apply to it.
-    #[doc(hidden)]
     fn traits(&self) -> Traits {
         Traits::default()
     }
 
     /// Fits the waits of a directed plan to the subject.
-    #[doc(hidden)]
     fn fit(&self, _plan: &mut Plan, _shape: &Shape) {}
 
     /// Like [`Subject::attempt`] for a directed plan of a search in this kind of time. Returns no run if the subject cannot take
     /// the plan.
-    #[doc(hidden)]
     fn attempt_directed(
         &self,
         plan: &Plan,
@@ -129,24 +126,20 @@ pub trait Subject: Sync {
     }
 
     /// Like [`Subject::learn`] for a run that the statistics leave out.
-    #[doc(hidden)]
     fn learn_uncounted(&self, _learned: Self::Shown) {}
 
     /// The number of messages and timers in the run that learned these facts.
-    #[doc(hidden)]
     fn events(_learned: &Self::Shown) -> u64 {
         0
     }
 
     /// The cost of that run, by which sources and dialects share a search. It is counted, and never measured by a clock.
-    #[doc(hidden)]
     fn cost(_learned: &Self::Shown) -> u64 {
         1
     }
 
     /// The next plans that crash a node at a file operation of an earlier run, within these bounds: one, and more as long as
     /// they cost less than `budget`. Given bounds for disk errors, others let such an operation fail.
-    #[doc(hidden)]
     fn next_aimed_plans(
         &self,
         _shape: &Shape,
@@ -157,29 +150,24 @@ pub trait Subject: Sync {
     }
 
     /// The same facts for a run with these extra faults, if the subject can have any.
-    #[doc(hidden)]
     fn with_extra_faults(_known: &Self::Shown, _faults: &[ExtraFault]) -> Option<Self::Shown> {
         None
     }
 
     /// The actions that its nodes have offered so far, each with the position of a node.
-    #[doc(hidden)]
     fn offered_actions(&self) -> Vec<(u32, String)> {
         Vec::new()
     }
 
     /// Asks to keep the next run of this plan in a search, with its trace. A deterministic subject need not.
-    #[doc(hidden)]
     fn watch(&self, _plan: Plan) {}
 
     /// Takes that run, if it has been kept.
-    #[doc(hidden)]
     fn take_watched(&self) -> Option<Observed> {
         None
     }
 
     /// The most nodes that may be down at once, if that was declared.
-    #[doc(hidden)]
     fn max_down(&self) -> Option<NonZeroU32> {
         None
     }
@@ -205,9 +193,7 @@ pub trait Subject: Sync {
 }
 
 /// The facts about a subject that the sources of plans ask for.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Traits {
     /// Whether it is a program. Subjects in process get enough runs to do without directed ones.
@@ -285,19 +271,16 @@ impl Observed {
     }
 
     /// Whether its history or its logs violate something.
-    #[doc(hidden)]
     pub fn is_violation(&self) -> bool {
         self.judged.told.outcome() == Outcome::Violated || self.log_violation().is_some()
     }
 
     /// The violation in its logs, if any.
-    #[doc(hidden)]
     pub fn log_violation(&self) -> Option<&LogViolation> {
         self.failure.as_ref()?.log_violation()
     }
 
     /// The verdict on its history and its logs.
-    #[doc(hidden)]
     pub fn outcome(&self) -> Outcome {
         if self.is_violation() {
             Outcome::Violated
@@ -307,7 +290,6 @@ impl Observed {
     }
 
     /// Whether its finding is that the cluster did not serve again.
-    #[doc(hidden)]
     pub fn lacks_recovery(&self) -> bool {
         self.failure
             .as_ref()

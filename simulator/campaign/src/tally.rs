@@ -27,7 +27,6 @@ pub const SLOW_RUNS: &str =
     "runs whose clients stopped early because the program is slower than real time";
 
 /// The situation of a program's run that was cut short. It is listed only if it arose.
-#[doc(hidden)]
 pub const OVERSIZED_RUNS: &str = "runs that ended at their limit of messages and bytes";
 
 /// The statistics of a campaign.
@@ -69,7 +68,6 @@ pub struct Tally {
 }
 
 /// The situation of a run in which the threads of a program were preempted.
-#[doc(hidden)]
 pub const PREEMPTED_RUNS: &str = "runs with preempted threads";
 
 /// Counts by name, in the order in which the names first appeared.
@@ -166,7 +164,6 @@ pub fn add_counts<K: Clone + Ord>(all: &mut BTreeMap<K, u64>, more: &BTreeMap<K,
 }
 
 /// The situation in which a run is valid only by Maelstrom's rules.
-#[doc(hidden)]
 pub const LOST_COMMITS: &str = "runs that lost a committed offset";
 
 /// The situation in which no stable latency is measured.
@@ -190,7 +187,7 @@ impl Tally {
         }
     }
 
-    #[doc(hidden)]
+    /// Counts a run.
     pub fn count(&mut self, plan: &Plan, checked: &CheckedRun) {
         self.count_as(checked.told.outcome(), plan, checked);
     }
@@ -296,7 +293,7 @@ impl Tally {
         }
     }
 
-    #[doc(hidden)]
+    /// Adds the statistics of other runs.
     pub fn add(&mut self, other: &Self) {
         add_counts(&mut self.outcomes, &other.outcomes);
         self.operations += other.operations;

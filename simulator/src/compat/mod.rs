@@ -17,35 +17,4 @@ pub mod fuzzing {
 
 pub(crate) mod protocol {
     pub use super::maelstrom::{Workload, WorkloadProbe, workload_probes};
-    #[deprecated = "renamed"]
-    pub use crate::protocol::StatusSchema as StatusWords;
-}
-
-pub(crate) mod workloads {
-    #[deprecated = "renamed"]
-    pub use crate::workloads::{
-        AnySchema as Words, ClientProfile as Habit, Codec as Speaker, Invocation as Begun,
-        MembershipSchema as MemberWords, RetryTarget as Elsewhere, Schema as Wording,
-    };
-}
-
-pub(crate) mod calls {
-    #[deprecated = "renamed"]
-    pub use crate::workloads::calls::{Codec as Speaker, Schema as Words};
-}
-
-pub(crate) mod registers {
-    #[deprecated = "renamed"]
-    pub use crate::workloads::registers::{
-        CasSchema as CasWords, Codec as Speaker, ReadSchema as ReadWords, RequestKind as Question,
-        Schema as Wording, SentRequest as Asked, WriteSchema as WriteWords,
-    };
-}
-
-pub(crate) mod siblings {
-    #[deprecated = "renamed"]
-    pub use crate::workloads::siblings::{
-        Codec as Speaker, ReadSchema as ReadWords, RequestKind as Question, Schema as Wording,
-        WriteSchema as WriteWords,
-    };
 }

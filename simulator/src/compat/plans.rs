@@ -2,9 +2,6 @@
 
 use crate::plans::{Plan, PlanError, PlanFile};
 
-#[deprecated = "renamed"]
-pub use crate::plans::ShrinkHints as Sighting;
-
 /// Reads and validates a plan for a program, or for a store that `StoreName` can name.
 ///
 /// # Errors

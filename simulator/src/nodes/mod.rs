@@ -8,16 +8,12 @@ mod in_process;
 mod region_node;
 mod serves;
 mod state_log;
-#[doc(hidden)]
 pub mod store_messages;
 
-#[doc(hidden)]
 pub use extra_faults::{DiskEvent, ExtraRequest};
 pub use in_process::{InProcess, Packet, node_name};
-#[doc(hidden)]
 pub use region_node::SimulatedRegionNode;
 pub use serves::Serves;
-#[doc(hidden)]
 pub use state_log::StateChange;
 
 use sibcheck_base::random::stable_hash;
@@ -90,9 +86,7 @@ impl<M> Progress<M> {
 }
 
 /// What the run of a program has cost, in measures that do not depend on the machine.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Usage {
     /// The bytes that the nodes have written.
     pub bytes: u64,
@@ -257,19 +251,16 @@ pub trait Nodes<W: Workload = Siblings> {
     }
 
     /// A number that is equal for messages of one type and outcome.
-    #[doc(hidden)]
     fn message_class(&self, message: &Self::Message) -> u64 {
         self.message_type(message).map_or(0, stable_hash)
     }
 
     /// How the states of the nodes have changed, in order, if that was recorded.
-    #[doc(hidden)]
     fn state_changes(&self) -> &[StateChange] {
         &[]
     }
 
     /// Called after the nodes have acted, with the number of events that the trace had by then, and the time.
-    #[doc(hidden)]
     fn place_annotations(&mut self, _position: usize, _now: Nanos) {}
 
     /// The name of a node.
@@ -298,7 +289,6 @@ pub trait Nodes<W: Workload = Siblings> {
     }
 
     /// What their run has cost besides its events, if they are programs.
-    #[doc(hidden)]
     fn usage(&self) -> Option<Usage> {
         None
     }
@@ -327,7 +317,6 @@ pub trait Nodes<W: Workload = Siblings> {
     }
 
     /// If the first final reads are to decide: the minimum time for which the healed nodes get no requests before them.
-    #[doc(hidden)]
     fn quiet_period(&self) -> Option<Nanos> {
         None
     }
@@ -338,31 +327,26 @@ pub trait Nodes<W: Workload = Siblings> {
     }
 
     /// Whether nodes can reach each other outside the simulated network.
-    #[doc(hidden)]
     fn have_own_network(&self) -> bool {
         false
     }
 
     /// Whether nodes are servers, whose sockets the simulated network carries.
-    #[doc(hidden)]
     fn have_relayed_sockets(&self) -> bool {
         false
     }
 
     /// How faults apply to these nodes.
-    #[doc(hidden)]
     fn fault_rules(&self) -> FaultRules {
         FaultRules::default()
     }
 
     /// The extra faults of their run.
-    #[doc(hidden)]
     fn extra_faults(&self) -> Vec<ExtraFault> {
         Vec::new()
     }
 
     /// Does to a node what an extra fault needs.
-    #[doc(hidden)]
     fn apply_extra(
         &mut self,
         _node: u32,
@@ -372,31 +356,25 @@ pub trait Nodes<W: Workload = Siblings> {
     }
 
     /// Announces that the next requests are no steps of the plan, so that no other plan can repeat them.
-    #[doc(hidden)]
     fn end_plan(&mut self) {}
 
     /// Takes what has happened to the node with a failing disk since the last call.
-    #[doc(hidden)]
     fn take_disk_events(&mut self) -> Vec<DiskEvent> {
         Vec::new()
     }
 
     /// Whether a node is still stopping or starting.
-    #[doc(hidden)]
     fn transition(&self, _node: u32) -> Option<Transition> {
         None
     }
 
     /// Gives a starting node its whole time from `from` on, since a fault may keep it from its peers until then.
-    #[doc(hidden)]
     fn extend_start(&mut self, _node: u32, _from: Nanos) {}
 
     /// Called when a node's message was lost at random.
-    #[doc(hidden)]
     fn on_loss(&mut self, _message: &Self::Message) {}
 
     /// Sets whether the calls of a node take no time, which also ends those in flight. Returns whether the node has run.
-    #[doc(hidden)]
     fn set_instant_work(
         &mut self,
         _node: u32,
@@ -438,13 +416,11 @@ pub trait Nodes<W: Workload = Siblings> {
 
     /// In real time, the packets that nodes have sent over their own sockets since they were last returned. Unless
     /// `is_urgent`, they may be left for a later call.
-    #[doc(hidden)]
     fn take_packets(&mut self, _is_urgent: bool) -> Vec<Packets> {
         Vec::new()
     }
 
     /// In real time, applies the partitions that are active now to the nodes' own sockets.
-    #[doc(hidden)]
     fn cut_links(&mut self, _is_cut: &dyn Fn(u32, u32) -> bool) {}
 
     /// Waits in real time until nodes produce output or the timeout has elapsed, and returns the output.

@@ -47,7 +47,6 @@ pub trait Serves<W: Workload>: StoreNode {
     fn answered(recorder: &mut Self::Recorder, answer: Self::Answer) -> W::Reply;
 
     /// The node's state for diagrams, by part.
-    #[doc(hidden)]
     fn state_for_diagrams(&self, _recorder: &Self::Recorder) -> Vec<(String, String)> {
         self.describe_state()
     }

@@ -6,7 +6,6 @@ use crate::simulation::Nanos;
 
 /// A new state of one part of a node.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct StateChange {
     pub(crate) at: Nanos,
     pub(crate) node: u32,

@@ -148,7 +148,6 @@ pub fn bursts(shape: &Shape, seed: u64) -> Option<Plan> {
 
 /// A plan in which one node only writes, and stalls between its requests to the services. Meanwhile the others use the same key,
 /// and so meet its writes half done. `None` if the bounds allow no such load.
-#[doc(hidden)]
 pub fn slow_writer(shape: &Shape, seed: u64) -> Option<Plan> {
     let Conditions { rate, latency, .. } = shape.conditions;
     if shape.nodes < 2 || shape.clients < 2 || rate.is_some() || latency.is_some() {

@@ -29,7 +29,6 @@ const MAX_ACTION_NAMES: usize = 8;
 /// A fault of one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct ExtraFault {
     /// The kind of fault and its parameters.
     pub what: ExtraFaultKind,
@@ -42,7 +41,6 @@ pub struct ExtraFault {
 /// A kind of extra fault and its parameters. A node that fails after it was started on damaged files stays down.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-#[non_exhaustive]
 pub enum ExtraFaultKind {
     /// A file operation fails, and the node may exit. It is restarted after twice the duration, unless its sync has only stalled.
     DiskError {

@@ -18,7 +18,6 @@ use crate::workloads::{Act, Dialect, Workload, with_workload};
 
 /// A saved plan: the [`Plan`], and what that released struct has no field for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct PlanFile {
     /// The plan.
     pub plan: Plan,

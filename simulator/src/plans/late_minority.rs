@@ -27,7 +27,6 @@ const SINGLE_FAULTS: [u64; 4] = [2, 5, RETURN, RETURN + 3];
 const SINGLE_FAULT_LENGTH: u64 = 2;
 
 /// Replaces the faults of a plan by these. Does nothing unless there are three or more nodes that may go down, in virtual time.
-#[doc(hidden)]
 pub fn delay_minority(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     let nodes = plan.nodes;
     let Some(&outage) = pick(&Outage::allowed(shape), random).filter(|_| nodes > 2) else {

@@ -15,7 +15,6 @@ pub struct LocalhostPorts(Vec<u16>);
 /// A list that is no [`LocalhostPorts`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected up to {MAX_PORTS} different ports from 1 to 65534, as in 5001,5002,5003")]
-#[non_exhaustive]
 pub struct InvalidPorts;
 
 impl LocalhostPorts {

@@ -21,7 +21,6 @@ const MAX_COMPILED_BYTES: usize = 10 << 20;
 /// What a pattern says about the lines that match it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum LogRule {
     /// There is none.
     Never,
@@ -114,7 +113,6 @@ impl LogPattern {
 
     /// The compiled expression.
     #[cfg(feature = "programs")]
-    #[doc(hidden)]
     pub const fn regex(&self) -> &Regex {
         &self.regex
     }

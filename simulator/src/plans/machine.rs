@@ -52,7 +52,6 @@ const OTHER_BITS: u64 = u64::MAX >> SPEED_BITS;
 /// What a program's nodes see of their machine, apart from the plan. The default is that of a new plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Machine {
     /// The revision of the rules of virtual time.
     pub(super) revision: u32,
@@ -99,13 +98,11 @@ impl Machine {
     }
 
     /// Whether it has the earlier rules for files: for their times, their crash points, truncations and the first start.
-    #[doc(hidden)]
     pub const fn has_legacy_files(&self) -> bool {
         self.revision < FILES_REVISION
     }
 
     /// Whether it has the earlier rules for synchronous and redirected writes, for `msync`, and for silent final reads.
-    #[doc(hidden)]
     pub const fn has_legacy_writes(&self) -> bool {
         self.revision < WRITES_REVISION
     }

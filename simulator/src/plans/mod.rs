@@ -11,7 +11,6 @@ mod aimed_errors;
 mod blank;
 mod clients;
 mod demands;
-#[doc(hidden)]
 pub mod directed;
 mod durability;
 mod equal_values;
@@ -31,7 +30,6 @@ mod machine;
 mod many_siblings;
 mod mutation;
 mod neighbours;
-#[doc(hidden)]
 pub mod restarts;
 mod rotation;
 mod scenarios;
@@ -58,10 +56,8 @@ pub use crate::compat::plans::*;
 pub use crate::workloads::Act;
 pub use demands::{Demand, Denied, demands};
 pub use error::PlanError;
-#[doc(hidden)]
 pub use extra_faults::{ExtendedPlan, ExtraFault, ExtraFaultKind};
 pub use file::{PlanFile, write_plan};
-#[doc(hidden)]
 pub use flags::Flags;
 pub(crate) use generate::LONG_TIMEOUT;
 pub use generate::generate;
@@ -69,10 +65,8 @@ pub use late_minority::delay_minority;
 pub use leader_schedule::schedule_leaders;
 pub use localhost_ports::{InvalidPorts, LocalhostPorts};
 pub use log_patterns::{LogPattern, LogRule};
-#[doc(hidden)]
 pub use machine::{Date, Machine, Variables};
 pub use mutation::mutate;
-#[doc(hidden)]
 pub use neighbours::neighbours;
 pub use scenarios::{
     condense, delay_retries, hold_messages, race_for_new_keys, replace_disk, stall_commits,
@@ -85,7 +79,6 @@ pub use shrink::{Position, ShrinkHints, Shrinker, Shrunk, shrink, shrink_on};
 pub use strata::{STRATA, Stratum, fewest_runs};
 #[cfg(feature = "fuzzing")]
 pub use strategy::{PlanStrategy, plans};
-#[doc(hidden)]
 pub use takeover::takeover_reads;
 pub use vocabulary::{Kind, Kinds, Table, UnknownKind};
 
@@ -244,7 +237,6 @@ impl Plan {
     }
 
     /// Whether it has bursts in virtual time, during which the threads of a program can be preempted.
-    #[doc(hidden)]
     pub fn allows_preemption(&self) -> bool {
         self.time == Time::Virtual && self.network.together_ns > Nanos::ZERO
     }

@@ -105,7 +105,6 @@ pub fn stall_commits(plan: &mut Plan, shape: &Shape, random: &mut Random) {
 /// Keeps only the transactions of a plan that read and write, and lets a few at a time race for new keys, without faults.
 /// Each gets a client of its own, since clients drift apart and would miss keys that last so briefly. Does nothing unless
 /// the plan is for a program whose keys are replaced as they are written.
-#[doc(hidden)]
 pub fn race_for_new_keys(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     if !plan
         .transactions()

@@ -27,7 +27,6 @@ const SERVER_WRITES_PER_KEY: [u32; 5] = [2, 16, 4, 16, 1];
 
 /// How requests and faults are spread over a run. The default leaves all of it to chance.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Schedule {
     /// Whether half of the requests are reads.
     pub balanced: bool,
@@ -74,7 +73,6 @@ impl Schedule {
     }
 
     /// Fits the waits of a directed plan to the network.
-    #[doc(hidden)]
     pub fn fit(&self, plan: &mut Plan, shape: &Shape) {
         if self.network == NetworkKind::Namespaces {
             virtual_servers::set_waits(plan, shape);

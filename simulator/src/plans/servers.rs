@@ -20,7 +20,6 @@ use crate::{
 /// How the messages between nodes travel.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum NetworkKind {
     /// Through the stdout and stdin of the nodes, and the simulation between them.
     #[default]

@@ -16,7 +16,6 @@ use crate::simulation::FaultName;
 /// What a replay needs besides the [`Plan`](super::Plan).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Setup {
     /// How the messages between nodes travel.
@@ -37,7 +36,6 @@ pub struct Setup {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub preempts_threads: bool,
     /// Whether its faults had no effect in the run that was saved with it, so that its failure does not need one.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub idle_faults: bool,
     /// Whether its run ends with the check that the store serves again. Only a plan that has failed there has it.
@@ -47,11 +45,9 @@ pub struct Setup {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_down: Option<NonZeroU32>,
     /// The machine of a program. A plan without one has the first revision of the rules.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub machine: Option<Machine>,
     /// The faults of a program's disk, and the actions of its operator.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub extra_faults: Vec<ExtraFault>,
     /// The Rust test whose nodes the plan is for. The plan's store then only selects the workload.
@@ -70,7 +66,6 @@ pub struct Setup {
 
 impl Setup {
     /// Adds those of the patterns that a run can violate, unless it has them.
-    #[doc(hidden)]
     pub fn add_log_patterns<'a>(&mut self, patterns: impl IntoIterator<Item = &'a LogPattern>) {
         for pattern in patterns {
             if pattern.can_fail() && !self.log_patterns.contains(pattern) {

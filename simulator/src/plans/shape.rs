@@ -229,7 +229,6 @@ impl Shape {
     }
 
     /// The bounds that its store or dialect gets on as many nodes, if no flag is given.
-    #[doc(hidden)]
     #[must_use]
     pub fn defaults(&self) -> Self {
         let mut usual = Self::usual(self.store, self.program.clone(), self.nodes);

@@ -18,7 +18,6 @@ const ISOLATED_READS: u64 = 8;
 
 /// A plan that does this to one node after the other, each with a key of its own. `None` unless nodes follow a leader and may be
 /// partitioned.
-#[doc(hidden)]
 pub fn takeover_reads(shape: &Shape, seed: u64) -> Option<Plan> {
     let recovery = shape.recovery.filter(|_| can_isolate(shape))?;
     let round = shape.nodes.min(MAX_NODES_PER_ROUND);

@@ -5,7 +5,6 @@ use sibcheck_checkers_core::numbers::make_numbers_exact;
 
 /// Why a node refused a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ErrorCode {
     /// The operation did not finish in time.
     Timeout,

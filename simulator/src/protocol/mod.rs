@@ -1,6 +1,5 @@
 //! The Maelstrom protocol: messages as JSON lines, and the fields of requests and responses.
 
-#[doc(hidden)]
 pub mod big_integers;
 #[cfg(feature = "programs")]
 mod conformance;

@@ -31,7 +31,6 @@ const MIN_ATTEMPTS: u32 = 2;
 
 impl Run {
     /// Whether its recovery was checked, and did not succeed.
-    #[doc(hidden)]
     pub fn has_not_recovered(&self) -> bool {
         self.situations.contains(&(NOT_RECOVERED, 1)) && !self.machine_was_busy
     }

@@ -29,7 +29,6 @@ fn abridged(message: String, written: usize) -> String {
 }
 
 /// Whether a line of a trace sends a message that it omits.
-#[doc(hidden)]
 pub fn sends_omitted_message(line: &str) -> bool {
     let fields = line.trim_end().strip_suffix('}');
     fields.is_some_and(|fields| fields.ends_with(OMITTED_FIELD))

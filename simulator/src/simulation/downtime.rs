@@ -12,7 +12,6 @@ const STOP_POLL_INTERVAL: Nanos = Nanos::from_millis(20);
 
 /// How the faults of a run apply to its nodes.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct FaultRules {
     /// The most nodes that are down at once. A fault that would exceed it does not happen.
@@ -31,7 +30,6 @@ pub struct FaultRules {
 
 /// What a node does between two incarnations, while the run goes on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Transition {
     /// It was asked to shut down, and has not exited.
     Stopping,

@@ -19,7 +19,6 @@ mod trace;
 
 use std::collections::VecDeque;
 
-#[doc(hidden)]
 pub use downtime::{FaultRules, Transition};
 pub use faults::{Death, Fault, FaultKind, LeaderFault, Moment, PartitionShape};
 pub use latency::{Distribution, Latency, UnknownDistribution};
@@ -27,7 +26,6 @@ pub use leader::Leadership;
 pub(crate) use moments::FaultPoint;
 pub use nemesis::{AffectedMessage, FaultRecord};
 pub use network::{Link, NetworkPlan, Traffic};
-#[doc(hidden)]
 pub use packets::Packets;
 pub use sibcheck_base::{
     disk::Disk,

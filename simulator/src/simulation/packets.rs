@@ -5,7 +5,6 @@ use super::{Address, AffectedMessage, FaultKind, Scheduled, Simulation};
 
 /// The packets that one node has sent to another since they were last counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Packets {
     from: u32,
     to: u32,

@@ -166,7 +166,6 @@ impl Dialect {
     }
 
     /// `dvv` with deletes and membership changes.
-    #[doc(hidden)]
     pub fn dvv_full() -> Self {
         Self::Custom(Arc::new(AnySchema::Siblings(Box::new(
             siblings::schema::dvv_full(),
@@ -174,7 +173,6 @@ impl Dialect {
     }
 
     /// `dvv-full` with requests that choose these quorums.
-    #[doc(hidden)]
     pub fn with_quorums(reads: u32, writes: u32) -> Self {
         let name = format!("{}-r{reads}-w{writes}", siblings::schema::DVV_FULL);
         let schema = siblings::schema::dvv_full_with(&name, Some((reads, writes)));
@@ -182,7 +180,6 @@ impl Dialect {
     }
 
     /// This dialect of registers with the extension `delete`, or `join` for membership changes.
-    #[doc(hidden)]
     pub fn extended(&self, extension: &str) -> Option<Self> {
         let AnySchema::Registers(schema) = self.words() else {
             return None;
@@ -194,7 +191,6 @@ impl Dialect {
     }
 
     /// The dialect without its extensions.
-    #[doc(hidden)]
     pub fn base(&self) -> &Self {
         let name = self.name().split_once('+');
         let base =

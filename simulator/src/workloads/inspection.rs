@@ -14,7 +14,6 @@ pub struct Inspection {
 
 /// How the nodes of a run have shared their state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Channels {
     /// Through messages on the simulated network, or there is only one node.
     Messages,

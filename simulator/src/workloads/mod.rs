@@ -26,13 +26,11 @@ pub mod siblings;
 mod topology;
 mod values;
 
-pub use crate::compat::workloads::*;
 pub use calls::Calls;
 pub use codec::{Codec, Request};
 pub use dialect::{Dialect, DialectError, UnknownDialect};
 pub use drawing::{ClientProfile, Drawing};
 pub use glossary::Field;
-#[doc(hidden)]
 pub use inspection::{Channels, Inspection};
 pub use membership::MembershipSchema;
 pub use registers::Registers;
@@ -84,7 +82,6 @@ pub trait Workload: Copy + Debug + 'static {
     const AGREES_FIRST: bool = false;
 
     /// The history as one of calls, which may hold transactions, if it is one.
-    #[doc(hidden)]
     fn as_calls(
         _history: &sibcheck_checkers_core::History<Self::Object>,
     ) -> Option<&sibcheck_checkers_core::History<sibcheck_checkers_core::calls::Action>> {
@@ -276,21 +273,17 @@ pub trait Clients<W: Workload> {
     fn new(setup: RunSetup<'_>, behaviour: W::Behaviour) -> Self;
 
     /// Tells the clients the dialect of the plan, if it has one.
-    #[doc(hidden)]
     fn speak(&mut self, _dialect: &Dialect) {}
 
     /// Adds a key after those of the plan.
-    #[doc(hidden)]
     fn add_key(&mut self, _key: &Key) {}
 
     /// Returns the next request of an operation that takes several. After the last one, `reply` is that to the whole operation.
-    #[doc(hidden)]
     fn follow_up(&mut self, _call: Call, _reply: &mut W::Reply) -> Option<W::Ask> {
         None
     }
 
     /// Whether a client's latest request is the one that carries out its operation.
-    #[doc(hidden)]
     fn is_decisive(&self, _client: usize) -> bool {
         true
     }
@@ -324,7 +317,6 @@ pub trait Clients<W: Workload> {
     }
 
     /// The invariants that this history violates whatever later reads return.
-    #[doc(hidden)]
     fn safety_violations(&mut self, _history: &History<W::Object>) -> Vec<Invariant> {
         Vec::new()
     }
@@ -333,21 +325,17 @@ pub trait Clients<W: Workload> {
     fn arrived(&mut self, _op: OpId, _log: &[Operation<W::Object>], _knowledge: &impl Heard) {}
 
     /// Records that a node sends a message to the client that waits for this operation.
-    #[doc(hidden)]
     fn on_response_sent(&mut self, _op: OpId, _node: u32, _knowledge: &impl Heard) {}
 
     /// Returns the read with which the node is to be inspected around this act, if any.
-    #[doc(hidden)]
     fn inspecting_read(&self, _act: W::Act) -> Option<W::Act> {
         None
     }
 
     /// Records the inspection of a write.
-    #[doc(hidden)]
     fn on_inspection(&mut self, _write: OpId, _inspection: Inspection) {}
 
     /// Adds what was observed of replicas to the history. Called when the run is over.
-    #[doc(hidden)]
     fn attach_observations(&mut self, _history: &mut History<W::Object>, _channels: Channels) {}
 
     /// Records the reply to a client's operation and returns its status; `None` if the outcome is indeterminate.

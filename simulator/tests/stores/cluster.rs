@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a panic fails the test")]
 
-use sibcheck_simulator::stores::{Change, SiblingAnswer, StoreNode as _};
+use sibcheck_stores::{Change, SiblingAnswer, StoreNode as _};
 
 use crate::nodes::{Cluster, key};
 
@@ -45,10 +45,7 @@ fn a_put_and_a_get_take_as_many_messages_as_told() {
 #[test]
 fn clocks_grow_with_replicas_and_epochs_and_not_with_clients() {
     let longest = |cluster: &Cluster| {
-        let load = cluster
-            .nodes
-            .iter()
-            .map(sibcheck_simulator::stores::StoreNode::load);
+        let load = cluster.nodes.iter().map(sibcheck_stores::StoreNode::load);
         load.map(|load| load.number("the most entries of a clock"))
             .max()
     };

@@ -12,10 +12,8 @@ mod regions;
 mod search;
 
 use sibcheck_oracles::SplitMix64;
-use sibcheck_simulator::{
-    simulation::Disk,
-    stores::{EffectsOf, Outgoing, RequestId, StoreNode, carry_out},
-};
+use sibcheck_simulator::simulation::Disk;
+use sibcheck_stores::{EffectsOf, Outgoing, RequestId, StoreNode, carry_out};
 
 /// What a node finds on its disk when it starts.
 fn recovered<P: Ord + Clone, R: Clone>(disk: &mut Disk<P, R>) -> Vec<(P, R)> {

@@ -8,14 +8,12 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use sibcheck_simulator::{
-    clocks::{Actor, DottedVersionVector, VectorClock},
-    simulation::Nanos,
-    stores::{
-        Change, Effect, EffectsOf, Key, MaybeTombstone, Setting, SiblingAnswer, SiblingRequest,
-        StoreName, StoreNode,
-        dynamo::{Dynamo, Inspected, Message, Place, Record},
-    },
+use sibcheck_clocks::{Actor, DottedVersionVector, VectorClock};
+use sibcheck_simulator::simulation::Nanos;
+use sibcheck_stores::{
+    Change, Effect, EffectsOf, Key, MaybeTombstone, Setting, SiblingAnswer, SiblingRequest,
+    StoreName, StoreNode,
+    dynamo::{Dynamo, Inspected, Message, Place, Record},
 };
 
 /// A value; `None` is a tombstone.

@@ -17,14 +17,12 @@ use sibcheck_checkers::{Claim, Invariant, Outcome, Verdict, format::read_history
 use sibcheck_oracles::SplitMix64;
 
 use crate::{answers_of, next_message, recovered, search};
-use sibcheck_simulator::{
-    clocks::{Actor, DottedVersionVector, VectorClock},
-    simulation::{Disk, Nanos},
-    stores::{
-        Change, Key, MaybeTombstone, Setting, SiblingAnswer, SiblingRequest, StoreName, StoreNode,
-        dynamo::{Dynamo, Message, Place, Record},
-        faulty::{Basis, Flaw},
-    },
+use sibcheck_clocks::{Actor, DottedVersionVector, VectorClock};
+use sibcheck_simulator::simulation::{Disk, Nanos};
+use sibcheck_stores::{
+    Change, Key, MaybeTombstone, Setting, SiblingAnswer, SiblingRequest, StoreName, StoreNode,
+    dynamo::{Dynamo, Message, Place, Record},
+    faulty::{Basis, Flaw},
 };
 
 /// A value, tagged with the operation that wrote it.
@@ -141,7 +139,7 @@ impl World {
     fn act(
         &mut self,
         at: usize,
-        act: impl FnOnce(&mut Node, &mut sibcheck_simulator::stores::EffectsOf<Node>),
+        act: impl FnOnce(&mut Node, &mut sibcheck_stores::EffectsOf<Node>),
     ) {
         let Some(node) = &mut self.nodes[at] else {
             return;
@@ -217,16 +215,15 @@ impl World {
                 "ok"
             }
             SiblingAnswer::Siblings { siblings, told, .. } => {
-                let sibling =
-                    |sibling: &sibcheck_simulator::stores::Sibling<Value, DottedVersionVector>| {
-                        let (value, dot) = (&sibling.value, sibling.stamp.dot());
-                        let dot = json!([dot.actor().as_str(), dot.counter()]);
-                        if value.deleted {
-                            json!({"tombstone": true, "tag": value.tag, "dot": dot})
-                        } else {
-                            json!({"value": value.tag, "tag": value.tag, "dot": dot})
-                        }
-                    };
+                let sibling = |sibling: &sibcheck_stores::Sibling<Value, DottedVersionVector>| {
+                    let (value, dot) = (&sibling.value, sibling.stamp.dot());
+                    let dot = json!([dot.actor().as_str(), dot.counter()]);
+                    if value.deleted {
+                        json!({"tombstone": true, "tag": value.tag, "dot": dot})
+                    } else {
+                        json!({"value": value.tag, "tag": value.tag, "dot": dot})
+                    }
+                };
                 asked.action.1["siblings"] = siblings.iter().map(sibling).collect();
                 let context = told.unwrap_or_default();
                 client.read.insert(asked.key, (op, context));

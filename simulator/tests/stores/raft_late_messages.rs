@@ -2,15 +2,13 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use sibcheck_simulator::{
-    clocks::Actor,
-    simulation::{Disk, Nanos},
-    stores::{
-        EffectsOf, RegisterAct, RegisterAnswer, RegisterRequest, Setting, StoreNode as _,
-        raft::{
-            Message, NodeRole, Raft,
-            message::{Consensus, Place, Record},
-        },
+use sibcheck_clocks::Actor;
+use sibcheck_simulator::simulation::{Disk, Nanos};
+use sibcheck_stores::{
+    EffectsOf, RegisterAct, RegisterAnswer, RegisterRequest, Setting, StoreNode as _,
+    raft::{
+        Message, NodeRole, Raft,
+        message::{Consensus, Place, Record},
     },
 };
 

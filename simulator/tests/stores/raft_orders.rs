@@ -19,16 +19,14 @@ use sibcheck_checkers::{
 use sibcheck_oracles::SplitMix64;
 
 use crate::{answers_of, next_message, recovered, search};
-use sibcheck_simulator::{
-    clocks::Actor,
-    simulation::{Disk, Nanos},
-    stores::{
-        Change, EffectsOf, RegisterAct, RegisterAnswer, RegisterRequest, Setting, StoreName,
-        StoreNode as _,
-        raft::{
-            Message, Raft,
-            message::{Place, Record},
-        },
+use sibcheck_clocks::Actor;
+use sibcheck_simulator::simulation::{Disk, Nanos};
+use sibcheck_stores::{
+    Change, EffectsOf, RegisterAct, RegisterAnswer, RegisterRequest, Setting, StoreName,
+    StoreNode as _,
+    raft::{
+        Message, Raft,
+        message::{Place, Record},
     },
 };
 

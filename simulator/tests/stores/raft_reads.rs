@@ -4,16 +4,14 @@
 
 use std::sync::Arc;
 
-use sibcheck_simulator::{
-    clocks::Actor,
-    simulation::{Disk, Nanos},
-    stores::{
-        EffectsOf, RegisterAct, RegisterAnswer, RegisterRequest, Setting, StoreNode as _,
-        raft::{
-            Message, Raft,
-            freshness::{Answered, Because, Freshness},
-            message::{Place, Record},
-        },
+use sibcheck_clocks::Actor;
+use sibcheck_simulator::simulation::{Disk, Nanos};
+use sibcheck_stores::{
+    EffectsOf, RegisterAct, RegisterAnswer, RegisterRequest, Setting, StoreNode as _,
+    raft::{
+        Message, Raft,
+        freshness::{Answered, Because, Freshness},
+        message::{Place, Record},
     },
 };
 

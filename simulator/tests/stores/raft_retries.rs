@@ -7,9 +7,9 @@ use sibcheck_simulator::{
     nodes::InProcess,
     plans::{Plan, SeededChoices, Shape, generate},
     runner::{RETRIED_WRITES, Recorded, drive, run_registers, run_transactions},
-    stores::{StoreName, raft::Raft},
     workloads::Registers,
 };
+use sibcheck_stores::{StoreName, raft::Raft};
 
 fn plan(shape: &Shape, seed: u64) -> Plan {
     generate(shape, &mut SeededChoices::new(seed), String::new())

@@ -4,12 +4,10 @@
 
 use serde_json::{Value as Json, json};
 use sibcheck_built_in::RegionCluster;
-use sibcheck_simulator::{
-    simulation::Nanos,
-    stores::{
-        Key, RegisterAct, RegisterRequest,
-        regions::{Decision, Mode, RegionStatus, Request, Response, Value, key_of},
-    },
+use sibcheck_simulator::simulation::Nanos;
+use sibcheck_stores::{
+    Key, RegisterAct, RegisterRequest,
+    regions::{Decision, Mode, RegionStatus, Request, Response, Value, key_of},
 };
 
 const SECOND: Nanos = Nanos::from_millis(1_000);
@@ -176,7 +174,7 @@ fn register(number: u32, act: RegisterAct) -> Request {
 #[test]
 fn a_write_outside_the_first_region_takes_three_entries() {
     for (is_legacy, expected) in [(true, [4, 4]), (false, [4, 14])] {
-        let store: sibcheck_simulator::stores::Store = "raft".parse().unwrap();
+        let store: sibcheck_stores::Store = "raft".parse().unwrap();
         let mut cluster = RegionCluster::new(store.with_legacy(is_legacy), 3);
         split(&mut cluster, 1);
         cluster.run_for(SECOND);

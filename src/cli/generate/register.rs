@@ -6,8 +6,8 @@ use std::{
 };
 
 use clap::{Args, ValueEnum};
-use sibcheck_base::files;
-use sibcheck_checkers::{format, import, outside};
+use sibcheck_base::{files, outside};
+use sibcheck_checkers::{format, import};
 use sibcheck_oracles::registers::generate::{self, Shape};
 use sibcheck_simulator::{
     plans::{Choices, SeededChoices},

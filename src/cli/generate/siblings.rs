@@ -6,11 +6,8 @@ use std::{
 };
 
 use clap::{Args, ValueEnum};
-use sibcheck_base::files;
-use sibcheck_checkers::{
-    format::{HistoryWriter, Names},
-    outside,
-};
+use sibcheck_base::{files, outside};
+use sibcheck_checkers::format::{HistoryWriter, Names};
 use sibcheck_oracles::siblings::generate::{Shape, SiblingHistory, Versions};
 
 use crate::cli::{Exit, Failure};

@@ -2,8 +2,10 @@
 
 use std::{fs, path::Path};
 
-use sibcheck_base::files;
-use sibcheck_checkers::outside::{self, Outside};
+use sibcheck_base::{
+    files,
+    outside::{self, Outside},
+};
 use sibcheck_libraries::{Model, rust_template};
 
 use super::dependency::Dependency;

@@ -7,8 +7,8 @@ use std::{
 };
 
 use serde_json::{Value as Json, json};
-use sibcheck_base::files;
-use sibcheck_checkers::{
+use sibcheck_base::{
+    files,
     outside::{self, Outside},
     sorting::Order,
 };

@@ -6,8 +6,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::Value as Json;
-use sibcheck_base::files::Kind;
-use sibcheck_checkers::outside;
+use sibcheck_base::{files::Kind, outside};
 use sibcheck_reports as reports;
 
 use super::{Exit, Failure, output};

@@ -18,8 +18,8 @@ use jaq_std::{
     ValT,
     input::{HasInputs, Inputs, RcIter},
 };
-use sibcheck_base::files;
-use sibcheck_checkers::{import, outside::Outside, shown};
+use sibcheck_base::{files, outside::Outside};
+use sibcheck_checkers::{import, shown};
 
 use super::{
     conversions::{from_json, to_number},

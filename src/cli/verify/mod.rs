@@ -13,10 +13,10 @@ use std::{
     thread,
 };
 
+use sibcheck_base::outside;
 use sibcheck_checkers::{
     Outcome,
     import::{self, Remark},
-    outside,
     verify::{self, Error, Options},
 };
 use sibcheck_reports::{Judgement, ReportContent, Verified};

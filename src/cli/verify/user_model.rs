@@ -2,10 +2,10 @@
 
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
+use sibcheck_base::outside::{self, OutsideLines};
 use sibcheck_checkers::{
     Judged,
     history::{Operation, Status},
-    outside::{self, OutsideLines},
     sequential::{Budget, Call, Exchange, History, Model, ModelError, Step, check_calls},
     verify::{Error, OwnModel},
 };

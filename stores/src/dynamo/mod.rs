@@ -154,7 +154,6 @@ mod reads;
 #[cfg(feature = "dynamo")]
 mod record;
 #[cfg(feature = "dynamo")]
-#[doc(hidden)]
 pub mod ring;
 mod rules;
 #[cfg(feature = "dynamo")]
@@ -165,10 +164,8 @@ mod view;
 #[cfg(feature = "dynamo")]
 pub use node::Dynamo;
 pub use quorums::{Detector, Quorums, UnknownQuorums};
-#[doc(hidden)]
 pub use rules::{Disks, Durable, Hints, Names, Reaping, Rules, Trees, Views};
 #[cfg(feature = "dynamo")]
-#[doc(hidden)]
 pub use {
     inspected::Inspected,
     message::{Body, Message, OpId, Outcome, Write},

@@ -148,37 +148,28 @@
 //!
 //! Timeouts are counted in ticks. Only leases and reads of bounded staleness use the wall clock.
 
-#[doc(hidden)]
 pub mod configuration;
 mod disks;
 mod election;
-#[doc(hidden)]
 pub mod freshness;
 mod hooks;
-#[doc(hidden)]
 pub mod identity;
 mod inspected;
-#[doc(hidden)]
 pub mod log;
 mod mechanisms;
 mod membership;
-#[doc(hidden)]
 pub mod message;
 mod replication;
 mod requests;
 mod rules;
-#[doc(hidden)]
 pub mod state;
 
-#[doc(hidden)]
 pub use inspected::{Inspected, NodeRole};
 pub(super) use mechanisms::mechanisms;
-#[doc(hidden)]
 pub use message::Message;
 pub use rules::{Reads, UnknownReads};
 pub(crate) use {disks::DiskIdentity, state::StateMachine};
 
-#[doc(hidden)]
 pub use crate::compat::RaftRules as Rules;
 pub use crate::compat::raft_node::Raft;
 

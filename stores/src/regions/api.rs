@@ -86,7 +86,6 @@ impl Strategy {
 
 /// A client's request. Transactions are named by their start timestamps.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 #[expect(missing_docs, reason = "the variants describe their fields")]
 pub enum Request {
     /// Reads or writes the latest values.
@@ -158,7 +157,6 @@ pub struct Contention {
 
 /// Why a request failed.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Failure {
     /// Nothing was done.
     #[error("there is no leader at present, or a key is locked, and nothing was done")]
@@ -201,7 +199,6 @@ pub enum Failure {
 
 /// The response to a [`Request`].
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub enum Response {
     /// To `Register`.
     Register(Answered),

@@ -3,7 +3,7 @@
 
 use std::time::Instant;
 
-use sibcheck::nodes::process::Unsettled;
+use sibcheck_process::Unsettled;
 
 use std::process::Command;
 

@@ -201,7 +201,6 @@ pub type History = history::History<Action>;
 impl Model {
     /// Whether a history may have several such objects, each with a key. The keys of logs and transactions belong to the
     /// requests.
-    #[doc(hidden)]
     pub const fn is_keyed(self) -> bool {
         matches!(
             self,

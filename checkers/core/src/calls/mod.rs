@@ -53,13 +53,10 @@ mod witness;
 
 use std::collections::BTreeMap;
 
-#[doc(hidden)]
 pub use commits::excuse_lost_commits;
-#[doc(hidden)]
 pub use explanation::{ANSWERED, ELSEWHERE, RETURNED};
 pub use finding::Finding;
 pub use history::{Action, Call, History, Model, Operation, Tables};
-#[doc(hidden)]
 pub use transactions::has_results;
 
 use crate::{

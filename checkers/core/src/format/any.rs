@@ -24,7 +24,6 @@ pub enum Recorded {
 
 /// A history of any object.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum AnyHistory {
     /// A history of siblings.
     Siblings(History),

@@ -424,7 +424,7 @@ fn write(
     }))
 }
 
-#[doc(hidden)]
+/// Checks the version in a header.
 pub fn version(
     clock: Option<ReportedClock>,
     dot: Option<(Name, u64)>,

@@ -100,7 +100,6 @@ impl Data {
     }
 
     /// The array or object with this JSON text, which is kept as it is.
-    #[doc(hidden)]
     pub fn packed(text: &str) -> Self {
         let (text, tree) = (text.into(), OnceLock::new());
         Self(Held::Packed(Arc::new(Packed { text, tree })))

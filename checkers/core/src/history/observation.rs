@@ -32,7 +32,6 @@ use crate::object_model::ObjectModel;
 /// before the write.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Observation {
     /// Whether the replica held no more than the sources saw.
     #[serde(rename = "exact", skip_serializing_if = "std::ops::Not::not")]

@@ -310,7 +310,6 @@ impl Interner {
     }
 
     /// The number of an integer.
-    #[doc(hidden)]
     pub fn integer(&mut self, value: i64) -> ValueId {
         let next = crate::index::number(self.values.len());
         let number = *self.integers.entry(value).or_insert(next);

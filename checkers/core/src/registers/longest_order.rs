@@ -16,7 +16,6 @@ const STEPS_PER_OPERATION: u64 = 500;
 
 /// A valid order of a key's first operations.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LongestOrder {
     /// Its last operations, each with the register's value after it, formatted for reports.
     pub last: Vec<(OpId, String)>,

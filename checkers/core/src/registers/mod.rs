@@ -43,7 +43,6 @@ mod observed;
 mod portfolio;
 mod replaced;
 mod search;
-#[doc(hidden)]
 pub mod situations;
 mod states;
 pub mod verdict;

@@ -16,7 +16,6 @@ use crate::{
 
 /// A key is used both as a register and as a list.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct MixedKey {
     /// The key.
     pub key: Name,

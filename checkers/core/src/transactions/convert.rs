@@ -20,7 +20,6 @@ pub const MISMATCHED: &str = "mismatched response";
 
 /// Why a history cannot be checked as one of transactions.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum NotTransactions {
     /// A key is both a register and a list.
     #[error(transparent)]

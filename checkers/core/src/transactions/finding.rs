@@ -9,7 +9,6 @@ use crate::{anomaly::Anomaly, claim::Claim, history::OpId, invariant::Invariant}
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, strum::IntoStaticStr)]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Dependency {
     /// The second overwrote what the first wrote.
     Ww,
@@ -34,7 +33,6 @@ impl Dependency {
 
 /// An edge of a cycle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Edge {
     /// The transaction that comes first.
     pub from: OpId,

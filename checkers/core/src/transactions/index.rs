@@ -29,7 +29,6 @@ pub(super) const NONE: u32 = u32::MAX;
 #[error(
     "{value} is written twice to key {key}, but this can be checked only if each write of a key has a value of its own"
 )]
-#[non_exhaustive]
 pub struct RepeatedWrite {
     /// The key.
     pub key: Name,

@@ -119,13 +119,11 @@ impl Level {
     }
 
     /// The names of the situations that count the runs which keep it, and those which violate it.
-    #[doc(hidden)]
     pub const fn counters(self) -> [&'static str; 2] {
         *self.counters
     }
 
     /// Whether it adds nothing but the order of sessions to another level.
-    #[doc(hidden)]
     pub fn adds_only_sessions(self) -> bool {
         let is_base =
             |other: &Self| other.isolation == self.isolation && other.order == Order::None;

@@ -52,13 +52,11 @@ mod stages;
 mod store_tasks;
 
 pub use builder::{Builder, MixedKey};
-#[doc(hidden)]
 pub use convert::{MISMATCHED, from_calls};
 pub use convert::{NotTransactions, check_registers};
 pub use finding::{Dependency, Edge, Finding};
 pub use history::{History, Tables, Transaction};
 pub use index::RepeatedWrite;
-#[doc(hidden)]
 pub use interfaces::Interface;
 pub use level::Level;
 pub use repeats::check_with_repeats;
@@ -71,7 +69,6 @@ pub type Verdict = crate::verdict::Verdict<Transaction>;
 
 /// What a verdict has besides its violations.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct Figures {
     /// The level that the verdict is about.
     pub level: Level,

@@ -10,13 +10,11 @@ use super::{
     mapped::excerpt,
     moment::Moment,
 };
-use crate::{
-    import::{
-        FieldRole,
-        syntax::{values::Values, wrapped},
-    },
-    outside::Outside,
+use crate::import::{
+    FieldRole,
+    syntax::{values::Values, wrapped},
 };
+use sibcheck_base::outside::Outside;
 
 /// The most fields that are named as left out.
 const MAX_LEFT_OUT: usize = 30;

@@ -13,7 +13,8 @@ use serde_json::value::RawValue;
 use sibcheck_checkers_core::raw_json::{Raw, push_string, simple_length};
 
 use super::columns::{Column, Columns, FIRST_OF_TRANSACTIONS, SPELLINGS, Spelled};
-use crate::{history::Name, outside};
+use crate::history::Name;
+use sibcheck_base::outside;
 
 /// The fields of one event or record as JSON text. It is reused from one to the next.
 #[derive(Debug, Default)]

@@ -16,17 +16,15 @@ use super::{
     fields::Fields,
     records, strict,
 };
-use crate::{
-    import::{
-        Filter, Format, ImportError,
-        pairing::paired::Paired,
-        syntax::{
-            json, plain,
-            values::{Value, Values},
-        },
+use crate::import::{
+    Filter, Format, ImportError,
+    pairing::paired::Paired,
+    syntax::{
+        json, plain,
+        values::{Value, Values},
     },
-    outside::{self, Outside},
 };
+use sibcheck_base::outside::{self, Outside};
 
 /// The number of events that are paired at once.
 const BATCH: usize = 1_000;

@@ -11,7 +11,8 @@ use super::{
     outcome::{self, Kind},
     roles::{FieldRole, Role},
 };
-use crate::{import::Fault, outside::Outside, shown};
+use crate::{import::Fault, shown};
+use sibcheck_base::outside::Outside;
 
 /// What events have shown about the declarations.
 #[derive(Debug, Default)]

@@ -33,8 +33,8 @@ use crate::{
         Fault, ImportError, Remark,
         pairing::{Operation, Operations},
     },
-    outside::Outside,
 };
+use sibcheck_base::outside::Outside;
 
 pub(crate) const REMEDY: &str = "record for each operation its client, what it did, its key and value, and the times of its start and its end; separate events have a type such as invoke or ok";
 

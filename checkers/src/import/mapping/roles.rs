@@ -25,41 +25,70 @@ use super::{
     VariantNames,
 )]
 #[strum(serialize_all = "kebab-case")]
-#[doc(hidden)]
-#[non_exhaustive]
 pub enum Role {
+    /// Whether the event is an invocation or a completion.
     Type,
+    /// The client.
     Client,
+    /// The name of the operation.
     #[strum(to_string = "function", serialize = "f")]
     Function,
+    /// The key.
     Key,
+    /// One of several fields that make up the key.
     KeyPart,
+    /// The value that is written or read.
     Value,
+    /// The result.
     #[strum(to_string = "output", serialize = "result")]
     Output,
+    /// The value that a compare-and-set expects.
     Expected,
+    /// The value that a write has replaced.
     ReplacedValue,
+    /// When the operation began.
     Start,
+    /// When it ended.
     End,
+    /// When the event happened.
     Time,
+    /// How the operation ended.
     Status,
+    /// Whether a conditional operation took effect.
     Accepted,
+    /// The error.
     Error,
+    /// The node.
     Node,
+    /// The causal context.
     Context,
+    /// The version of a value.
     Version,
+    /// The entity tag of a value.
     Etag,
+    /// The version that a write requires.
     Condition,
+    /// Whether a write requires that its key is missing.
     IfAbsent,
+    /// Whether a write requires that its key exists.
     IfPresent,
+    /// Whether the operation ignores its conditions.
     Force,
+    /// The fencing token.
     Token,
+    /// The owner of a lock.
     Owner,
+    /// The amount.
     Amount,
+    /// The position in a log.
     Offset,
+    /// The length of a log that an append requires.
     ExpectedLength,
+    /// The first position of a read.
     From,
+    /// The most entries of a read.
     Limit,
+    /// A field that is not used.
     Ignore,
 }
 
@@ -344,7 +373,6 @@ impl fmt::Display for FieldRole {
 
 /// Other roles for some fields.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct OtherRoles {
     /// The roles that confirm the present reading.
     pub assumed: Vec<FieldRole>,

@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 
 use sibcheck_checkers_core::raw_json::Raw;
 
-use crate::{history::Name, import::Note, outside::Outside};
+use crate::{history::Name, import::Note};
+use sibcheck_base::outside::Outside;
 
 /// The form in which a key is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,7 +9,8 @@ use super::{
     outcome::{self, Kind, plain},
     outcome_words::OUTCOMES,
 };
-use crate::{outside::Outside, shown};
+use crate::shown;
+use sibcheck_base::outside::Outside;
 
 /// The fields that only built-in models read.
 const FIELDS_OF_MODELS: &str = "version revision mod_revision etag condition expected_version expected_revision \

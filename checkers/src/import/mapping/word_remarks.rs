@@ -13,9 +13,9 @@ use crate::{
         FieldRole, OtherRoles, OutcomeWord, Remark, Role,
         pairing::{Operation, Operations},
     },
-    outside::Outside,
     shown,
 };
+use sibcheck_base::outside::Outside;
 
 /// A remark for each word that the user has not declared.
 pub(crate) fn remarks(all: &Operations, layout: &Layout) -> Vec<Remark> {

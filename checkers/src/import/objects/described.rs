@@ -1,6 +1,7 @@
 //! What the user can say that a file is about.
 
-use crate::{calls::Model, names::named};
+use crate::calls::Model;
+use sibcheck_base::names::named;
 
 /// What a history is about, where nothing in it tells.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -33,10 +33,8 @@ use super::{
         words::Words,
     },
 };
-use crate::{
-    history::{self, Status, TimeNs},
-    sorting::Order,
-};
+use crate::history::{self, Status, TimeNs};
+use sibcheck_base::sorting::Order;
 
 /// The number of an event of a client in its file, from 0.
 pub(crate) type Position = u32;

@@ -21,7 +21,7 @@ use crate::import::{
         table::Table,
     },
 };
-use crate::outside::Outside;
+use sibcheck_base::outside::Outside;
 
 /// What a filter has done with a file, if there is one.
 #[derive(Default)]

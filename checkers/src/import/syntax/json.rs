@@ -4,17 +4,15 @@ use serde::de::IgnoredAny;
 use serde_json::Deserializer;
 use sibcheck_checkers_core::{numbers::long_integer, raw_json::Raw};
 
-use crate::{
-    import::{
-        Fault,
-        mapping::{
-            batch::{Batch, Syntax},
-            event::{malformed, not_utf8},
-            fields::Fields,
-        },
+use crate::import::{
+    Fault,
+    mapping::{
+        batch::{Batch, Syntax},
+        event::{malformed, not_utf8},
+        fields::Fields,
     },
-    outside,
 };
+use sibcheck_base::outside;
 
 /// The syntax of a file that begins like this. The first value decides.
 pub(crate) fn syntax(beginning: &[u8]) -> Syntax {

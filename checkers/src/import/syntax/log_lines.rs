@@ -11,19 +11,17 @@
 use sibcheck_checkers_core::raw_json::{Raw, push_string};
 
 use super::edn::Reader;
-use crate::{
-    import::{
-        Fault,
-        mapping::{
-            batch::Batch,
-            event::{Function, not_utf8},
-            fields::Fields,
-            moment::Moment,
-            nemesis::NemesisEvent,
-        },
+use crate::import::{
+    Fault,
+    mapping::{
+        batch::Batch,
+        event::{Function, not_utf8},
+        fields::Fields,
+        moment::Moment,
+        nemesis::NemesisEvent,
     },
-    outside::Outside,
 };
+use sibcheck_base::outside::Outside;
 
 /// True when a line of a log holds an event.
 pub(crate) fn is_event(line: &[u8]) -> bool {

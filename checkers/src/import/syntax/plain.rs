@@ -28,9 +28,9 @@ use sibcheck_checkers_core::numbers::has_whole_floats;
 
 use crate::{
     history::{Name, Tombstones},
-    outside::{self, Outside},
     registers::history::{Action, History, OpId, Status, Time},
 };
+use sibcheck_base::outside::{self, Outside};
 
 /// The version of the plain form.
 pub(crate) const VERSION: u64 = 1;

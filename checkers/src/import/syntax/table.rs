@@ -15,20 +15,18 @@ use serde_json::{Number, Value as Json};
 use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{encoding::foreign_line, time_cells::Notation};
-use crate::{
-    import::{
-        ImportError,
-        mapping::{
-            batch::Batch,
-            columns::{Column, Columns},
-            event::{Function, Kind, not_utf8},
-            fields::Fields,
-            layout::Layout,
-            records,
-        },
+use crate::import::{
+    ImportError,
+    mapping::{
+        batch::Batch,
+        columns::{Column, Columns},
+        event::{Function, Kind, not_utf8},
+        fields::Fields,
+        layout::Layout,
+        records,
     },
-    sorting::Order,
 };
+use sibcheck_base::sorting::Order;
 
 const SEPARATORS: [u8; 4] = *b",;\t|";
 

@@ -21,13 +21,11 @@ use super::{
     edn,
     table::{Table, json_of},
 };
-use crate::{
-    import::{
-        Fault, Format, ImportError,
-        mapping::{columns::Column, event::not_utf8},
-    },
-    outside,
+use crate::import::{
+    Fault, Format, ImportError,
+    mapping::{columns::Column, event::not_utf8},
 };
+use sibcheck_base::outside;
 
 /// The fewest bytes that are read at once.
 const CHUNK: usize = 1 << 18;

@@ -3,10 +3,8 @@
 use std::ops::Range;
 
 use super::json::{end, first_object};
-use crate::{
-    import::{Format, ImportError},
-    outside::Outside,
-};
+use crate::import::{Format, ImportError};
+use sibcheck_base::outside::Outside;
 
 /// The first field of this project's own histories.
 pub(crate) const OWN: &[u8] = b"\"sibcheck_history\"";

@@ -17,8 +17,8 @@ use crate::{
         event::{Event, NULL, REQUEST, Value, Version, value},
         schema::Schema,
     },
-    outside::Outside,
 };
+use sibcheck_base::outside::Outside;
 
 /// The greatest number that may be a mode of a put, although it is also a version.
 const MAX_MODE: u64 = 4;

@@ -10,12 +10,12 @@ use crate::{
         },
     },
     models::{BuiltIn, Untested},
-    outside::Outside,
     verify::{
         answers::{Flag, typed},
         reading::Reading,
     },
 };
+use sibcheck_base::outside::Outside;
 
 pub(super) fn incomplete_file(reading: &Reading<'_>) -> Option<String> {
     let source = reading.judgement.source.as_ref()?;

@@ -97,7 +97,6 @@ impl Namespaces {
 
     /// Like [`Namespaces::create`], with ports on localhost that belong to the nodes in turn. If the network `is_relayed`, no
     /// link joins two nodes, and the caller gets a tap for each.
-    #[doc(hidden)]
     pub fn create_with(
         helper: Option<&Path>,
         names: Vec<String>,

@@ -25,7 +25,6 @@ const MAX_BUFFERED_BYTES: usize = 64 << 20;
 
 /// Reads the IP packets that a node sends, and writes those that it receives. Clones share the packets.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct Tap {
     node: u8,
     socket: Arc<File>,

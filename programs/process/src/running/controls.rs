@@ -28,7 +28,6 @@ impl Process {
     }
 
     /// Logs the tracer's decisions on the node of a run whose files are in `folder`, if logs were asked for.
-    #[doc(hidden)]
     pub fn open_log(&mut self, folder: &Path) -> Result<(), ExternalError> {
         let opened = self
             .tracer
@@ -38,7 +37,6 @@ impl Process {
     }
 
     /// Notes that the program has got a packet, which may wake its threads.
-    #[doc(hidden)]
     pub fn on_packet(&mut self) {
         if let Some(tracer) = &mut self.tracer {
             tracer.on_packet();
@@ -97,7 +95,6 @@ impl Process {
     }
 
     /// Replaces the error of a traced program's disk. Returns whether that has ended a stall, so that it has to settle.
-    #[doc(hidden)]
     pub fn set_disk_error(&mut self, planned: Option<PlannedError>) -> bool {
         self.tracer
             .as_mut()
@@ -105,7 +102,6 @@ impl Process {
     }
 
     /// Takes what has happened to its disk since the last call.
-    #[doc(hidden)]
     pub fn take_disk_report(&mut self) -> DiskReport {
         self.tracer
             .as_mut()
@@ -114,7 +110,6 @@ impl Process {
     }
 
     /// Takes the sites of the file operations since the last call. A *site* is a number that is equal for operations of one kind.
-    #[doc(hidden)]
     pub fn take_sites(&mut self) -> Vec<u64> {
         self.tracer
             .as_mut()
@@ -123,13 +118,11 @@ impl Process {
     }
 
     /// The number of finished syncs of files in its folder, if its machine can lose power.
-    #[doc(hidden)]
     pub fn file_syncs(&self) -> u64 {
         self.tracer.as_ref().map_or(0, Tracer::file_syncs)
     }
 
     /// Lets all that a traced program has written so far survive a power loss.
-    #[doc(hidden)]
     pub fn sync_files(&mut self) {
         if let Some(tracer) = &mut self.tracer {
             tracer.sync_files();
@@ -137,13 +130,11 @@ impl Process {
     }
 
     /// Whether a traced program has sent anything to a server outside it since the last call. The first call starts to watch.
-    #[doc(hidden)]
     pub fn take_outside_call(&mut self) -> bool {
         self.tracer.as_mut().is_some_and(Tracer::take_outside_call)
     }
 
     /// Lets one of the next few writes of a preemptible program stop its thread for some virtual time.
-    #[doc(hidden)]
     pub fn schedule_preemption(&mut self) {
         if let Some(tracer) = &mut self.tracer {
             tracer.schedule_preemption();
@@ -151,7 +142,6 @@ impl Process {
     }
 
     /// Sets whether the calls of a traced program take no time. Returns whether that has ended any, so that it has to settle.
-    #[doc(hidden)]
     pub fn set_instant_work(&mut self, is_instant: bool) -> bool {
         self.tracer
             .as_mut()
@@ -169,13 +159,11 @@ impl Process {
     }
 
     /// The file operation at that crash point, such as `fsync of store.db`.
-    #[doc(hidden)]
     pub fn crashed_call(&self) -> Option<&str> {
         self.tracer.as_ref()?.crashed_call()
     }
 
     /// A phrase for each file that [`Process::lose_power`] has reverted.
-    #[doc(hidden)]
     pub fn reverted_files(&self) -> Vec<String> {
         self.tracer
             .as_ref()

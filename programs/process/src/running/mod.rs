@@ -139,7 +139,6 @@ impl Process {
     }
 
     /// Like [`Process::spawn`], with further options.
-    #[doc(hidden)]
     pub fn spawn_with(launch: &Launch, options: &SpawnOptions) -> Result<Self, ExternalError> {
         let name = &launch.name;
         let (program, arguments) = launch
@@ -234,7 +233,6 @@ impl Process {
     }
 
     /// Whether the program has had more than one thread. False if unknown.
-    #[doc(hidden)]
     pub fn has_had_threads(&self) -> bool {
         self.detector
             .as_ref()
@@ -242,13 +240,11 @@ impl Process {
     }
 
     /// The program's stderr.
-    #[doc(hidden)]
     pub fn stderr(&self) -> StderrFile {
         self.stderr.clone()
     }
 
     /// The end of the program's stderr so far, as the last part of a message; empty if it has written none.
-    #[doc(hidden)]
     pub fn stderr_excerpt(&self) -> String {
         let stderr = read_stderr_tail(&self.stderr_file);
         if stderr.tail.is_empty() {
@@ -258,13 +254,11 @@ impl Process {
     }
 
     /// Where a node in namespaces accepts TCP connections; `None` for any other.
-    #[doc(hidden)]
     pub fn listeners(&self) -> Option<BTreeSet<SocketAddr>> {
         namespaces::listeners(self.id())
     }
 
     /// The local and remote ports of the connections on which a node in namespaces sends keepalive probes.
-    #[doc(hidden)]
     pub fn keepalive_ports(&self) -> BTreeSet<(u16, u16)> {
         namespaces::keepalive_ports(self.id())
     }
@@ -306,7 +300,6 @@ impl Process {
     }
 
     /// Returns the CPU time of a traced program's processes, with one syscall for each.
-    #[doc(hidden)]
     pub fn cpu_time(&self) -> Duration {
         self.processes().filter_map(super::tracer::cpu_time).sum()
     }
@@ -405,7 +398,6 @@ impl Process {
     }
 
     /// Like [`Process::settle`], with a deadline in place of the idle timeout.
-    #[doc(hidden)]
     pub fn settle_until(
         &mut self,
         deadline: Instant,

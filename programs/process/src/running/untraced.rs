@@ -88,7 +88,6 @@ impl Process {
     }
 
     /// Like [`Process::wait`], but returns as soon as there is a line. In real time a program need never become idle.
-    #[doc(hidden)]
     pub fn wait_for_line(
         &mut self,
         up_to: Duration,

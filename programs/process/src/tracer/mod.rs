@@ -53,7 +53,6 @@ pub fn forced_steps() -> u64 {
 
 /// What a traced program is, which decides where its threads stop.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Role {
     /// A node that uses only stdin and stdout.
     #[default]
@@ -66,7 +65,6 @@ pub enum Role {
 
 /// The longest virtual times that a program's calls take, in nanoseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct WorkTimes {
     /// A sync, or a synchronous write.
     pub sync: u64,
@@ -79,7 +77,6 @@ pub struct WorkTimes {
 }
 
 /// An error that is to strike a program's disk.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PlannedError {
     /// What happens.
@@ -91,7 +88,6 @@ pub struct PlannedError {
 }
 
 /// What has happened to a program's disk.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct DiskReport {
     /// Whether the planned error has struck.
@@ -172,7 +168,6 @@ fn deserialize_static_names<'de, D: Deserializer<'de>>(
 
 impl Leaks {
     /// Something for which the program has waited in real time, so that its timeouts prove nothing.
-    #[doc(hidden)]
     pub fn real_time_wait(&self) -> Option<&'static str> {
         REAL_TIME_WAITS
             .into_iter()

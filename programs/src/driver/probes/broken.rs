@@ -44,7 +44,6 @@ fn message_types(dialect: &Dialect) -> BTreeSet<String> {
 
 impl Prober {
     /// Whether a dialect was detected only by a handler that does not work.
-    #[doc(hidden)]
     pub fn seems_broken(&self, dialect: &Dialect) -> bool {
         self.broken.contains(dialect)
     }

@@ -34,7 +34,6 @@ pub enum Undetected {
 
 /// A healthy node that cannot be checked.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Uncheckable;
 
 impl fmt::Display for Uncheckable {
@@ -270,7 +269,6 @@ impl Prober {
     }
 
     /// Begins the detection, and pauses it at the first dialect with shared state. Returns that, unless a probe leaves a doubt.
-    #[doc(hidden)]
     pub fn first_with_shared_state(&mut self) -> Option<Dialect> {
         let detection = self.probe_until(Dialect::has_shared_state);
         let last = self

@@ -8,7 +8,6 @@ use crate::driver::{FailureKind, NodeFailure};
 
 /// Why a probe has no answer. It says nothing about what the program supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Inconclusive {
     /// It reached its limit of real time.
     #[error("a probe timed out")]

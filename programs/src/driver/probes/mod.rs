@@ -62,7 +62,6 @@ pub struct Prober {
     watches_syncs: bool,
     network: NetworkKind,
     /// The ports on localhost, in namespaces.
-    #[doc(hidden)]
     pub localhost_ports: LocalhostPorts,
     machine: Machine,
     deaths: ProbeDeaths,
@@ -77,7 +76,6 @@ pub struct Prober {
     /// The detected dialects whose probes have failed, beside working ones.
     broken: Vec<Dialect>,
     /// The other dialects whose types of requests the program handles, and in whose probes a request got no response.
-    #[doc(hidden)]
     pub hung: Vec<Dialect>,
     /// Whether the program crashes on a message without an `id`, while its dialect is not known yet.
     needs_ids: bool,
@@ -98,7 +96,6 @@ impl Prober {
     }
 
     /// The same for nodes on a machine. Those that die are added to `deaths`.
-    #[doc(hidden)]
     pub fn on(program: &Program, machine: &Machine, nodes: u32, deaths: &ProbeDeaths) -> Self {
         let folder = program.folder.join("trials");
         Self {
@@ -161,7 +158,6 @@ impl Prober {
     }
 
     /// Whether it has started any cluster.
-    #[doc(hidden)]
     pub const fn has_started(&self) -> bool {
         self.started > 0
     }

@@ -23,7 +23,6 @@ pub const SMALL_RUN: u32 = 30;
 
 /// How the size of runs varies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Sizes {
     /// All runs have the size of the bounds.
     #[default]

@@ -31,7 +31,6 @@ pub type FailedRun = (FirstFailure, Vec<ExtraFault>);
 
 /// What repeats a failure.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Origin {
     /// The bounds of a check of one run from its seed. There are none if its plan follows from earlier runs.
     pub bounds: Option<Shape>,

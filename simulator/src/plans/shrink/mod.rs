@@ -307,7 +307,6 @@ impl Shrinker {
     }
 
     /// The same for runs on a network.
-    #[doc(hidden)]
     pub fn on(network: NetworkKind, failing: Plan, sighting: &ShrinkHints) -> Self {
         let mut shrinker = Self {
             network,

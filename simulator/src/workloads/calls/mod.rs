@@ -22,7 +22,6 @@ mod transactions;
 mod txn;
 mod unique_ids;
 
-pub use crate::compat::calls::*;
 pub(crate) use act::MAX_FAULT_DELAY;
 pub use act::{Act, Mix};
 pub use clients::{Clients, Reply};
@@ -30,7 +29,6 @@ pub use codec::Codec;
 pub use description::Description;
 pub use micro_ops::MAX_TXN_LENGTH;
 pub use schema::Schema;
-#[doc(hidden)]
 pub use store_tasks::TYPES as STORE_TASK_REQUESTS;
 pub(crate) use store_tasks::decode as decode_response;
 pub use txn::{Messages, TransactionOptions};

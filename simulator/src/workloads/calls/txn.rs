@@ -15,7 +15,6 @@ use crate::{protocol::object, workloads::Field};
 
 /// The messages of a dialect of transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Messages {
     /// Transactions of one request.
     #[serde(rename = "transactions")]
@@ -52,7 +51,6 @@ pub enum Messages {
 /// A dialect of transactions, with what is claimed of its stores. A plan holds this in place of the dialect's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct TransactionOptions {
     /// The dialect.
     #[serde(rename = "object")]
@@ -82,13 +80,11 @@ impl TransactionOptions {
     }
 
     /// Whether the dialect has messages of tasks 12 to 14 of The Store.
-    #[doc(hidden)]
     pub fn is_store_task(self) -> bool {
         !self.is_maelstrom() && self.messages != Messages::Execute
     }
 
     /// Whether the dialect combines tasks, with requests that only the store `raft` has.
-    #[doc(hidden)]
     pub const fn combines_tasks(self) -> bool {
         matches!(
             self.messages,
@@ -256,7 +252,6 @@ impl TransactionOptions {
     }
 
     /// Whether writes append to lists.
-    #[doc(hidden)]
     pub fn appends_to_lists(self) -> bool {
         self.messages == Messages::ListAppend
     }

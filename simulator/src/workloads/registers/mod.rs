@@ -13,7 +13,6 @@ pub(crate) mod schema;
 mod scripts;
 mod task;
 
-pub use crate::compat::registers::*;
 pub use act::{Act, Expectation};
 pub use clients::{Clients, Reply};
 pub use codec::{Codec, RequestKind, SentRequest};

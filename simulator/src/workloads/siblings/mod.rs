@@ -15,7 +15,6 @@ pub(crate) mod schema;
 mod scripts;
 mod validation;
 
-pub use crate::compat::siblings::*;
 pub use act::{Act, ContextChoice};
 pub use clients::{CONTEXTS_AHEAD, Clients};
 pub use codec::{Codec, RequestKind};

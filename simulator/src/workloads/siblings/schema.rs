@@ -191,7 +191,6 @@ impl Schema {
     }
 
     /// Whether a field of a response has a list or a clock that should not be null.
-    #[doc(hidden)]
     pub fn forbids_null(&self, field: &str) -> bool {
         let writes = [&self.write]
             .into_iter()
@@ -208,7 +207,6 @@ impl Schema {
     }
 
     /// Whether a response has a sibling whose required clock is null. Nulls within values are the client's own.
-    #[doc(hidden)]
     pub fn has_null_clock(&self, body: &Map<String, Json>) -> bool {
         let clock = self
             .read
