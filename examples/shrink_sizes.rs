@@ -9,12 +9,15 @@
     reason = "its output is a table with times"
 )]
 
+#[path = "../tests/support/runs.rs"]
+mod runs;
+
 use std::{env, time::Instant};
 
-use sibcheck_base::interrupt::Interrupt;
-use sibcheck_campaign::{Campaign, run_and_judge, shrink_failure};
 use sibcheck_simulator::plans::Shape;
 use sibcheck_stores::{StoreName, faulty::Flaw};
+
+use crate::runs::{Runs, shrink};
 
 /// The distance between two seeds: far more runs than are needed to catch a bug.
 const APART: u64 = 1_000;
@@ -51,25 +54,21 @@ fn main() {
         let (mut sizes, mut early, mut faults) = (Vec::new(), Vec::new(), Vec::new());
         let (mut tries, mut seconds) = (Vec::new(), Vec::new());
         for seed in (0..seeds).map(|seed| seed * APART) {
-            let campaign = Campaign {
+            let campaign = Runs {
                 store,
                 shape: Shape::with_nodes(store, nodes),
                 seed,
                 runs: APART,
                 threads: 1,
             };
-            let Ok((_, Some(failure))) = campaign.run(&Interrupt::default(), |_| {}) else {
+            let (_, Some(failure)) = campaign.run() else {
                 println!("{store}: nothing failed from seed {seed} on");
                 continue;
             };
-            let judged = run_and_judge(store, &failure.plan);
-            let invariant = judged.ok().and_then(|judged| judged.gravest());
-            let few = shrink_failure(store, failure.plan.clone(), invariant, |tries, _| {
-                tries < FEW
-            });
+            let few = shrink(store, &failure, FEW);
             early.push(few.plan.operations());
             let began = Instant::now();
-            let shrunk = shrink_failure(store, failure.plan, invariant, |_, _| true);
+            let shrunk = shrink(store, &failure, u64::MAX);
             seconds.push(began.elapsed().as_secs_f64());
             faults.push(shrunk.plan.faults.len());
             sizes.push(shrunk.plan.operations());

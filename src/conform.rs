@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use sibcheck_base::temporary::Temporary;
-use sibcheck_campaign::{RunError, WantedFaults};
+use sibcheck_campaign::{Purpose, RunError, WantedFaults};
 use sibcheck_programs::{
     driver::{FailureKind, Program, converse},
-    program_under_test::{ProgramUnderTest, Purpose},
+    program_under_test::ProgramUnderTest,
 };
 use sibcheck_reports::{
     conform::{CaseResult, Conformed, Ran, Report},

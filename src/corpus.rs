@@ -20,7 +20,7 @@ use std::{
 use serde_json::Value as Json;
 use sibcheck_base::{files, outside, sorting::Order};
 use sibcheck_campaign::{
-    Assumptions, Observed, RunError, Subject, annotation,
+    Assumptions, Observed, Purpose, RunError, Subject, annotation,
     kept::{UNTESTED_PATTERN, not_tested},
     logs::{PatternCount, anomaly_of},
 };
@@ -30,7 +30,7 @@ use sibcheck_checkers::{
 use sibcheck_libraries::Script;
 use sibcheck_programs::{
     driver::{NodeFailure, Program},
-    program_under_test::{ProgramUnderTest, Purpose},
+    program_under_test::ProgramUnderTest,
 };
 use sibcheck_reports::cases::{CaseFile, Judged, Kind};
 use sibcheck_search::KNOWN_EXTENSION;

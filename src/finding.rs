@@ -5,7 +5,7 @@ use std::time::Duration;
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_campaign::{
     Assumptions, FirstFailure, NodeFailure, Observed, Reproduction, Subject, WithExtraFaults,
-    kept::NODE_FAILURE, reproduce_with,
+    kept::NODE_FAILURE, reproduce_and_shrink,
 };
 use sibcheck_reports::{Proof, kept_by_both, timeline};
 use sibcheck_simulator::{
@@ -115,7 +115,7 @@ impl Handling<'_> {
         self.observer
             .expect_end(self.shrink_for.unwrap_or_default());
         let mut reproduction =
-            reproduce_with(jobs, subject, first, self.shrink_for, &interrupt, progress);
+            reproduce_and_shrink(jobs, subject, first, self.shrink_for, &interrupt, progress);
         if let Some((plan, observed)) = &mut reproduction.smallest {
             subject.remove_needless(plan, observed, &interrupt);
         }

@@ -8,8 +8,7 @@
     reason = "a panic fails the test"
 )]
 
-use sibcheck_base::interrupt::Interrupt;
-use sibcheck_campaign::{Campaign, Tally, run_and_judge};
+use sibcheck_campaign::Tally;
 use sibcheck_checkers::{Claim, Outcome};
 use sibcheck_simulator::{
     plans::{Plan, SeededChoices, Shape, generate, plans},
@@ -17,15 +16,18 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::{Store, StoreName, faulty::Flaw};
 
-use crate::support::search;
+use crate::support::{
+    runs::{Runs, checked},
+    search,
+};
 
-fn campaign(store: StoreName, nodes: u32, seed: u64, runs: u64) -> Campaign {
+fn campaign(store: StoreName, nodes: u32, seed: u64, runs: u64) -> Runs {
     let mut shape = Shape::new(store);
     shape.nodes = nodes;
     if nodes == 1 {
         shape.claim = Claim::Linearizable;
     }
-    Campaign {
+    Runs {
         store,
         shape,
         seed,
@@ -34,17 +36,16 @@ fn campaign(store: StoreName, nodes: u32, seed: u64, runs: u64) -> Campaign {
     }
 }
 
-fn run(campaign: &Campaign) -> Tally {
-    campaign.run(&Interrupt::default(), |_| {}).unwrap().0
+fn run(campaign: &Runs) -> Tally {
+    campaign.run().0
 }
 
 fn assert_clean(nodes: u32, seed: u64, runs: u64) {
     for store in StoreName::CORRECT {
         let campaign = campaign(store, nodes, seed + 1_000_000 * u64::from(nodes), runs);
-        let (tally, failure) = campaign.run(&Interrupt::default(), |_| {}).unwrap();
+        let (tally, failure) = campaign.run();
         if let Some(failure) = failure {
-            let judged = run_and_judge(store, &failure.plan).unwrap();
-            let violation = judged.told.violations()[0];
+            let violation = failure.observed.judged.told.violations()[0];
             panic!(
                 "{store} is correct, but with seed {}: {}: {}",
                 failure.seed,
@@ -88,9 +89,7 @@ fn every_planted_bug_is_caught_and_its_invariant_named() {
                 RUNS_TO_CATCH,
             );
             let caught = (start..start + RUNS_TO_CATCH).find(|seed| {
-                run_and_judge(campaign.store, &campaign.plan(*seed))
-                    .unwrap()
-                    .violates(Some(flaw.breaks()))
+                checked(campaign.store, &campaign.plan(*seed)).violates(Some(flaw.breaks()))
             });
             assert!(
                 caught.is_some(),
@@ -169,8 +168,8 @@ fn the_first_failure_names_the_invariant() {
                 start,
                 RUNS_TO_CATCH,
             );
-            let (_, failure) = campaign.run(&Interrupt::default(), |_| {}).unwrap();
-            let judged = run_and_judge(campaign.store, &failure.unwrap().plan).unwrap();
+            let (_, failure) = campaign.run();
+            let judged = failure.unwrap().observed.judged;
             let violations = judged.told.violations();
             let named: Vec<_> = violations.iter().map(|v| v.invariant).collect();
             assert!(named.contains(&flaw.breaks()), "{}: {named:?}", flaw.name());
@@ -205,7 +204,7 @@ fn a_bug_that_needs_a_wrong_clock_is_not_seen_without_one() {
                 fault.end_ns = Nanos(u64::MAX);
             }
         }
-        let judged = run_and_judge(campaign.store, &plan).unwrap();
+        let judged = checked(campaign.store, &plan);
         assert_ne!(judged.told.outcome(), Outcome::Violated, "seed {seed}");
     }
 }
@@ -220,6 +219,38 @@ fn a_wrong_clock_that_no_node_uses_is_not_exercised() {
         assert_ne!(tally.outcome(), Outcome::Violated);
         assert_eq!(tally.faults[&FaultName::Clock].exercised, 0);
     }
+}
+
+#[test]
+fn the_number_of_threads_changes_nothing() {
+    for store in ["dotted", "faulty:last-writer-wins"] {
+        let outcome = |threads| {
+            let mut campaign = campaign(store.parse().unwrap(), 3, 11, 150);
+            campaign.threads = threads;
+            let (tally, failure) = campaign.run();
+            (format!("{tally:?}"), failure.map(|failure| failure.seed))
+        };
+        assert_eq!(outcome(1), outcome(3));
+    }
+}
+
+#[test]
+fn a_failing_run_is_reproduced_by_its_seed_alone() {
+    let store = "faulty:last-writer-wins".parse().unwrap();
+    let failure = campaign(store, 3, 11, 150).run().1.unwrap();
+    let (tally, replayed) = campaign(store, 3, failure.seed, 1).run();
+    assert_eq!(tally.outcome(), Outcome::Violated);
+    assert_eq!(replayed.map(|failure| failure.plan), Some(failure.plan));
+}
+
+#[test]
+fn a_campaign_in_which_nothing_happens_is_unknown() {
+    let mut campaign = campaign("dotted".parse().unwrap(), 3, 11, 150);
+    campaign.shape.operations = 1;
+    campaign.shape.clients = 1;
+    let tally = run(&campaign);
+    assert_eq!(tally.outcome(), Outcome::Unknown);
+    assert!(!tally.unknown.is_empty());
 }
 
 mod property {
@@ -239,7 +270,7 @@ mod property {
         #[test]
         fn correct_stores_are_valid(versioned in plans(Shape::new(StoreName::Versioned)), dotted in plans(Shape::new(StoreName::Dotted))) {
             for (store, plan) in [(StoreName::Versioned, versioned), (StoreName::Dotted, dotted)] {
-                let told = run_and_judge(store, &plan).unwrap().told;
+                let told = checked(store, &plan).told;
                 prop_assert_eq!(told.outcome(), Outcome::Valid, "{}", told.to_json());
             }
         }
@@ -252,7 +283,7 @@ mod property {
         let mut runner = TestRunner::deterministic();
         let store = StoreName::Faulty(Flaw::LastWriterWins);
         let failed = runner.run(&plans(Shape::new(store)), |plan| {
-            match run_and_judge(store, &plan).unwrap().told.outcome() {
+            match checked(store, &plan).told.outcome() {
                 Outcome::Violated => Err(TestCaseError::fail("violated")),
                 _ => Ok(()),
             }

@@ -11,13 +11,15 @@ use std::collections::BTreeMap;
 
 use sibcheck_checkers::format::write_history;
 use sibcheck_simulator::{
-    plans::{Plan, SeededChoices, Shape, generate, read_plan, write_plan},
-    runner,
+    plans::{Plan, PlanFile, SeededChoices, Shape, generate, write_plan},
     simulation::FaultName,
 };
 use sibcheck_stores::StoreName;
 
-use crate::support::search;
+use crate::support::{
+    runs::{checked, history_of},
+    search,
+};
 
 fn plan(store: StoreName, seed: u64) -> Plan {
     generate(
@@ -29,7 +31,7 @@ fn plan(store: StoreName, seed: u64) -> Plan {
 
 fn history(plan: &Plan) -> Vec<u8> {
     let mut bytes = Vec::new();
-    write_history(&runner::run(plan.store.unwrap(), plan).history, &mut bytes).unwrap();
+    write_history(&history_of(plan.store.unwrap(), plan), &mut bytes).unwrap();
     bytes
 }
 
@@ -49,7 +51,9 @@ fn a_saved_plan_gives_the_same_bytes() {
     let drawn = plan(StoreName::Dotted, 3);
     let mut saved = Vec::new();
     write_plan(&drawn, &mut saved).unwrap();
-    let read = read_plan(std::str::from_utf8(&saved).unwrap()).unwrap();
+    let read = PlanFile::read(std::str::from_utf8(&saved).unwrap())
+        .unwrap()
+        .plan;
     assert_eq!(history(&read), history(&drawn));
 }
 
@@ -67,10 +71,10 @@ fn allowing_another_fault_leaves_the_operations_as_they_were() {
 fn a_run_tells_of_each_fault_what_it_affected() {
     let mut affected: BTreeMap<FaultName, u64> = BTreeMap::new();
     let mut unsynced = 0;
-    let store = "faulty:ack-before-durable".parse().unwrap();
+    let store: StoreName = "faulty:ack-before-durable".parse().unwrap();
     for seed in 0..60 {
         let plan = plan(store, seed);
-        let run = runner::run(store, &plan).run;
+        let run = checked(store, &plan).run;
         assert_eq!(run.faults.len(), plan.faults.len());
         let mut lost = 0;
         for (fault, record) in plan.faults.iter().zip(&run.faults) {

@@ -3,16 +3,18 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a panic fails the test")]
 
-use sibcheck_base::interrupt::Interrupt;
-use sibcheck_campaign::{Campaign, Tally, run_and_judge};
+use sibcheck_campaign::Tally;
 use sibcheck_checkers::{Claim, Outcome};
 use sibcheck_simulator::{
-    plans::{Shape, read_plan},
+    plans::{PlanFile, Shape},
     simulation::FaultName,
 };
 use sibcheck_stores::StoreName;
 
-use crate::support::search;
+use crate::support::{
+    runs::{Runs, checked},
+    search,
+};
 
 /// Configurations, numbers of nodes, and the claims that hold for them.
 const CONFIGURATIONS: [(&str, u32, Claim); 14] = [
@@ -51,17 +53,16 @@ fn keeps_its_claims(seed: u64, runs: u64) {
 /// Checks that no run violates its claim.
 fn keeps(store: StoreName, shape: Shape, seed: u64, runs: u64) -> Tally {
     let told = format!("{store} on {} nodes", shape.nodes);
-    let campaign = Campaign {
+    let campaign = Runs {
         store,
         shape,
         seed,
         runs,
         threads: std::thread::available_parallelism().map_or(1, Into::into),
     };
-    let (tally, failure) = campaign.run(&Interrupt::default(), |_| {}).unwrap();
+    let (tally, failure) = campaign.run();
     if let Some(failure) = failure {
-        let judged = run_and_judge(store, &failure.plan).unwrap();
-        let violation = judged.told.violations()[0];
+        let violation = failure.observed.judged.told.violations()[0];
         let (seed, sentence) = (failure.seed, violation.sentence());
         panic!("{told}, seed {seed}: {}: {sentence}", violation.invariant);
     }
@@ -124,14 +125,14 @@ fn without_blocking_reads_a_later_read_can_see_less() {
 }
 
 fn assert_needs_blocking_reads(plan: &str) {
-    let mut plan = read_plan(plan).unwrap();
+    let mut plan = PlanFile::read(plan).unwrap().plan;
     for (store, outcome) in [
         ("dynamo:3-2-2-blocking", Outcome::Valid),
         ("dynamo:3-2-2", Outcome::Violated),
     ] {
-        let store = store.parse().unwrap();
+        let store: StoreName = store.parse().unwrap();
         plan.store = Some(store);
-        let judged = run_and_judge(store, &plan).unwrap();
+        let judged = checked(store, &plan);
         assert_eq!(judged.told.outcome(), outcome, "{store}");
     }
 }
@@ -144,14 +145,14 @@ fn quorums_keep_a_clients_writes_and_blocking_reads_keep_causality() {
             claim,
             ..Shape::new(store)
         };
-        let campaign = Campaign {
+        let campaign = Runs {
             store,
             shape,
             seed,
             runs,
             threads: 1,
         };
-        let (_, failure) = campaign.run(&Interrupt::default(), |_| {}).unwrap();
+        let (_, failure) = campaign.run();
         failure.is_none()
     };
     for claim in [Claim::ReadYourWrites, Claim::MonotonicWrites] {

@@ -9,10 +9,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use sibcheck_programs::{
-    driver::Program,
-    program_under_test::{ProgramUnderTest, Purpose},
-};
+use sibcheck_campaign::Purpose;
+use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_simulator::{
     plans::{Machine, PlanFile},
     simulation::{Fault, FaultKind, Nanos},

@@ -10,7 +10,7 @@ use std::{
 };
 
 use serde_json::json;
-use sibcheck_campaign::run_and_judge_traced;
+use sibcheck_campaign::{CheckedRun, Purpose, Subject};
 use sibcheck_checkers::{
     Claim, Judged, calls,
     format::{AnyHistory, read_recorded},
@@ -19,7 +19,7 @@ use sibcheck_checkers::{
 use sibcheck_reports::picture::{
     Fate, Picture, Reason, Replaced, Scope, SpanKind, Trace, Versions, Way,
 };
-use sibcheck_simulator::plans::read_plan;
+use sibcheck_simulator::plans::PlanFile;
 use sibcheck_stores::Store;
 
 use crate::support::search;
@@ -307,11 +307,21 @@ fn a_recorded_register_shows_its_longest_valid_order() {
     }
 }
 
+/// The run of a plan of the corpus, and its trace.
+fn traced(name: &str) -> (CheckedRun, String) {
+    let text = fs::read_to_string(root().join("corpora/plans").join(name)).unwrap();
+    let file = PlanFile::read(&text).unwrap();
+    let observed = file
+        .store
+        .unwrap()
+        .run(&file.plan, Purpose::Repeat)
+        .unwrap();
+    (observed.judged, observed.trace)
+}
+
 #[test]
 fn a_picture_has_lanes_messages_faults_and_reasons() {
-    let plan = root().join("corpora/plans/ack-before-durable-crash-before-sync.json");
-    let plan = read_plan(&fs::read_to_string(plan).unwrap()).unwrap();
-    let (judged, text) = run_and_judge_traced(plan.store.unwrap(), &plan).unwrap();
+    let (judged, text) = traced("ack-before-durable-crash-before-sync.json");
     let trace = Trace::read(&text, &*judged.told);
     let picture = Picture::of(&*judged.told, Some(0), &trace, Scope::Proof);
     let lanes: Vec<&str> = picture
@@ -388,9 +398,7 @@ fn a_cycle_of_steps_is_marked_as_one() {
 
 #[test]
 fn versions_show_where_clocks_and_contexts_disagree() {
-    let plan = root().join("corpora/plans/server-id-clock-two-blind-writers-through-one-node.json");
-    let plan = read_plan(&fs::read_to_string(plan).unwrap()).unwrap();
-    let (judged, _) = run_and_judge_traced(plan.store.unwrap(), &plan).unwrap();
+    let (judged, _) = traced("server-id-clock-two-blind-writers-through-one-node.json");
     let versions = Versions::of(&*judged.told, 0).unwrap();
     let found = versions.disagreement.unwrap();
     assert_eq!(found.versions.len(), 2, "{}", found.told);
@@ -450,9 +458,7 @@ fn the_way_of_a_value_ends_where_its_messages_did() {
 
 #[test]
 fn traces_of_earlier_versions_are_read() {
-    let plan = root().join("corpora/plans/ack-before-durable-crash-before-sync.json");
-    let plan = read_plan(&fs::read_to_string(plan).unwrap()).unwrap();
-    let (judged, text) = run_and_judge_traced(plan.store.unwrap(), &plan).unwrap();
+    let (judged, text) = traced("ack-before-durable-crash-before-sync.json");
     let old: Vec<String> = text
         .lines()
         .map(|line| {

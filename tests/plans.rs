@@ -4,18 +4,18 @@
 
 use std::{fs, path::PathBuf};
 
-use sibcheck_campaign::run_and_judge;
 use sibcheck_checkers::{
     Outcome,
     format::{read_history, write_history},
     history::History,
 };
 use sibcheck_simulator::{
-    plans::{Plan, SeededChoices, Shape, generate, read_plan, write_plan},
-    runner,
+    plans::{Plan, PlanFile, SeededChoices, Shape, generate, write_plan},
     simulation::Nanos,
 };
 use sibcheck_stores::StoreName;
+
+use crate::support::runs::{checked, history_of};
 
 fn saved(name: &str) -> PathBuf {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/plans/version-1");
@@ -26,7 +26,7 @@ fn saved(name: &str) -> PathBuf {
 fn old(name: &str) -> (Plan, History) {
     let text = fs::read_to_string(saved(&format!("{name}.json"))).unwrap();
     assert!(text.contains("\"sibcheck_plan\": 1,"));
-    let plan = read_plan(&text).unwrap();
+    let plan = PlanFile::read(&text).unwrap().plan;
     let history = fs::read(saved(&format!("{name}.jsonl"))).unwrap();
     (plan, read_history(&history[..]).unwrap())
 }
@@ -36,7 +36,7 @@ fn again(plan: &Plan) -> Plan {
     write_plan(plan, &mut bytes).unwrap();
     let text = String::from_utf8(bytes).unwrap();
     assert!(text.contains("\"sibcheck_plan\": 2,"));
-    read_plan(&text).unwrap()
+    PlanFile::read(&text).unwrap().plan
 }
 
 /// Asserts that two histories are equal after both were written and read. Faults are ignored, since
@@ -55,22 +55,17 @@ fn plans_of_version_1_for_stores_run_as_they_did() {
     for store in ["versioned", "dotted"] {
         let (plan, then) = old(store);
         assert_eq!(plan.keys, ["k1", "k2"]);
-        assert_same(&runner::run(plan.store.unwrap(), &plan).history, &then);
-        assert_same(
-            &runner::run(plan.store.unwrap(), &again(&plan)).history,
-            &then,
-        );
+        assert_same(&history_of(plan.store.unwrap(), &plan), &then);
+        assert_same(&history_of(plan.store.unwrap(), &again(&plan)), &then);
     }
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 fn plans_of_version_1_for_programs_run_as_they_did() {
+    use sibcheck_campaign::Purpose;
     use sibcheck_checkers::history::Action;
-    use sibcheck_programs::{
-        driver::Program,
-        program_under_test::{ProgramUnderTest, Purpose},
-    };
+    use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
 
     if std::process::Command::new("python3")
         .arg("--version")
@@ -115,7 +110,7 @@ fn a_run_without_end_is_ended_and_undecided() {
     plan.faults.clear();
     plan.anti_entropy_ns = Nanos(100_000);
     plan.settle_ns = Nanos(3_600_000_000_000);
-    let judged = run_and_judge(StoreName::Dotted, &again(&plan)).unwrap();
+    let judged = checked(StoreName::Dotted, &again(&plan));
     let told = &judged.told;
     let events = judged.run.cut_short.unwrap();
     assert!(events >= plan.most_events());
@@ -125,11 +120,5 @@ fn a_run_without_end_is_ended_and_undecided() {
     let words = format!("the run was ended after {events} simulated events");
     assert!(why.starts_with(&words), "{why}");
     plan.settle_ns = Nanos(1_000_000);
-    assert_eq!(
-        run_and_judge(StoreName::Dotted, &plan)
-            .unwrap()
-            .run
-            .cut_short,
-        None
-    );
+    assert_eq!(checked(StoreName::Dotted, &plan).run.cut_short, None);
 }

@@ -9,13 +9,12 @@ use std::{
 };
 
 use serde_json::{Value as Json, json};
-use sibcheck_base::interrupt::Interrupt;
-use sibcheck_campaign::{Campaign, Tally};
+use sibcheck_campaign::Tally;
 use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{plans::Shape, simulation::FaultName};
 use sibcheck_stores::StoreName;
 
-use crate::support::{self, search};
+use crate::support::{self, runs::Runs, search};
 
 /// Runs a campaign, with these faults in place of the usual ones if there are any.
 fn tally(store: &str, nodes: u32, faults: &[FaultName], seed: u64, runs: u64) -> Tally {
@@ -24,14 +23,14 @@ fn tally(store: &str, nodes: u32, faults: &[FaultName], seed: u64, runs: u64) ->
     if !faults.is_empty() {
         shape.faults = faults.to_vec();
     }
-    let campaign = Campaign {
+    let campaign = Runs {
         store,
         shape,
         seed,
         runs,
         threads: 2,
     };
-    campaign.run(&Interrupt::default(), |_| {}).unwrap().0
+    campaign.run().0
 }
 
 #[test]

@@ -14,7 +14,6 @@ use sibcheck_checkers::{
     verdict::{Exercised, Judgeable},
 };
 use sibcheck_reports as reports;
-use sibcheck_simulator::plans::read_plan;
 use sibcheck_stores::Store;
 
 use crate::support::{Said, empty_folder, of_each, search, sibcheck};
@@ -54,8 +53,6 @@ fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
             .filter(|store| store.bug().is_none())
             .find(is_its_own);
         let correct = correct.unwrap_or_else(|| store.base().into());
-        let refused = read_plan(&text).unwrap_err().to_string();
-        assert!(refused.contains("PlanFile"), "{refused}");
         fs::write(&plan, text.replace(&name, &correct.to_string())).unwrap();
         run(&replay).expect(0, &[]);
 

@@ -8,8 +8,6 @@
     reason = "a panic fails the test"
 )]
 
-use sibcheck_base::interrupt::Interrupt;
-use sibcheck_campaign::{Campaign, run_and_judge, shrink_failure};
 use sibcheck_checkers::Invariant;
 use sibcheck_simulator::{
     plans::{Plan, Shape, Shrunk},
@@ -20,7 +18,11 @@ use sibcheck_stores::{
     faulty::{Basis, Flaw},
 };
 
-use crate::support::{of_each, search};
+use crate::support::{
+    of_each,
+    runs::{Runs, checked, shrink},
+    search,
+};
 
 /// Shrinks the first failure from a seed on with at most `most` tries, and returns it with its invariant.
 fn shrunk(flaw: Flaw, nodes: u32, seed: u64, most: u64) -> (Shrunk, Invariant) {
@@ -30,17 +32,17 @@ fn shrunk(flaw: Flaw, nodes: u32, seed: u64, most: u64) -> (Shrunk, Invariant) {
         // Changes of the members have an election in nearly every run, which other faults then depend on.
         shape.faults.retain(|fault| *fault != FaultName::Leave);
     }
-    let campaign = Campaign {
+    let campaign = Runs {
         store,
         shape,
         seed,
         runs: 1_000,
         threads: 1,
     };
-    let (_, failure) = campaign.run(&Interrupt::default(), |_| {}).unwrap();
-    let plan = failure.expect("every planted bug is found").plan;
-    let invariant = run_and_judge(store, &plan).unwrap().gravest();
-    let shrunk = shrink_failure(store, plan, invariant, |tries, _| tries < most);
+    let (_, failure) = campaign.run();
+    let failure = failure.expect("every planted bug is found");
+    let invariant = failure.observed.judged.gravest();
+    let shrunk = shrink(store, &failure, most);
     (shrunk, invariant.expect("it failed"))
 }
 
@@ -54,7 +56,7 @@ fn every_planted_bug_ends_in_a_few_operations() {
     let flaws: Vec<_> = flaws.filter(|flaw| flaw.basis() != Basis::Raft).collect();
     of_each(&search::sample(5, flaws), |&flaw| {
         let (shrunk, invariant) = shrunk(flaw, StoreName::Faulty(flaw).nodes(), 0, u64::MAX);
-        let judged = run_and_judge(StoreName::Faulty(flaw), &shrunk.plan).unwrap();
+        let judged = checked(StoreName::Faulty(flaw), &shrunk.plan);
         let violates = judged.violates(Some(invariant));
         assert!(violates, "{}: {invariant}", flaw.name());
         let size = shrunk.plan.operations();
@@ -119,6 +121,13 @@ fn a_lost_write_is_shown_with_the_crash_that_lost_it_and_little_else() {
 fn the_same_failure_is_always_shrunk_to_the_same_plan() {
     let once = || shrunk(Flaw::MergeEqualValues, 3, 5, u64::MAX);
     assert_eq!(once().0.plan, once().0.plan);
+}
+
+#[test]
+fn shrinking_keeps_the_invariant_and_makes_it_small() {
+    let (shrunk, invariant) = shrunk(Flaw::NeverSupersede, 3, 11, u64::MAX);
+    assert_eq!(invariant, Invariant::Dominance);
+    assert!(shrunk.plan.operations() <= 4, "{:?}", shrunk.plan.clients);
 }
 
 #[test]

@@ -7,13 +7,11 @@
 )]
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use sibcheck_campaign::run_and_judge;
+use sibcheck_built_in::{AnyRecorded, run_store};
+use sibcheck_campaign::{Purpose, Subject};
 use sibcheck_checkers::judge;
-use sibcheck_simulator::{
-    plans::{Plan, SeededChoices, Shape, generate},
-    runner,
-};
-use sibcheck_stores::StoreName;
+use sibcheck_simulator::plans::{Plan, SeededChoices, Shape, generate};
+use sibcheck_stores::{Store, StoreName};
 
 /// The number of plans in one measurement, since their sizes differ.
 const PLANS: u64 = 64;
@@ -27,18 +25,22 @@ fn draw(store: StoreName) -> Vec<Plan> {
 
 fn line(criterion: &mut Criterion) {
     for store in StoreName::CORRECT {
+        let subject = Store::from(store);
         let plans = draw(store);
         let operations: usize = plans.iter().map(Plan::operations).sum();
         let histories: Vec<_> = plans
             .iter()
-            .map(|plan| runner::run(store, plan).history)
+            .filter_map(|plan| match run_store(subject, plan, false).0 {
+                AnyRecorded::Siblings(recorded) => Some(recorded.history),
+                _ => None,
+            })
             .collect();
         let mut group = criterion.benchmark_group(format!("three nodes, {store}"));
         group.throughput(Throughput::Elements(operations as u64));
         group.bench_function("plan, simulate and judge", |bencher| {
             bencher.iter(|| {
                 let plans = draw(store);
-                let judged = plans.iter().map(|plan| run_and_judge(store, plan));
+                let judged = plans.iter().map(|plan| subject.run(plan, Purpose::Shrink));
                 judged.collect::<Vec<_>>()
             });
         });
@@ -47,7 +49,7 @@ fn line(criterion: &mut Criterion) {
             bencher.iter(|| {
                 plans
                     .iter()
-                    .map(|plan| runner::run(store, plan))
+                    .map(|plan| run_store(subject, plan, false))
                     .collect::<Vec<_>>()
             });
         });

@@ -10,7 +10,7 @@ mod requests;
 use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
-use sibcheck_campaign::{CheckedRun, judged};
+use sibcheck_campaign::{CheckedRun, check_run};
 use sibcheck_checkers_core::{history, shown};
 use sibcheck_simulator::{
     nodes::{InProcess, Nodes, Serves, node_name},
@@ -375,11 +375,14 @@ impl<N: Steppable> SteppedCluster<N> {
     /// When there was no request yet, or when the history contradicts itself, which is a bug of this program.
     pub fn judge(&self) -> Result<CheckedRun, Refusal> {
         let plan = self.plan()?;
-        let mut recorded = drive(&plan, &mut Simulated::<N>::new(self.store, &plan));
+        let mut recorded = drive(
+            &plan,
+            &mut Simulated::<N>::of_store(self.store.into(), &plan),
+        );
         for (client, name) in recorded.history.clients.iter_mut().zip(self.names()) {
             *client = name;
         }
-        Ok(judged(&plan, recorded)?)
+        Ok(check_run::<N::Workload>(&plan, recorded)?)
     }
 
     /// The names of the plan's clients. If a user continued as a new client, a number is added to the name.
@@ -448,7 +451,7 @@ fn run_until<N: Steppable>(
     plan: &Plan,
     until: Nanos,
 ) -> (Simulated<N>, Recorded<ObjectOf<N>>) {
-    let mut nodes = Simulated::<N>::new(store, plan);
+    let mut nodes = Simulated::<N>::of_store(store.into(), plan);
     let recorded = drive_until(plan, &mut nodes, until);
     (nodes, recorded)
 }

@@ -103,7 +103,7 @@ pub(super) fn weaknesses(checked: &Checked) -> Vec<String> {
     caveats
 }
 
-/// How many rungs have few runs on purpose, see [`ProgramCampaign`](sibcheck_programs::program_under_test::ProgramCampaign).
+/// How many rungs have few runs on purpose.
 fn lower_rungs(checked: &Checked, program: &ProgramFigures) -> usize {
     match checked.shape.recovery {
         Some(_) => program.rungs.len().saturating_sub(1),

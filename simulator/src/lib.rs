@@ -11,14 +11,9 @@
 )]
 
 pub mod choices;
-mod compat;
 pub mod nodes;
 pub mod plans;
 pub mod protocol;
 pub mod runner;
 pub mod simulation;
 pub mod workloads;
-
-#[cfg(feature = "fuzzing")]
-pub use compat::fuzzing;
-pub use compat::{clocks, stores, with_store};

@@ -7,9 +7,6 @@
 //! After the last operation all faults end, the cluster settles, and every key is read once at every node.
 //! These are the final reads. A check of the store's recovery may follow them.
 
-#[cfg(feature = "stores")]
-pub use crate::compat::runner::*;
-
 mod behaviours;
 mod cost;
 mod extra_faults;

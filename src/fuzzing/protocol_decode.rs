@@ -15,7 +15,7 @@ use sibcheck_clocks::{Dot, VectorClock};
 use sibcheck_libraries::Script;
 use sibcheck_server::Server;
 use sibcheck_simulator::{
-    plans::{read_plan, write_plan},
+    plans::PlanFile,
     protocol::{Case, parse_line},
     workloads::Dialect,
 };
@@ -75,10 +75,10 @@ fn files(text: &str) {
             "a script changed in a round trip"
         );
     }
-    if let Ok(plan) = read_plan(text) {
+    if let Ok(plan) = PlanFile::read(text) {
         let mut saved = Vec::new();
-        let written = write_plan(&plan, &mut saved);
-        let again = read_plan(&String::from_utf8_lossy(&saved));
+        let written = plan.write(&mut saved);
+        let again = PlanFile::read(&String::from_utf8_lossy(&saved));
         assert!(
             written.is_ok() && again.is_ok_and(|again| again == plan),
             "a plan changed in a round trip"

@@ -12,7 +12,7 @@ use sibcheck_programs::{
     driver::{Inconclusive, NodeNames, ProbeDeaths, Prober, Program, Undetected, Vocabulary},
     program_under_test::{
         Experiment, LogChecks, Logging, ProgramUnderTest, may_follow_leader, settle_real_time,
-        settle_time_on,
+        settle_time,
     },
 };
 use sibcheck_search::{Inference, Policy};
@@ -524,15 +524,16 @@ impl Probes {
             return Ok(Some("the nodes never became idle".to_owned()));
         } else {
             draft.clock_refused =
-                settle_time_on(program, &declared.machine(), requested, shape, &self.deaths)
-                    .map_err(|needed| {
+                settle_time(program, &declared.machine(), requested, shape, &self.deaths).map_err(
+                    |needed| {
                         let faults: Vec<_> =
                             needed.faults.iter().map(|fault| fault.name()).collect();
                         SettingsError::Usage(format!(
                             "{needed}; leave {} out of --faults",
                             faults.join(" and ")
                         ))
-                    })?;
+                    },
+                )?;
         }
         shape.period = declared.period.map_or(shape.period, |period| period.0);
         shape.recovery = declared.recovery.map_or(shape.recovery, |time| time.0);

@@ -36,7 +36,7 @@ fn run<W: Workload, N: Serves<W>>(
     plan: &Plan,
     purpose: Purpose,
 ) -> Result<Observed, RunError> {
-    let nodes = || InProcess::<W, N>::new(like, plan);
+    let nodes = || InProcess::<W, N>::of_store(like.into(), plan);
     let run = || check_run::<W>(plan, runner::drive(plan, &mut nodes()));
     Observed::in_process(purpose, run, || {
         let (recorded, trace) = runner::drive_traced(plan, &mut nodes());

@@ -14,11 +14,9 @@ use std::{
 };
 
 use sibcheck::workloads::Dialect;
+use sibcheck_campaign::Purpose;
 use sibcheck_checkers::Outcome;
-use sibcheck_programs::{
-    driver::Program,
-    program_under_test::{ProgramUnderTest, Purpose},
-};
+use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_simulator::{
     plans::{SeededChoices, Shape, Time, generate},
     simulation::{FaultName, Nanos},

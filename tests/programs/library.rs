@@ -7,17 +7,14 @@ use std::{path::PathBuf, time::Duration};
 
 use sibcheck::workloads::Dialect;
 use sibcheck_base::interrupt::Interrupt;
-use sibcheck_checkers::Outcome;
-use sibcheck_programs::{
-    driver::Program,
-    program_under_test::{
-        Effort, FirstFailure, ProgramCampaign, ProgramUnderTest, WantedFaults, fault_levels,
-        reproduce_and_shrink,
-    },
+use sibcheck_campaign::{
+    CampaignState, FirstFailure, Search, WantedFaults, fault_levels, reproduce_and_shrink,
 };
+use sibcheck_checkers::Outcome;
+use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_simulator::{plans::Shape, simulation::FaultName};
 
-use crate::support::{self, have};
+use crate::support::{self, have, runs::until_failure};
 
 const CORRECT: &str = "vc_store.py";
 const LOSSY: &str = "vc_store_lossy.py";
@@ -30,21 +27,11 @@ fn subject(node: &str, jobs: usize) -> ProgramUnderTest {
     ProgramUnderTest::new(Program::new(argv, Dialect::Vc, folder))
 }
 
-fn campaign(
-    subject: &ProgramUnderTest,
-    jobs: usize,
-) -> (ProgramCampaign<'_>, Option<FirstFailure>) {
+fn campaign(subject: &ProgramUnderTest, jobs: usize) -> (Search, Option<FirstFailure>) {
     let shape = Shape::of_program(Dialect::Vc, 1);
     let wanted = WantedFaults::Named(vec![FaultName::Pause]);
-    let rungs = fault_levels(&wanted, &shape.faults, true);
-    let mut campaign = ProgramCampaign::new(subject, shape, rungs, 1);
-    campaign.effort = Effort::Planned;
-    campaign.jobs = jobs;
-    for rung in &mut campaign.rungs {
-        rung.planned = 7;
-    }
-    let found = campaign.run(&Interrupt::default(), |_, _| {}).unwrap();
-    (campaign, found)
+    let levels = fault_levels(&wanted, &shape.faults, true);
+    until_failure(subject, CampaignState::new(shape, levels, 1), 7, jobs)
 }
 
 #[test]
@@ -55,13 +42,14 @@ fn the_number_of_runs_at_once_changes_nothing() {
     for node in [CORRECT, LOSSY] {
         let told = |jobs| {
             let subject = subject(node, jobs);
-            let (campaign, found) = campaign(&subject, jobs);
+            let (search, found) = campaign(&subject, jobs);
+            let campaign = search.campaign();
             let found = found.map(|found| (found.seed, found.plan, found.observed.trace));
             let shown = (subject.delivered(), subject.tolerated(), subject.leaks());
             let folder = format!("library-{node}-{jobs}");
             let text = format!(
                 "{:?} {:?} {found:?} {shown:?}",
-                campaign.tally, campaign.rungs
+                campaign.tally, campaign.levels
             );
             // The runs differ only in the nodes' folders.
             (
@@ -81,9 +69,9 @@ fn what_is_found_is_looked_for_again_and_made_smaller() {
         return;
     }
     let subject = subject(LOSSY, 0);
-    let (campaign, found) = campaign(&subject, 2);
+    let (search, found) = campaign(&subject, 2);
     let first = found.unwrap();
-    assert!(campaign.rungs.iter().any(|rung| rung.failed));
+    assert!(search.campaign().levels.iter().any(|level| level.failed));
     assert!(
         first.command.contains(&format!(" --seed {} ", first.seed)),
         "{}",
@@ -91,6 +79,7 @@ fn what_is_found_is_looked_for_again_and_made_smaller() {
     );
     let mut tries = 0;
     let again = reproduce_and_shrink(
+        1,
         &subject,
         &first,
         Some(Duration::from_mins(2)),

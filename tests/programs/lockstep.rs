@@ -15,11 +15,9 @@ use std::{
 
 use serde_json::Value as Json;
 use sibcheck::workloads::Dialect;
+use sibcheck_campaign::Purpose;
 use sibcheck_checkers::Outcome;
-use sibcheck_programs::{
-    driver::Program,
-    program_under_test::{ProgramUnderTest, Purpose},
-};
+use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_simulator::{
     plans::{SeededChoices, Shape, generate},
     simulation::{Fault, FaultKind, Nanos},

@@ -10,12 +10,9 @@ use sibcheck::workloads::{
     self, Dialect,
     siblings::{Act, CONTEXTS_AHEAD, ContextChoice},
 };
-use sibcheck_campaign::CheckedRun;
+use sibcheck_campaign::{CheckedRun, Purpose};
 use sibcheck_checkers::Outcome;
-use sibcheck_programs::{
-    driver::Program,
-    program_under_test::{ProgramUnderTest, Purpose},
-};
+use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_simulator::{
     plans::{Kinds, Plan, STRATA, SeededChoices, Shape, Step, Stratum, generate},
     runner,
@@ -23,7 +20,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::StoreName;
 
-use crate::support::{self, have, of_each};
+use crate::support::{self, have, of_each, runs};
 
 fn shape() -> Shape {
     Shape {
@@ -204,7 +201,7 @@ fn ahead(wait: u64, relay: bool) -> u64 {
         ]);
     }
     count(
-        &runner::run(StoreName::Versioned, &plan).run,
+        &runs::checked(StoreName::Versioned, &plan).run,
         CONTEXTS_AHEAD,
     )
 }

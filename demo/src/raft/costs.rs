@@ -59,7 +59,7 @@ fn idle(store: StoreName, nodes: u32, seed: u64) -> Plan {
 
 /// Runs a plan, and returns its nodes, too.
 fn run(store: StoreName, plan: &Plan) -> (InProcess<Registers, Raft>, Recorded<ObjectOf<Raft>>) {
-    let mut nodes = InProcess::new(store, plan);
+    let mut nodes = InProcess::of_store(store.into(), plan);
     let recorded = drive_until(plan, &mut nodes, END);
     (nodes, recorded)
 }

@@ -55,8 +55,8 @@ pub use probes::{
 pub use program::Program;
 pub use sibcheck_campaign::{FailureKind, NodeFailure};
 pub use status::{ClusterStatus, StartingNode};
+pub use timers::PERIODS;
 pub use timers::why_no_virtual_time;
-pub use timers::{IsolatedBehaviour, PERIODS, probe_isolated};
 pub(crate) use timers::{MAX_IDLE_PERIOD, Observation, observe_in_real_time, observe_isolated};
 use wire::Packet;
 pub use wire::Wire;

@@ -66,30 +66,11 @@ pub const PERIODS: [Nanos; 2] = [Nanos::from_millis(1), Nanos::from_millis(30_00
 /// Why some programs cannot run on a simulated clock.
 const NEVER_IDLE: &str = "a node in virtual time never became idle; it may be in a busy loop";
 
-/// The behaviour of a node that receives nothing from its peers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct IsolatedBehaviour {
-    /// The median time between its own activities; `None` for a node that only reacts to messages.
-    pub period: Option<Nanos>,
-    /// Whether it acknowledges every write. If false, it needs messages from its peers first, or its output did not
-    /// show whether it does.
-    pub answers: bool,
-}
-
 /// Probes how one node of a cluster of `nodes` nodes behaves in isolation.
 ///
 /// # Errors
 ///
 /// When the program cannot run on a simulated clock, with the reason as a sentence.
-pub fn probe_isolated(program: &Program, nodes: u32) -> Result<IsolatedBehaviour, String> {
-    let found = observe_isolated(program, &Machine::default(), nodes)?;
-    Ok(IsolatedBehaviour {
-        period: found.period(),
-        answers: found.acknowledged,
-    })
-}
-
-/// Does the same on a machine, and returns all observations.
 pub(crate) fn observe_isolated(
     program: &Program,
     machine: &Machine,
@@ -173,7 +154,7 @@ impl Observation {
         self.acknowledged && !self.timestamps.is_empty()
     }
 
-    /// See [`IsolatedBehaviour::period`].
+    /// The median time between its own activities; `None` for a node that only reacts to messages.
     pub(crate) fn period(&self) -> Option<Nanos> {
         median_gap(&self.timestamps)
     }

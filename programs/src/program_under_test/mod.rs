@@ -2,7 +2,6 @@
 //! levels; and the reproduction and shrinking of findings.
 
 mod command;
-mod compat;
 mod contention;
 mod crash_sites;
 mod experiments;
@@ -16,19 +15,12 @@ mod statistics;
 mod subject;
 mod time;
 
-pub use compat::size_runs;
 pub use contention::pace_clients;
 pub use experiments::Experiment;
 pub use log_checks::LogChecks;
 pub use logging::Logging;
 pub use shown::Shown;
-pub use sibcheck_campaign::{
-    Effort, FaultLevel, FirstFailure, Observed, Purpose, Repeats, Reproduction, WantedFaults,
-    fault_levels, had_no_effect, reproduce_and_shrink, single_level,
-};
-pub use time::{
-    NeedsVirtualTime, may_follow_leader, settle_real_time, settle_time, settle_time_on,
-};
+pub use time::{NeedsVirtualTime, may_follow_leader, settle_real_time, settle_time};
 
 use std::{
     any::Any,
@@ -48,7 +40,7 @@ use sibcheck_base::{
     registry::lock,
 };
 use sibcheck_campaign::{
-    CampaignOn, CheckedRun, LOST_COMMITS, OVERSIZED_RUNS, RunError, Subject, UNSEEN_TIMERS,
+    CheckedRun, LOST_COMMITS, OVERSIZED_RUNS, Observed, Purpose, RunError, Subject, UNSEEN_TIMERS,
     check_run,
     kept::situation_of,
     logs::{LogViolation, RETESTED_PATTERN},
@@ -108,9 +100,6 @@ pub struct ProgramUnderTest {
     /// The plan whose run is to be kept, and then that run.
     watched: Mutex<(Option<Plan>, Option<Observed>)>,
 }
-
-/// Many runs of a program.
-pub type ProgramCampaign<'a> = CampaignOn<'a, ProgramUnderTest>;
 
 impl ProgramUnderTest {
     /// A program without any runs yet.

@@ -64,26 +64,12 @@ fn is_slow(period: Nanos) -> bool {
 
 /// Chooses the time mode for the runs of a program, and detects the period of its timers unless the shape
 /// has one. In lockstep, its [`Program::timer_patience`] becomes shorter. If virtual time is not available, returns why.
+/// Nodes that die are added to `deaths`.
 ///
 /// # Errors
 ///
 /// When the shape has faults that need virtual time, and it is not available.
 pub fn settle_time(
-    program: &mut Program,
-    requested: Option<Time>,
-    shape: &mut Shape,
-) -> Result<Option<String>, NeedsVirtualTime> {
-    settle_time_on(
-        program,
-        &Machine::default(),
-        requested,
-        shape,
-        &ProbeDeaths::default(),
-    )
-}
-
-/// Does the same as [`settle_time`] for nodes on a machine. Those that die are added to `deaths`.
-pub fn settle_time_on(
     program: &mut Program,
     machine: &Machine,
     requested: Option<Time>,

@@ -12,12 +12,9 @@ use sibcheck_base::{
     outside::{Outside, OutsideLines},
     sorting::Order,
 };
-use sibcheck_campaign::{OVERSIZED_RUNS, SLOW_RUNS, THROTTLED_RUNS};
+use sibcheck_campaign::{FaultLevel, OVERSIZED_RUNS, SLOW_RUNS, THROTTLED_RUNS};
 use sibcheck_checkers::Outcome;
-use sibcheck_programs::{
-    driver::{UnknownRequest, UnsupportedKind},
-    program_under_test::FaultLevel,
-};
+use sibcheck_programs::driver::{UnknownRequest, UnsupportedKind};
 use sibcheck_search::Work;
 use sibcheck_simulator::plans::{Kind, Shape, Time};
 

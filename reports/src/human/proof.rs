@@ -3,8 +3,8 @@
 use std::fmt::{self, Write};
 
 use sibcheck_base::outside::{self, Outside, OutsideLines};
+use sibcheck_campaign::Repeats;
 use sibcheck_campaign::annotation::{self, Kind};
-use sibcheck_programs::program_under_test::Repeats;
 use sibcheck_simulator::plans::Time;
 
 use crate::{Basis, Checked, Proof, timeline::last_steps};

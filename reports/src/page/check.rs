@@ -3,8 +3,8 @@
 use crate::words::thousands;
 use maud::{Markup, html};
 use sibcheck_base::outside::{self, Outside, OutsideLines};
+use sibcheck_campaign::FaultLevel;
 use sibcheck_checkers::Outcome;
-use sibcheck_programs::program_under_test::FaultLevel;
 use sibcheck_simulator::simulation::FaultName;
 
 use crate::{

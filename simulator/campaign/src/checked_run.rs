@@ -50,28 +50,9 @@ pub enum RunError {
 /// When the history contradicts itself, which is a bug of sibcheck.
 pub fn check_run<W: Workload>(
     plan: &Plan,
-    recorded: Recorded<W::Object>,
+    Recorded { history, run }: Recorded<W::Object>,
 ) -> Result<CheckedRun, RunError> {
-    check_with(plan, recorded, W::as_calls)
-}
-
-/// The released form of [`check_run`], which does not know the workload.
-///
-/// # Errors
-///
-/// As [`check_run`].
-pub fn judged<A: Object>(plan: &Plan, recorded: Recorded<A>) -> Result<CheckedRun, RunError> {
-    check_with(plan, recorded, |history| {
-        (history as &dyn Any).downcast_ref()
-    })
-}
-
-fn check_with<A: Object>(
-    plan: &Plan,
-    Recorded { history, run }: Recorded<A>,
-    as_calls: fn(&History<A>) -> Option<&History<calls::Action>>,
-) -> Result<CheckedRun, RunError> {
-    if let (Some(options), Some(calls)) = (plan.transactions(), as_calls(&history)) {
+    if let (Some(options), Some(calls)) = (plan.transactions(), W::as_calls(&history)) {
         let history = transactions::from_calls(calls, options.level(), options.is_store_task())
             .map_err(senseless)?;
         return judged_as(plan, history, run);
@@ -279,13 +260,13 @@ impl CheckedRun {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run_and_judge;
+    use crate::{Purpose, Subject};
+    use sibcheck_built_in::{AnyRecorded, run_store};
     use sibcheck_simulator::{
         plans::{SeededChoices, Shape, demands, generate},
-        runner,
-        workloads::Dialect,
+        workloads::{Dialect, Siblings},
     };
-    use sibcheck_stores::{StoreName, faulty::Flaw};
+    use sibcheck_stores::{Store, StoreName, faulty::Flaw};
 
     #[test]
     fn a_run_on_a_busy_machine_is_unknown_unless_it_has_a_violation() {
@@ -295,9 +276,14 @@ mod tests {
         ] {
             let shape = Shape::new(store);
             let plan = generate(&shape, &mut SeededChoices::new(1), String::new());
-            let mut recorded = runner::run(store, &plan);
+            let (AnyRecorded::Siblings(mut recorded), _) = run_store(store.into(), &plan, false)
+            else {
+                unreachable!("{store} has siblings");
+            };
             recorded.run.machine_was_busy = true;
-            let checked = judged(&plan, recorded).expect("it can be judged").told;
+            let checked = check_run::<Siblings>(&plan, recorded)
+                .expect("it can be judged")
+                .told;
             assert_eq!(checked.outcome(), outcome);
             let why = checked.why_briefly(&checked.unknown()[0]);
             assert_eq!(why, "this machine was busy");
@@ -306,13 +292,14 @@ mod tests {
 
     /// The demands that an in-process store does not meet.
     fn unmet_demands(store: &str, nodes: u32) -> Vec<&'static str> {
+        let store: Store = store.parse().unwrap();
         let mut unmet = Vec::new();
         for demand in demands(&Dialect::Vc, &Shape::of_program(Dialect::Vc, nodes)) {
             let plan = Plan {
                 program: None,
                 ..demand.plan.clone()
             };
-            let checked = run_and_judge(store.parse().unwrap(), &plan).unwrap();
+            let checked = store.run(&plan, Purpose::Shrink).unwrap().judged;
             let denied = demand.denied(&*checked.told).is_some();
             if denied || checked.told.outcome() == Outcome::Violated {
                 unmet.push(demand.what);

@@ -10,7 +10,6 @@ pub mod annotation;
 mod assumptions;
 mod campaign;
 mod checked_run;
-mod compat;
 mod coverage;
 mod efficiency;
 mod evidence;
@@ -31,10 +30,7 @@ mod tally;
 
 pub use assumptions::Assumptions;
 pub use campaign::CampaignState;
-pub use checked_run::{CheckedRun, RunError, check_run, judged};
-#[cfg(feature = "stores")]
-pub use compat::stores::{Campaign, Failure, run_and_judge, run_and_judge_traced, shrink_failure};
-pub use compat::{CampaignOn, Effort};
+pub use checked_run::{CheckedRun, RunError, check_run};
 pub use coverage::{Coverage, Gap};
 pub use efficiency::PERCENTILES;
 pub use efficiency::{Delays, Efficiency, Limits, NoLimit};
@@ -43,7 +39,6 @@ pub use extra_faults::WithExtraFaults;
 pub use failure::{FailureKind, NodeFailure};
 pub use levels::add_disk_levels;
 pub use levels::{FaultLevel, WantedFaults, fault_levels, had_no_effect, single_level};
-pub use reproduce::reproduce_with;
 pub use reproduce::{Repeats, Reproduction, reproduce_and_shrink};
 pub use search::{FailedRun, OnRun, Origin, Search};
 pub use shrink_limit::{MAX_SHRINK_TIME, ShrinkLimit};

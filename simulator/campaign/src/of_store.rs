@@ -11,7 +11,7 @@ use sibcheck_stores::Store;
 use super::{CheckedRun, Observed, Purpose, RunError, Subject, check_run};
 
 /// Runs a plan on a store and checks the history. The trace is empty unless `traced`.
-pub(crate) fn run_and_check(
+fn run_and_check(
     store: Store,
     plan: &Plan,
     traced: bool,

@@ -115,7 +115,7 @@ impl<'a> Finding<'a> {
     }
 
     /// Derives shrink hints from a run. Returns `None` if the finding does not occur in it.
-    pub(super) fn shrink_hints(self, plan: &Plan, observed: &Observed) -> Option<ShrinkHints> {
+    fn shrink_hints(self, plan: &Plan, observed: &Observed) -> Option<ShrinkHints> {
         if !self.occurs_in(observed) {
             return None;
         }
@@ -156,19 +156,8 @@ pub struct Reproduction {
 
 /// Replays a finding, shrinks its plan as long as the finding occurs, and replays the smallest plan. `shrink_for`
 /// replaces the default time limit of shrinking. `progress` gets the number of smaller plans tried, and the number of
-/// operations left.
+/// operations left. It uses up to `jobs` threads.
 pub fn reproduce_and_shrink<S: Subject>(
-    subject: &S,
-    first: &FirstFailure,
-    shrink_for: Option<Duration>,
-    interrupt: &Interrupt,
-    progress: &mut dyn FnMut(u64, usize),
-) -> Reproduction {
-    reproduce_with(1, subject, first, shrink_for, interrupt, progress)
-}
-
-/// The same with up to `jobs` threads.
-pub fn reproduce_with<S: Subject>(
     jobs: usize,
     subject: &S,
     first: &FirstFailure,
@@ -438,7 +427,7 @@ impl<S: Subject> Reproducer<'_, S> {
 /// smallest plan that reproduced the finding, with its run.
 ///
 /// Further threads try the plans that come next if the first one passes. So the result does not depend on their number.
-pub(super) fn shrink<S: Subject>(
+fn shrink<S: Subject>(
     subject: &S,
     finding: Finding<'_>,
     (plan, first): (Plan, &ShrinkHints),

@@ -22,9 +22,6 @@ pub trait Subject: Sync {
     /// Whether each run of a plan is the same, so that a finding need not be confirmed by replays.
     const IS_DETERMINISTIC: bool;
 
-    /// Has no effect: threads take one run at a time.
-    const IN_A_ROW: u64 = 1;
-
     /// The subject's name in messages.
     fn name(&self) -> String;
 

@@ -189,15 +189,23 @@ pub fn demands(dialect: &Dialect, shape: &Shape) -> Vec<Demand> {
 
 #[cfg(test)]
 mod tests {
-    use crate::runner;
-    use sibcheck_stores::StoreName;
+    use sibcheck_stores::{Replica, StoreName, VersionedStore};
 
     use super::*;
+    use crate::{
+        runner::drive_store,
+        workloads::{Siblings, siblings::TaggedValue},
+    };
 
     #[test]
     fn operations_follow_each_other_unless_they_begin_at_once() {
         for demand in demands(&Dialect::Vc, &Shape::of_program(Dialect::Vc, 1)) {
-            let recorded = runner::run(StoreName::Versioned, &demand.plan);
+            let recorded = drive_store::<Siblings, Replica<VersionedStore<TaggedValue>>>(
+                StoreName::Versioned.into(),
+                &demand.plan,
+                false,
+            )
+            .0;
             let planned = &recorded.history.operations[..recorded.run.planned];
             for pair in planned.windows(2) {
                 let at_once = pair[0].invoked == pair[1].invoked;

@@ -260,8 +260,11 @@ mod tests {
 
     use super::super::{SeededChoices, Shape, generate};
     use super::*;
-    use crate::plans::read_plan;
     use crate::workloads::siblings;
+
+    fn read_plan(text: &str) -> Result<Plan, PlanError> {
+        Ok(PlanFile::read(text)?.plan)
+    }
 
     fn text() -> String {
         let shape = Shape::new(StoreName::Dotted);

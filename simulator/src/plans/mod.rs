@@ -52,7 +52,6 @@ mod vocabulary;
 #[cfg(feature = "fuzzing")]
 pub use crate::choices::ByteChoices;
 pub use crate::choices::{Choices, SeededChoices};
-pub use crate::compat::plans::*;
 pub use crate::workloads::Act;
 pub use demands::{Demand, Denied, demands};
 pub use error::PlanError;
@@ -75,7 +74,7 @@ pub use schedule::Schedule;
 pub use servers::{NetworkKind, UnknownNetwork};
 pub use setup::{Guarantee, Setup};
 pub use shape::{Conditions, Shape};
-pub use shrink::{Position, ShrinkHints, Shrinker, Shrunk, shrink, shrink_on};
+pub use shrink::{Position, ShrinkHints, Shrinker, Shrunk};
 pub use strata::{STRATA, Stratum, fewest_runs};
 #[cfg(feature = "fuzzing")]
 pub use strategy::{PlanStrategy, plans};

@@ -9,7 +9,6 @@ mod error_code;
 mod message;
 mod template;
 
-pub use crate::compat::protocol::*;
 #[cfg(feature = "programs")]
 pub use conformance::{Case, CaseError};
 #[cfg(feature = "programs")]

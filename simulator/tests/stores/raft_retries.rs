@@ -2,14 +2,15 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
+use sibcheck_built_in::{AnyRecorded, run_store};
 use sibcheck_checkers::{Invariant, Object, Outcome, transactions::from_calls};
 use sibcheck_simulator::{
-    nodes::InProcess,
+    nodes::{InProcess, SimulatedRegionNode},
     plans::{Plan, SeededChoices, Shape, generate},
-    runner::{RETRIED_WRITES, Recorded, drive, run_registers, run_transactions},
+    runner::{RETRIED_WRITES, Recorded, drive},
     workloads::Registers,
 };
-use sibcheck_stores::{StoreName, raft::Raft};
+use sibcheck_stores::StoreName;
 
 fn plan(shape: &Shape, seed: u64) -> Plan {
     generate(shape, &mut SeededChoices::new(seed), String::new())
@@ -23,13 +24,13 @@ fn judged<A: Object>(plan: &Plan, recorded: &Recorded<A>) -> (Outcome, Vec<Invar
 }
 
 fn run(store: StoreName, plan: &Plan) -> (Outcome, Vec<Invariant>) {
-    if store.takes_transactions() {
-        let Recorded { history, run } = run_transactions(store, plan);
-        let history = from_calls(&history, None, false).unwrap();
-        judged(plan, &Recorded { history, run })
-    } else {
-        judged(plan, &run_registers(store, plan))
-    }
+    let (AnyRecorded::Transactions(Recorded { history, run }), _) =
+        run_store(store.into(), plan, false)
+    else {
+        unreachable!("{store} takes transactions");
+    };
+    let history = from_calls(&history, None, false).unwrap();
+    judged(plan, &Recorded { history, run })
 }
 
 #[test]
@@ -43,12 +44,13 @@ fn transactions_of_the_correct_store_are_whole() {
 
 #[test]
 fn what_clients_send_again_is_carried_out_once() {
-    let store = "raft".parse().unwrap();
+    let store: StoreName = "raft".parse().unwrap();
     let shape = Shape::new(store);
     let mut runs_with_retries = 0;
     for seed in 0..60 {
         let plan = plan(&shape, seed);
-        let mut nodes = InProcess::<Registers, Raft>::new(store, &plan).asked_again();
+        let mut nodes = InProcess::<Registers, SimulatedRegionNode>::of_store(store.into(), &plan)
+            .asked_again();
         let recorded = drive(&plan, &mut nodes);
         let (outcome, violated) = judged(&plan, &recorded);
         assert_eq!(outcome, Outcome::Valid, "seed {seed}: {violated:?}");

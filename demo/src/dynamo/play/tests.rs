@@ -5,10 +5,12 @@ use super::*;
 use sibcheck_checkers_core::Outcome;
 use sibcheck_simulator::{
     choices::{Choices, SeededChoices},
-    plans::{read_plan, write_plan},
+    plans::{PlanFile, write_plan},
     runner,
     simulation::{Nanos, Purpose},
+    workloads::{Siblings, siblings::TaggedValue},
 };
+use sibcheck_stores::dynamo::Dynamo;
 
 fn begun(store: &str, nodes: u32) -> Play {
     Play::new(store.parse().unwrap(), nodes, 3).unwrap()
@@ -68,8 +70,11 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
         }
         let mut saved = Vec::new();
         write_plan(&play.plan().unwrap(), &mut saved).unwrap();
-        let read = read_plan(std::str::from_utf8(&saved).unwrap()).unwrap();
-        let run = runner::run(play.store(), &read);
+        let read = PlanFile::read(std::str::from_utf8(&saved).unwrap())
+            .unwrap()
+            .plan;
+        let (run, _) =
+            runner::drive_store::<Siblings, Dynamo<TaggedValue>>(play.store().into(), &read, false);
         let asked = &run.history.operations[..play.operations().len()];
         assert_eq!(asked, play.operations(), "{store}, seed {seed}");
         assert_eq!(play.judge().unwrap().told.outcome(), Outcome::Valid);

@@ -46,11 +46,6 @@ impl Survey {
 }
 
 impl Prober {
-    /// Whether nodes send messages to each other, by themselves or when a client writes or reads.
-    pub fn talk_to_each_other(&mut self) -> bool {
-        self.survey().sends_to_peers
-    }
-
     /// Keeps the current names of the nodes, unless the program does better with the other usual ones.
     pub fn choose_names(&mut self) -> Survey {
         let (names, first) = (self.program.names.clone(), self.survey());

@@ -450,7 +450,7 @@ fn digest(plan: &Plan) -> u64 {
     sink.0.finish()
 }
 
-/// What [`shrink`] found.
+/// The result of shrinking.
 #[derive(Clone, Debug)]
 pub struct Shrunk {
     /// The smallest plan that still fails.
@@ -459,35 +459,25 @@ pub struct Shrunk {
     pub tries: u64,
 }
 
-/// Shrinks a failing plan. `sighting` is what its run showed. `fails` runs a plan and, if it still
-/// fails, returns what that run showed. `go_on` gets the number of tries so far and returns whether
-/// to continue.
-pub fn shrink(
-    failing: Plan,
-    hints: &ShrinkHints,
-    fails: impl FnMut(&Plan) -> Option<ShrinkHints>,
-    go_on: impl FnMut(u64) -> bool,
-) -> Shrunk {
-    shrink_on(NetworkKind::Simulated, failing, hints, fails, go_on)
-}
-
-/// Like [`shrink`], for runs on a network. Those in namespaces are slow, so fewer edits are tried.
-pub fn shrink_on(
+/// Shrinks a failing plan, with the hints of its run. `fails` runs a plan and, if it still fails, returns the hints of that
+/// run. `go_on` gets the number of tries so far and returns whether to continue.
+#[cfg(test)]
+fn shrink(
     network: NetworkKind,
     failing: Plan,
-    sighting: &ShrinkHints,
+    hints: &ShrinkHints,
     mut fails: impl FnMut(&Plan) -> Option<ShrinkHints>,
     mut go_on: impl FnMut(u64) -> bool,
 ) -> Shrunk {
     let mut tries = 0;
-    let mut shrinker = Shrinker::on(network, failing, sighting);
+    let mut shrinker = Shrinker::on(network, failing, hints);
     while go_on(tries) {
         let Some(plan) = shrinker.propose() else {
             break;
         };
         tries += 1;
-        if let Some(sighting) = fails(plan) {
-            shrinker.accept(&sighting);
+        if let Some(hints) = fails(plan) {
+            shrinker.accept(&hints);
         }
     }
     Shrunk {
@@ -518,7 +508,13 @@ mod tests {
     fn shrinking_leaves_only_what_the_failure_needs() {
         assert!(deletes(&plan()) >= 2, "the seed should give two deletes");
         let fails = |plan: &Plan| (deletes(plan) >= 2).then(ShrinkHints::default);
-        let shrunk = shrink(plan(), &ShrinkHints::default(), fails, |_| true);
+        let shrunk = shrink(
+            NetworkKind::Simulated,
+            plan(),
+            &ShrinkHints::default(),
+            fails,
+            |_| true,
+        );
         assert_eq!(shrunk.plan.operations(), 2);
         assert!(shrunk.plan.faults.is_empty());
         assert!(shrunk.plan.clients.len() <= 2);
@@ -537,7 +533,7 @@ mod tests {
         for network in [NetworkKind::Simulated, NetworkKind::Namespaces] {
             for needed in [[0; 3], [3, 2, 1]] {
                 let fails = |plan: &Plan| (slowness(plan) >= needed).then(ShrinkHints::default);
-                let shrunk = shrink_on(
+                let shrunk = shrink(
                     network,
                     plan.clone(),
                     &ShrinkHints::default(),
@@ -561,7 +557,13 @@ mod tests {
         };
         plan.faults = (0..5).map(crash).collect();
         let fails = |plan: &Plan| plan.faults.contains(&crash(3)).then(ShrinkHints::default);
-        let shrunk = shrink(plan, &ShrinkHints::default(), fails, |tries| tries < 8);
+        let shrunk = shrink(
+            NetworkKind::Simulated,
+            plan,
+            &ShrinkHints::default(),
+            fails,
+            |tries| tries < 8,
+        );
         assert_eq!(shrunk.plan.faults, [crash(3)]);
     }
 
@@ -569,7 +571,14 @@ mod tests {
     fn a_bound_on_tries_is_kept() {
         let fails = |_: &Plan| Some(ShrinkHints::default());
         assert_eq!(
-            shrink(plan(), &ShrinkHints::default(), fails, |tries| tries < 7).tries,
+            shrink(
+                NetworkKind::Simulated,
+                plan(),
+                &ShrinkHints::default(),
+                fails,
+                |tries| tries < 7
+            )
+            .tries,
             7
         );
     }

@@ -185,7 +185,7 @@ impl Excerpt {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{ShrinkHints, shrink_on};
+    use super::super::{ShrinkHints, shrink};
     use super::*;
     use crate::{
         plans::{NetworkKind, Plan, Schedule, SeededChoices, Shape},
@@ -218,7 +218,7 @@ mod tests {
                     .any(|link| link.to == follower && link.latency.longest() > GAP);
                 (lags && plan.clients.get(1)?[0].node == follower).then(ShrinkHints::default)
             };
-            let shrunk = shrink_on(schedule.network, plan.clone(), &hints, fails, |tries| {
+            let shrunk = shrink(schedule.network, plan.clone(), &hints, fails, |tries| {
                 tries < 7
             });
             assert_eq!(shrunk.plan.size(), (2, 0));
@@ -245,7 +245,7 @@ mod tests {
             ..ShrinkHints::default()
         };
         let fails = |_: &Plan| Some(ShrinkHints::default());
-        let excerpt = shrink_on(schedule.network, plan, &hints, fails, |tries| tries < 1).plan;
+        let excerpt = shrink(schedule.network, plan, &hints, fails, |tries| tries < 1).plan;
         assert!(excerpt.operations() <= 2);
         let [kept] = &excerpt.faults[..] else {
             panic!("{:?}", excerpt.faults)

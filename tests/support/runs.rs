@@ -1,0 +1,93 @@
+//! Runs of a subject in this process, without the command line. `examples/shrink_sizes.rs` includes this file.
+#![allow(dead_code, reason = "no program needs all of it")]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::time::Duration;
+
+use sibcheck_base::interrupt::Interrupt;
+use sibcheck_campaign::{
+    CampaignState, CheckedRun, FirstFailure, Purpose, Search, Subject, Tally, reproduce_and_shrink,
+    schedule::Request, single_level,
+};
+use sibcheck_checkers::{History, history::Action};
+use sibcheck_search::StopRule;
+use sibcheck_simulator::plans::{Plan, Shape, Shrunk};
+use sibcheck_stores::{Store, StoreName};
+
+/// Makes this many runs at each fault level, or fewer if one fails.
+pub(crate) fn until_failure(
+    subject: &impl Subject,
+    campaign: CampaignState,
+    runs: u64,
+    jobs: usize,
+) -> (Search, Option<FirstFailure>) {
+    let mut request = Request::default();
+    request.runs.push(runs);
+    let rule = StopRule::until_finding(Interrupt::default());
+    let mut search = Search::new(subject, campaign, request, rule, jobs);
+    let mut failure = None;
+    while failure.is_none() && !search.progress().is_finished {
+        failure = search.advance(subject, Box::new(|_, _| {})).pop();
+    }
+    assert_eq!(search.error, None);
+    (search, failure.map(|(first, _)| first))
+}
+
+/// Runs of a built-in store from consecutive seeds, with all faults of their bounds at once.
+pub(crate) struct Runs {
+    pub(crate) store: StoreName,
+    pub(crate) shape: Shape,
+    pub(crate) seed: u64,
+    pub(crate) runs: u64,
+    pub(crate) threads: usize,
+}
+
+impl Runs {
+    /// The plan of the run with this seed.
+    pub(crate) fn plan(&self, seed: u64) -> Plan {
+        Store::from(self.store).plan(seed, &self.shape)
+    }
+
+    /// Makes them, up to the first failure.
+    pub(crate) fn run(&self) -> (Tally, Option<FirstFailure>) {
+        let levels = single_level(self.shape.faults.clone(), self.shape.bursts);
+        let campaign = CampaignState::new(self.shape.clone(), levels, self.seed);
+        let (search, failure) =
+            until_failure(&Store::from(self.store), campaign, self.runs, self.threads);
+        (search.campaign().tally.clone(), failure)
+    }
+}
+
+/// Runs a plan on a store, and checks the history.
+pub(crate) fn checked(store: impl Into<Store>, plan: &Plan) -> CheckedRun {
+    store.into().run(plan, Purpose::Shrink).unwrap().judged
+}
+
+/// The history of a plan's run on a store of siblings.
+pub(crate) fn history_of(store: impl Into<Store>, plan: &Plan) -> History {
+    let run = checked(store, plan);
+    History::clone(&run.told.of::<Action>().unwrap().history)
+}
+
+/// Shrinks a failure of a store, with at most `most` tries.
+pub(crate) fn shrink(store: impl Into<Store>, failure: &FirstFailure, most: u64) -> Shrunk {
+    let interrupt = Interrupt::default();
+    let mut before_try = |tries, _| {
+        if tries + 1 >= most {
+            interrupt.cancel();
+        }
+    };
+    let limit = Some(Duration::from_hours(1));
+    let found = reproduce_and_shrink(
+        1,
+        &store.into(),
+        failure,
+        limit,
+        &interrupt,
+        &mut before_try,
+    );
+    Shrunk {
+        plan: found.smallest.unwrap().0,
+        tries: found.tries,
+    }
+}
