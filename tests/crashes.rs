@@ -63,13 +63,6 @@ fn a_check_of_one_run_reaches_rare_operations_and_starts() {
             .run(&format!("sibcheck replay {} {plan}", bin("journal")))
             .expect(0, &[]);
     }
-    let earlier = r#"sed 's/"revision": [0-9]*/"revision": 2/' of-trusts-tail/program-*/plan.json >earlier.json"#;
-    folder
-        .run(&format!(
-            "{earlier}; sibcheck replay {} earlier.json",
-            bin("journal trusts-tail")
-        ))
-        .expect(0, &[]);
 }
 
 #[test]

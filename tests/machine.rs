@@ -482,29 +482,3 @@ fn as_process_one_sibcheck_reaps_orphans_and_keeps_its_exit_code() {
     run(&folder, &format!("{check} {}", bin("Command sh orphan"))).expect(0, &["VALID"]);
     run(&folder, &format!("{check} {}", bin("Command false"))).expect(4, &[]);
 }
-
-#[test]
-fn plans_of_the_first_revision_keep_their_traces() {
-    let Some(folder) = folder("legacy") else {
-        return;
-    };
-    for name in ["Stamps", "GroupCommit", "Peers"] {
-        let read = |file| {
-            fs::read_to_string(format!(
-                "{ROOT}/tests/released/as_of_46f726c/traces/{name}.{file}"
-            ))
-            .unwrap()
-        };
-        let file = PlanFile::read(&read("json")).unwrap();
-        let mut subject = subject_for(&folder, name, &file);
-        assert_eq!(
-            subject.run(&file.plan, Purpose::Repeat).unwrap().trace,
-            read("jsonl")
-        );
-        subject.machine = Machine::default();
-        assert_ne!(
-            subject.run(&file.plan, Purpose::Repeat).unwrap().trace,
-            read("jsonl")
-        );
-    }
-}

@@ -25,8 +25,8 @@ const STORE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/tcp_store.
 pub(crate) fn cluster() -> Option<Namespaces> {
     let names = ["n1", "n2", "n3"].map(str::to_owned).to_vec();
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("no-such-folder/cluster");
-    match Namespaces::create(Some(SIBCHECK.as_ref()), names, &folder) {
-        Ok(cluster) => Some(cluster),
+    match Namespaces::create(Some(SIBCHECK.as_ref()), names, &folder, &[], false) {
+        Ok((cluster, _)) => Some(cluster),
         Err(error) if error.to_string().contains("sudo") && std::env::var_os("CI").is_none() => {
             crate::support::skip(&format!("network namespaces: {error}"));
             None

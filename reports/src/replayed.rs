@@ -14,6 +14,7 @@ use crate::{
 
 /// The results of `sibcheck replay`.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Replayed {
     /// The cases that were judged.
     pub judged: Vec<(CaseFile, Judged)>,
@@ -31,6 +32,8 @@ pub struct Replayed {
     pub has_fallen_back: bool,
     /// Whether a plan has passed after a single run in real time.
     pub has_passed_in_real_time: bool,
+    /// Whether a plan that was saved under other rules has not failed, nor have its variations.
+    pub has_passed_under_other_rules: bool,
 }
 
 /// What a report says of the run of a plan, besides its verdict.
@@ -46,18 +49,19 @@ pub struct ReplayedRun {
 
 impl Replayed {
     /// Why the verdicts may be weaker than they seem.
-    pub(super) fn caveats(&self) -> &'static [&'static str] {
+    pub(super) fn caveats(&self) -> Vec<&'static str> {
+        let mut caveats = Vec::new();
         if self.has_fallen_back {
-            &[NO_VIRTUAL_TIME]
+            caveats.push(NO_VIRTUAL_TIME);
         } else if self.has_passed_in_real_time {
-            &[
-                "a plan passed once in real time, where runs differ; `sibcheck keep` makes it a case that is run several times",
-            ]
+            caveats.push("a plan passed once in real time, where runs differ; `sibcheck keep` makes it a case that is run several times");
         } else if self.has_random_addresses {
-            &[RANDOM_ADDRESSES]
-        } else {
-            &[]
+            caveats.push(RANDOM_ADDRESSES);
         }
+        if self.has_passed_under_other_rules {
+            caveats.push("a plan was saved under other rules of virtual time, so it may miss its bug; its variations ran too, and none failed");
+        }
+        caveats
     }
 
     /// The proof of a script that failed; empty for any other case.

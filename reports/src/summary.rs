@@ -353,7 +353,7 @@ fn replay(replayed: &Replayed) -> Vec<Item> {
     });
     let mut items: Vec<_> = of_case.chain(unreadable).chain(kept).collect();
     if let Some(last) = items.last_mut() {
-        last.line += &warnings(replayed.caveats());
+        last.line += &warnings(&replayed.caveats());
     }
     items
 }

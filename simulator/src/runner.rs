@@ -522,7 +522,10 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     }
 
     fn start(&mut self) {
-        self.simulation.carries_packets = self.nodes.have_relayed_sockets();
+        if self.nodes.have_relayed_sockets() {
+            // For servers, this is half of their failover time.
+            self.simulation.carry_packets(self.plan.settle_ns);
+        }
         self.simulation.set_rules(self.nodes.fault_rules());
         for node in 0..self.plan.nodes {
             self.nodes.start(node, &mut self.out);

@@ -44,7 +44,7 @@ use crate::{
 #[command(after_help = "\
 A case passes if it is valid, or if it gets the verdict that its file expects. A kept case also runs \
 its plan as it was before shrinking, and variations of its timing. To run one plan alone, name its file; \
-only a race then still gets its variations. That run, and any that fails, is saved in sibcheck-results/replays.
+only a race, or a plan that was saved under other rules, then still gets its variations. That run, and any that fails, is saved in sibcheck-results/replays.
 
 Examples:
   sibcheck replay
@@ -368,6 +368,9 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
     replayed.has_random_addresses =
         workers.iter().any(|worker| worker.has_traced) && sibcheck_process::addresses_stay_random();
     replayed.has_passed_in_real_time = workers.iter().any(|worker| worker.has_passed_in_real_time);
+    replayed.has_passed_under_other_rules = workers
+        .iter()
+        .any(|worker| worker.has_passed_under_other_rules);
     replayed.has_fallen_back = has_fallen_back();
     let is_empty = replayed.judged.is_empty() && replayed.unreadable.is_empty();
     // There may be fewer cases than parts.

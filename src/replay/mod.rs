@@ -97,6 +97,8 @@ pub(crate) struct Worker<'a> {
     pub(crate) has_traced: bool,
     /// Whether a plan has passed after a single run in real time.
     pub(crate) has_passed_in_real_time: bool,
+    /// Whether a plan that was saved under other rules has not failed, nor have its variations.
+    pub(crate) has_passed_under_other_rules: bool,
 }
 
 impl<'a> Worker<'a> {
@@ -119,6 +121,7 @@ impl<'a> Worker<'a> {
             runners: BTreeMap::new(),
             has_traced: false,
             has_passed_in_real_time: false,
+            has_passed_under_other_rules: false,
         }
     }
 
@@ -182,7 +185,10 @@ impl<'a> Worker<'a> {
                     .filter(|_| case.source.is_kept && case.saved.kind == Kind::Plan);
                 let verdict = as_kept
                     .and_then(|kept| self.judge_kept(kept, &case.source.programs).transpose());
-                (verdict.unwrap_or_else(|| self.judge_with_race(case)), None)
+                (
+                    verdict.unwrap_or_else(|| self.judge_with_variations(case)),
+                    None,
+                )
             }
         };
         let verdict = match kept {
@@ -246,6 +252,8 @@ impl<'a> Worker<'a> {
         let replay = kept
             .replay(subject, self.threads)
             .map_err(|error| Failure::machine(format!("{path}: {error}")))?;
+        self.has_passed_under_other_rules |=
+            kept.file.setup.had_other_rules && !matches!(replay, Replay::Failed(_));
         let KeptFailure {
             first,
             extra_faults,
@@ -292,14 +300,16 @@ impl<'a> Worker<'a> {
         })
     }
 
-    /// Judges a file. If the plan of a race passes, it is also run as a kept case is: any edit may move the preemption.
-    fn judge_with_race(&mut self, case: &Case<'_>) -> Result<Judged, Failure> {
+    /// Judges a file. A plan that passes is also run as a kept case is, if it is that of a race, since any edit may move the
+    /// preemption, or if it was saved under other rules.
+    fn judge_with_variations(&mut self, case: &Case<'_>) -> Result<Judged, Failure> {
         let judged = self.judge_file(case)?;
-        let is_race = |(file, _): &mut (PlanFile, Observed)| {
-            file.setup.preempts_threads && file.plan.violated.is_some()
+        let is_fragile = |(file, _): &mut (PlanFile, Observed)| {
+            file.setup.had_other_rules
+                || file.setup.preempts_threads && file.plan.violated.is_some()
         };
         let has_passed = judged.outcome == Outcome::Valid;
-        let Some(run) = self.run.take_if(|run| has_passed && is_race(run)) else {
+        let Some(run) = self.run.take_if(|run| has_passed && is_fragile(run)) else {
             return Ok(judged);
         };
         let kept = KeptCase {

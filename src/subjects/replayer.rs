@@ -10,7 +10,7 @@ use sibcheck_campaign::kept::KeptPlan;
 use sibcheck_checkers::Claim;
 use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_reports::exit::Failure;
-use sibcheck_simulator::plans::{Guarantee, Machine, PlanFile, Time};
+use sibcheck_simulator::plans::{Guarantee, PlanFile, Time};
 
 use super::program::{falls_back, look_up};
 use crate::{
@@ -45,7 +45,7 @@ impl Replayer {
             setup.localhost_ports = ports.clone();
         }
         if flags.date.is_some() || flags.only_env.is_some() {
-            flags.configure_machine(setup.machine.get_or_insert_with(Machine::legacy));
+            flags.configure_machine(setup.machine.get_or_insert_default());
         }
         setup.node_names = flags
             .node_names

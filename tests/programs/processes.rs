@@ -28,6 +28,10 @@ use sibcheck_process::{
 
 const SOON: Duration = Duration::from_secs(10);
 
+fn spawn(launch: &Launch) -> Result<Process, ExternalError> {
+    Process::spawn(launch, &sibcheck_process::SpawnOptions::default())
+}
+
 /// A folder that is removed at the end of the test.
 struct Scratch(PathBuf);
 
@@ -80,7 +84,7 @@ impl Node {
             return None;
         }
         let scratch = Scratch::new();
-        let mut process = Process::spawn(&scratch.launch(argv)).expect("start");
+        let mut process = spawn(&scratch.launch(argv)).expect("start");
         process.set_patience(SOON);
         let mut out = Vec::new();
         assert_eq!(process.settle(&mut out).expect("settle"), Idle::Reached);
@@ -304,7 +308,7 @@ fn closed_pipes_of_a_living_program_are_named() {
         ),
     ] {
         let scratch = Scratch::new();
-        let Ok(mut process) = Process::spawn(&scratch.launch(&["python3", "-c", program])) else {
+        let Ok(mut process) = spawn(&scratch.launch(&["python3", "-c", program])) else {
             crate::support::skip("python3");
             return;
         };
@@ -831,7 +835,7 @@ fn programs_that_cannot_start_are_explained() {
         (vec![&*plain], "chmod +x"),
         (vec!["/tmp"], "it is a folder"),
     ] {
-        let error = Process::spawn(&scratch.launch(&argv))
+        let error = spawn(&scratch.launch(&argv))
             .expect_err("no start")
             .to_string();
         assert!(
@@ -840,7 +844,7 @@ fn programs_that_cannot_start_are_explained() {
         );
     }
     Command::new("chmod").args(["+x", &plain]).status().unwrap();
-    let error = Process::spawn(&scratch.launch(&[&plain]))
+    let error = spawn(&scratch.launch(&[&plain]))
         .expect_err("no start")
         .to_string();
     assert!(error.contains("#!"), "{error}");
@@ -852,7 +856,7 @@ fn a_guarded_program_behaves_the_same() {
     let guard = env!("CARGO_BIN_EXE_sibcheck");
     let mut launch = scratch.launch(&["sh", "-c", "while read x; do echo $x; done"]);
     launch.guard = Some(guard.into());
-    let mut process = Process::spawn(&launch).expect("start");
+    let mut process = spawn(&launch).expect("start");
     let mut out = Vec::new();
     for number in 0..100 {
         out.clear();
@@ -943,9 +947,8 @@ fn who_may_not_run_is_known_to_be_held_up() {
         return;
     }
     let scratches: Vec<Scratch> = (0..6).map(|_| Scratch::new()).collect();
-    let start = |scratch: &Scratch, program| {
-        Process::spawn(&scratch.launch(&["sh", "-c", program])).expect("start")
-    };
+    let start =
+        |scratch: &Scratch, program| spawn(&scratch.launch(&["sh", "-c", program])).expect("start");
     let (resting, busy) = scratches.split_first().unwrap();
     let resting = start(resting, "read line");
     let mut here = CpuSet::new();

@@ -9,7 +9,8 @@ use crate::support::{have, replay_saved};
 /// Asserts that a plan fails on one program and passes on the other.
 fn assert_tells_apart(plan: &str, buggy: &str, correct: &str, invariant: &str) {
     replay_saved(plan, buggy).expect(1, &["violated: ", invariant]);
-    replay_saved(plan, correct).expect(0, &[]);
+    let said = replay_saved(plan, correct).expect(0, &[]);
+    assert!(!said.stdout.contains("other rules"), "{said:?}");
 }
 
 fn served(store: &str) -> String {
@@ -20,12 +21,19 @@ fn served(store: &str) -> String {
 fn served_stores() {
     for (bug, correct, invariant) in [
         ("double-vote", "raft", "linearizability"),
-        ("follower-reads", "raft", "bounded staleness"),
         ("views-disagree", "dynamo", "regular reads"),
     ] {
         let buggy = served(&format!("faulty:{bug}"));
         assert_tells_apart(bug, &buggy, &served(correct), invariant);
     }
+}
+
+/// This plan is of the first revision, and by itself misses its bug on today's machine.
+#[test]
+fn a_plan_that_was_saved_under_other_rules_gets_its_variations() {
+    replay_saved("follower-reads", &served("faulty:follower-reads"))
+        .expect(1, &["violated: bounded staleness; in variation"]);
+    replay_saved("follower-reads", &served("raft")).expect(0, &["saved under other rules"]);
 }
 
 #[test]

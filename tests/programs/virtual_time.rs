@@ -65,7 +65,7 @@ impl Traced {
                 storage: true,
             }),
         };
-        let mut process = Process::spawn_with(&launch, &SpawnOptions::default()).expect("start");
+        let mut process = Process::spawn(&launch, &SpawnOptions::default()).expect("start");
         process.set_patience(Duration::from_secs(20));
         Self {
             process,

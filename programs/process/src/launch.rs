@@ -21,16 +21,9 @@ const GOMAXPROCS: &str = "GOMAXPROCS";
 
 /// How a program is started, besides what its [`Launch`] says.
 #[derive(Clone, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct SpawnOptions {
     /// What it is to the tracer.
     pub role: Role,
-    /// Whether it is traced by the first revision of the rules, for a plan that was saved with them.
-    pub has_legacy_rules: bool,
-    /// Whether its files have the machine's times, and only some changes are crash points, as before the fourth revision.
-    pub has_legacy_files: bool,
-    /// Whether a synchronous write syncs its whole file, and descriptors 0 to 2 are never files, as before the fifth revision.
-    pub has_legacy_writes: bool,
     /// Whether a power loss can leave a part of an unsynced write.
     pub tears_writes: bool,
     /// Whether the sites of its file operations are recorded.

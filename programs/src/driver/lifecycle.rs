@@ -271,7 +271,7 @@ impl<W: Workload> External<'_, W> {
             None if self.preempts_threads => Role::PreemptibleNode,
             None => Role::Node,
         };
-        let mut process = Process::spawn_with(&launch, &options)?;
+        let mut process = Process::spawn(&launch, &options)?;
         self.status.on_spawn(&launch.name, launch.stderr_file);
         self.recorder.on_spawn(node, &process);
         process.open_log(&launch.folder)?;
@@ -417,7 +417,7 @@ impl<W: Workload> External<'_, W> {
         if let Some((_, death)) = at {
             member.death = death;
         }
-        member.crash_point = nth.filter(|_| self.fault_rules.crashes_starts);
+        member.crash_point = nth.filter(|_| self.fault_rules.in_virtual_time);
         member
             .process
             .as_mut()

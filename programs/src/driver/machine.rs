@@ -23,28 +23,21 @@ const SEND_PERCENTS: [u64; 4] = [0, 1, 3, 10];
 impl<W: Workload> External<'_, W> {
     /// Makes the nodes of a plan start on this machine. In a probe, no call takes time and no write is torn.
     pub(crate) fn use_machine(&mut self, machine: &Machine, plan: &Plan, is_probe: bool) {
-        let is_current = !machine.has_legacy_faults();
         self.spawn_options = spawn_options(machine);
         if !is_probe {
             self.spawn_options.work_times = work_times(machine, plan);
-            self.spawn_options.tears_writes = is_current;
-            self.spawn_options.records_sites = is_current;
+            self.spawn_options.tears_writes = true;
+            self.spawn_options.records_sites = true;
         }
         if let Some(time) = self.time.simulated_mut() {
-            self.fault_rules.crashes_starts = is_current;
-            self.fault_rules.awaits_stops = is_current;
-            self.fault_rules.overlaps_final_reads = !machine.has_legacy_writes();
-            // For servers, this is half of their failover time.
-            self.fault_rules.packet_window = is_current.then_some(plan.settle_ns);
+            self.fault_rules.in_virtual_time = true;
             let mut names = plan.faults.iter().map(|fault| fault.what.name());
-            if is_current
-                && names.any(|name| matches!(name, FaultName::Crash | FaultName::PowerLoss))
-            {
+            if names.any(|name| matches!(name, FaultName::Crash | FaultName::PowerLoss)) {
                 time.crash_points = (0..plan.nodes).collect();
             }
 
             time.clocks = (0..plan.nodes).map(|node| machine.clock(node)).collect();
-            time.now = machine.start_time(plan);
+            time.now = Machine::start_time(plan);
         }
     }
 
@@ -83,12 +76,10 @@ impl<W: Workload> External<'_, W> {
 
 /// The options for a node whose work takes no time.
 pub(super) fn spawn_options(machine: &Machine) -> SpawnOptions {
-    let mut options = SpawnOptions::default();
-    options.has_legacy_rules = machine.is_legacy();
-    options.has_legacy_files = machine.has_legacy_files();
-    options.has_legacy_writes = machine.has_legacy_writes();
-    options.variables = machine.env.as_ref().map(|env| env.as_map().clone());
-    options
+    SpawnOptions {
+        variables: machine.env.as_ref().map(|env| env.as_map().clone()),
+        ..SpawnOptions::default()
+    }
 }
 
 /// How long calls take in the run of a plan.

@@ -101,7 +101,7 @@ impl<W: Workload> External<'_, W> {
                 continue;
             };
             // A real cluster is older than the kernel's delay of writeback.
-            if !is_restart && !self.spawn_options.has_legacy_files {
+            if !is_restart {
                 process.sync_files();
             }
             if member.paused {

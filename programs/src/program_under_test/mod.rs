@@ -158,7 +158,7 @@ impl ProgramUnderTest {
         subject.localhost_ports = file.setup.localhost_ports.clone();
         subject.preempts_threads = file.setup.preempts_threads;
         subject.set_recovery_check(file.setup.checks_recovery);
-        subject.machine = file.setup.machine.clone().unwrap_or_else(Machine::legacy);
+        subject.machine = file.setup.machine.clone().unwrap_or_default();
         let patterns = file
             .setup
             .log_patterns

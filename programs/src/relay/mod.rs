@@ -61,8 +61,6 @@ pub(crate) enum HostState {
     Killed,
     /// It has no power, and is silent.
     Off,
-    /// It resets all connections, as any dead node does in the first revision of the rules.
-    Resetting,
 }
 
 /// The pending work for one node.
@@ -179,10 +177,7 @@ impl Relay {
                 self.abort(earlier);
             }
         }
-        if matches!(
-            self.hosts[flow.peer as usize].state,
-            HostState::Killed | HostState::Resetting
-        ) {
+        if self.hosts[flow.peer as usize].state == HostState::Killed {
             self.abort(client.other());
         }
     }
@@ -309,9 +304,7 @@ impl Relay {
             self.on_packet(node, peer, &packet);
         }
         for (flow, id) in self.ends_of(node) {
-            if state == HostState::Resetting {
-                self.abort(id);
-            } else if state == HostState::Off
+            if state == HostState::Off
                 && let Some(reset) = self.connections.ends(id).and_then(|(end, _)| end.forget())
             {
                 let host = &mut self.hosts[node as usize];

@@ -172,7 +172,13 @@ impl Pair {
             }
             Event::Cut(at) if count > 0 => drop(self.in_flight.remove(at % count)),
             Event::Lose(at) if count > 0 => self.relay.on_loss(&self.in_flight.remove(at % count)),
-            Event::Crash(node) => self.relay.set_down(node, HostState::Resetting, []),
+            Event::Crash(node) => {
+                self.relay.set_down(node, HostState::Killed, []);
+                // Its kernel resets its connections.
+                for (_, id) in self.relay.ends_of(node) {
+                    self.relay.abort(id);
+                }
+            }
             Event::PowerLoss(node) => {
                 self.relay.set_down(node, HostState::Off, []);
                 self.settle();

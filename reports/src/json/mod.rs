@@ -214,7 +214,7 @@ fn replay(replayed: &Replayed) -> Json {
         schema_version: SCHEMA_VERSION,
         cases: replayed.judged.iter().map(case).collect(),
         unreadable: replayed.unreadable.iter().map(error).collect(),
-        caveats: replayed.caveats().to_vec(),
+        caveats: replayed.caveats(),
     });
     if replayed.shard != Shard::WHOLE {
         object["part"] = part::of_replay(replayed);

@@ -9,7 +9,6 @@ use sibcheck_stores::{Store, StoreName};
 use super::{
     FILE_VERSION, NetworkKind, Plan, Setup, Step, TRANSACTIONS_VERSION, Time,
     error::PlanError,
-    machine::{Machine, REVISION},
     setup::WithoutSetup,
     validation::{MOST_KEYS, check, check_extra_faults},
     version_1, workload_of,
@@ -86,7 +85,7 @@ impl PlanFile {
             }
             found => return Err(PlanError::Version { found }),
         };
-        let setup = match setup {
+        let mut setup = match setup {
             None if plan.sibcheck_plan < FILE_VERSION => Setup {
                 // A plan that is meant to pass tests the store of today.
                 legacy_timestamps: store.is_some_and(|store| {
@@ -104,16 +103,8 @@ impl PlanFile {
         plan.set_retries(setup.client_retries);
         plan.validated()?;
         check_extra_faults(&plan, &setup.extra_faults)?;
-        if let Some(Machine { revision, .. }) = setup.machine
-            && !(1..=REVISION).contains(&revision)
-        {
-            return Err(PlanError::Table {
-                place: "setup.machine.revision".to_owned(),
-                what: format!(
-                    "is {revision}, but this sibcheck knows 1 to {REVISION}: upgrade sibcheck"
-                ),
-            });
-        }
+        let is_of_program = plan.program.is_some() && store.is_none() && setup.test.is_none();
+        setup.upgrade_machine(is_of_program && plan.time == Time::Virtual)?;
         if setup.network == NetworkKind::Namespaces && !allows_namespaces(&plan) {
             return Err(PlanError::Table {
                 place: "setup.network".to_owned(),

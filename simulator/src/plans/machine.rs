@@ -1,22 +1,4 @@
-//! The machine on which the nodes of a program run: the revision of its rules, its date, and their environment.
-//!
-//! # Earlier revisions
-//!
-//! In revision 4, a synchronous write syncs its whole file, and `msync` of a range covers no truncation. `msync` of a file that was
-//! removed or has a space in its path switches power losses off. Writes through the descriptors 0 to 2 are no file operations,
-//! but those to the log under another number are. Final reads that get no response still wait for each other.
-//!
-//! In revision 3, in addition, files have the times of the real machine. Only writes, syncs, renames, unlinks, `ftruncate` and `link` are
-//! crash points. A torn write may be followed by bytes that a truncation has removed, and a power loss may undo what the
-//! first start has written.
-//!
-//! In revision 2, in addition, no write is torn, and no crash strikes a file operation of a start. A server that is still shutting
-//! down is killed at its restart, and its leader is found from a whole second of traffic.
-//!
-//! A plan that names no revision has revision 1. In addition, its calls take no time, `msync` covers the whole file,
-//! `io_submit` hides all syncs, and any dead server resets its connections. Backlogs, asynchronous I/O and
-//! `std::random_device` are left to the real machine. Only its servers get distinct timestamps, prompt acknowledgements
-//! and simulated socket timeouts.
+//! The machine on which the nodes of a program run: its date, its speed, and their environment.
 
 use std::{
     collections::BTreeMap,
@@ -31,16 +13,10 @@ use sibcheck_base::{
     node_clock::{NodeClock, SECOND},
 };
 
-use super::{Plan, Time};
+use super::{Plan, Setup, Time, error::PlanError};
 
-/// The revision of plans that name none, and that of new plans.
-const FIRST_REVISION: u32 = 1;
-pub(super) const REVISION: u32 = 5;
-
-/// The first revisions with today's rules for faults, for files, and for writes and final reads.
-const FAULTS_REVISION: u32 = 3;
-const FILES_REVISION: u32 = 4;
-const WRITES_REVISION: u32 = 5;
+/// The number with which plans are saved. It grows when a change of the machine's rules changes what a saved plan does.
+const REVISION: u32 = 5;
 
 /// The last second of the year 2199. Clocks count nanoseconds in 63 bits.
 const MAX_DATE: u64 = 7_258_118_399;
@@ -53,8 +29,8 @@ const OTHER_BITS: u64 = u64::MAX >> SPEED_BITS;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Machine {
-    /// The revision of the rules of virtual time.
-    pub(super) revision: u32,
+    /// [`REVISION`], once the plan has been read.
+    revision: u32,
     /// Whether calls take no time, whatever the seed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub instant_work: bool,
@@ -77,36 +53,31 @@ impl Default for Machine {
     }
 }
 
-impl Machine {
-    /// The machine of a saved plan that names none.
-    pub fn legacy() -> Self {
-        Self {
-            revision: FIRST_REVISION,
-            ..Self::default()
+impl Setup {
+    /// Moves a plan that was just read to today's machine. `is_traced` says that it is for a program in virtual time.
+    pub(super) fn upgrade_machine(&mut self, is_traced: bool) -> Result<(), PlanError> {
+        let revision = self.machine.as_ref().map_or(1, |machine| machine.revision);
+        if !(1..=REVISION).contains(&revision) {
+            return Err(PlanError::Table {
+                place: "setup.machine.revision".to_owned(),
+                what: format!(
+                    "is {revision}, but this sibcheck knows 1 to {REVISION}: upgrade sibcheck"
+                ),
+            });
         }
+        self.had_other_rules = is_traced && revision < REVISION;
+        if self.had_other_rules && revision == 1 {
+            // Calls took no time then, and the plan's timing relies on that.
+            self.machine.get_or_insert_default().instant_work = true;
+        }
+        if let Some(machine) = &mut self.machine {
+            machine.revision = REVISION;
+        }
+        Ok(())
     }
+}
 
-    /// Whether it has the rules of such a plan.
-    pub const fn is_legacy(&self) -> bool {
-        self.revision == FIRST_REVISION
-    }
-
-    /// Whether it has the earlier rules for faults: no write is torn, no crash strikes a start, and those of servers are
-    /// made for one fault at a time.
-    pub const fn has_legacy_faults(&self) -> bool {
-        self.revision < FAULTS_REVISION
-    }
-
-    /// Whether it has the earlier rules for files: for their times, their crash points, truncations and the first start.
-    pub const fn has_legacy_files(&self) -> bool {
-        self.revision < FILES_REVISION
-    }
-
-    /// Whether it has the earlier rules for synchronous and redirected writes, for `msync`, and for silent final reads.
-    pub const fn has_legacy_writes(&self) -> bool {
-        self.revision < WRITES_REVISION
-    }
-
+impl Machine {
     /// The clock of a node at the start of a run.
     pub fn clock(&self, node: u32) -> NodeClock {
         let mut clock = NodeClock::of_node(node);
@@ -117,16 +88,13 @@ impl Machine {
     }
 
     /// How long after the date the nodes of a plan start. Programs that seed a generator from a clock draw anew in each run.
-    pub fn start_time(&self, plan: &Plan) -> Duration {
-        if self.is_legacy() {
-            return Duration::ZERO;
-        }
+    pub const fn start_time(plan: &Plan) -> Duration {
         Duration::from_nanos((plan.network.seed & OTHER_BITS) % SECOND)
     }
 
     /// How slow the syncs, the file writes and the local sends of a plan's run are, each from 0 to 3.
     pub fn slowness(&self, plan: &Plan) -> [usize; 3] {
-        if self.is_legacy() || self.instant_work {
+        if self.instant_work {
             return [0; 3];
         }
         let bits = plan.network.seed >> (u64::BITS - SPEED_BITS);
@@ -227,5 +195,36 @@ impl From<Variables> for Vec<String> {
 impl fmt::Display for Variables {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&Vec::from(self.clone()).join(","))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_known_revision_becomes_the_current_one() {
+        for (saved, had_other_rules, instant_work) in [
+            ("{}", true, true),
+            (r#"{"machine": {"revision": 1}}"#, true, true),
+            (r#"{"machine": {"revision": 4}}"#, true, false),
+            (r#"{"machine": {"revision": 5}}"#, false, false),
+        ] {
+            let mut setup: Setup = serde_json::from_str(saved).unwrap();
+            setup.upgrade_machine(true).unwrap();
+            let expected = Machine {
+                instant_work,
+                ..Machine::default()
+            };
+            assert_eq!(setup.machine, Some(expected), "{saved}");
+            assert_eq!(setup.had_other_rules, had_other_rules, "{saved}");
+        }
+    }
+
+    #[test]
+    fn a_plan_outside_virtual_time_needs_no_machine() {
+        let mut setup = Setup::default();
+        setup.upgrade_machine(false).unwrap();
+        assert_eq!(setup, Setup::default());
     }
 }

@@ -44,9 +44,13 @@ pub struct Setup {
     /// The most nodes of a program that are down at once, as for `--max-down`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_down: Option<NonZeroU32>,
-    /// The machine of a program. A plan without one has the first revision of the rules.
+    /// The machine of a program.
+    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub machine: Option<Machine>,
+    /// Whether it was read from a file that was saved under other rules of virtual time, so that its run may differ.
+    #[serde(skip)]
+    pub had_other_rules: bool,
     /// The faults of a program's disk, and the actions of its operator.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub extra_faults: Vec<ExtraFault>,

@@ -133,7 +133,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     pub(super) fn overlap_silent_reads(&mut self) {
         if self.stage != Stage::FinalReads
             || !self.round.is_silent
-            || !self.nodes.fault_rules().overlaps_final_reads
+            || !self.nodes.fault_rules().in_virtual_time
             || std::mem::replace(&mut self.round.overlaps, true)
         {
             return;

@@ -12,20 +12,15 @@ const STOP_POLL_INTERVAL: Nanos = Nanos::from_millis(20);
 
 /// How the faults of a run apply to its nodes.
 #[derive(Clone, Copy, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+#[non_exhaustive]
 pub struct FaultRules {
     /// The most nodes that are down at once. A fault that would exceed it does not happen.
     pub max_down: Option<NonZeroU32>,
-    /// Whether a crash point of a node that is down applies to its next start.
-    pub crashes_starts: bool,
-    /// Whether a server gets time to shut down, however short its fault is.
-    pub awaits_stops: bool,
-    /// If packets are searched for takeovers, the time in which the busiest server counts as the leader.
-    pub packet_window: Option<Nanos>,
+    /// Whether they are programs in virtual time. A crash point of a node that is down then applies to its next start, a server
+    /// gets time to shut down, and the final reads stop waiting for each other once the first has timed out.
+    pub in_virtual_time: bool,
     /// Whether the run ends with the check that the nodes serve again.
     pub checks_recovery: bool,
-    /// Whether the final reads stop waiting for each other once the first has timed out.
-    pub overlaps_final_reads: bool,
 }
 
 /// What a node does between two incarnations, while the run goes on.
@@ -45,11 +40,14 @@ impl<M> NodeState<M> {
 
 impl<M: Clone> Simulation<M> {
     /// Sets the rules for faults, before the first event.
-    pub(crate) fn set_rules(&mut self, rules: FaultRules) {
+    pub(crate) const fn set_rules(&mut self, rules: FaultRules) {
         self.rules = rules;
-        if let Some(window) = rules.packet_window {
-            self.leadership.limit_packet_window(window);
-        }
+    }
+
+    /// Takes the messages between nodes for packets. The node that was the busiest within `window` counts as the leader.
+    pub(crate) fn carry_packets(&mut self, window: Nanos) {
+        self.carries_packets = true;
+        self.leadership.limit_packet_window(window);
     }
 
     /// Notes whether a node is stopping or starting.
@@ -115,7 +113,7 @@ impl<M: Clone> Simulation<M> {
         let Some(state) = self.nodes.get_mut(node as usize) else {
             return false;
         };
-        let waits = self.rules.awaits_stops
+        let waits = self.rules.in_virtual_time
             && state.transition == Some(Transition::Stopping)
             && (state.paused > 0 || self.now < state.grace_began + STOP_GRACE);
         if waits {

@@ -207,7 +207,7 @@ pub struct Simulation<M> {
     knowledge: Knowledge,
     leadership: Leadership,
     /// Whether the messages between nodes are the packets of servers.
-    pub(crate) carries_packets: bool,
+    carries_packets: bool,
     /// The leader faults that wait for their trigger, oldest first. `None` if no fault targets leaders.
     awaiting_trigger: Option<VecDeque<(Moment, usize)>>,
     /// After how many more messages [`Moment::Write`] occurs, and at which node if not at the leader.
@@ -704,7 +704,7 @@ impl<M: Clone> Simulation<M> {
         let state = self.nodes.get_mut(node as usize)?;
         if begins {
             if state.pending_crash.is_some()
-                || state.crashed_by.is_some() && !self.rules.crashes_starts
+                || state.crashed_by.is_some() && !self.rules.in_virtual_time
             {
                 self.nemesis.mark_not_triggered(index);
                 return None;

@@ -50,10 +50,8 @@ impl<M: Clone> Simulation<M> {
             // The last few packets do not show the leader.
             Address::Node(from) if self.carries_packets => {
                 self.leadership.note_packets((from, to), 1, self.now);
-                if self.rules.packet_window.is_some() {
-                    self.leadership.await_reaction(to, self.now);
-                    self.count_down();
-                }
+                self.leadership.await_reaction(to, self.now);
+                self.count_down();
             }
             Address::Node(from) => {
                 self.leadership.arrive(from, to, self.now);

@@ -87,17 +87,13 @@ impl Namespaces {
 
     /// Creates the network for nodes with these names. `helper` is a program that passes the arguments after
     /// [`NAMESPACE_COMMAND`] to [`run_namespace_helper`]. `folder` is removed if this process dies first.
+    /// The ports on localhost belong to the nodes in turn. If the network `is_relayed`, no link joins two nodes, and the
+    /// caller gets a tap for each.
     ///
     /// # Errors
     ///
     /// When the system does not allow it. The message has the remedy.
-    pub fn create(helper: Option<&Path>, names: Vec<String>, folder: &Path) -> io::Result<Self> {
-        Ok(Self::create_with(helper, names, folder, &[], false)?.0)
-    }
-
-    /// Like [`Namespaces::create`], with ports on localhost that belong to the nodes in turn. If the network `is_relayed`, no
-    /// link joins two nodes, and the caller gets a tap for each.
-    pub fn create_with(
+    pub fn create(
         helper: Option<&Path>,
         names: Vec<String>,
         folder: &Path,

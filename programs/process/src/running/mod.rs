@@ -129,17 +129,7 @@ impl Process {
     ///
     /// When the program does not exist or cannot be executed, or a file cannot be created. With a guard,
     /// errors that only `exec` detects (such as a script without `#!`) appear as the program's death instead.
-    pub fn spawn(launch: &Launch) -> Result<Self, ExternalError> {
-        // A launch names no revision, so its seed keeps its meaning.
-        let options = SpawnOptions {
-            has_legacy_rules: true,
-            ..SpawnOptions::default()
-        };
-        Self::spawn_with(launch, &options)
-    }
-
-    /// Like [`Process::spawn`], with further options.
-    pub fn spawn_with(launch: &Launch, options: &SpawnOptions) -> Result<Self, ExternalError> {
+    pub fn spawn(launch: &Launch, options: &SpawnOptions) -> Result<Self, ExternalError> {
         let name = &launch.name;
         let (program, arguments) = launch
             .argv

@@ -23,7 +23,7 @@ impl ProbeNode {
         options: &SpawnOptions,
         timeout: Duration,
     ) -> Result<Self, ExternalError> {
-        let mut process = Process::spawn_with(launch, options)?;
+        let mut process = Process::spawn(launch, options)?;
         process.set_patience(timeout);
         Ok(Self {
             process,

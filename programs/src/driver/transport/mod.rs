@@ -80,7 +80,7 @@ impl Program {
         time: Time,
     ) -> io::Result<(Namespaces, Vec<Tap>)> {
         let names = (0..nodes).map(|node| self.names.of(node).to_string());
-        Namespaces::create_with(
+        Namespaces::create(
             self.guard.as_deref(),
             names.collect(),
             folder,

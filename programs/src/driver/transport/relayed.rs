@@ -188,7 +188,6 @@ impl<W: Workload> External<'_, W> {
     /// Ends the connections of a node whose processes have ended, and has their zombies reaped.
     pub(in crate::driver) fn disconnect(&mut self, node: u32, death: Death) {
         let state = match death {
-            _ if self.spawn_options.has_legacy_rules => HostState::Resetting,
             Death::PowerLoss { .. } => HostState::Off,
             Death::Kill | Death::DiskLoss | Death::OldDisk => HostState::Killed,
         };

@@ -44,7 +44,7 @@ impl Tracer {
                 AT_RANDOM => memory.write(word(address + 8)?, &self.randomness.bytes(16))?,
                 entry => {
                     let hidden = processor::hidden_features(entry);
-                    if hidden != 0 && self.rules.hides_hardware_random {
+                    if hidden != 0 {
                         memory.write_words(address + 8, &[word(address + 8)? & !hidden])?;
                     }
                 }
@@ -72,7 +72,7 @@ impl Tracer {
             return Ok(false);
         };
         self.complete_syscall(tid)?;
-        if let Some(trap) = processor::trap_at_exec(tid, self.rules.hides_hardware_random) {
+        if let Some(trap) = processor::trap_at_exec(tid) {
             self.set_trap(tid, instruction, trap)?;
         }
         let Some(offsets) = vdso::offsets(&image) else {
@@ -105,8 +105,8 @@ impl Tracer {
         let (Ok(page), Some(_)) = (page, shared) else {
             return Ok(false);
         };
-        page.update(&self.clock, self.now, self.rules.read_budget);
+        page.update(&self.clock, self.now, vdso::READ_BUDGET);
         self.pages.insert(tid, Arc::new(page));
-        Ok(vdso::install(tid, address, vdso, offsets, &self.rules).is_ok())
+        Ok(vdso::install(tid, address, vdso, offsets).is_ok())
     }
 }

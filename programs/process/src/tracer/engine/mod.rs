@@ -142,7 +142,7 @@ impl Tracer {
     ) -> io::Result<Self> {
         let root = i32::try_from(root).map_err(|_| io::ErrorKind::InvalidInput)?;
         let mut rules = Rules::new(tracing, options);
-        rules.starts_with_files = rules.follows_files && fs::read_dir(folder)?.next().is_some();
+        rules.starts_with_files = fs::read_dir(folder)?.next().is_some();
         let begin = || {
             let mut copies = stderr_file.to_owned().into_os_string();
             copies.push(".synced");
@@ -150,8 +150,6 @@ impl Tracer {
             storage.tear_seed = options
                 .tears_writes
                 .then(|| mixed(tracing.seed, tracing.stream));
-            storage.restores_times = rules.follows_files;
-            storage.syncs_exactly = rules.syncs_exactly;
             io::Result::Ok(storage)
         };
         let storage = tracing.storage.then(begin).transpose()?;

@@ -9,7 +9,7 @@ use sibcheck_base::{
     random::mixed,
 };
 
-/// The step in nanoseconds where steps do not grow: for threads that yield in a loop, and in the first revision of the rules.
+/// The step in nanoseconds for threads that yield in a loop. It does not grow.
 pub(super) const BUSY_WAIT_STEP: Run = 20_000;
 
 /// By how much the longest step grows with each read, and its maximum, in nanoseconds.

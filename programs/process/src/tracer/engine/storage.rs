@@ -138,10 +138,6 @@ pub(super) struct Storage {
     unknown: Option<String>,
     /// The seed that chooses which unsynced content survives with the names. Without one, none does.
     pub(super) tear_seed: Option<u64>,
-    /// Whether a power loss also reverts the times of what it reverts.
-    pub(super) restores_times: bool,
-    /// Whether a synchronous write covers only its range, and the sync of a range the lengths that were set.
-    pub(super) syncs_exactly: bool,
     /// What the power loss has changed.
     pub(super) reverted: BTreeMap<PathBuf, Change>,
 }
@@ -168,8 +164,6 @@ impl Storage {
             unwritten: Unwritten::new(),
             unknown: None,
             tear_seed: None,
-            restores_times: false,
-            syncs_exactly: false,
             reverted: BTreeMap::new(),
         };
         storage.sync_all();
@@ -193,12 +187,11 @@ impl Storage {
     }
 
     /// Records a finished write. If it `is_synchronous`, its sync takes no further time.
-    pub(super) fn record_write(&mut self, mut extent: Extent, is_synchronous: bool) {
+    pub(super) fn record_write(&mut self, extent: Extent, is_synchronous: bool) {
         if let Ok(file) = extent.file.metadata() {
             self.on_write(file.ino(), extent.range.clone().unwrap_or(0..u64::MAX));
         }
         if is_synchronous {
-            extent.range.take_if(|_| !self.syncs_exactly);
             let sync = self.begin_sync([extent]);
             self.end_sync(sync);
         }
@@ -349,22 +342,19 @@ impl Storage {
             .forget_truncations(snapshot.inode, snapshot.sync)
             .unwrap_or(u64::MAX);
         self.leave_out_unwritten(&snapshot, least)?;
-        let was_synced = self.files.insert(snapshot.inode, snapshot.source).is_some();
-        if let Some(range) = snapshot.range.filter(|_| was_synced || self.syncs_exactly) {
+        self.files.insert(snapshot.inode, snapshot.source);
+        if let Some(range) = snapshot.range {
             let source = File::open(&snapshot.path)?;
             let target = OpenOptions::new()
                 .write(true)
                 .create(true)
                 .truncate(false)
                 .open(durable)?;
-            let mut length = source.metadata()?.len();
-            if self.syncs_exactly {
-                let kept = target.metadata()?.len().min(least);
-                target.set_len(kept)?;
-                // What was appended beyond the range does not make the file longer yet.
-                length = length.min(kept.max(range.end).max(snapshot.set_length));
-            }
-            target.set_len(length)?;
+            let kept = target.metadata()?.len().min(least);
+            target.set_len(kept)?;
+            // What was appended beyond the range does not make the file longer yet.
+            let most = kept.max(range.end).max(snapshot.set_length);
+            target.set_len(source.metadata()?.len().min(most))?;
             copy_bytes(&source, &target, &range)?;
             return fs::remove_file(snapshot.path);
         }

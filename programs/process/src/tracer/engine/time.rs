@@ -13,10 +13,10 @@ use super::{
     Tracer, ignore_esrch, preemption,
     processor::Registers,
     scheduling::Switch,
-    steps::{BUSY_WAIT_STEP, Steps},
+    steps::Steps,
     thread::{Channel, End, State, Thread},
     timers::TimerId,
-    vdso::ClockPage,
+    vdso::{ClockPage, READ_BUDGET},
 };
 use crate::tracer::FORCED_STEPS;
 
@@ -90,7 +90,7 @@ impl Tracer {
     pub(crate) fn advance_to(&mut self, now: Run) {
         if now > self.now {
             self.now = now;
-            self.update_pages(self.rules.read_budget);
+            self.update_pages(READ_BUDGET);
         }
     }
 
@@ -113,7 +113,7 @@ impl Tracer {
     pub(crate) fn set_clock(&mut self, clock: NodeClock) {
         self.clock = clock;
         self.threads.on_clock_change(&clock);
-        self.update_pages(self.rules.read_budget);
+        self.update_pages(READ_BUDGET);
     }
 
     /// Whether the program has used its clock since the last call.
@@ -136,15 +136,14 @@ impl Tracer {
         self.clock_reads.most_at_one_site = 0;
         self.clock_reads.steps.on_idle(has_written);
         if std::mem::take(&mut self.clock_reads.has_exhausted_budget) {
-            self.update_pages(self.rules.read_budget);
+            self.update_pages(READ_BUDGET);
         }
     }
 
     /// Lets a thread that is about to run read the wall clock without a stop, as often as it certainly stays within all limits.
     pub(super) fn grant_ticks(&mut self, tid: i32) {
         self.collect_ticks();
-        if self.rules.wall_clock_ticks
-            && !self.clock.drifts()
+        if !self.clock.drifts()
             && !self.preemptions.has_begun()
             && (self.threads.len() == 1 && !self.rules.strict_turns
                 || self.run_queue.has_turn(tid) && self.runs_alone(tid))
@@ -185,7 +184,7 @@ impl Tracer {
             .values()
             .filter(|other| !Arc::ptr_eq(other, &page))
         {
-            other.update(&self.clock, self.now, self.rules.read_budget);
+            other.update(&self.clock, self.now, READ_BUDGET);
         }
     }
 
@@ -197,13 +196,10 @@ impl Tracer {
         let mut reads = 1;
         if self.preemptions.has_begun() {
             self.now += preemption::CLOCK_TICK;
-        } else if kind == ClockKind::Wall && self.rules.wall_clock_ticks {
+        } else if kind == ClockKind::Wall {
             // Requests that have waited in a pause would otherwise get equal timestamps.
             self.advance_to(self.now + preemption::CLOCK_TICK);
         } else if page.is_some_and(|page| page.is_budget_exhausted()) {
-            if !self.rules.growing_steps {
-                return self.on_vdso_budget_exhausted(kind);
-            }
             // This read is a sample of those that did not stop.
             reads += VDSO_READ_REFILL;
             self.update_pages(VDSO_READ_REFILL);
@@ -227,11 +223,7 @@ impl Tracer {
     /// Advances the time for a thread that reads the clock in a loop.
     fn advance_for_busy_wait(&mut self) {
         self.wait_for_new_threads();
-        let step = if self.rules.growing_steps {
-            self.clock_reads.steps.draw(self.now)
-        } else {
-            BUSY_WAIT_STEP
-        };
+        let step = self.clock_reads.steps.draw(self.now);
         // The kernel decides at which of these steps an untracked thread runs, unless this one yields to a queued one.
         let may_wake =
             !self.rules.strict_turns || self.due().is_some_and(|due| due <= self.now + step);
@@ -246,23 +238,20 @@ impl Tracer {
         }
         // Errors only concern threads that are gone.
         let _ = self.advance_and_fire(step);
-        if self.rules.growing_steps {
-            // Each further read has to stop.
-            self.update_pages(0);
-            self.clock_reads.has_exhausted_budget = true;
-        }
+        // Each further read has to stop.
+        self.update_pages(0);
+        self.clock_reads.has_exhausted_budget = true;
     }
 
     /// The reads of the clock pages that bring a thread closer to its first growing step.
     pub(super) fn page_reads(&self) -> u64 {
-        let pages = self.pages.values().filter(|_| self.rules.growing_steps);
-        pages.map(|page| page.reads()).sum()
+        self.pages.values().map(|page| page.reads()).sum()
     }
 
     /// A count that grows while a thread works towards a time that it will soon read, as one does to measure its speed.
     pub(crate) fn reads_towards_deadline(&self) -> u64 {
         let reads = &self.clock_reads;
-        if !self.rules.growing_steps || reads.steps.are_many() || self.leaks.crept > 0 {
+        if reads.steps.are_many() || self.leaks.crept > 0 {
             return 0;
         }
         self.page_reads()
@@ -272,17 +261,6 @@ impl Tracer {
                 .values()
                 .map(|count| u64::from(*count))
                 .sum::<u64>()
-    }
-
-    /// Handles a process that has exhausted its budget of vDSO reads, and returns the clock's value.
-    fn on_vdso_budget_exhausted(&mut self, kind: ClockKind) -> u64 {
-        if std::mem::replace(&mut self.clock_reads.has_exhausted_budget, true) {
-            self.advance_for_busy_wait();
-            self.update_pages(VDSO_READ_REFILL);
-        } else {
-            self.update_pages(self.rules.read_budget);
-        }
-        self.clock.shows(kind, self.now)
     }
 
     /// Advances the time because a thread is CPU-bound.
@@ -309,7 +287,7 @@ impl Tracer {
         }
         FORCED_STEPS.fetch_add(1, Ordering::Relaxed);
         self.now += by;
-        self.update_pages(self.rules.read_budget);
+        self.update_pages(READ_BUDGET);
         while self.fire()? {}
         Ok(())
     }

@@ -40,8 +40,10 @@ use super::{
         CLOCK_FUNCTIONS, INSTRUCTION_ALIGNMENT, RANDOM_FUNCTION, RETURN_ENOSYS,
         SYSCALL_INSTRUCTION, clock_code, jump_to,
     },
-    rules::Rules,
 };
+
+/// How often the threads of a process may read the clock without a stop while time stands still.
+pub(super) const READ_BUDGET: u32 = 500;
 
 /// The word with the number of ticks that are left, and the most that the words after it can record.
 const TICKS: usize = 8;
@@ -126,23 +128,13 @@ impl ClockPage {
 }
 
 /// Writes the code and the jumps to it. `address` is that of the data page, and `vdso` that of the vDSO.
-/// If the wall clock ticks, each precise read of it is a tick, or else a syscall.
-pub(super) fn install(
-    process: i32,
-    address: u64,
-    vdso: u64,
-    offsets: Offsets,
-    rules: &Rules,
-) -> io::Result<()> {
+/// Each precise read of the wall clock is a tick, or else a syscall.
+pub(super) fn install(process: i32, address: u64, vdso: u64, offsets: Offsets) -> io::Result<()> {
     let memory = OpenOptions::new()
         .write(true)
         .open(format!("/proc/{process}/mem"))?;
     let mut code_address = address + page_bytes();
-    for (function, code) in offsets
-        .functions
-        .into_iter()
-        .zip(clock_code(address, rules))
-    {
+    for (function, code) in offsets.functions.into_iter().zip(clock_code(address)) {
         memory.write_all_at(&code, code_address)?;
         memory.write_all_at(&jump_to(code_address), vdso + function)?;
         code_address += code.len() as u64;

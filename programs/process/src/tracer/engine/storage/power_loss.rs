@@ -95,9 +95,7 @@ impl Storage {
             reverted.insert(path.clone(), change);
         }
         self.reverted = reverted;
-        if self.restores_times {
-            self.restore_times(&folder, &names, &times);
-        }
+        self.restore_times(&folder, &names, &times);
         Ok(Some(self.reverted.len() as u64))
     }
 

@@ -38,7 +38,6 @@ impl Disk {
         self.storage = None;
         let storage = Storage::begin(&self.path(""), self.folder.join("copies"));
         self.storage = Some(storage.unwrap());
-        self.storage().syncs_exactly = true;
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -532,7 +531,6 @@ fn reverted_files_get_their_durable_times() {
     disk.append("changed", "new");
     fs::remove_file(disk.path("removed")).unwrap();
     fs::remove_file(disk.path("unsynced")).unwrap();
-    disk.storage().restores_times = true;
     disk.lose_power(false);
     for (name, seconds) in names {
         let modified = fs::metadata(disk.path(name)).unwrap().modified().unwrap();

@@ -19,7 +19,7 @@ use super::{
     Action, Call, Decision,
     disk_errors::FileFault,
     files,
-    waits::{self, Limit, Request},
+    waits::{Limit, Request},
     written::Destination,
 };
 
@@ -86,12 +86,6 @@ impl ControlBlock {
 }
 
 pub(super) fn submit(tracer: &mut Tracer, call: &Call) -> Decision {
-    if !tracer.rules.prevents_kernel_work {
-        tracer.with_storage(|storage| {
-            storage.mark_unknown("io_submit, whose completion is not observed".to_owned());
-        });
-        return Ok(Action::Pass);
-    }
     let [_, count, list, ..] = call.syscall.arguments;
     let read = |index| ControlBlock::read(call.memory, list + 8 * index).ok();
     let blocks: Vec<_> = (0..count.min(MAX_REQUESTS)).map_while(read).collect();
@@ -159,9 +153,6 @@ pub(super) fn submit(tracer: &mut Tracer, call: &Call) -> Decision {
 }
 
 pub(super) fn get_events(tracer: &mut Tracer, call: &Call) -> Decision {
-    if !tracer.rules.prevents_kernel_work {
-        return waits::in_real_time(tracer, call);
-    }
     let limit = Limit::after(call, TimeValue::timespec(call.syscall.arguments[4]));
     Request::new(call, 4, limit, Kind::Poll(None)).block(tracer, Waker::Unknown)
 }

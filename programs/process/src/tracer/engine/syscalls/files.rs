@@ -84,16 +84,12 @@ impl Tracer {
     }
 }
 
-/// The calls that were no crash points under the legacy rules for files, although they stopped.
-const LEGACY_OMISSIONS: [&str; 4] = ["sendfile", "splice", "copy_file_range", "fallocate"];
-
 /// The calls that write from the program's memory. If they are synchronous, their sync can fail after they have written.
 const PLAIN_WRITES: [&str; 5] = ["write", "writev", "pwrite64", "pwritev", "pwritev2"];
 
 /// Handles every call that changes a file: it takes its time, may be the crash point, and is recorded at its exit.
 pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
     let change = Change::of(call);
-    let is_operation = tracer.rules.follows_files || !LEGACY_OMISSIONS.contains(&call.name);
     let descriptor = match change.file {
         Operand::Descriptor(number) if change.effect != Effect::Times => Some(number),
         _ => None,
@@ -109,17 +105,17 @@ pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
         let takes_time = times.write.max(times.sync) > 0;
         let is_log =
             (takes_time || tracer.rules.file_operations) && tracer.work.is_stderr(call.tid, number);
-        if is_log && tracer.rules.follows_redirects {
+        if is_log {
             return Ok(Action::Pass);
         }
-        if is_operation && takes_time && !tracer.work.has_begun(call.tid) && !is_log {
+        if takes_time && !tracer.work.has_begun(call.tid) {
             let longest = if *is_synced { times.sync } else { times.write };
             if let Some(until) = tracer.begin_work(call.tid, longest, None) {
                 return Ok(Action::Hold(until));
             }
         }
     }
-    let fault = (is_operation && tracer.rules.file_operations).then(|| tracer.fault_at(call));
+    let fault = tracer.rules.file_operations.then(|| tracer.fault_at(call));
     let writes_and_syncs = || PLAIN_WRITES.contains(&call.name) && *is_synced;
     let mut short_write = None;
     let mut fails_to_sync = false;
@@ -139,7 +135,7 @@ pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
     } else {
         None
     };
-    let is_own = tracer.rules.follows_files && prepare(tracer, call, &change);
+    let is_own = prepare(tracer, call, &change);
     let syncs = tracer.rules.durability && *is_synced;
     let may_rewrite = change.effect == Effect::Data
         && tracer
@@ -311,7 +307,6 @@ pub(super) fn msync(tracer: &mut Tracer, call: &Call) -> Decision {
     if call.syscall.arguments[2] & libc::MS_SYNC as u64 == 0 {
         return crash_point(tracer, call);
     }
-    let syncs_ranges = tracer.rules.syncs_ranges;
     let is_needed = tracer.rules.durability && !tracer.work.has_begun(call.tid);
     let mappings = if is_needed {
         Mapping::of_msync(call)
@@ -320,13 +315,10 @@ pub(super) fn msync(tracer: &mut Tracer, call: &Call) -> Decision {
     };
     // The sync of a removed file still covers the names.
     let is_own = |mapping: &Mapping| tracer.folder.contains(&mapping.path);
-    let covers_names = tracer.rules.syncs_exactly && mappings.iter().any(is_own);
+    let covers_names = mappings.iter().any(is_own);
     let begin = |storage: &mut Storage| {
         let open = |mapping: Mapping| mapping.open(storage, call.tid);
-        let mut extents: Vec<_> = mappings.into_iter().filter_map(open).collect();
-        for extent in &mut extents {
-            extent.range.take_if(|_| !syncs_ranges);
-        }
+        let extents: Vec<_> = mappings.into_iter().filter_map(open).collect();
         (covers_names || !extents.is_empty()).then(|| storage.begin_sync(extents))
     };
     let hold = begin_sync(tracer, call, begin);

@@ -49,16 +49,11 @@ fn open_path(tracer: &mut Tracer, call: &Call, position: usize) -> Decision {
     {
         return open_instead(call, &copy, libc::O_CLOEXEC as u64, None);
     }
-    if tracer.rules.hides_hardware_random
-        && let Some(trap) = processor::trap_at_open(call.tid, &path)
-    {
+    if let Some(trap) = processor::trap_at_open(call.tid, &path) {
         return Ok(Action::inspect(call, move |tracer, call| {
             tracer.set_trap(call.tid, call.registers.syscall_address(), trap)?;
             Ok(None)
         }));
-    }
-    if !tracer.rules.follows_files {
-        return Ok(Action::Pass);
     }
     let flags = call.syscall.int(position + 1).cast_signed();
     let opens_log = STANDARD_OUTPUTS
@@ -78,8 +73,7 @@ fn open_path(tracer: &mut Tracer, call: &Call, position: usize) -> Decision {
 /// Passes a call after which the descriptor at this position may be a file, and sees to it that writes to it stop.
 fn pass_redirect(tracer: &mut Tracer, call: &Call, position: u8) -> Action {
     // With strict turns, all writes stop anyway.
-    let needs_filter = tracer.rules.follows_redirects
-        && !tracer.rules.strict_turns
+    let needs_filter = !tracer.rules.strict_turns
         && Condition::Stdio(position).holds(&call.syscall)
         && tracer.folder.redirected.insert(call.process);
     if !needs_filter {
@@ -228,9 +222,9 @@ fn write_or(
         Ok(Action::Hold(tracer.now + preemption::DURATION))
     } else if Condition::NotStdio.holds(&call.syscall) {
         otherwise(tracer)
-    } else if tracer.rules.follows_redirects && tracer.descriptor(call) == Descriptor::File {
+    } else if tracer.descriptor(call) == Descriptor::File {
         files::change(tracer, call)
-    } else if tracer.rules.strict_turns && tracer.descriptor(call) != Descriptor::File {
+    } else if tracer.rules.strict_turns {
         let channel = Channel::of(tracer.descriptor(call));
         tracer.wakeups.on_output(channel);
         Ok(Action::Pass)
@@ -240,7 +234,7 @@ fn write_or(
 }
 
 pub(super) fn sendfile(tracer: &mut Tracer, call: &Call) -> Decision {
-    let copies_file = tracer.rules.follows_files && tracer.descriptor(call) == Descriptor::File;
+    let copies_file = tracer.descriptor(call) == Descriptor::File;
     if tracer.rules.strict_turns && !copies_file {
         sockets::send(tracer, call)
     } else {

@@ -92,18 +92,8 @@ impl Mapping {
     /// Opens the mapped part of the file, unless that has no name any more.
     pub(super) fn open(self, storage: &mut Storage, tid: i32) -> Option<Extent> {
         let file = File::open(self.path_for_tracer(tid)).ok();
-        let file = if storage.syncs_exactly {
-            file.or_else(|| storage.open_inode(self.inode))
-        } else {
-            let text = self.path.to_string_lossy();
-            let file = file.filter(|_| !text.contains([' ', '\t', '\\']));
-            if file.is_none() {
-                storage.mark_unknown(format!("msync of a file without a plain path, {text}"));
-            }
-            file
-        };
         Some(Extent {
-            file: file?,
+            file: file.or_else(|| storage.open_inode(self.inode))?,
             range: Some(self.range),
         })
     }

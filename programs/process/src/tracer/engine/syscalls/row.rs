@@ -33,9 +33,7 @@ impl Row {
     /// Whether a call has stopped only so that the tracer learns of it. Such a stop does not count towards the length of a turn.
     pub(super) fn is_only_watched(&self, syscall: &Syscall, rules: &Rules) -> bool {
         let applies = |scope: Scope| {
-            scope == Scope::FileStatus
-                || scope == Scope::Redirected && rules.follows_redirects
-                || scope.includes(rules)
+            matches!(scope, Scope::FileStatus | Scope::Redirected) || scope.includes(rules)
         };
         let reasons = self
             .stops
@@ -71,19 +69,13 @@ pub(super) enum Scope {
     WakerFirst,
     Preemption,
     FileOperations,
-    /// Those whose files are followed.
-    Files,
-    /// Those of them that have found a file at their start, or have changed one.
+    /// Those that have found a file at their start, or have changed one.
     FileStatus,
-    /// Those whose descriptors 0 to 2 may become files.
+    /// All, but only so that the tracer learns that a descriptor from 0 to 2 may have become a file.
     Redirects,
-    /// Those of them that have closed one of these, or replaced it by a file.
+    /// Those that have closed one of these, or replaced it by a file.
     Redirected,
-    Durability,
     SlowDisk,
-    SocketTimeouts,
-    InheritedTimeouts,
-    NoKernelWork,
     HiddenUsage,
     /// Those that have opened a random device, if that is the call's first argument.
     RandomDevice,
@@ -95,21 +87,15 @@ impl Scope {
     /// Whether it includes a program from its start.
     pub(super) const fn includes(self, rules: &Rules) -> bool {
         match self {
-            Self::All | Self::Signals => true,
+            Self::All | Self::Signals | Self::Redirects => true,
             Self::StrictTurns | Self::Watch => rules.strict_turns,
             Self::NeverRestarts => RESTARTS_BEFORE_SIGNALS,
             Self::WokenFirst => rules.woken_runs_first,
             Self::WakerFirst => !rules.woken_runs_first,
             Self::Preemption => rules.preempts_at_writes,
             Self::FileOperations => rules.file_operations,
-            Self::Files => rules.follows_files,
             Self::FileStatus => rules.starts_with_files,
-            Self::Redirects => rules.follows_redirects,
-            Self::Durability => rules.durability,
-            Self::SocketTimeouts => rules.socket_timeouts,
             Self::SlowDisk => rules.work_times.write > 0 || rules.work_times.sync > 0,
-            Self::InheritedTimeouts => rules.inherits_timeouts,
-            Self::NoKernelWork => rules.prevents_kernel_work,
             Self::HiddenUsage => rules.hides_usage,
             Self::RandomDevice | Self::Sockets | Self::Redirected => false,
         }

@@ -21,8 +21,7 @@ pub(super) fn receive(tracer: &mut Tracer, call: &Call) -> Decision {
 }
 
 pub(super) fn accept(tracer: &mut Tracer, call: &Call) -> Decision {
-    if tracer.rules.inherits_timeouts
-        && let Descriptor::Socket(listener) = tracer.descriptor(call)
+    if let Descriptor::Socket(listener) = tracer.descriptor(call)
         && tracer.sockets.on_accept(call.tid, listener)
     {
         let timeout = timeout(tracer, call, libc::SO_RCVTIMEO, Errno::EAGAIN);

@@ -49,9 +49,7 @@ static TABLE: &[Row] = rows! {
     futex             202  98 futex::futex,           [All: TimedFutexWait, WakerFirst: Futex(FUTEX_WAITS),
                                                        WokenFirst: Futex(FUTEX_WAKES), Watch: Always], Event;
     read                0  63 io::read,               [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio], Read;
-    write               1  64 io::write,              [Preemption: Always, StrictTurns: NotStdio, WokenFirst: NotStdio,
-                                                       FileOperations: NotStdio, Watch: Always, SlowDisk: NotStdio,
-                                                       Sockets: NotStdio, Files: NotStdio, Redirected: Stdio(0)];
+    write               1  64 io::write,              [All: NotStdio, Preemption: Always, Watch: Always, Redirected: Stdio(0)];
 
     // Waits.
     epoll_wait        232   _ waits::epoll_wait,      [All: Millis(3), StrictTurns: Always, NeverRestarts: Always], Event;
@@ -98,12 +96,11 @@ static TABLE: &[Row] = rows! {
     connect            42 203 sockets::connect,       [StrictTurns: Always, Sockets: Always];
     shutdown           48 210 sockets::notify,        [StrictTurns: Always];
     epoll_ctl         233  21 sockets::notify,        [StrictTurns: Always];
-    socket             41 198 socket_options::socket, [SocketTimeouts: Always];
-    socketpair         53 199 socket_options::socket, [InheritedTimeouts: Always];
-    listen             50 201 socket_options::listen, [NoKernelWork: Always];
-    setsockopt         54 208 socket_options::set,    [SocketTimeouts: Always];
-    getsockopt         55 209 socket_options::get,    [InheritedTimeouts: Equals(2, SO_RCVTIMEO),
-                                                       InheritedTimeouts: Equals(2, SO_SNDTIMEO)];
+    socket             41 198 socket_options::socket, [All: Always];
+    socketpair         53 199 socket_options::socket, [All: Always];
+    listen             50 201 socket_options::listen, [All: Always];
+    setsockopt         54 208 socket_options::set,    [All: Always];
+    getsockopt         55 209 socket_options::get,    [All: Equals(2, SO_RCVTIMEO), All: Equals(2, SO_SNDTIMEO)];
 
     // Signals, and other events that the kernel sends.
     kill               62 129 signals::kill,          [StrictTurns: Always, Signals: Always];
@@ -124,16 +121,12 @@ static TABLE: &[Row] = rows! {
     openat            257  56 io::openat,             [All: Always];
     close               3  57 io::close,              [StrictTurns: Always, Redirects: Stdio(0)];
     readv              19  65 io::readv,              [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio], Read;
-    writev             20  66 io::writev,             [Preemption: Always, StrictTurns: Always, FileOperations: NotStdio,
-                                                       SlowDisk: NotStdio, Sockets: NotStdio, Files: NotStdio, Redirected: Stdio(0)];
-    pwrite64           18  68 io::pwrite,             [Preemption: Always, FileOperations: NotStdio, SlowDisk: NotStdio,
-                                                       Files: NotStdio, Redirects: Stdio(0)];
-    pwritev           296  70 io::pwrite,             [Preemption: Always, FileOperations: NotStdio, SlowDisk: NotStdio,
-                                                       Files: NotStdio, Redirects: Stdio(0)];
-    pwritev2          328 287 io::pwritev2,           [Preemption: Always, FileOperations: NotStdio, Watch: Always,
-                                                       SlowDisk: NotStdio, Files: NotStdio, Redirects: Stdio(0)];
-    sendfile           40  71 io::sendfile,           [StrictTurns: Always, Durability: Always, Files: Always];
-    splice            275  76 io::splice,             [Durability: Always, Watch: Always, Files: Always];
+    writev             20  66 io::writev,             [All: NotStdio, Preemption: Always, StrictTurns: Always, Redirected: Stdio(0)];
+    pwrite64           18  68 io::pwrite,             [All: NotStdio, Preemption: Always, Redirects: Stdio(0)];
+    pwritev           296  70 io::pwrite,             [All: NotStdio, Preemption: Always, Redirects: Stdio(0)];
+    pwritev2          328 287 io::pwritev2,           [All: NotStdio, Preemption: Always, Watch: Always, Redirects: Stdio(0)];
+    sendfile           40  71 io::sendfile,           [All: Always];
+    splice            275  76 io::splice,             [All: Always];
     dup2               33   _ io::dup2,               [RandomDevice: Always, Watch: Always, Redirects: Stdio(1)];
     dup3              292  24 io::dup2,               [RandomDevice: Always, Watch: Always, Redirects: Stdio(1)];
     fcntl              72  25 io::fcntl,              [RandomDevice: Always, Watch: Equals(1, F_SETFL)];
@@ -147,29 +140,29 @@ static TABLE: &[Row] = rows! {
     fsync              74  82 files::fsync,           [All: Always];
     fdatasync          75  83 files::fsync,           [All: Always];
     sync              162  81 files::sync,            [All: Always];
-    syncfs            306 267 files::syncfs,          [Durability: Always, NoKernelWork: Always];
+    syncfs            306 267 files::syncfs,          [All: Always];
     msync              26 227 files::msync,           [FileOperations: Always, SlowDisk: Always];
-    ftruncate          77  46 files::change,          [FileOperations: Always, Files: Always];
-    rename             82   _ files::change,          [FileOperations: Always, Files: Always];
-    renameat          264  38 files::change,          [FileOperations: Always, Files: Always];
-    renameat2         316 276 files::change,          [FileOperations: Always, Files: Always];
-    link               86   _ files::change,          [FileOperations: Always, Files: Always];
-    unlink             87   _ files::change,          [FileOperations: Always, Files: Always];
-    unlinkat          263  35 files::change,          [FileOperations: Always, Files: Always];
-    fallocate         285  47 files::change,          [Durability: Always, Files: Always];
-    copy_file_range   326 285 files::change,          [Durability: Always, Files: Always];
-    truncate           76  45 files::change,          [Files: Always];
-    creat              85   _ files::change,          [Files: Always];
-    linkat            265  37 files::change,          [Files: Always];
-    symlink            88   _ files::change,          [Files: Always];
-    symlinkat         266  36 files::change,          [Files: Always];
-    mkdir              83   _ files::change,          [Files: Always];
-    mkdirat           258  34 files::change,          [Files: Always];
-    rmdir              84   _ files::change,          [Files: Always];
-    utime             132   _ files::change,          [Files: Always];
-    utimes            235   _ files::change,          [Files: Always];
-    futimesat         261   _ files::change,          [Files: Always];
-    utimensat         280  88 files::change,          [Files: Always];
+    ftruncate          77  46 files::change,          [All: Always];
+    rename             82   _ files::change,          [All: Always];
+    renameat          264  38 files::change,          [All: Always];
+    renameat2         316 276 files::change,          [All: Always];
+    link               86   _ files::change,          [All: Always];
+    unlink             87   _ files::change,          [All: Always];
+    unlinkat          263  35 files::change,          [All: Always];
+    fallocate         285  47 files::change,          [All: Always];
+    copy_file_range   326 285 files::change,          [All: Always];
+    truncate           76  45 files::change,          [All: Always];
+    creat              85   _ files::change,          [All: Always];
+    linkat            265  37 files::change,          [All: Always];
+    symlink            88   _ files::change,          [All: Always];
+    symlinkat         266  36 files::change,          [All: Always];
+    mkdir              83   _ files::change,          [All: Always];
+    mkdirat           258  34 files::change,          [All: Always];
+    rmdir              84   _ files::change,          [All: Always];
+    utime             132   _ files::change,          [All: Always];
+    utimes            235   _ files::change,          [All: Always];
+    futimesat         261   _ files::change,          [All: Always];
+    utimensat         280  88 files::change,          [All: Always];
     stat                4   _ status::stat,           [FileStatus: Always];
     lstat               6   _ status::stat,           [FileStatus: Always];
     fstat               5  80 status::fstat,          [FileStatus: Always];
@@ -177,9 +170,9 @@ static TABLE: &[Row] = rows! {
     statx             332 291 status::statx,          [FileStatus: Always];
 
     // Asynchronous I/O.
-    io_submit         209   2 aio::submit,            [Durability: Always, NoKernelWork: Always];
-    io_getevents      208   4 aio::get_events,        [All: NonNull(4), NoKernelWork: Always, NeverRestarts: Always];
-    io_pgetevents     333 292 aio::get_events,        [All: NonNull(4), NoKernelWork: Always];
+    io_submit         209   2 aio::submit,            [All: Always];
+    io_getevents      208   4 aio::get_events,        [All: Always, NeverRestarts: Always];
+    io_pgetevents     333 292 aio::get_events,        [All: Always];
 
     // Randomness.
     getrandom         318 278 random::getrandom,      [All: Always];
@@ -393,11 +386,7 @@ mod tests {
     #[test]
     fn waits_stop_only_if_they_have_a_timeout() {
         let filter = Filter::new(TABLE, |scope, condition| {
-            matches!(
-                scope,
-                Scope::All | Scope::FileOperations | Scope::Durability
-            )
-            .then_some(condition)
+            (scope == Scope::All).then_some(condition)
         });
         let call =
             |number, position, value| Syscall::new(number, [7; 6]).with_argument(position, value);

@@ -2,7 +2,7 @@
 //!
 //! `x9` has the address of the page, and `x10` to `x12` are scratch registers.
 
-use crate::tracer::engine::{preemption::CLOCK_TICK, processor::WALL_CLOCKS, rules::Rules};
+use crate::tracer::engine::{preemption::CLOCK_TICK, processor::WALL_CLOCKS, vdso::READ_BUDGET};
 
 /// The functions that are replaced.
 pub(crate) const CLOCK_FUNCTIONS: &[&[u8]] = &[b"__kernel_clock_gettime", b"__kernel_gettimeofday"];
@@ -37,12 +37,7 @@ pub(crate) fn jump_to(address: u64) -> Vec<u8> {
 }
 
 /// Returns the machine code of each function, for a page at this address.
-pub(crate) fn clock_code(page: u64, rules: &Rules) -> Vec<Vec<u8>> {
-    let tick_if_needed = |number| {
-        rules
-            .wall_clock_ticks
-            .then(|| tick(number, rules.read_budget))
-    };
+pub(crate) fn clock_code(page: u64) -> Vec<Vec<u8>> {
     let clock_gettime = [
         set(9, page),
         spend_budget(CLOCK_GETTIME),
@@ -53,7 +48,7 @@ pub(crate) fn clock_code(page: u64, rules: &Rules) -> Vec<Vec<u8>> {
         // lsr w10, w10, w0; tst w10, #1
         vec![0x1ac0_254a, 0x7200_015f],
         unless(NOT_EQUAL, [copy_time(1, [1, 2], 7), succeed()].concat()),
-        tick_if_needed(CLOCK_GETTIME).unwrap_or_default(),
+        tick(CLOCK_GETTIME),
         copy_time(1, [3, 4], 6),
         succeed(),
     ];
@@ -61,7 +56,7 @@ pub(crate) fn clock_code(page: u64, rules: &Rules) -> Vec<Vec<u8>> {
         vec![compare_with_zero(1)],
         unless(EQUAL, syscall(GETTIMEOFDAY)),
         set(9, page),
-        tick_if_needed(GETTIMEOFDAY).unwrap_or_else(|| spend_budget(GETTIMEOFDAY)),
+        tick(GETTIMEOFDAY),
         vec![compare_with_zero(0)],
         unless(EQUAL, copy_time(0, [3, 5], 6)),
         succeed(),
@@ -83,7 +78,7 @@ fn spend_budget(number: u32) -> Code {
 }
 
 /// Takes a tick. If none is left, makes this syscall and returns.
-fn tick(number: u32, read_budget: u32) -> Code {
+fn tick(number: u32) -> Code {
     const { assert!(CLOCK_TICK == 1_000, "the code adds one microsecond") };
     [
         vec![load(10, 8), compare_with_zero(10)],
@@ -94,7 +89,7 @@ fn tick(number: u32, read_budget: u32) -> Code {
         add(2, 1_000),
         add(4, 1_000),
         add(5, 1),
-        set(10, read_budget.into()),
+        set(10, READ_BUDGET.into()),
         // str x10, [x9]
         vec![0xf900_012a],
     ]

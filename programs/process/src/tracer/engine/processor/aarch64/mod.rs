@@ -61,7 +61,7 @@ pub(crate) const fn hidden_features(entry: u64) -> u64 {
 
 /// Each `exec` makes the counter readable again. Before Linux 6.12 it cannot trap at all.
 #[expect(clippy::unnecessary_wraps, reason = "other processors may need none")]
-pub(crate) fn trap_at_exec(_: i32, _: bool) -> Option<Trap> {
+pub(crate) fn trap_at_exec(_: i32) -> Option<Trap> {
     Some(Trap {
         syscall: Syscall::new(libc::SYS_prctl, TRAP_COUNTER),
         leak: None,

@@ -1,6 +1,6 @@
 //! The machine code that reads the [clock page](crate::tracer::engine::vdso) on x86-64.
 
-use crate::tracer::engine::{preemption::CLOCK_TICK, processor::WALL_CLOCKS, rules::Rules};
+use crate::tracer::engine::{preemption::CLOCK_TICK, processor::WALL_CLOCKS, vdso::READ_BUDGET};
 
 /// The functions that are replaced.
 pub(crate) const CLOCK_FUNCTIONS: &[&[u8]] = &[
@@ -30,7 +30,7 @@ const fn syscall(number: u8) -> [u8; 8] {
 const TICK_BYTES: u8 = 53;
 
 /// Code that takes a tick from the page in `rax`. If none is left, it makes this syscall and returns.
-fn tick(number: u8, read_budget: u32) -> Vec<u8> {
+fn tick(number: u8) -> Vec<u8> {
     const { assert!(CLOCK_TICK == 1_000, "the code adds one microsecond") };
     let nanoseconds = &CLOCK_TICK.to_le_bytes()[..4];
     [
@@ -46,18 +46,13 @@ fn tick(number: u8, read_budget: u32) -> Vec<u8> {
         nanoseconds,
         // inc qword [rax+40]; mov qword [rax], budget
         &[0x48, 0xff, 0x40, 40, 0x48, 0xc7, 0x00],
-        &read_budget.to_le_bytes(),
+        &READ_BUDGET.to_le_bytes(),
     ]
     .concat()
 }
 
 /// Returns the machine code of each function, for a page at this address.
-pub(crate) fn clock_code(page: u64, rules: &Rules) -> Vec<Vec<u8>> {
-    let Rules {
-        wall_clock_ticks,
-        read_budget,
-        ..
-    } = *rules;
+pub(crate) fn clock_code(page: u64) -> Vec<Vec<u8>> {
     // mov rax, page; dec qword [rax]; js, whose offset follows
     let prologue = [
         &[0x48, 0xb8][..],
@@ -66,16 +61,13 @@ pub(crate) fn clock_code(page: u64, rules: &Rules) -> Vec<Vec<u8>> {
     ]
     .concat();
     let [bit_0, bit_1, bit_2, bit_3] = WALL_CLOCKS.to_le_bytes();
-    let to_wall = if wall_clock_ticks { 44 } else { 14 };
     let clock_gettime = [
         &prologue[..],
         &[51],
         // cmp edi, 11; ja call
         &[0x83, 0xff, 11, 0x77, 46],
-        // mov ecx, wall clocks; bt ecx, edi; jc wall, or tick
-        &[
-            0xb9, bit_0, bit_1, bit_2, bit_3, 0x0f, 0xa3, 0xf9, 0x72, to_wall,
-        ],
+        // mov ecx, wall clocks; bt ecx, edi; jc tick
+        &[0xb9, bit_0, bit_1, bit_2, bit_3, 0x0f, 0xa3, 0xf9, 0x72, 44],
         // mov rcx, [rax+8]; mov rdx, [rax+16]; inc qword [rax+56]; jmp store
         &[0x48, 0x8b, 0x48, 8, 0x48, 0x8b, 0x50, 16],
         &[0x48, 0xff, 0x40, 56, 0xeb, 12],
@@ -87,13 +79,17 @@ pub(crate) fn clock_code(page: u64, rules: &Rules) -> Vec<Vec<u8>> {
         &[0x48, 0x89, 0x0e, 0x48, 0x89, 0x56, 8, 0x31, 0xc0, 0xc3],
         &syscall(228),
         // tick: …; jmp wall
-        &tick(228, read_budget),
+        &tick(228),
         &[0xeb, 0_u8.wrapping_sub(TICK_BYTES + 32)],
     ]
     .concat();
     let gettimeofday = [
-        &prologue[..],
-        &[32],
+        // test rsi, rsi; jz page; call
+        &[0x48, 0x85, 0xf6, 0x74, 8][..],
+        &syscall(96),
+        // page: mov rax, page
+        &prologue[..10],
+        &tick(96),
         // test rdi, rdi; jz zone
         &[0x48, 0x85, 0xff, 0x74, 19],
         // mov rcx, [rax+24]; mov rdx, [rax+40]; inc qword [rax+48]; mov [rdi], rcx; mov [rdi+8], rdx
@@ -104,17 +100,6 @@ pub(crate) fn clock_code(page: u64, rules: &Rules) -> Vec<Vec<u8>> {
         // zone: test rsi, rsi; jnz call; xor eax, eax; ret
         &[0x48, 0x85, 0xf6, 0x75, 3, 0x31, 0xc0, 0xc3],
         &syscall(96),
-    ]
-    .concat();
-    let ticking_gettimeofday = [
-        // test rsi, rsi; jz page; call
-        &[0x48, 0x85, 0xf6, 0x74, 8][..],
-        &syscall(96),
-        // page: mov rax, page
-        &prologue[..10],
-        &tick(96, read_budget),
-        // What follows the prologue and its offset.
-        &gettimeofday[prologue.len() + 1..],
     ]
     .concat();
     let time = [
@@ -128,13 +113,5 @@ pub(crate) fn clock_code(page: u64, rules: &Rules) -> Vec<Vec<u8>> {
         &syscall(201),
     ]
     .concat();
-    vec![
-        clock_gettime,
-        if wall_clock_ticks {
-            ticking_gettimeofday
-        } else {
-            gettimeofday
-        },
-        time,
-    ]
+    vec![clock_gettime, gettimeofday, time]
 }

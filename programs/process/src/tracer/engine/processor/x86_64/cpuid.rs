@@ -59,8 +59,10 @@ pub(super) fn without_rdrand(leaf: u32, subleaf: u32) -> [u32; 4] {
 }
 
 /// The trap for a process whose new executable names the class.
-pub(crate) fn trap_at_exec(process: i32, hides_generator: bool) -> Option<Trap> {
-    (hides_generator && is_used_by(&format!("/proc/{process}/exe")).unwrap_or(false)).then(trap)
+pub(crate) fn trap_at_exec(process: i32) -> Option<Trap> {
+    is_used_by(&format!("/proc/{process}/exe"))
+        .unwrap_or(false)
+        .then(trap)
 }
 
 /// The trap for a thread that opens a library that names the class, other than the one that defines it.
