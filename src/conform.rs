@@ -133,14 +133,16 @@ fn check_demands(
             report.cases.push(Conformed { name, result });
             break;
         }
-        let Some(failure) = observed.failure else {
+        report.service_missing |= observed
+            .node_failure()
+            .is_some_and(|failure| failure.kind() == FailureKind::Service);
+        let Some(breach) = observed.breach else {
             let ran = Ran::new(&demand, observed.judged, &observed.trace);
             let result = CaseResult::Run(Box::new(ran));
             report.cases.push(Conformed { name, result });
             continue;
         };
-        report.service_missing |= failure.kind() == FailureKind::Service;
-        let result = CaseResult::Failed(failure.without_place().to_string());
+        let result = CaseResult::Failed(breach.without_place().to_string());
         report.cases.push(Conformed { name, result });
         if hopeless {
             break;

@@ -20,7 +20,7 @@ use std::{
 use serde_json::Value as Json;
 use sibcheck_base::{files, outside, sorting::Order};
 use sibcheck_campaign::{
-    Assumptions, Observed, Purpose, RunError, Subject, annotation,
+    Assumptions, Breach, Observed, Purpose, RunError, Subject, annotation,
     kept::{UNTESTED_PATTERN, not_tested},
     logs::{PatternCount, anomaly_of},
 };
@@ -28,10 +28,7 @@ use sibcheck_checkers::{
     Anomaly, AnyJudged, Claim, Invariant, Outcome, history::Header, import, verify,
 };
 use sibcheck_libraries::Script;
-use sibcheck_programs::{
-    driver::{NodeFailure, Program},
-    program_under_test::ProgramUnderTest,
-};
+use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_reports::cases::{CaseFile, Judged, Kind};
 use sibcheck_search::KNOWN_EXTENSION;
 use sibcheck_server::{Server, serve};
@@ -114,7 +111,7 @@ pub enum CorpusError {
         /// The plan.
         path: PathBuf,
         /// How it failed.
-        failure: NodeFailure,
+        failure: Breach,
     },
     /// The plan could not be run.
     #[error("{}: {error}", outside::path(path))]
@@ -313,7 +310,7 @@ impl Saved {
             });
         }
         // A violation counts for more than a later failure of the node.
-        if let Some(failure) = observed.failure.clone().filter(|_| !is_violation) {
+        if let Some(failure) = observed.breakdown().cloned() {
             return Err(CorpusError::Node {
                 path: self.path.clone(),
                 failure,

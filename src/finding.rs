@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_campaign::{
-    Assumptions, FirstFailure, NodeFailure, Observed, Reproduction, Subject, WithExtraFaults,
-    kept::NODE_FAILURE, reproduce_and_shrink,
+    Assumptions, Breach, FirstFailure, Observed, Reproduction, Subject, WithExtraFaults,
+    reproduce_and_shrink,
 };
 use sibcheck_reports::{Proof, kept_by_both, timeline};
 use sibcheck_simulator::{
+    facts::Fact,
     plans::{ExtraFault, Shrunk},
-    runner::SEVERAL_DOWN,
 };
 
 use crate::observer::{Observer, SavedRun, SavedRuns};
@@ -88,7 +88,7 @@ impl Handling<'_> {
             command: first.command.clone(),
             judged: observed.judged,
             trace: observed.trace,
-            failure: observed.failure,
+            breach: observed.breach,
             shrunk: Shrunk {
                 plan,
                 tries: reproduction.tries,
@@ -150,10 +150,10 @@ impl Handling<'_> {
             .violations()
             .get(run.told.lead())
             .map(|violation| violation.anomaly.name);
-        let failure = observed.failure.as_ref().map(NodeFailure::label);
-        let failure = failure
-            .filter(|label| *label != NODE_FAILURE)
-            .unwrap_or("a node failed");
+        let failure = match &observed.breach {
+            None | Some(Breach::Node(_)) => "a node failed",
+            Some(breach) => breach.label(),
+        };
         let (name, what) = (subject.name(), anomaly.unwrap_or(failure));
         if let Some(guarantee) = needs.guarantees.first() {
             self.observer.note(&format!(
@@ -181,7 +181,7 @@ fn notes(
     if observed.is_violation() {
         notes.extend(sibcheck_reports::causes(&observed.judged.run));
     }
-    if subject.max_down().is_none() && observed.judged.run.situations.contains(&(SEVERAL_DOWN, 1)) {
+    if subject.max_down().is_none() && observed.judged.run.facts.has(Fact::SeveralDown) {
         let note = "several nodes were down at once; if the cluster promises to survive only one crash at a time, \
                         declare --max-down 1";
         notes.push(note.to_owned());

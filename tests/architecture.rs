@@ -224,6 +224,7 @@ const LAYERS: [(&str, &[&str]); 3] = [
     (
         "simulator/src",
         &[
+            "facts",
             "simulation",
             "choices",
             "protocol",

@@ -145,8 +145,8 @@ fn correct_stores_get_all_that_they_survive() {
     assert!(
         run(&raft)
             .situations
-            .count(sibcheck_simulator::runner::RETRIED_WRITES)
-            > 0
+            .facts
+            .has(sibcheck_simulator::facts::Fact::RetriedWrite)
     );
 }
 

@@ -15,6 +15,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use serde_json::{Map, Value as Json, json};
 use sibcheck_simulator::{
+    facts::{Counts, Fact},
     protocol::{ErrorCode, SERVICES},
     simulation::{Purpose, Random},
 };
@@ -29,12 +30,6 @@ const MAX_PAST_STATES: u64 = 32;
 
 /// The number of replicas of `lww-kv`.
 const REPLICAS: u64 = 5;
-
-/// The situation of a `read` or `cas` that `seq-kv` served from a stale value of its key.
-pub const STALE_SEQ_KV: &str = "old values from seq-kv";
-
-/// The same for `lww-kv`.
-pub const STALE_LWW_KV: &str = "old values from lww-kv";
 
 /// All services of one cluster.
 #[derive(Debug)]
@@ -174,12 +169,13 @@ impl Services {
         self.requests
     }
 
-    /// For each service, the number of responses that were based on a stale value.
-    pub(crate) const fn stale_responses(&self) -> [(&'static str, u64); 2] {
-        [
-            (STALE_SEQ_KV, self.sequential.stale),
-            (STALE_LWW_KV, self.stale_replicas),
-        ]
+    /// Its requests, and the responses that were based on a stale value.
+    pub(crate) fn facts(&self) -> Counts<Fact> {
+        let mut facts = Counts::default();
+        facts.note(Fact::ServiceRequest, self.requests);
+        facts.note(Fact::StaleSeqKv, self.sequential.stale);
+        facts.note(Fact::StaleLwwKv, self.stale_replicas);
+        facts
     }
 
     /// Returns the static name of the service called `name`, if there is one.

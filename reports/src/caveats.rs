@@ -1,9 +1,9 @@
 //! Caveats of a verdict: too few runs, important situations that never occurred, or runs that may not repeat.
 
 use crate::words::count;
-use sibcheck_campaign::LOST_COMMITS;
 use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{
+    facts::Fact,
     plans::fewest_runs,
     simulation::FaultName,
     with_words, with_workload,
@@ -52,7 +52,7 @@ pub(super) fn weaknesses(checked: &Checked) -> Vec<String> {
         return checked.basis.warnings.clone();
     }
     let mut caveats = Vec::new();
-    if tally.situations.count(LOST_COMMITS) > 0 {
+    if tally.situations.facts.has(Fact::LostCommits) {
         caveats.push(
             "a node lost a committed offset, which Maelstrom accepts and `sibcheck check` does not"
                 .to_owned(),

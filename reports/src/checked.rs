@@ -5,8 +5,8 @@ use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 use serde::{Deserialize, Serialize};
 use sibcheck_base::{interrupt::EndSignal, names::as_text, outside::Outside};
 use sibcheck_campaign::{
-    CheckedRun, Coverage, Evidence, FailureKind, FaultLevel, Gap, Limits, NodeFailure, Repeats,
-    Shard, Tally, logs::LogViolation,
+    Breach, CheckedRun, Coverage, Evidence, FailureKind, FaultLevel, Gap, Limits, Repeats, Shard,
+    Tally, logs::LogViolation,
 };
 use sibcheck_checkers::{
     Claim, Invariant, Object, Outcome, Promise, history::Fault, transactions::Level,
@@ -480,8 +480,8 @@ pub struct Proof {
     pub trace: String,
     /// The folder in which the proof is saved, or why saving failed.
     pub saved: Result<PathBuf, String>,
-    /// How a node failed in that run, if one did.
-    pub failure: Option<NodeFailure>,
+    /// What went wrong in that run besides its history, if anything.
+    pub breach: Option<Breach>,
     /// How often the shrunk plan failed again, unless every run was the same.
     pub repeats: Option<Repeats>,
     /// Further notes, such as how a node failed in a repeated run.
@@ -491,14 +491,13 @@ pub struct Proof {
 impl Proof {
     /// Whether it proves the failure of a node and no violation.
     pub fn is_of_a_failure(&self) -> bool {
-        self.failure.is_some()
+        self.breach.as_ref().is_some_and(Breach::is_breakdown)
             && self.judged.told.outcome() != Outcome::Violated
-            && self.log_violation().is_none()
     }
 
     /// The violation in the logs of its run, if any.
     pub(super) fn log_violation(&self) -> Option<&LogViolation> {
-        self.failure.as_ref()?.log_violation()
+        self.breach.as_ref()?.log_violation()
     }
 
     /// How many operations shrinking has removed, and in how many runs.
@@ -565,7 +564,7 @@ impl Proof {
 
     /// Whether a node failed only because it needs a service that does not exist here.
     pub(super) fn lacks_a_service(&self) -> bool {
-        let failure = self.failure.as_ref();
+        let failure = self.breach.as_ref().and_then(Breach::node_failure);
         self.is_of_a_failure()
             && failure.is_some_and(|failure| failure.kind() == FailureKind::Service)
     }

@@ -2,12 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 use sibcheck_base::{extra_fault::ExtraFaultName, outside::Outside};
-use sibcheck_campaign::{NodeFailure, had_no_effect, logs::PatternCount};
+use sibcheck_campaign::{Breach, had_no_effect, logs::PatternCount};
 use sibcheck_search::{KeptResult, KeptState};
-use sibcheck_simulator::{
-    runner::{RECOVERED, Shortfall},
-    simulation::FaultName,
-};
+use sibcheck_simulator::{facts::Fact, runner::Shortfall, simulation::FaultName};
 
 use crate::{
     Basis, Checked, Proof,
@@ -187,7 +184,7 @@ impl Checked {
                 self.basis.extra_runs.get(&fault).copied().unwrap_or(0),
                 "run",
             ),
-            Aspect::Recovery => (tally.situations.count(RECOVERED), "run"),
+            Aspect::Recovery => (tally.situations.facts.count(Fact::Recovered), "run"),
         };
         let is_indirect = aspect == Aspect::Replication && tally.traffic.between == 0;
         let how = if is_indirect {
@@ -305,10 +302,7 @@ fn has_aspect(proof: &Proof, basis: &Basis, aspect: Aspect) -> bool {
         Aspect::Replication => plan.nodes > 1,
         Aspect::Fault(name) => plan.faults.iter().any(|fault| fault.what.name() == name),
         Aspect::Extra(name) => basis.extra_faults_of_finding.contains(&name),
-        Aspect::Recovery => proof
-            .failure
-            .as_ref()
-            .is_some_and(NodeFailure::is_of_recovery),
+        Aspect::Recovery => proof.breach == Some(Breach::NoRecovery),
     }
 }
 

@@ -266,15 +266,16 @@ fn check(checked: &Checked, report: &Report) -> TestSuite {
 /// Test cases for everything other than violations that keeps a check from being valid.
 fn shortcomings(checked: &Checked) -> Vec<TestCase> {
     let mut cases = Vec::new();
-    if let Some(failure) = checked
+    if let Some(breach) = checked
         .proof
         .as_ref()
-        .and_then(|proof: &Proof| proof.failure.as_ref())
+        .and_then(|proof: &Proof| proof.breach.as_ref())
     {
-        let why = failure.to_string();
-        cases.push(match failure.log_violation() {
-            Some(_) => unsuccessful("logs", NonSuccessKind::Failure, failure.label(), &why),
-            None => unsuccessful("node", NonSuccessKind::Error, "node failed", &why),
+        let why = breach.to_string();
+        cases.push(if breach.is_breakdown() {
+            unsuccessful("node", NonSuccessKind::Error, "node failed", &why)
+        } else {
+            unsuccessful("logs", NonSuccessKind::Failure, breach.label(), &why)
         });
     }
     let program = checked.program.as_ref();

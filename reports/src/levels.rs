@@ -51,15 +51,22 @@ impl Levels {
         if tally.writes.ok == 0 {
             return None;
         }
-        let runs = |level: Level| level.counters().map(|name| tally.situations.count(name));
-        let outcome = |&level| match runs(level) {
-            [_, violated] if violated > 0 => (level, Outcome::Violated),
-            [kept, _] if kept >= tally.runs(Outcome::Valid).max(1) => (level, Outcome::Valid),
-            _ => (level, Outcome::Unknown),
+        let (kept, violated) = (
+            &tally.situations.kept_levels,
+            &tally.situations.violated_levels,
+        );
+        let outcome = |&level: &Level| {
+            if violated.has(level) {
+                (level, Outcome::Violated)
+            } else if kept.count(level) >= tally.runs(Outcome::Valid).max(1) {
+                (level, Outcome::Valid)
+            } else {
+                (level, Outcome::Unknown)
+            }
         };
         let outcomes: Vec<_> = Level::ALL.iter().map(outcome).collect();
         Self::of(&outcomes, |level| {
-            format!("in {}", count(runs(level)[1], "run"))
+            format!("in {}", count(violated.count(level), "run"))
         })
     }
 

@@ -150,18 +150,18 @@ pub(super) fn check(checked: &Checked, report: &Report) -> Item {
     let mut reasons = checked.exceeded();
     reasons.extend(checked.untested());
     let refused = program.and_then(|program| program.refused.clone());
-    let failure = proof.and_then(|proof| proof.failure.as_ref());
-    let (mut end, mut line, mut details) = match (proof, failure, refused) {
+    let breach = proof.and_then(|proof| proof.breach.as_ref());
+    let (mut end, mut line, mut details) = match (proof, breach, refused) {
         (Some(proof), _, _) if proof.judged.violates(None) => {
             let judged = &*proof.judged.told;
             let line = headline(judged).unwrap_or_default();
             let text = verdict(judged);
             (End::Judged(Outcome::Violated), line, text)
         }
-        (_, Some(failure), _) => {
-            let text = failure.to_string();
+        (_, Some(breach), _) => {
+            let text = breach.to_string();
             (
-                match failure.log_violation() {
+                match breach.log_violation() {
                     Some(_) => End::Judged(Outcome::Violated),
                     None => End::Failed,
                 },

@@ -17,8 +17,6 @@ mod shortfall;
 mod trace;
 
 pub use behaviours::Behaviours;
-pub use extra_faults::STAYED_DOWN;
-pub use recovery::RECOVERED;
 pub use shortfall::{LogLoss, Shortfall};
 pub use trace::{Trace, sends_omitted_message};
 
@@ -36,6 +34,7 @@ use self::{
     final_reads::{FinalReadResults, Round},
 };
 use crate::{
+    facts::{Counts, Fact},
     nodes::{InProcess, Next, Nodes, Output, Progress, Serves},
     plans::{LONG_TIMEOUT, Plan, Time},
     simulation::{
@@ -52,12 +51,6 @@ const MAX_RETRIES: u32 = 8;
 
 /// The backoff of clients stops growing after this many consecutive timeouts.
 const MAX_BACKOFF_FACTOR: u32 = 16;
-
-/// The situation of a write that a client retried after a timeout. It is listed only if it arose.
-pub const RETRIED_WRITES: &str = "writes sent again after a timeout";
-
-/// The situation of a program with several nodes down at once. It is listed only if it arose.
-pub const SEVERAL_DOWN: &str = "runs with several nodes down at once";
 
 /// The result of one run. The object is siblings, unless another one is named.
 #[derive(Clone, Debug, PartialEq)]
@@ -91,7 +84,9 @@ pub struct Run {
     pub first_final_read: usize,
     /// When the last planned operation ended, and with it all faults.
     pub healed: Nanos,
-    /// How often situations occurred that the history does not show, by name.
+    /// What happened that the history does not show.
+    pub facts: Counts<Fact>,
+    /// How often the clients reached their corner cases, and the nodes used their mechanisms, by name.
     pub situations: Vec<(&'static str, u64)>,
     /// The load on the nodes.
     pub load: Load,
@@ -559,13 +554,14 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         self.client_state
             .attach_observations(&mut self.history, channels);
         self.history.tables = self.client_state.tables();
-        let mut situations = [self.client_state.situations(), self.nodes.situations()].concat();
-        situations
-            .extend((self.retried_writes > 0).then_some((RETRIED_WRITES, self.retried_writes)));
-        if self.simulation.had_several_down && self.nodes.live_in_real_time() {
-            situations.push((SEVERAL_DOWN, 1));
-        }
-        situations.extend(self.extra.stays_down.then_some((STAYED_DOWN, 1)));
+        let situations = [self.client_state.situations(), self.nodes.situations()].concat();
+        let mut facts = self.nodes.facts();
+        facts.note(Fact::RetriedWrite, self.retried_writes);
+        facts.note(
+            Fact::SeveralDown,
+            self.simulation.had_several_down && self.nodes.live_in_real_time(),
+        );
+        facts.note(Fact::StayedDown, self.extra.stays_down);
         let mut run = Run {
             planned: self.planned,
             first_final_read: self.first_final_read,
@@ -573,6 +569,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             traffic: self.simulation.traffic(),
             faults,
             healed: self.healed,
+            facts,
             situations,
             load: self.nodes.load(),
             cut_short,

@@ -64,12 +64,12 @@ impl Evidence<'_> {
         if self.is_single || observed.is_finding() && !as_expected {
             run.notes
                 .extend(observed.log_violation().map(ToString::to_string));
-            if observed.failure.is_some() && !observed.is_violation() {
+            if observed.breakdown().is_some() {
                 run.notes
                     .push(timeline::last_steps(judged, LAST_OPERATIONS, STEP_COLUMNS));
             }
             let failure = observed
-                .failure
+                .breach
                 .as_ref()
                 .map(ToString::to_string)
                 .unwrap_or_default();

@@ -280,17 +280,13 @@ impl<'a> Worker<'a> {
                 Err(why) => format!("; in {variant}; {why}"),
             }
         });
-        let (which, is_violation, observed) = (
-            which.unwrap_or_default(),
-            first.observed.is_violation(),
-            first.observed,
-        );
+        let (which, observed) = (which.unwrap_or_default(), first.observed);
         self.labels = kept::identity(&observed).labels;
         let judged = of_run(&observed);
-        if let Some(failure) = observed.failure.filter(|_| !is_violation) {
+        if let Some(breach) = observed.breakdown() {
             return Err(Failure {
                 exit: Exit::Node,
-                message: format!("{path}{which}: {}", failure.without_place()),
+                message: format!("{path}{which}: {}", breach.clone().without_place()),
             });
         }
         Ok(Judged {

@@ -143,16 +143,13 @@ pub(crate) fn files_of_run(plan: &PlanFile, observed: &Observed) -> io::Result<V
         judged,
         trace,
         logs,
-        failure,
+        breach,
     } = observed;
     let mut history = Vec::new();
     judged.told.write_history(&mut history)?;
-    let mut verdict = json::verdict_of_run(judged, failure.as_ref());
-    if let Some(failure) = failure
-        .as_ref()
-        .filter(|_| observed.log_violation().is_none())
-    {
-        verdict["node_failure"] = failure.to_string().into();
+    let mut verdict = json::verdict_of_run(judged, breach.as_ref());
+    if let Some(breach) = breach.as_ref().filter(|breach| breach.is_breakdown()) {
+        verdict["node_failure"] = breach.to_string().into();
     }
     let verdict = json::line(&verdict).into_bytes();
 

@@ -4,9 +4,7 @@ use sibcheck_campaign::{CampaignState, Search};
 use sibcheck_checkers::Claim;
 use sibcheck_programs::program_under_test::Experiment;
 use sibcheck_reports::{Checked, NO_VIRTUAL_TIME, Oddity, ProgramFigures, RowState, words::count};
-use sibcheck_simulator::{
-    plans::Time, runner::STAYED_DOWN, simulation::FaultName, workloads::Dialect,
-};
+use sibcheck_simulator::{facts, plans::Time, simulation::FaultName, workloads::Dialect};
 
 use crate::{
     settings::{Fact, NamedDialect, Prepared, Probes, Topic},
@@ -114,7 +112,11 @@ fn add_effects_of_faults(
         basis.crash_sites = subject.crash_sites();
     }
     if checked.proof.is_none() {
-        let runs = checked.tally.situations.count(STAYED_DOWN);
+        let runs = checked
+            .tally
+            .situations
+            .facts
+            .count(facts::Fact::StayedDown);
         basis.warnings.extend((runs > 0).then(|| {
             format!(
                 "in {}, a node stayed down after a fault of its disk, so there were no final reads",

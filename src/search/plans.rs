@@ -4,7 +4,8 @@ use std::{path::PathBuf, rc::Rc, time::Duration};
 
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_campaign::{
-    Assumptions, CampaignState, FirstFailure, Origin, Search, Subject, WithExtraFaults, kept,
+    Assumptions, Breach, CampaignState, FirstFailure, Origin, Search, Subject, WithExtraFaults,
+    kept,
     schedule::{Request, Sizes},
 };
 use sibcheck_reports::{Basis, Checked, exit::Failure, words::count};
@@ -422,8 +423,11 @@ impl<S: Subject> Target for Plans<'_, S> {
         if guesses.is_empty() {
             identity.causes = kept::identity(&first.observed).causes;
             identity.causes.extend(kept::anomalies(&*proof.judged.told));
-            self.has_node_failure |=
-                first.observed.failure.is_some() && first.observed.log_violation().is_none();
+            self.has_node_failure |= first
+                .observed
+                .breach
+                .as_ref()
+                .is_some_and(Breach::is_breakdown);
         } else {
             // The same anomaly without a guess is a finding of its own.
             identity.class = FailureClass::Conditional;

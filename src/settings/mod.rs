@@ -30,7 +30,7 @@ pub(crate) use {
     sibcheck_checkers::verify::Claimed,
 };
 
-use sibcheck_campaign::NodeFailure;
+use sibcheck_campaign::Breach;
 
 /// Why there are no settings.
 #[derive(Debug, thiserror::Error)]
@@ -43,7 +43,7 @@ pub(crate) enum SettingsError {
     Machine(String),
     /// The program failed before its dialect was known.
     #[error("{0}")]
-    Node(NodeFailure),
+    Failed(Breach),
 }
 
 /// Returns a usage error with this message if the condition holds.

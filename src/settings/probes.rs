@@ -6,7 +6,10 @@ use std::{
 };
 
 use sibcheck_base::sorting::Order;
-use sibcheck_campaign::schedule::{Request, Sizes};
+use sibcheck_campaign::{
+    Breach,
+    schedule::{Request, Sizes},
+};
 use sibcheck_checkers::Claim;
 use sibcheck_programs::{
     driver::{Inconclusive, NodeNames, ProbeDeaths, Prober, Program, Undetected, Vocabulary},
@@ -144,7 +147,7 @@ impl Probes {
             is_cheap && options.node_names.is_none(),
         );
         let mut found = found.map_err(|undetected| match undetected {
-            Undetected::Failed(failure) => SettingsError::Node(failure),
+            Undetected::Failed(failure) => SettingsError::Failed(Breach::Node(failure)),
             Undetected::NotJudged(why) => SettingsError::Usage(why.to_string()),
         })?;
         if is_cheap {

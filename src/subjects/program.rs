@@ -6,7 +6,7 @@ use std::{
 };
 
 use sibcheck_base::{extra_fault::ExtraFaultName, outside};
-use sibcheck_campaign::{Purpose, RunError, Subject as _, WantedFaults};
+use sibcheck_campaign::{Breach, Purpose, RunError, Subject as _, WantedFaults};
 use sibcheck_programs::driver::{FailureKind, Program, WorkingFiles, why_no_virtual_time};
 use sibcheck_reports::exit::{Exit, Failure};
 use sibcheck_search::Policy;
@@ -311,8 +311,8 @@ pub(crate) fn require_start(
     };
     match subject.run(&subject.plan(0, &shape), Purpose::Repeat) {
         Ok(run) => run
-            .failure
-            .map_or(Ok(()), |failure| Err(SettingsError::Node(failure))),
+            .breach
+            .map_or(Ok(()), |breach| Err(SettingsError::Failed(breach))),
         Err(RunError::Machine(why)) if subject.has_long_runs() => Err(SettingsError::Machine(why)),
         Err(_) => Ok(()),
     }
@@ -323,11 +323,15 @@ impl From<SettingsError> for Failure {
         let exit = match &error {
             SettingsError::Usage(_) => Exit::Usage,
             SettingsError::Machine(_) => Exit::Machine,
-            SettingsError::Node(failure) if failure.kind() == FailureKind::BusyMachine => {
+            SettingsError::Failed(Breach::Node(failure))
+                if failure.kind() == FailureKind::BusyMachine =>
+            {
                 Exit::Inconclusive
             }
-            SettingsError::Node(failure) if failure.is_of_machine() => Exit::Machine,
-            SettingsError::Node(_) => Exit::Node,
+            SettingsError::Failed(Breach::Node(failure)) if failure.is_of_machine() => {
+                Exit::Machine
+            }
+            SettingsError::Failed(_) => Exit::Node,
         };
         Self {
             exit,

@@ -342,9 +342,9 @@ impl Check {
         observed: &Observed,
     ) -> Problem {
         let mut text = verdict(&*observed.judged.told);
-        if let Some(failure) = &observed.failure {
+        if let Some(breach) = &observed.breach {
             let is_of_logs = observed.is_violation() && !observed.judged.violates(None);
-            text = format!("{failure}\n{}", if is_of_logs { "" } else { &text });
+            text = format!("{breach}\n{}", if is_of_logs { "" } else { &text });
         }
         file.plan.violated = observed.judged.gravest().map(InvariantName);
         let json = plan_text(&file);

@@ -380,7 +380,7 @@ fn the_first_node_may_be_restarted_before_anything_is_asked() {
     let program = Program::new(support::python(node, &[]), Dialect::Vc, folder);
     let observed = ProgramUnderTest::new(program).run(&plan, Purpose::Search);
     let observed = observed.unwrap();
-    assert!(observed.failure.is_none(), "{:?}", observed.failure);
+    assert!(observed.breach.is_none(), "{:?}", observed.breach);
     assert_eq!(observed.judged.told.outcome(), Outcome::Valid);
 }
 

@@ -100,7 +100,7 @@ fn a_delete_of_what_its_client_never_saw_is_caught_from_every_seed_on() {
         let subject = ProgramUnderTest::new(program);
         let plan = generate(&shape, &mut SeededChoices::new(seed), String::new());
         let observed = subject.run(&plan, Purpose::Search).unwrap();
-        assert_eq!(observed.failure, None);
+        assert_eq!(observed.breach, None);
         observed.judged
     };
     let violated = |judged: &CheckedRun| judged.told.outcome() == Outcome::Violated;

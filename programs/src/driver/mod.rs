@@ -70,10 +70,10 @@ use std::{
 
 use compact_str::CompactString;
 use sibcheck_base::{random::stable_hash, time::nanos};
-use sibcheck_campaign::{PREEMPTED_RUNS, SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS};
 use sibcheck_clocks::Actor;
 use sibcheck_process::{ExternalError, Leaks, Process, SpawnOptions, now};
 use sibcheck_simulator::{
+    facts::{Counts, Fact},
     nodes::{DiskEvent, ExtraRequest, Grace, Nodes, Output, Usage},
     plans::{ExtraFault, Plan, Time},
     runner::Shortfall,
@@ -500,21 +500,15 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         self.codec.behaviour()
     }
 
-    /// Returns only the situations that occurred: most programs use no service.
-    fn situations(&self) -> Vec<(&'static str, u64)> {
-        let mut situations = vec![(SERVICE_REQUESTS, self.services.requests())];
-        situations.extend(self.services.stale_responses());
-        situations.push((
-            THROTTLED_RUNS,
-            self.storm.clients_stopped().is_some().into(),
-        ));
-        situations.push((SLOW_RUNS, self.timed_out.into()));
-        situations.push((
-            PREEMPTED_RUNS,
-            (self.preempts_threads && self.have_threads()).into(),
-        ));
-        situations.retain(|(_, count)| *count > 0);
-        situations
+    fn facts(&self) -> Counts<Fact> {
+        let mut facts = self.services.facts();
+        facts.note(Fact::Throttled, self.storm.clients_stopped().is_some());
+        facts.note(Fact::Slow, self.timed_out);
+        facts.note(
+            Fact::Preempted,
+            self.preempts_threads && self.have_threads(),
+        );
+        facts
     }
 
     fn quiet_period(&self) -> Option<Nanos> {

@@ -46,7 +46,7 @@ pub fn pace_clients(subject: &ProgramUnderTest, shape: &mut Shape) {
     let unanswered = planned
         .filter(|operation| operation.status == Status::Info)
         .count();
-    if observed.failure.is_none() && unanswered > MAX_UNANSWERED {
+    if observed.breach.is_none() && unanswered > MAX_UNANSWERED {
         shape.period = Some(CONTENDED_INTERVAL);
     }
 }

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use sibcheck_campaign::{CheckedRun, Observed, RunError, SERVICE_REQUESTS, Subject};
+use sibcheck_campaign::{CheckedRun, Observed, RunError, Subject};
 use sibcheck_checkers_core::{Claim, Outcome, history::Status};
 use sibcheck_simulator::{
+    facts::Fact,
     plans::{Conditions, Kinds, Plan, SeededChoices, Shape, Step, Time, generate},
     simulation::{Fault, FaultKind, Latency, Nanos, PartitionShape},
     workloads::WorkloadName,
@@ -161,11 +162,7 @@ pub(super) fn works_only_in_lockstep(subject: &ProgramUnderTest, shape: &Shape) 
     let Some(checked) = served_run(Time::Virtual) else {
         return served_run(Time::Lockstep).is_some();
     };
-    let uses_services = checked
-        .run
-        .situations
-        .iter()
-        .any(|(name, _)| *name == SERVICE_REQUESTS);
+    let uses_services = checked.run.facts.has(Fact::ServiceRequest);
     shape.nodes > 1
         && subject.dialect().has_shared_state()
         && checked.run.traffic.between == 0
@@ -236,7 +233,7 @@ fn observe(subject: &ProgramUnderTest, plan: &Plan) -> Result<Observed, Inconclu
 fn run(subject: &ProgramUnderTest, plan: &Plan) -> Result<CheckedRun, Inconclusive> {
     let observed = observe(subject, plan)?;
     observed
-        .failure
+        .breach
         .map_or(Ok(observed.judged), |_| Err(Inconclusive::NodeFailure))
 }
 

@@ -40,14 +40,13 @@ use sibcheck_base::{
     registry::lock,
 };
 use sibcheck_campaign::{
-    CheckedRun, LOST_COMMITS, OVERSIZED_RUNS, Observed, Purpose, RunError, Subject, UNSEEN_TIMERS,
-    check_run,
-    kept::situation_of,
-    logs::{LogViolation, RETESTED_PATTERN},
+    Breach, CheckedRun, Observed, Purpose, RunError, Subject, check_run, kept::situation_of,
+    logs::LogViolation,
 };
 use sibcheck_checkers_core::{Claim, Outcome, calls, history::Status};
 use sibcheck_process::{self as process, CpuPin};
 use sibcheck_simulator::{
+    facts::Fact,
     plans::{LocalhostPorts, Machine, NetworkKind, Plan, PlanFile, Schedule, Time},
     runner,
     simulation::Nanos,
@@ -219,11 +218,7 @@ impl ProgramUnderTest {
         }
         if stats.real_time_because.is_none() {
             let observed = self.run_once(plan, purpose, number, stats)?;
-            match observed
-                .failure
-                .as_ref()
-                .and_then(NodeFailure::why_restless)
-            {
+            match observed.node_failure().and_then(NodeFailure::why_restless) {
                 Some(why) => stats.real_time_because = Some(why.to_owned()),
                 None => return Ok(observed),
             }
@@ -240,17 +235,17 @@ impl ProgramUnderTest {
         stats: &mut Shown,
     ) -> Result<Observed, RunError> {
         let has_died = |observed: &Observed| {
-            let failure = observed.failure.as_ref().map(NodeFailure::kind);
+            let failure = observed.node_failure().map(NodeFailure::kind);
             failure == Some(FailureKind::Death) && observed.judged.run.steps.is_empty()
         };
         let mut observed = self.program.files.until_started(
             || self.run_in_folder(plan, purpose, number, stats),
             |result| result.as_ref().is_ok_and(has_died),
         )?;
-        if has_died(&observed) {
-            observed.failure = observed
-                .failure
-                .map(|failure| self.program.with_missing_files(failure));
+        if has_died(&observed)
+            && let Some(Breach::Node(failure)) = &mut observed.breach
+        {
+            *failure = self.program.with_missing_files(failure.clone());
         }
         Ok(observed)
     }
@@ -362,13 +357,12 @@ impl ProgramUnderTest {
             && let Some(history) = (&mut recorded.history as &mut dyn Any).downcast_mut()
             && calls::excuse_lost_commits(history)
         {
-            recorded.run.situations.push((LOST_COMMITS, 1));
+            recorded.run.facts.note(Fact::LostCommits, true);
         }
         stats.has_threads |= nodes.have_threads();
         let (log_counts, log_violation) = nodes.end_logs();
-        if self.log_checks.is_retested_by(&log_counts) {
-            recorded.run.situations.push((RETESTED_PATTERN, 1));
-        }
+        let is_retested = self.log_checks.is_retested_by(&log_counts);
+        recorded.run.facts.note(Fact::RetestedPattern, is_retested);
         recorded.run.shortfalls = self.shortfalls(plan, &stats.extra_faults, &nodes);
         nodes.finish();
         drop(pin);
@@ -381,12 +375,14 @@ impl ProgramUnderTest {
             .as_ref()
             .is_some_and(|failure| failure.kind() == FailureKind::BusyMachine);
         let failure = failure.filter(|_| !recorded.run.machine_was_busy);
-        let failure = gravest(failure, log_violation, &recorded.run);
         if let Some(failure) = failure.as_ref().filter(|_| stats.is_probe) {
             self.probe_deaths
                 .record(failure, nodes.status.last_request());
         }
-        let kind = failure.as_ref().map(|each| self.kind_of(each, purpose));
+        let breach = gravest(failure, log_violation, &recorded.run);
+        let is_interrupted = breach
+            .as_ref()
+            .is_some_and(|breach| self.is_interruption(breach, purpose));
         // The trace needs the names of the history.
         let names = (
             recorded.history.clients.clone(),
@@ -399,12 +395,14 @@ impl ProgramUnderTest {
                 .crash_sites
                 .add_run(run, &checked, operations, counts.cost);
         }
-        let (of_machine, mut failure) = match failure {
-            Some(failure) if failure.is_of_machine() => (Some(failure.without_place()), None),
-            failure => (None, failure.or_else(|| NodeFailure::of_recovery(&checked))),
+        let (of_machine, mut breach) = match breach {
+            Some(Breach::Node(failure)) if failure.is_of_machine() => {
+                (Some(failure.without_place()), None)
+            }
+            breach => (None, breach.or_else(|| Breach::of_recovery(&checked))),
         };
         let found =
-            checked.told.outcome() == Outcome::Violated || kind.is_some() || failure.is_some();
+            checked.told.outcome() == Outcome::Violated || of_machine.is_some() || breach.is_some();
         let logging = self.logging.filter(|_| purpose == Purpose::Search);
         let kept = found || purpose == Purpose::Repeat || logging.is_some() || stats.is_watched;
         let (mut trace, logs) = if kept {
@@ -422,17 +420,14 @@ impl ProgramUnderTest {
         drop(nodes);
         self.program.find_data(&folder, plan.nodes);
         stats.merge(counts);
-        let node_failed = kind
-            .is_some_and(|kind| kind != FailureKind::Restless && kind != FailureKind::Interrupted);
-        let is_of_node = failure
-            .as_ref()
-            .is_some_and(|failure| failure.log_violation().is_none());
-        let keeps_folder = purpose == Purpose::Search && node_failed && is_of_node;
+        let node_failed = !is_interrupted
+            && matches!(&breach, Some(Breach::Node(failure)) if failure.kind() != FailureKind::Restless);
+        let keeps_folder = purpose == Purpose::Search && node_failed;
         if !keeps_folder {
-            failure = failure.map(NodeFailure::without_place);
+            breach = breach.map(Breach::without_place);
             remove_folder(&folder).map_err(|error| io_error("remove", &folder, &error))?;
         }
-        if kind == Some(FailureKind::Interrupted) {
+        if is_interrupted {
             return Err(RunError::Interrupted);
         }
         if let Some(failure) = of_machine.filter(|_| checked.told.outcome() != Outcome::Violated) {
@@ -445,20 +440,18 @@ impl ProgramUnderTest {
             judged: checked,
             trace,
             logs,
-            failure,
+            breach,
         })
     }
 
-    /// Returns the kind of a failure. After a signal it is an interruption, since Slurm and systemd signal the nodes too.
-    fn kind_of(&self, failure: &NodeFailure, purpose: Purpose) -> FailureKind {
+    /// Whether a breach is only an interruption. Any is after a signal, since Slurm and systemd signal the nodes too.
+    fn is_interruption(&self, breach: &Breach, purpose: Purpose) -> bool {
         // Shrinking repeats a failure many times, and cannot make a new finding.
         if purpose == Purpose::Search || purpose == Purpose::Repeat && self.is_replay {
             thread::sleep(MAX_SIGNAL_DELAY);
         }
-        match self.program.interrupt.signal() {
-            Some(_) => FailureKind::Interrupted,
-            None => failure.kind(),
-        }
+        self.program.interrupt.signal().is_some()
+            || breach.node_failure().map(NodeFailure::kind) == Some(FailureKind::Interrupted)
     }
 }
 
@@ -469,12 +462,12 @@ impl Drop for ProgramUnderTest {
     }
 }
 
-/// The failure of a run. A violation in the logs outranks the failure of a node that has started.
+/// The breach of a run. A violation in the logs outranks the failure of a node that has started.
 fn gravest(
     failure: Option<NodeFailure>,
     violation: Option<LogViolation>,
     run: &runner::Run,
-) -> Option<NodeFailure> {
+) -> Option<Breach> {
     let is_decisive = |failure: &NodeFailure| {
         failure.is_of_machine()
             || failure.kind() == FailureKind::Interrupted
@@ -482,9 +475,9 @@ fn gravest(
     };
     match violation {
         Some(violation) if !failure.as_ref().is_some_and(is_decisive) => {
-            Some(NodeFailure::of_log(violation))
+            Some(Breach::Log(violation.into()))
         }
-        _ => failure,
+        _ => failure.map(Breach::Node),
     }
 }
 
@@ -492,12 +485,9 @@ fn gravest(
 fn add_situations<W: Workload>(run: &mut runner::Run, nodes: &mut External<'_, W>) {
     run.situations
         .extend(nodes.extra.struck.iter().copied().map(situation_of));
-    if nodes.has_unseen_timers() {
-        run.situations.push((UNSEEN_TIMERS, 1));
-    }
-    if run.cut_short.is_some() {
-        run.situations.push((OVERSIZED_RUNS, 1));
-    }
+    run.facts
+        .note(Fact::UnseenTimers, nodes.has_unseen_timers());
+    run.facts.note(Fact::Oversized, run.cut_short.is_some());
 }
 
 /// Whether all final reads of a run have succeeded, and none is wrong.

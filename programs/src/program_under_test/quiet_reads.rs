@@ -4,9 +4,10 @@
 //! be slow, so the final reads come sooner, and are repeated while nodes lag. If only a later round was right, either time
 //! or the reads themselves have helped. A second run, with the full wait and one round, tells which.
 
-use sibcheck_campaign::{Observed, SERVICE_REQUESTS};
+use sibcheck_campaign::Observed;
 use sibcheck_checkers_core::Claim;
 use sibcheck_simulator::{
+    facts::Fact,
     plans::{Plan, Time},
     simulation::Nanos,
     workloads::Dialect,
@@ -23,13 +24,10 @@ pub(super) fn period_for_rerun(plan: &Plan, observed: &Observed) -> Option<Nanos
         && plan.transactions().is_none()
         && plan.claim != Claim::Linearizable;
     // In virtual time, nodes that use only services have had the full wait already.
-    let uses_services = run
-        .situations
-        .iter()
-        .any(|(name, _)| *name == SERVICE_REQUESTS);
+    let uses_services = run.facts.has(Fact::ServiceRequest);
     let was_repaired = run.first_final_read > run.planned
         && (run.traffic.between > 0 || uses_services && plan.time != Time::Virtual)
-        && observed.failure.is_none()
+        && observed.breach.is_none()
         && !observed.is_violation();
     if !must_converge_alone || !was_repaired {
         return None;

@@ -25,7 +25,7 @@ impl ProgramUnderTest {
         stats: &mut Shown,
     ) -> Result<Observed, RunError> {
         let observed = self.run_once(plan, purpose, number, stats)?;
-        let Some(failure) = &observed.failure else {
+        let Some(failure) = observed.node_failure() else {
             return Ok(observed);
         };
         // Reordering is on from the start, and stops no server.
@@ -50,7 +50,7 @@ impl ProgramUnderTest {
                     u64::MAX - number,
                     &mut stats.carry_over(),
                 )?;
-                real.failure.is_none() && has_served(&real)
+                real.breach.is_none() && has_served(&real)
             }
             _ => false,
         };

@@ -135,8 +135,7 @@ impl Subject for ProgramUnderTest {
         let observed = self.run_once(plan, Purpose::Search, number, &mut stats)?;
         // Such a run is not repeated in real time, where its waits would take minutes.
         if observed
-            .failure
-            .as_ref()
+            .node_failure()
             .and_then(NodeFailure::why_restless)
             .is_some()
         {

@@ -12,11 +12,14 @@ use sibcheck_base::{
     outside::{Outside, OutsideLines},
     sorting::Order,
 };
-use sibcheck_campaign::{FaultLevel, OVERSIZED_RUNS, SLOW_RUNS, THROTTLED_RUNS};
+use sibcheck_campaign::FaultLevel;
 use sibcheck_checkers::Outcome;
 use sibcheck_programs::driver::{UnknownRequest, UnsupportedKind};
 use sibcheck_search::Work;
-use sibcheck_simulator::plans::{Kind, Shape, Time};
+use sibcheck_simulator::{
+    facts::Fact,
+    plans::{Kind, Shape, Time},
+};
 
 use crate::{Checked, Oddity, ProgramFigures, Proof, Report, caveats::warnings, writer::Canvas};
 
@@ -271,12 +274,12 @@ fn write_program(
     if let Some(text) = &checked.basis.broken_promises {
         writeln!(out, "{}", row("allowed", text, width))?;
     }
-    for situation in [THROTTLED_RUNS, SLOW_RUNS, OVERSIZED_RUNS] {
-        if let runs @ 1.. = checked.tally.situations.count(situation) {
+    for fact in [Fact::Throttled, Fact::Slow, Fact::Oversized] {
+        if let runs @ 1.. = checked.tally.situations.facts.count(fact) {
             writeln!(
                 out,
                 "{}",
-                row("shortened", &format!("{situation}: {runs}"), width)
+                row("shortened", &format!("{}: {runs}", fact.name()), width)
             )?;
         }
     }

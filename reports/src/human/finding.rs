@@ -85,7 +85,7 @@ fn write_finding(
         write_notes(
             out,
             "then",
-            proof.failure.iter().map(ToString::to_string),
+            proof.breach.iter().map(ToString::to_string),
             width,
         )?;
     } else {
@@ -100,7 +100,7 @@ fn write_context(out: &mut String, checked: &Checked, proof: &Proof, width: usiz
     let causes = timeline::causes(&*proof.judged.told, &proof.trace);
     // The failure of a node quotes the end of its log.
     let failure = proof
-        .failure
+        .breach
         .as_ref()
         .map(ToString::to_string)
         .unwrap_or_default();

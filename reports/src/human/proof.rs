@@ -25,11 +25,11 @@ pub(super) fn write_proof(
     if let Some((lead, others)) = lead_and_others(&*proof.judged.told) {
         out.push_str(&fitted(&paragraphs(&lead, true, width), None, width));
         Others::Sentences.write(out, &lead, &others, width)?;
-        if let Some(failure) = &proof.failure {
+        if let Some(breach) = &proof.breach {
             writeln!(
                 out,
                 "{}",
-                indented(&format!("then {}", OutsideLines(failure)), "  ")
+                indented(&format!("then {}", OutsideLines(breach)), "  ")
             )?;
         }
     } else {
@@ -74,7 +74,7 @@ pub(super) fn write_failure(
     width: usize,
 ) -> fmt::Result {
     let failure = proof
-        .failure
+        .breach
         .iter()
         .map(|failure| OutsideLines(failure).to_string());
     for (number, line) in failure.collect::<String>().lines().enumerate() {

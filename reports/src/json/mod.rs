@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 use serde_json::{Value as Json, json};
 use sibcheck_base::{interrupt::EndSignal, outside};
 use sibcheck_campaign::{
-    Answers, CheckedRun, Efficiency, FaultCount, NodeFailure, PERCENTILES, Shard, Tally,
+    Answers, Breach, CheckedRun, Efficiency, FaultCount, PERCENTILES, Shard, Tally,
     logs::anomaly_of,
 };
 use sibcheck_checkers::{Outcome, import::Remark};
@@ -392,7 +392,7 @@ fn program(program: &ProgramFigures, checked: &Checked) -> objects::Program {
         .proof
         .as_ref()
         .filter(|proof| proof.is_of_a_failure());
-    let node_failure = failed.and_then(|proof| proof.failure.as_ref());
+    let node_failure = failed.and_then(|proof| proof.breach.as_ref());
     objects::Program {
         command_line: program.command_line.clone(),
         dialect: program.dialect.name().to_owned(),
@@ -437,9 +437,9 @@ fn program(program: &ProgramFigures, checked: &Checked) -> objects::Program {
 }
 
 /// The verdict on a run: that on its history, with the violation in its logs if it has one.
-pub fn verdict_of_run(run: &CheckedRun, failure: Option<&NodeFailure>) -> Json {
+pub fn verdict_of_run(run: &CheckedRun, breach: Option<&Breach>) -> Json {
     let mut verdict = run.told.to_json();
-    if let Some(violation) = failure.and_then(NodeFailure::log_violation) {
+    if let Some(Breach::Log(violation)) = breach {
         verdict["outcome"] = Outcome::Violated.name().into();
         verdict["log_violation"] = json!({
             "anomaly": anomaly_of(&violation.pattern),
@@ -457,11 +457,11 @@ fn finding(proof: &Proof, basis: &Basis) -> objects::Finding {
     objects::Finding {
         seed: proof.seed,
         command: proof.command.clone(),
-        verdict: verdict_of_run(&proof.judged, proof.failure.as_ref()),
+        verdict: verdict_of_run(&proof.judged, proof.breach.as_ref()),
         node_failure: proof
-            .failure
+            .breach
             .as_ref()
-            .filter(|_| proof.log_violation().is_none())
+            .filter(|breach| breach.is_breakdown())
             .map(ToString::to_string),
         conditions: basis.is_conditional().then(|| basis.conditions.clone()),
         operations: proof.original,

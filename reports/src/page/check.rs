@@ -51,7 +51,7 @@ fn found(checked: &Checked, proof: &Proof, at: usize) -> Markup {
     let causes_of_run = timeline::causes(&*proof.judged.told, &proof.trace);
     html! {
         @if checked.basis.is_conditional() { (text(&checked.basis.text())) }
-        @if let Some(failure) = &proof.failure { (text(&failure.to_string())) }
+        @if let Some(breach) = &proof.breach { (text(&breach.to_string())) }
         (super::causes(causes_of_run.iter().cloned().chain(proof.slow_links())))
         (proof::judged(&*proof.judged.told, &proof.trace, at))
         h2 { "Reproduce it" }

@@ -54,7 +54,7 @@ fn causes(all: impl IntoIterator<Item = String>) -> Markup {
 /// The page that is saved with a finding: its proof, and the run that shows it.
 pub fn of_run(observed: &Observed) -> String {
     let judged = &*observed.judged.told;
-    let failure = observed.failure.as_ref().map(ToString::to_string);
+    let failure = observed.breach.as_ref().map(ToString::to_string);
     let notes = crate::timeline::notes(judged, &observed.trace);
     let mut causes = crate::timeline::causes(judged, &observed.trace);
     causes.retain(|_| observed.is_finding());

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::words::{count, thousands};
 use maud::{Markup, html};
 use sibcheck_base::outside::Outside;
+use sibcheck_campaign::Situations;
 use sibcheck_checkers::{
     AnyJudged, History, Judged, Object, Outcome, by_claim::ByClaim, explanation::What,
     judged::Violated,
@@ -262,11 +263,13 @@ fn untested(judged: &dyn AnyJudged) -> Markup {
 /// What the history exercised.
 fn history(judged: &dyn AnyJudged) -> Markup {
     let exercised = judged.exercised();
+    let mut situations = Situations::default();
+    situations.add_history(judged);
     html! {
         details {
             summary { "What this history tested: " (count(judged.operations() as u64, "operation")) }
             (plot::counts("Tests of each invariant", exercised.iter().map(|(invariant, times)| (invariant.name(), *times))))
-            (plot::counts("Situations", judged.situations().into_iter()))
+            (plot::counts("Situations", situations.iter()))
             (plot::latencies(judged))
         }
     }

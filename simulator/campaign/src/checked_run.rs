@@ -15,13 +15,12 @@ use sibcheck_checkers_core::{
     verdict::{Reason, Unknown},
 };
 use sibcheck_simulator::{
+    facts::Fact,
     plans::{Plan, Position, ShrinkHints},
     runner::{Recorded, Run},
     simulation::Nanos,
     workloads::{Dialect, Workload},
 };
-
-use crate::logs::RETESTED_PATTERN;
 
 /// A run and the verdict on its history, for any workload.
 #[derive(Clone, Debug)]
@@ -162,9 +161,7 @@ impl CheckedRun {
             || self
                 .operations()
                 .any(|operation| operation.status == Status::Ok);
-        has_served
-            && self.run.shortfalls.is_empty()
-            && self.run.situations.contains(&(RETESTED_PATTERN, 1))
+        has_served && self.run.shortfalls.is_empty() && self.run.facts.has(Fact::RetestedPattern)
             || plan
                 .violated
                 .is_some_and(|violated| self.has_tested(violated.0))

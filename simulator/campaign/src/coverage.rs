@@ -6,11 +6,10 @@ use std::fmt;
 
 use sibcheck_checkers_core::Outcome;
 use sibcheck_simulator::{
-    plans::Shape, runner::Shortfall, simulation::FaultName, workloads::Dialect,
+    facts::Fact, plans::Shape, runner::Shortfall, simulation::FaultName, workloads::Dialect,
 };
 
 use super::{FaultLevel, Tally, had_no_effect};
-use crate::SERVICE_REQUESTS;
 
 /// The number of runs after which a level that is still not exercised makes a check inconclusive.
 const MAX_RUNS_FOR_COVERAGE: u64 = 16;
@@ -168,7 +167,7 @@ impl Coverage<'_> {
 
     /// Whether a node has called one of these services.
     pub fn uses_services(&self) -> bool {
-        self.tally.situations.count(SERVICE_REQUESTS) > 0
+        self.tally.situations.facts.has(Fact::ServiceRequest)
     }
 
     /// Whether the faults that a level adds can affect only messages between nodes, and there were none so far.

@@ -3,9 +3,9 @@
 use std::{fmt, str::FromStr, time::Duration};
 
 use serde::{Deserialize, Serialize};
+use sibcheck_simulator::facts::Fact;
 
 use super::Tally;
-use crate::SERVICE_REQUESTS;
 
 /// The message count and stable latencies of a campaign.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -65,7 +65,7 @@ impl Tally {
 
     /// Messages per request as Maelstrom counts them: all, and those among servers, which include the services.
     pub fn messages_per_operation(&self) -> [f64; 2] {
-        let servers = self.traffic.between + 2 * self.situations.count(SERVICE_REQUESTS);
+        let servers = self.traffic.between + 2 * self.situations.facts.count(Fact::ServiceRequest);
         [self.traffic.sent, servers]
             .map(|messages| ratio(messages, self.operations + self.final_reads))
     }

@@ -2,9 +2,9 @@
 
 use sibcheck_checkers_core::Outcome;
 use sibcheck_search::FailureClass;
-use sibcheck_simulator::simulation::FaultName;
+use sibcheck_simulator::{facts::Fact, simulation::FaultName};
 
-use crate::{Coverage, Gap, Limits, UNSEEN_TIMERS};
+use crate::{Coverage, Gap, Limits};
 
 /// All that the outcome of a campaign follows from.
 #[derive(Clone, Copy, Debug)]
@@ -86,7 +86,7 @@ impl<'a> Evidence<'a> {
     }
 
     fn measurable_limits(&self) -> Limits {
-        if self.coverage.tally.situations.count(UNSEEN_TIMERS) > 0 {
+        if self.coverage.tally.situations.facts.has(Fact::UnseenTimers) {
             self.limits.without_latencies()
         } else {
             self.limits

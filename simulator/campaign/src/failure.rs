@@ -1,4 +1,4 @@
-//! Failures of nodes under test.
+//! What makes a run fail besides its history: its logs, a lack of recovery, or the failure of a node.
 
 use std::path::{Path, PathBuf};
 
@@ -15,15 +15,67 @@ use crate::{
 /// The label of all failures of nodes.
 pub const NODE_FAILURE: &str = "node failure";
 
-/// The same for a cluster that did not serve again.
-const NO_RECOVERY: &str = "no recovery";
-
 /// What has made a run fail, although its history may be right.
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum Cause {
-    Node,
-    NoRecovery,
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Breach {
+    /// The logs violate a pattern.
+    #[error("{}", OutsideLines(.0))]
     Log(Box<LogViolation>),
+    /// The cluster did not serve again.
+    #[error(
+        "No recovery: after all faults had healed, no node served a write of a new key and its read\n\
+         writes had succeeded before; look for a state that a fault enters, and that nothing leaves"
+    )]
+    NoRecovery,
+    /// A node failed.
+    #[error(transparent)]
+    Node(NodeFailure),
+}
+
+impl Breach {
+    /// The breach of a run in which the cluster did not serve again, unless the run has a violation.
+    pub fn of_recovery(checked: &CheckedRun) -> Option<Self> {
+        (checked.run.has_not_recovered() && !checked.violates(None)).then_some(Self::NoRecovery)
+    }
+
+    /// The violation in the logs, if it is one.
+    pub fn log_violation(&self) -> Option<&LogViolation> {
+        match self {
+            Self::Log(violation) => Some(violation),
+            Self::NoRecovery | Self::Node(_) => None,
+        }
+    }
+
+    /// The failure of a node, if it is one.
+    pub const fn node_failure(&self) -> Option<&NodeFailure> {
+        match self {
+            Self::Node(failure) => Some(failure),
+            Self::Log(_) | Self::NoRecovery => None,
+        }
+    }
+
+    /// Whether the cluster has broken down, and not violated something. Reports have its text as `node_failure`.
+    pub const fn is_breakdown(&self) -> bool {
+        matches!(self, Self::NoRecovery | Self::Node(_))
+    }
+
+    /// Its name in progress lines and in the marks of known bugs.
+    pub fn label(&self) -> &'static str {
+        match self {
+            Self::Log(violation) => anomaly_of(&violation.pattern),
+            Self::NoRecovery => "no recovery",
+            Self::Node(_) => NODE_FAILURE,
+        }
+    }
+
+    /// The same without the path of a node's stderr, for runs whose folders are not kept.
+    #[must_use]
+    pub fn without_place(self) -> Self {
+        match self {
+            Self::Node(failure) => Self::Node(failure.without_place()),
+            other => other,
+        }
+    }
 }
 
 /// The kind of a node's failure, without details that differ from run to run: two runs with the
@@ -50,7 +102,7 @@ pub enum FailureKind {
     BusyMachine,
 }
 
-/// A node violated the protocol or a pattern for its log, exited on its own or never responded.
+/// A node violated the protocol, exited on its own or never responded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{}{}", OutsideLines(message), log_location_suffix(message, log.as_deref()))]
 pub struct NodeFailure {
@@ -60,7 +112,6 @@ pub struct NodeFailure {
     log: Option<PathBuf>,
     never_idle_reason: Option<String>,
     is_of_machine: bool,
-    cause: Cause,
 }
 
 fn log_location_suffix(message: &str, log: Option<&Path>) -> String {
@@ -79,54 +130,12 @@ impl NodeFailure {
             log,
             never_idle_reason: None,
             is_of_machine: false,
-            cause: Cause::Node,
         }
     }
 
     /// A failure with what the node did, and the remedy.
     pub fn new(kind: FailureKind, node: &str, what: &str, remedy: &str) -> Self {
         Self::with_message(kind, format!("node {node}: {what}; {remedy}"), None)
-    }
-
-    /// The failure of a run in which the cluster did not serve again, unless the run has a violation.
-    pub fn of_recovery(checked: &CheckedRun) -> Option<Self> {
-        let message = "No recovery: after all faults had healed, no node served a write of a new key and its read\n\
-                       writes had succeeded before; look for a state that a fault enters, and that nothing leaves";
-        (checked.run.has_not_recovered() && !checked.violates(None)).then(|| Self {
-            cause: Cause::NoRecovery,
-            ..Self::with_message(FailureKind::Silence, message.to_owned(), None)
-        })
-    }
-
-    /// Whether it is such a failure.
-    pub const fn is_of_recovery(&self) -> bool {
-        matches!(self.cause, Cause::NoRecovery)
-    }
-
-    /// The failure of a run whose logs violate a pattern.
-    pub fn of_log(violation: LogViolation) -> Self {
-        let failure = Self::with_message(FailureKind::Output, violation.to_string(), None);
-        Self {
-            cause: Cause::Log(violation.into()),
-            ..failure
-        }
-    }
-
-    /// That violation, if it is such a failure.
-    pub fn log_violation(&self) -> Option<&LogViolation> {
-        match &self.cause {
-            Cause::Log(violation) => Some(violation),
-            Cause::Node | Cause::NoRecovery => None,
-        }
-    }
-
-    /// Its name in progress lines and in the marks of known bugs.
-    pub fn label(&self) -> &'static str {
-        match &self.cause {
-            Cause::Node => NODE_FAILURE,
-            Cause::NoRecovery => NO_RECOVERY,
-            Cause::Log(violation) => anomaly_of(&violation.pattern),
-        }
     }
 
     /// A timeout that the node may not be to blame for: other programs starved it of CPU time.

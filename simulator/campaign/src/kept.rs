@@ -53,15 +53,15 @@ pub fn invariants(judged: &dyn AnyJudged) -> Vec<String> {
 pub fn identity(observed: &Observed) -> Identity {
     let judged = &*observed.judged.told;
     let (mut causes, mut labels) = (anomalies(judged), invariants(judged));
-    if let Some(failure) = &observed.failure {
-        let label = failure.label().to_owned();
-        let pattern = failure
+    if let Some(breach) = &observed.breach {
+        let label = breach.label().to_owned();
+        let pattern = breach
             .log_violation()
             .map(|violation| violation.pattern.to_string());
         causes.push(pattern.unwrap_or_else(|| label.clone()));
         labels.push(label);
         // That is how `keep` marks it.
-        labels.extend(failure.is_of_recovery().then(|| NODE_FAILURE.to_owned()));
+        labels.extend(observed.lacks_recovery().then(|| NODE_FAILURE.to_owned()));
     }
     Identity {
         class: if observed.is_violation() {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Deserializer, Serialize};
 use sibcheck_base::{extra_fault::ExtraFaultName, sorting::Order};
 use sibcheck_checkers_core::Outcome;
-use sibcheck_simulator::{plans::Plan, runner::STAYED_DOWN, simulation::FaultName};
+use sibcheck_simulator::{facts::Fact, plans::Plan, simulation::FaultName};
 
 use super::CheckedRun;
 
@@ -194,9 +194,7 @@ impl FaultLevel {
         let exercised = self.own.is_empty() || !affected.is_empty();
         self.affected.extend(affected);
         // A node may stay down after a fault of its disk, although that leaves the run without final reads.
-        if checked.told.outcome() == Outcome::Unknown
-            && !checked.run.situations.contains(&(STAYED_DOWN, 1))
-        {
+        if checked.told.outcome() == Outcome::Unknown && !checked.run.facts.has(Fact::StayedDown) {
             self.inconclusive += 1;
         } else if exercised {
             self.held += 1;

@@ -24,6 +24,7 @@ mod reproduce;
 pub mod schedule;
 mod search;
 mod shrink_limit;
+mod situations;
 
 mod subject;
 mod tally;
@@ -36,15 +37,13 @@ pub use efficiency::PERCENTILES;
 pub use efficiency::{Delays, Efficiency, Limits, NoLimit};
 pub use evidence::Evidence;
 pub use extra_faults::WithExtraFaults;
-pub use failure::{FailureKind, NodeFailure};
+pub use failure::{Breach, FailureKind, NodeFailure};
 pub use levels::add_disk_levels;
 pub use levels::{FaultLevel, WantedFaults, fault_levels, had_no_effect, single_level};
 pub use reproduce::{Repeats, Reproduction, reproduce_and_shrink};
 pub use search::{FailedRun, OnRun, Origin, Search};
 pub use shrink_limit::{MAX_SHRINK_TIME, ShrinkLimit};
 pub use sibcheck_search::{NoShard, Shard};
+pub use situations::Situations;
 pub use subject::{FirstFailure, Observed, Purpose, Subject, Traits};
-pub use tally::{
-    Answers, Counts, FaultCount, OVERSIZED_RUNS, SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS, Tally,
-};
-pub use tally::{LOST_COMMITS, PREEMPTED_RUNS, UNSEEN_TIMERS, add_counts};
+pub use tally::{Answers, FaultCount, Tally, add_counts};

@@ -5,9 +5,6 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use sibcheck_simulator::plans::{LogPattern, LogRule};
 
-/// The situation of a replay that has tested the pattern which its plan once violated.
-pub const RETESTED_PATTERN: &str = "runs that tested the violated pattern";
-
 /// A line that a node has logged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct LogLine {

@@ -14,7 +14,7 @@ use sibcheck_simulator::{
 };
 
 use super::{FirstFailure, MAX_SHRINK_TIME, Observed, Purpose, RunError, ShrinkLimit, Subject};
-use crate::{FailureKind, NodeFailure, annotation::events, failure::NODE_FAILURE};
+use crate::{Breach, FailureKind, NodeFailure, annotation::events};
 
 /// The maximum number of plans that shrinking tries. With a fixed number, the result does not depend on the machine's
 /// speed.
@@ -64,14 +64,11 @@ impl<'a> Finding<'a> {
         if observed.judged.violates(None) {
             return Some(Self::Violation(observed.judged.gravest()));
         }
-        if let Some(violation) = observed.log_violation() {
-            return Some(Self::Log(&violation.pattern));
-        }
-        if observed.lacks_recovery() {
-            return Some(Self::NoRecovery);
-        }
-        let failure = observed.failure.as_ref()?;
-        Some(Self::Failure(failure.kind()))
+        Some(match observed.breach.as_ref()? {
+            Breach::Log(violation) => Self::Log(&violation.pattern),
+            Breach::NoRecovery => Self::NoRecovery,
+            Breach::Node(failure) => Self::Failure(failure.kind()),
+        })
     }
 
     /// Whether another plan may have another result.
@@ -101,12 +98,7 @@ impl<'a> Finding<'a> {
     pub(super) fn occurs_in(self, observed: &Observed) -> bool {
         match self {
             Self::Violation(invariant) => observed.judged.violates(invariant),
-            Self::Failure(kind) => {
-                let failure = observed.failure.as_ref();
-                failure.is_some_and(|failure| {
-                    failure.kind() == kind && failure.label() == NODE_FAILURE
-                })
-            }
+            Self::Failure(kind) => observed.node_failure().map(NodeFailure::kind) == Some(kind),
             Self::Log(pattern) => observed
                 .log_violation()
                 .is_some_and(|violation| violation.pattern == *pattern),
@@ -183,7 +175,7 @@ pub fn reproduce_and_shrink<S: Subject>(
         } else {
             jobs.max(1)
         },
-        failures: Vec::new(),
+        breaches: Vec::new(),
         error: None,
         needs_more_time: false,
     };
@@ -277,8 +269,8 @@ struct Reproducer<'a, S> {
     interrupt: &'a Interrupt,
     finding: Finding<'a>,
     threads: usize,
-    /// The failures of nodes in runs that did not reproduce the finding, one of each kind.
-    failures: Vec<NodeFailure>,
+    /// The breaches of runs that did not reproduce the finding, one of each kind.
+    breaches: Vec<Breach>,
     /// The error that ended the search, if any.
     error: Option<RunError>,
     /// Whether shrinking reached its time limit while the plan was still large.
@@ -318,13 +310,16 @@ impl<S: Subject> Reproducer<'_, S> {
         {
             Ok(replayed) if self.finding.occurs_in(&replayed) => return Some(replayed),
             Ok(replayed) => {
-                let failure = replayed.failure?;
+                let breach = replayed.breach?;
+                let kind = |breach: &Breach| {
+                    (breach.label(), breach.node_failure().map(NodeFailure::kind))
+                };
                 if self
-                    .failures
+                    .breaches
                     .iter()
-                    .all(|known| known.kind() != failure.kind())
+                    .all(|known| kind(known) != kind(&breach))
                 {
-                    self.failures.push(failure);
+                    self.breaches.push(breach);
                 }
             }
             Err(error) => self.error = Some(error),
@@ -334,13 +329,13 @@ impl<S: Subject> Reproducer<'_, S> {
 
     /// Formats the other failures, and advice on shrinking, as notes for the report.
     fn notes(self) -> Vec<String> {
-        let failures = self.failures.into_iter();
-        let failures = failures.map(|failure| format!("in a repeat, {failure}"));
+        let breaches = self.breaches.into_iter();
+        let breaches = breaches.map(|breach| format!("in a repeat, {breach}"));
         let error = self.error.filter(|error| *error != RunError::Interrupted);
         let error = error.map(|error| format!("in a repeat: {error}"));
         let advice = "shrinking ran out of time; for a smaller plan, raise --shrink-for";
         let advice = self.needs_more_time.then(|| advice.to_owned());
-        failures.chain(error).chain(advice).collect()
+        breaches.chain(error).chain(advice).collect()
     }
 
     /// Runs a plan several times, but starts no run after `limit`. Returns a run that reproduces the finding, if there was

@@ -12,7 +12,7 @@ use sibcheck_simulator::{
 };
 
 use super::{CheckedRun, RunError};
-use crate::{FailureKind, NodeFailure, logs::LogViolation};
+use crate::{Breach, FailureKind, NodeFailure, logs::LogViolation};
 
 /// A system under test, on which plans are run.
 pub trait Subject: Sync {
@@ -228,8 +228,8 @@ pub struct Observed {
     pub trace: String,
     /// The stderr of each node, by its name.
     pub logs: Vec<(String, Vec<u8>)>,
-    /// How a node failed, if one did: it violated the protocol, died or did not respond.
-    pub failure: Option<NodeFailure>,
+    /// What has gone wrong besides its history, if anything.
+    pub breach: Option<Breach>,
 }
 
 impl Observed {
@@ -246,7 +246,7 @@ impl Observed {
     ) -> Result<Self, RunError> {
         let judged = run()?;
         let mut observed = Self {
-            failure: NodeFailure::of_recovery(&judged),
+            breach: Breach::of_recovery(&judged),
             judged,
             trace: String::new(),
             logs: Vec::new(),
@@ -257,9 +257,19 @@ impl Observed {
         Ok(observed)
     }
 
+    /// How a node failed, if one did.
+    pub fn node_failure(&self) -> Option<&NodeFailure> {
+        self.breach.as_ref()?.node_failure()
+    }
+
+    /// Its breach, unless its history or its logs violate something, which counts for more.
+    pub fn breakdown(&self) -> Option<&Breach> {
+        self.breach.as_ref().filter(|_| !self.is_violation())
+    }
+
     /// Whether a node failed before the first request, or in a way that does not depend on the requests.
     pub fn fails_whatever_is_asked(&self) -> bool {
-        self.failure.as_ref().is_some_and(|failure| {
+        self.node_failure().is_some_and(|failure| {
             matches!(
                 failure.kind(),
                 FailureKind::Start | FailureKind::Mute | FailureKind::Service
@@ -274,7 +284,7 @@ impl Observed {
 
     /// The violation in its logs, if any.
     pub fn log_violation(&self) -> Option<&LogViolation> {
-        self.failure.as_ref()?.log_violation()
+        self.breach.as_ref()?.log_violation()
     }
 
     /// The verdict on its history and its logs.
@@ -287,15 +297,13 @@ impl Observed {
     }
 
     /// Whether its finding is that the cluster did not serve again.
-    pub fn lacks_recovery(&self) -> bool {
-        self.failure
-            .as_ref()
-            .is_some_and(NodeFailure::is_of_recovery)
+    pub const fn lacks_recovery(&self) -> bool {
+        matches!(self.breach, Some(Breach::NoRecovery))
     }
 
     /// Whether the claim was violated or a node failed.
     pub fn is_finding(&self) -> bool {
-        self.is_violation() || self.failure.is_some()
+        self.is_violation() || self.breach.is_some()
     }
 }
 

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use sibcheck_checkers_core::{Outcome, history::Status, judged::Operation, verdict::Exercised};
 use sibcheck_simulator::{
+    facts::Fact,
     plans::Plan,
     runner::Shortfall,
     simulation::{FaultName, Traffic},
@@ -14,20 +15,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Load;
 
-use super::CheckedRun;
-
-/// The situation of a request from a node to a service. It is listed only if it arose.
-pub const SERVICE_REQUESTS: &str = "requests to services";
-
-/// The situation of a run whose clients were stopped by heavy traffic. It is listed only if it arose.
-pub const THROTTLED_RUNS: &str = "runs whose clients stopped early because of heavy traffic";
-
-/// The situation of a run whose clients were stopped by the time limit. It is listed only if it arose.
-pub const SLOW_RUNS: &str =
-    "runs whose clients stopped early because the program is slower than real time";
-
-/// The situation of a program's run that was cut short. It is listed only if it arose.
-pub const OVERSIZED_RUNS: &str = "runs that ended at their limit of messages and bytes";
+use super::{CheckedRun, Situations};
 
 /// The statistics of a campaign.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -42,8 +30,8 @@ pub struct Tally {
     pub traffic: Traffic,
     /// Faults by kind.
     pub faults: BTreeMap<FaultName, FaultCount>,
-    /// Situations that arose, by their names, in the order of the workload.
-    pub situations: Counts,
+    /// The situations that arose.
+    pub situations: Situations,
     /// The load on the nodes.
     pub load: Load,
     /// Writes that were in flight during a partition.
@@ -65,52 +53,6 @@ pub struct Tally {
     pub delays: BTreeMap<u64, u64>,
     /// A histogram of response times: bucket `k` counts operations that took from 2^k to 2^(k+1) nanoseconds.
     pub latencies: BTreeMap<u32, u64>,
-}
-
-/// The situation of a run in which the threads of a program were preempted.
-pub const PREEMPTED_RUNS: &str = "runs with preempted threads";
-
-/// Counts by name, in the order in which the names first appeared.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "Vec<(String, u64)>")]
-pub struct Counts(Vec<(&'static str, u64)>);
-
-/// Leaks the names, which are few.
-impl From<Vec<(String, u64)>> for Counts {
-    fn from(decoded: Vec<(String, u64)>) -> Self {
-        let leaked = decoded
-            .into_iter()
-            .map(|(name, count)| (&*name.leak(), count));
-        Self(leaked.collect())
-    }
-}
-
-impl Counts {
-    /// The count of a name, 0 if it is missing.
-    pub fn count(&self, name: &str) -> u64 {
-        let found = self.0.iter().find(|(known, _)| *known == name);
-        found.map_or(0, |(_, count)| *count)
-    }
-
-    /// Every name with its count.
-    pub fn iter(&self) -> impl Iterator<Item = (&'static str, u64)> + '_ {
-        self.0.iter().copied()
-    }
-
-    /// Adds counts. O(names) if they always come in the same order.
-    fn add(&mut self, counts: impl IntoIterator<Item = (&'static str, u64)>) {
-        for (position, (name, count)) in counts.into_iter().enumerate() {
-            let same = |(known, _): &(&'static str, u64)| *known == name;
-            let index = match self.0.get(position) {
-                Some(here) if same(here) => Some(position),
-                _ => self.0.iter().position(same),
-            };
-            match index {
-                Some(index) => self.0[index].1 += count,
-                None => self.0.push((name, count)),
-            }
-        }
-    }
 }
 
 /// Statistics of one kind of fault.
@@ -163,12 +105,6 @@ pub fn add_counts<K: Clone + Ord>(all: &mut BTreeMap<K, u64>, more: &BTreeMap<K,
     }
 }
 
-/// The situation in which a run is valid only by Maelstrom's rules.
-pub const LOST_COMMITS: &str = "runs that lost a committed offset";
-
-/// The situation in which no stable latency is measured.
-pub const UNSEEN_TIMERS: &str = "runs in lockstep whose nodes may have timers";
-
 impl Tally {
     /// The number of runs with this outcome.
     pub fn runs(&self, outcome: Outcome) -> u64 {
@@ -205,9 +141,7 @@ impl Tally {
         self.operations += run.planned as u64;
         self.final_reads += (history.operations() - run.planned) as u64;
         self.traffic.add(&run.traffic);
-        let situations = history.situations().into_iter();
-        self.situations
-            .add(situations.chain(run.situations.iter().copied()));
+        self.situations.add_run(checked);
         self.load.add(&run.load);
         let vacuous = |invariant| {
             plan.program.as_ref().is_some_and(
@@ -241,10 +175,7 @@ impl Tally {
         if plan.program.is_some() {
             self.count_big_writes(plan, checked);
         }
-        let is_timed = run
-            .situations
-            .iter()
-            .all(|(name, _)| *name != UNSEEN_TIMERS);
+        let is_timed = !run.facts.has(Fact::UnseenTimers);
         for delay in history.delays().iter().filter(|_| is_timed) {
             *self.delays.entry(delay / 1_000_000).or_default() += 1;
         }
@@ -305,7 +236,7 @@ impl Tally {
             sum.exercised += count.exercised;
             sum.affected += count.affected;
         }
-        self.situations.add(other.situations.iter());
+        self.situations.add(&other.situations);
         self.load.add(&other.load);
         self.writes_during_partition += other.writes_during_partition;
         for (invariant, count) in other.exercised.iter() {

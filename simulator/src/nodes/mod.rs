@@ -21,6 +21,7 @@ use sibcheck_clocks::Actor;
 use sibcheck_stores::{Change, Load};
 
 use crate::{
+    facts::{Counts, Fact},
     plans::ExtraFault,
     simulation::{Address, Death, FaultRules, Nanos, Packets, Transition},
     workloads::{Request, Siblings, Workload},
@@ -276,6 +277,11 @@ pub trait Nodes<W: Workload = Siblings> {
     /// How often each mechanism of the nodes was used, by name.
     fn situations(&self) -> Vec<(&'static str, u64)> {
         Vec::new()
+    }
+
+    /// The facts of the run that only the nodes know.
+    fn facts(&self) -> Counts<Fact> {
+        Counts::default()
     }
 
     /// Measures of the nodes' work, by name.

@@ -45,7 +45,6 @@ pub struct Setup {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_down: Option<NonZeroU32>,
     /// The machine of a program.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub machine: Option<Machine>,
     /// Whether it was read from a file that was saved under other rules of virtual time, so that its run may differ.

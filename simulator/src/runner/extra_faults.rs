@@ -16,9 +16,6 @@ use crate::{
     workloads::Workload,
 };
 
-/// The situation of a run in which a node has given up for good after a fault of its disk.
-pub const STAYED_DOWN: &str = "runs in which a node stayed down after a disk fault";
-
 /// The extra faults of a run, and how far they have come.
 #[derive(Default)]
 pub(super) struct ExtraFaults {

@@ -12,16 +12,11 @@ use sibcheck_stores::Key;
 
 use super::{Alarm, Run, Runner, Stage, Work, index};
 use crate::{
+    facts::Fact,
     nodes::Nodes,
     simulation::Nanos,
     workloads::{Act, Clients, Schema as _, Workload, with_words},
 };
-
-/// The situation of a run in which the store served again after its faults.
-pub const RECOVERED: &str = "runs that recovered from their faults";
-
-/// That of a run in which it did not, or in which a node failed meanwhile.
-const NOT_RECOVERED: &str = "runs without recovery";
 
 /// The most pauses between attempts that fit into the time for recovery.
 const PAUSES: u64 = 30;
@@ -32,12 +27,12 @@ const MIN_ATTEMPTS: u32 = 2;
 impl Run {
     /// Whether its recovery was checked, and did not succeed.
     pub fn has_not_recovered(&self) -> bool {
-        self.situations.contains(&(NOT_RECOVERED, 1)) && !self.machine_was_busy
+        self.facts.has(Fact::NotRecovered) && !self.machine_was_busy
     }
 }
 
 impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
-    /// Checks the recovery of a finished run if that applies, and adds the result to its situations.
+    /// Checks the recovery of a finished run if that applies, and adds the result to its facts.
     pub(super) fn check_recovery(&mut self, run: &mut Run) {
         if !self.nodes.fault_rules().checks_recovery || !self.must_recover(run) {
             return;
@@ -60,10 +55,9 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         if has_recovered || self.cost() >= self.max_events {
             self.history.clients.truncate(clients);
             self.simulation.truncate_trace(events);
-            run.situations
-                .extend(has_recovered.then_some((RECOVERED, 1)));
+            run.facts.note(Fact::Recovered, has_recovered);
         } else {
-            run.situations.push((NOT_RECOVERED, 1));
+            run.facts.note(Fact::NotRecovered, true);
         }
     }
 

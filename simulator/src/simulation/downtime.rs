@@ -12,7 +12,6 @@ const STOP_POLL_INTERVAL: Nanos = Nanos::from_millis(20);
 
 /// How the faults of a run apply to its nodes.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct FaultRules {
     /// The most nodes that are down at once. A fault that would exceed it does not happen.
     pub max_down: Option<NonZeroU32>,

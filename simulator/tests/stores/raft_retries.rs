@@ -5,9 +5,10 @@
 use sibcheck_built_in::{AnyRecorded, run_store};
 use sibcheck_checkers::{Invariant, Object, Outcome, transactions::from_calls};
 use sibcheck_simulator::{
+    facts::Fact,
     nodes::{InProcess, SimulatedRegionNode},
     plans::{Plan, SeededChoices, Shape, generate},
-    runner::{RETRIED_WRITES, Recorded, drive},
+    runner::{Recorded, drive},
     workloads::Registers,
 };
 use sibcheck_stores::StoreName;
@@ -54,8 +55,7 @@ fn what_clients_send_again_is_carried_out_once() {
         let recorded = drive(&plan, &mut nodes);
         let (outcome, violated) = judged(&plan, &recorded);
         assert_eq!(outcome, Outcome::Valid, "seed {seed}: {violated:?}");
-        let mut situations = recorded.run.situations.iter();
-        runs_with_retries += u32::from(situations.any(|(name, _)| *name == RETRIED_WRITES));
+        runs_with_retries += u32::from(recorded.run.facts.has(Fact::RetriedWrite));
     }
     assert!(runs_with_retries >= 10, "{runs_with_retries} of 60 runs");
 }

@@ -40,8 +40,8 @@ pub(super) enum Order {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Level {
     name: &'static str,
-    /// The names under which a campaign counts the runs that keep it, and those that violate it.
-    counters: &'static [&'static str; 2],
+    /// The names under which a report counts the runs that keep it, and those that violate it.
+    situations: &'static [&'static str; 2],
     pub(super) isolation: Isolation,
     pub(super) order: Order,
     /// The session guarantees that it demands on each key, if it stands for a claim of plain registers.
@@ -52,7 +52,7 @@ macro_rules! level {
     ($name:literal, $isolation:ident, $order:ident) => {
         Level {
             name: $name,
-            counters: &[
+            situations: &[
                 concat!("runs that keep ", $name),
                 concat!("runs that violate ", $name),
             ],
@@ -119,8 +119,8 @@ impl Level {
     }
 
     /// The names of the situations that count the runs which keep it, and those which violate it.
-    pub const fn counters(self) -> [&'static str; 2] {
-        *self.counters
+    pub const fn situations(self) -> [&'static str; 2] {
+        *self.situations
     }
 
     /// Whether it adds nothing but the order of sessions to another level.

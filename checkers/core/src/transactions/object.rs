@@ -16,7 +16,7 @@ use crate::{
     claim::{Claim, Promise},
     explanation::Explanation,
     history::{Clock, OpId, Status},
-    invariant::{Invariant, Outcome},
+    invariant::Invariant,
     object::{Numbers, Object},
     registers::Budget,
     relations::{Link, Relation},
@@ -131,7 +131,7 @@ impl Object for Transaction {
         }
     }
 
-    fn situations(history: &History, verdict: &Verdict) -> Vec<(&'static str, u64)> {
+    fn situations(history: &History, _verdict: &Verdict) -> Vec<(&'static str, u64)> {
         let (mut answered, mut returned, mut elsewhere, mut aborted, mut written_at) =
             (0, 0, 0, 0, None);
         for operation in &history.operations {
@@ -151,28 +151,12 @@ impl Object for Transaction {
                     .or(written_at);
             }
         }
-        let levels = verdict
-            .figures
-            .levels
-            .iter()
-            .filter_map(|(level, outcome)| {
-                let [kept, violated] = level.counters();
-                (*outcome != Outcome::Unknown).then_some((
-                    if *outcome == Outcome::Valid {
-                        kept
-                    } else {
-                        violated
-                    },
-                    1,
-                ))
-            });
-        let counts = [
+        vec![
             (ANSWERED, answered),
             (RETURNED, returned),
             (ELSEWHERE, elsewhere),
             ("aborted transactions", aborted),
-        ];
-        counts.into_iter().chain(levels).collect()
+        ]
     }
 
     fn how_decided(verdict: &Verdict) -> Option<String> {

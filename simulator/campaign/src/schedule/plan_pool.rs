@@ -4,7 +4,7 @@ use sibcheck_base::random::stable_hash;
 use sibcheck_checkers_core::history::Action;
 use sibcheck_simulator::{plans::Plan, runner::Behaviours, simulation::Random};
 
-use crate::CheckedRun;
+use crate::{CheckedRun, Situations};
 
 /// The most plans that are kept in memory.
 const POOL_SIZE: usize = 512;
@@ -107,12 +107,9 @@ pub(crate) fn add_outcomes(behaviours: &mut Behaviours, checked: &CheckedRun) {
             }
         }
     }
-    for (name, count) in checked
-        .told
-        .situations()
-        .iter()
-        .chain(&checked.run.situations)
-    {
-        behaviours.add([1, stable_hash(name), magnitude(*count)]);
+    let mut situations = Situations::default();
+    situations.add_run(checked);
+    for (name, count) in situations.iter() {
+        behaviours.add([1, stable_hash(name), magnitude(count)]);
     }
 }

@@ -113,7 +113,7 @@ impl<S: Subject> Executor<'_, S> {
 /// The statistics of one run at a level.
 fn count(level: &FaultLevel, plan: &Plan, observed: &Observed) -> (Tally, FaultLevel) {
     let mut tally = Tally::default();
-    if observed.failure.is_none() || observed.is_violation() {
+    if observed.breakdown().is_none() {
         tally.count_as(observed.outcome(), plan, &observed.judged);
     } else {
         tally.count_failed(plan, &observed.judged);
@@ -129,7 +129,7 @@ fn count(level: &FaultLevel, plan: &Plan, observed: &Observed) -> (Tally, FaultL
 
 /// Removes the steps that a time limit has cut off, so that the plan gives the same run without that limit.
 pub(super) fn drop_unreached_steps(plan: &mut Plan, observed: &Observed) {
-    if observed.failure.is_some() || observed.judged.run.cut_short.is_some() {
+    if observed.breach.is_some() || observed.judged.run.cut_short.is_some() {
         return;
     }
     let mut reached = vec![0; plan.clients.len()];
