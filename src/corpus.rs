@@ -404,7 +404,7 @@ impl Saved {
         let file = HistoryFile::new(&self.path).map_err(|error| self.unreadable(error))?;
         let mut options = verify::Options::default();
         options.allows_any_claim = true;
-        let (judgement, _) = verify::verify(&file, &options).map_err(|error| match error {
+        let judgement = verify::verify(&file, &options).map_err(|error| match error {
             verify::Error::Io(error) => self.unreadable(error),
             other => self.malformed(&other),
         })?;

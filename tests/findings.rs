@@ -18,7 +18,7 @@ use sibcheck_checkers::{
     AnyJudged, Invariant, Judged,
     explanation::{FindingKind, Moment},
     format::AnyHistory,
-    import::{Known, import_any},
+    import::{Options, import},
     transactions::{Level, check},
 };
 use sibcheck_reports::words::wrapped;
@@ -29,7 +29,7 @@ const MAX_WORDS: usize = 24;
 /// A history of Jepsen's bank test, which sibcheck's own format cannot express.
 fn bank(root: &Path) -> (Arc<dyn AnyJudged>, PathBuf) {
     let path = root.join("tests/pages/overdrawn-bank.edn");
-    let imported = import_any(&fs::read(&path).unwrap()[..], "a test", &Known::default()).unwrap();
+    let imported = import(&fs::read(&path).unwrap()[..], "a test", &Options::default()).unwrap();
     let AnyHistory::Transactions(history) = imported.history else {
         panic!("a bank has transactions");
     };

@@ -17,7 +17,7 @@ use sibcheck_checkers::{
     registers::{self, Budget},
 };
 use sibcheck_reports::picture::{
-    Fate, Picture, Reason, Replaced, Scope, SpanKind, Trace, Versions, Way,
+    Fate, Picture, Reason, Replaced, Scope, SpanKind, States, Trace, Versions, Way,
 };
 use sibcheck_simulator::plans::PlanFile;
 use sibcheck_stores::Store;
@@ -323,7 +323,12 @@ fn traced(name: &str) -> (CheckedRun, String) {
 fn a_picture_has_lanes_messages_faults_and_reasons() {
     let (judged, text) = traced("ack-before-durable-crash-before-sync.json");
     let trace = Trace::read(&text, &*judged.told);
-    let picture = Picture::of(&*judged.told, Some(0), &trace, Scope::Proof);
+    let picture = Picture::of(
+        &*judged.told,
+        Some(0),
+        (&trace, &States::default()),
+        Scope::Proof,
+    );
     let lanes: Vec<&str> = picture
         .lanes
         .iter()
@@ -359,7 +364,12 @@ fn a_picture_has_lanes_messages_faults_and_reasons() {
         reasons,
         [(1, 3, Reason::Visibility), (2, 3, Reason::RealTime)]
     );
-    let around = Picture::of(&*judged.told, Some(0), &trace, Scope::Around);
+    let around = Picture::of(
+        &*judged.told,
+        Some(0),
+        (&trace, &States::default()),
+        Scope::Around,
+    );
     assert!(around.bars.len() > picture.bars.len() && around.arrows.len() > picture.arrows.len());
     assert_eq!(around.left_out.operations, 0);
 }
@@ -383,7 +393,12 @@ fn a_cycle_of_steps_is_marked_as_one() {
         history: history.into(),
         verdict,
     };
-    let picture = Picture::of(&judged, Some(0), &Trace::default(), Scope::Proof);
+    let picture = Picture::of(
+        &judged,
+        Some(0),
+        (&Trace::default(), &States::default()),
+        Scope::Proof,
+    );
     let relations: Vec<_> = picture
         .relations
         .iter()

@@ -5,6 +5,7 @@
 use std::{convert::Infallible, fs, io, sync::Arc};
 
 use serde_json::Value as Json;
+use sibcheck_checkers::explanation::{Explanation, FindingKind};
 use sibcheck_checkers::{
     Anomaly, AnyJudged, Claim, History, Invariant, Judged, Object, Outcome, Promise, Verdict,
     Violation,
@@ -116,8 +117,8 @@ impl Object for Forking {
     fn is_write(&self) -> bool {
         false
     }
-    fn sentence(_: &History<Self>, _: &Violation<Self>) -> String {
-        "two readers disagree".to_owned()
+    fn explain(_: &History<Self>, _: &Violation<Self>) -> Explanation {
+        FindingKind::ALL[0].explain("two readers disagree")
     }
     fn told(_: &History<Self>, _: OpId) -> String {
         String::new()

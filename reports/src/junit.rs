@@ -8,7 +8,7 @@ use crate::words::count;
 use sibcheck_base::outside::{Outside, OutsideLines, path};
 use sibcheck_checkers::{
     AnyJudged, History, Invariant, Judged, Object, Outcome, Promise, Verdict, by_claim::ByClaim,
-    explanation::Moment, import::Remark, judged::Violated,
+    explanation::Moment, judged::Violated,
 };
 use sibcheck_simulator::protocol::{Compared, Difference};
 use std::sync::Arc;
@@ -70,7 +70,7 @@ impl Writer for JunitReport {
             }
             ReportContent::Conform(report) => self.suites.push(conform(report)),
             ReportContent::Replay(replayed) => self.suites.push(replay(replayed)),
-            ReportContent::Verify(verified, remarks) => self.suites.push(verify(verified, remarks)),
+            ReportContent::Verify(verified) => self.suites.push(verify(verified)),
             ReportContent::Failure(failure) => {
                 let mut suite = TestSuite::new("sibcheck");
                 suite.add_test_case(failed("command", failure));
@@ -308,10 +308,10 @@ fn shortcomings(checked: &Checked) -> Vec<TestCase> {
     cases
 }
 
-fn verify(verified: &Verified, remarks: &[Remark]) -> TestSuite {
+fn verify(verified: &Verified) -> TestSuite {
     let mut suite = TestSuite::new(path(&verified.file).to_string());
     match &verified.judgement {
-        Ok(judgement) => judged(&mut suite, judgement, remarks),
+        Ok(judgement) => judged(&mut suite, judgement),
         Err(failure) => {
             suite.add_test_case(failed("readable", failure));
         }
@@ -319,7 +319,7 @@ fn verify(verified: &Verified, remarks: &[Remark]) -> TestSuite {
     suite
 }
 
-fn judged(suite: &mut TestSuite, judgement: &Judgement, remarks: &[Remark]) {
+fn judged(suite: &mut TestSuite, judgement: &Judgement) {
     suite.add_property(property("outcome", &judgement.found.outcome().name()));
     match &judgement.found {
         Found::Judged(judged) => {
@@ -358,7 +358,7 @@ fn judged(suite: &mut TestSuite, judgement: &Judgement, remarks: &[Remark]) {
         return;
     };
     suite.add_property(property("format", &source.format));
-    for remark in source.remarks(remarks) {
+    for remark in &source.remarks {
         suite.add_property(property(remark.label, &remark.text));
     }
     if let Some(fault) = &source.fault {

@@ -3,12 +3,22 @@
 use std::sync::Arc;
 
 use sibcheck_campaign::Tally;
+use sibcheck_checkers::verdict::Reason;
 use sibcheck_checkers::{
     AnyJudged, Judged, Outcome,
     transactions::{Level, Transaction},
 };
 
 use crate::words::count;
+
+/// The verdict, if it is on transactions and has not been withheld.
+fn transactions(judged: &dyn AnyJudged) -> Option<&Judged<Transaction>> {
+    let mut unknown = judged.unknown().iter();
+    if unknown.any(|each| matches!(each.reason, Reason::Assumption(_))) {
+        return None;
+    }
+    judged.of()
+}
 
 /// The strongest levels that hold, the weakest that fail, and the weakest that are undecided.
 pub(super) struct Levels {
@@ -35,7 +45,7 @@ impl Levels {
 
     /// The levels of one history.
     pub(super) fn of_history(judged: &dyn AnyJudged) -> Option<Self> {
-        let figures = &judged.of::<Transaction>()?.verdict.figures;
+        let figures = &transactions(judged)?.verdict.figures;
         Self::of(&figures.levels, |level| {
             let failure = figures
                 .failures
@@ -106,8 +116,7 @@ impl Levels {
 
 /// What the first line must say beside a verdict of transactions that is no violation, after a comma.
 pub(super) fn caveat(judged: &dyn AnyJudged) -> Option<String> {
-    if judged.of::<Transaction>()?.history.tables.is_bank() && judged.outcome() != Outcome::Violated
-    {
+    if transactions(judged)?.history.tables.is_bank() && judged.outcome() != Outcome::Violated {
         return Some(", but only totals and balances were checked".to_owned());
     }
     let (_, levels) = Levels::of_history(judged)?
@@ -119,7 +128,7 @@ pub(super) fn caveat(judged: &dyn AnyJudged) -> Option<String> {
 
 /// The verdicts on the weakest levels that a history violates.
 pub(super) fn failures(judged: &dyn AnyJudged) -> Vec<Judged<Transaction>> {
-    let Some(Judged { history, verdict }) = judged.of::<Transaction>() else {
+    let Some(Judged { history, verdict }) = transactions(judged) else {
         return Vec::new();
     };
     let failures = verdict.figures.failures.iter().cloned();

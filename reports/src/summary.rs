@@ -79,7 +79,7 @@ pub(super) fn items(content: ReportContent<'_>) -> Vec<Item> {
         }
         ReportContent::Conform(report) => vec![conform(report)],
         ReportContent::Replay(replayed) => replay(replayed),
-        ReportContent::Verify(verified, _) => vec![verify(verified)],
+        ReportContent::Verify(verified) => vec![verify(verified)],
         ReportContent::Failure(failure) => vec![Item {
             name: "sibcheck".to_owned(),
             end: End::Failed,

@@ -107,7 +107,7 @@ pub(super) fn sibling_remedy(checked: &Checked) -> Option<&'static str> {
     let has_clocks = checked
         .tested()
         .any(|(invariant, times)| invariant.is_of_clocks() && times > 0);
-    (schema.contexts() == Contexts::Absent).then_some(match schema.keeps_siblings() {
+    (schema.contexts() == Contexts::Absent).then_some(match schema.siblings {
         Some(false) => "the dialect says siblings = false",
         None if !has_siblings && checked.shape.nodes == 1 => {
             "require it with --nodes 3, and siblings = true in a dialect file"

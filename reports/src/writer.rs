@@ -1,7 +1,5 @@
 //! The interface between commands and the formats of reports.
 
-use sibcheck_checkers::import::Remark;
-
 use crate::exit::Failure;
 
 use super::{Replayed, Report, Verified, conform};
@@ -15,8 +13,8 @@ pub enum ReportContent<'a> {
     Conform(&'a conform::Report),
     /// The results of `sibcheck replay`.
     Replay(&'a Replayed),
-    /// The result of `sibcheck verify` for one file, with remarks on how it was read.
-    Verify(&'a Verified, &'a [Remark]),
+    /// The result of `sibcheck verify` for one file.
+    Verify(&'a Verified),
     /// Why a command failed.
     Failure(&'a Failure),
 }

@@ -10,7 +10,8 @@ use serde_json::Value as Json;
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_checkers::{
     Claim, Outcome,
-    import::{Described, Note, Remark, edn_to_json},
+    import::{Described, Remark, edn_to_json},
+    shown,
     transactions::Level,
 };
 use sibcheck_reports::{Found, Judgement};
@@ -194,12 +195,10 @@ impl RunFolder {
 
 /// The likely reason why Jepsen came to another outcome.
 fn why_differs(judgement: &Judgement, theirs: Outcome, results: &Json) -> String {
-    let notes = judgement.source.iter().flat_map(|source| &source.notes);
-    let has_nulls = notes.clone().any(|note| matches!(note, Note::Nulls { .. }));
-    let initial = notes.into_iter().find_map(|note| match note {
-        Note::Initial { value } if value != "null" => Some(value),
-        _ => None,
-    });
+    let remark = |kind| judgement.source.as_ref()?.remark(kind);
+    let has_nulls = remark(Remark::NULLS).is_some();
+    let initial = remark(Remark::INITIAL).and_then(|remark| remark.values.first());
+    let initial = initial.filter(|value| !value.is_null()).map(shown::value);
     let failed = failed_checkers(results).map(|name| Outside(name).to_string());
     let failed: Vec<String> = failed.collect();
     match (&judgement.found, judgement.found.outcome(), initial) {

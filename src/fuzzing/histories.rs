@@ -9,8 +9,9 @@ use arbitrary::{Arbitrary, Unstructured};
 use serde_json::json;
 use sibcheck_checkers::{
     Claim, Outcome,
+    format::AnyHistory,
     format::read_history,
-    import::{Content, import, write_registers},
+    import::{Options, import, write_registers},
     judge,
     registers::{
         self, Budget, History, HistoryFault,
@@ -34,10 +35,11 @@ const MOST_OPERATIONS: usize = 7;
 ///
 /// When a checker disagrees with brute force, or a history changes its verdict by being saved.
 pub fn run(data: &[u8]) {
-    if let Ok(import) = import(data, "bytes of a fuzzer") {
-        match &import.content {
-            Content::Registers(history) => judge_registers(history),
-            Content::Siblings(history) => judge_siblings(history),
+    if let Ok(import) = import(data, "bytes of a fuzzer", &Options::default()) {
+        match &import.history {
+            AnyHistory::Registers(history) => judge_registers(history),
+            AnyHistory::Siblings(history) => judge_siblings(history),
+            AnyHistory::Calls(_) | AnyHistory::Transactions(_) => {}
         }
     }
     if let Ok(history) = read_history(data) {
@@ -214,12 +216,12 @@ fn judge_registers(history: &History) {
     let mut saved = Vec::new();
     let written = write_registers(history, &mut saved);
     assert!(written.is_ok(), "failed to write: {written:?}");
-    let again = match import(saved.as_slice(), "written") {
-        Ok(import) => import.content,
+    let again = match import(saved.as_slice(), "written", &Options::default()) {
+        Ok(import) => import.history,
         Err(_) if history.operations.is_empty() => return,
         Err(error) => panic!("what was written does not read back: {error}"),
     };
-    let Content::Registers(again) = again else {
+    let AnyHistory::Registers(again) = again else {
         panic!("registers became siblings by being written");
     };
     same("by being written", outcome(&again));

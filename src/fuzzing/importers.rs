@@ -12,7 +12,7 @@ use sibcheck_checkers::{
     Claim, Outcome, calls,
     format::AnyHistory,
     history::Tombstones,
-    import::{Content, Import, Known, Options, import_any, import_as, write_registers},
+    import::{Imported, Options, import, write_registers},
     judge,
     registers::{self, history::Action},
 };
@@ -60,10 +60,16 @@ pub fn run(data: &[u8]) {
     for keyed in [None, Some(true), Some(false)] {
         let known = Tombstones::ALL.map(Some);
         for tombstones in [None].into_iter().chain(known) {
-            let _ = outcome(data, Options { keyed, tombstones });
+            let _ = outcome(
+                data,
+                &Options {
+                    keyed,
+                    tombstones,
+                    ..Options::default()
+                },
+            );
         }
     }
-    of_calls(data);
     let mut bytes = Unstructured::new(data);
     if let Ok(harm) = Harm::arbitrary(&mut bytes)
         && let Ok(history) = histories::decode(&mut bytes)
@@ -72,59 +78,52 @@ pub fn run(data: &[u8]) {
     }
 }
 
-/// The same for sets, counters and ids.
-fn of_calls(file: &[u8]) {
-    match import_any(file, "bytes of a fuzzer", &Known::default()) {
-        Ok(import) => {
-            if let AnyHistory::Calls(history) = import.history {
-                for claim in [Claim::Eventual, Claim::Quorum] {
-                    let _ = calls::judge(&history, claim.into());
-                }
-            }
-        }
-        Err(error) => assert_harmless_line(&error.to_string()),
-    }
-}
-
 /// Imports and judges a file, and checks that all messages are harmless. Returns `None` if nothing could be
 /// judged.
-fn outcome(file: &[u8], options: Options) -> Option<Outcome> {
-    let Import {
-        content,
+fn outcome(file: &[u8], options: &Options) -> Option<Outcome> {
+    let Imported {
+        history,
         fault,
-        notes,
+        remarks,
         ..
-    } = match import_as(file, "bytes of a fuzzer", options) {
+    } = match import(file, "bytes of a fuzzer", options) {
         Ok(import) => import,
         Err(error) => {
             assert_harmless_line(&error.to_string());
             return None;
         }
     };
-    for note in notes {
-        assert_harmless_line(&note.to_string());
+    for remark in remarks {
+        assert_harmless_line(&remark.text);
     }
     if let Some(fault) = fault {
         assert_harmless_line(&fault.to_string());
     }
-    match content {
-        Content::Registers(history) => {
+    match history {
+        AnyHistory::Registers(history) => {
             let verdict = registers::judge(&history, histories::BUDGET);
             let verdict = verdict.expect("an importer makes histories that make sense");
             Some(verdict.outcome)
         }
-        Content::Siblings(history) => {
+        AnyHistory::Siblings(history) => {
             let verdict = judge(&history, Claim::Causal);
             verdict.ok().map(|verdict| verdict.outcome)
         }
+        AnyHistory::Calls(history) => {
+            for claim in [Claim::Eventual, Claim::Quorum] {
+                let _ = calls::judge(&history, claim.into());
+            }
+            None
+        }
+        AnyHistory::Transactions(_) => None,
     }
 }
 
 /// The same events under a header that names the initial value which a file without one seems to have.
-fn with_first_value_of(file: &[u8], options: Options, history: &registers::History) -> Vec<u8> {
+fn with_first_value_of(file: &[u8], options: &Options, history: &registers::History) -> Vec<u8> {
     let mut history = history.clone();
-    if let Ok(import) = import_as(file, "bytes", options)
-        && let Content::Registers(imported) = import.content
+    if let Ok(import) = import(file, "bytes", options)
+        && let AnyHistory::Registers(imported) = import.history
     {
         let values = &mut history.tables.values;
         let initial = imported.value(imported.tables.initial);
@@ -147,7 +146,7 @@ fn written(history: &registers::History) -> Vec<u8> {
 
 fn harmed(harm: Harm, history: &registers::History) {
     let mut lines = written(history);
-    let options = Options {
+    let options = &Options {
         // Values that are pairs by chance must not be read as a key and a value.
         keyed: harm.form.is_jepsen().then_some(false),
         ..Options::default()
@@ -164,7 +163,7 @@ fn harmed(harm: Harm, history: &registers::History) {
         lines = with_first_value_of(&file, options, history);
     }
     let whole = outcome(&file, options);
-    let right = outcome(&lines, Options::default());
+    let right = outcome(&lines, &Options::default());
     let unknown = |outcome| outcome == Some(Outcome::Unknown);
     assert!(
         whole == right || unknown(whole) || unknown(right),

@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::{
     Outcome,
-    import::{Known, import_verbatim},
+    import::{Options, import_verbatim},
     models::BuiltIn,
     sequential::Budget,
 };
@@ -18,9 +18,13 @@ pub fn run(data: &[u8]) {
     let name = BuiltIn::NAMES[choose(BuiltIn::NAMES.len())];
     let (text, is_linearizable) = sibcheck_oracles::models::history(name, &mut choose);
     let model: BuiltIn = name.parse().expect("the name of a model");
-    let file = import_verbatim(text.as_bytes(), &Known::default()).expect("a history");
+    let file = import_verbatim(text.as_bytes(), &Options::default()).expect("a history");
     let checked = model
-        .check(file.history, Budget::default())
+        .check(
+            file.history,
+            Budget::default(),
+            &sibcheck_checkers::models::Options::default(),
+        )
         .expect("operations of the model");
     assert_eq!(
         checked.judged.verdict.outcome != Outcome::Violated,

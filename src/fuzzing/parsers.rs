@@ -73,7 +73,8 @@ pub fn run(data: &[u8]) {
             options.filter = (other == 4).then_some(&Identity);
             options.joined = (other == 5).then_some(&copy);
             let verified = harmless(verify(&bytes, &options));
-            for remark in verified.iter().flat_map(|(_, remarks)| remarks) {
+            let source = verified.and_then(|judgement| judgement.source);
+            for remark in source.iter().flat_map(|source| &source.remarks) {
                 assert_harmless_line(&remark.text);
             }
         }
@@ -88,10 +89,10 @@ fn options(parser: u8, flags: u8) -> Options<'static> {
     options.model = parser
         .checked_sub(16)
         .and_then(|model| BuiltIn::NAMES.get(usize::from(model))?.parse().ok());
-    options.known.initial = has(0).then(|| 0.into());
-    options.known.null_is_unknown = has(1);
-    options.known.options.keyed = has(2).then(|| has(3));
-    options.known.options.tombstones = has(4).then_some(Tombstones::Shown);
+    options.import.initial = has(0).then(|| 0.into());
+    options.import.null_is_unknown = has(1);
+    options.import.keyed = has(2).then(|| has(3));
+    options.import.tombstones = has(4).then_some(Tombstones::Shown);
     options.explains = has(6);
     if has(7) {
         options.fields.extend(

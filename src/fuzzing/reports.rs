@@ -11,8 +11,8 @@ use serde_json::{Map, Value as Json, json};
 use sibcheck_base::outside;
 use sibcheck_checkers::{
     Claim, History, Judged,
-    format::{Recorded, read_any},
-    import::{Content, import},
+    format::{AnyHistory, read_recorded},
+    import::{Options, import},
     judge, registers, strongest,
 };
 use sibcheck_reports::{
@@ -85,30 +85,32 @@ pub fn run(data: &[u8]) {
 }
 
 fn files(data: &[u8]) {
-    match read_any(data) {
-        Ok(Recorded::Siblings(history)) => report(&history),
-        Ok(Recorded::Registers(history)) => {
+    match read_recorded(data) {
+        Ok(AnyHistory::Siblings(history)) => report(&history),
+        Ok(AnyHistory::Registers(history)) => {
             if let Some(found) = judge_registers(history) {
                 let source = None;
                 reported(Judgement { found, source });
             }
         }
+        Ok(AnyHistory::Calls(_) | AnyHistory::Transactions(_)) => {}
         Err(error) => assert_harmless_line(&error.to_string()),
     }
-    match import(data, "bytes of a fuzzer") {
+    match import(data, "bytes of a fuzzer", &Options::default()) {
         Ok(import) => {
-            let found = match import.content {
-                Content::Registers(history) => judge_registers(history),
-                Content::Siblings(history) => {
+            let found = match import.history {
+                AnyHistory::Registers(history) => judge_registers(history),
+                AnyHistory::Siblings(history) => {
                     report(&history);
                     let verdict = judge(&history, Claim::Eventual).ok();
                     let history = Arc::new(history);
                     verdict.map(|verdict| Found::Judged(Box::new(Judged { history, verdict })))
                 }
+                AnyHistory::Calls(_) | AnyHistory::Transactions(_) => None,
             };
             let source = Some(Source {
                 format: import.format,
-                notes: import.notes,
+                remarks: import.remarks,
                 fault: import.fault,
             });
             if let Some(found) = found {
@@ -181,7 +183,7 @@ fn report(history: &History) {
 
 /// Checks that the reports in all formats are harmless, and that the JSON report loses nothing.
 fn reported(judgement: Judgement) {
-    let told = json_report::judgement(&judgement, &[]);
+    let told = json_report::judgement(&judgement);
     let text = json_report::line(&told);
     let again = serde_json::from_str::<Json>(&text).ok();
     assert!(again.as_ref() == Some(&told), "{text} is not {told}");
@@ -195,7 +197,7 @@ fn reported(judgement: Judgement) {
         verbose: false,
     };
     for format in FORMATS {
-        let text = format.write(page, ReportContent::Verify(&verified, &[]));
+        let text = format.write(page, ReportContent::Verify(&verified));
         assert_harmless(&uncoloured(&text));
     }
 }

@@ -3,7 +3,7 @@
 use arbitrary::Unstructured;
 use sibcheck_checkers::{
     format::{AnyHistory, read_recorded},
-    import::{Known, import_any},
+    import::{Options, import},
     transactions::check_all,
 };
 use sibcheck_oracles::transactions::generate_from;
@@ -31,7 +31,7 @@ pub fn run(data: &[u8]) {
         panic!("{difference}");
     }
     let imported = || {
-        import_any(data, "bytes of a fuzzer", &Known::default())
+        import(data, "bytes of a fuzzer", &Options::default())
             .ok()
             .map(|import| import.history)
     };

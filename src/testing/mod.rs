@@ -263,7 +263,7 @@ impl Check {
             .map(Claimed::Level)
             .or(self.claim.map(Claimed::Claim));
         options.allows_any_claim = true;
-        let (judgement, _) = verify::verify(&text, &options).map_err(Problem::unknown)?;
+        let judgement = verify::verify(&text, &options).map_err(Problem::unknown)?;
         let verify::Found::Judged(judged) = judgement.found else {
             unreachable!("one claim was checked");
         };

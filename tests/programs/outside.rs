@@ -21,7 +21,7 @@ use sibcheck_base::outside;
 use sibcheck_checkers::{
     Claim, History, Judged, Object, Verdict, calls,
     format::{AnyHistory, read_history, read_recorded},
-    import::{Content, import},
+    import::{Options, import},
     judge,
     registers::{self, Budget},
     strongest,
@@ -303,7 +303,7 @@ fn nothing_that_others_recorded_acts() {
             .rev()
             .filter(|end| *end == text.len() || end % 29 == 0)
         {
-            let import = match import(&text.as_bytes()[..end], "a test") {
+            let import = match import(&text.as_bytes()[..end], "a test", &Options::default()) {
                 Ok(import) => import,
                 Err(error) => {
                     assert_harmless(&error.to_string(), false, &text);
@@ -313,20 +313,21 @@ fn nothing_that_others_recorded_acts() {
             if let Some(fault) = &import.fault {
                 assert_harmless(&fault.to_string(), false, &text);
             }
-            let found = match import.content {
-                Content::Registers(history) => {
+            let found = match import.history {
+                AnyHistory::Registers(history) => {
                     let verdict = registers::judge(&history, Budget::default()).unwrap();
                     found(history, verdict)
                 }
-                Content::Siblings(history) => {
+                AnyHistory::Siblings(history) => {
                     let verdict = judge(&history, Claim::Eventual).unwrap();
                     found(history, verdict)
                 }
+                other => panic!("{other:?}"),
             };
             violated += usize::from(found.outcome() == sibcheck_checkers::Outcome::Violated);
             let source = Source {
                 format: import.format,
-                notes: import.notes,
+                remarks: import.remarks,
                 fault: import.fault,
             };
             assert_reported(found, Some(source), &text);

@@ -6,8 +6,8 @@ use crate::invariant::Invariant;
 
 /// A kind of finding, by which reports name a violation.
 ///
-/// It is the open successor of [`Invariant`], which cannot grow: a checker defines its kinds as constants. Each
-/// refines an invariant, which is what released fields and the counts of tests have in its place.
+/// It refines an [`Invariant`]: tests are counted, and known failures are marked, by the invariant. A checker defines its
+/// own kinds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Anomaly {
     /// Its name in the literature.

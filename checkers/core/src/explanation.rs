@@ -82,7 +82,7 @@ pub fn told_operations<A: Object>(history: &History<A>, operations: &[OpId]) -> 
 impl<A: Object> Violation<A> {
     /// The violation in one line. [`Violation::explanation`] has it as reports show it.
     pub fn sentence(&self, history: &History<A>) -> String {
-        A::sentence(history, self)
+        A::explain(history, self).to_string()
     }
 
     /// The name of the anomaly, one sentence, details, and the usual cause.
@@ -195,6 +195,7 @@ impl Unknown {
                     .to_owned()
             }
             Reason::Shortfall { ref what } => what.clone(),
+            Reason::Assumption(ref why) => format!("the verdict depends on an assumption: {why}"),
             Reason::TooManyClients => {
                 "causality was not tested: there are too many clients for so many operations; \
                  check a shorter history"
@@ -231,6 +232,7 @@ impl Reason {
             Self::CutShort { .. } => "the run exceeded its event budget".to_owned(),
             Self::BusyMachine => "this machine was busy".to_owned(),
             Self::Shortfall { .. } => "a fault was not injected, or evidence was lost".to_owned(),
+            Self::Assumption(_) => "the verdict depends on an assumption".to_owned(),
             Self::TooManyClients => "there are too many clients to test causality".to_owned(),
         }
     }
@@ -261,7 +263,7 @@ impl<A: Object> Teller<'_, A> {
     /// The time at which an operation was invoked: `2 ms`, or `7` for a position.
     fn when(&self, id: OpId) -> String {
         let invoked = self.0.operations[id.at()].invoked;
-        if A::clock(self.0) == Clock::Positions || self.0.header.is_numbered() {
+        if self.0.header.clock == Clock::Positions {
             invoked.to_string()
         } else {
             time(invoked)

@@ -60,17 +60,8 @@ impl FindingKind {
         self == GARBAGE_READ
     }
 
-    /// The kind of findings of an object that has only sentences for them.
-    pub(crate) const fn named(name: &'static str) -> Self {
-        Self {
-            name,
-            usual_cause: "",
-            causes: &[],
-        }
-    }
-
     /// A finding of this kind. The summary lacks its full stop.
-    pub(crate) fn explain(self, summary: impl Into<String>) -> Explanation {
+    pub fn explain(self, summary: impl Into<String>) -> Explanation {
         Explanation {
             kind: self,
             summary: summary.into() + ".",

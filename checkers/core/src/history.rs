@@ -156,6 +156,8 @@ impl<A: Actions> History<A> {
 pub struct Header {
     /// Where the history came from: a command, a paper, a bug report.
     pub origin: String,
+    /// What the times mean.
+    pub clock: Clock,
     /// The claim that the store makes, where the history names one.
     pub claim: Option<Claim>,
     /// Whether reads show tombstones.
@@ -164,20 +166,6 @@ pub struct Header {
     pub model: ObjectModel,
     /// The verdict that a saved regression expects.
     pub expect: Option<Expectation>,
-}
-
-/// The end of the origin of a history of siblings whose times are the numbers of its events.
-const NUMBERED: &str = " (times are event numbers)";
-
-impl Header {
-    /// Records that the times are the numbers of events. A history of siblings has no field for its [`Clock`].
-    pub fn mark_as_numbered(&mut self) {
-        self.origin.push_str(NUMBERED);
-    }
-
-    pub(crate) fn is_numbered(&self) -> bool {
-        self.origin.ends_with(NUMBERED)
-    }
 }
 
 /// Whether a read shows the tombstones among its siblings.

@@ -1,9 +1,5 @@
 //! A judged history of any object, as campaigns, reports and corpora need it.
 
-mod conditional;
-
-pub use conditional::Conditional;
-
 use std::{
     any::Any,
     borrow::Cow,
@@ -17,11 +13,11 @@ use serde_json::Value as Json;
 use crate::{
     anomaly::Anomaly,
     claim::{Claim, Promise},
-    explanation::{Explanation, FindingKind, Moment, Timeline, last_moments, told_operations},
+    explanation::{Explanation, Moment, Timeline, last_moments, told_operations},
     history::{self, Action, Fault, Header, History, Name, OpId, Status, TimeNs},
     object::{Numbers, Object},
     relations::Link,
-    verdict::{Invariant, Outcome, Step, Unknown, Verdict, Violation},
+    verdict::{Invariant, Outcome, Reason, Step, Unknown, Verdict, Violation},
 };
 
 /// A history and the verdict on it. The object is a store of siblings unless `A` names another.
@@ -111,13 +107,14 @@ pub trait AnyJudged: Any + Debug + Send + Sync {
     /// The outcome of the verdict.
     fn outcome(&self) -> Outcome;
 
+    /// Makes the outcome unknown, since it depends on an assumption. `why` names the options that settle it.
+    fn withhold(&mut self, why: String);
+
     /// The promise that was tested.
     fn promise(&self) -> Promise;
 
     /// The name of the claim or isolation level that was tested.
-    fn claim_name(&self) -> &'static str {
-        self.promise().claim.name()
-    }
+    fn claim_name(&self) -> &'static str;
 
     /// The strongest claims that the history keeps although it violates the promise, as far as that is known, each with
     /// what it promises in a few words.
@@ -132,15 +129,10 @@ pub trait AnyJudged: Any + Debug + Send + Sync {
 
     /// The position of the violation that reports lead with. If it is not 0, the first violation is its cause, and
     /// its proof includes the proof of that.
-    fn lead(&self) -> usize {
-        0
-    }
+    fn lead(&self) -> usize;
 
     /// The violation at a position as reports show it.
-    fn explanation(&self, violation: usize) -> Explanation {
-        let kind = FindingKind::named(self.violations()[violation].anomaly.name);
-        kind.explain(self.sentence(violation).trim_end_matches('.'))
-    }
+    fn explanation(&self, violation: usize) -> Explanation;
 
     /// The sentence of the violation at a position.
     fn sentence(&self, violation: usize) -> String;
@@ -149,15 +141,11 @@ pub trait AnyJudged: Any + Debug + Send + Sync {
     fn timeline(&self, violation: usize) -> Timeline;
 
     /// The relations between the operations that prove the violation at a position.
-    fn links(&self, _violation: usize) -> Vec<Link> {
-        Vec::new()
-    }
+    fn links(&self, violation: usize) -> Vec<Link>;
 
     /// What the answers that prove the violation at a position should have been, by operation: what follows "it
     /// should", as in `have 1 beside 2`.
-    fn expected(&self, _violation: usize) -> Vec<(OpId, String)> {
-        Vec::new()
-    }
+    fn expected(&self, violation: usize) -> Vec<(OpId, String)>;
 
     /// The request of an operation, and its answer. Other operations are referred to by their numbers if they
     /// have any.
@@ -213,9 +201,7 @@ pub trait AnyJudged: Any + Debug + Send + Sync {
     fn told(&self, operations: &[OpId]) -> Vec<Step>;
 
     /// So many of the last operations, and the faults among and after them.
-    fn last_moments(&self, _most: usize) -> Vec<Moment> {
-        Vec::new()
-    }
+    fn last_moments(&self, most: usize) -> Vec<Moment>;
 
     /// Writes the history as a file.
     ///
@@ -284,6 +270,13 @@ impl<A: Object> AnyJudged for Judged<A> {
 
     fn outcome(&self) -> Outcome {
         self.verdict.outcome
+    }
+
+    fn withhold(&mut self, why: String) {
+        let reason = Reason::Assumption(why);
+        self.verdict.outcome = Outcome::Unknown;
+        self.verdict.violations.clear();
+        self.verdict.unknown = vec![Unknown { key: None, reason }];
     }
 
     fn promise(&self) -> Promise {

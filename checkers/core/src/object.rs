@@ -14,7 +14,7 @@ use serde_json::Value as Json;
 use crate::{
     anomaly::Anomaly,
     claim::{Claim, Promise},
-    finding_kinds::{Explanation, FindingKind},
+    finding_kinds::Explanation,
     history::{Clock, History, OpId, TimeNs},
     invariant::Invariant,
     relations::Link,
@@ -88,9 +88,9 @@ pub trait Object: Judgeable {
         verdict.claim.name()
     }
 
-    /// What the times of a history mean.
-    fn clock(_history: &History<Self>) -> Clock {
-        Clock::Nanoseconds
+    /// The unit that reports name for the times of a history.
+    fn clock(history: &History<Self>) -> Clock {
+        history.header.clock
     }
 
     /// True when the action may change what is stored.
@@ -106,14 +106,8 @@ pub trait Object: Judgeable {
         violation.invariant.into()
     }
 
-    /// A violation in one sentence.
-    fn sentence(history: &History<Self>, violation: &Violation<Self>) -> String;
-
     /// A violation as reports show it.
-    fn explain(history: &History<Self>, violation: &Violation<Self>) -> Explanation {
-        let sentence = Self::sentence(history, violation);
-        FindingKind::named(Self::anomaly(violation).name).explain(sentence.trim_end_matches('.'))
-    }
+    fn explain(history: &History<Self>, violation: &Violation<Self>) -> Explanation;
 
     /// The position of the violation that clients suffer from, if the first one is only its cause.
     fn harm(_verdict: &Verdict<Self>) -> Option<usize> {

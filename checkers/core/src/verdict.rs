@@ -494,6 +494,8 @@ pub enum Reason {
         /// What happened, and the remedy.
         what: String,
     },
+    /// The verdict depends on how a file is read. The text names the options that settle it.
+    Assumption(#[serde(skip)] String),
 }
 
 /// One operation of the evidence, with real names, ready to be listed.

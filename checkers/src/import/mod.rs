@@ -13,7 +13,7 @@
 //! Reading stops at the first fault, and what came before it is kept and can be judged. Leaving out later events cannot
 //! make a correct store look wrong, since the operations in progress at that point get an unknown outcome.
 //!
-//! [`Note`]s list what a format cannot express, so that a verdict does not claim more than was
+//! [`Remark`]s list what a format cannot express, so that a verdict does not claim more than was
 //! tested.
 
 #![cfg_attr(
@@ -26,10 +26,10 @@
 )]
 
 pub(crate) mod mapping;
-mod notes;
 pub(crate) mod objects;
 pub(crate) mod pairing;
 pub(crate) mod pipeline;
+mod remark;
 pub(crate) mod syntax;
 
 use std::{
@@ -43,8 +43,8 @@ use sibcheck_checkers_core::raw_json::Raw;
 
 pub use mapping::outcome_words::OutcomeWord;
 pub(crate) use mapping::outcome_words::is_result_field;
-pub use notes::{Note, Remark};
 pub use objects::described::Described;
+pub use remark::Remark;
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;
 pub use syntax::encoding::open;
 pub use syntax::plain::write_registers;
@@ -58,10 +58,7 @@ use pairing::paired;
 use pipeline::Settings;
 use syntax::{edn, json, log_lines, table};
 
-use crate::{
-    format::AnyHistory,
-    history::{History, Tombstones},
-};
+use crate::{format::AnyHistory, history::Tombstones};
 
 /// A format that can be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -184,96 +181,47 @@ pub trait Filter {
     ) -> Result<(), String>;
 }
 
-/// The content of an imported file.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Content {
-    /// A history of registers.
-    Registers(crate::registers::History),
-    /// A history of siblings.
-    Siblings(History),
-}
-
-/// What the user knows about a file. Options that are not set are detected, or assumed and reported
-/// in a [`Note`].
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+/// What the user knows about a file. What is not set is detected, or assumed and reported in a [`Remark`].
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Options {
+    /// What it is a history of.
+    pub object: Option<Described>,
     /// Whether values are pairs of a key and a value.
     pub keyed: Option<bool>,
-    /// Whether reads show tombstones; used for plain JSON lines of siblings.
+    /// Whether reads of siblings show tombstones.
     pub tombstones: Option<Tombstones>,
-}
-
-/// Everything that the user can say about a file.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Known {
-    /// How its values and tombstones are to be read.
-    pub options: Options,
-    /// What all registers held at first; inferred if left out.
+    /// What all registers held at first.
     pub initial: Option<Json>,
     /// Whether a read that returned null found out nothing, as in Knossos. Otherwise it found no value.
     pub null_is_unknown: bool,
-    /// What it is a history of; inferred if left out.
-    pub object: Option<Described>,
+    /// Whether a put with an empty `expected` requires that its key is absent.
+    pub expects_absent: Option<bool>,
+    /// Whether a context that a write returned names only that write.
+    pub revisions: Option<bool>,
 }
 
 /// The result of an import.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Import {
+#[derive(Debug, PartialEq)]
+pub struct Imported<H = AnyHistory> {
     /// The format.
     pub format: Format,
     /// What could be read.
-    pub content: Content,
+    pub history: H,
     /// Why reading stopped before the end, and where.
     pub fault: Option<Fault>,
     /// What was assumed, and what could not be checked.
-    pub notes: Vec<Note>,
-}
-
-/// The result of an import of any object.
-#[derive(Debug)]
-pub struct Imported {
-    /// The format.
-    pub format: Format,
-    /// What could be read.
-    pub history: AnyHistory,
-    /// Why reading stopped before the end, and where.
-    pub fault: Option<Fault>,
-    /// What was assumed, and what could not be checked.
-    pub notes: Vec<Note>,
-}
-
-/// The result of [`import_verbatim`].
-#[derive(Clone, Debug)]
-pub struct Verbatim {
-    /// The format.
-    pub format: Format,
-    /// What could be read.
-    pub history: crate::sequential::History,
-    /// Why reading stopped before the end, and where.
-    pub fault: Option<Fault>,
-    /// What was assumed.
-    pub notes: Vec<Note>,
-    /// What else was assumed.
     pub remarks: Vec<Remark>,
 }
 
-/// Imports a file for a [sequential model](crate::sequential). Events keep their fields, and also have `f`, `process`,
-/// `key` and `value` if the file has them under other names.
-///
-/// # Errors
-///
-/// When reading fails, the format is unknown, or not even the first operation can be read.
-pub fn import_verbatim(reader: impl BufRead, known: &Known) -> Result<Verbatim, ImportError> {
-    let mut paired = paired::Paired::new(true, &[]);
-    paired.add_text(open(reader)?)?;
-    let file = pipeline::keep_verbatim(paired, known)?;
-    Ok(Verbatim {
-        format: file.source.format,
-        history: file.history,
-        fault: file.source.fault,
-        notes: file.source.notes,
-        remarks: file.remarks,
-    })
+impl<H> From<pipeline::Read<H>> for Imported<H> {
+    fn from(file: pipeline::Read<H>) -> Self {
+        Self {
+            format: file.source.format,
+            history: file.history,
+            fault: file.source.fault,
+            remarks: file.source.remarks,
+        }
+    }
 }
 
 /// A line that does not have the form required by its format.
@@ -343,83 +291,29 @@ pub enum ImportError {
 /// # Errors
 ///
 /// When reading fails, the format is unknown, or not even the first operation can be read. When the
-/// file is the history of another object, or it is unclear whether values are pairs. A later fault
+/// file is the history of an unknown object, or it is unclear whether values are pairs. A later fault
 /// is no error, but part of the result.
-pub fn import(reader: impl BufRead, origin: &str) -> Result<Import, ImportError> {
-    import_as(reader, origin, Options::default())
-}
-
-/// Imports a file with additional information from the user.
-///
-/// # Errors
-///
-/// As [`import`].
-pub fn import_as(
+pub fn import(
     reader: impl BufRead,
     origin: &str,
-    options: Options,
-) -> Result<Import, ImportError> {
-    let known = Known {
-        options,
-        ..Known::default()
-    };
-    import_knowing(reader, origin, &known)
-}
-
-/// Imports a file about any object: also sets, counters, ids, echoes, queues and logs.
-///
-/// # Errors
-///
-/// As [`import`].
-pub fn import_any(
-    reader: impl BufRead,
-    origin: &str,
-    known: &Known,
+    options: &Options,
 ) -> Result<Imported, ImportError> {
-    import_with_remarks(reader, origin, known).map(|(imported, _)| imported)
+    Ok(pipeline::read(open(reader)?, origin, options)?.into())
 }
 
-/// Does the same as [`import_any`], and also returns the remarks that [`Note`] has no variant for.
+/// Imports a file for a [sequential model](crate::sequential). Events keep their fields, and also have `f`, `process`,
+/// `key` and `value` if the file has them under other names.
 ///
 /// # Errors
 ///
-/// As [`import`].
-pub fn import_with_remarks(
+/// When reading fails, the format is unknown, or not even the first operation can be read.
+pub fn import_verbatim(
     reader: impl BufRead,
-    origin: &str,
-    known: &Known,
-) -> Result<(Imported, Vec<Remark>), ImportError> {
-    import_with_choices(reader, origin, known, Choices::default())
-}
-
-/// How to read what a file leaves open, besides [`Known`]. An assumption in place of a choice gets a [`Remark`].
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Choices {
-    /// Whether a put with an empty `expected` requires that its key is absent.
-    pub expects_absent: Option<bool>,
-    /// Whether a context that a write returned names only that write.
-    pub revisions: Option<bool>,
-}
-
-/// Does the same as [`import_with_remarks`], with further choices.
-///
-/// # Errors
-///
-/// As [`import`].
-pub fn import_with_choices(
-    reader: impl BufRead,
-    origin: &str,
-    known: &Known,
-    choices: Choices,
-) -> Result<(Imported, Vec<Remark>), ImportError> {
-    let file = pipeline::read(open(reader)?, origin, (known, choices), true)?;
-    let imported = Imported {
-        format: file.source.format,
-        history: file.history,
-        fault: file.source.fault,
-        notes: file.source.notes,
-    };
-    Ok((imported, file.remarks))
+    options: &Options,
+) -> Result<Imported<crate::sequential::History>, ImportError> {
+    let mut paired = paired::Paired::new(true, &[]);
+    paired.add_text(open(reader)?)?;
+    Ok(pipeline::keep_verbatim(paired, options)?.into())
 }
 
 /// The first form of an EDN text, such as Jepsen's `results.edn`, as JSON; `None` if there is none. Keywords become
@@ -428,35 +322,4 @@ pub fn edn_to_json(text: &str) -> Option<Json> {
     let mut json = String::new();
     let has_form = edn::Reader::new(text).next_form(&mut json).ok()?;
     has_form.then(|| Raw(&json).to_json())
-}
-
-/// Imports a file about registers or siblings with everything that the user knows about it.
-///
-/// # Errors
-///
-/// As [`import`].
-pub fn import_knowing(
-    reader: impl BufRead,
-    origin: &str,
-    known: &Known,
-) -> Result<Import, ImportError> {
-    let imported = pipeline::read(open(reader)?, origin, (known, Choices::default()), false)?;
-    let content = match imported.history {
-        AnyHistory::Registers(history) => Content::Registers(history),
-        AnyHistory::Siblings(history) => Content::Siblings(history),
-        other => {
-            let function = match other {
-                AnyHistory::Calls(history) => history.tables.model.calls()[0].name(),
-                _ => "txn",
-            };
-            let function = function.to_owned();
-            return Err(ImportError::OtherObject { line: 1, function });
-        }
-    };
-    Ok(Import {
-        format: imported.source.format,
-        content,
-        fault: imported.source.fault,
-        notes: imported.source.notes,
-    })
 }

@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 use sibcheck_checkers_core::numbers::make_numbers_exact;
 
 use super::{
-    Choices, Fault, Format, ImportError, Known, Note, Remark,
+    Fault, Format, ImportError, Options, Remark,
     mapping::{
         columns::Column,
         event::malformed,
@@ -44,16 +44,31 @@ pub struct Source {
     /// The format.
     pub format: Format,
     /// What was assumed, and what could therefore not be checked.
-    pub notes: Vec<Note>,
+    pub remarks: Vec<Remark>,
     /// Where reading stopped before the end, and why.
     pub fault: Option<Fault>,
 }
 
 impl Source {
-    /// The notes, and then further remarks.
-    pub fn remarks(&self, further: &[Remark]) -> Vec<Remark> {
-        let notes = self.notes.iter().map(Remark::from);
-        notes.chain(further.iter().cloned()).collect()
+    /// Puts the notes before the other remarks.
+    fn new(format: Format, mut remarks: Vec<Remark>, fault: Option<Fault>) -> Self {
+        remarks.sort_by_key(|remark| !remark.is_note);
+        Self {
+            format,
+            remarks,
+            fault,
+        }
+    }
+
+    /// The first remark of a kind.
+    pub fn remark(&self, kind: &str) -> Option<&Remark> {
+        self.remarks.iter().find(|remark| remark.kind == kind)
+    }
+
+    /// The same without the remarks on fields and words.
+    pub(crate) fn with_notes_only(mut self) -> Self {
+        self.remarks.retain(|remark| remark.is_note);
+        self
     }
 }
 
@@ -61,7 +76,6 @@ impl Source {
 pub(crate) struct Read<H> {
     pub(crate) history: H,
     pub(crate) source: Source,
-    pub(crate) remarks: Vec<Remark>,
     pub(crate) hints: Hints,
     pub(crate) places: Places,
 }
@@ -71,7 +85,6 @@ impl<H> Read<H> {
         Self {
             history,
             source,
-            remarks: Vec::new(),
             hints: Hints::default(),
             places: Places::default(),
         }
@@ -81,7 +94,7 @@ impl<H> Read<H> {
 /// What the user, the header and the format say about how values are to be read.
 pub(crate) struct Settings<'s> {
     pub(super) origin: &'s str,
-    pub(super) known: &'s Known,
+    pub(super) options: &'s Options,
     pub(super) is_edn: bool,
     /// Whether `1.0` is `1`.
     pub(super) exact: bool,
@@ -93,7 +106,8 @@ pub(crate) struct Settings<'s> {
 
 impl<'s> Settings<'s> {
     fn of(
-        (origin, known): (&'s str, &'s Known),
+        origin: &'s str,
+        options: &'s Options,
         header: Option<&'s HeaderLine>,
         format: Format,
         paired: &Paired,
@@ -109,12 +123,12 @@ impl<'s> Settings<'s> {
             are_records, list, ..
         } = &paired.operations;
         let has_key_field = *are_records || list.iter().any(|each| each.key.is_some());
-        let are_pairs = known.options.keyed.or(paired.extras.tuples.then_some(true));
+        let are_pairs = options.keyed.or(paired.extras.tuples.then_some(true));
         Self {
             origin: header
                 .and_then(|header| header.origin.as_deref())
                 .unwrap_or(origin),
-            known,
+            options,
             is_edn,
             exact,
             are_pairs: if has_key_field {
@@ -122,9 +136,8 @@ impl<'s> Settings<'s> {
             } else {
                 are_pairs
             },
-            initial: known.initial.clone().or(initial),
-            tombstones: known
-                .options
+            initial: options.initial.clone().or(initial),
+            tombstones: options
                 .tombstones
                 .or(header.and_then(|header| header.tombstones)),
         }
@@ -145,9 +158,8 @@ impl Paired {
     fn registers(
         &mut self,
         settings: &Settings<'_>,
-        expects_absent: Option<bool>,
         remarks: &mut Vec<Remark>,
-    ) -> Result<(History, Vec<Note>), ImportError> {
+    ) -> Result<History, ImportError> {
         let maps_replaced = self.mapped.outputs > 0 && self.extras.columns.has(Column::Replaced);
         let Self {
             operations,
@@ -164,7 +176,11 @@ impl Paired {
             .are_pairs
             .map_or_else(|| keys::are_pairs(operations), Ok)?;
         let declared: Vec<_> = layout.declared().cloned().collect();
-        remarks.extend(conditions::apply(operations, expects_absent, are_pairs));
+        remarks.extend(conditions::apply(
+            operations,
+            settings.options.expects_absent,
+            are_pairs,
+        ));
         conditions::accept_unswapped(operations);
         if maps_replaced
             || declared
@@ -184,11 +200,11 @@ impl Paired {
         } else if extras.columns.has(Column::Replaced) {
             extras.unknown.insert(Column::Replaced.name().into());
         }
-        let (mut history, notes) = registers::interpret(operations, are_pairs, settings, remarks)?;
+        let mut history = registers::interpret(operations, are_pairs, settings, remarks)?;
         if let Some(absent) = layout.absent() {
             make_absent(&mut history, absent);
         }
-        Ok((history, notes))
+        Ok(history)
     }
 
     /// Interprets the operations as transactions, or as those of a bank.
@@ -227,42 +243,37 @@ impl Paired {
     }
 }
 
-/// Imports a text by the documented names. Without `any_object` it has to be about registers or siblings.
+/// Imports a text by the documented names.
 pub(super) fn read(
     mut reader: impl BufRead,
     origin: &str,
-    (known, choices): (&Known, Choices),
-    any_object: bool,
+    options: &Options,
 ) -> Result<Read<AnyHistory>, ImportError> {
     let beginning = reader
         .fill_buf()
         .map_err(|source| ImportError::Io { line: 1, source })?;
-    if let Some(syntax) = sessions::Syntax::detect(beginning).filter(|_| any_object) {
-        return read_sessions(reader, syntax, origin, known);
+    if let Some(syntax) = sessions::Syntax::detect(beginning) {
+        return read_sessions(reader, syntax, origin, options);
     }
     let mut paired = Paired::new(false, &[]);
     paired.add_text(reader)?;
-    interpret(paired, origin, (known, choices), any_object)
+    interpret(paired, origin, options)
 }
 
 /// Decides the object of some operations, and interprets their values.
 pub(crate) fn interpret(
     mut paired: Paired,
     origin: &str,
-    (known, choices): (&Known, Choices),
-    any_object: bool,
+    options: &Options,
 ) -> Result<Read<AnyHistory>, ImportError> {
     paired.layout.check_declared()?;
     let mut format = paired.detected;
     let header = paired.header.take();
     let named = Object::named(
-        known.object.filter(|_| any_object),
+        options.object,
         header.as_ref().and_then(|header| header.object),
     );
     if paired.operations.list.is_empty() {
-        if !any_object {
-            paired.functions.demand(Object::Registers)?;
-        }
         return Err(nothing(&mut paired.operations).into());
     }
     if paired.operations.are_records {
@@ -270,7 +281,7 @@ pub(crate) fn interpret(
     } else if format == Format::Records {
         format = Format::Plain;
     }
-    let settings = Settings::of((origin, known), header.as_ref(), format, &paired);
+    let settings = Settings::of(origin, options, header.as_ref(), format, &paired);
     let operations = &mut paired.operations;
     let object = named.unwrap_or_else(|| {
         paired
@@ -278,7 +289,6 @@ pub(crate) fn interpret(
             .object(operations, paired.extras.columns, &settings)
     });
     let object = match object {
-        Object::Calls(_) | Object::Transactions | Object::Bank if !any_object => Object::Registers,
         // Neither fits, and the error should name the odd function, such as a cache's `add`.
         Object::Calls(_) if named.is_none() && paired.functions.are_nearer_to_register(object) => {
             Object::Registers
@@ -289,29 +299,23 @@ pub(crate) fn interpret(
         .functions
         .demand(object)
         .map_err(|error| paired.extras.in_own_words(error))?;
-    let mut notes = order(operations, format)?;
+    let mut remarks = order(operations, format)?;
     let places = Place::of_all(operations);
-    let mut remarks =
-        Vec::from_iter(records::no_read_values(operations).filter(|_| object != Object::Siblings));
+    remarks.extend(records::no_read_values(operations).filter(|_| object != Object::Siblings));
     remarks.extend(word_remarks::remarks(operations, &paired.layout));
     let (history, is_empty) = match object {
         Object::Registers => {
-            let expects_absent = choices.expects_absent;
-            let (history, more) = paired.registers(&settings, expects_absent, &mut remarks)?;
-            notes.extend(more);
+            let history = paired.registers(&settings, &mut remarks)?;
             let is_empty = history.operations.is_empty();
             (AnyHistory::Registers(history), is_empty)
         }
         Object::Siblings => {
-            let (history, more) =
-                siblings::interpret(operations, &settings, choices.revisions, &mut remarks);
-            notes.extend(more);
+            let history = siblings::interpret(operations, &settings, &mut remarks);
             let is_empty = history.keys.is_empty();
             (AnyHistory::Siblings(history), is_empty)
         }
         Object::Calls(model) => {
-            let (history, more) = calls::interpret(operations, model, &settings, &mut remarks)?;
-            notes.extend(more);
+            let history = calls::interpret(operations, model, &settings, &mut remarks)?;
             (AnyHistory::Calls(history), operations.list.is_empty())
         }
         Object::Transactions | Object::Bank => {
@@ -325,24 +329,24 @@ pub(crate) fn interpret(
     if is_empty {
         return Err(nothing(&mut paired.operations).into());
     }
-    notes.extend(
-        (settings.exact && matches!(object, Object::Registers | Object::Siblings))
-            .then_some(Note::EqualNumbers),
-    );
-    let events = paired.extras.skipped;
-    notes.extend((events > 0).then_some(Note::Skipped { events }));
+    if settings.exact && matches!(object, Object::Registers | Object::Siblings) {
+        remarks.push(Remark::note(
+            "equal_numbers",
+            "numbers that are equal are one value: 1.0 is 1",
+        ));
+    }
+    remarks.extend(Remark::skipped(paired.extras.skipped));
     remarks.extend(paired.unused_fields(object));
     remarks.extend(paired.mapped.remark());
     remarks.extend(lacks_values(&history, &paired.operations).then(Remark::no_values));
-    let source = Source {
-        format: paired.format(format),
-        notes,
-        fault: paired.operations.fault.take(),
-    };
+    let source = Source::new(
+        paired.format(format),
+        remarks,
+        paired.operations.fault.take(),
+    );
     Ok(Read {
         history,
         source,
-        remarks,
         hints: paired.extras.hints,
         places: Places::new(places, paired.operations, paired.extras.nemesis),
     })
@@ -351,7 +355,7 @@ pub(crate) fn interpret(
 /// The history of some operations that only a model interprets.
 pub(crate) fn keep_verbatim(
     mut paired: Paired,
-    known: &Known,
+    options: &Options,
 ) -> Result<Read<sequential::History>, ImportError> {
     paired.layout.check_declared()?;
     if paired.operations.list.is_empty() {
@@ -367,25 +371,17 @@ pub(crate) fn keep_verbatim(
         layout,
         ..
     } = paired;
-    let mut notes = order(&mut operations, format)?;
+    remarks.extend(order(&mut operations, format)?);
     let places = Place::of_all(&operations);
     remarks.extend(word_remarks::remarks(&operations, &layout));
-    let are_pairs = known.options.keyed.unwrap_or(extras.tuples);
+    let are_pairs = options.keyed.unwrap_or(extras.tuples);
     let history = verbatim::interpret(&mut operations, are_pairs);
-    notes.extend(are_pairs.then_some(Note::Keyed));
-
-    notes.extend((extras.skipped > 0).then_some(Note::Skipped {
-        events: extras.skipped,
-    }));
-    let source = Source {
-        format,
-        notes,
-        fault: operations.fault.take(),
-    };
+    remarks.extend(are_pairs.then(Remark::keyed));
+    remarks.extend(Remark::skipped(extras.skipped));
+    let source = Source::new(format, remarks, operations.fault.take());
     Ok(Read {
         history,
         source,
-        remarks,
         hints: extras.hints,
         places: Places::new(places, operations, extras.nemesis),
     })
@@ -396,9 +392,9 @@ pub(crate) fn read_sessions(
     reader: impl BufRead,
     syntax: sessions::Syntax,
     origin: &str,
-    known: &Known,
+    options: &Options,
 ) -> Result<Read<AnyHistory>, ImportError> {
-    if known.initial.is_some() || known.null_is_unknown {
+    if options.initial.is_some() || options.null_is_unknown {
         return Err(ImportError::Fault(Fault {
             line: 1,
             problem: format!("{} defines the initial value itself", syntax.name()),
@@ -411,22 +407,32 @@ pub(crate) fn read_sessions(
         "format",
         format!("{}, which has sessions and no times", syntax.name()),
     );
-    let source = Source {
-        format: Format::Records,
-        notes: Vec::new(),
-        fault: None,
-    };
-    Ok(Read {
-        remarks: vec![remark],
-        ..Read::new(history, source)
-    })
+    Ok(Read::new(
+        history,
+        Source::new(Format::Records, vec![remark], None),
+    ))
 }
 
 /// Sorts the operations, and returns the notes on their order and pairing.
-fn order(operations: &mut Operations, format: Format) -> Result<Vec<Note>, Fault> {
-    let mut notes = vec![operations.sort(format == Format::JepsenLog)?];
-    let operations = operations.asked_again;
-    notes.extend((operations > 0).then_some(Note::AskedAgain { operations }));
+fn order(operations: &mut Operations, format: Format) -> Result<Vec<Remark>, Fault> {
+    let mut notes = vec![if operations.sort(format == Format::JepsenLog)? {
+        Remark::note(
+            Remark::SORTED,
+            "events were not listed in the order of their times, so they were sorted by them",
+        )
+    } else {
+        Remark::note(
+            "order_only",
+            "only the order of events was used, and times in reports are their numbers",
+        )
+    }];
+    let open = operations.asked_again;
+    if open > 0 {
+        let text = format!(
+            "{open} operations got no response before their client's next request, so their outcome is unknown"
+        );
+        notes.push(Remark::limit("asked_again", text));
+    }
     Ok(notes)
 }
 

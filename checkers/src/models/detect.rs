@@ -17,8 +17,8 @@ use crate::{
 };
 
 impl BuiltIn {
-    /// Does the same as [`BuiltIn::detect`] with what the user says about the file.
-    pub fn detect_with(history: &History, options: &Options) -> Option<Self> {
+    /// The model that the functions and fields of a history show, if any.
+    pub fn detect(history: &History, options: &Options) -> Option<Self> {
         let options = &Options {
             explains: true,
             ..options.clone()

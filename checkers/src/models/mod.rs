@@ -174,22 +174,12 @@ impl BuiltIn {
     /// The names of all models.
     pub const NAMES: &[&str] = <Self as strum::VariantNames>::VARIANTS;
 
-    /// The model that the functions and fields of a history show, if any.
-    pub fn detect(history: &History) -> Option<Self> {
-        Self::detect_with(history, &Options::default())
-    }
-
     /// Checks a history of [`import_verbatim`](crate::import::import_verbatim). Each `key` is an object of its own.
     ///
     /// # Errors
     ///
     /// When an event does not fit the model.
-    pub fn check(self, history: History, budget: Budget) -> Result<Checked, ModelError> {
-        self.check_with(history, budget, &Options::default())
-    }
-
-    /// Does the same with what the user says about the file.
-    pub fn check_with(
+    pub fn check(
         self,
         history: History,
         budget: Budget,

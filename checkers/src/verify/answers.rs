@@ -82,21 +82,21 @@ impl Options<'_> {
         let mut all = self.clone();
         for flag in flags.iter().cloned() {
             match flag {
-                Flag::ExpectsAbsent(yes) => all.choices.expects_absent = Some(yes),
-                Flag::Revisions(yes) => all.choices.revisions = Some(yes),
+                Flag::ExpectsAbsent(yes) => all.import.expects_absent = Some(yes),
+                Flag::Revisions(yes) => all.import.revisions = Some(yes),
                 Flag::ShowsTombstones(yes) => {
                     let tombstones = if yes {
                         Tombstones::Shown
                     } else {
                         Tombstones::Hidden
                     };
-                    all.known.options.tombstones = Some(tombstones);
+                    all.import.tombstones = Some(tombstones);
                 }
-                Flag::Keyed(yes) => all.known.options.keyed = Some(yes),
-                Flag::Initial(value) => all.known.initial = Some(value),
+                Flag::Keyed(yes) => all.import.keyed = Some(yes),
+                Flag::Initial(value) => all.import.initial = Some(value),
                 Flag::Absent(value) => all.absent = Some(value),
                 Flag::Preloaded => all.preloaded = true,
-                Flag::Object(name) => all.known.object = name.parse().ok(),
+                Flag::Object(name) => all.import.object = name.parse().ok(),
                 Flag::Model(model) => all.model = Some(model),
                 Flag::Convention(convention) => all.conventions.push(convention),
                 Flag::Field(field) => all.fields.push(field),

@@ -63,7 +63,7 @@ fn add(
     if is_own(beginning, options) {
         return Ok(Some(Content::Own(read_recorded(text)?)));
     } else if let Some(syntax) = sessions::Syntax::detect(beginning) {
-        let file = pipeline::read_sessions(text, syntax, &input.name(), &options.known)?;
+        let file = pipeline::read_sessions(text, syntax, &input.name(), &options.import)?;
         return Ok(Some(Content::Foreign(file)));
     }
     paired.add_text(text)?;
@@ -133,11 +133,8 @@ pub(super) fn read_object(input: &dyn Input, options: &Options<'_>) -> Result<Co
     if let Some(content) = add_all(&mut paired, input, options)? {
         return Ok(content);
     }
-    let known = (&options.known, options.choices);
-    let mut read = pipeline::interpret(paired, &input.name(), known, true)?;
-    if let AnyHistory::Siblings(history) = &mut read.history {
-        history.header.mark_as_numbered();
-    }
+
+    let read = pipeline::interpret(paired, &input.name(), &options.import)?;
     Ok(Content::Foreign(read))
 }
 
@@ -156,7 +153,7 @@ pub(super) fn read_verbatim(
         }
         None => {}
     }
-    Ok(pipeline::keep_verbatim(paired, &options.known)?)
+    Ok(pipeline::keep_verbatim(paired, &options.import)?)
 }
 
 /// A history in sibcheck's own format as plain JSON lines.

@@ -29,7 +29,7 @@ pub use results::{Error, Found, Judgement};
 
 pub use crate::import::pipeline::Source;
 
-use crate::{import::Remark, judged::Conditional};
+use crate::import::Remark;
 use reading::Reading;
 
 /// A history file, which can be read more than once.
@@ -52,7 +52,7 @@ impl Input for &[u8] {
 }
 
 /// Checks a history, and returns its verdict with the remarks on how it was read.
-pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<(Judgement, Vec<Remark>), Error> {
+pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<Judgement, Error> {
     let reading = Reading::of(input, options.clone());
     #[cfg(feature = "foreign-formats")]
     let reading = reading.map_err(|error| files::with_advice(error, input, options));
@@ -66,7 +66,7 @@ pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<(Judgement, Ve
             (reading, withheld) = usual;
         }
     }
-    let mut remarks = reading.remarks.clone();
+    let mut remarks = Vec::new();
     #[cfg(feature = "foreign-formats")]
     if withheld.is_none() {
         remarks.extend(proof::sources(&reading));
@@ -79,12 +79,15 @@ pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<(Judgement, Ve
         remarks.extend(explain::explain(&reading));
     }
     let mut judgement = reading.judgement;
-    if let Some(why) = withheld
-        && let Found::Judged(judged) = judgement.found
-    {
-        judgement.found = Found::Judged(Box::new(Conditional::new(judged, why)));
+    if let Some(source) = &mut judgement.source {
+        source.remarks.extend(remarks);
     }
-    Ok((judgement, remarks))
+    if let Some(why) = withheld
+        && let Found::Judged(judged) = &mut judgement.found
+    {
+        judged.withhold(why);
+    }
+    Ok(judgement)
 }
 
 /// The reading whose verdict counts, and the reason to withhold that verdict, if there is one.

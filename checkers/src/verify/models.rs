@@ -31,7 +31,7 @@ pub(super) fn check_detected<'a>(
         // The other import would stop at a function that the user has already explained.
         Err(error) => return (!options.functions.is_empty()).then_some(Err(error)),
     };
-    let model = BuiltIn::detect_with(&file.history, &options.model_options(&file.hints))?;
+    let model = BuiltIn::detect(&file.history, &options.model_options(&file.hints))?;
     Some(check(input, model, options.clone(), file))
 }
 
@@ -40,15 +40,15 @@ pub(super) fn check<'a>(
     input: &'a dyn Input,
     model: BuiltIn,
     options: Options<'a>,
-    file: Read<History>,
+    mut file: Read<History>,
 ) -> Result<Reading<'a>, Error> {
     refuse_options_of_objects(&options, Some(model))?;
     let mut of_model = options.model_options(&file.hints);
     of_model.start_is_data = model == BuiltIn::Stream && file.source.format != Format::Records;
     let mut checked = model
-        .check_with(file.history, options.budget, &of_model)
+        .check(file.history, options.budget, &of_model)
         .map_err(|error| Error::invalid(format!("model {model}: {error}")))?;
-    let mut remarks = file.remarks;
+    let remarks = &mut file.source.remarks;
     remarks.extend(checked.lacks_values.then(Remark::no_values));
     remarks.extend(Remark::unused_fields(checked.unused.iter().map(Outside)));
     remarks.extend(limits(model, &of_model, &checked));
@@ -56,7 +56,6 @@ pub(super) fn check<'a>(
     remarks.push(Remark::new("model", "model", model.to_string()));
     let found = Found::Judged(Box::new(checked.judged.clone()));
     Ok(Reading {
-        remarks,
         hints: file.hints,
         places: file.places,
         model: Some((model, checked)),
@@ -73,14 +72,17 @@ pub(super) fn check_own<'a>(
     let file = import(input, &options)?;
     refuse_options_of_objects(&options, None)?;
     let judged = model.check(&input.name(), file.history, options.budget)?;
+    let mut source = file.source.with_notes_only();
+    source
+        .remarks
+        .push(Remark::new("model", "model", model.name()));
     Ok(Reading {
-        remarks: vec![Remark::new("model", "model", model.name())],
         places: file.places,
         ..Reading::new(
             input,
             options,
             Found::Judged(Box::new(judged)),
-            Some(file.source),
+            Some(source),
         )
     })
 }
@@ -88,7 +90,7 @@ pub(super) fn check_own<'a>(
 /// Refuses the options that a built-in model, or else the user's, would not follow.
 fn refuse_options_of_objects(options: &Options<'_>, model: Option<BuiltIn>) -> Result<(), Error> {
     let has_registers = matches!(model, Some(BuiltIn::Versioned | BuiltIn::Revisioned));
-    let problem = if options.known.null_is_unknown {
+    let problem = if options.import.null_is_unknown {
         "a model cannot treat null as unknown; leave --null out, and give reads with an unknown result the type info"
     } else if options.declares(Role::ReplacedValue) {
         "the role replaced-value is only for registers; for a model, give --field output=PATH with --convention returns-old-value"
@@ -124,7 +126,7 @@ fn limits(model: BuiltIn, options: &models::Options, checked: &Checked) -> Vec<R
         let text = format!(
             "failed operations had no effect, and observed nothing: {failed}; if an error means that a condition was false, give --outcome rejected=FIELD=TEXT"
         );
-        assume("failures_say_nothing", &text);
+        assume(Remark::FAILURES_SAY_NOTHING, &text);
     }
     if checked.conventions.contains(&Convention::FailsOnlyIfHeld) {
         assume(

@@ -106,10 +106,7 @@ fn calls(options: &Options<'_>, history: calls::History) -> Result<Found, String
         });
     }
     let known = history.tables.model.claims();
-    let usual = match known {
-        [only] => *only,
-        _ => history.header.claim.unwrap_or(Claim::Eventual),
-    };
+    let usual = history.header.claim.unwrap_or(Claim::Eventual);
     let promise = Promise {
         claim: options.claim()?.unwrap_or(usual),
         replica_monotonic: options.replica_monotonic,

@@ -6,7 +6,7 @@ use super::{Claimed, Error, Input};
 use crate::{
     Claim, Judged,
     import::{
-        Choices, FieldRole, Filter, Known, OutcomeWord, Role,
+        self, FieldRole, Filter, OutcomeWord, Role,
         mapping::{
             hints::{Hint, Hints},
             outcome::plain,
@@ -66,10 +66,8 @@ pub struct Options<'a> {
     pub functions: Vec<FieldRole>,
     /// The meanings of statuses and errors.
     pub outcomes: Vec<OutcomeWord>,
-    /// What is known about the file.
-    pub known: Known,
-    /// The answers to questions about the file.
-    pub choices: Choices,
+    /// How the file is read.
+    pub import: import::Options,
     /// Whether keys may have values before the history begins.
     pub preloaded: bool,
     /// The value that stands for a missing key.
@@ -129,7 +127,7 @@ impl Options<'_> {
 
     /// Whether the user has said what registers hold at first.
     pub(super) const fn declares_initial(&self) -> bool {
-        self.known.initial.is_some() || self.preloaded
+        self.import.initial.is_some() || self.preloaded
     }
 
     /// The options of a built-in model.
@@ -175,6 +173,6 @@ impl Options<'_> {
 
     /// Whether the flags leave it open that a model fits the file.
     pub(super) const fn allows_detection(&self) -> bool {
-        self.known.object.is_none() && !self.strongest && !self.declares_initial()
+        self.import.object.is_none() && !self.strongest && !self.declares_initial()
     }
 }

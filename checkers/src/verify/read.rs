@@ -13,7 +13,6 @@ use crate::{
     format::AnyHistory,
     history::OpId,
     import::{Remark, Role, mapping::hints::Hint, pipeline::Read},
-    judged::Conditional,
 };
 
 impl<'a> Reading<'a> {
@@ -56,17 +55,19 @@ impl<'a> Reading<'a> {
                 .any(|(_, hint)| matches!(hint, Hint::Role(role) if role.is_condition()))
         {
             let text = format!("the conditions of writes: {error}");
-            file.remarks
+            file.source
+                .remarks
                 .push(Remark::new(Remark::IGNORED_CONDITIONS, "ignored", text));
         }
-        file.remarks.extend(unused_options(&options, &file.history));
+        file.source
+            .remarks
+            .extend(unused_options(&options, &file.history));
         let is_about_sessions = is_about_sessions(&options, &file.history);
-        let found = match objects::check(&options, file.history)? {
-            Found::Judged(judged) if is_about_sessions => Found::Judged(with_sessions(judged)),
-            found => found,
-        };
+        let mut found = objects::check(&options, file.history)?;
+        if is_about_sessions && let Found::Judged(judged) = &mut found {
+            demand_sessions(&mut **judged);
+        }
         Ok(Self {
-            remarks: file.remarks,
             hints: file.hints,
             places: file.places,
             ..Self::new(input, options, found, Some(file.source))
@@ -85,15 +86,15 @@ fn is_about_sessions(options: &Options<'_>, history: &AnyHistory) -> bool {
 }
 
 /// Withholds a valid verdict on such a claim if no client has a second operation, since nothing could have broken it.
-fn with_sessions(judged: Box<dyn AnyJudged>) -> Box<dyn AnyJudged> {
+fn demand_sessions(judged: &mut dyn AnyJudged) {
     let mut clients = BTreeSet::new();
     let has_session =
         OpId::all(judged.operations()).any(|op| !clients.insert(judged.operation(op).client));
     if has_session || judged.outcome() != Outcome::Valid {
-        return judged;
+        return;
     }
     let why = "no client has two operations, so there is no session to check; name the clients with --field client=PATH";
-    Box::new(Conditional::new(judged, why.to_owned()))
+    judged.withhold(why.to_owned());
 }
 
 /// Whether an object could not read all of a file, or has left a condition unused.
@@ -116,13 +117,13 @@ fn refuse_options_of_foreign_files(options: &Options<'_>) -> Result<(), Error> {
     let initial = "the initial value of its registers";
     let flags = [
         (options.preloaded, initial, "--preloaded"),
-        (options.known.initial.is_some(), initial, "--initial"),
+        (options.import.initial.is_some(), initial, "--initial"),
         (
             options.absent.is_some(),
             "which value is absent",
             "--absent",
         ),
-        (options.known.object.is_some(), "its data type", "--object"),
+        (options.import.object.is_some(), "its data type", "--object"),
     ];
     match flags.iter().find(|(is_given, ..)| *is_given) {
         Some((_, what, flag)) => Err(Error::invalid(format!(

@@ -16,7 +16,6 @@ pub(super) struct Reading<'a> {
     pub(super) input: &'a dyn Input,
     pub(super) options: Options<'a>,
     pub(super) judgement: Judgement,
-    pub(super) remarks: Vec<Remark>,
     pub(super) hints: Hints,
     #[cfg_attr(
         not(feature = "foreign-formats"),
@@ -40,7 +39,6 @@ impl<'a> Reading<'a> {
             input,
             options,
             judgement: Judgement { found, source },
-            remarks: Vec::new(),
             hints: Hints::default(),
             places: Places::default(),
             model: None,
@@ -63,7 +61,7 @@ impl<'a> Reading<'a> {
 
     /// Whether the file was checked as a register, although the user has not said that it is one.
     pub(super) fn is_detected_register(&self) -> bool {
-        self.object() == "register" && self.options.known.object.is_none()
+        self.object() == "register" && self.options.import.object.is_none()
     }
 
     pub(super) fn is_valid(&self) -> bool {
@@ -100,14 +98,22 @@ impl<'a> Reading<'a> {
         fault.map_or(u64::MAX, |fault| fault.line)
     }
 
+    /// The remarks on how the file was read.
+    pub(super) fn remarks(&self) -> impl Iterator<Item = &Remark> {
+        self.judgement
+            .source
+            .iter()
+            .flat_map(|source| &source.remarks)
+    }
+
     /// The first remark of a kind.
     pub(super) fn remark(&self, kind: &str) -> Option<&Remark> {
-        self.remarks.iter().find(|remark| remark.kind == kind)
+        self.judgement.source.as_ref()?.remark(kind)
     }
 
     /// The names of the fields that it has not used.
     pub(super) fn unused(&self) -> Vec<&str> {
-        let names = self.remarks.iter().flat_map(|remark| &remark.unused);
+        let names = self.remarks().flat_map(|remark| &remark.unused);
         names.map(String::as_str).collect()
     }
 
@@ -136,8 +142,7 @@ impl<'a> Reading<'a> {
             || self.hints.iter().next().is_some()
             || self.unused().contains(&Remark::SUMS)
             || self
-                .remarks
-                .iter()
-                .any(|remark| remark.kind != Remark::UNUSED_FIELDS)
+                .remarks()
+                .any(|remark| !remark.is_note && remark.kind != Remark::UNUSED_FIELDS)
     }
 }

@@ -44,7 +44,7 @@ impl Reading<'_> {
     /// Checks the parsed history, or one of its keys. `None` if the flags need the file.
     fn check_again(&self, flags: &[Flag], key: Option<u32>) -> Option<Result<Self, Error>> {
         let options = self.options.with(flags);
-        let source = self.judgement.source.clone()?;
+        let source = self.judgement.source.clone()?.with_notes_only();
         if let Some((model, checked)) = &self.model
             && flags
                 .iter()

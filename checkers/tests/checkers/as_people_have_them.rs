@@ -3,7 +3,7 @@
 use sibcheck_checkers::{
     Outcome,
     format::AnyHistory,
-    import::{Known, import_any},
+    import::{Options, import},
     registers::{self, Budget},
 };
 
@@ -11,7 +11,7 @@ use crate::search;
 
 /// The verdict on a register, or why there is none.
 fn judged(text: &str) -> Result<Outcome, String> {
-    let imported = import_any(text.as_bytes(), "given", &Known::default());
+    let imported = import(text.as_bytes(), "given", &Options::default());
     let imported = imported.map_err(|error| error.to_string())?;
     if let Some(fault) = imported.fault {
         return Err(fault.to_string());
@@ -70,7 +70,7 @@ fn each_preloaded_register_may_begin_with_a_value_of_its_own() {
         options.preloaded = true;
         let verified = verify(&format!("{table}{row}\n").as_bytes(), &options);
         verified
-            .map(|(judgement, _)| judgement.found.outcome())
+            .map(|judgement| judgement.found.outcome())
             .map_err(|error| error.to_string())
     };
     assert_eq!(then("a,get,x,11,7,8"), Ok(Outcome::Valid));

@@ -5,10 +5,14 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
+    AnyJudged, Judged,
+    verify::{Found, Options, verify},
+};
+use sibcheck_checkers::{
     Claim, Invariant, Outcome, Promise,
     calls::{Action, Call, History, Model, Operation, Tables, judge},
     format::{AnyHistory, read_recorded, write_calls},
-    history::{Clock, Data, Header, Status},
+    history::{Data, Header, Status},
 };
 
 pub(super) const BOTH: Promise = Promise {
@@ -69,24 +73,31 @@ pub(super) fn of(model: Model, operations: Vec<Operation>) -> History {
         keys: vec!["".into()],
         operations,
         faults: Vec::new(),
-        tables: Tables {
-            model,
-            clock: Clock::Nanoseconds,
-        },
+        tables: Tables { model },
+    }
+}
+
+/// Judges a history; one of transactions as a file of version 4.
+pub(super) fn judged(history: &History, promise: Promise) -> Box<dyn AnyJudged> {
+    if history.tables.model != Model::Transactions {
+        let verdict = judge(history, promise).unwrap();
+        let history = history.clone().into();
+        return Box::new(Judged { history, verdict });
+    }
+    let mut file = Vec::new();
+    write_calls(history, &mut file).unwrap();
+    match verify(&&file[..], &Options::default()).unwrap().found {
+        Found::Judged(judged) => judged,
+        other => panic!("{other:?}"),
     }
 }
 
 pub(super) fn violated(history: &History, promise: Promise) -> BTreeSet<Invariant> {
-    let verdict = judge(history, promise).unwrap();
-    for violation in &verdict.violations {
-        assert!(!violation.sentence(history).is_empty());
-        assert!(!violation.to_json(history).is_null());
-    }
-    verdict
-        .violations
-        .iter()
-        .map(|violation| violation.invariant)
-        .collect()
+    let judged = judged(history, promise);
+    assert!(!judged.to_json().is_null());
+    let violations = judged.violations();
+    assert!(violations.iter().all(|each| !each.sentence().is_empty()));
+    violations.iter().map(|each| each.invariant).collect()
 }
 
 /// Smallest histories that break an invariant, and for each a near miss that does not.
@@ -314,7 +325,7 @@ fn each_invariant_is_broken_by_a_smallest_history_and_kept_by_a_near_miss() {
         let found = violated(&history(model, broken), least);
         assert_eq!(found, BTreeSet::from([invariant]), "{model}:\n{broken}");
         let kept = history(model, kept);
-        let verdict = judge(&kept, BOTH).unwrap();
+        let exercised = judged(&kept, BOTH).exercised();
         assert_eq!(
             violated(&kept, BOTH),
             BTreeSet::new(),
@@ -322,7 +333,9 @@ fn each_invariant_is_broken_by_a_smallest_history_and_kept_by_a_near_miss() {
             kept.operations
         );
         assert!(
-            verdict.exercised.count(invariant) > 0,
+            exercised
+                .iter()
+                .any(|&(each, count)| each == invariant && count > 0),
             "{model}: {invariant}"
         );
     }
@@ -364,8 +377,8 @@ fn what_was_not_exercised_is_unknown() {
             r#"1-2 n1 txn_execute [{"op":"put","key":"x","value":1}] = [null]"#,
         ),
     ] {
-        let verdict = judge(&history(model, text), Claim::Eventual.into()).unwrap();
-        assert_eq!(verdict.outcome, Outcome::Unknown, "{model}: {text}");
+        let outcome = judged(&history(model, text), Claim::Eventual.into()).outcome();
+        assert_eq!(outcome, Outcome::Unknown, "{model}: {text}");
     }
     let odd = history(Model::GCounter, "1-2 n1 add \"x\"");
     let fault = judge(&odd, Claim::Eventual.into()).unwrap_err().to_string();
@@ -378,6 +391,9 @@ fn what_was_not_exercised_is_unknown() {
 #[test]
 fn what_is_written_reads_back_as_it_was() {
     for (model, _, broken, kept) in CONTROLS {
+        if model == Model::Transactions {
+            continue;
+        }
         for text in [broken, kept] {
             let history = history(model, text);
             let mut file = Vec::new();

@@ -2,36 +2,40 @@
 
 use sibcheck_checkers::{
     Claim, Outcome,
+    format::AnyHistory,
     history::Action,
-    import::{Content, Import, Note, import},
+    import::{Imported, Options, import},
     judge,
     registers::{self, Budget, history::Status},
 };
 
-fn read(lines: &str) -> Import {
-    import(lines.as_bytes(), "a test").unwrap_or_else(|error| panic!("{error}\n{lines}"))
+use crate::support::remarks::says;
+
+fn read(lines: &str) -> Imported {
+    import(lines.as_bytes(), "a test", &Options::default())
+        .unwrap_or_else(|error| panic!("{error}\n{lines}"))
 }
 
-fn history(import: &Import) -> &registers::History {
-    match &import.content {
-        Content::Registers(history) => history,
-        Content::Siblings(_) => panic!("siblings"),
+fn history(import: &Imported) -> &registers::History {
+    match &import.history {
+        AnyHistory::Registers(history) => history,
+        other => panic!("{other:?}"),
     }
 }
 
-fn outcome(import: &Import) -> Outcome {
+fn outcome(import: &Imported) -> Outcome {
     let verdict = registers::judge(history(import), Budget::default()).unwrap();
     verdict.outcome
 }
 
-fn told(import: &Import) -> Vec<String> {
+fn told(import: &Imported) -> Vec<String> {
     let history = history(import);
     let verdict = registers::judge(history, Budget::default()).unwrap();
     let violations = verdict.violations.iter();
     violations.map(|v| v.sentence(history)).collect()
 }
 
-fn statuses(import: &Import, client: &str) -> Vec<Status> {
+fn statuses(import: &Imported, client: &str) -> Vec<Status> {
     let history = history(import);
     let of_client = |op: &&registers::history::Operation| history.client_name(op.client) == client;
     let operations = history.operations.iter().filter(of_client);
@@ -39,7 +43,7 @@ fn statuses(import: &Import, client: &str) -> Vec<Status> {
 }
 
 /// The line of what is wrong, and that of all that was read nothing is violated.
-fn astray(lines: &str, says: &str) -> (u64, Import) {
+fn astray(lines: &str, says: &str) -> (u64, Imported) {
     let import = read(lines);
     let fault = import.fault.clone().unwrap_or_else(|| panic!("{lines}"));
     assert!(fault.problem.contains(says), "{fault}");
@@ -90,7 +94,7 @@ fn an_answer_to_something_else_is_no_answer() {
     let import = read(&same);
     assert_eq!(import.fault, None);
     assert_eq!(statuses(&import, "c1"), [Status::Info, Status::Ok]);
-    assert!(import.notes.contains(&Note::AskedAgain { operations: 1 }));
+    assert!(says(&import, "asked_again", "1 operations"));
     for log in [
         "0 :invoke :write 5\n0 :ok :read 3\n",
         "{:process 0 :type :invoke :f :write :value 5}\n{:process 0 :type :ok :f :read :value 3}\n",
@@ -126,7 +130,7 @@ fn answers_of_siblings_that_come_twice_are_told_too() {
 {"type":"ok","client":"c1","siblings":[{"value":"a","clock":{"n1":1}}]}
 "#;
     let import = read(lines);
-    let Content::Siblings(history) = &import.content else {
+    let AnyHistory::Siblings(history) = &import.history else {
         panic!()
     };
     assert_eq!(import.fault.unwrap().line, 5);
@@ -152,7 +156,7 @@ fn answers_of_siblings_that_come_twice_are_told_too() {
 }
 
 /// A compare-and-set from 1 of a register that holds 1 fails for this reason.
-fn failed_for(error: &str) -> Import {
+fn failed_for(error: &str) -> Imported {
     read(&format!(
         "{{:process 0 :type :invoke :f :write :value 1}}\n{{:process 0 :type :ok :f :write :value 1}}\n\
          {{:process 1 :type :invoke :f :cas :value [1 2]}}\n{{:process 1 :type :fail :f :cas :value [1 2] :error {error}}}\n\
@@ -167,7 +171,7 @@ fn a_failure_that_names_its_cause_is_a_refusal() {
         "[:key-does-not-exist \"not found\"]",
     ] {
         let import = failed_for(error);
-        assert!(import.notes.contains(&Note::Refused { operations: 1 }));
+        assert!(says(&import, "refused", ": 1"));
         assert_eq!(
             told(&import),
             [
@@ -184,8 +188,7 @@ fn a_failure_that_names_its_cause_is_a_refusal() {
         "22",
     ] {
         let import = failed_for(error);
-        let nothing = Note::FailuresSayNothing { failed: 1 };
-        assert!(import.notes.contains(&nothing), "{error}");
+        assert!(says(&import, "failures_say_nothing", ": 1;"), "{error}");
         assert_eq!(outcome(&import), Outcome::Valid, "{error}");
     }
     let log = "0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :cas [1 2]\n\
@@ -216,11 +219,7 @@ fn absence_does_not_contradict_a_compare_and_set_from_nothing() {
     };
     let absent = refused(":key-does-not-exist");
     assert_eq!(outcome(&absent), Outcome::Valid);
-    assert!(
-        absent
-            .notes
-            .contains(&Note::FailuresSayNothing { failed: 1 })
-    );
+    assert!(says(&absent, "failures_say_nothing", ": 1;"));
     let held = refused("[:precondition-failed \"expected nil, but had 3\"]");
     assert_eq!(outcome(&held), Outcome::Violated);
 }
@@ -240,8 +239,11 @@ fn deletes_are_told_as_deletes() {
 fn a_zero_that_is_found_before_any_write_and_written_by_nobody_was_there_at_first() {
     let first = "0 :invoke :read nil\n0 :ok :read 0\n0 :invoke :write 1\n0 :ok :write 1\n";
     let import = read(first);
-    let initial = Note::Initial { value: "0".into() };
-    assert!(import.notes.contains(&initial), "{:?}", import.notes);
+    assert!(
+        says(&import, "initial", "hold 0 at"),
+        "{:?}",
+        import.remarks
+    );
     let later = |lines: &str| outcome(&read(&format!("{first}{lines}")));
     assert_eq!(
         later("0 :invoke :read nil\n0 :ok :read 1\n"),
@@ -274,11 +276,10 @@ fn no_initial_value_is_chosen_to_avoid_a_violation() {
     ] {
         let import = read(&lines(last));
         assert_eq!(outcome(&import), expected);
-        let value = initial.into();
         assert!(
-            import.notes.contains(&Note::Initial { value }),
+            says(&import, "initial", &format!("hold {initial} at")),
             "{:?}",
-            import.notes
+            import.remarks
         );
     }
 }
@@ -307,7 +308,11 @@ fn a_compare_and_set_may_name_its_key_beside_its_values() {
 #[test]
 fn other_encodings_and_other_objects_are_refused() {
     let write = b"{:process 0 :type :invoke :f :write :value \"\xe4\"}\n";
-    let refused = |bytes: &[u8]| import(bytes, "given").unwrap_err().to_string();
+    let refused = |bytes: &[u8]| {
+        import(bytes, "given", &Options::default())
+            .unwrap_err()
+            .to_string()
+    };
     assert!(
         refused(write).contains("line 1: expected UTF-8"),
         "{}",

@@ -5,12 +5,12 @@ use sibcheck_checkers::{
     calls::{Model, judge},
     format::{AnyHistory, read_recorded, write_calls},
     history::OpId,
-    import::{ImportError, Known, import_any},
+    import::{ImportError, Options, import},
 };
 
 /// What a file is found to be, by the claim: the object, the outcome, and what is violated.
 fn found(text: &str, claim: Claim) -> (Model, Outcome, Vec<Invariant>) {
-    let import = import_any(text.as_bytes(), "sample", &Known::default()).unwrap();
+    let import = import(text.as_bytes(), "sample", &Options::default()).unwrap();
     assert_eq!(import.fault, None, "{text}");
     let AnyHistory::Calls(history) = import.history else {
         panic!("a history of another object: {text}");
@@ -168,7 +168,7 @@ fn sets_with_keys_are_judged_one_by_one() {
     let text = several("0 ok read [6,[]]");
     assert_eq!(found(&text, Claim::Eventual), lost);
 
-    let import = import_any(text.as_bytes(), "several", &Known::default()).unwrap();
+    let import = import(text.as_bytes(), "several", &Options::default()).unwrap();
     let AnyHistory::Calls(mut history) = import.history else {
         panic!("a history of another object");
     };
@@ -215,7 +215,7 @@ fn queues_with_keys_are_judged_one_by_one() {
     );
     // Which queue this was cannot be told.
     let keyless = [&queues[..], &["1 invoke dequeue nil", "1 ok dequeue nil"]].concat();
-    let error = import_any(edn(&keyless).as_bytes(), "keyless", &Known::default()).unwrap_err();
+    let error = import(edn(&keyless).as_bytes(), "keyless", &Options::default()).unwrap_err();
     assert!(error.to_string().contains("pairs of a key"), "{error}");
 }
 
@@ -243,7 +243,7 @@ fn other_objects_are_still_refused() {
         (["0 invoke acquire nil", "0 invoke add 1"], "acquire"),
         (["0 invoke txn [[\"append\" 1 2]]", "0 invoke add 1"], "add"),
     ] {
-        let error = import_any(edn(&events).as_bytes(), "other", &Known::default()).unwrap_err();
+        let error = import(edn(&events).as_bytes(), "other", &Options::default()).unwrap_err();
         assert!(
             matches!(&error, ImportError::OtherObject { function, .. } if function.trim_start_matches(':') == name),
             "{error}"
@@ -399,12 +399,12 @@ fn the_object_can_be_named() {
         "0 invoke read nil",
         "0 ok read nil",
     ]);
-    let known = |object: &str| Known {
+    let known = |object: &str| Options {
         object: Some(object.parse().unwrap()),
-        ..Known::default()
+        ..Options::default()
     };
     let model = |object: &str| {
-        let import = import_any(events.as_bytes(), "named", &known(object));
+        let import = import(events.as_bytes(), "named", &known(object));
         match import.map(|import| import.history) {
             Ok(AnyHistory::Calls(history)) => Ok(history.tables.model),
             Ok(_) => panic!("a history of another object"),
@@ -479,16 +479,12 @@ fn fields_are_used_or_named() {
     assert_eq!(found(keyed, Claim::Quorum).1, Outcome::Valid);
     let table = "client,op,key,value,start,end\na,add,x,5,1,2\na,read,y,[],3,4\nb,read,x,[],3,4\n";
     assert_eq!(found(table, Claim::Eventual).2, [Invariant::NoLostUpdate]);
-    let read = |text: &str| {
-        sibcheck_checkers::import::import_with_remarks(text.as_bytes(), "", &Known::default())
-            .unwrap()
-    };
+    let read = |text: &str| import(text.as_bytes(), "", &Options::default()).unwrap();
     assert_eq!(
-        read(keyed).1[0].text,
+        read(keyed).remarks.last().unwrap().text,
         "these fields were not used: clock, shard"
     );
     let fault = read(&keyed.replace(r#""value":[5]"#, r#""list":[5]"#))
-        .0
         .fault
         .unwrap();
     assert!(
@@ -514,7 +510,7 @@ fn events_may_span_the_pieces_of_a_long_file() {
         (array, 2),
         (txt(&events), 0),
     ] {
-        let import = import_any(text.as_bytes(), "long", &Known::default()).unwrap();
+        let import = import(text.as_bytes(), "long", &Options::default()).unwrap();
         let AnyHistory::Calls(history) = import.history else {
             panic!("a history of another object");
         };

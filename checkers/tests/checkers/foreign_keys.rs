@@ -1,24 +1,32 @@
 //! Keys of foreign formats that look alike are kept apart, or it is told that they are not.
 
 use sibcheck_checkers::{
+    format::AnyHistory,
     history::Name,
-    import::{Content, Note, import},
+    import::{Options, import},
 };
 
 /// The keys that lines name, and what is told of those that are written in several ways.
-fn keys(lines: &str) -> (Vec<Name>, Option<(Name, u64)>) {
-    let import = import(lines.as_bytes(), "a test").unwrap();
+fn keys(lines: &str) -> (Vec<Name>, Option<String>) {
+    let import = import(lines.as_bytes(), "a test", &Options::default()).unwrap();
     assert_eq!(import.fault, None, "{lines}");
-    let alike = import.notes.iter().find_map(|note| match note {
-        Note::AlikeKeys { key, keys } => {
-            assert!(!note.limits() && note.to_string().contains("taken for one"));
-            Some((key.clone(), *keys))
-        }
-        _ => None,
+    let alike = import
+        .remarks
+        .iter()
+        .find(|remark| remark.kind == "alike_keys");
+    let alike = alike.map(|remark| {
+        assert!(!remark.limits());
+        remark
+            .text
+            .split_once("taken for one: ")
+            .unwrap()
+            .1
+            .to_owned()
     });
-    let keys = match import.content {
-        Content::Registers(history) => history.keys,
-        Content::Siblings(history) => history.keys,
+    let keys = match import.history {
+        AnyHistory::Registers(history) => history.keys,
+        AnyHistory::Siblings(history) => history.keys,
+        other => panic!("{other:?}"),
     };
     (keys, alike)
 }
@@ -51,15 +59,21 @@ fn what_is_written_in_several_ways_is_one_key_and_told() {
     for write in [plain, edn, pairs] {
         let (keys, alike) = keys(&write(&["1", "\"x\"", "\"1\"", "2", "1", "\"2\""]));
         assert_eq!(keys, ["1", "x", "2"]);
-        assert_eq!(alike, Some(("1".into(), 2)));
+        assert_eq!(alike, Some("2, of which the first is 1".to_owned()));
     }
     for write in [edn, pairs] {
         let (keys, alike) = keys(&write(&[":x", "\"x\""]));
         assert_eq!(keys, ["x"]);
-        assert_eq!(alike, Some(("x".into(), 1)));
+        assert_eq!(alike, Some("1, of which the first is x".to_owned()));
     }
     let siblings = plain(&["1", "\"1\""]).replace("\"value\"", "\"context\":{},\"value\"");
-    assert_eq!(keys(&siblings), (vec!["1".into()], Some(("1".into(), 1))));
+    assert_eq!(
+        keys(&siblings),
+        (
+            vec!["1".into()],
+            Some("1, of which the first is 1".to_owned())
+        )
+    );
 }
 
 #[test]

@@ -5,41 +5,46 @@ use std::{fs, path::Path};
 use proptest::prelude::*;
 use sibcheck_checkers::{
     Claim, Invariant, Outcome,
-    format::read_any,
+    format::AnyHistory,
+    format::read_recorded,
     history::{Action, OpId},
-    import::{Content, Format, Import, ImportError, Note, import, write_registers},
+    import::{Format, ImportError, Imported, Options, import, write_registers},
     judge,
     registers::{self, Budget, history::Status},
 };
+
+use crate::support::remarks::says;
 
 fn sample(name: &str) -> Vec<u8> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/checkers/samples");
     fs::read(folder.join(name)).unwrap()
 }
 
-fn read(name: &str) -> Import {
-    import(sample(name).as_slice(), name).unwrap_or_else(|error| panic!("{name}: {error}"))
+fn read(name: &str) -> Imported {
+    import(sample(name).as_slice(), name, &Options::default())
+        .unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
-fn of_registers(import: &Import) -> &registers::History {
-    match &import.content {
-        Content::Registers(history) => history,
-        Content::Siblings(_) => panic!("siblings"),
+fn of_registers(import: &Imported) -> &registers::History {
+    match &import.history {
+        AnyHistory::Registers(history) => history,
+        other => panic!("{other:?}"),
     }
 }
 
-fn outcome(import: &Import) -> (Outcome, Vec<String>) {
-    match &import.content {
-        Content::Registers(history) => {
+fn outcome(import: &Imported) -> (Outcome, Vec<String>) {
+    match &import.history {
+        AnyHistory::Registers(history) => {
             let verdict = registers::judge(history, Budget::default()).unwrap();
             let told = verdict.violations.iter().map(|v| v.sentence(history));
             (verdict.outcome, told.collect())
         }
-        Content::Siblings(history) => {
+        AnyHistory::Siblings(history) => {
             let verdict = judge(history, Claim::Eventual).unwrap();
             let told = verdict.violations.iter().map(|v| v.sentence(history));
             (verdict.outcome, told.collect())
         }
+        other => panic!("{other:?}"),
     }
 }
 
@@ -48,12 +53,8 @@ fn a_register_in_edn() {
     let import = read("register.edn");
     assert_eq!(import.format, Format::JepsenEdn);
     assert_eq!(import.fault, None);
-    assert!(
-        import
-            .notes
-            .contains(&Note::FailuresSayNothing { failed: 1 })
-    );
-    assert!(import.notes.contains(&Note::Skipped { events: 1 }));
+    assert!(says(&import, "failures_say_nothing", ": 1;"));
+    assert!(says(&import, "skipped", "1 lines"));
     assert_eq!(of_registers(&import).operations.len(), 4);
     let (outcome, told) = outcome(&import);
     assert_eq!(outcome, Outcome::Violated);
@@ -68,7 +69,7 @@ fn a_register_in_edn() {
 #[test]
 fn keys_in_pairs_and_an_unknown_outcome() {
     let import = read("keyed.edn");
-    assert!(import.notes.contains(&Note::Keyed));
+    assert!(says(&import, "keyed", ""));
     let history = of_registers(&import);
     assert_eq!(history.keys, ["x", "y"]);
     assert_eq!(history.operations[1].status, Status::Info);
@@ -78,8 +79,8 @@ fn keys_in_pairs_and_an_unknown_outcome() {
 #[test]
 fn a_map_with_appends() {
     let import = read("map.edn");
-    let initial = "\"\"".to_owned();
-    assert!(import.notes.contains(&Note::Initial { value: initial }));
+
+    assert!(says(&import, "initial", "hold \"\" at"));
     let (outcome, told) = outcome(&import);
     assert_eq!(outcome, Outcome::Violated);
     assert!(told[0].contains("\"0 1 \""), "{told:?}");
@@ -89,7 +90,7 @@ fn a_map_with_appends() {
 fn lines_of_a_log() {
     let import = read("register.log");
     assert_eq!(import.format, Format::JepsenLog);
-    assert!(import.notes.contains(&Note::Skipped { events: 2 }));
+    assert!(says(&import, "skipped", "2 lines"));
     assert_eq!(of_registers(&import).operations.len(), 4);
     assert_eq!(outcome(&import), (Outcome::Valid, vec![]));
 }
@@ -100,11 +101,11 @@ fn a_log_that_is_cut_off_anywhere_is_not_violated() {
     let log = "0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :write 123\n0 :ok :write 123\n\
         1 :invoke :read nil\n1 :ok :read 123\n1 :invoke :cas [123 4]\n1 :ok :cas [123 4]\n\
         2 :invoke :read nil\n2 :ok :read 4\n";
-    let whole = import(log.as_bytes(), "whole").unwrap();
+    let whole = import(log.as_bytes(), "whole", &Options::default()).unwrap();
     assert_eq!((outcome(&whole).0, whole.fault), (Outcome::Valid, None));
     let line = |end: usize| log[..end].lines().count() as u64;
     for end in 0..log.len() {
-        let fault = match import(&log.as_bytes()[..end], "cut off") {
+        let fault = match import(&log.as_bytes()[..end], "cut off", &Options::default()) {
             Ok(import) => {
                 assert_ne!(outcome(&import).0, Outcome::Violated, "{:?}", &log[..end]);
                 import.fault
@@ -135,12 +136,12 @@ fn a_log_that_is_cut_off_anywhere_is_not_violated() {
             "2 :invoke :{} 9\n{whole}",
             whole.split([' ', ':']).nth(4).unwrap()
         );
-        let import = import(log.as_bytes(), "without a line feed").unwrap();
+        let import = import(log.as_bytes(), "without a line feed", &Options::default()).unwrap();
         assert_eq!(import.fault, None, "{log:?}");
     }
     // Another object is one, whether its last line is ended or not.
-    for log in ["0 :invoke :enqueue 5", "0 :invoke :enqueue 5\n"] {
-        let error = import(log.as_bytes(), "a queue").unwrap_err();
+    for log in ["0 :invoke :juggle 5", "0 :invoke :juggle 5\n"] {
+        let error = import(log.as_bytes(), "unknown", &Options::default()).unwrap_err();
         assert!(matches!(error, ImportError::OtherObject { .. }), "{error}");
     }
 }
@@ -163,7 +164,9 @@ fn plain_registers() {
         r#""client":"c1","swapped""#,
         r#""client":"c1","f":"cas","swapped""#,
     );
-    let import = sibcheck_checkers::import::import(swapped.as_bytes(), "changed").unwrap();
+    let import =
+        sibcheck_checkers::import::import(swapped.as_bytes(), "changed", &Options::default())
+            .unwrap();
     assert_eq!(
         outcome(&import).0,
         Outcome::Valid,
@@ -174,18 +177,18 @@ fn plain_registers() {
 #[test]
 fn plain_siblings_get_their_provenance_by_joining_clocks() {
     let import = read("siblings-clocks.jsonl");
-    let Content::Siblings(history) = &import.content else {
+    let AnyHistory::Siblings(history) = &import.history else {
         panic!()
     };
     let Action::Write(write) = &history.operations[3].action else {
         panic!()
     };
     assert_eq!(*write.sources, [OpId(2)], "the read carried both clocks");
-    let matched = Note::Matched {
-        carried: 1,
-        joined: 0,
-    };
-    assert!(import.notes.contains(&matched), "{:?}", import.notes);
+    assert!(says(
+        &import,
+        "matched",
+        ": 1 contexts were matched to an earlier response that carried them, and 0 to"
+    ));
     let verdict = judge(history, Claim::Eventual).unwrap();
     assert_eq!(verdict.outcome, Outcome::Violated);
     let found: Vec<_> = verdict.violations.iter().map(|v| v.invariant).collect();
@@ -198,33 +201,38 @@ fn a_context_may_join_several_answers() {
     let mut lines: Vec<&str> = text.lines().collect();
     lines.drain(4..6);
     let without_read = lines.join("\n");
-    let import = import(without_read.as_bytes(), "joined").unwrap();
-    let Content::Siblings(history) = &import.content else {
+    let import = import(without_read.as_bytes(), "joined", &Options::default()).unwrap();
+    let AnyHistory::Siblings(history) = &import.history else {
         panic!()
     };
     let Action::Write(write) = &history.operations[2].action else {
         panic!()
     };
     assert_eq!(*write.sources, [OpId(0), OpId(1)]);
-    assert!(import.notes.contains(&Note::Matched {
-        carried: 0,
-        joined: 1
-    }));
+    assert!(says(
+        &import,
+        "matched",
+        ": 0 contexts were matched to an earlier response that carried them, and 1 to"
+    ));
 }
 
 #[test]
 fn opaque_contexts_match_and_unknown_ones_leave_their_key_out() {
     let import = read("siblings-opaque.jsonl");
-    let Content::Siblings(history) = &import.content else {
+    let AnyHistory::Siblings(history) = &import.history else {
         panic!()
     };
-    let left_out = Note::LeftOut {
-        key: "y".into(),
-        line: 7,
-    };
-    for note in [left_out, Note::NoNodes, Note::NoClocks] {
-        assert!(import.notes.contains(&note), "{note:?} {:?}", import.notes);
-        assert!(note.limits() && !note.to_string().is_empty() && !note.kind().is_empty());
+    assert!(says(
+        &import,
+        "left_out",
+        "key y was not checked: the context in line 7"
+    ));
+    for kind in ["left_out", "no_nodes", "no_clocks"] {
+        let mut remarks = import.remarks.iter();
+        assert!(
+            remarks.any(|remark| remark.kind == kind && remark.limits()),
+            "{kind}"
+        );
     }
     assert_eq!(history.operations.len(), 4);
     let Action::Write(write) = &history.operations[2].action else {
@@ -248,7 +256,7 @@ fn faults_name_their_line_and_what_came_before_is_kept() {
         let mut broken = whole.clone();
         let end = broken.trim_ascii_end().len() - 5;
         broken.truncate(end);
-        let import = import(broken.as_slice(), name).unwrap();
+        let import = import(broken.as_slice(), name, &Options::default()).unwrap();
         let fault = import.fault.clone().unwrap();
         assert_eq!(fault.line, lines - 1, "{name}: {fault}");
         let (outcome, told) = outcome(&import);
@@ -258,32 +266,38 @@ fn faults_name_their_line_and_what_came_before_is_kept() {
             "{name}: the last answer is missing: {told:?}"
         );
     }
-    let nowhere = import(&b"{\"type\":\"ok\",\"client\":\"c1\"}\n"[..], "x").unwrap_err();
+    let nowhere = import(
+        &b"{\"type\":\"ok\",\"client\":\"c1\"}\n"[..],
+        "x",
+        &Options::default(),
+    )
+    .unwrap_err();
     assert!(
         nowhere
             .to_string()
             .starts_with("line 1: expected an invocation by c1"),
         "{nowhere}"
     );
-    let garbage = import(&b"what is this?\n"[..], "x").unwrap_err();
+    let garbage = import(&b"what is this?\n"[..], "x", &Options::default()).unwrap_err();
     assert!(
         matches!(garbage, ImportError::Unrecognised { .. }),
         "{garbage}"
     );
-    let empty = import(&b""[..], "x").unwrap_err();
+    let empty = import(&b""[..], "x", &Options::default()).unwrap_err();
     assert!(matches!(empty, ImportError::Unrecognised { .. }), "{empty}");
-    let version = import(&b"{\"sibcheck_events\":9}\n"[..], "x").unwrap_err();
+    let version = import(&b"{\"sibcheck_events\":9}\n"[..], "x", &Options::default()).unwrap_err();
     assert!(version.to_string().contains("version 1"), "{version}");
-    let transaction = import(
-        &b"{:process 0, :type :invoke, :f :txn, :value nil}"[..],
+    let unknown = import(
+        &b"{:process 0, :type :invoke, :f :juggle, :value nil}"[..],
         "x",
+        &Options::default(),
     )
     .unwrap_err();
     assert!(
-        transaction
+        unknown
             .to_string()
-            .contains("\"txn\" is not an operation"),
-        "{transaction}"
+            .contains("\"juggle\" is not an operation"),
+        "{unknown}"
     );
 }
 
@@ -295,7 +309,8 @@ fn integers_beyond_64_bits_are_never_rounded() {
 {"type":"invoke","client":1,"f":"read"}
 {"type":"ok","client":1,"value":1180591620717411303425}
 "#;
-    let Err(ImportError::Fault(fault)) = import(lines.as_bytes(), "plain") else {
+    let Err(ImportError::Fault(fault)) = import(lines.as_bytes(), "plain", &Options::default())
+    else {
         panic!("the integers were rounded");
     };
     assert_eq!(
@@ -306,7 +321,7 @@ fn integers_beyond_64_bits_are_never_rounded() {
         let written =
             "0\t:invoke\t:write\t1180591620717411303424\n0\t:ok\t:write\t1180591620717411303424\n";
         let text = format!("{written}0\t:invoke\t:read\tnil\n0\t:ok\t:read\t{value}\n");
-        outcome(&import(text.as_bytes(), "log").unwrap()).0
+        outcome(&import(text.as_bytes(), "log", &Options::default()).unwrap()).0
     };
     assert_eq!(log("1180591620717411303424"), Outcome::Valid);
     assert_eq!(log("1180591620717411303425"), Outcome::Violated);
@@ -321,14 +336,14 @@ fn saved_histories_with_integers_beyond_64_bits_are_refused() {
 {"op":0,"client":"c1","node":"n1","key":"x","invoked_ns":0,"completed_ns":5,"status":"ok","write":{"value":1180591620717411303424,"clock":{"n1":1}}}
 "#;
     for lines in [registers, siblings] {
-        let fault = read_any(lines.as_bytes()).unwrap_err().to_string();
+        let fault = read_recorded(lines.as_bytes()).unwrap_err().to_string();
         assert!(fault.contains("line 2"), "{fault}");
         assert!(
             fault.contains("at most 64 bits, found 1180591620717411303424"),
             "{fault}"
         );
         let exact = lines.replace("1180591620717411303424", "18446744073709551615");
-        assert!(read_any(exact.as_bytes()).is_ok());
+        assert!(read_recorded(exact.as_bytes()).is_ok());
     }
 }
 
@@ -366,7 +381,7 @@ fn what_is_written_reads_back() {
         let history = of_registers(&first);
         let mut bytes = Vec::new();
         write_registers(history, &mut bytes).unwrap();
-        let again = import(bytes.as_slice(), "again").unwrap();
+        let again = import(bytes.as_slice(), "again", &Options::default()).unwrap();
         assert_eq!(outcome(&first).0, outcome(&again).0, "{name}");
         let mut twice = Vec::new();
         write_registers(of_registers(&again), &mut twice).unwrap();
@@ -391,17 +406,18 @@ proptest! {
             bytes[at] = byte;
         }
         bytes.truncate(bytes.len() / 2 + end.index(bytes.len()));
-        if let Ok(import) = import(bytes.as_slice(), "damaged") {
-            match &import.content {
-                Content::Registers(history) => {
+        if let Ok(import) = import(bytes.as_slice(), "damaged", &Options::default()) {
+            match &import.history {
+                AnyHistory::Registers(history) => {
                     let budget = Budget { steps: 100_000, bytes: 1 << 20 };
                     let verdict = registers::judge(history, budget).unwrap();
                     let _ = verdict.to_json(history).to_string();
                 }
-                Content::Siblings(history) => for claim in Claim::OF_SIBLINGS {
+                AnyHistory::Siblings(history) => for claim in Claim::OF_SIBLINGS {
                     let _ = judge(history, claim);
                 },
-            }
+            AnyHistory::Calls(_) | AnyHistory::Transactions(_) => {}
+}
         }
     }
 }

@@ -9,7 +9,7 @@ use sibcheck_checkers::{
     Outcome,
     format::AnyHistory,
     history::{Operation, Status},
-    import::{Known, import_any},
+    import::{Options, import},
     transactions::{Builder, History, Level, check, check_all},
 };
 use sibcheck_oracles::{
@@ -22,7 +22,7 @@ use crate::search::{self, Sample};
 const STEPS: u64 = 100_000_000;
 
 pub(super) fn read(text: &str) -> History {
-    let imported = import_any(text.as_bytes(), "a test", &Known::default()).unwrap();
+    let imported = import(text.as_bytes(), "a test", &Options::default()).unwrap();
     assert_eq!(imported.fault, None);
     match imported.history {
         AnyHistory::Transactions(history) => history,
@@ -166,7 +166,7 @@ fn the_text_formats_have_sessions_and_no_times() {
         assert_eq!(found(text, "strong-read-committed"), "unknown", "{text}");
     }
     assert_eq!(found("w(1,5,0,-1)\nr(1,5,1,1)", "read-committed"), "G1a");
-    let error = import_any(&b"w(1,5,0,0)\nr(1,5)"[..], "", &Known::default()).unwrap_err();
+    let error = import(&b"w(1,5,0,0)\nr(1,5)"[..], "", &Options::default()).unwrap_err();
     assert!(
         error
             .to_string()
@@ -219,7 +219,7 @@ fn ambiguous_histories_are_refused() {
     let error = check_all(&read("[x:=1] [x:=1]"), STEPS).unwrap_err();
     assert!(error.to_string().starts_with("1 is written twice to key x"));
     let mixed = "{:type :ok :value [[:w 1 1]]}\n{:type :ok :value [[:append 1 2]]}";
-    let imported = import_any(mixed.as_bytes(), "", &Known::default()).unwrap();
+    let imported = import(mixed.as_bytes(), "", &Options::default()).unwrap();
     assert!(
         imported
             .fault

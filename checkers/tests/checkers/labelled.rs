@@ -10,7 +10,8 @@ use std::{
 
 use sibcheck_checkers::{
     Outcome,
-    import::{Content, Import, import},
+    format::AnyHistory,
+    import::{Imported, Options, import},
     registers::{self, Budget, verdict::Reason},
 };
 use sibcheck_oracles::registers::brute_force;
@@ -25,15 +26,16 @@ fn folder() -> PathBuf {
 fn verdict(path: &Path) -> (registers::History, registers::Verdict) {
     let name = path.display().to_string();
     let bytes = fs::read(path).unwrap();
-    let Import {
-        content,
+    let Imported {
+        history,
         fault,
-        notes,
+        remarks,
         ..
-    } = import(bytes.as_slice(), &name).unwrap_or_else(|error| panic!("{name}: {error}"));
+    } = import(bytes.as_slice(), &name, &Options::default())
+        .unwrap_or_else(|error| panic!("{name}: {error}"));
     assert_eq!(fault, None, "{name}");
-    assert!(!notes.is_empty(), "{name}");
-    let Content::Registers(history) = content else {
+    assert!(!remarks.is_empty(), "{name}");
+    let AnyHistory::Registers(history) = history else {
         panic!("{name} holds registers");
     };
     let verdict = registers::judge(&history, Budget::default()).unwrap();

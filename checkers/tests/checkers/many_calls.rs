@@ -7,11 +7,11 @@ use std::time::Instant;
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Outcome,
-    calls::{Action, Call, Model, Operation, judge},
+    calls::{Action, Call, Model, Operation},
     history::Status,
 };
 
-use super::calls::{BOTH, of};
+use super::calls::{BOTH, judged, of};
 
 /// How many keys logs and transactions have.
 const KEYS: u64 = 10;
@@ -94,18 +94,14 @@ fn long_histories_are_judged() {
         });
         let mut history = of(model, all.collect());
         history.clients = vec!["c1".into()];
-        let promise = match model {
-            Model::Transactions => sibcheck_checkers::Claim::Linearizable.into(),
-            _ => BOTH,
-        };
         let began = Instant::now();
-        let verdict = judge(&history, promise).unwrap();
+        let judged = judged(&history, BOTH);
         println!("{model}: {operations} operations in {:?}", began.elapsed());
         assert_eq!(
-            verdict.outcome,
+            judged.outcome(),
             Outcome::Valid,
             "{model}: {:?}",
-            verdict.violations
+            judged.to_json()
         );
     }
 }

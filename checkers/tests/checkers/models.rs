@@ -5,7 +5,7 @@
 use serde_json::json;
 use sibcheck_checkers::{
     Outcome,
-    import::{Known, import_verbatim},
+    import::{Options, import_verbatim},
     models::BuiltIn,
     sequential::Budget,
 };
@@ -34,11 +34,15 @@ fn agree(seed: u64, histories: u64) {
             let choose = &mut |bound| usize::try_from(dice.roll(bound as u64)).unwrap();
             let (text, is_linearizable) =
                 sibcheck_oracles::models::history(&model.to_string(), choose);
-            let history = import_verbatim(text.as_bytes(), &Known::default())
+            let history = import_verbatim(text.as_bytes(), &Options::default())
                 .unwrap()
                 .history;
             let verdict = model
-                .check(history, Budget::default())
+                .check(
+                    history,
+                    Budget::default(),
+                    &sibcheck_checkers::models::Options::default(),
+                )
                 .unwrap()
                 .judged
                 .verdict;
@@ -81,11 +85,15 @@ fn a_rejected_condition_rules_out_an_unknown_revision() {
             json!({"process": 0, "type": "ok", "value": 1, "version": revision}),
         ];
         let text = events.map(|event| event.to_string()).join("\n");
-        let history = import_verbatim(text.as_bytes(), &Known::default())
+        let history = import_verbatim(text.as_bytes(), &Options::default())
             .unwrap()
             .history;
         let checked = BuiltIn::Revisioned
-            .check(history, Budget::default())
+            .check(
+                history,
+                Budget::default(),
+                &sibcheck_checkers::models::Options::default(),
+            )
             .unwrap();
         assert_eq!(checked.judged.verdict.outcome, expected);
     }

@@ -2,9 +2,12 @@
 
 use sibcheck_checkers::{
     Outcome,
-    import::{Content, Format, Import, ImportError, Known, Note, import, import_knowing},
+    format::AnyHistory,
+    import::{Format, ImportError, Imported, Options, import},
     registers::{self, Budget},
 };
+
+use crate::support::remarks::says;
 
 const STALE: &str = "\
 client,op,key,value,start,end
@@ -14,12 +17,13 @@ a,put,x,2,1080,1100
 b,get,x,1,1110,1130
 ";
 
-fn read(text: &str) -> Import {
-    import(text.as_bytes(), "test").unwrap_or_else(|error| panic!("{error}: {text}"))
+fn read(text: &str) -> Imported {
+    import(text.as_bytes(), "test", &Options::default())
+        .unwrap_or_else(|error| panic!("{error}: {text}"))
 }
 
-fn outcome(import: &Import) -> Outcome {
-    let Content::Registers(history) = &import.content else {
+fn outcome(import: &Imported) -> Outcome {
+    let AnyHistory::Registers(history) = &import.history else {
         panic!("siblings")
     };
     registers::judge(history, Budget::default())
@@ -119,19 +123,23 @@ fn records_that_cannot_be_judged_are_refused_with_the_reason() {
             "line 2: expected the value that is written",
         ),
         (
-            "client,op,value,start,end\na,enqueue,1,1,2\n",
-            "\"enqueue\" is not an operation of a register",
+            "client,op,value,start,end\na,juggle,1,1,2\n",
+            "\"juggle\" is not an operation of a register",
         ),
         (
             "client,op,value,start,end\na,write,1,noon,2\n",
             "expected a time as a number or a date such as",
         ),
     ] {
-        let error = import(text.as_bytes(), "test").unwrap_err().to_string();
+        let error = import(text.as_bytes(), "test", &Options::default())
+            .unwrap_err()
+            .to_string();
         assert!(error.contains(reason), "{error}");
     }
     let latin = b"client,op,value,start,end\na,write,K\xe4se,1,2\n";
-    let error = import(&latin[..], "test").unwrap_err().to_string();
+    let error = import(&latin[..], "test", &Options::default())
+        .unwrap_err()
+        .to_string();
     assert!(error.contains("line 2: expected UTF-8"), "{error}");
 }
 
@@ -145,13 +153,13 @@ fn logs_that_were_joined_are_sorted_by_their_times() {
 {"type": "ok", "client": "c2", "time": 4}"#;
     let sorted = read(logs);
     assert_eq!(outcome(&sorted), Outcome::Valid);
-    assert!(sorted.notes.contains(&Note::Sorted));
+    assert!(says(&sorted, "sorted", ""));
     // If one event has no time, the order of the file is all there is.
     let as_listed = read(&logs.replace(", \"time\": 4", ""));
     assert_eq!(outcome(&as_listed), Outcome::Violated);
-    assert!(as_listed.notes.contains(&Note::OrderOnly));
+    assert!(says(&as_listed, "order_only", ""));
     let backwards = logs.replace("\"time\": 5", "\"time\": 1.5");
-    let error = import(backwards.as_bytes(), "test").unwrap_err();
+    let error = import(backwards.as_bytes(), "test", &Options::default()).unwrap_err();
     let ImportError::Fault(fault) = error else {
         panic!("{error}")
     };
@@ -173,8 +181,8 @@ fn joined_logs_of_siblings_are_sorted_too() {
 {"type":"invoke","client":"c2","f":"write","key":"x","value":"b","context":{"n1":1},"time":5}
 {"type":"ok","client":"c2","clock":{"n1":2},"time":6}"#;
     let import = read(logs);
-    assert!(import.notes.contains(&Note::Sorted));
-    let Content::Siblings(history) = &import.content else {
+    assert!(says(&import, "sorted", ""));
+    let AnyHistory::Siblings(history) = &import.history else {
         panic!("registers")
     };
     let verdict = sibcheck_checkers::judge(history, sibcheck_checkers::Claim::Linearizable);
@@ -189,16 +197,16 @@ fn users_can_say_what_registers_held_at_first_and_what_null_means() {
 {"type":"ok","client":"c1"}
 {"type":"invoke","client":"c1","f":"read","key":"x"}
 {"type":"ok","client":"c1","value":null}"#;
-    let import = read(text);
-    assert_eq!(outcome(&import), Outcome::Violated);
-    assert!(import.notes.contains(&Note::Nulls { reads: 1 }));
+    let assumed = read(text);
+    assert_eq!(outcome(&assumed), Outcome::Violated);
+    assert!(says(&assumed, "nulls", ": 1;"));
     let told = |initial: i64, null_is_unknown| {
-        let known = Known {
+        let options = Options {
             initial: Some(initial.into()),
             null_is_unknown,
-            ..Known::default()
+            ..Options::default()
         };
-        outcome(&import_knowing(text.as_bytes(), "test", &known).unwrap())
+        outcome(&import(text.as_bytes(), "test", &options).unwrap())
     };
     assert_eq!(told(0, true), Outcome::Valid);
     assert_eq!(told(0, false), Outcome::Violated);

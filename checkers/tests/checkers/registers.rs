@@ -15,7 +15,8 @@ mod writing;
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Outcome,
-    import::{Content, import, write_registers},
+    format::AnyHistory,
+    import::{Options, import, write_registers},
     registers::{
         Budget, History,
         history::{Action, Clock, Interner, Operation, Status},
@@ -59,7 +60,10 @@ fn generated_histories_have_their_verdicts() {
             write_registers(&history, &mut bytes).unwrap();
             bytes
         };
-        let Content::Registers(read) = import(lines.as_slice(), "x").unwrap().content else {
+        let AnyHistory::Registers(read) = import(lines.as_slice(), "x", &Options::default())
+            .unwrap()
+            .history
+        else {
             panic!("registers")
         };
         assert_eq!(judge(&read, Budget::default()).unwrap().outcome, expected);

@@ -6,9 +6,9 @@ use std::{fs, path::Path};
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Claim, Invariant, Outcome, calls,
-    format::{AnyHistory, Recorded, read_any, read_history, read_recorded},
+    format::{AnyHistory, read_history, read_recorded},
     history::OpId,
-    import::import,
+    import::{Options, import},
     judge,
     registers::{self, Budget},
     verdict::{Reason, Unknown},
@@ -207,7 +207,7 @@ fn the_schema_refuses_what_the_reader_refuses() {
         json!({"sibcheck_events": 2}),
     ] {
         assert!(
-            import(wrong.to_string().as_bytes(), "x").is_err(),
+            import(wrong.to_string().as_bytes(), "x", &Options::default()).is_err(),
             "{wrong}"
         );
         assert!(!accepts(&schema, &schema, &wrong), "{wrong}");
@@ -242,7 +242,7 @@ fn the_documents_examples_are_true() {
     let verdict = sibcheck_checkers::judge(&history, Claim::Eventual).unwrap();
     assert_ne!(verdict.outcome, Outcome::Violated);
     assert_eq!(read_history(json[1].as_bytes()).unwrap().faults.len(), 2);
-    let Ok(Recorded::Registers(history)) = read_any(json[2].as_bytes()) else {
+    let Ok(AnyHistory::Registers(history)) = read_recorded(json[2].as_bytes()) else {
         panic!("the third example is of registers");
     };
     let verdict = registers::judge(&history, Budget::default()).unwrap();
@@ -259,7 +259,7 @@ fn the_documents_examples_are_true() {
     assert_eq!(verdict.outcome, Outcome::Valid);
     let others = [&json[5], &json[7], &blocks("clojure")[0]];
     for block in others.into_iter().chain(blocks("text").last()) {
-        let import = import(block.as_bytes(), "an example").unwrap();
+        let import = import(block.as_bytes(), "an example", &Options::default()).unwrap();
         assert_eq!(import.fault, None, "{block}");
     }
 }
@@ -328,7 +328,8 @@ fn next(reason: &Reason) -> Option<Reason> {
         Reason::BusyMachine => Reason::Shortfall {
             what: "a log was lost".to_owned(),
         },
-        Reason::Shortfall { .. } => return None,
+        Reason::Shortfall { .. } => Reason::Assumption("give --keyed".to_owned()),
+        Reason::Assumption(_) => return None,
     })
 }
 
@@ -353,5 +354,5 @@ fn verdicts_of_every_unknown_satisfy_their_schema() {
         assert!(!accepts(&schema, &schema, &json), "{json:#}");
         seen += 1;
     }
-    assert_eq!(seen, 13);
+    assert_eq!(seen, 14);
 }

@@ -1,4 +1,4 @@
-//! Strict serializability agrees with its definition on random small histories of transactions.
+//! Strict serializability agrees with its definition on random small files of version 4 with transactions.
 #![allow(clippy::cast_possible_truncation, reason = "all numbers are small")]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -6,11 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Claim, Invariant, Outcome,
-    calls::{Action, Call, History, Model, Operation, judge},
+    calls::{Action, Call, History, Model, Operation},
     history::{Data, Status},
 };
 
-use crate::calls::{Numbers, of};
+use crate::calls::{Numbers, judged, of};
 
 const KEYS: [&str; 2] = ["x", "y"];
 
@@ -144,26 +144,26 @@ fn random_transactions_agree_with_the_definition() {
         let all: Vec<&Operation> = operations
             .filter(|one| one.status != Status::Fail)
             .collect();
-        let verdict = judge(&history, Claim::Linearizable.into()).unwrap();
+        let verdict = judged(&history, Claim::Linearizable.into());
         let possible = has_order(&all, &State::new());
         assert_eq!(
-            verdict.outcome == Outcome::Violated,
+            verdict.outcome() == Outcome::Violated,
             !possible,
             "seed {seed}: {:?}: {}",
-            verdict.violations,
+            verdict.to_json(),
             serde_json::to_string(&shown(&history)).unwrap()
         );
         held += u64::from(possible);
-        for violation in &verdict.violations {
+        for violation in verdict.violations() {
             seen.insert(violation.invariant);
             // The evidence alone has no order either.
             let proof = violation.evidence.iter();
             let proof = proof
                 .map(|op| history.operations[op.at()].clone())
                 .collect();
-            let proof = judge(&of(Model::Transactions, proof), Claim::Linearizable.into()).unwrap();
+            let proof = judged(&of(Model::Transactions, proof), Claim::Linearizable.into());
             assert_eq!(
-                proof.outcome,
+                proof.outcome(),
                 Outcome::Violated,
                 "seed {seed}: {violation:?}"
             );
@@ -173,4 +173,28 @@ fn random_transactions_agree_with_the_definition() {
     assert!(held > histories / 4 && held < histories * 9 / 10, "{held}");
     let both = [Invariant::NoThinAir, Invariant::StrictSerializability];
     assert_eq!(seen, BTreeSet::from(both));
+}
+
+#[test]
+fn keys_may_be_numbers_and_registers_may_hold_lists_and_objects() {
+    for (first, second) in [
+        ("[1]", "[2]"),
+        (r#"{"value":1}"#, r#"{"value":2}"#),
+        ("1", "[1]"),
+    ] {
+        for (read, outcome) in [(first, Outcome::Violated), (second, Outcome::Valid)] {
+            let text = format!(
+                r#"1-2 n1 txn_execute [{{"op":"put","key":1,"value":{first}}}] = [null]
+                   3-4 n1 txn_execute [{{"op":"put","key":1,"value":{second}}}] = [null]
+                   5-6 n1 txn_execute [{{"op":"put","key":2,"value":{first}}}] = [null]
+                   7-8 n1 txn_read [{{"op":"get","key":1}}] = [{read}]"#
+            );
+            let history = crate::calls::history(Model::Transactions, &text);
+            assert_eq!(
+                judged(&history, Claim::Linearizable.into()).outcome(),
+                outcome,
+                "{text}"
+            );
+        }
+    }
 }

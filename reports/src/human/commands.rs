@@ -34,12 +34,9 @@ impl Writer for Human {
             ReportContent::Replay(replayed) => {
                 replay::write_replay(&mut text, replayed, Others::of(verbose), (canvas, width))
             }
-            ReportContent::Verify(verified, remarks) => verify::write_verified(
-                &mut text,
-                (verified, remarks),
-                (canvas, Others::of(verbose)),
-                width,
-            ),
+            ReportContent::Verify(verified) => {
+                verify::write_verified(&mut text, verified, (canvas, Others::of(verbose)), width)
+            }
             // This is written to standard error instead.
             ReportContent::Failure(_) => Ok(()),
         };

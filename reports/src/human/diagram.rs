@@ -8,7 +8,7 @@ use sibcheck_checkers::{AnyJudged, Outcome, history::TimeNs};
 use textwrap::core::display_width;
 
 use crate::{
-    picture::{Arrow, Bar, Fate, Picture, Relation, Scene, Scope, Span, SpanKind, States, Trace},
+    picture::{Arrow, Bar, Fate, Picture, Relation, Scope, Span, SpanKind, States, Trace},
     writer::Canvas,
 };
 
@@ -30,15 +30,15 @@ pub(super) fn picture(judged: &dyn AnyJudged, trace: &str, canvas: Option<Canvas
         return text;
     };
     let run = (&Trace::read(trace, judged), &States::read(trace));
-    let scene = Scene::of(judged, Some(judged.lead()), run, Scope::Proof);
+    let picture = Picture::of(judged, Some(judged.lead()), run, Scope::Proof);
     // Writing to a string cannot fail.
-    let _ = write_diagram(&mut text, &scene, canvas);
+    let _ = write_diagram(&mut text, &picture, canvas);
     text
 }
 
 /// Writes the picture, if it is small enough and the terminal is wide enough for it.
-fn write_diagram(out: &mut String, scene: &Scene, canvas: Canvas) -> fmt::Result {
-    let (picture, drawing) = (&scene.picture, Drawing::of(scene, canvas));
+fn write_diagram(out: &mut String, picture: &Picture, canvas: Canvas) -> fmt::Result {
+    let drawing = Drawing::of(picture, canvas);
     let fits = drawing.left() + NARROWEST <= canvas.columns;
     if picture.is_empty() || picture.bars.len() > MOST || !fits {
         return Ok(());
@@ -50,8 +50,6 @@ fn write_diagram(out: &mut String, scene: &Scene, canvas: Canvas) -> fmt::Result
 /// A picture and its measures in columns.
 struct Drawing<'p> {
     picture: &'p Picture,
-    /// The label of each arrow.
-    labels: &'p [String],
     canvas: Canvas,
     /// The width of the times.
     times: usize,
@@ -99,8 +97,7 @@ enum Part {
 }
 
 impl<'p> Drawing<'p> {
-    fn of(scene: &'p Scene, canvas: Canvas) -> Self {
-        let picture = &scene.picture;
+    fn of(picture: &'p Picture, canvas: Canvas) -> Self {
         let names = picture
             .lanes
             .iter()
@@ -110,7 +107,6 @@ impl<'p> Drawing<'p> {
         let times = times.map(|at| picture.time(at).chars().count());
         Self {
             picture,
-            labels: &scene.labels,
             canvas,
             times: times.max().unwrap_or(0),
             pitch: names.max().unwrap_or(0).max(5) + 1,
@@ -373,7 +369,7 @@ impl<'p> Drawing<'p> {
     fn alone(&self, place: usize, arrow: &Arrow) -> Vec<Row> {
         let ended = arrow.ended.unwrap_or(arrow.sent);
         let labelled = |mut row: Row| {
-            let text = format!("{} {}", Outside(&self.labels[place]), row.text);
+            let text = format!("{} {}", Outside(&self.picture.labels[place]), row.text);
             text.trim().clone_into(&mut row.text);
             row
         };
@@ -401,7 +397,7 @@ impl<'p> Drawing<'p> {
 
     fn fault(&self, place: usize, span: &Span) -> Vec<Row> {
         let (first, last) = self.ends();
-        let (name, detail) = span.name_and_detail();
+        let (name, detail) = (span.kind.name(), span.detail.as_str());
         let text = match detail {
             "" => name.to_owned(),
             detail => format!("{name}, {detail}"),

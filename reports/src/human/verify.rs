@@ -20,7 +20,7 @@ use super::{
 
 pub(super) fn write_verified(
     out: &mut String,
-    (verified, remarks): (&Verified, &[Remark]),
+    verified: &Verified,
     (canvas, others): (Option<Canvas>, Others),
     width: usize,
 ) -> fmt::Result {
@@ -36,11 +36,11 @@ pub(super) fn write_verified(
         return Ok(());
     };
     let (faults, rest): (Vec<_>, Vec<_>) = source
-        .remarks(remarks)
-        .into_iter()
+        .remarks
+        .iter()
         .partition(|remark| remark.kind == Remark::NEMESIS);
     for Remark { label, text, .. } in faults {
-        writeln!(out, "{}", row(label, &text, width))?;
+        writeln!(out, "{}", row(label, text, width))?;
     }
     write!(out, "  read as {}", source.format)?;
     match &source.fault {

@@ -48,9 +48,9 @@ impl Writer for JsonReport {
             ReportContent::Conform(report) => conform(report),
             ReportContent::Replay(replayed) => replay(replayed),
             ReportContent::Failure(failed) => failure(failed, None),
-            ReportContent::Verify(verified, remarks) => {
+            ReportContent::Verify(verified) => {
                 self.alone = verified.alone;
-                self.files.push(verify(verified, remarks));
+                self.files.push(verify(verified));
                 return String::new();
             }
         })
@@ -133,23 +133,23 @@ pub fn libraries(report: &Json) -> &[Json] {
     }
 }
 
-fn verify(verified: &Verified, remarks: &[Remark]) -> Json {
+fn verify(verified: &Verified) -> Json {
     let file = Some(verified.file.to_string_lossy().into_owned());
     match &verified.judgement {
         Ok(judgement) => json!(objects::VerifyReport {
             file,
-            ..verify_report(judgement, remarks)
+            ..verify_report(judgement)
         }),
         Err(failed) => failure(failed, file),
     }
 }
 
 /// The verdict on a history.
-pub fn judgement(judgement: &Judgement, remarks: &[Remark]) -> Json {
-    json!(verify_report(judgement, remarks))
+pub fn judgement(judgement: &Judgement) -> Json {
+    json!(verify_report(judgement))
 }
 
-fn verify_report(judgement: &Judgement, remarks: &[Remark]) -> objects::VerifyReport {
+fn verify_report(judgement: &Judgement) -> objects::VerifyReport {
     let (operations, verdict) = match &judgement.found {
         Found::Judged(judged) => (judged.operations(), judged.to_json()),
         Found::Strongest { history, strongest } => {
@@ -162,14 +162,14 @@ fn verify_report(judgement: &Judgement, remarks: &[Remark]) -> objects::VerifyRe
             (history.operations.len(), verdicts.to_json(history))
         }
     };
-    let note = |note: Remark| objects::Note {
+    let note = |note: &Remark| objects::Note {
         kind: note.kind,
         limits: note.limits(),
-        text: note.text,
+        text: note.text.clone(),
     };
     let import = judgement.source.as_ref().map(|source| objects::Import {
         format: source.format.name(),
-        notes: source.remarks(remarks).into_iter().map(note).collect(),
+        notes: source.remarks.iter().map(note).collect(),
         fault: source.fault.as_ref().map(|fault| objects::InputError {
             line: fault.line,
             problem: fault.problem.clone(),

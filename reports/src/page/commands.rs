@@ -64,9 +64,8 @@ impl Writer for HtmlReport {
                     content: text(&failure.message),
                 }));
             }
-            ReportContent::Verify(verified, remarks) => {
-                self.parts
-                    .push(of_file(verified, remarks, self.parts.len()));
+            ReportContent::Verify(verified) => {
+                self.parts.push(of_file(verified, self.parts.len()));
             }
             ReportContent::Failure(failure) => self.parts.push(Part {
                 subject: String::new(),
@@ -152,7 +151,7 @@ fn add_library(parts: &mut Vec<Part>, checked: &CheckedLibrary, report: &Report)
     });
 }
 
-fn of_file(verified: &Verified, remarks: &[Remark], at: usize) -> Part {
+fn of_file(verified: &Verified, at: usize) -> Part {
     let file = outside::path(&verified.file).to_string();
     let judgement = match &verified.judgement {
         Ok(judgement) => judgement,
@@ -169,14 +168,15 @@ fn of_file(verified: &Verified, remarks: &[Remark], at: usize) -> Part {
         .source
         .as_ref()
         .and_then(|source| source.fault.as_ref());
-    let (faults, remarks): (Vec<_>, Vec<_>) = remarks
+    let (faults, remarks): (Vec<_>, Vec<_>) = judgement
+        .source
         .iter()
-        .cloned()
+        .flat_map(|source| &source.remarks)
         .partition(|remark| remark.kind == Remark::NEMESIS);
     let source = html! {
         @if let Some(source) = &judgement.source {
             p { "Read as " (source.format) "." }
-            ul { @for note in source.remarks(&remarks) {
+            ul { @for note in &remarks {
                 li { (note.label) ": " (note.text) }
             } }
         }

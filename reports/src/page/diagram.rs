@@ -5,7 +5,7 @@ use sibcheck_base::outside::{Outside, OutsideLines};
 use sibcheck_checkers::{explanation::moment, history::Status};
 use textwrap::core::display_width;
 
-use crate::picture::{Arrow, Bar, Fate, Lane, Picture, Reason, Relation, Scene, Span, SpanKind};
+use crate::picture::{Arrow, Bar, Fate, Lane, Picture, Reason, Relation, Span, SpanKind};
 
 use super::layout::{
     Anchor, HEAD, INSIDE, LABEL_LINE, LINE, Label, LabelKind, Layout, NODE, TRACK, pixels,
@@ -13,8 +13,8 @@ use super::layout::{
 
 /// The picture as an element. `name` tells apart the pictures of a page, and the steps of the first one link to the
 /// rows of its table.
-pub(super) fn diagram(scene: &Scene, name: &str, label: &str) -> Markup {
-    let (picture, layout) = (&scene.picture, Layout::of(scene));
+pub(super) fn diagram(picture: &Picture, name: &str, label: &str) -> Markup {
+    let layout = Layout::of(picture);
     let (width, height) = (layout.width, layout.height);
     // Style sheets cannot compute with attributes, so each width has a class.
     let class = format!("diagram w{}", (width / 100).clamp(3, 20));
@@ -22,14 +22,14 @@ pub(super) fn diagram(scene: &Scene, name: &str, label: &str) -> Markup {
         svg class=(class) viewBox={ "0 0 " (width) " " (height) } width=(width) height=(height)
             role="group" aria-label=(label) xmlns="http://www.w3.org/2000/svg" {
             (markers(name))
-            @for (at, lane) in picture.lanes.iter().enumerate() { (self::lane(lane, layout.lanes[at], height, scene.is_script)) }
+            @for (at, lane) in picture.lanes.iter().enumerate() { (self::lane(lane, layout.lanes[at], height, picture.is_script)) }
             @for (span, place) in picture.spans.iter().zip(&layout.spans) { (self::span(span, *place, picture, &layout)) }
             @for bar in &picture.bars { (leader(bar, picture, &layout)) }
             @for (at, bar) in picture.bars.iter().enumerate() { (asks(at, bar, picture, &layout)) }
             @for (arrow, place) in picture.arrows.iter().zip(&layout.arrows) {
                 (self::arrow(arrow, *place, picture, &layout, name))
             }
-            @for (at, bar) in picture.bars.iter().enumerate() { (self::bar(at, bar, scene, &layout, name)) }
+            @for (at, bar) in picture.bars.iter().enumerate() { (self::bar(at, bar, picture, &layout, name)) }
             @for label in &layout.labels { (self::label(label)) }
             @for (relation, place) in picture.relations.iter().zip(&layout.tracks) {
                 (self::relation(relation, *place, &layout, name))
@@ -126,7 +126,11 @@ fn label(label: &Label) -> Markup {
 
 const fn class(kind: &SpanKind) -> &'static str {
     match kind {
-        SpanKind::Crash | SpanKind::DiskLoss | SpanKind::OldDisk | SpanKind::Stop => "down",
+        SpanKind::Crash
+        | SpanKind::PowerLoss
+        | SpanKind::DiskLoss
+        | SpanKind::OldDisk
+        | SpanKind::Stop => "down",
         SpanKind::Pause | SpanKind::Leave => "away",
         SpanKind::Messages | SpanKind::Partition(_) | SpanKind::Clock => "odd",
     }
@@ -185,8 +189,7 @@ fn asks(at: usize, bar: &Bar, picture: &Picture, layout: &Layout) -> Markup {
     }
 }
 
-fn bar(at: usize, bar: &Bar, scene: &Scene, layout: &Layout, name: &str) -> Markup {
-    let picture = &scene.picture;
+fn bar(at: usize, bar: &Bar, picture: &Picture, layout: &Layout, name: &str) -> Markup {
     let (top, bottom) = layout.bars[at];
     let (middle, half, text) = (
         layout.lanes[bar.lane],
@@ -221,7 +224,7 @@ fn bar(at: usize, bar: &Bar, scene: &Scene, layout: &Layout, name: &str) -> Mark
             circle class={ "number" @if bar.expected.is_some() { " wrong" } } cx=(layout.numbers) cy=(height) r="11" {}
             text class={ "number" @if bar.expected.is_some() { " wrong" } } x=(layout.numbers) y=(height + 4) { (number) }
         }
-        @if !scene.is_script { text class="time" x=(layout.numbers + 17) y=(top + 9) { (picture.time(bar.begin)) } }
+        @if !picture.is_script { text class="time" x=(layout.numbers + 17) y=(top + 9) { (picture.time(bar.begin)) } }
     }
 }
 

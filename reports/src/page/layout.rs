@@ -10,7 +10,7 @@ use sibcheck_base::{outside::Outside, sorting::Order};
 use sibcheck_checkers::history::TimeNs;
 
 use super::rows::{Event, Phase, Rows};
-use crate::picture::{Arrow, Bar, Fate, Picture, Relation, Scene, Span};
+use crate::picture::{Arrow, Bar, Fate, Picture, Relation, Span};
 
 /// The width of a client's lane.
 const CLIENT: i32 = 204;
@@ -147,8 +147,7 @@ pub(super) struct Layout {
 }
 
 impl Layout {
-    pub(super) fn of(scene: &Scene) -> Self {
-        let picture = &scene.picture;
+    pub(super) fn of(picture: &Picture) -> Self {
         let with_keys = picture.has_several_keys();
         let texts: Vec<Text> = picture
             .bars
@@ -177,7 +176,7 @@ impl Layout {
             labels: Vec::new(),
         };
         let bars = placer.bars(&texts);
-        let arrows = placer.arrows(&scene.labels);
+        let arrows = placer.arrows(&picture.labels);
         let last = bars
             .iter()
             .map(|(begin, end)| end.unwrap_or(*begin).0)
@@ -187,7 +186,7 @@ impl Layout {
         let spans: Vec<_> = spans
             .map(|(at, span)| placer.span(at, span, last))
             .collect();
-        for (lane, at, state) in &scene.states {
+        for (lane, at, state) in &picture.states {
             placer.on_lane(
                 (*at, Phase::State, 0),
                 *lane,
@@ -365,7 +364,7 @@ impl Placer<'_> {
             .filter(|end| *end <= last)
             .map(|end| (end, Phase::Fault, 2 * at + 1));
         self.rows.separate(begin, end.unwrap_or(begin), 18);
-        let (name, detail) = span.name_and_detail();
+        let (name, detail) = (span.kind.name(), span.detail.as_str());
         let name = format!("{} {name}", span.label);
         if let Some((left, there, back)) = span.walls(self.lanes.len()).next() {
             let direction = [" ↚", " ↛", ""][usize::from(there) + usize::from(there && back)];

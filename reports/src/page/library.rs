@@ -11,7 +11,7 @@ use sibcheck_checkers::{
 use sibcheck_libraries::Finding;
 
 use super::{Part, diagram::diagram, document, text};
-use crate::picture::{Arrow, Bar, Fate, Lane, Picture, Scene};
+use crate::picture::{Arrow, Bar, Fate, Lane, Picture};
 
 /// The page that is saved with a finding in a library.
 pub fn of_script(subject: &str, finding: &Finding) -> String {
@@ -27,7 +27,7 @@ pub(super) fn part(subject: &str, finding: &Finding, position: usize) -> Part {
         outcome: finding.is_violation().then_some(Outcome::Violated),
         content: html! {
             figure {
-                div.scroll tabindex="0" role="group" aria-label=(label) { (diagram(&scene(finding), &name, label)) }
+                div.scroll tabindex="0" role="group" aria-label=(label) { (diagram(&picture(finding), &name, label)) }
             }
             @for number in 1..=finding.events.len() { span id={ (name) "-" (number) } {} }
             (text(&finding.to_string()))
@@ -35,14 +35,14 @@ pub(super) fn part(subject: &str, finding: &Finding, position: usize) -> Part {
     }
 }
 
-fn scene(
+fn picture(
     Finding {
         events,
         values,
         kind,
         ..
     }: &Finding,
-) -> Scene {
+) -> Picture {
     let sources = events.iter().filter_map(|event| Some(event.source?.0));
     let replicas: BTreeSet<_> = events
         .iter()
@@ -55,6 +55,7 @@ fn scene(
     );
     let mut picture = Picture {
         clock: Clock::Positions,
+        is_script: true,
         ..Picture::default()
     };
     for (number, replica) in (0..).zip(&replicas) {
@@ -103,11 +104,6 @@ fn scene(
             None => ((*kind).to_owned(), Some("return".to_owned())),
         };
     }
-    Scene {
-        labels: vec![String::new(); picture.arrows.len()],
-        picture,
-        states: Vec::new(),
-        messages: 0,
-        is_script: true,
-    }
+    picture.labels = vec![String::new(); picture.arrows.len()];
+    picture
 }

@@ -13,7 +13,7 @@ use sibcheck_checkers::{
 
 use crate::{
     levels::{self, Levels},
-    picture::{Picture, Scene, Scope, States, Trace, Versions, Way},
+    picture::{Picture, Scope, States, Trace, Versions, Way},
 };
 
 use super::{
@@ -50,8 +50,8 @@ impl Run {
         }
     }
 
-    fn scene(&self, judged: &dyn AnyJudged, violation: Option<usize>, scope: Scope) -> Scene {
-        Scene::of(judged, violation, (&self.trace, &self.states), scope)
+    fn picture(&self, judged: &dyn AnyJudged, violation: Option<usize>, scope: Scope) -> Picture {
+        Picture::of(judged, violation, (&self.trace, &self.states), scope)
     }
 }
 
@@ -90,7 +90,7 @@ fn violation(judged: &dyn AnyJudged, at: usize, run: &Run, name: &str) -> Markup
     };
     let explanation = violated.explanation();
     let [proof, around] =
-        [Scope::Proof, Scope::Around].map(|scope| run.scene(judged, Some(at), scope));
+        [Scope::Proof, Scope::Around].map(|scope| run.picture(judged, Some(at), scope));
     html! {
         @for detail in &explanation.details { p { (detail) } }
         @if !explanation.usual_cause.is_empty() { p { strong { "Usual cause: " } (explanation.usual_cause) } }
@@ -98,9 +98,9 @@ fn violation(judged: &dyn AnyJudged, at: usize, run: &Run, name: &str) -> Markup
         (legend())
         @if let Some(cycle) = cycle(judged, at, name) { (cycle) }
         (figure(&proof, name, "The steps of the proof, in order of time"))
-        (steps(judged, at, &proof.picture, name, run.linked_proof.as_deref() == Some(name)))
-        @if run.is_recorded && at == judged.lead() { (timeline(judged, at, &around.picture)) }
-        @if around.picture.left_out != proof.picture.left_out {
+        (steps(judged, at, &proof, name, run.linked_proof.as_deref() == Some(name)))
+        @if run.is_recorded && at == judged.lead() { (timeline(judged, at, &around)) }
+        @if around.left_out != proof.left_out {
             details.around {
                 summary { "More operations and messages around the proof" }
                 (figure(&around, &format!("{name}-around"), "The operations and messages around the proof"))
@@ -109,17 +109,17 @@ fn violation(judged: &dyn AnyJudged, at: usize, run: &Run, name: &str) -> Markup
     }
 }
 
-fn figure(scene: &Scene, name: &str, label: &str) -> Markup {
-    let Picture { bars, left_out, .. } = &scene.picture;
+fn figure(picture: &Picture, name: &str, label: &str) -> Markup {
+    let Picture { bars, left_out, .. } = picture;
     let share = |drawn: usize, all: usize, what| {
         format!("{} of {}", thousands(drawn as u64), count(all as u64, what))
     };
     html! {
         figure {
-            div.scroll tabindex="0" role="group" aria-label=(label) { (diagram(scene, name, label)) }
+            div.scroll tabindex="0" role="group" aria-label=(label) { (diagram(picture, name, label)) }
             figcaption {
                 "Time runs down, not to scale. Drawn: " (share(bars.len(), bars.len() + left_out.operations, "operation"))
-                @if scene.messages > 0 { " and " (share(scene.messages - left_out.messages, scene.messages, "message")) " between nodes" }
+                @if picture.messages > 0 { " and " (share(picture.messages - left_out.messages, picture.messages, "message")) " between nodes" }
                 "."
             }
         }
@@ -241,12 +241,12 @@ fn others(judged: &dyn AnyJudged, violations: &[Violated<'_>], run: &Run, at: us
 }
 
 fn without_violation(judged: &dyn AnyJudged, run: &Run, at: usize) -> Markup {
-    let scene = run.scene(judged, None, Scope::Proof);
+    let picture = run.picture(judged, None, Scope::Proof);
     html! {
         p.subject { "claim " (judged.claim_name()) }
-        @if !scene.picture.is_empty() {
+        @if !picture.is_empty() {
             (legend())
-            (figure(&scene, &format!("p{at}"), "The first operations, in order of time"))
+            (figure(&picture, &format!("p{at}"), "The first operations, in order of time"))
         }
     }
 }

@@ -12,9 +12,6 @@ use crate::words::count;
 
 use super::steps::Steps;
 
-/// How the detail of a power loss begins. [`SpanKind`] is released, and so has no variant for it.
-const POWER_LOSS: &str = "power loss";
-
 /// A fault on the lanes of the nodes that it hit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Span {
@@ -35,14 +32,6 @@ pub struct Span {
 }
 
 impl Span {
-    /// What happened in a word or two, and the rest of its detail.
-    pub(crate) fn name_and_detail(&self) -> (&'static str, &str) {
-        match self.detail.strip_prefix(POWER_LOSS) {
-            Some(rest) => (POWER_LOSS, rest.trim_start_matches(", ")),
-            None => (self.kind.name(), &self.detail),
-        }
-    }
-
     /// The lanes after which a partition has a wall, each with whether it blocks what goes to the right, and to the
     /// left.
     pub fn walls(&self, lanes: usize) -> impl Iterator<Item = (usize, bool, bool)> + '_ {
@@ -68,6 +57,8 @@ pub enum SpanKind {
     Partition(Vec<(usize, usize)>),
     /// The node crashed and forgot something, or may have.
     Crash,
+    /// The node lost power, and with it what it had not synced.
+    PowerLoss,
     /// The node lost its disk.
     DiskLoss,
     /// The disk of the node was replaced by an old copy.
@@ -89,6 +80,7 @@ impl SpanKind {
             Self::Messages => "messages hit",
             Self::Partition(_) => "partition",
             Self::Crash => "crash",
+            Self::PowerLoss => "power loss",
             Self::DiskLoss => "disk lost",
             Self::OldDisk => "old disk",
             Self::Stop => "stop",
@@ -102,7 +94,7 @@ impl SpanKind {
     pub const fn restarts(&self) -> bool {
         matches!(
             self,
-            Self::Crash | Self::DiskLoss | Self::OldDisk | Self::Stop
+            Self::Crash | Self::PowerLoss | Self::DiskLoss | Self::OldDisk | Self::Stop
         )
     }
 }
@@ -154,9 +146,8 @@ fn detail(fault: &history::Fault) -> String {
         (FaultKind::Crash(_), Some(0)) => "nothing lost".to_owned(),
         (FaultKind::Crash(_), Some(records)) => format!("{} lost", count(records, "record")),
         (FaultKind::PowerLoss(_), Some(files)) if files > 0 => {
-            format!("{POWER_LOSS}, {} rolled back", count(files, "file"))
+            format!("{} rolled back", count(files, "file"))
         }
-        (FaultKind::PowerLoss(_), _) => POWER_LOSS.to_owned(),
         (FaultKind::Clock { jump_ns, .. }, _) if *jump_ns != 0 => {
             let sign = if *jump_ns < 0 { '-' } else { '+' };
             format!("{sign}{:?}", Duration::from_nanos(jump_ns.unsigned_abs()))
@@ -204,7 +195,8 @@ impl Shown<'_> {
                 let cut = cut.filter_map(|(from, to)| Some((node(from)?, node(to)?)));
                 SpanKind::Partition(cut.collect())
             }
-            FaultKind::Crash(_) | FaultKind::PowerLoss(_) => SpanKind::Crash,
+            FaultKind::Crash(_) => SpanKind::Crash,
+            FaultKind::PowerLoss(_) => SpanKind::PowerLoss,
             FaultKind::DiskLoss(_) => SpanKind::DiskLoss,
             FaultKind::OldDisk(_) => SpanKind::OldDisk,
             FaultKind::Stop(_) => SpanKind::Stop,

@@ -23,7 +23,7 @@ use sibcheck_checkers::{
 pub use causes::{Reason, Relation};
 pub use faults::{Span, SpanKind};
 pub use messages::Arrow;
-pub(crate) use states::States;
+pub use states::States;
 pub(crate) use trace::is_handshake;
 pub use trace::{Fate, Message, Trace};
 pub use versions::{Disagreement, Replaced, Stored, Versions};
@@ -44,6 +44,14 @@ pub struct Picture {
     pub spans: Vec<Span>,
     /// Why one step comes before another.
     pub relations: Vec<Relation>,
+    /// The label of each arrow: the type of its message, or `retry`. May be empty.
+    pub labels: Vec<String>,
+    /// The states of replicas where they change: the lane, the time, and a line for each part that changed.
+    pub states: Vec<(usize, TimeNs, Vec<String>)>,
+    /// How many messages the nodes sent to each other in the whole run.
+    pub messages: usize,
+    /// Whether the lanes are replicas of a library, whose steps have no times.
+    pub is_script: bool,
     /// What was not drawn.
     pub left_out: LeftOut,
 }
@@ -127,22 +135,10 @@ impl Scope {
     }
 }
 
-/// A picture with what its released type has no fields for.
-pub(crate) struct Scene {
-    pub(crate) picture: Picture,
-    /// The label of each arrow: the type of its message, or `retry`. May be empty.
-    pub(crate) labels: Vec<String>,
-    /// The states of replicas where they change: the lane, the time, and a line for each part that changed.
-    pub(crate) states: Vec<(usize, TimeNs, Vec<String>)>,
-    /// How many messages the nodes sent to each other in the whole run.
-    pub(crate) messages: usize,
-    /// Whether the lanes are replicas of a library, whose steps have no times.
-    pub(crate) is_script: bool,
-}
-
-impl Scene {
-    /// See [`Picture::of`].
-    pub(crate) fn of(
+impl Picture {
+    /// Draws the violation at a position, or the first operations if there is none.
+    /// O(operations · log + lines of the trace).
+    pub fn of(
         judged: &dyn AnyJudged,
         violation: Option<usize>,
         (trace, states): (&Trace, &States),
@@ -176,32 +172,17 @@ impl Scene {
             states: states.collect(),
             messages: all,
             is_script: false,
-            picture: Picture {
-                clock: steps.clock,
-                bars: steps.bars(judged, &place),
-                arrows,
-                spans: faults.into_iter().map(|fault| fault.span(&place)).collect(),
-                relations: violation.map_or_else(Vec::new, |at| causes::of(judged, at, &steps)),
-                left_out: LeftOut {
-                    operations: judged.operations() - steps.shown.len(),
-                    messages: all - messages.into_iter().filter(is_counted).count(),
-                },
-                lanes,
+            clock: steps.clock,
+            bars: steps.bars(judged, &place),
+            arrows,
+            spans: faults.into_iter().map(|fault| fault.span(&place)).collect(),
+            relations: violation.map_or_else(Vec::new, |at| causes::of(judged, at, &steps)),
+            left_out: LeftOut {
+                operations: judged.operations() - steps.shown.len(),
+                messages: all - messages.into_iter().filter(is_counted).count(),
             },
+            lanes,
         }
-    }
-}
-
-impl Picture {
-    /// Draws the violation at a position, or the first operations if there is none.
-    /// O(operations · log + lines of the trace).
-    pub fn of(
-        judged: &dyn AnyJudged,
-        violation: Option<usize>,
-        trace: &Trace,
-        scope: Scope,
-    ) -> Self {
-        Scene::of(judged, violation, (trace, &States::default()), scope).picture
     }
 
     /// Whether there is anything to see.

@@ -21,7 +21,7 @@ struct Change {
 
 /// All state changes of a run, in order.
 #[derive(Debug, Default)]
-pub(crate) struct States(Vec<Change>);
+pub struct States(Vec<Change>);
 
 /// What changed, a line for each part, by time and node.
 pub(super) type Changes = BTreeMap<(TimeNs, u32), Vec<String>>;

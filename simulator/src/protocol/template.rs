@@ -16,8 +16,6 @@ pub struct Pointer {
     tokens: Vec<String>,
     /// Whether responses may omit the field. A file says so with a `?` before the pointer.
     is_optional: bool,
-    /// For the list of values of a read: whether it holds all concurrent writes, if the dialect says so.
-    pub(crate) has_siblings: Option<bool>,
 }
 
 impl TryFrom<String> for Pointer {
@@ -70,7 +68,6 @@ impl Pointer {
             text: text.to_owned(),
             tokens: text.split('/').skip(1).map(unescaped).collect(),
             is_optional: false,
-            has_siblings: None,
         }
     }
 

@@ -13,6 +13,7 @@ use serde::{
 use serde_json::{Map, Value as Json};
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_checkers_core::{Claim, calls::Model};
+use strum::VariantArray;
 
 use super::{
     Act, AnySchema, Schema as _, Workload, WorkloadName,
@@ -41,7 +42,11 @@ pub enum Dialect {
     Store(Task),
     /// The dialect of another Maelstrom workload.
     Calls(Model),
-    /// A dialect that a file describes.
+    /// A dialect of transactions with its usual options. That of [`Messages::Execute`] is among [`Dialect::Calls`].
+    Transactions(Messages),
+    /// `dvv` with deletes and membership changes.
+    DvvFull,
+    /// A dialect that a file describes, or a built-in one with options.
     Custom(Arc<AnySchema>),
 }
 
@@ -91,7 +96,7 @@ impl FromStr for Dialect {
 impl Serialize for Dialect {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
-            Self::Custom(schema) if !Self::all().contains(self) => schema.serialize(serializer),
+            Self::Custom(schema) => schema.serialize(serializer),
             built_in => serializer.serialize_str(built_in.name()),
         }
     }
@@ -132,22 +137,6 @@ impl<'de> Deserialize<'de> for Dialect {
     }
 }
 
-/// The schemas of the built-in dialects that have no variant, since [`Dialect`] cannot grow. A new one is a row here.
-const LATER: &[fn() -> AnySchema] = &[
-    || transactions(TransactionOptions::of(Messages::ListAppend)),
-    || transactions(TransactionOptions::of(Messages::RwRegister)),
-    || transactions(TransactionOptions::of(Messages::Occ)),
-    || transactions(TransactionOptions::of(Messages::Mvcc)),
-    || transactions(TransactionOptions::of(Messages::Regions)),
-    || transactions(TransactionOptions::of(Messages::RegionOcc)),
-    || transactions(TransactionOptions::of(Messages::RegionSnapshots)),
-    || transactions(TransactionOptions::of(Messages::RegionExecute)),
-    || AnySchema::Siblings(Box::new(siblings::schema::dvv_full())),
-    || transactions(TransactionOptions::of(Messages::Mixed)),
-    #[cfg(test)]
-    tests::later,
-];
-
 fn transactions(options: TransactionOptions) -> AnySchema {
     AnySchema::Calls(Box::new(calls::Schema::of_transactions(options)))
 }
@@ -159,17 +148,11 @@ impl Dialect {
         options.isolation = options
             .isolation
             .filter(|_| options.level() != usual.level());
-        if options == TransactionOptions::of(Messages::Execute) {
-            return Self::Calls(Model::Transactions);
+        match options.messages {
+            _ if options != usual => Self::Custom(Arc::new(transactions(options))),
+            Messages::Execute => Self::Calls(Model::Transactions),
+            messages => Self::Transactions(messages),
         }
-        Self::Custom(Arc::new(transactions(options)))
-    }
-
-    /// `dvv` with deletes and membership changes.
-    pub fn dvv_full() -> Self {
-        Self::Custom(Arc::new(AnySchema::Siblings(Box::new(
-            siblings::schema::dvv_full(),
-        ))))
     }
 
     /// `dvv-full` with requests that choose these quorums.
@@ -208,45 +191,45 @@ impl Dialect {
 
     /// Every dialect that needs no file, in the order in which a program is probed for them.
     pub fn all() -> &'static [Self] {
-        static ALL: LazyLock<Vec<Dialect>> = LazyLock::new(|| {
-            let later = LATER
-                .iter()
-                .map(|schema| Dialect::Custom(Arc::new(schema())));
-            Dialect::BUILT_IN.into_iter().chain(later).collect()
-        });
+        static ALL: [Dialect; 30] = [
+            Dialect::Vc,
+            Dialect::Dvv,
+            Dialect::Vv,
+            Dialect::Kv,
+            Dialect::Mv,
+            Dialect::LinKv,
+            Dialect::Store(Task::Retries),
+            Dialect::Store(Task::ReadIndex),
+            Dialect::Store(Task::LogReads),
+            Dialect::Store(Task::LeaseReads),
+            Dialect::Store(Task::FollowerReads),
+            Dialect::Store(Task::OwnWrites),
+            Dialect::Calls(Model::Echo),
+            Dialect::Calls(Model::UniqueIds),
+            Dialect::Calls(Model::Broadcast),
+            Dialect::Calls(Model::GSet),
+            Dialect::Calls(Model::GCounter),
+            Dialect::Calls(Model::PnCounter),
+            Dialect::Calls(Model::Kafka),
+            Dialect::Calls(Model::Transactions),
+            Dialect::Transactions(Messages::ListAppend),
+            Dialect::Transactions(Messages::RwRegister),
+            Dialect::Transactions(Messages::Occ),
+            Dialect::Transactions(Messages::Mvcc),
+            Dialect::Transactions(Messages::Regions),
+            Dialect::Transactions(Messages::RegionOcc),
+            Dialect::Transactions(Messages::RegionSnapshots),
+            Dialect::Transactions(Messages::RegionExecute),
+            Dialect::DvvFull,
+            Dialect::Transactions(Messages::Mixed),
+        ];
         &ALL
     }
 
     /// Whether it needs no file.
     pub fn is_built_in(&self) -> bool {
-        !matches!(self, Self::Custom(_))
-            || Self::all().contains(self)
-            || self.transactions().is_some()
+        !matches!(self, Self::Custom(_)) || self.transactions().is_some()
     }
-
-    /// Those of [`Dialect::all`] that are variants.
-    pub const BUILT_IN: [Self; 20] = [
-        Self::Vc,
-        Self::Dvv,
-        Self::Vv,
-        Self::Kv,
-        Self::Mv,
-        Self::LinKv,
-        Self::Store(Task::Retries),
-        Self::Store(Task::ReadIndex),
-        Self::Store(Task::LogReads),
-        Self::Store(Task::LeaseReads),
-        Self::Store(Task::FollowerReads),
-        Self::Store(Task::OwnWrites),
-        Self::Calls(Model::Echo),
-        Self::Calls(Model::UniqueIds),
-        Self::Calls(Model::Broadcast),
-        Self::Calls(Model::GSet),
-        Self::Calls(Model::GCounter),
-        Self::Calls(Model::PnCounter),
-        Self::Calls(Model::Kafka),
-        Self::Calls(Model::Transactions),
-    ];
 
     /// The name on the command line and in plans. For a dialect that a file describes, the name in
     /// reports.
@@ -260,6 +243,8 @@ impl Dialect {
             Self::LinKv => "lin-kv",
             Self::Store(task) => task.name(),
             Self::Calls(model) => model.name(),
+            Self::Transactions(messages) => TransactionOptions::of(*messages).name(),
+            Self::DvvFull => siblings::DVV_FULL,
             Self::Custom(schema) => schema.name(),
         }
     }
@@ -294,6 +279,15 @@ impl Dialect {
                 });
                 &SCHEMAS[*model as usize]
             }
+            Self::Transactions(messages) => {
+                static SCHEMAS: LazyLock<Vec<AnySchema>> = LazyLock::new(|| {
+                    let all = Messages::VARIANTS.iter();
+                    all.map(|messages| transactions(TransactionOptions::of(*messages)))
+                        .collect()
+                });
+                &SCHEMAS[*messages as usize]
+            }
+            Self::DvvFull => built_in!(Siblings, siblings::schema::dvv_full),
             Self::Custom(schema) => schema,
         }
     }
@@ -500,12 +494,6 @@ impl DialectError {
 mod tests {
     use super::*;
 
-    pub(super) fn later() -> AnySchema {
-        let mut schema = siblings::schema::vc();
-        "later".clone_into(&mut schema.name);
-        AnySchema::Siblings(Box::new(schema))
-    }
-
     #[test]
     fn extensions_are_named_and_saved() {
         for name in ["lin-kv+delete", "lin-kv+join", "store-retries+delete+join"] {
@@ -521,14 +509,16 @@ mod tests {
     }
 
     #[test]
-    fn a_row_is_parsed_and_saved_by_its_name_which_files_cannot_take() {
-        let dialect: Dialect = "later".parse().unwrap();
-        assert_eq!(serde_json::to_value(&dialect).unwrap(), "later");
-        assert_eq!(
-            serde_json::from_value::<Dialect>("later".into()).unwrap(),
-            dialect
-        );
-        assert!(Dialect::custom(later()).is_err());
+    fn built_in_dialects_are_parsed_and_saved_by_their_names_which_files_cannot_take() {
+        for dialect in Dialect::all() {
+            let saved = serde_json::to_value(dialect).unwrap();
+            assert_eq!(saved, dialect.words().name());
+            assert_eq!(&serde_json::from_value::<Dialect>(saved).unwrap(), dialect);
+            assert!(Dialect::custom(dialect.words().clone()).is_err());
+            if let Some(options) = dialect.transactions() {
+                assert_eq!(&Dialect::of_transactions(options), dialect);
+            }
+        }
     }
 
     #[test]

@@ -13,7 +13,7 @@ use std::{fmt::Write as _, sync::Arc};
 use serde_json::json;
 use sibcheck_checkers::{
     Outcome,
-    format::{Recorded, read_any},
+    format::{AnyHistory, read_recorded},
     registers,
 };
 use sibcheck_oracles::SplitMix64;
@@ -327,7 +327,7 @@ fn play(store: &str, nodes: usize, first_disk: u64, seed: u64) -> (Outcome, bool
     }
     let goes_on = world.heal();
     let text = world.history();
-    let Recorded::Registers(history) = read_any(text.as_bytes()).unwrap() else {
+    let AnyHistory::Registers(history) = read_recorded(text.as_bytes()).unwrap() else {
         panic!("no registers: {text}");
     };
     let verdict = registers::judge(&history, registers::Budget::default()).unwrap();

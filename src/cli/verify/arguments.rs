@@ -234,17 +234,17 @@ impl Arguments {
         options.fields.clone_from(&self.fields);
         options.functions.clone_from(&self.functions);
         options.outcomes.clone_from(&self.outcomes);
-        options.known.options.keyed = is_yes(self.keyed);
-        options.known.options.tombstones = self.tombstones.map(|tombstones| match tombstones {
+        options.import.keyed = is_yes(self.keyed);
+        options.import.tombstones = self.tombstones.map(|tombstones| match tombstones {
             Deleted::Shown => Tombstones::Shown,
             Deleted::Hidden => Tombstones::Hidden,
             Deleted::Reaped => Tombstones::Reaped,
         });
-        options.known.initial = self.initial.as_deref().map(value);
-        options.known.null_is_unknown = matches!(self.null, Null::Unknown);
-        options.known.object = self.object;
-        options.choices.expects_absent = is_yes(self.expects_absent);
-        options.choices.revisions = is_yes(self.revisions);
+        options.import.initial = self.initial.as_deref().map(value);
+        options.import.null_is_unknown = matches!(self.null, Null::Unknown);
+        options.import.object = self.object;
+        options.import.expects_absent = is_yes(self.expects_absent);
+        options.import.revisions = is_yes(self.revisions);
         options.preloaded = self.preloaded;
         options.absent = self.absent.as_deref().map(value);
         options.is_one_of_several = self.files.len() > 1 && !self.join;

@@ -76,13 +76,12 @@ fn verify_all(arguments: &Arguments, filter: Option<&dyn import::Filter>) -> Res
     let mut exit = Exit::Holds;
     let mut reporter = arguments.format.begin(arguments.verbose);
     for file in files {
-        let mut remarks = Vec::new();
         let verified = Verified {
             file: file.clone(),
             alone: count == 1,
-            judgement: verify_path(options.clone(), file, &mut remarks),
+            judgement: verify_path(options.clone(), file),
         };
-        reporter.add(ReportContent::Verify(&verified, &remarks))?;
+        reporter.add(ReportContent::Verify(&verified))?;
         exit = exit.and(exit_for(&verified.judgement));
         match verified.judgement {
             Ok(judgement) => {
@@ -114,38 +113,34 @@ fn exit_for(result: &Result<Judgement, Failure>) -> Exit {
 }
 
 /// Judges a file, or the history in a result folder by the workload and claim of its run.
-fn verify_path(
-    mut options: Options<'_>,
-    path: &Path,
-    remarks: &mut Vec<Remark>,
-) -> Result<Judgement, Failure> {
+fn verify_path(mut options: Options<'_>, path: &Path) -> Result<Judgement, Failure> {
     if !path.is_dir() {
-        return Ok(verify_complete(&options, path, remarks)?.1);
+        return Ok(verify_complete(&options, path)?.1);
     }
     let folder = RunFolder::open(path)?;
-    options.known.object = options.known.object.or(folder.object);
+    options.import.object = options.import.object.or(folder.object);
     options.claim = options.claim.or(folder.claim());
     options.default_level = folder.failed_level();
     // Maelstrom's registers start empty.
     if folder.object == Some(import::Described::Registers) {
-        options.known.initial.get_or_insert_default();
+        options.import.initial.get_or_insert_default();
     }
-    let (judged, judgement) = verify_complete(&options, &folder.history, remarks)?;
-    remarks.extend(folder.remarks(&judged, &judgement));
+    let (judged, mut judgement) = verify_complete(&options, &folder.history)?;
+    let remarks = folder.remarks(&judged, &judgement);
+    if let Some(source) = &mut judgement.source {
+        source.remarks.extend(remarks);
+    }
     Ok(judgement)
 }
 
 /// Judges a file. Some versions of Maelstrom leave the results of the final polls out of `history.edn`; if that leaves
 /// the verdict open, `history.txt` is judged. Also returns the file that was judged.
-fn verify_complete(
-    options: &Options<'_>,
-    file: &Path,
-    remarks: &mut Vec<Remark>,
-) -> Result<(PathBuf, Judgement), Failure> {
-    let judgement = verify_file(options, file, remarks)?;
-    let gap = remarks
-        .iter()
-        .find(|remark| remark.kind == Remark::UNRECORDED_POLLS);
+fn verify_complete(options: &Options<'_>, file: &Path) -> Result<(PathBuf, Judgement), Failure> {
+    let judgement = verify_file(options, file)?;
+    let gap = judgement
+        .source
+        .as_ref()
+        .and_then(|source| source.remark(Remark::UNRECORDED_POLLS));
     let Some((gap, text)) = gap
         .zip(text_beside(file))
         .filter(|_| judgement.found.outcome() == Outcome::Unknown)
@@ -156,21 +151,18 @@ fn verify_complete(
         "{}, so the history.txt in the same folder was checked",
         gap.text
     );
-    *remarks = vec![Remark::new("other_file", "instead", why)];
-    let judgement = verify_file(options, &text, remarks)?;
+    let mut judgement = verify_file(options, &text)?;
+    if let Some(source) = &mut judgement.source {
+        source
+            .remarks
+            .insert(0, Remark::new("other_file", "instead", why));
+    }
     Ok((text, judgement))
 }
 
-fn verify_file(
-    options: &Options<'_>,
-    file: &Path,
-    remarks: &mut Vec<Remark>,
-) -> Result<Judgement, Failure> {
+fn verify_file(options: &Options<'_>, file: &Path) -> Result<Judgement, Failure> {
     let input = open(file)?;
-    let (judgement, own) =
-        verify::verify(&input, options).map_err(|error| failure(error, &name_of(file, options)))?;
-    remarks.extend(own);
-    Ok(judgement)
+    verify::verify(&input, options).map_err(|error| failure(error, &name_of(file, options)))
 }
 
 fn open(path: &Path) -> Result<HistoryFile, Failure> {

@@ -73,13 +73,7 @@ fn run(parser: &mut clap::Command, words: &[String], folder: &Path) -> Exit {
     };
     let matches = matches.subcommand_matches("verify").unwrap();
     let arguments = Arguments::from_arg_matches(matches).unwrap();
-    let verify = |file| {
-        exit_for(&verify_path(
-            arguments.options(),
-            &folder.join(file),
-            &mut Vec::new(),
-        ))
-    };
+    let verify = |file| exit_for(&verify_path(arguments.options(), &folder.join(file)));
     arguments
         .files
         .iter()

@@ -51,17 +51,6 @@ pub(super) fn expected(history: &History, finding: &Finding) -> Vec<(OpId, Strin
         Finding::OutOfOrder { earlier, later } => {
             (later, format!("get an offset above {}", returned(earlier)))
         }
-        Finding::HalfSeen {
-            read,
-            write,
-            ref missed,
-            ..
-        } => {
-            let missed = shown::key(missed);
-            let whole = format!("have {missed} as {} left it, too", shown_by(history, write));
-            (read, whole)
-        }
-        Finding::NoOrder { stuck, .. } => (stuck, "fit an order of these transactions".to_owned()),
     };
     vec![(op, told)]
 }

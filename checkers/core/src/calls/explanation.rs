@@ -5,12 +5,12 @@ use std::io::{self, Write};
 use super::{
     Action, Call, History, HistoryFault, Model, Verdict, Violation,
     findings::{describe, final_prefix},
-    sets, transactions,
+    sets,
 };
 use crate::{
     claim::{Claim, Promise},
     explanation::{Explanation, moment},
-    history::{Clock, OpId, Status, TimeNs},
+    history::{OpId, Status, TimeNs},
     object::{Numbers, Object},
     relations::{Link, precedes},
     shown,
@@ -43,7 +43,6 @@ impl Object for Action {
         Invariant::StableOffsets,
         Invariant::CompletePolls,
         Invariant::CommittedOffsets,
-        Invariant::StrictSerializability,
     ];
 
     fn has_keys(history: &History) -> bool {
@@ -60,7 +59,6 @@ impl Object for Action {
 
     fn summary(claim: Claim) -> &'static str {
         match claim {
-            Claim::Linearizable => "one order of all transactions explains every answer",
             Claim::Eventual => "nothing is lost or made up",
             other => other.summary(),
         }
@@ -74,16 +72,8 @@ impl Object for Action {
         super::judge(history, promise)
     }
 
-    fn clock(history: &History) -> Clock {
-        history.tables.clock
-    }
-
     fn is_write(&self) -> bool {
         self.call.is_write()
-    }
-
-    fn sentence(history: &History, violation: &Violation) -> String {
-        Self::explain(history, violation).to_string()
     }
 
     fn explain(history: &History, violation: &Violation) -> Explanation {
@@ -126,10 +116,10 @@ impl Object for Action {
             let value = shown::value(data);
             format!(" {value}")
         };
-        let asked = match call {
-            Call::TxnExecute | Call::TxnRead => transactions::in_words(asked),
-            _ if asked.is_null() && *call != Call::Echo => call.to_string(),
-            _ => format!("{call}{}", value(asked)),
+        let asked = if asked.is_null() && *call != Call::Echo {
+            call.to_string()
+        } else {
+            format!("{call}{}", value(asked))
         };
         let returned = match operation.status {
             Status::Ok if answered.is_null() && *call == Call::Dequeue => "nothing".to_owned(),
@@ -178,7 +168,6 @@ impl Object for Action {
                     .fields()
                     .next()
                     .is_some(),
-                Model::Transactions => transactions::returned_something(operation),
                 _ => sets::returned_something(operation),
             };
             returned += u64::from(something);
@@ -209,7 +198,7 @@ impl Object for Action {
 fn format_step(history: &History, op: OpId, [asked, returned]: [String; 2]) -> String {
     let completed = history.operations[op.at()].completed;
     let done = completed.map_or(String::new(), |completed| {
-        format!(" {}", moment(history.tables.clock, completed))
+        format!(" {}", moment(history.header.clock, completed))
     });
     format!("{asked} → {returned}{done}")
 }

@@ -123,24 +123,6 @@ pub enum Finding {
         /// The request that was sent after that, and got a smaller offset.
         later: OpId,
     },
-    /// A transaction saw one part of another, and for another key what was there before.
-    HalfSeen {
-        /// The transaction that saw it.
-        read: OpId,
-        /// The one of which it saw a part.
-        write: OpId,
-        /// A key of which it saw what the other wrote.
-        seen: String,
-        /// A key of which it did not.
-        missed: String,
-    },
-    /// No order of some transactions explains what they returned.
-    NoOrder {
-        /// The first one whose answer fits no order.
-        stuck: OpId,
-        /// How many they are.
-        transactions: usize,
-    },
 }
 
 impl Finding {
@@ -165,14 +147,11 @@ impl Finding {
                 write,
             } => vec![earlier, read, write],
             Self::WrongSum { read, .. } => vec![read],
-            Self::CountedTwice { read, write } | Self::HalfSeen { read, write, .. } => {
-                vec![read, write]
-            }
+            Self::CountedTwice { read, write } => vec![read, write],
             Self::Shrank { earlier, read } => vec![earlier, read],
             Self::WentBack { poll, .. } => vec![poll],
             Self::Skipped { poll, shown_by, .. } => vec![poll, shown_by],
             Self::OutOfOrder { earlier, later } => vec![earlier, later],
-            Self::NoOrder { stuck, .. } => vec![stuck],
         }
     }
 

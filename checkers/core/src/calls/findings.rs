@@ -1,6 +1,6 @@
 //! Explains the findings about echoes, ids, sets, counters, queues and logs.
 
-use super::{Action, Call, Finding, History, Model, Violation, transactions};
+use super::{Action, Call, Finding, History, Model, Violation};
 use crate::{
     explanation::{Explanation, kinds, moment},
     history::{Data, OpId, Status},
@@ -147,34 +147,6 @@ impl Explainer<'_> {
                 "{} returned offset {offset}, which nobody had committed",
                 name(op)
             )),
-            Finding::HalfSeen {
-                read,
-                write,
-                ref seen,
-                ref missed,
-            } => kinds::FRACTURED_READ.explain(format!(
-                "{} saw what {} wrote to key {}, but not to key {}",
-                name(read),
-                name(write),
-                shown::key(seen),
-                shown::key(missed)
-            )),
-            Finding::NoOrder {
-                stuck,
-                transactions: 1,
-            } => kinds::INTERNAL_INCONSISTENCY.explain(format!(
-                "{} returned {}, which contradicts its own operations",
-                name(stuck),
-                returned(stuck)
-            )),
-            Finding::NoOrder {
-                stuck,
-                transactions,
-            } => kinds::NOT_SERIALIZABLE.explain(format!(
-                "no order of these {transactions} transactions explains that {} returned {}",
-                name(stuck),
-                returned(stuck)
-            )),
         }
     }
 
@@ -243,10 +215,7 @@ impl Explainer<'_> {
     /// `c1's poll at n2` or `the final read at n2`
     fn name(&self, op: OpId) -> String {
         let operation = &self.0.operations[op.at()];
-        let call = match operation.action.call {
-            Call::TxnExecute | Call::TxnRead => "transaction",
-            call => call.name(),
-        };
+        let call = operation.action.call;
         let node = self.0.nodes.get(operation.node as usize);
         let node = node.map_or(String::new(), |node| format!(" at {node}"));
         if operation.action.last && !operation.action.call.is_write() {
@@ -262,12 +231,7 @@ impl Explainer<'_> {
     /// `broadcast of 7`
     fn request(&self, op: OpId) -> String {
         let action = &self.0.operations[op.at()].action;
-        match action.call {
-            Call::TxnExecute | Call::TxnRead => {
-                format!("transaction ({})", transactions::in_words(&action.asked))
-            }
-            call => format!("{call} of {}", shown::value(&action.asked)),
-        }
+        format!("{} of {}", action.call, shown::value(&action.asked))
     }
 
     fn returned(&self, op: OpId) -> String {
@@ -279,20 +243,16 @@ impl Explainer<'_> {
 pub(super) fn describe(history: &History, op: OpId) -> String {
     let operation = &history.operations[op.at()];
     let Action { call, asked, .. } = &operation.action;
-    let (call, of) = match call {
-        Call::TxnExecute | Call::TxnRead => {
-            let of = format!(" ({})", transactions::in_words(asked));
-            ("transaction", of)
-        }
+    let of = match call {
         // Other tools do not always record where a poll was to begin.
-        Call::Poll if super::fields(asked).next().is_none() => (call.name(), String::new()),
-        _ if asked.is_null() => (call.name(), String::new()),
-        _ => (call.name(), format!(" of {}", shown::value(asked))),
+        Call::Poll if super::fields(asked).next().is_none() => String::new(),
+        _ if asked.is_null() => String::new(),
+        _ => format!(" of {}", shown::value(asked)),
     };
     let client = shown::client(history.client_name(operation.client));
     let node = history.nodes.get(operation.node as usize);
     let node = node.map_or(String::new(), |node| format!(" at {node}"));
-    let when = moment(history.tables.clock, operation.invoked);
+    let when = moment(history.header.clock, operation.invoked);
     let last = final_prefix(&operation.action);
     format!("the {last}{call}{of} by {client}{node} {when}")
 }

@@ -5,7 +5,7 @@ use strum::{IntoStaticStr, VariantArray};
 
 use crate::{
     claim::Claim,
-    history::{self, Actions, Clock, Content, Data, Status},
+    history::{self, Actions, Content, Data, Status},
     invariant::Invariant,
     names::{named, variants},
 };
@@ -187,8 +187,6 @@ pub struct Action {
 pub struct Tables {
     /// The object.
     pub model: Model,
-    /// What the times mean.
-    pub clock: Clock,
 }
 
 impl Actions for Action {
@@ -242,7 +240,7 @@ pub(super) fn is_list(data: &Data) -> bool {
 }
 
 /// The items of a list.
-pub(super) fn items(data: &Data) -> &[Json] {
+pub(crate) fn items(data: &Data) -> &[Json] {
     match data.content() {
         Content::Other(Json::Array(items)) => items,
         _ => &[],

@@ -21,6 +21,8 @@
 //! | | `dequeue` | | the element, or null if there was none |
 //! | `transactions` | `txn_execute`, `txn_read` | a list of `{"op":"put","key":…,"value":…}`, `get` and `delete` | a list of results |
 //!
+//! Transactions are only recorded in this form: [`crate::transactions`] checks them.
+//!
 //! A history may have several sets, counters or queues, each with a key of its own. They are judged one by one.
 //!
 //! Each file beside this one says what must hold for one kind of object. The claim [`Eventual`](Claim::Eventual)
@@ -43,13 +45,11 @@ pub(crate) mod history;
 mod identities;
 mod log;
 mod logs;
-pub(crate) mod orders;
 mod queues;
 mod sets;
 mod transactions;
 mod tries;
 mod unique_ids;
-mod witness;
 
 use std::collections::BTreeMap;
 
@@ -67,9 +67,9 @@ use crate::{
     raw_json::Raw,
     verdict::{self, Exercised, Invariant, Judgeable, Outcome, Reason, Unknown},
 };
-pub(crate) use history::field;
-use history::{fields, is_keyed, is_list, items, whole};
-pub(crate) use transactions::{explained, returned};
+pub(crate) use history::{field, items};
+use history::{fields, is_keyed, is_list, whole};
+pub(crate) use transactions::{key_name, returned};
 
 /// The verdict on such a history.
 pub type Verdict = verdict::Verdict<Action>;
@@ -112,8 +112,9 @@ fn rules(model: Model) -> fn(&History, &mut Tested) {
         Model::Broadcast | Model::GSet => sets::judge,
         Model::GCounter | Model::PnCounter => counters::judge,
         Model::Kafka => logs::judge,
-        Model::Transactions => transactions::judge,
         Model::Queue => queues::judge,
+        // They have a checker of their own, for which they are converted.
+        Model::Transactions => |_, _| {},
     }
 }
 
@@ -171,7 +172,7 @@ pub fn judge_all_claims(history: &History) -> Result<ByClaim<Action>, HistoryFau
 }
 
 /// Checks every operation by itself.
-fn check(history: &History) -> Result<(), HistoryFault> {
+pub(crate) fn check(history: &History) -> Result<(), HistoryFault> {
     const PIECE: usize = 10_000;
     let pieces: Vec<_> = history.operations.chunks(PIECE).collect();
     let wrong = map_each(history.operations.len(), pieces, |piece| {

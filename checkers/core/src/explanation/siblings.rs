@@ -3,6 +3,7 @@
 use std::io::{self, Write};
 
 use super::{Explanation, Teller};
+use crate::history::Clock;
 use crate::{
     claim::Promise,
     history::{Action, History, OpId},
@@ -10,7 +11,7 @@ use crate::{
     relations::Link,
     shown,
     siblings::{HistoryFault, Scarcity, situations::Situation},
-    verdict::{Finding, Invariant, Verdict, Violation},
+    verdict::{Invariant, Verdict, Violation},
 };
 
 impl Object for Action {
@@ -24,6 +25,11 @@ impl Object for Action {
         crate::judge(history, promise)
     }
 
+    /// The JSON of siblings has `invoked_ns`, even where the times are positions.
+    fn clock(_history: &History) -> Clock {
+        Clock::Nanoseconds
+    }
+
     fn is_write(&self) -> bool {
         matches!(self, Self::Write(_))
     }
@@ -33,11 +39,6 @@ impl Object for Action {
             Self::Write(write) => &write.sources,
             Self::Read(_) => &[],
         }
-    }
-
-    fn sentence(history: &History, violation: &Violation) -> String {
-        let released = Teller(history, &violation.evidence).released_sentence(&violation.finding);
-        released.unwrap_or_else(|| Self::explain(history, violation).to_string())
     }
 
     fn explain(history: &History, violation: &Violation) -> Explanation {
@@ -83,30 +84,5 @@ impl Object for Action {
 
     fn write_history(history: &History, writer: &mut dyn Write) -> io::Result<()> {
         crate::format::write_history(history, writer)
-    }
-}
-
-impl Teller<'_> {
-    /// The sentence for a dropped sibling that released documentation shows, so that users' tests may compare with it.
-    /// Reports do not use it.
-    fn released_sentence(&self, finding: &Finding) -> Option<String> {
-        let Finding::SiblingDropped {
-            read,
-            write,
-            seen_by: None,
-            beside,
-        } = *finding
-        else {
-            return None;
-        };
-        let (lost, kept) = (self.value(write), self.value(beside));
-        Some(format!(
-            "{} should have returned {lost} beside {kept}: {lost}, written by {} and acknowledged at {}, and {kept}, \
-             written by {}, are concurrent, so neither may replace the other",
-            self.read(read),
-            self.who(write),
-            self.completed(write),
-            self.who(beside)
-        ))
     }
 }

@@ -10,20 +10,14 @@ use super::{
     transactions,
 };
 use crate::{
-    calls::history::History as Calls, history::History, registers::history::History as Registers,
+    calls::{History as Calls, Model},
+    history::History,
+    registers::history::History as Registers,
+    transactions::version_4,
 };
 
-/// A history of siblings or of registers.
-#[derive(Debug)]
-pub enum Recorded {
-    /// A history of siblings.
-    Siblings(History),
-    /// A history of registers.
-    Registers(Registers),
-}
-
 /// A history of any object.
-#[derive(Debug)]
+#[derive(Debug, PartialEq)]
 pub enum AnyHistory {
     /// A history of siblings.
     Siblings(History),
@@ -33,24 +27,6 @@ pub enum AnyHistory {
     Calls(Calls),
     /// A history of transactions.
     Transactions(crate::transactions::history::History),
-}
-
-/// Reads a history of siblings or of registers. [`read_recorded`] also reads those of other objects.
-///
-/// # Errors
-///
-/// As [`read_history`](super::read_history).
-pub fn read_any(reader: impl BufRead) -> Result<Recorded, FormatError> {
-    match read_recorded(reader)? {
-        AnyHistory::Siblings(history) => Ok(Recorded::Siblings(history)),
-        AnyHistory::Registers(history) => Ok(Recorded::Registers(history)),
-        AnyHistory::Calls(_) => Err(FormatError::UnknownVersion {
-            found: VERSION_OF_CALLS.into(),
-        }),
-        AnyHistory::Transactions(_) => Err(FormatError::UnknownVersion {
-            found: VERSION_OF_TRANSACTIONS.into(),
-        }),
-    }
 }
 
 /// Reads a history of any object and any version that this build knows.
@@ -63,7 +39,11 @@ pub fn read_recorded(reader: impl BufRead) -> Result<AnyHistory, FormatError> {
     let first = lines.first()?;
     if first.version() == Some(VERSION_OF_CALLS) {
         let header = first.parse()?;
-        return calls::read(header, lines).map(AnyHistory::Calls);
+        let history = calls::read(header, lines)?;
+        return Ok(match history.tables.model {
+            Model::Transactions => AnyHistory::Transactions(version_4::read(&history)?),
+            _ => AnyHistory::Calls(history),
+        });
     }
     if first.version() == Some(VERSION_OF_TRANSACTIONS) {
         let header = first.parse()?;

@@ -9,10 +9,7 @@
 //! - Where there are several sets, counters or queues, each operation names its `key`.
 //! - The module [`calls`](crate::calls) lists the objects with their calls.
 //! - Names, times, status, faults and expected verdicts have the same form as in a history of siblings.
-//!
-//! Older histories have the object `transactions`, with the call `txn_execute` (`txn_read` if read-only). `asked` is a
-//! list such as `[{"op":"put","key":"k1","value":7}]`; the other ops are `get` and `delete`. `answered` lists a result
-//! per operation or per `get`, or maps keys to results. A result is the value, or an object with a `value`.
+//! - The object `transactions` is read as a history of [`transactions`](crate::transactions).
 
 use std::io::{self, BufRead, Write};
 
@@ -29,7 +26,7 @@ use super::{
 use crate::{
     calls::history::{Action, Call, History, Model, Operation, Tables, is_keyed},
     claim::Claim,
-    history::{Clock, Data, Header, Name, OpId, Status, TimeNs},
+    history::{Data, Header, Name, OpId, Status, TimeNs},
     interned::Interned,
 };
 
@@ -137,7 +134,6 @@ pub(super) fn read(
     };
     Ok(operations.into_history(meta, faults, |()| Tables {
         model: header.object.0,
-        clock: Clock::Nanoseconds,
     }))
 }
 

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use crate::history::Clock;
 use serde::{
     Deserialize, Deserializer, Serialize, Serializer,
     de::{self, MapAccess, Visitor},
@@ -36,6 +37,9 @@ pub(super) struct HeaderLine {
     expect: Option<ExpectLine>,
 }
 
+/// How the origin in a file ends if its times are the numbers of events.
+const NUMBERED: &str = " (times are event numbers)";
+
 impl HeaderLine {
     /// A history without faults is written in the older version, so that older builds can read it.
     pub(super) fn of(header: &Header, operations: u64, faults: u64) -> Self {
@@ -46,7 +50,10 @@ impl HeaderLine {
                 VERSION_WITHOUT_FAULTS
             },
             faults: (faults > 0).then_some(faults),
-            origin: header.origin.clone(),
+            origin: match header.clock {
+                Clock::Nanoseconds => header.origin.clone(),
+                Clock::Positions => format!("{}{NUMBERED}", header.origin),
+            },
             claim: header.claim.map(ByName),
             tombstones: header.tombstones,
             model: header.model,
@@ -67,8 +74,13 @@ impl HeaderLine {
 
     /// The header, and the numbers of operations and faults that it announces.
     pub(super) fn header(self) -> (Header, u64, u64) {
+        let (origin, clock) = match self.origin.strip_suffix(NUMBERED) {
+            Some(origin) => (origin.to_owned(), Clock::Positions),
+            None => (self.origin, Clock::Nanoseconds),
+        };
         let header = Header {
-            origin: self.origin,
+            origin,
+            clock,
             claim: self.claim.map(|ByName(claim)| claim),
             tombstones: self.tombstones,
             model: self.model,

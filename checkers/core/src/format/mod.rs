@@ -68,7 +68,7 @@ use crate::{
     outside::Outside,
 };
 
-pub use any::{AnyHistory, Recorded, read_any, read_recorded};
+pub use any::{AnyHistory, read_recorded};
 pub use calls::write_calls;
 pub use lines::version;
 pub use reader::{HistoryReader, ReadableHistory, read_history, read_what_is_readable};
@@ -163,6 +163,9 @@ pub enum FormatError {
         /// The line, from 1.
         line: u64,
     },
+    /// A transaction of a file of version 4 makes no sense.
+    #[error("the history contradicts itself: {0}")]
+    Contradiction(#[from] crate::calls::HistoryFault),
     /// There are fewer faults than the header says.
     #[error(
         "after line {line}: the header announces {announced} fault{} and the file holds {found}; it was cut off, or edited without the header: correct \"faults\"",

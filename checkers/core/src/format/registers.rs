@@ -165,7 +165,7 @@ const fn is_false(flag: &bool) -> bool {
 /// not nanoseconds.
 pub fn write_registers(history: &History, writer: &mut dyn Write) -> io::Result<()> {
     let invalid = |problem: String| io::Error::new(io::ErrorKind::InvalidInput, problem);
-    if history.tables.clock != Clock::Nanoseconds {
+    if history.header.clock != Clock::Nanoseconds {
         return Err(invalid(
             "the times of the history are not in nanoseconds".to_owned(),
         ));
@@ -248,7 +248,6 @@ pub(super) fn read(
     Ok(operations.into_history(meta, faults, |kept| Tables {
         values: kept.values.into_values(),
         initial,
-        clock: Clock::Nanoseconds,
         final_reads: kept.final_reads,
         most_stale: kept.most_stale,
     }))
@@ -413,7 +412,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        format::{Recorded, read_any},
+        format::{AnyHistory, read_recorded},
         history::{Fault, FaultKind},
     };
 
@@ -466,9 +465,9 @@ mod tests {
     }
 
     fn read_back(text: &str) -> Result<History, String> {
-        match read_any(text.as_bytes()) {
-            Ok(Recorded::Registers(history)) => Ok(history),
-            Ok(Recorded::Siblings(_)) => Err("siblings".to_owned()),
+        match read_recorded(text.as_bytes()) {
+            Ok(AnyHistory::Registers(history)) => Ok(history),
+            Ok(_) => Err("another object".to_owned()),
             Err(error) => Err(error.to_string()),
         }
     }

@@ -26,6 +26,7 @@ use std::{
     io::{self, BufRead, Write},
 };
 
+use crate::history::Clock;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
@@ -83,7 +84,7 @@ pub(crate) fn write_transactions(history: &History, writer: &mut dyn Write) -> i
             "transactions without nodes and times cannot be written",
         )
     };
-    if !history.tables.has_clock {
+    if history.header.clock != Clock::Nanoseconds {
         return Err(imported());
     }
     let first = HeaderLine {
@@ -187,6 +188,7 @@ pub(super) fn read(
     history.header.expect = header.expect.map(ExpectLine::expectation);
     (history.nodes, history.faults) = (names.nodes.names, faults);
     history.tables.details = details;
-    (history.tables.has_clock, history.tables.claimed) = (true, header.isolation);
+    history.header.clock = Clock::Nanoseconds;
+    history.tables.claimed = header.isolation;
     Ok(history)
 }

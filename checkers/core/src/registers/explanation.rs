@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use super::{
     Budget,
-    history::{Action, Clock, History, HistoryFault, OpId, Operation, Status},
+    history::{Action, History, HistoryFault, OpId, Operation, Status},
     verdict::{Figures, Finding, Verdict, Violation},
     weaker::promised,
 };
@@ -67,16 +67,8 @@ impl Object for Action {
         holding.map(|verdict| verdict.claim).collect()
     }
 
-    fn clock(history: &History) -> Clock {
-        history.tables.clock
-    }
-
     fn is_write(&self) -> bool {
         !matches!(self, Self::Read(_))
-    }
-
-    fn sentence(history: &History, violation: &Violation) -> String {
-        Self::explain(history, violation).to_string()
     }
 
     fn explain(history: &History, violation: &Violation) -> Explanation {
@@ -91,7 +83,7 @@ impl Object for Action {
         let [asked, answered] = Self::exchange(history, op, &|_| None);
         let operation = &history.operations[op.at()];
         let done = operation.completed.map_or(String::new(), |completed| {
-            format!(" {}", moment(history.tables.clock, completed))
+            format!(" {}", moment(history.header.clock, completed))
         });
         match operation.status {
             Status::Info => format!("{asked} → {answered}"),
@@ -217,7 +209,7 @@ impl History {
     pub(super) fn describe(&self, op: OpId) -> String {
         let operation = &self.operations[op.at()];
         let client = shown::client(self.client_name(operation.client));
-        let when = moment(self.tables.clock, operation.invoked);
+        let when = moment(self.header.clock, operation.invoked);
         format!("the {} by {client} {when}", self.request(operation))
     }
 

@@ -33,8 +33,6 @@ pub struct Tables {
     pub values: Vec<Json>,
     /// The initial value of every register, an index into [`Tables::values`].
     pub initial: ValueId,
-    /// What the times of the history mean.
-    pub clock: Clock,
     /// The reads that were made after all faults had healed and the cluster had settled, in ascending order.
     pub final_reads: Vec<OpId>,
     /// For how long what a read returns may have been replaced, if its client said so.
@@ -51,7 +49,6 @@ impl Default for Tables {
         Self {
             values: vec![Json::Null],
             initial: 0,
-            clock: Clock::Nanoseconds,
             final_reads: Vec::new(),
             most_stale: BTreeMap::new(),
         }
@@ -340,6 +337,7 @@ impl Interner {
         History {
             header: Header {
                 origin,
+                clock,
                 claim: Some(Claim::Linearizable),
                 ..Header::default()
             },
@@ -351,7 +349,6 @@ impl Interner {
             tables: Tables {
                 values: self.values,
                 initial,
-                clock,
                 ..Tables::default()
             },
         }

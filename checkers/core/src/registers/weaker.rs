@@ -466,7 +466,7 @@ impl<'h> Key<'h> {
                 self.test(Invariant::RegularReads, broken);
             }
             let most = self.history.tables.most_stale.get(&read.op);
-            let most = most.filter(|_| self.history.tables.clock == Clock::Nanoseconds);
+            let most = most.filter(|_| self.history.header.clock == Clock::Nanoseconds);
             if let Some(most) = most
                 && let Some(broken) = self.outdated(&self.replaced.acknowledged, &read, *most)
             {

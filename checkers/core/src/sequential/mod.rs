@@ -47,7 +47,7 @@ pub use object::{DeadEnd, Figures};
 use crate::{
     Judged,
     ending::Ending,
-    history::{self, Actions, Clock, Operation, Status, TimeNs},
+    history::{self, Actions, Clock, Header, Operation, Status, TimeNs},
     interned::NameTable,
 };
 
@@ -194,7 +194,7 @@ pub struct Exchange {
 }
 
 impl Actions for Exchange {
-    type Tables = Clock;
+    type Tables = ();
 }
 
 /// A history that only a model can interpret. Its operations are in the order of their invocation.
@@ -332,7 +332,10 @@ impl<M: Model<Request: Debug, Response: Debug>> Recording<M> {
         let history = History {
             clients: self.clients.names,
             operations,
-            tables: Clock::Positions,
+            header: Header {
+                clock: Clock::Positions,
+                ..Header::default()
+            },
             ..History::default()
         };
         check_calls(history, &calls, model, budget)

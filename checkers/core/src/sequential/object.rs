@@ -10,7 +10,7 @@ use crate::{
     Claim, Invariant, Promise,
     ending::{Ending, Rejection},
     explanation::{Explanation, kinds, moment},
-    history::{Clock, OpId, Operation, Status},
+    history::{OpId, Operation, Status},
     object::{Numbers, Object},
     outside::Outside,
     raw_json::Raw,
@@ -142,16 +142,8 @@ impl Object for Exchange {
         })
     }
 
-    fn clock(history: &History) -> Clock {
-        history.tables
-    }
-
     fn is_write(&self) -> bool {
         true
-    }
-
-    fn sentence(history: &History, violation: &Violation<Self>) -> String {
-        Self::explain(history, violation).to_string()
     }
 
     fn explain(_: &History, violation: &Violation<Self>) -> Explanation {
@@ -197,7 +189,7 @@ impl Object for Exchange {
     fn step(history: &History, op: OpId, _: Numbers<'_>) -> String {
         let end = history.operations[op.at()]
             .completed
-            .map(|end| format!(" {}", moment(history.tables, end)));
+            .map(|end| format!(" {}", moment(history.header.clock, end)));
         Self::told(history, op) + &end.unwrap_or_default()
     }
 

@@ -9,7 +9,7 @@ use smallvec::SmallVec;
 
 use super::history::{Effect, History, Scalar, Step, Tables, Transaction};
 use crate::{
-    history::{self, Header, Name},
+    history::{self, Clock, Header, Name},
     index::number,
     interned::NameTable,
 };
@@ -255,6 +255,7 @@ impl Builder {
         History {
             header: Header {
                 origin,
+                clock: Clock::Positions,
                 ..Header::default()
             },
             clients,

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     Judged, calls,
     claim::Claim,
-    history::{self, Actions, Clock, Operation, Status},
+    history::{self, Actions, Operation, Status},
     registers::{self, history::Action},
     shown,
 };
@@ -39,15 +39,10 @@ pub enum NotTransactions {
     WrittenInitial(String),
 }
 
-fn convert<A: Actions>(
+pub(super) fn convert<A: Actions, E>(
     source: &history::History<A>,
-    clock: Clock,
-    mut add: impl FnMut(
-        &mut Builder,
-        history::OpId,
-        &Operation<A>,
-    ) -> Result<Transaction, NotTransactions>,
-) -> Result<History, NotTransactions> {
+    mut add: impl FnMut(&mut Builder, history::OpId, &Operation<A>) -> Result<Transaction, E>,
+) -> Result<History, E> {
     let mut builder = Builder::with_keys(&source.keys);
     let mut operations = Vec::with_capacity(source.operations.len());
     for (op, operation) in source.numbered() {
@@ -75,7 +70,6 @@ fn convert<A: Actions>(
     history.header.clone_from(&source.header);
     history.nodes.clone_from(&source.nodes);
     history.faults.clone_from(&source.faults);
-    history.tables.has_clock = clock == Clock::Nanoseconds;
     Ok(history)
 }
 
@@ -89,9 +83,9 @@ pub fn from_calls(
     source: &calls::History,
     claimed: Option<Level>,
     has_details: bool,
-) -> Result<History, NotTransactions> {
+) -> Result<History, MixedKey> {
     let mut details = BTreeMap::new();
-    let mut history = convert(source, source.tables.clock, |builder, op, operation| {
+    let mut history = convert(source, |builder, op, operation| {
         let calls::Action {
             asked,
             answered,
@@ -126,7 +120,7 @@ pub fn from_calls(
                 _ => builder.write(key, &value)?,
             }
         }
-        Ok(builder.transaction(is_mismatched).with_final(*last))
+        Ok::<_, MixedKey>(builder.transaction(is_mismatched).with_final(*last))
     })?;
     (history.tables.claimed, history.tables.details) = (claimed, details);
     Ok(history)
@@ -150,7 +144,7 @@ pub fn check_registers(
         Json::Null => Some("nil".to_owned()),
         value => Some(value.to_string()),
     };
-    let history = convert(source, tables.clock, |builder, op, operation| {
+    let history = convert(source, |builder, op, operation| {
         let key = source.key_name(operation.key).as_str();
         let (read, written) = match operation.action {
             Action::Read(value) => (value, None),

@@ -1,13 +1,13 @@
 //! Decides strict serializability of registers by a search over states, which needs no writer for a read. It completes the
 //! check where reads are ambiguous because of deletes. A history that passes keeps every level.
 
-use super::{finding::Proof, history::Effect, index::Index};
-use crate::{
-    calls::explained,
-    calls::orders::{ABSENT, Ordered, Step, Transaction},
-    history::Status,
-    verdict::Reason,
+use super::{
+    finding::Proof,
+    history::Effect,
+    index::Index,
+    orders::{ABSENT, Ordered, Step, Transaction, explained},
 };
+use crate::{history::Status, verdict::Reason};
 
 /// How many transactions of unknown outcome are tried one by one, before all are.
 const MAX_ADDED: usize = 16;

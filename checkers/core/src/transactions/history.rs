@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 
 use super::{details::Details, level::Level};
 use crate::{
-    history::{self, Actions, Clock, Name},
+    history::{self, Actions, Name},
     shown,
 };
 
@@ -81,8 +81,6 @@ pub struct Tables {
     pub(super) is_bank: bool,
     /// Whether reads of values that several transactions wrote were left out.
     pub(super) has_repeats: bool,
-    /// Whether times are nanoseconds, and not positions.
-    pub(crate) has_clock: bool,
     pub(crate) claimed: Option<Level>,
     /// By operation.
     pub(crate) details: BTreeMap<u32, Details>,
@@ -97,14 +95,6 @@ impl Tables {
     /// The level that the store claimed when the history was recorded.
     pub const fn claimed(&self) -> Option<Level> {
         self.claimed
-    }
-
-    pub(super) const fn clock(&self) -> Clock {
-        if self.has_clock {
-            Clock::Nanoseconds
-        } else {
-            Clock::Positions
-        }
     }
 
     pub(super) fn is_delete(&self, version: u32) -> bool {

@@ -46,10 +46,13 @@ mod index;
 mod interfaces;
 pub(crate) mod level;
 mod object;
+mod orders;
 mod repeats;
 mod search;
 mod stages;
 mod store_tasks;
+pub(crate) mod version_4;
+mod witness;
 
 pub use builder::{Builder, MixedKey};
 pub use convert::{MISMATCHED, from_calls};

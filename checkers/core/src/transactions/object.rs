@@ -15,7 +15,7 @@ use crate::{
     calls::{ANSWERED, ELSEWHERE, RETURNED},
     claim::{Claim, Promise},
     explanation::Explanation,
-    history::{Clock, OpId, Status},
+    history::{OpId, Status},
     invariant::Invariant,
     object::{Numbers, Object},
     registers::Budget,
@@ -53,20 +53,12 @@ impl Object for Transaction {
         verdict.figures.level.name()
     }
 
-    fn clock(history: &History) -> Clock {
-        history.tables.clock()
-    }
-
     fn is_write(&self) -> bool {
         self.has_writes
     }
 
     fn anomaly(violation: &Violation<Self>) -> Anomaly {
         violation.finding.anomaly()
-    }
-
-    fn sentence(history: &History, violation: &Violation<Self>) -> String {
-        Self::explain(history, violation).to_string()
     }
 
     fn explain(history: &History, violation: &Violation<Self>) -> Explanation {

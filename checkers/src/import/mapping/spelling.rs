@@ -6,8 +6,9 @@
 use std::collections::BTreeSet;
 
 use sibcheck_checkers_core::raw_json::Raw;
+use sibcheck_checkers_core::shown;
 
-use crate::{history::Name, import::Note};
+use crate::{history::Name, import::Remark};
 use sibcheck_base::outside::Outside;
 
 /// The form in which a key is written.
@@ -74,11 +75,13 @@ impl Spellings {
     }
 
     /// A note on the keys that are written in several forms, if there are any.
-    pub(crate) fn note(&self, names: &[Name]) -> Option<Note> {
+    pub(crate) fn note(&self, names: &[Name]) -> Option<Remark> {
         let first = *self.alike.first()?;
-        Some(Note::AlikeKeys {
-            key: names.get(first as usize)?.clone(),
-            keys: self.alike.len() as u64,
-        })
+        let text = format!(
+            "keys that are written in several ways, as a number, a text or a keyword, are each taken for one: {}, of which the first is {}",
+            self.alike.len(),
+            shown::key(names.get(first as usize)?.as_str())
+        );
+        Some(Remark::note("alike_keys", text))
     }
 }

@@ -19,7 +19,7 @@ use super::{
     spelling::Key,
 };
 use crate::{
-    history::{Clock, Operation, Status},
+    history::{Clock, Header, Operation, Status},
     import::{
         Fault,
         pairing::{self, BadEvent, Operations},
@@ -331,7 +331,10 @@ pub(crate) fn interpret(operations: &mut Operations, are_pairs: bool) -> History
         clients: operations.clients.names.clone(),
         keys: keys.names,
         operations: list,
-        tables: Clock::Positions,
+        header: Header {
+            clock: Clock::Positions,
+            ..Header::default()
+        },
         ..History::default()
     }
 }

@@ -26,7 +26,7 @@ use crate::{
     calls::{Call, History, Model, Tables},
     history::{Clock, Data, Header, Status},
     import::{
-        Fault, Note, Remark, Settings,
+        Fault, Remark, Settings,
         mapping::event::Function,
         pairing::{self, BadEvent, Operations},
     },
@@ -134,7 +134,7 @@ pub(crate) fn interpret(
     model: Model,
     settings: &Settings<'_>,
     remarks: &mut Vec<Remark>,
-) -> Result<(History, Vec<Note>), Fault> {
+) -> Result<History, Fault> {
     let has_keys = model.is_keyed();
     let are_pairs = has_keys && are_pairs(operations, settings);
     if has_keys {
@@ -150,7 +150,7 @@ pub(crate) fn interpret(
     let rules = Rules {
         model,
         are_pairs,
-        null_is_unknown: settings.known.null_is_unknown,
+        null_is_unknown: settings.options.null_is_unknown,
         enqueues_lists: enqueued().any(Raw::is_array),
         enqueues_empty: enqueued().any(says_empty),
     };
@@ -173,13 +173,12 @@ pub(crate) fn interpret(
     }
     let has_nodes = any(|each| each.node.is_some());
     let lacks_nodes = !has_nodes && !matches!(model, Model::UniqueIds | Model::Echo);
-    let notes = [
-        are_pairs.then_some(Note::Keyed),
-        lacks_nodes.then_some(Note::NoNodes),
-    ];
-    let history = History {
+    remarks.extend(are_pairs.then(Remark::keyed));
+    remarks.extend(lacks_nodes.then(Remark::no_nodes));
+    Ok(History {
         header: Header {
             origin: settings.origin.to_owned(),
+            clock: Clock::Positions,
             ..Header::default()
         },
         clients: names.clients.names,
@@ -195,12 +194,8 @@ pub(crate) fn interpret(
         },
         operations: list,
         faults: Vec::new(),
-        tables: Tables {
-            model,
-            clock: Clock::Positions,
-        },
-    };
-    Ok((history, notes.into_iter().flatten().collect()))
+        tables: Tables { model },
+    })
 }
 
 /// Checks that all operations have a key if any has. What was refused changed nothing, whatever it was about.

@@ -16,7 +16,7 @@ use sibcheck_checkers_core::{
 use super::{initial, keys};
 use crate::{
     import::{
-        Fault, ImportError, Note, Remark, Settings,
+        Fault, ImportError, Remark, Settings,
         mapping::{
             event::Function,
             spelling::{Key, Spellings},
@@ -68,10 +68,10 @@ pub(crate) fn interpret(
     are_pairs: bool,
     settings: &Settings<'_>,
     remarks: &mut Vec<Remark>,
-) -> Result<(History, Vec<Note>), ImportError> {
+) -> Result<History, ImportError> {
     let new = || Registers {
         are_pairs,
-        is_chosen: settings.known.options.keyed.is_some(),
+        is_chosen: settings.options.keyed.is_some(),
         exact: settings.exact,
         ..Registers::default()
     };
@@ -98,7 +98,7 @@ pub(crate) fn interpret(
     if let Some(fault) = built.other_object().filter(|_| given.is_none()) {
         return Err(fault.into());
     }
-    let nulls = built.nulls(null, settings.known.null_is_unknown);
+    let nulls = built.nulls(null, settings.options.null_is_unknown);
     // A history with Maelstrom's errors is of a store whose keys should start absent.
     let is_rejected = |each: &pairing::Operation| {
         each.status == Status::Fail
@@ -120,15 +120,7 @@ pub(crate) fn interpret(
         let text = format!("deletes that have found no key count as reads of no value: {count}");
         remarks.push(Remark::new("missed_deletes", "assumed", text));
     }
-    let value = shown::value(built.names.named(initial));
-    let counted = |count: u64, note: Note| (count > 0).then_some(note);
-    let Registers {
-        failed_swaps: failed,
-        refused_swaps,
-        found,
-        unplaced,
-        ..
-    } = built;
+    remarks.extend(built.notes(nulls, initial));
     let history = built.names.history(
         settings.origin.to_owned(),
         Clock::Positions,
@@ -138,30 +130,59 @@ pub(crate) fn interpret(
     if settings.initial.is_none() {
         remarks.extend(initial::remark(&history));
     }
-    let notes = [
-        counted(nulls, Note::Nulls { reads: nulls }),
-        counted(failed, Note::FailuresSayNothing { failed }),
-        counted(
-            refused_swaps,
-            Note::Refused {
-                operations: refused_swaps,
-            },
-        ),
-        counted(found, Note::Found { operations: found }),
-        Some(Note::Initial { value }),
-        built.spellings.note(&history.keys),
-        are_pairs.then_some(Note::Keyed),
-        counted(
-            unplaced,
-            Note::Unplaced {
-                operations: unplaced,
-            },
-        ),
-    ];
-    Ok((history, notes.into_iter().flatten().collect()))
+    remarks.extend(built.spellings.note(&history.keys));
+    remarks.extend(are_pairs.then(Remark::keyed));
+    let unplaced = built.unplaced;
+    if unplaced > 0 {
+        let text = format!(
+            "{unplaced} operations without a key, which had no effect and found nothing, were left out"
+        );
+        remarks.push(Remark::note("unplaced", text));
+    }
+    Ok(history)
 }
 
 impl Registers {
+    /// The notes on reads of null, on compare-and-sets that did not swap, and on the initial value.
+    fn notes(&self, nulls: u64, initial: ValueId) -> Vec<Remark> {
+        let (failed, refused, found) = (self.failed_swaps, self.refused_swaps, self.found);
+        let mut notes = Vec::new();
+        if nulls > 0 {
+            let text = format!(
+                "reads that returned null after a write are taken to have found no value: {nulls}; if null means that nothing is known, use --null unknown"
+            );
+            notes.push(Remark::note(Remark::NULLS, text));
+        }
+        if failed > 0 {
+            let text = format!(
+                "failed compare-and-sets are taken to have had no effect and to have observed nothing: {failed}; if they found another value, give --outcome mismatch=FIELD=TEXT"
+            );
+            notes.push(Remark::limit(Remark::FAILURES_SAY_NOTHING, text));
+        }
+        if refused > 0 {
+            let text = format!(
+                "compare-and-sets that failed because the register held something else count as refused for that: {refused}"
+            );
+            notes.push(Remark::note("refused", text));
+        }
+        if found > 0 {
+            let text = format!(
+                "refused compare-and-sets show what they found, and count as reads of it: {found}"
+            );
+            notes.push(Remark::note("found", text));
+        }
+        let initial = self.names.named(initial);
+        let text = format!(
+            "registers are taken to hold {} at first; --initial sets another value",
+            shown::value(initial)
+        );
+        notes.push(Remark {
+            values: vec![initial.clone()],
+            ..Remark::note(Remark::INITIAL, text)
+        });
+        notes
+    }
+
     fn push(&mut self, all: &Operations, recorded: &pairing::Operation) -> Result<(), BadEvent> {
         let mut answered = recorded.answered();
         let (key, asked) = if self.are_pairs {

@@ -2,16 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use sibcheck_checkers_core::shown;
 use sibcheck_checkers_core::{interned::Interned, raw_json::Raw};
 
 use super::provenance::{self, Carried, Clocks, Context};
 use crate::{
     history::{
-        Action, Data, Header, History, NAMELESS, Name, OpId, Operation, Read, ReportedClock,
+        Action, Clock, Data, Header, History, NAMELESS, Name, OpId, Operation, Read, ReportedClock,
         Sibling, Sources, Status, Tombstones, Value, Version, Write,
     },
     import::{
-        Note, Remark, Settings,
+        Remark, Settings,
         mapping::{
             batch::MOST_UNKNOWN,
             columns::Column,
@@ -228,9 +229,8 @@ impl Siblings {
 pub(crate) fn interpret(
     recorded: &mut Operations,
     settings: &Settings<'_>,
-    revisions: Option<bool>,
     remarks: &mut Vec<Remark>,
-) -> (History, Vec<Note>) {
+) -> History {
     let new = || Siblings {
         exact: settings.exact,
         ..Siblings::default()
@@ -246,7 +246,8 @@ pub(crate) fn interpret(
     let names_nodes = std::mem::take(&mut recorded.list)
         .iter()
         .any(|each| each.node.is_some());
-    let mut notes = Vec::from_iter(spellings.note(&names.keys.names));
+    remarks.extend(spellings.note(&names.keys.names));
+    let revisions = settings.options.revisions;
     let matched = provenance::resolve(&mut operations, &carried, revisions == Some(true));
     if matched.may_be_revisions && revisions.is_none() {
         let text = "a context covers all siblings of a read that returned it, even if a write had returned it too";
@@ -261,38 +262,30 @@ pub(crate) fn interpret(
     ));
     if matched.carried + matched.joined > 0 {
         let (carried, joined) = (matched.carried, matched.joined);
-        notes.push(Note::Matched { carried, joined });
+        let text = format!(
+            "provenance is not recorded: {carried} contexts were matched to an earlier response that carried them, and {joined} to several whose join they are; a client that used another response with the same context cannot be told apart"
+        );
+        remarks.push(Remark::limit("matched", text));
     }
     let left_out = matched.unmatched;
-    notes.extend(left_out.iter().map(|(key, line)| Note::LeftOut {
-        key: names.keys.name(*key).clone(),
-        line: *line,
-    }));
+    for (key, line) in &left_out {
+        let key = shown::key(names.keys.name(*key).as_str());
+        let text = format!(
+            "key {key} was not checked: the context in line {line} matches neither an earlier response nor a join of several"
+        );
+        remarks.push(Remark::limit("left_out", text));
+    }
     if !left_out.is_empty() {
         leave_out(&mut operations, |key| left_out.contains_key(&key));
     }
-    let (mut has_versions, mut has_final_reads, mut has_deletes) = (false, false, false);
-    for operation in &operations {
-        match &operation.action {
-            Action::Write(write) => {
-                has_versions |= write.version.is_some();
-                has_deletes |= write.tombstone;
-            }
-            Action::Read(read) => {
-                has_versions |= read
-                    .siblings
-                    .iter()
-                    .any(|sibling| sibling.version.is_some());
-                has_final_reads |= read.last;
-            }
-        }
-    }
-    notes.extend((!names_nodes).then_some(Note::NoNodes));
-    notes.extend((!has_versions).then_some(Note::NoClocks));
-    notes.extend((!has_final_reads).then_some(Note::NoFinalReads));
+    remarks.extend((!names_nodes).then(Remark::no_nodes));
+    remarks.extend(gaps(&operations));
+    let is_delete =
+        |each: &Operation| matches!(&each.action, Action::Write(write) if write.tombstone);
     let mut assumed = Tombstones::Shown;
-    if settings.tombstones.is_none() && has_deletes {
-        notes.push(Note::Tombstones);
+    if settings.tombstones.is_none() && operations.iter().any(is_delete) {
+        let text = "nothing says whether reads show tombstones, so the checks that need tombstones were skipped; if reads always show them, use --tombstones shown";
+        remarks.push(Remark::limit("tombstones", text));
         if leave_tombstones_out(&mut operations) {
             remarks.push(Remark::new(
                 Remark::DROPPED_TOMBSTONES,
@@ -302,9 +295,10 @@ pub(crate) fn interpret(
         }
         assumed = Tombstones::Hidden;
     }
-    let history = History {
+    History {
         header: Header {
             origin: settings.origin.to_owned(),
+            clock: Clock::Positions,
             tombstones: settings.tombstones.unwrap_or(assumed),
             ..Header::default()
         },
@@ -314,8 +308,29 @@ pub(crate) fn interpret(
         operations,
         faults: Vec::new(),
         tables: (),
+    }
+}
+
+/// The notes that clocks or final reads are missing.
+fn gaps(operations: &[Operation]) -> Vec<Remark> {
+    let has_version = |each: &Operation| match &each.action {
+        Action::Write(write) => write.version.is_some(),
+        Action::Read(read) => read
+            .siblings
+            .iter()
+            .any(|sibling| sibling.version.is_some()),
     };
-    (history, notes)
+    let is_final = |each: &Operation| matches!(&each.action, Action::Read(read) if read.last);
+    let mut notes = Vec::new();
+    if !operations.iter().any(has_version) {
+        let text = "no response carries a clock or a dot, so nothing about clocks was checked";
+        notes.push(Remark::limit("no_clocks", text));
+    }
+    if !operations.iter().any(is_final) {
+        let text = "no read is marked as final, so the final state was not checked";
+        notes.push(Remark::limit("no_final_reads", text));
+    }
+    notes
 }
 
 /// Returns whether there were any.

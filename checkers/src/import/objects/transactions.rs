@@ -202,7 +202,7 @@ pub(crate) fn interpret(all: &mut Operations, is_bank: bool, settings: &Settings
     };
     let start = || Interpreter {
         initial: settings.initial.as_ref().map(ToString::to_string),
-        null_is_unknown: settings.known.null_is_unknown,
+        null_is_unknown: settings.options.null_is_unknown,
         ..Interpreter::default()
     };
     let mut interpreter = all.interpret(start, add);

@@ -23,7 +23,7 @@ use sibcheck_checkers_core::{
 };
 
 use super::{
-    Fault, Note,
+    Fault,
     mapping::{
         event::{Event, Function, Kind, Marks, Text, malformed},
         micro_ops::first_verb,
@@ -437,21 +437,21 @@ impl Operations {
         });
     }
 
-    /// Sorts the operations by time if the file is in another order, and returns a note on which order counts.
+    /// Sorts the operations by time if the file is in another order, and returns whether it has sorted single events.
     /// `is_live` tells that lines were written as things happened: times that run backwards are then those of a clock
     /// that was set back.
     ///
     /// # Errors
     ///
     /// When the times of a client run backwards.
-    pub(crate) fn sort(&mut self, is_live: bool) -> Result<Note, Fault> {
+    pub(crate) fn sort(&mut self, is_live: bool) -> Result<bool, Fault> {
         let times = std::mem::take(&mut self.times);
         let is_in_order = !self.are_records && self.files.is_empty();
         match self.backwards.take() {
-            Some(_) if is_live => return Ok(Note::OrderOnly),
+            Some(_) if is_live => return Ok(false),
             Some(fault) => return Err(fault),
             None if times.len() < self.lines.len() || times.is_sorted() && is_in_order => {
-                return Ok(Note::OrderOnly);
+                return Ok(false);
             }
             None => {}
         }
@@ -471,11 +471,7 @@ impl Operations {
         if !is_in_order {
             self.assign_clients();
         }
-        Ok(if self.are_records {
-            Note::OrderOnly
-        } else {
-            Note::Sorted
-        })
+        Ok(!self.are_records)
     }
 
     /// Gives all operations to an interpreter, in the order of time. If it rejects events, the first of them in the file

@@ -2,7 +2,7 @@
 
 use crate::{
     import::{
-        FieldRole, Format, Note, Remark, Role,
+        FieldRole, Format, Remark, Role,
         mapping::{
             hints::Hint,
             outcome_words::{is_in_result, is_result_field},
@@ -19,7 +19,7 @@ use sibcheck_base::outside::Outside;
 
 pub(super) fn incomplete_file(reading: &Reading<'_>) -> Option<String> {
     let source = reading.judgement.source.as_ref()?;
-    let is_unordered = source.format == Format::Records || source.notes.contains(&Note::Sorted);
+    let is_unordered = source.format == Format::Records || source.remark(Remark::SORTED).is_some();
     let why = "the lines after the error may have writes that explain what was read before it; correct the file";
     (reading.is_violated() && source.fault.is_some() && is_unordered).then(|| why.to_owned())
 }
@@ -48,7 +48,7 @@ pub(super) fn unchecked(reading: &Reading<'_>) -> Option<String> {
     // A replaced value may show that a condition was false.
     let needs_conditions = reading.is_valid() || options.declares(Role::ReplacedValue);
     let why = if needs_conditions
-        && options.known.object.is_none()
+        && options.import.object.is_none()
         && has(Remark::IGNORED_CONDITIONS)
     {
         "the conditions of puts were not checked; give --model revisioned to check them, or --object register to ignore them"
@@ -100,11 +100,7 @@ pub(super) fn fields_without_role(reading: &Reading<'_>) -> Option<String> {
     };
     let mut names: Vec<&str> = match &reading.model {
         Some((_, checked)) => checked.unread.iter().map(String::as_str).collect(),
-        None => reading
-            .remarks
-            .iter()
-            .flat_map(Remark::unknown_fields)
-            .collect(),
+        None => reading.remarks().flat_map(Remark::unknown_fields).collect(),
     };
     let members = unread_members(reading).unwrap_or_default();
     names.extend(members.iter().map(String::as_str));

@@ -4,7 +4,7 @@ use serde_json::Value as Json;
 
 use crate::{
     import::{
-        Note, OtherRoles, Remark, Role,
+        OtherRoles, Remark, Role,
         mapping::hints::{Hint, last_name},
         objects::absent::possible_absent,
     },
@@ -66,7 +66,7 @@ pub(super) fn absent_value(reading: &Reading<'_>) -> Vec<Answers> {
 pub(super) fn pairs(reading: &Reading<'_>) -> Vec<Answers> {
     let has_pairs = matches!(&reading.model, Some((_, checked)) if checked.has_pairs);
     yes_or_no(
-        has_pairs && reading.options.known.options.keyed.is_none(),
+        has_pairs && reading.options.import.keyed.is_none(),
         Flag::Keyed,
         false,
     )
@@ -91,7 +91,7 @@ pub(super) fn empty_expected(reading: &Reading<'_>) -> Vec<Answers> {
 pub(super) fn unknown_words(reading: &Reading<'_>) -> Vec<Answers> {
     // An error that says more can only add a violation. A filter gives such an error a status.
     let asks_for_errors = !reading.is_violated() && reading.options.filter.is_none();
-    let remarks = reading.remarks.iter();
+    let remarks = reading.remarks();
     let remarks = remarks.filter(|remark| asks_for_errors || remark.kind == Remark::UNKNOWN_RESULT);
     let mut all = of_roles(
         reading,
@@ -107,13 +107,9 @@ pub(super) fn unknown_words(reading: &Reading<'_>) -> Vec<Answers> {
 }
 
 pub(super) fn rejected_swaps(reading: &Reading<'_>) -> Vec<Answers> {
-    let mut notes = reading
-        .judgement
-        .source
-        .iter()
-        .flat_map(|source| &source.notes);
-    let arises =
-        reading.is_valid() && notes.any(|note| matches!(note, Note::FailuresSayNothing { .. }));
+    let arises = reading.is_valid()
+        && reading.model.is_none()
+        && reading.remark(Remark::FAILURES_SAY_NOTHING).is_some();
     let words = reading
         .options
         .outcomes()
@@ -188,9 +184,8 @@ pub(super) fn two_meanings(reading: &Reading<'_>) -> Vec<Answers> {
 /// The choice between the object of a file and a model, which then reads values and initial values as the object has.
 fn object_or_model(reading: &Reading<'_>, model: BuiltIn) -> Answers {
     let mut answers = Answers::new(Flag::Object(reading.object()), Flag::Model(model));
-    let has_pairs =
-        matches!(&reading.judgement.source, Some(source) if source.notes.contains(&Note::Keyed));
-    if has_pairs && reading.options.known.options.keyed.is_none() {
+    let has_pairs = reading.remark(Remark::KEYED).is_some();
+    if has_pairs && reading.options.import.keyed.is_none() {
         answers.other.push(Flag::Keyed(true));
     }
     if model == BuiltIn::Revisioned && reading.options.declares_initial() {
@@ -201,7 +196,7 @@ fn object_or_model(reading: &Reading<'_>, model: BuiltIn) -> Answers {
 
 pub(super) fn other_model(reading: &Reading<'_>) -> Vec<Answers> {
     use BuiltIn::{Counter, FencedMutex, Mutex, OwnedMutex, Revisioned, Versioned};
-    if reading.options.model.is_some() || reading.options.known.object.is_some() {
+    if reading.options.model.is_some() || reading.options.import.object.is_some() {
         return Vec::new();
     }
     let between = |model, other| Answers::new(Flag::Model(model), Flag::Model(other));

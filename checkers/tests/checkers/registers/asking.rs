@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use sibcheck_checkers::{
     Outcome,
-    import::{Content, import, write_registers},
+    format::AnyHistory,
+    import::{Options, import, write_registers},
     registers::{
         Budget, History, Verdict, Violation,
         history::{Action, OpId, Operation, Status},
@@ -72,10 +73,11 @@ pub(super) fn written_and_read(history: &History) -> Result<History, String> {
     let mut bytes = Vec::new();
     write_registers(history, &mut bytes).map_err(|error| error.to_string())?;
     let written = || String::from_utf8_lossy(&bytes).into_owned();
-    let again = match import(bytes.as_slice(), "again").map(|import| import.content) {
-        Ok(Content::Registers(again)) => again,
-        other => return Err(format!("read back as {other:?}:\n{}", written())),
-    };
+    let again =
+        match import(bytes.as_slice(), "again", &Options::default()).map(|import| import.history) {
+            Ok(AnyHistory::Registers(again)) => again,
+            other => return Err(format!("read back as {other:?}:\n{}", written())),
+        };
     let (before, after) = (Ordered::of(history), Ordered::of(&again));
     if before == after && history.value(history.tables.initial) == again.value(again.tables.initial)
     {

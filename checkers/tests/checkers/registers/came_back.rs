@@ -2,7 +2,8 @@
 
 use sibcheck_checkers::{
     Outcome,
-    import::{Content, import},
+    format::AnyHistory,
+    import::{Options, import},
     registers::{self, Budget},
 };
 
@@ -23,8 +24,8 @@ fn a_value_that_comes_back_is_said_to_have_been_replaced() {
              {{\"type\":\"ok\",\"client\":\"{client}\",\"value\":{value}}}"
         )
     });
-    let import = import(lines.join("\n").as_bytes(), "test").unwrap();
-    let Content::Registers(history) = import.content else {
+    let import = import(lines.join("\n").as_bytes(), "test", &Options::default()).unwrap();
+    let AnyHistory::Registers(history) = import.history else {
         panic!("siblings")
     };
     let verdict = registers::judge(&history, Budget::default()).unwrap();

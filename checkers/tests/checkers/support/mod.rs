@@ -7,6 +7,7 @@ pub(crate) mod definitions;
 pub(crate) mod drawing;
 pub(crate) mod model;
 pub(crate) mod notation;
+pub(crate) mod remarks;
 pub(crate) mod tally;
 
 pub(crate) use notation::history;

@@ -99,9 +99,9 @@ impl Detection {
                 .is_some_and(TransactionOptions::combines_tasks)
         });
         // It comes last, since many other stores have a `get`, too.
-        remaining.retain(|dialect| *dialect != Dialect::dvv_full());
+        remaining.retain(|dialect| *dialect != Dialect::DvvFull);
         let likely = guess::sort_by_likelihood(&mut remaining, program);
-        let order = [&remaining[..], &[Dialect::dvv_full()]].concat();
+        let order = [&remaining[..], &[Dialect::DvvFull]].concat();
         // Without a hint, Maelstrom's broadcasts, counters and logs are the most common.
         remaining[likely..].order_by_key(|dialect| {
             !(dialect.is_maelstrom_workload()
@@ -309,13 +309,13 @@ impl Prober {
             let dialect = remaining.remove(next.unwrap_or(0));
             self.probe_dialect(dialect.clone(), results)?;
             if dialect == Dialect::Dvv && results.confirmed.contains(&dialect) {
-                remaining.push(Dialect::dvv_full());
+                remaining.push(Dialect::DvvFull);
             } else if remaining.is_empty()
                 && !results.confirmed.iter().any(Dialect::has_shared_state)
             {
                 // Without `dvv`, only responses with all their fields are evidence.
                 let mut own = ProbeResults::default();
-                self.probe_dialect(Dialect::dvv_full(), &mut own)?;
+                self.probe_dialect(Dialect::DvvFull, &mut own)?;
                 results.confirmed.append(&mut own.confirmed);
             }
         }

@@ -81,7 +81,7 @@ impl Prober {
     pub fn add_quorum_options(&mut self, found: &mut Vec<Dialect>) {
         if let Some(at) = found
             .iter()
-            .position(|dialect| *dialect == Dialect::dvv_full())
+            .position(|dialect| *dialect == Dialect::DvvFull)
         {
             found[..=at].rotate_right(1);
             let pairs = self

@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 use sibcheck_checkers_core::{
     Claim, Invariant,
     calls::{Action, Call, History, Model, Tables, judge},
-    history::{self, Clock, Data, Header, OpId, Status},
+    history::{self, Data, Header, OpId, Status},
     transactions::{self, Level},
 };
 use sibcheck_stores::Key;
@@ -141,10 +141,7 @@ impl workloads::Clients<Calls> for Clients {
     fn describe(&self, _header: &mut Header) {}
 
     fn tables(&mut self) -> Tables {
-        Tables {
-            model: self.model,
-            clock: Clock::Nanoseconds,
-        }
+        Tables { model: self.model }
     }
 
     fn begin(&mut self, call: workloads::Call, act: Act, _log: &[Operation]) -> Invocation<Calls> {

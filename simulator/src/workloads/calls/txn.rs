@@ -14,7 +14,7 @@ use super::micro_ops::{MAX_TXN_LENGTH, Verb};
 use crate::{protocol::object, workloads::Field};
 
 /// The messages of a dialect of transactions.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::VariantArray)]
 pub enum Messages {
     /// Transactions of one request.
     #[serde(rename = "transactions")]
@@ -138,7 +138,7 @@ impl TransactionOptions {
         })
     }
 
-    pub(super) const fn name(self) -> &'static str {
+    pub(crate) const fn name(self) -> &'static str {
         match self.messages {
             Messages::Execute => "transactions",
             Messages::ListAppend => "txn-list-append",

@@ -9,7 +9,7 @@ use sibcheck_checkers_core::{
     numbers::make_numbers_exact,
     registers::{
         Budget,
-        history::{Action, Clock, History, Interner, Tables, Time, ValueId},
+        history::{Action, History, Interner, Tables, Time, ValueId},
         judge_claim,
     },
 };
@@ -85,7 +85,6 @@ impl workloads::Clients<Registers> for Clients {
         Tables {
             values: std::mem::take(&mut self.interner).into_values(),
             initial: self.initial,
-            clock: Clock::Nanoseconds,
             final_reads: std::mem::take(&mut self.final_reads),
             most_stale: std::mem::take(&mut self.staleness_bounds),
         }

@@ -95,7 +95,7 @@ impl workloads::Clients<Siblings> for Clients {
         if let AnySchema::Siblings(schema) = dialect.words()
             && schema.contexts() == Contexts::Absent
         {
-            self.observations = Some(Observations::new(self.nodes, schema.keeps_siblings()));
+            self.observations = Some(Observations::new(self.nodes, schema.siblings));
         }
     }
 

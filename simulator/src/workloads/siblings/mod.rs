@@ -6,7 +6,6 @@ mod codec;
 mod decoder;
 mod draw;
 mod equal_values;
-mod file;
 mod glossary;
 mod observations;
 mod recording;

@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json, json};
 use sibcheck_checkers_core::{Claim, Invariant, history::Tombstones};
 use sibcheck_clocks::ClockForm;
 
-use super::{Act, file::SchemaFile, glossary, validation};
+use super::{Act, glossary, validation};
 use crate::{
     protocol::{Bindings, ErrorCode, Numbers, Placeholder, Pointer, StatusSchema, Template},
     workloads::{self, DialectError, Field, MembershipSchema, glossary::response_type},
@@ -18,22 +18,29 @@ pub const DVV_FULL: &str = "dvv-full";
 
 /// A dialect of sibling stores: its request templates and the locations of its response fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "SchemaFile", into = "SchemaFile")]
+#[serde(deny_unknown_fields)]
 pub struct Schema {
     /// The name of the dialect in reports.
     pub name: String,
     /// The form in which contexts are sent, or that they are opaque. If left out, contexts are sent in the
     /// form that the node uses.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub clocks: Option<ContextForm>,
+    /// Whether the store promises to keep concurrent writes, if its dialect file says so.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub siblings: Option<bool>,
     /// Reading all siblings of a key.
     pub read: ReadSchema,
     /// Writing a value.
     pub write: WriteSchema,
     /// Writing one value in place of the siblings just read, if the dialect has a separate request for it.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub resolve: Option<WriteSchema>,
     /// Deleting a key, if the dialect supports it.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub delete: Option<WriteSchema>,
     /// The join and leave requests, if the dialect has them.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub members: Option<MembershipSchema>,
 }
 
@@ -146,11 +153,6 @@ impl Schema {
         } else {
             Contexts::Absent
         }
-    }
-
-    /// Whether the store promises to keep concurrent writes, if its dialect file says so.
-    pub fn keeps_siblings(&self) -> Option<bool> {
-        self.read.values.has_siblings
     }
 
     /// Whether contexts are declared opaque. In other dialects, too, responses may show that they are.
@@ -371,6 +373,7 @@ fn built_in(name: &str, read: ReadSchema, write: WriteSchema) -> Schema {
     Schema {
         name: name.to_owned(),
         clocks: None,
+        siblings: None,
         read,
         write,
         resolve: None,

@@ -33,7 +33,7 @@ pub(super) fn validate(schema: &Schema) -> Result<(), DialectError> {
         let what = "nothing tells which tombstones are still there: let the delete carry ${value}, return it as the tombstone's value and name `tombstone`, or drop this";
         return Err(invalid("read.reaped", what));
     }
-    if schema.keeps_siblings() == Some(false) && schema.contexts() != Contexts::Absent {
+    if schema.siblings == Some(false) && schema.contexts() != Contexts::Absent {
         let what = "a store whose writes carry a context or a clock has to keep siblings: drop this, or describe the store with object = \"register\"";
         return Err(invalid("siblings", what));
     }

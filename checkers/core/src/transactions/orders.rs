@@ -10,11 +10,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::{history::OpId, sorting::Order};
 
 /// The number of the value of a key that has none.
-pub(crate) const ABSENT: u32 = 0;
+pub(super) const ABSENT: u32 = 0;
 
 /// What a transaction does with a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
+pub(super) enum Step {
     /// It reads the key, and got this value; `None` if it got no answer.
     Read { key: usize, value: Option<u32> },
     /// It writes a value, or deletes the key.
@@ -22,12 +22,12 @@ pub(crate) enum Step {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Transaction {
-    pub(crate) op: OpId,
-    pub(crate) invoked: u64,
+pub(super) struct Transaction {
+    pub(super) op: OpId,
+    pub(super) invoked: u64,
     /// When it had certainly ended, if it was answered.
-    pub(crate) acknowledged: Option<u64>,
-    pub(crate) steps: Vec<Step>,
+    pub(super) acknowledged: Option<u64>,
+    pub(super) steps: Vec<Step>,
 }
 
 impl Step {
@@ -108,7 +108,7 @@ const MOST_WORK: usize = 256 << 20;
 const UNSEEN: u32 = u32::MAX;
 
 /// The result of looking for an order.
-pub(crate) enum Ordered {
+pub(super) enum Ordered {
     Found,
     /// There is none for these transactions. The second one is the first whose answer does not fit.
     Impossible(Vec<OpId>, OpId),
@@ -116,11 +116,19 @@ pub(crate) enum Ordered {
     TooMany,
 }
 
+/// Looks for an order that explains what all transactions returned: by a guess, and else by a search.
+pub(super) fn explained(all: &[Transaction], keys: usize) -> Ordered {
+    if super::witness::explains(all, keys) {
+        return Ordered::Found;
+    }
+    search(all, keys)
+}
+
 /// Looks for an order of all transactions. If there is none, finds few that have none.
 ///
 /// Keys that no transaction connects are searched apart from each other: if each part has an order that is consistent with
 /// real time, so has the whole, as with single objects that are linearizable.
-pub(super) fn search(transactions: &[Transaction], keys: usize) -> Ordered {
+fn search(transactions: &[Transaction], keys: usize) -> Ordered {
     let mut ordered = Ordered::Found;
     for (part, keys) in parts(transactions, keys) {
         match search_part(&part, keys) {

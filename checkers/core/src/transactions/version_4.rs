@@ -1,0 +1,56 @@
+//! Converts the object `transactions` of history files of version 4.
+//!
+//! Its calls are `txn_execute` and `txn_read`. `asked` is a list such as `[{"op":"put","key":"k1","value":7}]`; the other
+//! ops are `get` and `delete`. `answered` lists a result per operation or per `get`, or maps keys to results. A result is
+//! the value, or an object with a `value`.
+//!
+//! Every key is a register, also if it holds a list, and equal numbers are one value. The claim is strict
+//! serializability, for which a final read is a read like any other.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value as Json;
+
+use super::{History, Level, MixedKey, convert::convert};
+use crate::{calls, history::Status, numbers::make_numbers_exact};
+
+/// A text that is the same for equal values.
+fn text(value: &Json) -> String {
+    let mut value = value.clone();
+    make_numbers_exact(&mut value);
+    value.to_string()
+}
+
+/// The transactions of these calls.
+pub(crate) fn read(source: &calls::History) -> Result<History, calls::HistoryFault> {
+    calls::check(source)?;
+    let operations = source.operations.iter();
+    let steps = operations.flat_map(|operation| calls::items(&operation.action.asked));
+    let written: BTreeSet<_> = steps.map(|step| text(&step["value"])).collect();
+    let history = convert(source, |builder, _, operation| {
+        let steps = calls::items(&operation.action.asked);
+        let is_written = |value: &Json| written.contains(&text(value));
+        let mut results =
+            calls::returned(steps, &operation.action.answered, is_written).into_iter();
+        for step in steps {
+            let key = &calls::key_name(&step["key"]);
+            match step["op"].as_str() {
+                Some("put") => builder.write(key, &text(&step["value"]))?,
+                Some("delete") => builder.write(key, "null")?,
+                _ if operation.status != Status::Ok => builder.read(key, None)?,
+                _ => match results.next().flatten() {
+                    Some(Json::Null) => builder.read(key, None)?,
+                    Some(value) => builder.read(key, Some(&text(value)))?,
+                    // The response does not tell what it read.
+                    None => {}
+                },
+            }
+        }
+        Ok::<_, MixedKey>(builder.transaction(false))
+    });
+    let Ok(mut history) = history else {
+        unreachable!("no key is a list");
+    };
+    history.tables.claimed = Some(Level::STRICT_SERIALIZABLE);
+    Ok(history)
+}

@@ -1,0 +1,9 @@
+//! Looks up the remarks of an import.
+
+use sibcheck_checkers::import::Imported;
+
+/// Whether an import has a remark of a kind that contains a text.
+pub(crate) fn says(import: &Imported, kind: &str, text: &str) -> bool {
+    let mut remarks = import.remarks.iter();
+    remarks.any(|remark| remark.kind == kind && remark.text.contains(text))
+}
