@@ -9,13 +9,15 @@
     reason = "its output is a table with times"
 )]
 
+#[path = "../tests/support/bugs.rs"]
+mod bugs;
 #[path = "../tests/support/runs.rs"]
 mod runs;
 
 use std::{env, time::Instant};
 
 use sibcheck_simulator::plans::Shape;
-use sibcheck_stores::{StoreName, faulty::Flaw};
+use sibcheck_stores::Store;
 
 use crate::runs::{Runs, shrink};
 
@@ -40,9 +42,9 @@ fn main() {
         .next()
         .and_then(|nodes| nodes.parse().ok())
         .unwrap_or(Shape::NODES);
-    let named: Vec<StoreName> = arguments.filter_map(|name| name.parse().ok()).collect();
+    let named: Vec<Store> = arguments.filter_map(|name| name.parse().ok()).collect();
     let stores = if named.is_empty() {
-        Flaw::ALL.map(StoreName::Faulty).to_vec()
+        bugs::measured_bugs().collect()
     } else {
         named
     };

@@ -33,6 +33,7 @@ use sibcheck_reports::cases::{CaseFile, Judged, Kind};
 use sibcheck_search::KNOWN_EXTENSION;
 use sibcheck_server::{Server, serve};
 use sibcheck_simulator::{
+    nodes::StoreUnderTest,
     plans::{InvariantName, PlanError, PlanFile},
     protocol::Case,
 };
@@ -392,7 +393,7 @@ impl Saved {
             let store = file
                 .store
                 .ok_or_else(|| self.malformed(&PlanError::Subject))?;
-            store.run(&file.plan, runner.purpose)
+            StoreUnderTest::for_replay(store, file).run(&file.plan, runner.purpose)
         };
         observed.map_err(|error| CorpusError::Run {
             path: self.path.clone(),
@@ -436,7 +437,7 @@ impl Saved {
         let mut input = case.input.join("\n");
         input.push('\n');
         let (mut output, mut log) = (Vec::new(), Vec::new());
-        let server = Server::of_store(store.into(), Duration::from_secs(1));
+        let server = Server::of_store(store, Duration::from_secs(1));
         serve(server, io::Cursor::new(input), &mut output, &mut log)
             .map_err(|error| self.malformed(&error))?;
         let lines: Vec<Json> = output

@@ -513,10 +513,7 @@ fn circles_are_found_however_they_are_written() {
 
 /// The files that may be longer than [`LONGEST`], with the reason.
 const LONG: [(&str, &str); 5] = [
-    (
-        "stores/src/registry/bugs.rs",
-        "one table, whose order is released",
-    ),
+    ("stores/src/registry/bugs.rs", "one table"),
     (
         "simulator/src/runner.rs",
         "one state: a run from the first request to the last read",

@@ -14,14 +14,15 @@ use sibcheck_simulator::{
     plans::{Plan, SeededChoices, Shape, generate, plans},
     simulation::{FaultKind, FaultName, Nanos},
 };
-use sibcheck_stores::{Store, StoreName, faulty::Flaw};
+use sibcheck_stores::Store;
 
 use crate::support::{
+    bugs::{faulty, measured_bugs},
     runs::{Runs, checked},
     search,
 };
 
-fn campaign(store: StoreName, nodes: u32, seed: u64, runs: u64) -> Runs {
+fn campaign(store: Store, nodes: u32, seed: u64, runs: u64) -> Runs {
     let mut shape = Shape::new(store);
     shape.nodes = nodes;
     if nodes == 1 {
@@ -41,7 +42,7 @@ fn run(campaign: &Runs) -> Tally {
 }
 
 fn assert_clean(nodes: u32, seed: u64, runs: u64) {
-    for store in StoreName::CORRECT {
+    for store in Store::REPLICATED {
         let campaign = campaign(store, nodes, seed + 1_000_000 * u64::from(nodes), runs);
         let (tally, failure) = campaign.run();
         if let Some(failure) = failure {
@@ -80,22 +81,17 @@ const RUNS_TO_CATCH: u64 = 1_000;
 #[test]
 #[ignore = "long; quick: corpora::plans_get_their_verdicts"]
 fn every_planted_bug_is_caught_and_its_invariant_named() {
-    for flaw in Flaw::ALL {
+    for store in measured_bugs() {
         for start in STARTS {
-            let campaign = campaign(
-                StoreName::Faulty(flaw),
-                StoreName::Faulty(flaw).nodes(),
-                start,
-                RUNS_TO_CATCH,
-            );
+            let campaign = campaign(store, store.nodes(), start, RUNS_TO_CATCH);
             let caught = (start..start + RUNS_TO_CATCH).find(|seed| {
-                checked(campaign.store, &campaign.plan(*seed)).violates(Some(flaw.breaks()))
+                checked(campaign.store, &campaign.plan(*seed))
+                    .violates(Some(store.breaks().unwrap()))
             });
             assert!(
                 caught.is_some(),
-                "{} did not break {} in {RUNS_TO_CATCH} runs from seed {start} on",
-                flaw.name(),
-                flaw.breaks()
+                "{store} did not break {} in {RUNS_TO_CATCH} runs from seed {start} on",
+                store.breaks().unwrap()
             );
         }
     }
@@ -104,7 +100,7 @@ fn every_planted_bug_is_caught_and_its_invariant_named() {
 #[test]
 fn a_faulty_store_gets_the_plans_of_its_correct_store() {
     for store in Store::all().filter(|store| store.bug().is_some()) {
-        let (faulty, correct) = (store.profile(), store.base());
+        let correct = Store::from(store.base());
         for (seed, nodes) in (0..24).zip([1, 3, 5, 4, 2].into_iter().cycle()) {
             let plan = |store| {
                 let shape = Shape::with_nodes(store, nodes);
@@ -114,7 +110,7 @@ fn a_faulty_store_gets_the_plans_of_its_correct_store() {
                     ..plan
                 }
             };
-            assert_eq!(plan(faulty), plan(correct), "{store}, seed {seed}");
+            assert_eq!(plan(store), plan(correct), "{store}, seed {seed}");
         }
     }
 }
@@ -153,33 +149,31 @@ fn correct_stores_get_all_that_they_survive() {
 /// Bugs that need nothing rare violate their invariant in the very first failure.
 #[test]
 fn the_first_failure_names_the_invariant() {
-    for flaw in [
-        Flaw::LastWriterWins,
-        Flaw::ServerIdClock,
-        Flaw::NeverSupersede,
-        Flaw::DotFromContext,
-        Flaw::ReconcileOneParent,
-        Flaw::OverwriteOnReplication,
+    for store in [
+        faulty("last-writer-wins"),
+        faulty("server-id-clock"),
+        faulty("never-supersede"),
+        faulty("dot-from-context"),
+        faulty("reconcile-one-parent"),
+        faulty("overwrite-on-replication"),
     ] {
         for start in STARTS {
-            let campaign = campaign(
-                StoreName::Faulty(flaw),
-                StoreName::Faulty(flaw).nodes(),
-                start,
-                RUNS_TO_CATCH,
-            );
+            let campaign = campaign(store, store.nodes(), start, RUNS_TO_CATCH);
             let (_, failure) = campaign.run();
             let judged = failure.unwrap().observed.judged;
             let violations = judged.told.violations();
             let named: Vec<_> = violations.iter().map(|v| v.invariant).collect();
-            assert!(named.contains(&flaw.breaks()), "{}: {named:?}", flaw.name());
+            assert!(
+                named.contains(&store.breaks().unwrap()),
+                "{store}: {named:?}"
+            );
         }
     }
 }
 
 #[test]
 fn a_bug_that_needs_a_crash_is_not_seen_without_one() {
-    let mut campaign = campaign(StoreName::Faulty(Flaw::AckBeforeDurable), 3, 0, 200);
+    let mut campaign = campaign(faulty("ack-before-durable"), 3, 0, 200);
     campaign.shape.faults.clear();
     assert_eq!(run(&campaign).outcome(), Outcome::Valid);
 }
@@ -189,7 +183,7 @@ fn a_bug_that_needs_a_crash_is_not_seen_without_one() {
 #[test]
 fn a_bug_that_needs_a_wrong_clock_is_not_seen_without_one() {
     let runs = search::quick_or_full(80, 500);
-    let mut campaign = campaign(StoreName::Faulty(Flaw::WallClockDots), 3, 0, runs);
+    let mut campaign = campaign(faulty("wall-clock-dots"), 3, 0, runs);
     campaign
         .shape
         .faults
@@ -212,7 +206,7 @@ fn a_bug_that_needs_a_wrong_clock_is_not_seen_without_one() {
 /// Correct stores do not use the clock, so a clock fault counts as not exercised.
 #[test]
 fn a_wrong_clock_that_no_node_uses_is_not_exercised() {
-    for store in StoreName::CORRECT {
+    for store in Store::REPLICATED {
         let mut campaign = campaign(store, 3, 0, 50);
         campaign.shape.faults = vec![FaultName::Clock];
         let tally = run(&campaign);
@@ -268,8 +262,8 @@ mod property {
 
         /// The same test with proptest, whose failures shrink as those of `check` do.
         #[test]
-        fn correct_stores_are_valid(versioned in plans(Shape::new(StoreName::Versioned)), dotted in plans(Shape::new(StoreName::Dotted))) {
-            for (store, plan) in [(StoreName::Versioned, versioned), (StoreName::Dotted, dotted)] {
+        fn correct_stores_are_valid(versioned in plans(Shape::new(Store::VERSIONED)), dotted in plans(Shape::new(Store::DOTTED))) {
+            for (store, plan) in [(Store::VERSIONED, versioned), (Store::DOTTED, dotted)] {
                 let told = checked(store, &plan).told;
                 prop_assert_eq!(told.outcome(), Outcome::Valid, "{}", told.to_json());
             }
@@ -281,7 +275,7 @@ mod property {
         use proptest::test_runner::{TestCaseError, TestError, TestRunner};
 
         let mut runner = TestRunner::deterministic();
-        let store = StoreName::Faulty(Flaw::LastWriterWins);
+        let store = faulty("last-writer-wins");
         let failed = runner.run(&plans(Shape::new(store)), |plan| {
             match checked(store, &plan).told.outcome() {
                 Outcome::Violated => Err(TestCaseError::fail("violated")),

@@ -14,14 +14,14 @@ use sibcheck_simulator::{
     plans::{Plan, PlanFile, SeededChoices, Shape, generate, write_plan},
     simulation::FaultName,
 };
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use crate::support::{
     runs::{checked, history_of},
     search,
 };
 
-fn plan(store: StoreName, seed: u64) -> Plan {
+fn plan(store: Store, seed: u64) -> Plan {
     generate(
         &Shape::new(store),
         &mut SeededChoices::new(seed),
@@ -37,7 +37,7 @@ fn history(plan: &Plan) -> Vec<u8> {
 
 #[test]
 fn the_same_seed_gives_the_same_bytes_and_another_one_others() {
-    for store in StoreName::CORRECT {
+    for store in Store::REPLICATED {
         for seed in 0..search::quick_or_full(10, 50) {
             let bytes = history(&plan(store, seed));
             assert_eq!(bytes, history(&plan(store, seed)));
@@ -48,7 +48,7 @@ fn the_same_seed_gives_the_same_bytes_and_another_one_others() {
 
 #[test]
 fn a_saved_plan_gives_the_same_bytes() {
-    let drawn = plan(StoreName::Dotted, 3);
+    let drawn = plan(Store::DOTTED, 3);
     let mut saved = Vec::new();
     write_plan(&drawn, &mut saved).unwrap();
     let read = PlanFile::read(std::str::from_utf8(&saved).unwrap())
@@ -59,7 +59,7 @@ fn a_saved_plan_gives_the_same_bytes() {
 
 #[test]
 fn allowing_another_fault_leaves_the_operations_as_they_were() {
-    let mut shape = Shape::new(StoreName::Dotted);
+    let mut shape = Shape::new(Store::DOTTED);
     let all = generate(&shape, &mut SeededChoices::new(5), String::new());
     shape.faults.clear();
     let none = generate(&shape, &mut SeededChoices::new(5), String::new());
@@ -71,7 +71,7 @@ fn allowing_another_fault_leaves_the_operations_as_they_were() {
 fn a_run_tells_of_each_fault_what_it_affected() {
     let mut affected: BTreeMap<FaultName, u64> = BTreeMap::new();
     let mut unsynced = 0;
-    let store: StoreName = "faulty:ack-before-durable".parse().unwrap();
+    let store: Store = "faulty:ack-before-durable".parse().unwrap();
     for seed in 0..60 {
         let plan = plan(store, seed);
         let run = checked(store, &plan).run;

@@ -169,12 +169,12 @@ fn the_tables_of_claims_and_planted_bugs_are_up_to_date() {
 
     let mut flaws =
         "| `--store` | changes | what it does | breaks | source |\n| --- | --- | --- | --- | --- |\n".to_owned();
-    for (store, bug) in Store::all().filter_map(|store| Some((store, store.bug()?))) {
-        let basis = format!("{:?}", store.base().basis()).to_lowercase();
-        let (summary, breaks, source) = (bug.summary, bug.breaks, bug.source);
+    for (store, breaks) in Store::all().filter_map(|store| Some((store, store.breaks()?))) {
+        let family = store.base().family();
+        let (summary, source) = (store.summary(), store.bug().unwrap().source);
         writeln!(
             flaws,
-            "| `{store}` | `{basis}` | {summary} | {breaks} | {source} |"
+            "| `{store}` | `{family}` | {summary} | {breaks} | {source} |"
         )
         .unwrap();
     }

@@ -9,7 +9,7 @@ use sibcheck_simulator::{
     plans::{PlanFile, Shape},
     simulation::FaultName,
 };
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use crate::support::{
     runs::{Runs, checked},
@@ -36,7 +36,7 @@ const CONFIGURATIONS: [(&str, u32, Claim); 14] = [
 
 fn keeps_its_claims(seed: u64, runs: u64) {
     for (number, (name, nodes, claim)) in search::sample(3, (0u64..).zip(CONFIGURATIONS)) {
-        let store: StoreName = name.parse().unwrap();
+        let store: Store = name.parse().unwrap();
         let shape = Shape::with_nodes(store, nodes);
         assert_eq!(shape.claim, claim, "{name} on {nodes} nodes");
         let tally = keeps(store, shape, seed + 1_000_000 * (number + 1), runs);
@@ -51,7 +51,7 @@ fn keeps_its_claims(seed: u64, runs: u64) {
 }
 
 /// Checks that no run violates its claim.
-fn keeps(store: StoreName, shape: Shape, seed: u64, runs: u64) -> Tally {
+fn keeps(store: Store, shape: Shape, seed: u64, runs: u64) -> Tally {
     let told = format!("{store} on {} nodes", shape.nodes);
     let campaign = Runs {
         store,
@@ -83,7 +83,7 @@ fn keeps_what_lost_disks_leave(fault: FaultName, seed: u64, runs: u64) {
         ("dynamo:3-1-3-sloppy-blocking", 5),
         ("dynamo:5-3-3-blocking", 6),
     ] {
-        let store: StoreName = name.parse().unwrap();
+        let store: Store = name.parse().unwrap();
         let mut shape = Shape::with_nodes(store, nodes);
         shape.faults.retain(|other| !other.loses_disks());
         shape.faults.push(fault);
@@ -130,7 +130,7 @@ fn assert_needs_blocking_reads(plan: &str) {
         ("dynamo:3-2-2-blocking", Outcome::Valid),
         ("dynamo:3-2-2", Outcome::Violated),
     ] {
-        let store: StoreName = store.parse().unwrap();
+        let store: Store = store.parse().unwrap();
         plan.store = Some(store);
         let judged = checked(store, &plan);
         assert_eq!(judged.told.outcome(), outcome, "{store}");
@@ -140,7 +140,7 @@ fn assert_needs_blocking_reads(plan: &str) {
 #[test]
 fn quorums_keep_a_clients_writes_and_blocking_reads_keep_causality() {
     let held = |store: &str, claim, seed, runs| {
-        let store: StoreName = store.parse().unwrap();
+        let store: Store = store.parse().unwrap();
         let shape = Shape {
             claim,
             ..Shape::new(store)

@@ -11,14 +11,18 @@ use std::{
 
 use sibcheck::corpus;
 use sibcheck_campaign::{Purpose, Subject};
-use sibcheck_simulator::plans::{Plan, PlanFile, Shape, neighbours};
+use sibcheck_simulator::{
+    nodes::StoreUnderTest,
+    plans::{Plan, PlanFile, Shape, neighbours},
+};
 use sibcheck_stores::Store;
 
 use crate::support::{of_each, search};
 
 /// Returns the number of neighbours, or 0 if the store fails the plan itself.
 fn assert_neighbours_pass(store: Store, plan: &Plan, name: &str) -> usize {
-    let fails = |plan| store.run(plan, Purpose::Shrink).unwrap().is_finding();
+    let subject = StoreUnderTest::from(store);
+    let fails = |plan| subject.run(plan, Purpose::Shrink).unwrap().is_finding();
     if fails(plan) {
         return 0;
     }
@@ -61,7 +65,7 @@ fn those_of_drawn_plans(seeds: Range<u64>) {
     of_each(&stores, |name| {
         let store: Store = name.parse().unwrap();
         for seed in seeds.clone() {
-            let plan = store.plan(seed, &Shape::new(store.profile()));
+            let plan = StoreUnderTest::from(store).plan(seed, &Shape::new(store));
             assert!(assert_neighbours_pass(store, &plan, &format!("seed {seed}")) > 0);
         }
     });

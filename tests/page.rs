@@ -19,7 +19,7 @@ use sibcheck_checkers::{
 use sibcheck_reports::picture::{
     Fate, Picture, Reason, Replaced, Scope, SpanKind, States, Trace, Versions, Way,
 };
-use sibcheck_simulator::plans::PlanFile;
+use sibcheck_simulator::{nodes::StoreUnderTest, plans::PlanFile};
 use sibcheck_stores::Store;
 
 use crate::support::search;
@@ -251,7 +251,7 @@ fn no_label_covers_another_for_any_planted_bug() {
     let corpus = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("corpora/plans")).unwrap();
     let mut plans: Vec<PathBuf> = corpus.map(|entry| entry.unwrap().path()).collect();
     plans.sort();
-    let bugs = Store::all().filter(|store| store.bug().is_some());
+    let bugs = Store::all().filter(|store| store.breaks().is_some());
     let mut commands: Vec<String> = search::sample(12, bugs)
         .into_iter()
         .map(|store| {
@@ -311,9 +311,7 @@ fn a_recorded_register_shows_its_longest_valid_order() {
 fn traced(name: &str) -> (CheckedRun, String) {
     let text = fs::read_to_string(root().join("corpora/plans").join(name)).unwrap();
     let file = PlanFile::read(&text).unwrap();
-    let observed = file
-        .store
-        .unwrap()
+    let observed = StoreUnderTest::from(file.store.unwrap())
         .run(&file.plan, Purpose::Repeat)
         .unwrap();
     (observed.judged, observed.trace)

@@ -13,7 +13,7 @@ use sibcheck_simulator::{
     plans::{Plan, PlanFile, SeededChoices, Shape, generate, write_plan},
     simulation::Nanos,
 };
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use crate::support::runs::{checked, history_of};
 
@@ -101,7 +101,7 @@ fn plans_of_version_1_for_programs_run_as_they_did() {
 #[test]
 fn a_run_without_end_is_ended_and_undecided() {
     let mut plan = generate(
-        &Shape::new(StoreName::Dotted),
+        &Shape::new(Store::DOTTED),
         &mut SeededChoices::new(1),
         "a test".into(),
     );
@@ -110,7 +110,7 @@ fn a_run_without_end_is_ended_and_undecided() {
     plan.faults.clear();
     plan.anti_entropy_ns = Nanos(100_000);
     plan.settle_ns = Nanos(3_600_000_000_000);
-    let judged = checked(StoreName::Dotted, &again(&plan));
+    let judged = checked(Store::DOTTED, &again(&plan));
     let told = &judged.told;
     let events = judged.run.cut_short.unwrap();
     assert!(events >= plan.most_events());
@@ -120,5 +120,5 @@ fn a_run_without_end_is_ended_and_undecided() {
     let words = format!("the run was ended after {events} simulated events");
     assert!(why.starts_with(&words), "{why}");
     plan.settle_ns = Nanos(1_000_000);
-    assert_eq!(checked(StoreName::Dotted, &plan).run.cut_short, None);
+    assert_eq!(checked(Store::DOTTED, &plan).run.cut_short, None);
 }

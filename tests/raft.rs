@@ -12,13 +12,13 @@ use serde_json::{Value as Json, json};
 use sibcheck_campaign::Tally;
 use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{plans::Shape, simulation::FaultName};
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use crate::support::{self, runs::Runs, search};
 
 /// Runs a campaign, with these faults in place of the usual ones if there are any.
 fn tally(store: &str, nodes: u32, faults: &[FaultName], seed: u64, runs: u64) -> Tally {
-    let store: StoreName = store.parse().unwrap();
+    let store: Store = store.parse().unwrap();
     let mut shape = Shape::with_nodes(store, nodes);
     if !faults.is_empty() {
         shape.faults = faults.to_vec();
@@ -53,7 +53,7 @@ fn assert_linearizable(seed: u64, clusters: &[(u32, u64)]) {
             if nodes < 3 {
                 continue;
             }
-            let wanted = store.parse::<StoreName>().unwrap().mechanisms(nodes);
+            let wanted = store.parse::<Store>().unwrap().mechanisms(nodes);
             for (mechanism, lacks) in wanted {
                 assert_ne!(
                     tally.situations.count(mechanism),

@@ -11,7 +11,8 @@ use crate::support::{empty_folder, of_each, run_line, search};
 
 #[test]
 fn planted_bugs_are_found_shrunk_and_replayed() {
-    let stores: Vec<_> = Store::without_recovery().collect();
+    let is_stuck = |store: &Store| store.bug().is_some() && store.breaks().is_none();
+    let stores: Vec<_> = Store::all().filter(is_stuck).collect();
     assert_eq!(stores.len(), 2);
     of_each(&stores, |store| {
         let name = store.to_string();

@@ -1,4 +1,4 @@
-//! Tests the successors of closed lists with what no released enum names: a planted bug, and a kind of finding.
+//! A planted bug and a kind of finding keep their names from the search to the report.
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
@@ -17,19 +17,21 @@ use sibcheck_checkers::{
 use sibcheck_reports as reports;
 use sibcheck_stores::Store;
 
-use crate::support::{Said, empty_folder, of_each, search, sibcheck};
+use crate::support::{Said, bugs::measured_bugs, empty_folder, of_each, search, sibcheck};
 
 #[test]
-fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
-    let later: Vec<_> = Store::all()
-        .filter(|store| store.released().is_none() && store.bug().is_some())
+fn a_planted_bug_is_caught_saved_replayed_and_merged_under_its_name() {
+    let bugs: Vec<_> = Store::all()
+        .filter(|store| {
+            store.breaks().is_some() && !measured_bugs().any(|measured| measured == *store)
+        })
         // Only leader schedules find it: see `fuzz.rs`.
         .filter(|store| store.to_string() != "faulty:late-heartbeat")
         .collect();
-    assert!(!later.is_empty());
+    assert!(!bugs.is_empty());
     // Quick runs take about two. The corpus has a plan for each, which `neighbours.rs` also runs on the correct store.
-    of_each(&search::sample(later.len().div_ceil(2), later), |store| {
-        let (name, breaks) = (store.to_string(), store.bug().unwrap().breaks.name());
+    of_each(&search::sample(bugs.len().div_ceil(2), bugs), |store| {
+        let (name, breaks) = (store.to_string(), store.breaks().unwrap().name());
         let folder = empty_folder(&format!("registry-{}", name.replace(':', "-")));
         let run = |words: &[&str]| Said::by(&mut sibcheck(&folder, words));
         let check = ["check", "--store", &name, "--seed", "1", "--runs", "200"];
@@ -47,9 +49,8 @@ fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
         let replay = ["replay", "--verbose", plan.to_str().unwrap()];
         run(&replay).expect(1, &[breaks]);
         let text = fs::read_to_string(&plan).unwrap();
-        let is_its_own = |other: &Store| {
-            (other.profile(), other.dialect()) == (store.profile(), store.dialect())
-        };
+        let is_its_own =
+            |other: &Store| (other.base(), other.dialect()) == (store.base(), store.dialect());
         let correct = Store::all()
             .filter(|store| store.bug().is_none())
             .find(is_its_own);

@@ -13,9 +13,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use sibcheck_stores::faulty::Flaw;
-
-use crate::support::search;
+use crate::support::{bugs::measured_bugs, search};
 
 const COLUMNS: usize = 80;
 
@@ -94,15 +92,13 @@ fn height(text: &str) -> usize {
 
 #[test]
 fn a_proof_of_few_operations_fits_the_screen_with_its_outcome_and_its_place() {
-    for flaw in Flaw::ALL
-        .into_iter()
+    for store in measured_bugs()
         .step_by(3)
         .take(search::quick_or_full(4, usize::MAX))
     {
-        let store = format!("faulty:{}", flaw.name());
         // Shrinking ends by itself, so the proof does not depend on the machine's speed.
         let command = format!("sibcheck check --store {store} --seed 4 --shrink-for 1h");
-        let report = printed(flaw.name(), &command, "");
+        let report = printed(&store.to_string().replace(':', "-"), &command, "");
         let (proof, _) = report.split_once("exit code 1").unwrap();
         assert!(height(proof) <= 20, "{proof}");
         assert!(

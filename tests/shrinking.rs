@@ -13,22 +13,19 @@ use sibcheck_simulator::{
     plans::{Plan, Shape, Shrunk},
     simulation::FaultName,
 };
-use sibcheck_stores::{
-    StoreName,
-    faulty::{Basis, Flaw},
-};
+use sibcheck_stores::Store;
 
 use crate::support::{
+    bugs::{faulty, measured_bugs},
     of_each,
     runs::{Runs, checked, shrink},
     search,
 };
 
 /// Shrinks the first failure from a seed on with at most `most` tries, and returns it with its invariant.
-fn shrunk(flaw: Flaw, nodes: u32, seed: u64, most: u64) -> (Shrunk, Invariant) {
-    let store = StoreName::Faulty(flaw);
+fn shrunk(store: Store, nodes: u32, seed: u64, most: u64) -> (Shrunk, Invariant) {
     let mut shape = Shape::with_nodes(store, nodes);
-    if flaw.basis() == Basis::Raft {
+    if store.has_registers() {
         // Changes of the members have an election in nearly every run, which other faults then depend on.
         shape.faults.retain(|fault| *fault != FaultName::Leave);
     }
@@ -52,15 +49,16 @@ fn shape_of(plan: &Plan) -> (usize, usize) {
 
 #[test]
 fn every_planted_bug_ends_in_a_few_operations() {
-    let flaws = Flaw::ALL.into_iter();
-    let flaws: Vec<_> = flaws.filter(|flaw| flaw.basis() != Basis::Raft).collect();
-    of_each(&search::sample(5, flaws), |&flaw| {
-        let (shrunk, invariant) = shrunk(flaw, StoreName::Faulty(flaw).nodes(), 0, u64::MAX);
-        let judged = checked(StoreName::Faulty(flaw), &shrunk.plan);
+    let stores: Vec<_> = measured_bugs()
+        .filter(|store| !store.has_registers())
+        .collect();
+    of_each(&search::sample(5, stores), |&store| {
+        let (shrunk, invariant) = shrunk(store, store.nodes(), 0, u64::MAX);
+        let judged = checked(store, &shrunk.plan);
         let violates = judged.violates(Some(invariant));
-        assert!(violates, "{}: {invariant}", flaw.name());
+        assert!(violates, "{store}: {invariant}");
         let size = shrunk.plan.operations();
-        assert!(size <= 5, "{}: {size} operations", flaw.name());
+        assert!(size <= 5, "{store}: {size} operations");
     });
 }
 
@@ -68,7 +66,7 @@ fn every_planted_bug_ends_in_a_few_operations() {
 #[test]
 fn a_write_that_a_leader_answered_too_early_is_shown_by_a_few_operations() {
     let sizes = [0, 10_000, 20_000].map(|seed| {
-        let (shrunk, _) = shrunk(Flaw::AckBeforeCommit, 3, seed, 600);
+        let (shrunk, _) = shrunk(faulty("ack-before-commit"), 3, seed, 600);
         shrunk.plan.operations()
     });
     assert!(
@@ -80,23 +78,24 @@ fn a_write_that_a_leader_answered_too_early_is_shown_by_a_few_operations() {
 #[test]
 #[ignore = "long: .ci/long runs it"]
 fn mistakes_of_leaders_end_in_ten_operations_in_the_median() {
-    let flaws = Flaw::ALL.into_iter();
-    let flaws: Vec<_> = flaws.filter(|flaw| flaw.basis() == Basis::Raft).collect();
-    of_each(&flaws, |&flaw| {
+    let stores: Vec<_> = measured_bugs()
+        .filter(|store| store.has_registers())
+        .collect();
+    of_each(&stores, |&store| {
         let sizes = search::seeds(0..3).map(|seed| {
-            let (shrunk, _) = shrunk(flaw, StoreName::Faulty(flaw).nodes(), 10_000 * seed, 10_000);
+            let (shrunk, _) = shrunk(store, store.nodes(), 10_000 * seed, 10_000);
             shrunk.plan.operations()
         });
         let mut sizes: Vec<_> = sizes.collect();
         sizes.sort_unstable();
-        println!("{}: {sizes:?}", flaw.name());
-        assert!(sizes[sizes.len() / 2] <= 10, "{}: {sizes:?}", flaw.name());
+        println!("{store}: {sizes:?}");
+        assert!(sizes[sizes.len() / 2] <= 10, "{store}: {sizes:?}");
     });
 }
 
 #[test]
 fn shrinking_does_not_retime_a_plan_for_ever() {
-    let (shrunk, _) = shrunk(Flaw::TermWithoutEntry, 3, 25_955_881_090_023, 600);
+    let (shrunk, _) = shrunk(faulty("term-without-entry"), 3, 25_955_881_090_023, 600);
     assert!(
         shrunk.plan.operations() < 12,
         "{:?}",
@@ -108,7 +107,7 @@ fn shrinking_does_not_retime_a_plan_for_ever() {
 /// crash.
 #[test]
 fn a_lost_write_is_shown_with_the_crash_that_lost_it_and_little_else() {
-    let (shrunk, _) = shrunk(Flaw::AckBeforeDurable, 3, 77, u64::MAX);
+    let (shrunk, _) = shrunk(faulty("ack-before-durable"), 3, 77, u64::MAX);
     let (operations, faults) = shape_of(&shrunk.plan);
     assert!(
         operations <= 4 && (1..=2).contains(&faults),
@@ -119,19 +118,19 @@ fn a_lost_write_is_shown_with_the_crash_that_lost_it_and_little_else() {
 
 #[test]
 fn the_same_failure_is_always_shrunk_to_the_same_plan() {
-    let once = || shrunk(Flaw::MergeEqualValues, 3, 5, u64::MAX);
+    let once = || shrunk(faulty("merge-equal-values"), 3, 5, u64::MAX);
     assert_eq!(once().0.plan, once().0.plan);
 }
 
 #[test]
 fn shrinking_keeps_the_invariant_and_makes_it_small() {
-    let (shrunk, invariant) = shrunk(Flaw::NeverSupersede, 3, 11, u64::MAX);
+    let (shrunk, invariant) = shrunk(faulty("never-supersede"), 3, 11, u64::MAX);
     assert_eq!(invariant, Invariant::Dominance);
     assert!(shrunk.plan.operations() <= 4, "{:?}", shrunk.plan.clients);
 }
 
 #[test]
 fn a_node_alone_has_small_failures_too() {
-    let (shrunk, _) = shrunk(Flaw::LastWriterWins, 1, 0, u64::MAX);
+    let (shrunk, _) = shrunk(faulty("last-writer-wins"), 1, 0, u64::MAX);
     assert_eq!(shape_of(&shrunk.plan), (2, 0));
 }

@@ -3,11 +3,11 @@
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use sibcheck::{
-    stores::raft::Raft,
     testing::{Check, Level, ProblemKind, Replica, Value},
     workloads::Dialect,
 };
 use sibcheck_checkers::{Claim, Outcome};
+use sibcheck_simulator::nodes::SimulatedRegionNode;
 
 #[path = "../examples/data_types.rs"]
 #[allow(dead_code, unreachable_pub, missing_docs)]
@@ -59,7 +59,10 @@ fn a_shrunk_plan_fails_again_and_passes_on_a_correct_type() {
     );
     assert!(replay.replicas::<DottedMap>().unwrap().operations < 5);
     assert_eq!(
-        replay.registers::<Raft>().unwrap_err().kind(),
+        replay
+            .registers::<SimulatedRegionNode>()
+            .unwrap_err()
+            .kind(),
         ProblemKind::Inconclusive
     );
 }
@@ -155,7 +158,10 @@ fn replicas_that_do_not_merge_are_right_alone_and_wrong_together() {
 
 #[test]
 fn a_cluster_of_registers_is_checked() {
-    let held = Check::new().runs(30).registers::<Raft>().unwrap();
+    let held = Check::new()
+        .runs(30)
+        .registers::<SimulatedRegionNode>()
+        .unwrap();
     assert!(held.runs(Outcome::Valid) > 0);
 }
 

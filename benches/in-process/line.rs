@@ -10,13 +10,16 @@ use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use sibcheck_built_in::{AnyRecorded, run_store};
 use sibcheck_campaign::{Purpose, Subject};
 use sibcheck_checkers::judge;
-use sibcheck_simulator::plans::{Plan, SeededChoices, Shape, generate};
-use sibcheck_stores::{Store, StoreName};
+use sibcheck_simulator::{
+    nodes::StoreUnderTest,
+    plans::{Plan, SeededChoices, Shape, generate},
+};
+use sibcheck_stores::Store;
 
 /// The number of plans in one measurement, since their sizes differ.
 const PLANS: u64 = 64;
 
-fn draw(store: StoreName) -> Vec<Plan> {
+fn draw(store: Store) -> Vec<Plan> {
     let shape = Shape::new(store);
     (0..PLANS)
         .map(|seed| generate(&shape, &mut SeededChoices::new(seed), String::new()))
@@ -24,8 +27,8 @@ fn draw(store: StoreName) -> Vec<Plan> {
 }
 
 fn line(criterion: &mut Criterion) {
-    for store in StoreName::CORRECT {
-        let subject = Store::from(store);
+    for store in Store::REPLICATED {
+        let subject = StoreUnderTest::from(store);
         let plans = draw(store);
         let operations: usize = plans.iter().map(Plan::operations).sum();
         let histories: Vec<_> = plans

@@ -19,7 +19,7 @@ use sibcheck_simulator::{
     simulation::{Fault, FaultKind, Latency, Nanos, NetworkPlan, PartitionShape},
     workloads::Workload,
 };
-use sibcheck_stores::{Key, StoreName};
+use sibcheck_stores::{Key, Store};
 
 use super::refusal::{LONGEST, Refusal};
 pub use requests::Asked;
@@ -73,7 +73,7 @@ type Simulated<N> = InProcess<<N as Steppable>::Workload, N>;
 
 /// A cluster and everything that happened in it so far.
 pub struct SteppedCluster<N: Steppable> {
-    store: StoreName,
+    store: Store,
     /// All requests and faults so far. Faults that are still going on end at [`OPEN`].
     pub(super) plan: Plan,
     now: Nanos,
@@ -97,7 +97,7 @@ pub(super) const fn between(min: u64, max: u64) -> Latency {
 }
 
 /// A plan without operations and faults. The seed determines the latencies between the nodes.
-pub(super) fn blank(store: StoreName, nodes: u32, seed: u64, node_latency: Latency) -> Plan {
+pub(super) fn blank(store: Store, nodes: u32, seed: u64, node_latency: Latency) -> Plan {
     let network = NetworkPlan {
         seed,
         client_latency: between(100, 300),
@@ -111,7 +111,7 @@ pub(super) fn blank(store: StoreName, nodes: u32, seed: u64, node_latency: Laten
 
 impl<N: Steppable> SteppedCluster<N> {
     /// Starts a cluster with an empty plan for this store.
-    pub(super) fn started(store: StoreName, plan: Plan) -> Self {
+    pub(super) fn started(store: Store, plan: Plan) -> Self {
         let (nodes, recorded) = run_until(store, &plan, Nanos::ZERO);
         Self {
             store,
@@ -127,7 +127,7 @@ impl<N: Steppable> SteppedCluster<N> {
     }
 
     /// The store that the nodes run.
-    pub fn store(&self) -> StoreName {
+    pub fn store(&self) -> Store {
         self.store
     }
 
@@ -375,10 +375,7 @@ impl<N: Steppable> SteppedCluster<N> {
     /// When there was no request yet, or when the history contradicts itself, which is a bug of this program.
     pub fn judge(&self) -> Result<CheckedRun, Refusal> {
         let plan = self.plan()?;
-        let mut recorded = drive(
-            &plan,
-            &mut Simulated::<N>::of_store(self.store.into(), &plan),
-        );
+        let mut recorded = drive(&plan, &mut Simulated::<N>::of_store(self.store, &plan));
         for (client, name) in recorded.history.clients.iter_mut().zip(self.names()) {
             *client = name;
         }
@@ -447,11 +444,11 @@ impl<N: Steppable> SteppedCluster<N> {
 
 /// Runs a plan up to a moment. Returns the cluster and the history at that time.
 fn run_until<N: Steppable>(
-    store: StoreName,
+    store: Store,
     plan: &Plan,
     until: Nanos,
 ) -> (Simulated<N>, Recorded<ObjectOf<N>>) {
-    let mut nodes = Simulated::<N>::of_store(store.into(), plan);
+    let mut nodes = Simulated::<N>::of_store(store, plan);
     let recorded = drive_until(plan, &mut nodes, until);
     (nodes, recorded)
 }

@@ -4,7 +4,7 @@ use sibcheck_campaign::RunError;
 use sibcheck_checkers_core::shown;
 use sibcheck_clocks::Actor;
 use sibcheck_simulator::{plans::PlanError, simulation::Nanos};
-use sibcheck_stores::{Key, StoreName};
+use sibcheck_stores::{Key, Store};
 
 /// The longest virtual time of a demo, since each step runs everything again.
 pub(super) const LONGEST: Nanos = Nanos::from_millis(600_000);
@@ -16,7 +16,7 @@ pub enum Refusal {
     #[error(
         "the store {0} has neither a ring nor a leader to demonstrate: give dynamo, dynamo:3-1-1, raft, or a planted bug of one"
     )]
-    Store(StoreName),
+    Store(Store),
     /// The node is down already.
     #[error("{0} is down already: restart {0} brings it back")]
     Down(Actor),

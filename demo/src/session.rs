@@ -8,7 +8,7 @@ use std::{io, path::Path};
 use sibcheck_base::{files, outside};
 use sibcheck_checkers_core::Outcome;
 use sibcheck_simulator::{
-    nodes::node_name, plans::write_plan, simulation::Nanos, workloads::siblings::TaggedValue,
+    nodes::node_name, plans::PlanFile, simulation::Nanos, workloads::siblings::TaggedValue,
 };
 use sibcheck_stores::dynamo::Dynamo;
 
@@ -185,10 +185,10 @@ pub(super) fn judge<N: Steppable>(
     let report = sibcheck_reports::verdict(&*judged.told, width - 2);
     let lines = report.lines().map(|line| format!("  {line}\n"));
     let mut text: String = lines.collect();
-    if let Some(flaw) = play.store().flaw().filter(|_| outcome != Outcome::Violated) {
+    if play.store().bug().is_some() && outcome != Outcome::Violated {
         let what = format!(
             "the planted bug has not shown here: {}. Many runs with faults find it:",
-            flaw.summary()
+            play.store().summary()
         );
         text += &words::line(&what, width);
         let command = format!("  sibcheck check --store {}\n", play.store());
@@ -204,8 +204,8 @@ pub(super) fn judge<N: Steppable>(
 /// Saves what was played as a plan, and returns the command that runs it again. That is not wrapped, so that it can be
 /// copied.
 pub(super) fn save<N: Steppable>(play: &SteppedCluster<N>, file: &Path) -> Result<String, Wrong> {
-    let played = play.plan()?;
-    files::write(file, |writer| write_plan(&played, writer)).map_err(|error| Wrong::File {
+    let played = PlanFile::new(play.plan()?, None);
+    files::write(file, |writer| played.write(writer)).map_err(|error| Wrong::File {
         file: outside::path(file).to_string(),
         error,
     })?;

@@ -202,7 +202,7 @@ impl Checked {
 
     /// Why the store promises the claim, if that follows from its quorums.
     pub fn claim_because(&self) -> Option<String> {
-        let (store, nodes, claim) = (self.store?.profile(), self.shape.nodes, self.shape.claim);
+        let (store, nodes, claim) = (self.store?, self.shape.nodes, self.shape.claim);
         let because = store
             .claim_because(nodes)
             .filter(|_| self.shape.program.is_none())?;

@@ -132,14 +132,18 @@ pub(super) fn rounded(ms: f64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sibcheck_stores::{RegisterAct, RegisterAnswer, RegisterRequest, raft::Raft};
+    use sibcheck_stores::{
+        RegisterAct, RegisterAnswer, RegisterRequest,
+        regions::{RegionNode, Request, Response},
+    };
 
     #[test]
     fn requests_are_made_one_after_the_other_and_measured_by_their_way() {
-        let read = |key: &str| RegisterRequest::new(key.into(), RegisterAct::Read);
+        let read =
+            |key: &str| Request::Register(RegisterRequest::new(key.into(), RegisterAct::Read));
         let requests = [(Some(0), "a"), (Some(0), "b"), (Some(1), "c"), (None, "z")];
-        let done = RegisterAnswer::Done.into();
-        let benchmark = Benchmark::<Raft> {
+        let done = Response::Register(RegisterAnswer::Done.into());
+        let benchmark = Benchmark::<RegionNode> {
             ways: 2,
             requests: requests.map(|(way, key)| (way, read(key))).into(),
             report: Box::new(|ways, responses| {

@@ -25,7 +25,6 @@
 //! This crate is internal: users depend on `sibcheck`.
 
 mod benchmark;
-mod compat;
 mod content;
 mod contention;
 mod data_folder;
@@ -465,7 +464,7 @@ impl Server {
         let position = names.iter().position(|other| *other == name);
         // Without a folder every start counts as one with a new disk.
         let now = wall_ns() / 1_000_000;
-        let is_known = self.is_first_start && self.store.profile().has_registers();
+        let is_known = self.is_first_start && self.store.has_registers();
         let new = (now, if is_known { Member::FIRST_DISK } else { now });
         let setting = |disk| Setting {
             position: position.and_then(|at| u32::try_from(at).ok()).unwrap_or(0),
@@ -475,7 +474,7 @@ impl Server {
         };
         let folder = self.folder.take();
         let (store, cluster) = (self.store, (name, &*names));
-        let (node, said) = sibcheck_stores::with_store!(store.profile(),
+        let (node, said) = sibcheck_stores::with_store!(store,
             siblings Node => start::<Siblings, Node<Content>>(store, cluster, folder, new, setting)?,
             registers => start::<Registers, RegionNode>(store, cluster, folder, new, setting)?,
         );

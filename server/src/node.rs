@@ -238,7 +238,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
     {
         let mut begun = Box::new(Self {
             node,
-            members_change: store.profile().members_change(),
+            members_change: store.members_change(),
             configuration: Configuration::of(store, &names),
             storage: Deferred::new(records),
             failed: None,

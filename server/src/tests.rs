@@ -1,11 +1,11 @@
 //! Tests of a served store with valid and invalid lines from clients and peers.
 
-use sibcheck_stores::{StoreName, faulty::Flaw};
+use sibcheck_stores::Store;
 
 use super::*;
 
-fn server(store: StoreName, nodes: &[&str]) -> Server {
-    let mut server = Server::new(store, Duration::from_secs(1));
+fn server(store: Store, nodes: &[&str]) -> Server {
+    let mut server = Server::of_store(store, Duration::from_secs(1));
     let init = json!({"src": "c0", "dest": nodes[0], "body": {
         "type": "init", "msg_id": 1, "node_id": nodes[0], "node_ids": nodes}});
     assert_eq!(ask(&mut server, &init).len(), 1);
@@ -32,8 +32,8 @@ fn client(body: Json) -> Json {
 
 #[test]
 fn a_served_store_that_goes_by_the_clock_reads_this_machines() {
-    let flaw = Flaw::WallClockDots;
-    for (store, by_the_clock) in [(StoreName::Dotted, false), (StoreName::Faulty(flaw), true)] {
+    let faulty = "faulty:wall-clock-dots".parse().unwrap();
+    for (store, by_the_clock) in [(Store::DOTTED, false), (faulty, true)] {
         let mut server = server(store, &["n1"]);
         let write = json!({"type": "dvv_update", "msg_id": 2, "key": "x", "value": 1});
         let answers = ask(&mut server, &client(write));
@@ -45,7 +45,7 @@ fn a_served_store_that_goes_by_the_clock_reads_this_machines() {
 
 #[test]
 fn bad_input_is_answered_or_noted_and_changes_nothing() {
-    let mut server = server(StoreName::Versioned, &["n1"]);
+    let mut server = server(Store::VERSIONED, &["n1"]);
     let write = json!({"type": "vc_write", "msg_id": 2, "key": "x", "value": 1, "context": {}});
     ask(&mut server, &client(write));
     let bad = [
@@ -78,7 +78,7 @@ fn bad_input_is_answered_or_noted_and_changes_nothing() {
 
 #[test]
 fn before_init_a_request_is_refused_for_now() {
-    let mut server = Server::new(StoreName::Dotted, Duration::from_secs(1));
+    let mut server = Server::of_store(Store::DOTTED, Duration::from_secs(1));
     let get = json!({"type": "dvv_get", "msg_id": 1, "key": "x"});
     assert_eq!(ask(&mut server, &client(get))[0]["body"]["code"], 11);
 }
@@ -92,8 +92,8 @@ fn a_node_whose_folder_is_refused_never_begins() {
         answers[0]["body"]["code"].as_u64()
     };
     let served = || {
-        let folder = DataFolder::take(&path, StoreName::Dotted).unwrap();
-        Server::new(StoreName::Dotted, Duration::from_secs(1)).durable(folder, 1)
+        let folder = DataFolder::lock(&path, Store::DOTTED).unwrap();
+        Server::of_store(Store::DOTTED, Duration::from_secs(1)).durable(folder, 1)
     };
     let mut first = served();
     assert_eq!(init(&mut first, "n1"), None);
@@ -111,8 +111,8 @@ fn a_node_whose_folder_is_refused_never_begins() {
 #[test]
 fn two_served_nodes_replicate_and_exchange() {
     for (store, write, read) in [
-        (StoreName::Versioned, "vc_write", "vc_read"),
-        (StoreName::Dotted, "dvv_update", "dvv_get"),
+        (Store::VERSIONED, "vc_write", "vc_read"),
+        (Store::DOTTED, "dvv_update", "dvv_get"),
     ] {
         let mut one = server(store, &["n1", "n2"]);
         let mut two = server(store, &["n2", "n1"]);
@@ -142,7 +142,7 @@ fn two_served_nodes_replicate_and_exchange() {
 fn serving_ends_with_its_input_and_survives_noise() {
     let input = b"noise\n\n{\"src\":\"c0\",\"dest\":\"n1\",\"body\":{\"type\":\"init\",\"msg_id\":1,\"node_id\":\"n1\",\"node_ids\":[\"n1\"]}}";
     let (mut output, mut log) = (Vec::new(), Vec::new());
-    let server = Server::new(StoreName::Dotted, Duration::from_secs(1));
+    let server = Server::of_store(Store::DOTTED, Duration::from_secs(1));
     serve(server, &input[..], &mut output, &mut log).unwrap();
     assert!(String::from_utf8(output).unwrap().contains("init_ok"));
     assert!(
@@ -165,12 +165,12 @@ impl Cluster {
 
     /// A cluster whose nodes are told something before they start.
     fn of(store: &str, names: &[&str], told: fn(Server) -> Server) -> Self {
-        let store: StoreName = store.parse().unwrap();
+        let store: Store = store.parse().unwrap();
         let begun = |name: &&str| {
             let mut all = vec![*name];
             all.extend(names.iter().filter(|other| *other != name));
             all.sort_unstable();
-            let mut server = told(Server::new(store, Duration::from_secs(1)));
+            let mut server = told(Server::of_store(store, Duration::from_secs(1)));
             let init = json!({"src": "c0", "dest": name, "body": {
                 "type": "init", "msg_id": 1, "node_id": name, "node_ids": all}});
             ask(&mut server, &init);
@@ -570,9 +570,9 @@ fn the_deepest_value_fits_into_a_snapshot_for_a_follower() {
 #[test]
 fn a_peer_may_send_a_deeper_value_that_an_earlier_release_accepted() {
     let put = json!({"type": "put", "msg_id": 2, "key": "x", "value": "core"});
-    let sent = ask(&mut server(StoreName::Dotted, &["n1", "n2"]), &client(put));
+    let sent = ask(&mut server(Store::DOTTED, &["n1", "n2"]), &client(put));
     let deep = nested_value(125).to_string();
-    let mut peer = server(StoreName::Dotted, &["n2", "n1"]);
+    let mut peer = server(Store::DOTTED, &["n2", "n1"]);
     peer.line(sent[0].to_string().replace("\"core\"", &deep).as_bytes());
     let get = client(json!({"type": "get", "msg_id": 3, "key": "x"}));
     peer.line(get.to_string().as_bytes());

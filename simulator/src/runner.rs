@@ -27,7 +27,7 @@ use sibcheck_checkers_core::{
     Object,
     history::{self, Action, Header, History, OpId, Operation, Party, Status},
 };
-use sibcheck_stores::{Change, Load, Store};
+use sibcheck_stores::{Change, Load};
 
 use self::{
     extra_faults::ExtraFaults,
@@ -35,7 +35,7 @@ use self::{
 };
 use crate::{
     facts::{Counts, Fact},
-    nodes::{InProcess, Next, Nodes, Output, Progress, Serves},
+    nodes::{InProcess, Next, Nodes, Output, Progress, Serves, StoreUnderTest},
     plans::{LONG_TIMEOUT, Plan, Time},
     simulation::{
         self, Address, Death, Event, Fault, FaultKind, FaultName, FaultRecord, Nanos, Purpose,
@@ -103,8 +103,9 @@ pub fn drive<W: Workload, N: Nodes<W>>(plan: &Plan, nodes: &mut N) -> Recorded<W
 const MAX_OPERATIONS_WITH_STATES: usize = 300;
 
 /// The nodes of a built-in store. Unlike those of users, they are known to deduplicate retries.
-fn built_in<W: Workload, N: Serves<W>>(store: Store, plan: &Plan) -> InProcess<W, N> {
-    let nodes = InProcess::of_store(store, plan);
+fn built_in<W: Workload, N: Serves<W>>(store: StoreUnderTest, plan: &Plan) -> InProcess<W, N> {
+    let mut nodes = InProcess::of_store(store.store, plan);
+    nodes.checks_recovery = store.checks_recovery;
     if plan.has_retries() {
         nodes.asked_again()
     } else {
@@ -114,7 +115,7 @@ fn built_in<W: Workload, N: Serves<W>>(store: Store, plan: &Plan) -> InProcess<W
 
 /// Runs a plan on nodes of type `N`, configured for a built-in store. The trace is empty unless `traced`.
 pub fn drive_store<W: Workload, N: Serves<W>>(
-    store: Store,
+    store: StoreUnderTest,
     plan: &Plan,
     traced: bool,
 ) -> (Recorded<W::Object>, String) {
@@ -131,7 +132,7 @@ pub fn drive_store<W: Workload, N: Serves<W>>(
 
 /// Like [`drive_store`], but returns the behaviours of the run in place of its trace.
 pub fn explore_store<W: Workload, N: Serves<W>>(
-    store: Store,
+    store: StoreUnderTest,
     plan: &Plan,
 ) -> (Recorded<W::Object>, Behaviours) {
     let nodes = &mut built_in::<W, N>(store, plan);

@@ -86,15 +86,9 @@ pub(super) fn demo(arguments: &Arguments) -> Result<Exit, Failure> {
     let Arguments {
         store, nodes, seed, ..
     } = *arguments;
-    let unplayable = || {
-        Failure::usage(format!(
-            "the demo does not support {store}; try `sibcheck check --store {store}`"
-        ))
-    };
     if arguments.scene.is_some() || store.dialect().is_some() && store.isolation().is_none() {
         return show_transactions(arguments);
     }
-    let store = store.released().ok_or_else(unplayable)?;
     if store.has_registers() {
         let play = raft::Play::new(store, nodes, seed).map_err(|refused| usage(&refused))?;
         return show(arguments, play, raft::play_script);
@@ -115,7 +109,7 @@ fn show_transactions(arguments: &Arguments) -> Result<Exit, Failure> {
         interactive,
         ..
     } = *arguments;
-    if !store.profile().has_registers() {
+    if !store.has_registers() {
         return Err(Failure::usage(format!(
             "the store {store} has no scenes; add --store raft"
         )));
@@ -124,7 +118,7 @@ fn show_transactions(arguments: &Arguments) -> Result<Exit, Failure> {
     let store = if store.dialect().is_some() {
         store
     } else {
-        Store::of_transactions()
+        Store::OCC
     };
     let is_chosen = |name: &str| {
         arguments

@@ -36,12 +36,13 @@ pub(super) fn stores(_: &Arguments) -> Result<Exit, Failure> {
     text.extend(correct.map(|store| row(&store.to_string(), store.summary())));
     text.extend(FAMILIES.map(|(name, summary)| row(name, summary)));
     text += "\nPlanted bugs, each with the store that it changes:\n";
-    let faulty = Store::all()
-        .filter(|store| store.bug().is_some())
-        .chain(Store::without_recovery());
+    let faulty = Store::all().filter(|store| store.bug().is_some());
     text.extend(faulty.map(|store| {
-        let basis = format!("{:?}", store.base().basis()).to_lowercase();
-        row(&store.to_string(), &format!("{basis}: {}", store.summary()))
+        let family = store.base().family();
+        row(
+            &store.to_string(),
+            &format!("{family}: {}", store.summary()),
+        )
     }));
     output::print(&text)?;
     Ok(Exit::Holds)

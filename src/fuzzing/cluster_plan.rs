@@ -5,10 +5,11 @@ use std::sync::LazyLock;
 use sibcheck_campaign::{Purpose, Subject};
 use sibcheck_checkers::judged::Violated;
 use sibcheck_simulator::{
+    nodes::StoreUnderTest,
     plans::{ByteChoices, Choices, Plan, PlanFile, Shape, generate},
     simulation,
 };
-use sibcheck_stores::{Store, StoreName};
+use sibcheck_stores::Store;
 
 /// The most operations of one run. That is enough for every situation, and keeps runs short.
 const MOST_OPERATIONS: u64 = 60;
@@ -34,9 +35,8 @@ static STORES: LazyLock<Vec<Store>> = LazyLock::new(|| {
 });
 
 /// Decodes the bytes into a store and a plan for it. The plan names the dialect, if the store has one.
-pub fn decode(data: &[u8]) -> (StoreName, Plan) {
-    let (store, plan) = decode_among(&STORES, data);
-    (store.profile(), plan)
+pub fn decode(data: &[u8]) -> (Store, Plan) {
+    decode_among(&STORES, data)
 }
 
 fn decode_among(stores: &[Store], data: &[u8]) -> (Store, Plan) {
@@ -49,7 +49,7 @@ fn decode_among(stores: &[Store], data: &[u8]) -> (Store, Plan) {
         |max: u64| u32::try_from(max - choices.below(simulation::Purpose::Shape, max)).unwrap_or(1);
     let mut shape = Shape {
         program: store.dialect().and_then(|name| name.parse().ok()),
-        ..Shape::with_nodes(store.profile(), down_from(5))
+        ..Shape::with_nodes(store, down_from(5))
     };
     (shape.clients, shape.keys, shape.operations) =
         (down_from(6), down_from(3), down_from(MOST_OPERATIONS));
@@ -74,7 +74,7 @@ pub fn run(data: &[u8]) {
 pub(super) fn run_among(stores: &[Store], data: &[u8]) {
     let (store, plan) = decode_among(stores, data);
     let history = || {
-        let observed = store
+        let observed = StoreUnderTest::from(store)
             .run(&plan, Purpose::Shrink)
             .expect("its history makes sense");
         let judged = observed.judged.told;

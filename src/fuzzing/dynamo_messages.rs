@@ -13,7 +13,7 @@ use sibcheck_clocks::{Actor, Dot, DottedVersionVector, DvvSet, VectorClock};
 use sibcheck_simulator::simulation::{Disk, Nanos};
 use sibcheck_stores::{
     Change, Effect, EffectsOf, Key, MaybeTombstone, RequestId, Setting, SiblingAnswer,
-    SiblingRequest, StoreName, StoreNode,
+    SiblingRequest, Store, StoreNode,
     dynamo::{Body, Dots, Dynamo, Life, Message, OpId, Outcome, Part, Place, Record, View, Write},
 };
 
@@ -52,7 +52,7 @@ pub fn run(data: &[u8]) {
 
 /// The node under test, and what the checks need to remember.
 struct Among {
-    store: StoreName,
+    store: Store,
     node: Dynamo<Value>,
     disk: Disk<Place, Record<Value>>,
     lost_disks: u64,
@@ -79,10 +79,10 @@ fn setting(disk: u64) -> Setting {
 }
 
 impl Among {
-    fn new(store: StoreName) -> Self {
+    fn new(store: Store) -> Self {
         let mut among = Self {
             store,
-            node: Dynamo::new(store, setting(0)),
+            node: Dynamo::build(store, setting(0)),
             disk: Disk::default(),
             lost_disks: 0,
             asked: BTreeMap::new(),
@@ -94,7 +94,7 @@ impl Among {
     }
 
     fn start(&mut self) {
-        self.node = Dynamo::new(self.store, setting(self.lost_disks));
+        self.node = Dynamo::build(self.store, setting(self.lost_disks));
         self.asked.clear();
         let mut effects = Vec::new();
         let found = self.disk.recover();

@@ -19,7 +19,7 @@ use sibcheck_simulator::{
     protocol::{Case, parse_line},
     workloads::Dialect,
 };
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 /// The key of the write that must be kept; see [`could_name_the_key`].
 const KEPT_KEY: &str = "a key that no fuzzer writes to 4d9c1f0a";
@@ -42,7 +42,7 @@ pub fn run(data: &[u8]) {
     if let Ok(text) = std::str::from_utf8(data) {
         files(text);
     }
-    for store in StoreName::CORRECT {
+    for store in Store::REPLICATED {
         serves(store, data);
     }
 }
@@ -101,12 +101,13 @@ fn files(text: &str) {
     }
 }
 
-fn serves(store: StoreName, data: &[u8]) {
-    let (write, read) = match store {
-        StoreName::Versioned => ("vc_write", "vc_read"),
-        _ => ("dvv_update", "dvv_get"),
+fn serves(store: Store, data: &[u8]) {
+    let (write, read) = if store == Store::VERSIONED {
+        ("vc_write", "vc_read")
+    } else {
+        ("dvv_update", "dvv_get")
     };
-    let mut server = Server::new(store, Duration::from_secs(1));
+    let mut server = Server::of_store(store, Duration::from_secs(1));
     let ask = |server: &mut Server, body: Json| {
         let message = json!({"src": "keeper", "dest": "n1", "body": body});
         server.line(message.to_string().as_bytes());

@@ -10,8 +10,7 @@ use arbitrary::{Result, Unstructured};
 use serde_json::{Value as Json, json};
 use sibcheck_simulator::simulation::{Disk, Nanos};
 use sibcheck_stores::{
-    Change, Effect, EffectsOf, RegisterAct, RequestId, Setting, StoreName, StoreNode,
-    raft::Reads,
+    Change, Effect, EffectsOf, RegisterAct, RequestId, Setting, StoreNode,
     regions::{Envelope, GroupPlace, GroupRecord, RegionNode, Request},
 };
 
@@ -45,7 +44,7 @@ fn create(position: u32) -> RegionNode {
         cluster: (1..=NODES).map(|node| format!("n{node}").into()).collect(),
         anti_entropy: Nanos::from_millis(50),
     };
-    RegionNode::build(StoreName::Raft(Reads::Index).into(), setting)
+    RegionNode::create(setting)
 }
 
 #[derive(Default)]

@@ -8,9 +8,8 @@ use sibcheck_stores::Store;
 ///
 /// When the store violates its claim.
 pub fn run(data: &[u8]) {
-    let is_chosen = |store: &Store| {
-        store.profile().has_registers() && store.dialect().is_some() && store.bug().is_none()
-    };
+    let is_chosen =
+        |store: &Store| store.has_registers() && store.dialect().is_some() && store.bug().is_none();
     let stores: Vec<Store> = Store::all().filter(is_chosen).collect();
     super::cluster_plan::run_among(&stores, data);
 }

@@ -26,7 +26,10 @@ use sibcheck_reports::{
     exit::{Exit, Failure},
 };
 use sibcheck_search::{KeptCase, KeptState, Replay};
-use sibcheck_simulator::plans::{PlanFile, Time};
+use sibcheck_simulator::{
+    nodes::StoreUnderTest,
+    plans::{PlanFile, Time},
+};
 
 use crate::{
     corpus::{CorpusError, PlanRunner, Saved, of_run, plain},
@@ -228,7 +231,8 @@ impl<'a> Worker<'a> {
         };
         match (kept.file.store, programs.of(&case.path)) {
             (Some(store), _) if kept.file.plan.program.is_none() || store.dialect().is_some() => {
-                self.run_kept(case, &kept, &store).map(Some)
+                let subject = StoreUnderTest::for_replay(store, &kept.file);
+                self.run_kept(case, &kept, &subject).map(Some)
             }
             (_, Some(replayer)) => {
                 let subject = replayer.subject_for(&mut kept, self.observer, |program| {

@@ -4,6 +4,7 @@ use sibcheck_base::temporary::Temporary;
 use sibcheck_campaign::kept::{KeptPlan, MAX_MEASURING_TIME, Reliability};
 use sibcheck_reports::exit::Failure;
 use sibcheck_search::pool::processors;
+use sibcheck_simulator::nodes::StoreUnderTest;
 
 use crate::{
     observer::Observer,
@@ -24,7 +25,9 @@ pub(crate) fn measure(
                 "it is for a Rust test, which keeps it under SIBCHECK_KEEP=1",
             ));
         }
-        (Some(store), _) => kept.reliability(&store, processors()),
+        (Some(store), _) => {
+            kept.reliability(&StoreUnderTest::for_replay(store, &kept.file), processors())
+        }
         (None, Some(program)) => {
             let folder =
                 Temporary::new("keep").map_err(|error| Failure::machine(error.to_string()))?;

@@ -51,12 +51,21 @@ impl PoolFolder {
             ..shape.clone()
         };
         let disks = if replaces_disks { " disks" } else { "" };
-        let id = stable_hash(&format!(
-            "{command_line}{disks} {}",
-            serde_json::json!(bounds)
-        )) >> 32;
         let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
-        let folder = root.join(format!("{name}-{id:08x}"));
+        let folder_of = |bounds: &serde_json::Value| {
+            let id = stable_hash(&format!("{command_line}{disks} {bounds}")) >> 32;
+            root.join(format!("{name}-{id:08x}"))
+        };
+        let mut bounds = serde_json::json!(bounds);
+        let mut folder = folder_of(&bounds);
+        if let Some(store) = store.filter(|store| store.bug().is_some()) {
+            // Pools of version 0.1.0 may be named by the bug, and not by its base.
+            bounds["store"] = store.to_string().into();
+            let old = folder_of(&bounds);
+            if old.is_dir() {
+                folder = old;
+            }
+        }
         let list = || {
             files::create_folder(&folder)?;
             fs::read_dir(&folder)?

@@ -2,8 +2,8 @@
 
 use sibcheck_campaign::schedule::store_runs;
 use sibcheck_reports::{Report, exit::Failure};
-use sibcheck_simulator::plans::Shape;
-use sibcheck_stores::{Store, StoreName};
+use sibcheck_simulator::{nodes::StoreUnderTest, plans::Shape};
+use sibcheck_stores::Store;
 
 use super::{
     Session,
@@ -27,8 +27,7 @@ pub(crate) fn select(job: &Job) -> Result<Vec<AnySubject>, Failure> {
     if stores.is_empty() {
         let has_claim = options.claim.is_some() || options.replica_monotonic == Some(true);
         let applies = |store: &Store| {
-            StoreName::CORRECT.contains(&store.base())
-                || !has_claim && store_bounds(options, *store).is_ok()
+            Store::REPLICATED.contains(store) || !has_claim && store_bounds(options, *store).is_ok()
         };
         stores.extend(
             DEFAULT_STORES
@@ -54,17 +53,21 @@ pub(super) fn search<'a>(
     store: Store,
     shape: &'a Shape,
     position: usize,
-) -> InProcessSearch<'a, Store> {
+) -> InProcessSearch<'a, StoreUnderTest> {
     let runs = session.job.runs_or(Some(store_runs(shape)));
     // The last number applies to all stores that follow.
     let runs = runs.get(position).or(runs.last()).copied();
-    let store = store.with_recovery_check(session.job.options.recovers != Some(false));
+    let store = StoreUnderTest {
+        store,
+        checks_recovery: session.job.options.recovers != Some(false),
+    };
     let mut search = InProcessSearch::new(session, store, shape, runs, PLANS_FOLDER.as_ref());
     search.asked = session.job.options.named_faults();
     search.declares_recovery = session.job.options.recovers == Some(true);
     search.excluded = Scope::of_store(&session.job.options, shape).exclusions();
-    search.for_kept = |store, file| {
-        store.with_recovery_check(store.checks_recovery() && file.setup.checks_recovery)
+    search.for_kept = |tested, file| StoreUnderTest {
+        checks_recovery: tested.checks_recovery && file.setup.checks_recovery,
+        ..tested
     };
     search
 }

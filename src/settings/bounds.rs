@@ -8,7 +8,7 @@ use sibcheck_simulator::{
     simulation::FaultName,
     workloads::{Dialect, calls::TransactionOptions},
 };
-use sibcheck_stores::{Store, StoreName};
+use sibcheck_stores::Store;
 
 use sibcheck_programs::driver::NodeNames;
 
@@ -28,7 +28,7 @@ impl Options {
     pub(crate) fn of_bounds(shape: &Shape) -> Self {
         let usual = shape.defaults();
         let is_program = shape.store.is_none();
-        let nodes = shape.store.map_or(Shape::NODES, StoreName::nodes);
+        let nodes = shape.store.map_or(Shape::NODES, Store::nodes);
         let transactions = shape.program.as_ref().and_then(Dialect::transactions);
         let level = transactions.and_then(|options| options.isolation);
         let claim = (shape.claim != shape.usual_claim()).then_some(Claimed::Claim(shape.claim));
@@ -61,15 +61,15 @@ impl Options {
 
 /// The bounds for a built-in store.
 pub(crate) fn store_bounds(options: &Options, store: Store) -> Result<Shape, SettingsError> {
-    let (name, is_single) = (store.profile(), store.isolation().is_some());
+    let is_single = store.isolation().is_some();
     let promises_less = |nodes| {
         options.claim == Some(Claimed::Claim(Claim::Linearizable))
-            && name.claim(nodes) != Claim::Linearizable
+            && store.claim(nodes) != Claim::Linearizable
     };
-    let usual = if is_single || promises_less(name.nodes()) {
+    let usual = if is_single || promises_less(store.nodes()) {
         1
     } else {
-        name.nodes()
+        store.nodes()
     };
     let nodes = options.nodes.unwrap_or(usual);
     refuse!(
@@ -82,7 +82,7 @@ pub(crate) fn store_bounds(options: &Options, store: Store) -> Result<Shape, Set
          node only; drop one of the two flags"
     );
     let dialect = store.dialect().and_then(|name| name.parse().ok());
-    bounds(options, Some(name), dialect, nodes)
+    bounds(options, Some(store), dialect, nodes)
 }
 
 /// The bounds for a program, whose dialect may not be known yet. It has one node by default, unless its dialect, its claim or
@@ -140,7 +140,7 @@ fn cluster_size(options: &Options, dialect: Option<&Dialect>) -> u32 {
 
 fn bounds(
     options: &Options,
-    store: Option<StoreName>,
+    store: Option<Store>,
     dialect: Option<Dialect>,
     nodes: u32,
 ) -> Result<Shape, SettingsError> {
@@ -149,10 +149,7 @@ fn bounds(
         store,
         program: program.transpose()?,
         time: options.time().unwrap_or_default(),
-        period: store.map_or(
-            options.period.and_then(|period| period.0),
-            StoreName::period,
-        ),
+        period: store.map_or(options.period.and_then(|period| period.0), Store::period),
         recovery: store.map_or(options.recovery.and_then(|time| time.0), |store| {
             store.recovery(nodes)
         }),
@@ -165,10 +162,10 @@ fn bounds(
         clients: options.clients.unwrap_or(Shape::CLIENTS),
         keys: options
             .keys
-            .unwrap_or(store.map_or(Shape::KEYS, StoreName::keys)),
+            .unwrap_or(store.map_or(Shape::KEYS, Store::keys)),
         operations: options
             .ops
-            .unwrap_or(store.map_or(Shape::OPERATIONS, StoreName::operations)),
+            .unwrap_or(store.map_or(Shape::OPERATIONS, Store::operations)),
         groups: options.groups.unwrap_or(1),
         bursts: options.bursts && options.no_ladder,
         left_out: options.leave_out.unwrap_or_default(),

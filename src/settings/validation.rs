@@ -10,7 +10,7 @@ use sibcheck_simulator::{
     with_words,
     workloads::{AnySchema, Dialect, Schema as _, WorkloadName, siblings::Contexts},
 };
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use super::{Claimed, SettingsError, options::Options, refuse};
 
@@ -170,7 +170,7 @@ fn list(claims: &[Claim]) -> String {
     names.join(", ")
 }
 
-fn validate_store(store: StoreName, options: &Options, shape: &Shape) -> Result<(), SettingsError> {
+fn validate_store(store: Store, options: &Options, shape: &Shape) -> Result<(), SettingsError> {
     let mut claims = shape.claims();
     // No client of a store in this process says how old a response may be.
     claims.retain(|claim| *claim != Claim::BoundedStaleness);

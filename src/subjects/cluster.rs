@@ -7,7 +7,7 @@ use sibcheck_simulator::{
     runner,
     workloads::Workload,
 };
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use sibcheck_search::rust_test::SEED;
 
@@ -15,14 +15,14 @@ use sibcheck_search::rust_test::SEED;
 #[derive(Clone, Debug)]
 pub(crate) struct Cluster {
     /// A built-in store of the same kind, from which plans get their usual size and faults.
-    like: StoreName,
+    like: Store,
     test: String,
-    run: fn(StoreName, &Plan, Purpose) -> Result<Observed, RunError>,
+    run: fn(Store, &Plan, Purpose) -> Result<Observed, RunError>,
 }
 
 impl Cluster {
     /// Nodes of this type, which serve the clients of a workload in the test with this name.
-    pub(crate) fn new<W: Workload, N: Serves<W>>(like: StoreName, test: String) -> Self {
+    pub(crate) fn new<W: Workload, N: Serves<W>>(like: Store, test: String) -> Self {
         Self {
             like,
             test,
@@ -32,11 +32,11 @@ impl Cluster {
 }
 
 fn run<W: Workload, N: Serves<W>>(
-    like: StoreName,
+    like: Store,
     plan: &Plan,
     purpose: Purpose,
 ) -> Result<Observed, RunError> {
-    let nodes = || InProcess::<W, N>::of_store(like.into(), plan);
+    let nodes = || InProcess::<W, N>::of_store(like, plan);
     let run = || check_run::<W>(plan, runner::drive(plan, &mut nodes()));
     Observed::in_process(purpose, run, || {
         let (recorded, trace) = runner::drive_traced(plan, &mut nodes());

@@ -66,7 +66,7 @@ use sibcheck_simulator::{
     plans::{InvariantName, LogRule, PlanFile, Shape},
     workloads::{Registers, Siblings, Workload},
 };
-use sibcheck_stores::{StoreName, raft::Reads};
+use sibcheck_stores::Store;
 
 use crate::{
     observer::SavedRun,
@@ -213,7 +213,7 @@ impl Check {
     ///
     /// As [`Check::replicas`].
     pub fn siblings<N: Serves<Siblings>>(&self) -> Result<Tally, Problem> {
-        self.cluster::<Siblings, N>(StoreName::Dotted)
+        self.cluster::<Siblings, N>(Store::DOTTED)
     }
 
     /// Checks a cluster of nodes that keep one value for each key, as by consensus.
@@ -222,10 +222,10 @@ impl Check {
     ///
     /// As [`Check::replicas`].
     pub fn registers<N: Serves<Registers>>(&self) -> Result<Tally, Problem> {
-        self.cluster::<Registers, N>(StoreName::Raft(Reads::default()))
+        self.cluster::<Registers, N>(Store::RAFT)
     }
 
-    fn cluster<W: Workload, N: Serves<W>>(&self, like: StoreName) -> Result<Tally, Problem> {
+    fn cluster<W: Workload, N: Serves<W>>(&self, like: Store) -> Result<Tally, Problem> {
         let subject = Cluster::new::<W, N>(like, test_name().unwrap_or_default());
         let mut shape = Shape::with_nodes(like, self.nodes.unwrap_or(Shape::NODES));
         if self.isolation.is_some() {

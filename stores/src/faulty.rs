@@ -4,8 +4,6 @@ mod clocks;
 mod dots;
 mod steps;
 
-pub use crate::compat::Flaw;
-
 use sibcheck_clocks::{DvvSet, VectorClock};
 
 use super::{
@@ -17,19 +15,6 @@ use super::{
 use steps::{
     advance_first_parent, advance_server_entry, append, keep_the_arrival, one_of_each_value, union,
 };
-
-/// The implementation of a store.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Basis {
-    /// [`super::VersionedStore`].
-    Versioned,
-    /// [`super::DottedStore`].
-    Dotted,
-    /// [`super::dynamo`].
-    Dynamo,
-    /// [`super::raft`].
-    Raft,
-}
 
 /// What a planted bug changes.
 #[derive(Clone, Copy, Debug)]

@@ -18,10 +18,9 @@
     allow(dead_code, reason = "the Dynamo-style store uses the rest")
 )]
 
-mod compat;
 mod dotted;
 pub mod dynamo;
-pub mod faulty;
+mod faulty;
 mod load;
 mod name;
 mod node;
@@ -50,11 +49,10 @@ pub use requests::{
     NumberedWrite, RegisterAct, RegisterAnswer, RegisterRequest, SiblingAnswer, SiblingRequest,
 };
 pub use siblings::{MaybeTombstone, Sibling, Siblings, Stamp, StoredValue};
-pub use store::Store;
+pub use store::{Base, Store};
 pub use versioned::VersionedStore;
 pub use {
     dotted::{DotCounter, DottedRules},
-    name::StoreName,
     replica::{ReplicaMessage, ReplicaRules},
     storage::{Deferred, Found, Outgoing, OutgoingOf, Storage, carry_out},
     versioned::{ActorScheme, Advance, ClientWrite, StoreEvent, VersionedRules},

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use sibcheck_base::time::Nanos;
 use sibcheck_clocks::Actor;
 
-use super::{Key, Load, Store, StoreName};
+use super::{Key, Load, Store};
 
 /// Identifies a request. Whoever drives the node chooses it.
 pub type RequestId = u64;
@@ -57,20 +57,13 @@ pub trait StoreNode: Sized {
     /// Whether a crash may keep a prefix of the writes since the last sync. If not, it loses all of them.
     const BATCHES_TEAR: bool = false;
 
-    /// Creates a node that has not started yet. Every implementation needs this method.
-    // It has a default only because released implementations have `new` instead.
-    fn create(_setting: Setting) -> Self {
-        unimplemented!("{} needs StoreNode::create", std::any::type_name::<Self>())
-    }
-
-    /// The released form of [`StoreNode::create`].
-    fn new(_store: StoreName, setting: Setting) -> Self {
-        Self::create(setting)
-    }
+    /// Creates a node that has not started yet.
+    fn create(setting: Setting) -> Self;
 
     /// What drivers call. Built-in stores take their configuration and their planted bug from `store`.
-    fn build(store: Store, setting: Setting) -> Self {
-        Self::new(store.profile(), setting)
+    #[doc(hidden)]
+    fn build(_store: Store, setting: Setting) -> Self {
+        Self::create(setting)
     }
 
     /// Gives the node a number that none of its earlier starts had. It is told before each start, since an old copy of

@@ -10,7 +10,7 @@ pub(crate) use bugs::BUGS;
 use sibcheck_base::invariant::Invariant;
 
 use crate::{
-    StoreName::{self, Dotted, Dynamo, Raft, RaftTransactions, Versioned},
+    Base::{self, Dotted, Dynamo, Raft, RaftTransactions, Versioned},
     dynamo::{Detector, Quorums},
     faulty::Mutation::{self, Omit},
     raft::Reads,
@@ -23,13 +23,21 @@ pub(crate) struct Row {
     pub(crate) name: &'static str,
     /// What it is, in one line.
     pub(crate) summary: &'static str,
-    pub(crate) base: StoreName,
+    pub(crate) base: Base,
     pub(crate) bug: Option<PlantedBug>,
     /// Set for a control of the checker of transactions, which takes only sizes and faults from its base.
     pub(crate) isolation: Option<Isolation>,
     /// The dialect whose plans it gets, if it gets those of programs.
     pub(crate) dialect: Option<&'static str>,
 }
+
+impl PartialEq for Row {
+    fn eq(&self, other: &Self) -> bool {
+        self.name == other.name
+    }
+}
+
+impl Eq for Row {}
 
 /// What a control of the checker of transactions gives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,17 +53,15 @@ pub enum Isolation {
 /// A small change to a correct store, modelled on a bug that a real store had: a positive control for the checks.
 #[derive(Clone, Copy, Debug)]
 pub struct PlantedBug {
-    /// One line for help texts.
-    pub summary: &'static str,
-    /// The invariant that must be among those reported as violated.
-    pub breaks: Invariant,
+    /// The invariant that must be among those reported as violated. `None` for a bug that only prevents recovery.
+    pub(crate) breaks: Option<Invariant>,
     /// Where the bug was reported or described. Empty for a mistake that is common knowledge.
     pub source: &'static str,
     pub(crate) mutation: Mutation,
 }
 
 impl Row {
-    const fn correct(name: &'static str, base: StoreName, summary: &'static str) -> Self {
+    const fn correct(name: &'static str, base: Base, summary: &'static str) -> Self {
         Self {
             name,
             summary,
@@ -107,7 +113,7 @@ impl Row {
 
     const fn bug(
         name: &'static str,
-        base: StoreName,
+        base: Base,
         mutation: Mutation,
         breaks: Invariant,
         summary: &'static str,
@@ -117,13 +123,29 @@ impl Row {
             summary,
             base,
             bug: Some(PlantedBug {
-                summary,
-                breaks,
+                breaks: Some(breaks),
                 source: "",
                 mutation,
             }),
             isolation: None,
             dialect: None,
+        }
+    }
+
+    /// A correct store without a safeguard that it needs to recover. It breaks no invariant.
+    const fn stuck(
+        name: &'static str,
+        base: Base,
+        omitted: Safeguard,
+        summary: &'static str,
+    ) -> Self {
+        Self {
+            bug: Some(PlantedBug {
+                breaks: None,
+                source: "",
+                mutation: Omit(omitted),
+            }),
+            ..Self::correct(name, base, summary)
         }
     }
 
@@ -149,6 +171,17 @@ const fn quorums(owners: u8, reads: u8, writes: u8) -> Quorums {
     }
 }
 
+pub(crate) const VERSIONED: Row =
+    Row::correct("versioned", Versioned, "siblings with vector clocks");
+pub(crate) const DOTTED: Row =
+    Row::correct("dotted", Dotted, "siblings with dotted version vectors");
+pub(crate) const DYNAMO: Row = Row::correct(
+    "dynamo",
+    Dynamo(quorums(3, 2, 2)),
+    "ring, quorums, hinted handoff, read repair",
+);
+pub(crate) const RAFT: Row =
+    Row::correct("raft", Raft(Reads::Index), "linearizable registers on Raft");
 pub(crate) const OCC: Row = Row::speaking(
     "raft:occ",
     "store-2pc-occ",
@@ -175,36 +208,12 @@ const MIXED: Row = Row::speaking(
     "raft with all its interfaces on the same keys",
 );
 
-/// The planted bugs that break no invariant, and so are no [`PlantedBug`]: each store omits a safeguard that it needs to recover.
-pub(crate) static RECOVERY_BUGS: &[(Row, Safeguard)] = &[
-    (
-        Row::correct(
-            "faulty:suspected-for-ever",
-            Dynamo(quorums(3, 1, 3)),
-            "a node that has missed one request is never asked again",
-        ),
-        Safeguard::SuspicionEnds,
-    ),
-    (
-        Row::correct(
-            "faulty:loyal-for-ever",
-            Raft(Reads::Index),
-            "a node that has heard from a leader never votes again",
-        ),
-        Safeguard::StickinessEnds,
-    ),
-];
-
 /// The correct stores. Other quorums and ways to read are parsed from the name.
 pub(crate) static CORRECT: &[Row] = &[
-    Row::correct("versioned", Versioned, "siblings with vector clocks"),
-    Row::correct("dotted", Dotted, "siblings with dotted version vectors"),
-    Row::correct(
-        "dynamo",
-        Dynamo(quorums(3, 2, 2)),
-        "ring, quorums, hinted handoff, read repair",
-    ),
-    Row::correct("raft", Raft(Reads::Index), "linearizable registers on Raft"),
+    VERSIONED,
+    DOTTED,
+    DYNAMO,
+    RAFT,
     Row::correct(
         "raft:transactions",
         RaftTransactions,

@@ -13,7 +13,7 @@ use sibcheck_base::time::Nanos;
 
 use super::{
     ActorScheme, DottedStore, Effect, EffectsOf, Key, ReadContext, RequestId, Setting,
-    SiblingAnswer, SiblingRequest, SiblingStore, Siblings, Store, StoreError, StoreName, StoreNode,
+    SiblingAnswer, SiblingRequest, SiblingStore, Siblings, Store, StoreError, StoreNode,
     VersionedStore,
     faulty::{Mutation, Step},
 };
@@ -111,11 +111,7 @@ impl<T: MakeStore> StoreNode for Replica<T> {
     type Record = SiblingsOf<T>;
 
     fn create(setting: Setting) -> Self {
-        Self::new(StoreName::Dotted, setting)
-    }
-
-    fn new(store: StoreName, setting: Setting) -> Self {
-        Self::build(store.into(), setting)
+        Self::build(Store::DOTTED, setting)
     }
 
     fn build(store: Store, setting: Setting) -> Self {
@@ -294,7 +290,7 @@ mod tests {
             cluster: (1..=nodes).map(|node| format!("n{node}").into()).collect(),
             anti_entropy: Nanos(10),
         };
-        Replica::new(StoreName::Dotted, setting)
+        Replica::create(setting)
     }
 
     fn values(node: &Node, key: &str) -> Vec<u32> {

@@ -18,7 +18,7 @@ use sibcheck_simulator::{
     runner,
     simulation::{Latency, Nanos},
 };
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use crate::support::{self, have, of_each, runs};
 
@@ -173,7 +173,7 @@ fn ahead(wait: u64, relay: bool) -> u64 {
     let shape = Shape {
         faults: Vec::new(),
         left_out: Kinds::ALL,
-        ..Shape::new(StoreName::Versioned)
+        ..Shape::new(Store::VERSIONED)
     };
     let mut plan = generate(&shape, &mut SeededChoices::new(1), String::new());
     let constant = |ns| Latency::Constant { ns: Nanos(ns) };
@@ -200,10 +200,7 @@ fn ahead(wait: u64, relay: bool) -> u64 {
             step(1, wait, write(1, ContextChoice::LastRead)),
         ]);
     }
-    count(
-        &runs::checked(StoreName::Versioned, &plan).run,
-        CONTEXTS_AHEAD,
-    )
+    count(&runs::checked(Store::VERSIONED, &plan).run, CONTEXTS_AHEAD)
 }
 
 /// The first write arrives after 10 ns. Its copies are sent then and arrive at 1,010 ns. The second write is

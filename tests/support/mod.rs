@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
 pub(crate) mod blocks;
+pub(crate) mod bugs;
 pub(crate) mod runs;
 pub(crate) mod search;
 pub(crate) mod skip;

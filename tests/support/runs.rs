@@ -11,8 +11,11 @@ use sibcheck_campaign::{
 };
 use sibcheck_checkers::{History, history::Action};
 use sibcheck_search::StopRule;
-use sibcheck_simulator::plans::{Plan, Shape, Shrunk};
-use sibcheck_stores::{Store, StoreName};
+use sibcheck_simulator::{
+    nodes::StoreUnderTest,
+    plans::{Plan, Shape, Shrunk},
+};
+use sibcheck_stores::Store;
 
 /// Makes this many runs at each fault level, or fewer if one fails.
 pub(crate) fn until_failure(
@@ -35,7 +38,7 @@ pub(crate) fn until_failure(
 
 /// Runs of a built-in store from consecutive seeds, with all faults of their bounds at once.
 pub(crate) struct Runs {
-    pub(crate) store: StoreName,
+    pub(crate) store: Store,
     pub(crate) shape: Shape,
     pub(crate) seed: u64,
     pub(crate) runs: u64,
@@ -45,32 +48,39 @@ pub(crate) struct Runs {
 impl Runs {
     /// The plan of the run with this seed.
     pub(crate) fn plan(&self, seed: u64) -> Plan {
-        Store::from(self.store).plan(seed, &self.shape)
+        StoreUnderTest::from(self.store).plan(seed, &self.shape)
     }
 
     /// Makes them, up to the first failure.
     pub(crate) fn run(&self) -> (Tally, Option<FirstFailure>) {
         let levels = single_level(self.shape.faults.clone(), self.shape.bursts);
         let campaign = CampaignState::new(self.shape.clone(), levels, self.seed);
-        let (search, failure) =
-            until_failure(&Store::from(self.store), campaign, self.runs, self.threads);
+        let (search, failure) = until_failure(
+            &StoreUnderTest::from(self.store),
+            campaign,
+            self.runs,
+            self.threads,
+        );
         (search.campaign().tally.clone(), failure)
     }
 }
 
 /// Runs a plan on a store, and checks the history.
-pub(crate) fn checked(store: impl Into<Store>, plan: &Plan) -> CheckedRun {
-    store.into().run(plan, Purpose::Shrink).unwrap().judged
+pub(crate) fn checked(store: Store, plan: &Plan) -> CheckedRun {
+    StoreUnderTest::from(store)
+        .run(plan, Purpose::Shrink)
+        .unwrap()
+        .judged
 }
 
 /// The history of a plan's run on a store of siblings.
-pub(crate) fn history_of(store: impl Into<Store>, plan: &Plan) -> History {
+pub(crate) fn history_of(store: Store, plan: &Plan) -> History {
     let run = checked(store, plan);
     History::clone(&run.told.of::<Action>().unwrap().history)
 }
 
 /// Shrinks a failure of a store, with at most `most` tries.
-pub(crate) fn shrink(store: impl Into<Store>, failure: &FirstFailure, most: u64) -> Shrunk {
+pub(crate) fn shrink(store: Store, failure: &FirstFailure, most: u64) -> Shrunk {
     let interrupt = Interrupt::default();
     let mut before_try = |tries, _| {
         if tries + 1 >= most {
@@ -80,7 +90,7 @@ pub(crate) fn shrink(store: impl Into<Store>, failure: &FirstFailure, most: u64)
     let limit = Some(Duration::from_hours(1));
     let found = reproduce_and_shrink(
         1,
-        &store.into(),
+        &StoreUnderTest::from(store),
         failure,
         limit,
         &interrupt,

@@ -11,9 +11,8 @@ use sibcheck_simulator::{
     },
 };
 use sibcheck_stores::{
-    StoreName,
+    Base, Store,
     dynamo::{Dynamo, Inspected, Quorums},
-    faulty::Basis,
 };
 
 use crate::{
@@ -73,8 +72,8 @@ impl SteppedCluster<Dynamo<TaggedValue>> {
     /// # Errors
     ///
     /// When the store is not Dynamo-style.
-    pub fn new(store: StoreName, nodes: u32, seed: u64) -> Result<Self, Refusal> {
-        if store.basis() != Basis::Dynamo {
+    pub fn new(store: Store, nodes: u32, seed: u64) -> Result<Self, Refusal> {
+        if !matches!(store.base(), Base::Dynamo(_)) {
             return Err(Refusal::Store(store));
         }
         let plan = blank(store, nodes, seed, between(500, 1_500));

@@ -8,7 +8,7 @@ use sibcheck_checkers_core::Outcome;
 use sibcheck_reports::words::count;
 use sibcheck_simulator::{nodes::node_name, workloads::siblings::TaggedValue};
 use sibcheck_stores::{
-    StoreName,
+    Base, Store,
     dynamo::{Detector, Dynamo, Quorums},
 };
 
@@ -329,13 +329,14 @@ fn deleted(narrator: &mut Narrator<Dynamo<TaggedValue>>, cast: &Cast) -> Result<
 
 /// Plays on a cluster of its own, whose nodes probe each other.
 fn probed(narrator: &mut Narrator<Dynamo<TaggedValue>>, cast: &Cast) -> Result<(), Wrong> {
-    let StoreName::Dynamo(quorums) = narrator.session.play().store() else {
+    let store = narrator.session.play().store();
+    let (Base::Dynamo(quorums), None) = (store.base(), store.bug()) else {
         return Ok(());
     };
-    let store = StoreName::Dynamo(Quorums {
+    let store = Store::from(Base::Dynamo(Quorums {
         detector: Detector::Swim,
         ..quorums
-    });
+    }));
     let other = Session::new(Play::new(store, cast.nodes, 1)?);
     let session = std::mem::replace(&mut narrator.session, other);
     narrator.scene("A failure that no request shows: probes");

@@ -1,15 +1,15 @@
 //! What a read costs by each way to read: messages, round trips and time, counted in the simulation.
 
 use sibcheck_simulator::{
-    nodes::InProcess,
+    nodes::{InProcess, SimulatedRegionNode},
     plans::{Plan, Step, Time},
     runner::{Recorded, drive_until},
     simulation::{Latency, Nanos, NetworkPlan},
     workloads::{Registers, registers::Act},
 };
 use sibcheck_stores::{
-    StoreName,
-    raft::{NodeRole, Raft, Reads},
+    Base, Store,
+    raft::{NodeRole, Reads},
 };
 use strum::VariantArray as _;
 
@@ -42,7 +42,7 @@ struct Cost {
 }
 
 /// A cluster that nobody asks anything.
-fn idle(store: StoreName, nodes: u32, seed: u64) -> Plan {
+fn idle(store: Store, nodes: u32, seed: u64) -> Plan {
     let network = NetworkPlan {
         seed,
         client_latency: Latency::Constant { ns: OF_CLIENT },
@@ -58,8 +58,14 @@ fn idle(store: StoreName, nodes: u32, seed: u64) -> Plan {
 }
 
 /// Runs a plan, and returns its nodes, too.
-fn run(store: StoreName, plan: &Plan) -> (InProcess<Registers, Raft>, Recorded<ObjectOf<Raft>>) {
-    let mut nodes = InProcess::of_store(store.into(), plan);
+fn run(
+    store: Store,
+    plan: &Plan,
+) -> (
+    InProcess<Registers, SimulatedRegionNode>,
+    Recorded<ObjectOf<SimulatedRegionNode>>,
+) {
+    let mut nodes = InProcess::of_store(store, plan);
     let recorded = drive_until(plan, &mut nodes, END);
     (nodes, recorded)
 }
@@ -67,10 +73,10 @@ fn run(store: StoreName, plan: &Plan) -> (InProcess<Registers, Raft>, Recorded<O
 /// Measures a way to read on a cluster of this size, at the leader or at another node.
 #[expect(clippy::cast_precision_loss, reason = "figures for people")]
 fn measure(reads: Reads, nodes: u32, seed: u64, at_leader: bool) -> Cost {
-    let store = StoreName::Raft(reads);
+    let store = Base::Raft(reads).into();
     let mut plan = idle(store, nodes, seed);
     let (cluster, without) = run(store, &plan);
-    let role = |node: u32| Some(cluster.store(node)?.inspected(&"".into()).role);
+    let role = |node: u32| Some(cluster.store(node)?.0.inspected(&"".into()).role);
     let mut all = 0..nodes;
     let asked = all.find(|node| (role(*node) == Some(NodeRole::Leader)) == at_leader);
     let step = |number: u32| Step {

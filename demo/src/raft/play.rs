@@ -1,6 +1,7 @@
 //! The cluster of the Raft store: its leader and logs, and what clients ask of it.
 
 use sibcheck_simulator::{
+    nodes::SimulatedRegionNode,
     plans::{self, Plan, Time},
     simulation::Nanos,
     workloads::{
@@ -9,9 +10,9 @@ use sibcheck_simulator::{
     },
 };
 use sibcheck_stores::{
-    StoreName,
-    faulty::Basis,
-    raft::{Inspected, NodeRole, Raft},
+    Base, Store,
+    raft::{Inspected, NodeRole},
+    regions::Operation,
 };
 
 use crate::{
@@ -20,7 +21,7 @@ use crate::{
 };
 
 /// A cluster of the Raft store and everything that happened in it so far.
-pub type Play = SteppedCluster<Raft>;
+pub type Play = SteppedCluster<SimulatedRegionNode>;
 
 /// How long a client waits: a bit longer than a node needs to give a request up.
 const PATIENCE: Nanos = Nanos::from_millis(600);
@@ -48,7 +49,7 @@ pub enum What {
     Fill(u64),
 }
 
-impl Steppable for Raft {
+impl Steppable for SimulatedRegionNode {
     type Workload = Registers;
 
     const READ: plans::Act = plans::Act::Registers(Act::Read);
@@ -60,14 +61,14 @@ impl Steppable for Raft {
     }
 }
 
-impl SteppedCluster<Raft> {
+impl SteppedCluster<SimulatedRegionNode> {
     /// Starts a cluster of `nodes` nodes. The seed determines the latencies.
     ///
     /// # Errors
     ///
     /// When the store has no leader.
-    pub fn new(store: StoreName, nodes: u32, seed: u64) -> Result<Self, Refusal> {
-        if store.basis() != Basis::Raft || store.takes_transactions() {
+    pub fn new(store: Store, nodes: u32, seed: u64) -> Result<Self, Refusal> {
+        if !matches!(store.base(), Base::Raft(_)) {
             return Err(Refusal::Store(store));
         }
         // All messages take nearly the same time, so that one can watch an entry on its way.
@@ -84,8 +85,8 @@ impl SteppedCluster<Raft> {
     }
 
     /// What each node knows of the log and of a key, `None` for a node that is down.
-    pub fn inspected(&self, key: &str) -> Vec<Option<Inspected>> {
-        self.map_nodes(|node| node.inspected(&key.into()))
+    pub fn inspected(&self, key: &str) -> Vec<Option<Inspected<Operation>>> {
+        self.map_nodes(|node| node.0.inspected(&key.into()))
     }
 
     /// The node that leads in the latest term, if any node leads.
@@ -108,7 +109,7 @@ impl SteppedCluster<Raft> {
         key: &str,
         via: Option<u32>,
         (what, waits): (&What, bool),
-    ) -> Result<Asked<ObjectOf<Raft>>, Refusal> {
+    ) -> Result<Asked<ObjectOf<SimulatedRegionNode>>, Refusal> {
         let waits = waits || matches!(what, What::Fill(_));
         self.send(client, key, via, waits, |plan| acts(plan, what))
     }

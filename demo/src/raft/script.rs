@@ -5,10 +5,14 @@
 //! of the play tell where an entry is after some milliseconds.
 
 use sibcheck_checkers_core::{Outcome, history::Status, registers::history::Action};
-use sibcheck_simulator::{nodes::node_name, simulation::Nanos};
+use sibcheck_simulator::{
+    nodes::{SimulatedRegionNode, node_name},
+    simulation::Nanos,
+};
 use sibcheck_stores::{
-    StoreName,
-    raft::{Inspected, NodeRole, Raft, Reads},
+    Base,
+    raft::{Inspected, NodeRole, Reads},
+    regions::Operation,
 };
 
 use crate::{
@@ -38,10 +42,10 @@ pub fn play_script(play: Play, width: usize) -> Result<(String, Outcome), Wrong>
     }
     let store = play.store();
     let mut narrator = Narrator::new(play, &format!("demo --store {store} --interactive"), width);
-    if let Some(flaw) = store.flaw() {
+    if store.bug().is_some() {
         narrator.say(&format!(
             "This store has a planted bug: {}. So not everything happens as explained.",
-            flaw.summary()
+            store.summary()
         ));
     }
     elected(&mut narrator)?;
@@ -50,14 +54,14 @@ pub fn play_script(play: Play, width: usize) -> Result<(String, Outcome), Wrong>
     cut_off(&mut narrator)?;
     far_behind(&mut narrator)?;
     costs(&mut narrator)?;
-    if store.flaw().is_none() {
+    if store.bug().is_none() {
         transactions(&mut narrator, width);
     }
     verdict(narrator)
 }
 
 /// Plays the scenes of transactions and regions, each on a new cluster.
-fn transactions(narrator: &mut Narrator<Raft>, width: usize) {
+fn transactions(narrator: &mut Narrator<SimulatedRegionNode>, width: usize) {
     let nodes = narrator.session.play().nodes();
     for scene in &SCENES {
         narrator.scene(&format!(
@@ -76,7 +80,7 @@ struct Cast {
 }
 
 impl Cast {
-    fn of(narrator: &Narrator<Raft>) -> Self {
+    fn of(narrator: &Narrator<SimulatedRegionNode>) -> Self {
         let play = narrator.session.play();
         let leader = play.leader().unwrap_or(0);
         let others = (0..play.nodes()).filter(|node| *node != leader);
@@ -102,7 +106,7 @@ impl Cast {
 }
 
 /// Whether one of these nodes leads the others, and all have the same committed log.
-fn agree(nodes: &[Inspected]) -> bool {
+fn agree(nodes: &[Inspected<Operation>]) -> bool {
     let leaders = nodes.iter().filter(|node| node.role == NodeRole::Leader);
     let [leader] = leaders.collect::<Vec<_>>()[..] else {
         return false;
@@ -116,7 +120,7 @@ fn agree(nodes: &[Inspected]) -> bool {
 }
 
 /// The command that lets time pass until these nodes agree on a leader and on the log.
-fn until_agreed(narrator: &Narrator<Raft>, nodes: &[u32]) -> String {
+fn until_agreed(narrator: &Narrator<SimulatedRegionNode>, nodes: &[u32]) -> String {
     let play = narrator.session.play();
     let mut steps = (STEP_MS..=LONGEST_MS).step_by(usize::try_from(STEP_MS).unwrap_or(1));
     let agreed = steps.find(|ms| {
@@ -124,7 +128,7 @@ fn until_agreed(narrator: &Narrator<Raft>, nodes: &[u32]) -> String {
         let nodes = nodes.iter().filter_map(|node| then.store(*node));
         agree(
             &nodes
-                .map(|node| node.inspected(&"".into()))
+                .map(|node| node.0.inspected(&"".into()))
                 .collect::<Vec<_>>(),
         )
     });
@@ -133,12 +137,12 @@ fn until_agreed(narrator: &Narrator<Raft>, nodes: &[u32]) -> String {
 }
 
 /// The command that lets time pass until all nodes agree.
-fn until_all_agreed(narrator: &Narrator<Raft>) -> String {
+fn until_all_agreed(narrator: &Narrator<SimulatedRegionNode>) -> String {
     let all: Vec<u32> = (0..narrator.session.play().nodes()).collect();
     until_agreed(narrator, &all)
 }
 
-fn elected(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
+fn elected(narrator: &mut Narrator<SimulatedRegionNode>) -> Result<(), Wrong> {
     narrator.scene("An election");
     narrator.say(
         "All nodes apply the same requests in the same order: that of a log, of which each node has a copy. \
@@ -154,7 +158,7 @@ fn elected(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
     Ok(())
 }
 
-fn written(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
+fn written(narrator: &mut Narrator<SimulatedRegionNode>) -> Result<(), Wrong> {
     let cast = Cast::of(narrator);
     let follower = cast.follower();
     narrator.scene("A write, and its way through the log");
@@ -174,9 +178,9 @@ fn written(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
          the leader apply the write and respond. The others hear of it with the next heartbeat.",
     );
     narrator.commands(&["step 30", "log", "read cart as bob"])?;
-    narrator.say(match narrator.session.play().store() {
-        StoreName::Raft(Reads::Log) => "In this store a read is an entry of the log, too.",
-        StoreName::Raft(Reads::Lease) => {
+    narrator.say(match narrator.session.play().store().base() {
+        Base::Raft(Reads::Log) => "In this store a read is an entry of the log, too.",
+        Base::Raft(Reads::Lease) => {
             "A read is not a log entry. The leader first asks the others whether they still follow it. Then it \
              answers reads by itself for 50 ms, since the others elect nobody else in that time."
         }
@@ -188,7 +192,7 @@ fn written(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
     Ok(())
 }
 
-fn carried_out_once(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
+fn carried_out_once(narrator: &mut Narrator<SimulatedRegionNode>) -> Result<(), Wrong> {
     let cast = Cast::of(narrator);
     let (leader, follower) = (cast.leader(), cast.follower());
     narrator.scene("The leader dies, and a request is sent again");
@@ -237,7 +241,7 @@ fn what_became_of_the_copy(play: &Play, asked: &str) -> String {
     )
 }
 
-fn cut_off(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
+fn cut_off(narrator: &mut Narrator<SimulatedRegionNode>) -> Result<(), Wrong> {
     let cast = Cast::of(narrator);
     let old = cast.leader();
     narrator.scene("A leader that does not know that it was replaced");
@@ -273,7 +277,7 @@ fn cut_off(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
     narrator.commands(&[&wait, "nodes cart"])
 }
 
-fn far_behind(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
+fn far_behind(narrator: &mut Narrator<SimulatedRegionNode>) -> Result<(), Wrong> {
     let cast = Cast::of(narrator);
     let late = cast.last();
     narrator.scene("A node that is far behind, and a snapshot");
@@ -291,7 +295,7 @@ fn far_behind(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
     narrator.commands(&[&wait, "nodes visits"])
 }
 
-fn costs(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
+fn costs(narrator: &mut Narrator<SimulatedRegionNode>) -> Result<(), Wrong> {
     narrator.scene("What a read costs");
     narrator.say(
         "The leader can ask the others whether they still follow it (index), make the read an entry of the log (log), or \
@@ -306,8 +310,8 @@ fn costs(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
     Ok(())
 }
 
-fn verdict(narrator: Narrator<Raft>) -> Result<(String, Outcome), Wrong> {
-    let other = if narrator.session.play().store().flaw().is_some() {
+fn verdict(narrator: Narrator<SimulatedRegionNode>) -> Result<(String, Outcome), Wrong> {
+    let other = if narrator.session.play().store().bug().is_some() {
         ("demo --store raft", "for this demo without the bug")
     } else {
         (

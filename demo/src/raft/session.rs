@@ -1,6 +1,6 @@
 //! Runs the commands for the Raft store.
 
-use sibcheck_stores::raft::Raft;
+use sibcheck_simulator::nodes::SimulatedRegionNode;
 
 use crate::{
     line::{NoCommand, Usage},
@@ -20,7 +20,7 @@ const REQUESTS: &str = "After write, read, cas, delete or fill you can add via N
      first one that is up, and as NAME, to ask as another client. With nowait, which fill does not take, no time passes: \
      the answer is shown when it comes. Put quotes around words with spaces.";
 
-impl Playable for Raft {
+impl Playable for SimulatedRegionNode {
     type Command = Command;
 
     const COMMANDS: &'static [Usage] = &COMMANDS;

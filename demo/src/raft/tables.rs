@@ -8,6 +8,7 @@ use sibcheck_simulator::nodes::node_name;
 use sibcheck_stores::{
     RegisterAct,
     raft::{Inspected, NodeRole, identity, log::Entry, state},
+    regions::Operation,
 };
 
 use crate::{
@@ -62,7 +63,7 @@ pub(super) fn nodes(play: &Play, key: Option<&str>, width: usize) -> String {
 }
 
 /// What a node does in its term.
-fn role(found: &Inspected) -> String {
+fn role(found: &Inspected<Operation>) -> String {
     match (found.role, found.leader) {
         (NodeRole::Leader, _) => "leads".to_owned(),
         (NodeRole::Candidate, _) => "candidate".to_owned(),
@@ -103,7 +104,7 @@ impl Mark {
     }
 
     /// What a node has of the entry with this index and term.
-    fn of(found: Option<&Inspected>, index: u64, term: u64) -> Self {
+    fn of(found: Option<&Inspected<Operation>>, index: u64, term: u64) -> Self {
         let Some(found) = found else {
             return Self::Down;
         };
@@ -210,7 +211,7 @@ impl Table {
 }
 
 /// What an entry does.
-fn content(found: &Inspected, index: u64, entry: &Entry) -> String {
+fn content(found: &Inspected<Operation>, index: u64, entry: &Entry<Operation>) -> String {
     let state::Command::Act {
         request, key, act, ..
     } = &entry.command
@@ -218,12 +219,12 @@ fn content(found: &Inspected, index: u64, entry: &Entry) -> String {
         return "no-op: its leader begins the term".to_owned();
     };
     let key = shown::key(key.as_str());
-    let what = match act {
-        RegisterAct::Write(value) => format!("write {key} {}", shown_value(value)),
-        RegisterAct::CompareAndSet { from, to } => {
+    let what = match act.on_register() {
+        Some(RegisterAct::Write(value)) => format!("write {key} {}", shown_value(value)),
+        Some(RegisterAct::CompareAndSet { from, to }) => {
             format!("cas {key} {} {}", shown_value(from), shown_value(to))
         }
-        RegisterAct::Delete => format!("delete {key}"),
+        Some(RegisterAct::Delete) => format!("delete {key}"),
         // Clients of the demo ask for nothing else.
         _ => format!("read {key}"),
     };
@@ -234,9 +235,13 @@ fn content(found: &Inspected, index: u64, entry: &Entry) -> String {
 }
 
 /// The index of an earlier entry with the same request.
-fn original(found: &Inspected, index: u64, request: &identity::RequestKey) -> Option<u64> {
+fn original(
+    found: &Inspected<Operation>,
+    index: u64,
+    request: &identity::RequestKey,
+) -> Option<u64> {
     let mut before = (found.snapshot.index + 1..index).zip(&found.entries);
-    let same = |entry: &Entry| matches!(&entry.command, state::Command::Act { request: other, .. } if other == request);
+    let same = |entry: &Entry<Operation>| matches!(&entry.command, state::Command::Act { request: other, .. } if other == request);
     before
         .find(|(_, entry)| same(entry))
         .map(|(first, _)| first)

@@ -2,8 +2,10 @@
 
 use sibcheck_checkers_core::{history::Status, registers::history::Action, shown};
 use sibcheck_reports::words::count;
-use sibcheck_simulator::{nodes::node_name, simulation::Nanos};
-use sibcheck_stores::raft::Raft;
+use sibcheck_simulator::{
+    nodes::{SimulatedRegionNode, node_name},
+    simulation::Nanos,
+};
 
 use crate::{
     cluster::{Asked, ObjectOf, OperationOf, shown_value},
@@ -13,10 +15,14 @@ use crate::{
 use super::play::Play;
 
 /// An operation on a register.
-type Operation = OperationOf<Raft>;
+type Operation = OperationOf<SimulatedRegionNode>;
 
 /// A client's request and its answer.
-pub(super) fn asked(play: &Play, asked: &Asked<ObjectOf<Raft>>, width: usize) -> String {
+pub(super) fn asked(
+    play: &Play,
+    asked: &Asked<ObjectOf<SimulatedRegionNode>>,
+    width: usize,
+) -> String {
     let place = format!("{} at {}", asked.client, node_name(asked.node));
     let mut text = match asked.operations.as_slice() {
         [] => line(&format!("{place}: does not wait for the answer"), width),

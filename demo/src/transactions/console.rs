@@ -59,7 +59,7 @@ impl Console {
 
     /// The same for the store without a planted bug.
     pub fn correct(nodes: u32) -> Self {
-        Self::new(Store::of_transactions(), nodes)
+        Self::new(Store::OCC, nodes)
     }
 
     /// Runs a line, and returns its answer wrapped to `width` columns.

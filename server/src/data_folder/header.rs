@@ -9,9 +9,8 @@ use std::{
 use serde::{Deserialize, Serialize};
 use sibcheck_clocks::Actor;
 use sibcheck_stores::{
-    Store,
+    Base, Store,
     dynamo::{Detector, Quorums},
-    faulty::Basis,
 };
 
 use super::{FolderFault, HEADER, printable};
@@ -132,9 +131,10 @@ fn same(what: &'static str, theirs: &str, ours: &str) -> Result<(), FolderFault>
 }
 
 fn kind(store: Store) -> String {
-    match (store.bug(), store.profile().basis()) {
-        (None, Basis::Dynamo) => "dynamo".to_owned(),
-        (None, Basis::Raft) => "raft".to_owned(),
+    match (store.breaks(), store.base()) {
+        (None, base @ (Base::Dynamo(_) | Base::Raft(_) | Base::RaftTransactions)) => {
+            base.family().to_owned()
+        }
         _ => store.to_string(),
     }
 }
@@ -143,7 +143,7 @@ fn quorums(store: Store) -> Option<String> {
     // The same data serves with any failure detector.
     let quorums = Quorums {
         detector: Detector::default(),
-        ..store.profile().quorums()
+        ..store.quorums()
     };
-    (store.profile().basis() == Basis::Dynamo).then(|| quorums.to_string())
+    matches!(store.base(), Base::Dynamo(_)).then(|| quorums.to_string())
 }

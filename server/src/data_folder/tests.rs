@@ -2,7 +2,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use sibcheck_stores::Storage;
 
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use super::*;
 
@@ -29,7 +29,7 @@ impl Scratch {
     }
 
     fn take(&self) -> Result<DataFolder, FolderError> {
-        DataFolder::take(&self.0, STORE)
+        DataFolder::lock(&self.0, STORE)
     }
 
     fn open(&self) -> Result<Records<String, u32>, FolderError> {
@@ -50,13 +50,13 @@ impl Drop for Scratch {
     }
 }
 
-const STORE: StoreName = StoreName::Dotted;
+const STORE: Store = Store::DOTTED;
 
 fn cluster(nodes: u32) -> Vec<Actor> {
     (1..=nodes).map(|node| format!("n{node}").into()).collect()
 }
 
-fn dynamo(quorums: &str) -> StoreName {
+fn dynamo(quorums: &str) -> Store {
     format!("dynamo:{quorums}").parse().unwrap()
 }
 
@@ -99,7 +99,7 @@ fn a_folder_of_another_is_refused_and_stays_as_it_is() {
     let scratch = Scratch::new();
     let store = dynamo("3-2-2");
     let open = |store, name: &str, cluster: &[Actor]| {
-        let folder = DataFolder::take(&scratch.0, store)?;
+        let folder = DataFolder::lock(&scratch.0, store)?;
         let records = folder.open::<String, u32>(&name.into(), cluster, 7)?;
         assert_eq!(records.disk(), 7);
         Ok::<_, FolderError>(())
@@ -110,7 +110,7 @@ fn a_folder_of_another_is_refused_and_stays_as_it_is() {
     turned.swap(0, 1);
     let blank = [Actor::from("n1"), "n2 n3".into()];
     for (store, name, cluster, told) in [
-        (StoreName::Dotted, "n1", cluster(3), "the store dynamo"),
+        (Store::DOTTED, "n1", cluster(3), "the store dynamo"),
         (dynamo("3-1-1"), "n1", cluster(3), "the quorums 3-2-2"),
         (
             "faulty:counter-lost".parse().unwrap(),

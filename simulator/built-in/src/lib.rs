@@ -9,12 +9,12 @@ pub use region_cluster::RegionCluster;
 
 use sibcheck_checkers_core::{calls, registers};
 use sibcheck_simulator::{
-    nodes::SimulatedRegionNode,
+    nodes::{SimulatedRegionNode, StoreUnderTest},
     plans::Plan,
     runner::{Behaviours, Recorded, drive_store, explore_store},
     workloads::{Calls, Registers, Siblings, siblings::TaggedValue},
 };
-use sibcheck_stores::{Store, with_store};
+use sibcheck_stores::with_store;
 use transaction_store::TransactionStore;
 
 /// A run of any workload.
@@ -31,16 +31,16 @@ pub enum AnyRecorded {
 /// Calls a function of the runner with the workload and the node type of a store.
 macro_rules! drive {
     ($store:ident, $drive:ident $arguments:tt) => {
-        if $store.isolation().is_some() {
+        if $store.store.isolation().is_some() {
             let (recorded, more) = $drive::<Calls, TransactionStore> $arguments;
             (AnyRecorded::Transactions(recorded), more)
         } else {
-            with_store!($store.profile(),
+            with_store!($store.store,
                 siblings Node => {
                     let (recorded, more) = $drive::<Siblings, Node<TaggedValue>> $arguments;
                     (AnyRecorded::Siblings(recorded), more)
                 },
-                registers => if $store.profile().takes_transactions() {
+                registers => if $store.store.takes_transactions() {
                     let (recorded, more) = $drive::<Calls, SimulatedRegionNode> $arguments;
                     (AnyRecorded::Transactions(recorded), more)
                 } else {
@@ -53,11 +53,11 @@ macro_rules! drive {
 }
 
 /// Runs a plan on a built-in store. If `traced`, the text has one JSON object per message; otherwise it is empty.
-pub fn run_store(store: Store, plan: &Plan, traced: bool) -> (AnyRecorded, String) {
+pub fn run_store(store: StoreUnderTest, plan: &Plan, traced: bool) -> (AnyRecorded, String) {
     drive!(store, drive_store(store, plan, traced))
 }
 
 /// Runs a plan on a built-in store, and returns the behaviours of its nodes.
-pub fn explore(store: Store, plan: &Plan) -> (AnyRecorded, Behaviours) {
+pub fn explore(store: StoreUnderTest, plan: &Plan) -> (AnyRecorded, Behaviours) {
     drive!(store, explore_store(store, plan))
 }

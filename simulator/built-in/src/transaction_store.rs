@@ -147,9 +147,16 @@ impl StoreNode for TransactionStore {
     type Place = u64;
     type Record = Vec<(Key, Json)>;
 
-    fn build(store: Store, _: Setting) -> Self {
+    fn build(store: Store, setting: Setting) -> Self {
         Self {
             isolation: store.isolation().unwrap_or(Isolation::Serializable),
+            ..Self::create(setting)
+        }
+    }
+
+    fn create(_: Setting) -> Self {
+        Self {
+            isolation: Isolation::Serializable,
             versions: BTreeMap::new(),
             last_commit: 0,
             locked: BTreeSet::new(),

@@ -265,16 +265,20 @@ mod tests {
     use crate::{Purpose, Subject};
     use sibcheck_built_in::{AnyRecorded, run_store};
     use sibcheck_simulator::{
+        nodes::StoreUnderTest,
         plans::{SeededChoices, Shape, demands, generate},
         workloads::{Dialect, Siblings},
     };
-    use sibcheck_stores::{Store, StoreName, faulty::Flaw};
+    use sibcheck_stores::Store;
 
     #[test]
     fn a_run_on_a_busy_machine_is_unknown_unless_it_has_a_violation() {
         for (store, outcome) in [
-            (StoreName::Dotted, Outcome::Unknown),
-            (StoreName::Faulty(Flaw::LastWriterWins), Outcome::Violated),
+            (Store::DOTTED, Outcome::Unknown),
+            (
+                "faulty:last-writer-wins".parse().unwrap(),
+                Outcome::Violated,
+            ),
         ] {
             let shape = Shape::new(store);
             let plan = generate(&shape, &mut SeededChoices::new(1), String::new());
@@ -301,7 +305,10 @@ mod tests {
                 program: None,
                 ..demand.plan.clone()
             };
-            let checked = store.run(&plan, Purpose::Shrink).unwrap().judged;
+            let checked = StoreUnderTest::from(store)
+                .run(&plan, Purpose::Shrink)
+                .unwrap()
+                .judged;
             let denied = demand.denied(&*checked.told).is_some();
             if denied || checked.told.outcome() == Outcome::Violated {
                 unmet.push(demand.what);

@@ -2,6 +2,7 @@
 
 use sibcheck_built_in::{AnyRecorded, explore, run_store};
 use sibcheck_simulator::{
+    nodes::StoreUnderTest,
     plans::{Plan, Shape},
     runner::Behaviours,
     workloads::{Calls, Registers, Siblings},
@@ -12,7 +13,7 @@ use super::{CheckedRun, Observed, Purpose, RunError, Subject, check_run};
 
 /// Runs a plan on a store and checks the history. The trace is empty unless `traced`.
 fn run_and_check(
-    store: Store,
+    store: StoreUnderTest,
     plan: &Plan,
     traced: bool,
 ) -> Result<(CheckedRun, String), RunError> {
@@ -28,21 +29,22 @@ fn check(plan: &Plan, recorded: AnyRecorded) -> Result<CheckedRun, RunError> {
     }
 }
 
-impl Subject for Store {
+impl Subject for StoreUnderTest {
     type Shown = ();
     const IS_DETERMINISTIC: bool = true;
 
     fn name(&self) -> String {
-        self.to_string()
+        self.store.to_string()
     }
 
     fn built_in(&self) -> Option<Store> {
-        Some(*self)
+        Some(self.store)
     }
 
     fn command_of_run(&self, seed: u64, shape: &Shape) -> String {
         format!(
-            "sibcheck check --store {self} --seed {seed} --runs 1{}",
+            "sibcheck check --store {} --seed {seed} --runs 1{}",
+            self.store,
             shape.flags()
         )
     }

@@ -11,7 +11,7 @@ use sibcheck_stores::{
 };
 
 use crate::{
-    plans::Plan,
+    plans::{Plan, PlanFile},
     simulation::{Address, Death, Disk, FaultRules, Nanos, NodeClock, Purpose, Random},
     workloads::{Request, Workload},
 };
@@ -37,6 +37,34 @@ pub enum Packet<W: Workload, A, M> {
 /// The packets of a store's nodes.
 type PacketOf<W, N> = Packet<W, <N as StoreNode>::Answer, <N as StoreNode>::Message>;
 
+/// A built-in store with what its runs demand of it.
+#[derive(Clone, Copy, Debug)]
+pub struct StoreUnderTest {
+    /// The store.
+    pub store: Store,
+    /// Whether its runs end with the check that it serves again.
+    pub checks_recovery: bool,
+}
+
+impl StoreUnderTest {
+    /// A store as it was tested when a plan was saved.
+    pub const fn for_replay(store: Store, file: &PlanFile) -> Self {
+        Self {
+            store,
+            checks_recovery: file.setup.checks_recovery,
+        }
+    }
+}
+
+impl From<Store> for StoreUnderTest {
+    fn from(store: Store) -> Self {
+        Self {
+            store,
+            checks_recovery: false,
+        }
+    }
+}
+
 /// The nodes of one run of a store, each with its disk.
 pub struct InProcess<W: Workload, N: Serves<W>> {
     store: Store,
@@ -49,6 +77,8 @@ pub struct InProcess<W: Workload, N: Serves<W>> {
     recorder: N::Recorder,
     /// Whether clients retry a request after a timeout.
     clients_retry: bool,
+    /// Whether the run ends with the check that the nodes serve again.
+    pub(crate) checks_recovery: bool,
     /// Decides how much of a torn batch survives.
     torn_write_random: Random,
     /// How often mechanisms were used by earlier incarnations of the nodes.
@@ -117,6 +147,7 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
             requesters: Vec::new(),
             recorder: N::recorder(plan),
             clients_retry: false,
+            checks_recovery: false,
             torn_write_random: Random::new(plan.network.seed, Purpose::Storage),
             past_situations: Vec::new(),
             past_load: Load::default(),
@@ -348,7 +379,7 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
 
     fn fault_rules(&self) -> FaultRules {
         FaultRules {
-            checks_recovery: self.store.checks_recovery(),
+            checks_recovery: self.checks_recovery,
             ..FaultRules::default()
         }
     }

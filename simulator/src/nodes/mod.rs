@@ -11,7 +11,7 @@ mod state_log;
 pub mod store_messages;
 
 pub use extra_faults::{DiskEvent, ExtraRequest};
-pub use in_process::{InProcess, Packet, node_name};
+pub use in_process::{InProcess, Packet, StoreUnderTest, node_name};
 pub use region_node::SimulatedRegionNode;
 pub use serves::Serves;
 pub use state_log::StateChange;

@@ -22,7 +22,7 @@ use crate::{
 
 /// A [`RegionNode`]. Rust cannot tell a type of another crate from those that serve registers by the blanket implementation.
 #[derive(Debug)]
-pub struct SimulatedRegionNode(RegionNode);
+pub struct SimulatedRegionNode(pub RegionNode);
 
 impl StoreNode for SimulatedRegionNode {
     type Request = regions::Request;
@@ -32,6 +32,10 @@ impl StoreNode for SimulatedRegionNode {
     type Record = regions::GroupRecord;
 
     const BATCHES_TEAR: bool = RegionNode::BATCHES_TEAR;
+
+    fn create(setting: Setting) -> Self {
+        Self(RegionNode::create(setting))
+    }
 
     fn build(store: Store, setting: Setting) -> Self {
         Self(RegionNode::build(store, setting))

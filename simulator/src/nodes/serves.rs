@@ -2,7 +2,6 @@
 
 use serde_json::Value as Json;
 use sibcheck_checkers_core::{
-    calls::Model,
     history::{Read, Tombstones},
     shown,
 };
@@ -14,7 +13,7 @@ use sibcheck_stores::{
 use crate::{
     plans::Plan,
     workloads::{
-        Calls, Registers, Request, Siblings, Workload, calls, registers,
+        Registers, Request, Siblings, Workload, calls, registers,
         siblings::{Ask, ClientBehaviour, Context, RecordedValues, Reply, Reports, TaggedValue},
     },
 };
@@ -207,12 +206,6 @@ pub(super) fn register_reply(response: Answered) -> registers::Reply {
     }
 }
 
-fn transaction_request(request: Request<Calls>) -> RegisterRequest {
-    let operations = request.ask.asked.as_array().into_iter().flatten();
-    let transaction = RegisterAct::Transaction(operations.map(parse_micro_op).collect());
-    RegisterRequest::new(request.key, transaction)
-}
-
 pub(super) fn transaction_reply(response: Answered) -> calls::Reply {
     let read_value = |answer| match answer {
         RegisterAnswer::Value(value) => value.unwrap_or_default(),
@@ -236,25 +229,4 @@ pub(super) fn parse_micro_op(operation: &Json) -> (Key, RegisterAct) {
         _ => RegisterAct::Read,
     };
     (operation["key"].as_str().unwrap_or_default().into(), act)
-}
-
-impl<N> Serves<Calls> for N
-where
-    N: StoreNode<Request = RegisterRequest, Answer = Answered>,
-{
-    type Recorder = ();
-
-    fn recorder(_: &Plan) {}
-
-    fn behaviour(_: u32) -> Model {
-        Model::Transactions
-    }
-
-    fn asked(request: Request<Calls>) -> RegisterRequest {
-        transaction_request(request)
-    }
-
-    fn answered((): &mut (), response: Answered) -> calls::Reply {
-        transaction_reply(response)
-    }
 }

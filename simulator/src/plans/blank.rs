@@ -1,6 +1,6 @@
 //! Plans without operations, to be filled step by step.
 
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use crate::{
     simulation::{Nanos, NetworkPlan},
@@ -13,7 +13,7 @@ impl Plan {
     /// A plan for `nodes` nodes of a store, without operations or faults, with the claim that the store
     /// promises on that many nodes. Client timeouts and the time to settle suit the network. The plan needs
     /// at least one key before it can be run.
-    pub fn blank(store: StoreName, nodes: u32, network: NetworkPlan, origin: String) -> Self {
+    pub fn blank(store: Store, nodes: u32, network: NetworkPlan, origin: String) -> Self {
         let mut plan = Self {
             sibcheck_plan: PLAN_VERSION,
             origin,

@@ -189,7 +189,7 @@ pub fn demands(dialect: &Dialect, shape: &Shape) -> Vec<Demand> {
 
 #[cfg(test)]
 mod tests {
-    use sibcheck_stores::{Replica, StoreName, VersionedStore};
+    use sibcheck_stores::{Replica, Store, VersionedStore};
 
     use super::*;
     use crate::{
@@ -201,7 +201,7 @@ mod tests {
     fn operations_follow_each_other_unless_they_begin_at_once() {
         for demand in demands(&Dialect::Vc, &Shape::of_program(Dialect::Vc, 1)) {
             let recorded = drive_store::<Siblings, Replica<VersionedStore<TaggedValue>>>(
-                StoreName::Versioned.into(),
+                Store::VERSIONED.into(),
                 &demand.plan,
                 false,
             )

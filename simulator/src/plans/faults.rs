@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use crate::{
     choices::{Choices, narrow},
@@ -103,7 +103,7 @@ fn lost_disks(faults: &[Fault]) -> u32 {
 }
 
 /// How many disks may be lost while some nodes may have left.
-fn spare_disks(store: StoreName, nodes: u32, beside: &[Fault]) -> u32 {
+fn spare_disks(store: Store, nodes: u32, beside: &[Fault]) -> u32 {
     let left = |fault: &&Fault| fault.what.name() == FaultName::Leave;
     let left = narrow(beside.iter().filter(left).count() as u64);
     store.spare_disks(nodes.saturating_sub(left))
@@ -123,7 +123,7 @@ pub(super) fn loses_too_many_disks(smaller: &Plan, plan: &Plan) -> bool {
 /// Whether several nodes may crash together or in turn. That can reveal nothing in stores where every node is
 /// a replica of all others and keeps no other state.
 fn several_may_crash(shape: &Shape) -> bool {
-    shape.program.is_some() || shape.store.is_some_and(StoreName::has_cluster_state)
+    shape.program.is_some() || shape.store.is_some_and(Store::has_cluster_state)
 }
 
 fn during(span: Range<Nanos>, what: FaultKind) -> Fault {

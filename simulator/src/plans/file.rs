@@ -4,7 +4,7 @@ use std::{borrow::Cow, io};
 
 use serde::{Deserialize, Serialize};
 use sibcheck_base::outside;
-use sibcheck_stores::{Store, StoreName};
+use sibcheck_stores::Store;
 
 use super::{
     FILE_VERSION, NetworkKind, Plan, Setup, Step, TRANSACTIONS_VERSION, Time,
@@ -29,10 +29,9 @@ pub struct PlanFile {
 impl PlanFile {
     /// A plan for a store, or else for the subject that the plan names itself.
     pub fn new(plan: Plan, store: Option<Store>) -> Self {
-        let store = store.or(plan.store.map(Store::from));
+        let store = store.or(plan.store);
         let setup = Setup {
             client_retries: plan.has_retries(),
-            legacy_timestamps: store.is_some_and(Store::is_legacy),
             ..Setup::default()
         };
         Self { plan, store, setup }
@@ -50,7 +49,7 @@ impl PlanFile {
         }
         #[derive(Deserialize)]
         struct Nodes {
-            #[serde(default, deserialize_with = "super::as_profile::store")]
+            #[serde(default, with = "super::by_name")]
             store: Option<Store>,
             #[serde(default)]
             program: Option<Dialect>,
@@ -69,7 +68,7 @@ impl PlanFile {
                 let old: version_1::OldPlan = serde_json::from_str(text).map_err(syntax)?;
                 check("keys".into(), old.keys.into(), 1, MOST_KEYS.into())?;
                 let plan = version_1::upgraded(old);
-                let store = plan.store.map(Store::from);
+                let store = plan.store;
                 (plan, store, None)
             }
             found if (2..=FILE_VERSION.into()).contains(&found) => {
@@ -78,7 +77,7 @@ impl PlanFile {
                     program,
                     setup,
                 } = serde_json::from_str(text).map_err(syntax)?;
-                with_workload!(workload_of(store.map(Store::profile), program.as_ref()), W => {
+                with_workload!(workload_of(store, program.as_ref()), W => {
                     let WithoutSetup::<Plan<<W as Workload>::Act>>(plan) = serde_json::from_str(text).map_err(syntax)?;
                     (of_any(plan), store, setup)
                 })
@@ -86,14 +85,7 @@ impl PlanFile {
             found => return Err(PlanError::Version { found }),
         };
         let mut setup = match setup {
-            None if plan.sibcheck_plan < FILE_VERSION => Setup {
-                // A plan that is meant to pass tests the store of today.
-                legacy_timestamps: store.is_some_and(|store| {
-                    store.profile().has_registers()
-                        && (store.bug().is_some() || plan.violated.is_some())
-                }),
-                ..implied_setup(&plan)
-            },
+            None if plan.sibcheck_plan < FILE_VERSION => implied_setup(&plan),
             setup => setup.unwrap_or_default(),
         };
         #[cfg(feature = "programs")]
@@ -112,11 +104,6 @@ impl PlanFile {
                     .to_owned(),
             });
         }
-        let store = store.map(|store| {
-            store
-                .with_legacy(setup.legacy_timestamps)
-                .with_recovery_check(setup.checks_recovery)
-        });
         Ok(Self { plan, store, setup })
     }
 
@@ -191,10 +178,19 @@ fn implied_setup(plan: &Plan) -> Setup {
         node_names: value("--node-names").cloned(),
         // See `write_plan`.
         client_retries: plan.has_retries()
-            || plan.store.is_some_and(StoreName::clients_retry)
+            || plan.store.is_some_and(implies_retries)
                 && plan.sibcheck_plan != TRANSACTIONS_VERSION,
         ..Setup::default()
     }
+}
+
+/// Whether the clients of this store retry in every plan of version 1 or 2.
+fn implies_retries(store: Store) -> bool {
+    [
+        "faulty:retry-carried-out",
+        "faulty:snapshot-without-answers",
+    ]
+    .contains(&&*store.to_string())
 }
 
 /// Converts a plan for one workload into the general type.
@@ -237,7 +233,7 @@ fn of_any<A: Into<Act>>(plan: Plan<A>) -> Plan {
 /// When the writer fails.
 pub fn write_plan(plan: &Plan, mut writer: impl io::Write) -> io::Result<()> {
     let mut plan = Cow::Borrowed(plan);
-    if plan.store.is_some_and(StoreName::clients_retry) && !plan.has_retries() {
+    if plan.store.is_some_and(implies_retries) && !plan.has_retries() {
         // For these stores, versions 1 and 2 mean that clients retry.
         plan.to_mut().sibcheck_plan = TRANSACTIONS_VERSION;
     }
@@ -258,7 +254,7 @@ mod tests {
     }
 
     fn text() -> String {
-        let shape = Shape::new(StoreName::Dotted);
+        let shape = Shape::new(Store::DOTTED);
         let plan = generate(&shape, &mut SeededChoices::new(5), "a test".into());
         let mut bytes = Vec::new();
         write_plan(&plan, &mut bytes).unwrap();

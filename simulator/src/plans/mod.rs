@@ -87,7 +87,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use sibcheck_base::names::{as_text, variants};
 use sibcheck_checkers_core::{Claim, Invariant, Outcome, Promise};
-use sibcheck_stores::{Key, StoreName};
+use sibcheck_stores::{Key, Store};
 use strum::{IntoStaticStr, VariantArray};
 
 use crate::{
@@ -119,9 +119,9 @@ pub struct Plan<A = Act> {
     pub sibcheck_plan: u32,
     /// Where the plan came from: mostly the command that drew it. It has no effect on a run.
     pub origin: String,
-    /// The profile of the store in this process that the plan was made for, if any. [`PlanFile`] has the store itself.
-    #[serde(default, skip_serializing_if = "Option::is_none", with = "as_profile")]
-    pub store: Option<StoreName>,
+    /// The store in this process that the plan was made for, if any.
+    #[serde(default, skip_serializing_if = "Option::is_none", with = "by_name")]
+    pub store: Option<Store>,
     /// The dialect of the external program that the plan was made for, if any; then `store` is ignored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<Dialect>,
@@ -380,10 +380,7 @@ impl Step {
 }
 
 /// The dialect of a program's transactions, or that of a store in this process.
-fn transactions_of(
-    store: Option<StoreName>,
-    program: Option<&Dialect>,
-) -> Option<TransactionOptions> {
+fn transactions_of(store: Option<Store>, program: Option<&Dialect>) -> Option<TransactionOptions> {
     let of_store = store.filter(|store| store.takes_transactions());
     program.map_or(
         of_store.map(|_| TransactionOptions::of(Messages::Execute)),
@@ -392,12 +389,12 @@ fn transactions_of(
 }
 
 /// The version of new plans for a store or a program.
-fn version_of(store: Option<StoreName>, program: Option<&Dialect>) -> u32 {
+fn version_of(store: Option<Store>, program: Option<&Dialect>) -> u32 {
     transactions_of(store, program).map_or(PLAN_VERSION, |_| TRANSACTIONS_VERSION)
 }
 
 /// The workload of a program's dialect, or that of a store in this process.
-fn workload_of(store: Option<StoreName>, program: Option<&Dialect>) -> WorkloadName {
+fn workload_of(store: Option<Store>, program: Option<&Dialect>) -> WorkloadName {
     match (program, store) {
         (Some(dialect), _) => dialect.workload(),
         (None, Some(store)) if store.takes_transactions() => WorkloadName::Calls,
@@ -406,18 +403,14 @@ fn workload_of(store: Option<StoreName>, program: Option<&Dialect>) -> WorkloadN
     }
 }
 
-/// Serializes the profile of a store by name. The name of any store is read as that of its profile.
-mod as_profile {
+/// Serializes a store by its name.
+mod by_name {
     use serde::{Deserialize, Deserializer, Serializer, de::Error};
-    use sibcheck_stores::{Store, StoreName};
+    use sibcheck_stores::Store;
 
-    #[expect(
-        clippy::ref_option,
-        clippy::trivially_copy_pass_by_ref,
-        reason = "the signature that serde calls"
-    )]
+    #[expect(clippy::ref_option, reason = "the signature that serde calls")]
     pub(super) fn serialize<S: Serializer>(
-        value: &Option<StoreName>,
+        value: &Option<Store>,
         serializer: S,
     ) -> Result<S::Ok, S::Error> {
         match value {
@@ -427,12 +420,6 @@ mod as_profile {
     }
 
     pub(super) fn deserialize<'de, D: Deserializer<'de>>(
-        deserializer: D,
-    ) -> Result<Option<StoreName>, D::Error> {
-        Ok(store(deserializer)?.map(Store::profile))
-    }
-
-    pub(super) fn store<'de, D: Deserializer<'de>>(
         deserializer: D,
     ) -> Result<Option<Store>, D::Error> {
         let name = Option::<String>::deserialize(deserializer)?;

@@ -29,9 +29,9 @@ pub struct Setup {
     /// Whether the clients of a built-in store retry at another node after a timeout.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) client_retries: bool,
-    /// Whether the store `raft` orders its writes as it did for plans up to version 4.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub legacy_timestamps: bool,
+    /// Old files may have this key. It has no effect.
+    #[serde(skip_serializing, deserialize_with = "ignored")]
+    pub(super) legacy_timestamps: (),
     /// Whether the seed preempts the threads of a program.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub preempts_threads: bool,
@@ -65,6 +65,10 @@ pub struct Setup {
     /// The pattern that the saved run has violated. A replay passes if it tests this one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub violated_pattern: Option<LogPattern>,
+}
+
+fn ignored<'de, D: Deserializer<'de>>(deserializer: D) -> Result<(), D::Error> {
+    IgnoredAny::deserialize(deserializer).map(drop)
 }
 
 impl Setup {

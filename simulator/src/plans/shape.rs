@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use sibcheck_checkers_core::Claim;
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use crate::{
     simulation::{Distribution, FaultName, Nanos},
@@ -12,14 +12,14 @@ use crate::{
     },
 };
 
-use super::{Flags, Kinds, Time, as_profile, as_text, workload_of};
+use super::{Flags, Kinds, Time, as_text, workload_of};
 
 /// The bounds within which plans are drawn.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shape {
     /// The store to run in this process, unless there is a program. A store that takes the plans of programs has both.
-    #[serde(with = "as_profile")]
-    pub store: Option<StoreName>,
+    #[serde(with = "by_base")]
+    pub store: Option<Store>,
     /// The dialect of the external program to run, if there is one. Plans contain only what the dialect can
     /// express.
     pub program: Option<Dialect>,
@@ -81,11 +81,7 @@ pub struct Conditions {
 }
 
 /// The claims by which a store or a program can be judged, the usual one first.
-pub(super) fn claims(
-    store: Option<StoreName>,
-    program: Option<&Dialect>,
-    nodes: u32,
-) -> Vec<Claim> {
+pub(super) fn claims(store: Option<Store>, program: Option<&Dialect>, nodes: u32) -> Vec<Claim> {
     match program {
         Some(dialect) => dialect.claims(nodes),
         None => with_workload!(workload_of(store, program), W => W::claims(nodes)),
@@ -93,7 +89,7 @@ pub(super) fn claims(
 }
 
 /// What a store promises, or a program of which nothing else is said.
-fn promised(store: Option<StoreName>, program: Option<&Dialect>, nodes: u32) -> Claim {
+fn promised(store: Option<Store>, program: Option<&Dialect>, nodes: u32) -> Claim {
     if let (Some(store), None) = (store, program) {
         return store.claim(nodes);
     }
@@ -115,12 +111,12 @@ impl Shape {
 
     /// The default bounds for a store: its default number of nodes, the usual faults, and the claim that it
     /// promises.
-    pub fn new(store: StoreName) -> Self {
+    pub fn new(store: Store) -> Self {
         Self::with_nodes(store, store.nodes())
     }
 
     /// The default bounds for a store on `nodes` nodes.
-    pub fn with_nodes(store: StoreName, nodes: u32) -> Self {
+    pub fn with_nodes(store: Store, nodes: u32) -> Self {
         Self::usual(Some(store), None, nodes)
     }
 
@@ -129,20 +125,20 @@ impl Shape {
         Self::usual(None, Some(dialect), nodes)
     }
 
-    fn usual(store: Option<StoreName>, program: Option<Dialect>, nodes: u32) -> Self {
+    fn usual(store: Option<Store>, program: Option<Dialect>, nodes: u32) -> Self {
         Self {
             claim: promised(store, program.as_ref(), nodes),
             store,
             program,
             time: Time::Lockstep,
-            period: store.and_then(StoreName::period),
+            period: store.and_then(Store::period),
             recovery: store.and_then(|store| store.recovery(nodes)),
             agrees_first: false,
             replica_monotonic: false,
             nodes,
             clients: Self::CLIENTS,
-            keys: store.map_or(Self::KEYS, StoreName::keys),
-            operations: store.map_or(Self::OPERATIONS, StoreName::operations),
+            keys: store.map_or(Self::KEYS, Store::keys),
+            operations: store.map_or(Self::OPERATIONS, Store::operations),
             groups: 1,
             faults: Self::usual_faults(store, nodes),
             bursts: false,
@@ -201,7 +197,7 @@ impl Shape {
 
     /// The default kinds of fault for `nodes` nodes. Kinds that need a request are left out, except those that
     /// the store is designed for.
-    pub fn usual_faults(store: Option<StoreName>, nodes: u32) -> Vec<FaultName> {
+    pub fn usual_faults(store: Option<Store>, nodes: u32) -> Vec<FaultName> {
         let possible = |fault: &FaultName| {
             let peers = nodes > 1 || !fault.needs_peers();
             let known = store.is_some_and(|store| store.survives(*fault, nodes));
@@ -242,7 +238,7 @@ impl Shape {
         let (usual, conditions) = (self.defaults(), self.conditions);
         // The size, the nodes, the values and the time of a program would otherwise be probed again.
         let is_program = self.program.is_some() && self.store.is_none();
-        let nodes = self.store.map_or(Self::NODES, StoreName::nodes);
+        let nodes = self.store.map_or(Self::NODES, Store::nodes);
         let faults: Vec<_> = self.faults.iter().map(|fault| fault.name()).collect();
         let faults = if faults.is_empty() {
             "none".to_owned()
@@ -299,5 +295,27 @@ impl Shape {
             .switch("bursts", self.bursts)
             .switch("mix-contexts", conditions.mixes_contexts)
             .switch("replica-monotonic", self.replica_monotonic)
+    }
+}
+
+/// Serializes a store by the name of its base, which alone decides the bounds. Plan pools are named by a hash of this text.
+mod by_base {
+    use serde::{Deserializer, Serializer};
+    use sibcheck_stores::Store;
+
+    use crate::plans::by_name;
+
+    #[expect(clippy::ref_option, reason = "the signature that serde calls")]
+    pub(super) fn serialize<S: Serializer>(
+        value: &Option<Store>,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        by_name::serialize(&value.map(|store| store.base().into()), serializer)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Option<Store>, D::Error> {
+        Ok(by_name::deserialize(deserializer)?.map(|store| store.base().into()))
     }
 }

@@ -5,7 +5,7 @@
 //! seeds, six have a prescribed behaviour each and two are free; in stores that forget tombstones, these two
 //! have many deletes. The stratum follows from the run's own seed, so the seed alone repeats the run.
 
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use crate::{
     simulation::{Latency, Nanos, NetworkPlan},
@@ -69,7 +69,7 @@ impl Stratum {
             4 if suits(ClientProfile::Alike) => Self::Alike,
             5 if suits(ClientProfile::Deleting) => Self::Deleting,
             // These stores remove tombstones, and might do so too early.
-            6 | 7 if shape.store.is_some_and(StoreName::members_change) => Self::Emptying,
+            6 | 7 if shape.store.is_some_and(Store::members_change) => Self::Emptying,
             _ => Self::Free,
         }
     }

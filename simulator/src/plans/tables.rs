@@ -85,11 +85,11 @@ mod tests {
 
     use super::super::{SeededChoices, Shape, generate};
     use crate::workloads::siblings::Act;
-    use sibcheck_stores::StoreName;
+    use sibcheck_stores::Store;
 
     #[test]
     fn what_is_not_used_is_dropped_and_the_rest_keeps_its_meaning() {
-        let shape = Shape::new(StoreName::Dotted);
+        let shape = Shape::new(Store::DOTTED);
         let mut plan = generate(&shape, &mut SeededChoices::new(1), String::new());
         plan.keys = vec!["a".into(), "b".into(), "c".into()];
         plan.values = vec![json!(0), json!([1]), json!("2"), json!(null)];

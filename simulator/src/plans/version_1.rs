@@ -10,7 +10,7 @@ use compact_str::format_compact;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use sibcheck_checkers_core::Claim;
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use crate::{
     simulation::{Fault, Nanos, NetworkPlan},
@@ -29,7 +29,7 @@ pub(super) struct OldPlan {
     _version: u32,
     origin: String,
     #[serde(with = "as_text")]
-    store: StoreName,
+    store: Store,
     program: Option<Dialect>,
     #[serde(default, with = "as_text")]
     time: Time,

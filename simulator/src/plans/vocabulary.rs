@@ -493,7 +493,7 @@ mod tests {
     use super::super::{SeededChoices, Shape, generate::generate_mix};
     use super::*;
     use crate::workloads::Dialect;
-    use sibcheck_stores::StoreName;
+    use sibcheck_stores::Store;
 
     #[test]
     fn the_members_of_a_kind_all_differ_and_are_of_their_table() {
@@ -544,7 +544,7 @@ mod tests {
     #[test]
     fn every_kind_is_drawn_and_a_good_share_of_plans_is_plain() {
         const RUNS: u64 = 1_000;
-        let mut shape = Shape::new(StoreName::Dotted);
+        let mut shape = Shape::new(Store::DOTTED);
         for program in [None, Some(Dialect::Vc)] {
             shape.program = program;
             let all_plain = Shape {
@@ -577,7 +577,7 @@ mod tests {
             left_out.0 ^= 1 << kind as u32;
             let shape = Shape {
                 left_out,
-                ..Shape::new(StoreName::Dotted)
+                ..Shape::new(Store::DOTTED)
             };
             let all_plain = Shape {
                 left_out: Kinds::ALL,

@@ -17,7 +17,7 @@
 
 use serde_json::Value as Json;
 use sibcheck_base::outside::Outside;
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use super::Difference;
 
@@ -25,7 +25,7 @@ use super::Difference;
 #[derive(Clone, Debug, PartialEq)]
 pub struct Case {
     /// The store that `sibcheck replay` checks with this case; `None` when it is for programs only.
-    pub store: Option<StoreName>,
+    pub store: Option<Store>,
     /// How long the whole case may take.
     pub timeout_ms: u64,
     /// The lines to be written to the program, without their line ends.
@@ -52,7 +52,7 @@ impl Case {
     /// Names the invalid line.
     pub fn parse(text: &str) -> Result<Self, CaseError> {
         let mut case = Self {
-            store: Some(StoreName::Versioned),
+            store: Some(Store::VERSIONED),
             timeout_ms: 5_000,
             input: Vec::new(),
             expected: Vec::new(),
@@ -117,7 +117,7 @@ mod tests {
     #[test]
     fn a_case_names_its_store_or_none() {
         let case = Case::parse(TEXT).unwrap();
-        let expected = (Some(StoreName::Dotted), 5_000);
+        let expected = (Some(Store::DOTTED), 5_000);
         assert_eq!((case.store, case.timeout_ms), expected);
         let case = Case::parse(&TEXT.replace("dotted", "none")).unwrap();
         assert_eq!(case.store, None);

@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 use sibcheck_clocks::{Actor, DottedVersionVector, VectorClock};
 use sibcheck_simulator::simulation::Nanos;
 use sibcheck_stores::{
-    Change, Effect, EffectsOf, Key, MaybeTombstone, Setting, SiblingAnswer, SiblingRequest,
-    StoreName, StoreNode,
+    Change, Effect, EffectsOf, Key, MaybeTombstone, Setting, SiblingAnswer, SiblingRequest, Store,
+    StoreNode,
     dynamo::{Dynamo, Inspected, Message, Place, Record},
 };
 
@@ -38,7 +38,7 @@ pub(crate) struct Sent {
 
 /// The nodes of a cluster.
 pub(crate) struct Cluster {
-    store: StoreName,
+    store: Store,
     names: Arc<[Actor]>,
     pub(crate) nodes: Vec<Node>,
     queue: VecDeque<(u32, u32, Message<Value>)>,
@@ -59,7 +59,7 @@ pub(crate) fn key(number: u32) -> Key {
 impl Cluster {
     /// Starts `nodes` nodes of a store.
     pub(crate) fn new(store: &str, nodes: u32) -> Self {
-        let store: StoreName = store.parse().unwrap();
+        let store: Store = store.parse().unwrap();
         let mut cluster = Self {
             store,
             names: (1..=nodes).map(|n| format!("n{n}").into()).collect(),
@@ -98,7 +98,7 @@ impl Cluster {
             disk: 0,
             anti_entropy: Nanos::from_millis(48),
         };
-        Node::new(self.store, setting)
+        Node::build(self.store, setting)
     }
 
     /// Lets a node do something, and queues the messages that it sends.

@@ -20,9 +20,8 @@ use crate::{answers_of, next_message, recovered, search};
 use sibcheck_clocks::{Actor, DottedVersionVector, VectorClock};
 use sibcheck_simulator::simulation::{Disk, Nanos};
 use sibcheck_stores::{
-    Change, Key, MaybeTombstone, Setting, SiblingAnswer, SiblingRequest, StoreName, StoreNode,
+    Change, Key, MaybeTombstone, Setting, SiblingAnswer, SiblingRequest, Store, StoreNode,
     dynamo::{Dynamo, Message, Place, Record},
-    faulty::{Basis, Flaw},
 };
 
 /// A value, tagged with the operation that wrote it.
@@ -65,7 +64,7 @@ struct Client {
 }
 
 struct World {
-    store: StoreName,
+    store: Store,
     names: Arc<[Actor]>,
     random: SplitMix64,
     /// `None` while a node is down.
@@ -90,7 +89,7 @@ const KEYS: [&str; 2] = ["x", "y"];
 
 impl World {
     fn new(store: &str, nodes: u32, seed: u64) -> Self {
-        let store: StoreName = store.parse().unwrap();
+        let store: Store = store.parse().unwrap();
         let mut world = Self {
             spare: store.spare_disks(nodes),
             claim: store.claim(nodes),
@@ -124,7 +123,7 @@ impl World {
             disk: 0,
             anti_entropy: Nanos::from_millis(48),
         };
-        let node = self.nodes[at].insert(Node::new(self.store, setting));
+        let node = self.nodes[at].insert(Node::build(self.store, setting));
         if let Some(starts) = &mut self.starts {
             *starts += 1;
             node.mark_start(*starts);
@@ -572,11 +571,21 @@ fn a_node_is_heard_although_its_disk_seems_older_than_the_one_before() {
 #[test]
 #[ignore = "long; quick: corpora::plans_get_their_verdicts"]
 fn the_same_orders_find_planted_bugs() {
-    let flaws = Flaw::ALL.into_iter();
-    for flaw in flaws.filter(|flaw| flaw.basis() == Basis::Dynamo && flaw.needs().is_none()) {
-        let store = format!("faulty:{}", flaw.name());
-        let found =
-            (0..400).find(|seed| violated(&play(&store, 4, *seed).1).contains(&flaw.breaks()));
+    for bug in [
+        "write-quorum-short",
+        "sloppy-quorum-strict",
+        "repair-overwrites",
+        "hint-in-memory",
+        "hint-written-anew",
+        "actor-reused",
+        "counter-lost",
+        "views-disagree",
+        "reaped-early",
+        "tree-without-deletes",
+    ] {
+        let store = format!("faulty:{bug}");
+        let breaks = store.parse::<Store>().unwrap().breaks().unwrap();
+        let found = (0..400).find(|seed| violated(&play(&store, 4, *seed).1).contains(&breaks));
         assert!(found.is_some(), "{store} is never found out");
     }
 }

@@ -2,27 +2,26 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
+use serde_json::{Value as Json, from_value, json};
 use sibcheck_clocks::Actor;
 use sibcheck_simulator::simulation::{Disk, Nanos};
 use sibcheck_stores::{
     EffectsOf, RegisterAct, RegisterAnswer, RegisterRequest, Setting, StoreNode as _,
-    raft::{
-        Message, NodeRole, Raft,
-        message::{Consensus, Place, Record},
-    },
+    raft::{Message, NodeRole, freshness::Answered, message::Consensus},
+    regions::{Envelope, GroupPlace, GroupRecord, RegionNode, Request},
 };
 
 use crate::answers_of;
 
 /// The sender, the receiver and the message.
-type Sent = (u32, u32, Message);
+type Sent = (u32, u32, Envelope);
 
 const ALL: [u32; 3] = [0, 1, 2];
 
 /// Three nodes whose clocks and network the test controls.
 #[derive(Default)]
 struct Cluster {
-    nodes: Vec<(Raft, Disk<Place, Record>)>,
+    nodes: Vec<(RegionNode, Disk<GroupPlace, GroupRecord>)>,
     /// The nodes that can reach each other. Messages from or to others are lost.
     connected: Vec<u32>,
     in_flight: Vec<Sent>,
@@ -32,14 +31,14 @@ struct Cluster {
     requests: u64,
 }
 
-fn new_node(position: u32, disk: u64) -> (Raft, Disk<Place, Record>) {
+fn new_node(position: u32, disk: u64) -> (RegionNode, Disk<GroupPlace, GroupRecord>) {
     let setting = Setting {
         position,
         cluster: ["n1", "n2", "n3"].map(Actor::from).into(),
         disk,
         anti_entropy: Nanos::from_millis(20),
     };
-    (Raft::new("raft".parse().unwrap(), setting), Disk::default())
+    (RegionNode::create(setting), Disk::default())
 }
 
 impl Cluster {
@@ -59,11 +58,14 @@ impl Cluster {
     }
 
     /// Runs a step of a node, and delivers messages until none is in flight.
-    fn step(&mut self, at: u32, step: impl FnOnce(&mut Raft, &mut EffectsOf<Raft>)) {
+    fn step(&mut self, at: u32, step: impl FnOnce(&mut RegionNode, &mut EffectsOf<RegionNode>)) {
         let (node, disk) = &mut self.nodes[at as usize];
         let responses = answers_of(node, at, disk, &mut self.in_flight, step);
-        self.responses
-            .extend(responses.into_iter().map(|(_, response)| response.answer));
+        self.responses.extend(
+            responses
+                .into_iter()
+                .map(|(_, response)| Answered::from(response).answer),
+        );
         while !self.in_flight.is_empty() {
             let sent = self.in_flight.remove(0);
             self.sent.push(sent.clone());
@@ -112,7 +114,7 @@ impl Cluster {
         self.requests += 1;
         let (id, request) = (self.requests, RegisterRequest::new("x".into(), act));
         self.step(node, |node, effects| {
-            node.request(id, request, &mut || 0, effects);
+            node.request(id, Request::Register(request), &mut || 0, effects);
         });
         self.responses.pop()
     }
@@ -123,10 +125,12 @@ impl Cluster {
     }
 
     /// The latest message of the consensus protocol from one node to another that matches.
-    fn last_sent(&self, link: (u32, u32), matches: fn(&Consensus) -> bool) -> Sent {
+    fn last_sent(&self, link: (u32, u32), matches: fn(&Consensus<Json, Json>) -> bool) -> Sent {
         let found = self.sent.iter().rfind(|(from, to, message)| {
+            let message: Message<Json, Json, Json> =
+                from_value(json!(message)["told"].take()).unwrap();
             (*from, *to) == link
-                && matches!(message, Message::Consensus { body, .. } if matches(body))
+                && matches!(message, Message::Consensus { body, .. } if matches(&body))
         });
         found.unwrap().clone()
     }
@@ -166,7 +170,7 @@ fn a_rejected_heartbeat_of_an_earlier_term_confirms_no_read() {
 fn the_old_round_in_a_rejection_by_an_earlier_release_is_ignored() {
     let mut cluster = Cluster::new();
     reelect(&mut cluster);
-    let rejection = Message::Consensus {
+    let rejection: Message<Json, Json, Json> = Message::Consensus {
         term: 2,
         disk: 0,
         body: Consensus::Mismatch {
@@ -174,7 +178,7 @@ fn the_old_round_in_a_rejection_by_an_earlier_release_is_ignored() {
             round: 100,
         },
     };
-    cluster.deliver(&(1, 0, rejection));
+    cluster.deliver(&(1, 0, from_value(json!({"told": rejection})).unwrap()));
     assert_no_stale_read(&mut cluster);
 }
 

@@ -22,12 +22,10 @@ use crate::{answers_of, next_message, recovered, search};
 use sibcheck_clocks::Actor;
 use sibcheck_simulator::simulation::{Disk, Nanos};
 use sibcheck_stores::{
-    Change, EffectsOf, RegisterAct, RegisterAnswer, RegisterRequest, Setting, StoreName,
+    Change, EffectsOf, RegisterAct, RegisterAnswer, RegisterRequest, Setting, Store,
     StoreNode as _,
-    raft::{
-        Message, Raft,
-        message::{Place, Record},
-    },
+    raft::freshness::Answered,
+    regions::{Envelope, GroupPlace, GroupRecord, RegionNode, Request},
 };
 
 /// The number of steps after which a client stops waiting for an answer.
@@ -44,15 +42,15 @@ struct ClientOperation {
 }
 
 struct World {
-    store: StoreName,
+    store: Store,
     names: Arc<[Actor]>,
     random: SplitMix64,
     /// `None` while a node is down.
-    nodes: Vec<Option<Raft>>,
-    disks: Vec<Disk<Place, Record>>,
+    nodes: Vec<Option<RegionNode>>,
+    disks: Vec<Disk<GroupPlace, GroupRecord>>,
     /// The numbers of the disks.
     numbers: Vec<u64>,
-    under_way: Vec<(u32, u32, Message)>,
+    under_way: Vec<(u32, u32, Envelope)>,
     /// How many more disks may be lost, or nodes be removed by force.
     spare: u32,
     /// Whether members leave and join.
@@ -67,7 +65,7 @@ impl World {
     /// A new cluster. If the first disks are not numbered from 0, as in a real one, nodes must find out that they are the
     /// first.
     fn new(store: &str, nodes: usize, first_disk: u64, seed: u64) -> Self {
-        let store: StoreName = store.parse().unwrap();
+        let store: Store = store.parse().unwrap();
         let mut world = Self {
             spare: if seed % 3 == 1 {
                 0
@@ -103,7 +101,7 @@ impl World {
             disk: self.numbers[at],
             anti_entropy: Nanos::from_millis(48),
         };
-        self.nodes[at] = Some(Raft::new(self.store, setting));
+        self.nodes[at] = Some(RegionNode::build(self.store, setting));
         let found = recovered(&mut self.disks[at]);
         self.act(at, |node, effects| {
             node.start(&mut found.into_iter(), effects);
@@ -111,13 +109,13 @@ impl World {
     }
 
     /// Lets a node do something, unless it is down.
-    fn act(&mut self, at: usize, act: impl FnOnce(&mut Raft, &mut EffectsOf<Raft>)) {
+    fn act(&mut self, at: usize, act: impl FnOnce(&mut RegionNode, &mut EffectsOf<RegionNode>)) {
         let Some(node) = &mut self.nodes[at] else {
             return;
         };
         let (disk, under_way) = (&mut self.disks[at], &mut self.under_way);
         for (id, answer) in answers_of(node, at as u32, disk, under_way, act) {
-            self.answered(id as usize, answer.answer);
+            self.answered(id as usize, Answered::from(answer).answer);
         }
     }
 
@@ -144,7 +142,7 @@ impl World {
         self.clients[client] = Some(op);
         let request = RegisterRequest::new("x".into(), act);
         self.act(node, |node, effects| {
-            node.request(op as u64, request, &mut || 0, effects);
+            node.request(op as u64, Request::Register(request), &mut || 0, effects);
         });
     }
 
@@ -246,7 +244,7 @@ impl World {
     fn members(&self, node: usize) -> Vec<u32> {
         let known = self.nodes[node]
             .as_ref()
-            .and_then(Raft::membership)
+            .and_then(RegionNode::membership)
             .unwrap();
         assert_eq!(known.next, None);
         known.members
@@ -281,7 +279,8 @@ impl World {
         }
         self.settle(100);
         let all: Vec<u32> = (0..self.nodes.len() as u32).collect();
-        let known = |node: &Option<Raft>| node.as_ref().and_then(Raft::membership).unwrap();
+        let known =
+            |node: &Option<RegionNode>| node.as_ref().and_then(RegionNode::membership).unwrap();
         let are_in = self.nodes.iter().all(|node| known(node).members == all);
         are_in && (0..self.nodes.len()).all(|node| self.can_read(node))
     }

@@ -8,11 +8,8 @@ use sibcheck_clocks::Actor;
 use sibcheck_simulator::simulation::{Disk, Nanos};
 use sibcheck_stores::{
     EffectsOf, RegisterAct, RegisterAnswer, RegisterRequest, Setting, StoreNode as _,
-    raft::{
-        Message, Raft,
-        freshness::{Answered, Because, Freshness},
-        message::{Place, Record},
-    },
+    raft::freshness::{Answered, Because, Freshness},
+    regions::{Envelope, GroupPlace, GroupRecord, RegionNode, Request},
 };
 
 use crate::answers_of;
@@ -21,8 +18,8 @@ const TICK: Nanos = Nanos::from_millis(20);
 
 /// Some nodes, one of which may be cut off.
 struct Cluster {
-    nodes: Vec<(Raft, Disk<Place, Record>)>,
-    under_way: Vec<(u32, u32, Message)>,
+    nodes: Vec<(RegionNode, Disk<GroupPlace, GroupRecord>)>,
+    under_way: Vec<(u32, u32, Envelope)>,
     cut_off: Option<u32>,
     wall: Nanos,
     answers: Vec<Answered>,
@@ -42,7 +39,7 @@ impl Cluster {
                 disk: 0,
                 anti_entropy: TICK,
             };
-            (Raft::new("raft".parse().unwrap(), setting), Disk::default())
+            (RegionNode::create(setting), Disk::default())
         };
         let mut cluster = Self {
             nodes: (0..nodes).map(node).collect(),
@@ -60,11 +57,14 @@ impl Cluster {
         cluster
     }
 
-    fn act(&mut self, at: u32, act: impl FnOnce(&mut Raft, &mut EffectsOf<Raft>)) {
+    fn act(&mut self, at: u32, act: impl FnOnce(&mut RegionNode, &mut EffectsOf<RegionNode>)) {
         let (node, disk) = &mut self.nodes[at as usize];
         let answers = answers_of(node, at, disk, &mut self.under_way, act);
-        self.answers
-            .extend(answers.into_iter().map(|(_, answer)| answer));
+        self.answers.extend(
+            answers
+                .into_iter()
+                .map(|(_, answer)| Answered::from(answer)),
+        );
     }
 
     /// Delivers what can arrive.
@@ -96,7 +96,7 @@ impl Cluster {
         };
         let wall = self.wall.0;
         self.act(node, |node, effects| {
-            node.request(wall, request, &mut || wall, effects);
+            node.request(wall, Request::Register(request), &mut || wall, effects);
         });
         self.deliver();
         if self.answers.is_empty() {

@@ -11,7 +11,7 @@ use sibcheck_simulator::{
     runner::{Recorded, drive},
     workloads::Registers,
 };
-use sibcheck_stores::StoreName;
+use sibcheck_stores::{Base, Store};
 
 fn plan(shape: &Shape, seed: u64) -> Plan {
     generate(shape, &mut SeededChoices::new(seed), String::new())
@@ -24,7 +24,7 @@ fn judged<A: Object>(plan: &Plan, recorded: &Recorded<A>) -> (Outcome, Vec<Invar
     (verdict.outcome, violated.collect())
 }
 
-fn run(store: StoreName, plan: &Plan) -> (Outcome, Vec<Invariant>) {
+fn run(store: Store, plan: &Plan) -> (Outcome, Vec<Invariant>) {
     let (AnyRecorded::Transactions(Recorded { history, run }), _) =
         run_store(store.into(), plan, false)
     else {
@@ -36,22 +36,22 @@ fn run(store: StoreName, plan: &Plan) -> (Outcome, Vec<Invariant>) {
 
 #[test]
 fn transactions_of_the_correct_store_are_whole() {
-    let shape = Shape::new(StoreName::RaftTransactions);
+    let shape = Shape::new(Base::RaftTransactions.into());
     for seed in 0..60 {
-        let (outcome, violated) = run(StoreName::RaftTransactions, &plan(&shape, seed));
+        let (outcome, violated) = run(Base::RaftTransactions.into(), &plan(&shape, seed));
         assert_eq!(outcome, Outcome::Valid, "seed {seed}: {violated:?}");
     }
 }
 
 #[test]
 fn what_clients_send_again_is_carried_out_once() {
-    let store: StoreName = "raft".parse().unwrap();
+    let store: Store = "raft".parse().unwrap();
     let shape = Shape::new(store);
     let mut runs_with_retries = 0;
     for seed in 0..60 {
         let plan = plan(&shape, seed);
-        let mut nodes = InProcess::<Registers, SimulatedRegionNode>::of_store(store.into(), &plan)
-            .asked_again();
+        let mut nodes =
+            InProcess::<Registers, SimulatedRegionNode>::of_store(store, &plan).asked_again();
         let recorded = drive(&plan, &mut nodes);
         let (outcome, violated) = judged(&plan, &recorded);
         assert_eq!(outcome, Outcome::Valid, "seed {seed}: {violated:?}");

@@ -173,22 +173,19 @@ fn register(number: u32, act: RegisterAct) -> Request {
 
 #[test]
 fn a_write_outside_the_first_region_takes_three_entries() {
-    for (is_legacy, expected) in [(true, [4, 4]), (false, [4, 14])] {
-        let store: sibcheck_stores::Store = "raft".parse().unwrap();
-        let mut cluster = RegionCluster::new(store.with_legacy(is_legacy), 3);
-        split(&mut cluster, 1);
-        cluster.run_for(SECOND);
-        let messages = [0, 1].map(|region| {
-            let leader = regions(&mut cluster, 0)[region as usize].leader.unwrap();
-            let without_heartbeats = (0..50).map(|_| {
-                let before = cluster.messages();
-                access(&mut cluster, leader, region, Some(1.into()));
-                cluster.messages() - before
-            });
-            without_heartbeats.min().unwrap()
+    let mut cluster = cluster(3);
+    split(&mut cluster, 1);
+    cluster.run_for(SECOND);
+    let messages = [0, 1].map(|region| {
+        let leader = regions(&mut cluster, 0)[region as usize].leader.unwrap();
+        let without_heartbeats = (0..50).map(|_| {
+            let before = cluster.messages();
+            access(&mut cluster, leader, region, Some(1.into()));
+            cluster.messages() - before
         });
-        assert_eq!(messages, expected);
-    }
+        without_heartbeats.min().unwrap()
+    });
+    assert_eq!(messages, [4, 14]);
 }
 
 #[test]

@@ -199,7 +199,7 @@ mod tests {
 
     use sibcheck_checkers::Claim;
     use sibcheck_simulator::{plans::Shape, simulation::FaultName};
-    use sibcheck_stores::StoreName;
+    use sibcheck_stores::Store;
 
     use super::*;
 
@@ -214,9 +214,9 @@ mod tests {
         Line::try_parse_from(words).unwrap().arguments
     }
 
-    const DOTTED: StoreName = StoreName::Dotted;
+    const DOTTED: Store = Store::DOTTED;
 
-    fn shape(arguments: &Arguments, store: StoreName) -> Result<Shape, Failure> {
+    fn shape(arguments: &Arguments, store: Store) -> Result<Shape, Failure> {
         Ok(crate::settings::store_bounds(
             &arguments.options()?,
             store.into(),
@@ -285,14 +285,14 @@ mod tests {
             "--latency 50ms --latency-dist exponential --rate 20",
             "--for-time 2s --rate 20",
         ] {
-            for store in [StoreName::Dotted, dynamo] {
+            for store in [Store::DOTTED, dynamo] {
                 let asked = shape(&parse(line), store).unwrap();
                 let again = shape(&parse(&asked.flags()), store).unwrap();
                 assert_eq!(asked, again, "{line:?} became {:?}", asked.flags());
             }
         }
         let flags = |line: &str, store| shape(&parse(line), store).unwrap().flags();
-        assert_eq!(flags("--nodes 3 --faults all", StoreName::Dotted), "");
+        assert_eq!(flags("--nodes 3 --faults all", Store::DOTTED), "");
         assert_eq!(flags("--nodes 5 --keys 6 --ops 200", dynamo), "");
     }
 
@@ -308,7 +308,7 @@ mod tests {
 
     #[test]
     fn the_flags_of_several_stores_ask_for_each_of_them() {
-        let stores = [StoreName::Dotted, "dynamo".parse().unwrap()];
+        let stores = [Store::DOTTED, "dynamo".parse().unwrap()];
         let shapes = |line: &str| stores.map(|store| shape(&parse(line), store).unwrap());
         for line in ["", "--nodes 3 --ops 200", "--keys 3 --claim eventual"] {
             let asked = shapes(line);

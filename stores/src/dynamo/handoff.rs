@@ -201,7 +201,7 @@ mod tests {
     use serde::{Deserialize, Serialize};
 
     use super::*;
-    use crate::{MaybeTombstone, Setting, StoreName, StoreNode as _, dynamo::Quorums};
+    use crate::{MaybeTombstone, Setting, StoreNode as _};
     use sibcheck_base::time::Nanos;
 
     #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -221,7 +221,7 @@ mod tests {
             disk: 0,
             anti_entropy: Nanos::from_millis(1),
         };
-        let mut node = Dynamo::new(StoreName::Dynamo(Quorums::default()), setting);
+        let mut node = Dynamo::create(setting);
         let mut keys: Vec<Key> = Vec::new();
         for (at, mebibytes) in [1, 1, 1, 9, 1].into_iter().enumerate() {
             let value = Text("x".repeat(mebibytes << 20));

@@ -10,7 +10,7 @@ use sibcheck_clocks::{Actor, DvvSet, VectorClock};
 
 use crate::{
     Change, Effect, Key, Load, Membership, RequestId, Setting, SiblingAnswer, SiblingRequest,
-    Store, StoreError, StoreName, StoreNode, StoredValue,
+    Store, StoreError, StoreNode, StoredValue,
     safeguards::{Safeguard, Safeguards},
 };
 
@@ -123,11 +123,7 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
     const BATCHES_TEAR: bool = true;
 
     fn create(setting: Setting) -> Self {
-        Self::new(StoreName::Dynamo(Quorums::default()), setting)
-    }
-
-    fn new(store: StoreName, setting: Setting) -> Self {
-        Self::build(store.into(), setting)
+        Self::build(Store::DYNAMO, setting)
     }
 
     fn build(store: Store, setting: Setting) -> Self {
@@ -145,7 +141,7 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
             position,
             disk,
             peers,
-            quorums: store.profile().quorums(),
+            quorums: store.quorums(),
             safeguards: Safeguards {
                 omitted: store.mutation().omitted(),
             },

@@ -6,8 +6,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::Change;
 
-pub use crate::compat::raft_configuration::*;
-
 /// A node with one of its disks. With another disk it is another member, since it has lost its persistent state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Member {

@@ -1,10 +1,10 @@
 //! Identifiers of log entries (paper §5.3) and of client requests (thesis §6.3).
 
+use std::fmt;
+
 use serde::{Deserialize, Serialize};
 
 use crate::RequestId;
-
-pub use crate::compat::raft_identity::*;
 
 /// The term and index of a log entry.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -35,4 +35,24 @@ pub struct Incarnation {
     pub disk: u64,
     /// How often the node was started with this disk.
     pub starts: u64,
+}
+
+// Message traces hold the `Debug` output of these types, with the names that they have in JSON.
+impl fmt::Debug for RequestKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Asked")
+            .field("node", &self.node)
+            .field("life", &self.life)
+            .field("id", &self.id)
+            .finish()
+    }
+}
+
+impl fmt::Debug for Incarnation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Life")
+            .field("disk", &self.disk)
+            .field("starts", &self.starts)
+            .finish()
+    }
 }

@@ -17,9 +17,9 @@ pub enum NodeRole {
     Leader,
 }
 
-/// A node's role, its log and its value of one key. Nodes are named by their positions.
+/// A node's role, its log and its value of one key. Nodes are named by their positions. `A` is the type of operations.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Inspected {
+pub struct Inspected<A> {
     /// The role in the current term.
     pub role: NodeRole,
     /// `currentTerm`: the latest term that the node has seen.
@@ -29,21 +29,21 @@ pub struct Inspected {
     /// The last entry included in the snapshot; index 0 if there is no snapshot.
     pub snapshot: Position,
     /// The entries after the snapshot.
-    pub entries: Vec<Arc<Entry>>,
+    pub entries: Vec<Arc<Entry<A>>>,
     /// `commitIndex`: the last entry known to be committed.
     pub committed: u64,
     /// The value of the key with all committed entries applied.
     pub value: Option<Json>,
 }
 
-impl Inspected {
+impl<A> Inspected<A> {
     /// The index of the last log entry.
     pub fn last_index(&self) -> u64 {
         self.snapshot.index + self.entries.len() as u64
     }
 
     /// The entry at `index`; `None` if it was compacted or does not exist yet.
-    pub fn entry(&self, index: u64) -> Option<&Arc<Entry>> {
+    pub fn entry(&self, index: u64) -> Option<&Arc<Entry<A>>> {
         let after = index.checked_sub(self.snapshot.index + 1)?;
         self.entries.get(usize::try_from(after).ok()?)
     }
@@ -67,12 +67,8 @@ impl<M: StateMachine> Group<M> {
         ]
     }
 
-    /// Inspects the node, given its `value` of a key. `convert` gives each entry in its released form. O(entries).
-    pub(crate) fn inspected(
-        &self,
-        value: Option<Json>,
-        convert: impl Fn(&Entry<M::Operation>) -> Arc<Entry>,
-    ) -> Inspected {
+    /// Inspects the node, given its `value` of a key. O(entries).
+    pub(crate) fn inspected(&self, value: Option<Json>) -> Inspected<M::Operation> {
         let snapshot = self.log.snapshot().last;
         let entries = self.log.entries_from(snapshot.index + 1, usize::MAX);
         Inspected {
@@ -84,7 +80,7 @@ impl<M: StateMachine> Group<M> {
             term: self.hard_state.term,
             leader: self.leader,
             snapshot,
-            entries: entries.iter().map(|entry| convert(entry)).collect(),
+            entries: entries.to_vec(),
             committed: self.commit_index,
             value,
         }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     configuration::Members,
     identity::Position,
-    state::{Command, State, StateMachine},
+    state::{Command, StateMachine},
 };
 use crate::RegisterAct;
 
@@ -25,7 +25,7 @@ pub struct Entry<A = RegisterAct> {
 
 /// The state machine after an entry. It replaces the log up to and including that entry.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Snapshot<S = State> {
+pub struct Snapshot<S> {
     /// `lastIncludedTerm` and `lastIncludedIndex`.
     pub last: Position,
     /// The state machine.
@@ -179,13 +179,14 @@ impl<M: StateMachine> Log<M> {
 mod tests {
     use super::*;
     use crate::raft::message::NoOp;
+    use crate::regions::State;
 
     fn entry(term: u64) -> Arc<Entry<<State as StateMachine>::Operation>> {
         let command = NoOp;
         Arc::new(Entry { term, command })
     }
 
-    fn snapshot(term: u64, index: u64) -> Snapshot {
+    fn snapshot(term: u64, index: u64) -> Snapshot<State> {
         Snapshot {
             last: Position { term, index },
             ..Snapshot::default()

@@ -11,11 +11,9 @@ use super::{
     freshness::Basis,
     identity::{Position, RequestKey},
     log::{Entry, Snapshot},
-    state::{Command, State},
+    state::Command,
 };
-use crate::{Change, RegisterAct, RegisterAnswer, RegisterRequest, RequestId};
-
-pub use crate::compat::raft_message::*;
+use crate::{Change, RegisterRequest, RequestId};
 
 pub(crate) use Command::Nothing as NoOp;
 pub(crate) use Consensus::{
@@ -31,7 +29,7 @@ pub(crate) use Message::{
 /// A message between the members of a group, whose state machine has operations `A`, responses `R` and snapshots `S`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Message<A = RegisterAct, R = RegisterAnswer, S = State> {
+pub enum Message<A, R, S> {
     /// A Raft RPC or its response, with the sender's term.
     Consensus {
         /// The sender's current term.
@@ -91,7 +89,7 @@ pub enum Message<A = RegisterAct, R = RegisterAnswer, S = State> {
 /// The Raft RPCs and their responses (paper, figures 2 and 13).
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Consensus<A = RegisterAct, S = State> {
+pub enum Consensus<A, S> {
     /// `RequestVote`: a candidate asks for a vote (paper §5.2).
     RequestVote {
         /// `lastLogTerm` and `lastLogIndex` of the candidate.
@@ -195,7 +193,7 @@ pub enum Place {
 /// A record of the persistent state.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Record<A = RegisterAct, S = State> {
+pub enum Record<A, S> {
     /// The number of starts.
     Starts(u64),
     /// The [`HardState`]: current term and vote.
@@ -234,29 +232,6 @@ impl HardState {
     }
 }
 
-impl Message {
-    /// The kind of a message, for statistics.
-    pub const fn kind_name(&self) -> &'static str {
-        match self {
-            Forward { .. } => "requests passed on to the leader",
-            ForwardResponse { .. } => "answers passed back",
-            ChangeMembership { .. } | RemoveServer { .. } => "requests to leave or join",
-            FirstDiskQuery { .. } | FirstDiskResponse { .. } => "questions about new disks",
-            Self::Consensus { body, .. } => match body {
-                RequestVote { .. }
-                | RequestVoteResponse { .. }
-                | PreVote { .. }
-                | PreVoteGranted
-                | TransferLeadership { .. }
-                | TimeoutNow { .. } => "messages of elections",
-                InstallSnapshot { .. } => "snapshots",
-                AppendEntries { .. } => "messages with entries or signs of life",
-                AppendAccepted { .. } | AppendRejected { .. } => "answers to the leader",
-            },
-        }
-    }
-}
-
 impl<A, R, S> Message<A, R, S> {
     /// Its type, by the usual name.
     pub(crate) fn type_name(&self) -> &'static str {
@@ -287,11 +262,11 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::raft::configuration::Members;
+    use crate::{RegisterAct, raft::configuration::Members, regions::State};
 
     #[test]
     fn records_from_before_members_could_change_are_read() {
-        let read = |record| serde_json::from_value::<Record>(record).unwrap();
+        let read = |record| serde_json::from_value::<Record<RegisterAct, State>>(record).unwrap();
         let hard_state = read(json!({"promise": {"term": 3, "vote": 1}}));
         let candidate = Member { node: 1, disk: 0 };
         assert_eq!(

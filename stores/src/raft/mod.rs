@@ -170,9 +170,6 @@ pub use message::Message;
 pub use rules::{Reads, UnknownReads};
 pub(crate) use {disks::DiskIdentity, state::StateMachine};
 
-pub use crate::compat::RaftRules as Rules;
-pub use crate::compat::raft_node::Raft;
-
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,

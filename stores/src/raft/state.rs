@@ -7,8 +7,6 @@ use serde::{Deserialize, Serialize};
 use super::{configuration::Members, identity::RequestKey};
 use crate::{Key, NumberedWrite, RegisterAct, safeguards::Safeguards};
 
-pub use crate::compat::raft_state::*;
-
 /// The state machine command of a log entry. `A` is the type of operations.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

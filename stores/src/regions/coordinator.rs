@@ -71,11 +71,7 @@ impl Coordinator {
         target: Target,
         op: Op,
     ) -> Result<(Outcome, Basis), Failure> {
-        let request = target.map(|order| Operation {
-            epoch,
-            op,
-            order: if self.is_legacy { Order::Legacy } else { order },
-        });
+        let request = target.map(|order| Operation { epoch, op, order });
         let response = self.submit(group, request).await;
         if matches!(response.answer, Outcome::TooOld(_)) {
             self.count(Mechanism::TooOld);

@@ -43,7 +43,7 @@ pub use api::{
     Contention, Decision, Failure, Mode, RegionStatus, Request, Response, Strategy, Value, Version,
 };
 pub use node::RegionNode;
-pub(crate) use operation::{Operation, Outcome};
+pub use operation::Operation;
 pub use region::State;
 pub use routing::{Descriptor, key_of};
 pub use transport::{Envelope, GroupPlace, GroupRecord};

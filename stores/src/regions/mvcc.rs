@@ -90,7 +90,7 @@ pub(super) struct Mvcc {
     /// The records of transactions that began before this timestamp were collected.
     #[serde(default)]
     pub(super) records_from: u64,
-    /// Whether the latest entry is one of this release, and not `Order::Legacy`.
+    /// Whether the latest entry has an order. Those of `Order::Legacy` come from old data folders.
     #[serde(default)]
     pub(super) is_ordered: bool,
     /// New chains continue from this version number. It is that of any tombstone that was collected, or greater, so

@@ -10,7 +10,7 @@ use crate::{Key, RegisterAct, RegisterAnswer, raft::GroupId};
 /// An operation with the epoch by which it was routed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(from = "StoredOperation")]
-pub(crate) struct Operation {
+pub struct Operation {
     pub(super) epoch: u64,
     pub(super) op: Op,
     pub(super) order: Order,
@@ -42,22 +42,12 @@ impl From<StoredOperation> for Operation {
     }
 }
 
-impl From<RegisterAct> for Operation {
-    fn from(act: RegisterAct) -> Self {
-        Self {
-            epoch: 0,
-            op: Op::Register(act),
-            order: Order::Local,
-        }
-    }
-}
-
 impl Operation {
-    /// The operation on registers; any other counts as a read.
-    pub(crate) fn into_register(self) -> RegisterAct {
-        match self.op {
-            Op::Register(act) | Op::Unversioned(act) => act,
-            _ => RegisterAct::Read,
+    /// What it does to a register, if it is an operation on one.
+    pub const fn on_register(&self) -> Option<&RegisterAct> {
+        match &self.op {
+            Op::Register(act) | Op::Unversioned(act) => Some(act),
+            _ => None,
         }
     }
 }

@@ -174,6 +174,7 @@ mod tests {
             configuration::Members,
             state::{Applying, Command},
         },
+        regions::operation,
         regions::{Operation, State},
         safeguards::Safeguards,
     };
@@ -200,7 +201,11 @@ mod tests {
             },
             oldest,
             key: "x".into(),
-            act: RegisterAct::Write(value.into()).into(),
+            act: Operation {
+                epoch: 0,
+                op: operation::Op::Register(RegisterAct::Write(value.into())),
+                order: operation::Order::Local,
+            },
             numbered: None,
         }
     }

@@ -68,23 +68,20 @@ pub(super) struct Coordinator {
     shared: Arc<Mutex<Shared>>,
     pub(super) me: u32,
     pub(super) safeguards: Safeguards,
-    /// Whether it sends the operations of earlier releases, to replay a plan that they saved.
-    pub(super) is_legacy: bool,
 }
 
 impl Coordinator {
-    pub(super) fn new(me: u32, safeguards: Safeguards, is_legacy: bool) -> Self {
+    pub(super) fn new(me: u32, safeguards: Safeguards) -> Self {
         Self {
             shared: Arc::default(),
             me,
             safeguards,
-            is_legacy,
         }
     }
 
     /// Whether writes outside the first region take the steps of `ordering.rs`.
     pub(super) fn orders_writes(&self) -> bool {
-        !self.is_legacy && self.safeguards.has(Safeguard::OrderedWrites)
+        self.safeguards.has(Safeguard::OrderedWrites)
     }
 
     /// The lock is never contended. It only lets a node move between threads.

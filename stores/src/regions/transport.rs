@@ -34,7 +34,7 @@ pub(super) enum Content {
 }
 
 impl Envelope {
-    pub(crate) fn single(message: MessageOf<State>) -> Self {
+    fn single(message: MessageOf<State>) -> Self {
         Self(Box::new(Content::Single(message)))
     }
 
@@ -53,13 +53,6 @@ impl Envelope {
                 let types = messages.iter().map(|(_, message)| message.type_name());
                 types.min_by_key(|name| ["heartbeat", "append-ok"].contains(name))
             }
-        }
-    }
-
-    pub(crate) fn into_single(self) -> Option<MessageOf<State>> {
-        match *self.0 {
-            Content::Single(message) => Some(message),
-            Content::Batch { .. } => None,
         }
     }
 }
@@ -178,4 +171,4 @@ impl From<GroupPlace> for StoredPlace {
 /// A record on storage.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct GroupRecord(pub(crate) Record<Operation>);
+pub struct GroupRecord(pub(crate) Record<Operation, State>);

@@ -4,7 +4,7 @@ use sibcheck_base::invariant::Invariant;
 
 use super::{MIXED, OCC, REGIONS, Row, SNAPSHOTS, TWO_PHASES, quorums};
 use crate::{
-    StoreName::{Dotted, Dynamo, Raft, RaftTransactions, Versioned},
+    Base::{Dotted, Dynamo, Raft, RaftTransactions, Versioned},
     dynamo::{Disks, Durable, Hints, Names, Quorums, Reaping, Trees, Views},
     faulty::{
         Mutation::{Omit, Reconfigure, Replace},
@@ -32,7 +32,7 @@ const BACKGROUND: Quorums = Quorums {
     ..quorums(5, 1, 1)
 };
 
-/// The planted bugs. Add new ones at the end: the first rows correspond to the variants of the released `Flaw`.
+/// The planted bugs.
 pub(crate) static BUGS: &[Row] = &[
     Row::bug(
         "faulty:last-writer-wins",
@@ -622,4 +622,16 @@ pub(crate) static BUGS: &[Row] = &[
         "a write skips the oracle, so a snapshot that began earlier sees it",
     )
     .source("a former bug of this store"),
+    Row::stuck(
+        "faulty:suspected-for-ever",
+        Dynamo(quorums(3, 1, 3)),
+        Safeguard::SuspicionEnds,
+        "a node that has missed one request is never asked again",
+    ),
+    Row::stuck(
+        "faulty:loyal-for-ever",
+        Raft(Reads::Index),
+        Safeguard::StickinessEnds,
+        "a node that has heard from a leader never votes again",
+    ),
 ];

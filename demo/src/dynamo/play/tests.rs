@@ -5,7 +5,7 @@ use super::*;
 use sibcheck_checkers_core::Outcome;
 use sibcheck_simulator::{
     choices::{Choices, SeededChoices},
-    plans::{PlanFile, write_plan},
+    plans::PlanFile,
     runner,
     simulation::{Nanos, Purpose},
     workloads::{Siblings, siblings::TaggedValue},
@@ -69,7 +69,9 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
             assert!(done.clone().all(|(before, after)| before.1 <= after.1));
         }
         let mut saved = Vec::new();
-        write_plan(&play.plan().unwrap(), &mut saved).unwrap();
+        PlanFile::new(play.plan().unwrap(), None)
+            .write(&mut saved)
+            .unwrap();
         let read = PlanFile::read(std::str::from_utf8(&saved).unwrap())
             .unwrap()
             .plan;

@@ -5,12 +5,12 @@ use super::*;
 use sibcheck_checkers_core::{Outcome, history::Status};
 use sibcheck_simulator::{
     choices::{Choices, SeededChoices},
-    plans::{PlanFile, write_plan},
+    nodes::SimulatedRegionNode,
+    plans::PlanFile,
     runner,
     simulation::Purpose,
     workloads::Registers,
 };
-use sibcheck_stores::raft::Raft;
 
 fn begun(store: &str, nodes: u32) -> Play {
     Play::new(store.parse().unwrap(), nodes, 3).unwrap()
@@ -70,11 +70,17 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
         play.pass(play.patience()).unwrap();
         play.ask("last", "k0", None, (&What::Read, true)).unwrap();
         let mut saved = Vec::new();
-        write_plan(&play.plan().unwrap(), &mut saved).unwrap();
+        PlanFile::new(play.plan().unwrap(), None)
+            .write(&mut saved)
+            .unwrap();
         let read = PlanFile::read(std::str::from_utf8(&saved).unwrap())
             .unwrap()
             .plan;
-        let (run, _) = runner::drive_store::<Registers, Raft>(play.store().into(), &read, false);
+        let (run, _) = runner::drive_store::<Registers, SimulatedRegionNode>(
+            play.store().into(),
+            &read,
+            false,
+        );
         let asked = &run.history.operations[..play.operations().len()];
         assert_eq!(asked, play.operations(), "{store}, seed {seed}");
         let told = play.judge().unwrap().told;

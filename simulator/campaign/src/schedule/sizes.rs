@@ -123,7 +123,7 @@ mod tests {
 
     #[test]
     fn nodes_that_wait_for_their_peers_get_smaller_runs() {
-        let subject: Store = "dotted".parse().unwrap();
+        let subject = sibcheck_simulator::nodes::StoreUnderTest::from(Store::DOTTED);
         let groups = |agrees_first| {
             let shape = Shape {
                 agrees_first,

@@ -490,10 +490,10 @@ fn shrink(
 mod tests {
     use super::super::{SeededChoices, Shape, generate};
     use super::*;
-    use sibcheck_stores::StoreName;
+    use sibcheck_stores::Store;
 
     fn plan() -> Plan {
-        let shape = Shape::new(StoreName::Dotted);
+        let shape = Shape::new(Store::DOTTED);
         generate(&shape, &mut SeededChoices::new(5), String::new())
     }
 

@@ -288,10 +288,10 @@ impl Script {
 mod tests {
     use super::super::super::{SeededChoices, Shape, generate};
     use super::*;
-    use sibcheck_stores::StoreName;
+    use sibcheck_stores::Store;
 
     fn script(seed: u64) -> Script {
-        let shape = Shape::new(StoreName::Dotted);
+        let shape = Shape::new(Store::DOTTED);
         let plan = generate(&shape, &mut SeededChoices::new(seed), String::new());
         Script::new(&plan, &ShrinkHints::default())
     }

@@ -10,16 +10,15 @@ use sibcheck_base::time::Nanos;
 use super::{
     api::{RegionStatus, Request, Response},
     dispatch::dispatch,
-    operation::Outcome,
+    operation::{Operation, Outcome},
     region::State,
     tasks::{Call, Coordinator, Task},
     transport::{Cause, Content, Envelope, GroupPlace, GroupRecord, Outbox},
 };
 use crate::{
-    Change, Effect, EffectsOf, Key, Load, Membership, RequestId, Setting, Store, StoreName,
-    StoreNode,
+    Change, Effect, EffectsOf, Key, Load, Membership, RequestId, Setting, Store, StoreNode,
     raft::{
-        self, DiskIdentity, FIRST_GROUP, Group, GroupId, Host, MessageOf, Reads, TICK,
+        self, DiskIdentity, FIRST_GROUP, Group, GroupId, Host, Inspected, MessageOf, TICK,
         freshness::{Answered, Clock},
         identity::Incarnation,
         message::{FirstDiskQuery, FirstDiskResponse, Place, Record},
@@ -50,7 +49,6 @@ pub struct RegionNode {
     identity: DiskIdentity,
     /// It always has the first group.
     groups: BTreeMap<GroupId, Group<State>>,
-    split_size: usize,
     /// Whether its clients use regions and transactions, so that their mechanisms are worth reporting.
     counts_transactions: bool,
     outbox: Outbox,
@@ -79,11 +77,7 @@ impl StoreNode for RegionNode {
     const BATCHES_TEAR: bool = true;
 
     fn create(setting: Setting) -> Self {
-        Self::new(StoreName::Raft(Reads::default()), setting)
-    }
-
-    fn new(store: StoreName, setting: Setting) -> Self {
-        Self::build(store.into(), setting)
+        Self::build(Store::RAFT, setting)
     }
 
     fn build(store: Store, setting: Setting) -> Self {
@@ -92,7 +86,7 @@ impl StoreNode for RegionNode {
             nodes: u32::try_from(setting.cluster.len())
                 .unwrap_or(u32::MAX)
                 .max(1),
-            reads: store.base().reads(),
+            reads: store.reads(),
             safeguards: Safeguards {
                 omitted: store.mutation().omitted(),
             },
@@ -105,10 +99,9 @@ impl StoreNode for RegionNode {
             host,
             identity: DiskIdentity::recovered(host, None),
             groups: [(FIRST_GROUP, Group::recovered(FIRST_GROUP, host, []))].into(),
-            split_size: SPLIT_SIZE,
             counts_transactions: store.dialect().is_some(),
             outbox: Outbox::new(host.nodes),
-            coordinator: Coordinator::new(host.me, host.safeguards, store.is_legacy()),
+            coordinator: Coordinator::new(host.me, host.safeguards),
             spawned: VecDeque::new(),
             calls: VecDeque::new(),
             waiting: BTreeMap::new(),
@@ -300,14 +293,13 @@ impl StoreNode for RegionNode {
 }
 
 impl RegionNode {
-    /// Splits regions at another size than the default.
-    #[must_use]
-    pub const fn with_split_size(mut self, bytes: usize) -> Self {
-        self.split_size = bytes;
-        self
+    /// Inspects the first region, and a key in it. O(entries + log keys).
+    pub fn inspected(&self, key: &Key) -> Inspected<Operation> {
+        let group = self.first_group();
+        group.inspected(group.state().value(key).cloned())
     }
 
-    pub(crate) fn first_group(&self) -> &Group<State> {
+    fn first_group(&self) -> &Group<State> {
         &self.groups[&FIRST_GROUP]
     }
 
@@ -427,7 +419,7 @@ impl RegionNode {
         let epoch = group.state().descriptor.epoch;
         step(group, &mut buffer);
         let state = group.state();
-        let needs_care = !state.children.is_empty() || state.mvcc.bytes() > self.split_size;
+        let needs_care = !state.children.is_empty() || state.mvcc.bytes() > SPLIT_SIZE;
         if state.descriptor.epoch != epoch {
             self.coordinator.shared().routes.update(&state.descriptor);
         }

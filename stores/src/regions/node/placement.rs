@@ -49,7 +49,7 @@ impl RegionNode {
             .filter(|(child, first)| self.groups[child].commit_index() > *first)
             .map(|(child, _)| child)
             .next();
-        let median = (established.is_none() && state.mvcc.bytes() > self.split_size)
+        let median = (established.is_none() && state.mvcc.bytes() > super::SPLIT_SIZE)
             .then(|| state.mvcc.median())
             .flatten();
         if established.is_none() && median.is_none() {
