@@ -287,9 +287,7 @@ fn peers_see_a_crash_at_once_and_a_power_loss_when_they_send() {
     let Some(folder) = folder("peers") else {
         return;
     };
-    let text = fs::read_to_string(format!(
-        "{ROOT}/tests/released/as_of_46f726c/traces/Peers.json"
-    ));
+    let text = fs::read_to_string(format!("{ROOT}/tests/stored/plans/revision-1-peers.json"));
     let mut file = PlanFile::read(&text.unwrap()).unwrap();
     file.setup.machine = Some(Machine::default());
     for (what, ends) in [

@@ -306,7 +306,7 @@ fn javascript_values_and_modules_keep_their_meaning() {
 }
 
 #[test]
-#[ignore = "long; quick: released::released_java_adapters_work"]
+#[ignore = "long; quick: stored::java_adapters_work"]
 fn go_and_java_make_transactions() {
     let go = r#"package main
 var Adapter = map[string]any{"model": "counter", "edition": 2, "duplicates": false,

@@ -103,7 +103,7 @@ fn the_examples_are_valid_and_a_compiler_has_the_last_word() {
 }
 
 #[test]
-#[ignore = "long; quick: released::released_go_adapters_work"]
+#[ignore = "long; quick: stored::go_adapters_work"]
 fn go_finds_a_module_and_a_main_package() {
     if !have("go") {
         return;
@@ -140,7 +140,7 @@ fn go_finds_a_module_and_a_main_package() {
 }
 
 #[test]
-#[ignore = "long; quick: released::released_java_adapters_work"]
+#[ignore = "long; quick: stored::java_adapters_work"]
 fn java_finds_the_sources_of_a_package() {
     if !have("javac") {
         return;

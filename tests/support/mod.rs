@@ -351,3 +351,16 @@ pub(crate) fn manual() -> Vec<PathBuf> {
     pages.sort();
     pages
 }
+
+/// Runs a class of the tests in `tests/stored/test_KIND.py`.
+pub(crate) fn test_stored(kind: &str, class: &str) {
+    if have("python3") {
+        let mut python = std::process::Command::new("python3");
+        python
+            .args(["-B", &format!("tests/stored/test_{kind}.py"), class])
+            .current_dir(env!("CARGO_MANIFEST_DIR"))
+            .env("PATH", path())
+            .env("SIBCHECK", env!("CARGO_BIN_EXE_sibcheck"));
+        Said::by(&mut python).expect(0, &[]);
+    }
+}

@@ -1,6 +1,6 @@
 //! The `verify` commands that the tests of efc78a7 ran still give their exit codes.
 //!
-//! `tests/released/as_of_efc78a7/verify/README.md` describes the records. `tests/decided-commands.txt` lists those
+//! `tests/stored/verify/README.md` describes the records. `tests/decided-commands.txt` lists those
 //! that were unknown because of a guess, and now have a verdict. `tests/undecided-commands.txt` lists those that may have any.
 
 use std::{collections::BTreeMap, fs, path::Path};
@@ -12,10 +12,7 @@ use sibcheck_base::temporary::Temporary;
 use super::{Arguments, Exit, exit_for, verify_path};
 use crate::property_tests::search;
 
-const RECORDS: &str = concat!(
-    env!("CARGO_MANIFEST_DIR"),
-    "/tests/released/as_of_efc78a7/verify"
-);
+const RECORDS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/stored/verify");
 
 const UNDECIDED: &str = include_str!("../../../tests/undecided-commands.txt");
 
