@@ -11,7 +11,7 @@ import tempfile
 from pathlib import Path
 from statistics import median
 
-ONE_RUN = "--nodes 3 --time virtual --leave-out all --runs 1 --ops 100 --no-ladder --save-first"
+ONE_RUN = "--nodes 3 --time virtual --leave-out all --runs 1 --ops 100 --all-faults-at-once --save-first"
 
 
 def cpu_time(command: list[str]) -> float:

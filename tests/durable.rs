@@ -406,7 +406,13 @@ fn crashes_lose_nothing_in_virtual_time() {
             "--seed",
             "1",
         ];
-        let claim = ["--claim", "quorum", "--shrink-for", "0s", "--no-ladder"];
+        let claim = [
+            "--claim",
+            "quorum",
+            "--shrink-for",
+            "0s",
+            "--all-faults-at-once",
+        ];
         let output = support::sibcheck(&folder, &[&words[..], &more, &claim].concat())
             .output()
             .unwrap();

@@ -14,8 +14,8 @@ use serde_json::json;
 use sibcheck::{
     clocks::contract::Clock,
     testing::{
-        Check, Contract, Crdt, Delivery, Library, Model, Operation, Policy, ProblemKind,
-        SiblingStore,
+        Check, Contract, Crdt, Delivery, Library, LibraryCheck, Model, Operation, Policy,
+        ProblemKind, SiblingStore,
     },
 };
 
@@ -469,10 +469,11 @@ fn any_bytes_are_a_script() {
                 .collect::<Vec<_>>()
         })
     };
-    inputs().for_each(|bytes| Library::siblings::<Store<' '>>().fuzz(&bytes));
-    let panic = std::panic::catch_unwind(|| {
-        inputs().for_each(|bytes| Library::siblings::<Store<'r'>>().fuzz(&bytes));
-    });
+    let fuzz = |library: fn() -> Library| {
+        inputs().for_each(|bytes| LibraryCheck::new(library()).fuzz_input(&bytes));
+    };
+    fuzz(Library::siblings::<Store<' '>>);
+    let panic = std::panic::catch_unwind(|| fuzz(Library::siblings::<Store<'r'>>));
     assert!(
         panic
             .unwrap_err()

@@ -206,7 +206,7 @@ fn a_correct_store_passes_faults_that_reach_its_sockets() {
     if cluster().is_none() || !have("python3") {
         return;
     }
-    let options = "--faults partition,pause,stop,crash --no-ladder --runs 1 --ops 200 --recovery 400ms --format json";
+    let options = "--faults partition,pause,stop,crash --all-faults-at-once --runs 1 --ops 200 --recovery 400ms --format json";
     let folder = empty_folder("namespaces-correct");
     let output = check(&folder, &[], options).output().unwrap();
     assert_eq!(code(&output), 0, "{}{}", stdout(&output), stderr(&output));
@@ -221,7 +221,7 @@ fn a_stale_read_is_caught_and_its_plan_replays_in_namespaces() {
     }
     let folder = empty_folder("namespaces-stale");
     let options =
-        "--dialect lin-kv --no-ladder --runs 3 --ops 200 --recovery 400ms --shrink-for 0s";
+        "--dialect lin-kv --all-faults-at-once --runs 3 --ops 200 --recovery 400ms --shrink-for 0s";
     let output = check(&folder, &["--local-reads"], options)
         .output()
         .unwrap();
@@ -257,7 +257,11 @@ fn nothing_is_left_after_a_signal() {
         (Signal::KILL, true),
     ] {
         let folder = empty_folder("namespaces-signal");
-        let mut command = check(&folder, &[], "--dialect lin-kv --no-ladder --for 10m");
+        let mut command = check(
+            &folder,
+            &[],
+            "--dialect lin-kv --all-faults-at-once --for 10m",
+        );
         let mut run: Child = command
             .stdout(Stdio::null())
             .stderr(Stdio::null())

@@ -119,7 +119,7 @@ fn parts_merge_in_whatever_order_their_flags_were_typed() {
     fs::write(folder.join("sibcheck.toml"), profile).unwrap();
     for flags in [
         "--shard 1/2 --output 1.json --seed 1 --runs 4 --ops 30 --clients 3 --faults reorder --faults partition --all-faults-at-once",
-        "--no-ladder --faults=partition,reorder --clients=3 --ops 30 --runs 4 --seed 1 --output 2.json --shard 2/2",
+        "--all-faults-at-once --faults=partition,reorder --clients=3 --ops 30 --runs 4 --seed 1 --output 2.json --shard 2/2",
     ] {
         let words: Vec<_> = ["check", "--format", "json"]
             .into_iter()

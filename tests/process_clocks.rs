@@ -9,7 +9,7 @@ use std::{
 
 use sibcheck::{
     clocks::contract::Clock,
-    testing::{Contract, Library, Model, ProcessClock, SiblingStore},
+    testing::{Contract, Library, LibraryCheck, Model, ProcessClock, SiblingStore},
 };
 
 use crate::{
@@ -58,7 +58,7 @@ impl<const BUG: char> ProcessClock for Process<BUG> {
 fn a_receipt_is_an_event_and_concurrency_is_detected() {
     let correct = Library::process_clock::<Process<' '>>;
     check().runs(20).library(correct()).unwrap();
-    correct().fuzz(b"any bytes are a script");
+    LibraryCheck::new(correct()).fuzz_input(b"any bytes are a script");
     assert_found(
         Library::process_clock::<Process<'r'>>(),
         correct(),

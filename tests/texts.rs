@@ -5,7 +5,7 @@
 use std::{cmp::Reverse, collections::BTreeSet};
 
 use serde::Serialize;
-use sibcheck::testing::{Contract, Crdt, Library, Model, Operation, Unit};
+use sibcheck::testing::{Contract, Crdt, Library, LibraryCheck, Model, Operation, Unit};
 
 use crate::{
     libraries::{assert_found, check},
@@ -162,7 +162,7 @@ fn a_correct_text_is_valid_in_every_unit() {
                 .complete_scope(),
             None
         );
-        library.fuzz(b"any bytes are a script");
+        LibraryCheck::new(library).fuzz_input(b"any bytes are a script");
     }
 }
 

@@ -14,7 +14,6 @@ use sibcheck_search::{
 
 use crate::{
     finding::{Finding, Replay, replay},
-    generate::Size,
     native::Library,
     program::{LibraryError, Machine},
     script::Script,
@@ -201,25 +200,10 @@ impl LibraryCheck {
     /// # Panics
     ///
     /// With the shrunk script, if a result is wrong or a call panics.
-    #[track_caller]
-    pub fn fuzz_input(self, bytes: &[u8]) {
-        self.run_bytes(bytes, Size::of_input(bytes));
-    }
-
-    /// Like [`LibraryCheck::fuzz_input`], but much slower, since any input may be a long script. Saved inputs keep their scripts.
-    ///
-    /// # Panics
-    ///
-    /// With the shrunk script, if a result is wrong or a call panics.
-    #[track_caller]
-    pub fn fuzz(self, bytes: &[u8]) {
-        self.run_bytes(bytes, Size::Any);
-    }
-
     #[expect(clippy::panic, reason = "that is how a fuzz target reports")]
     #[track_caller]
-    fn run_bytes(mut self, bytes: &[u8], size: Size) {
-        let found = check_bytes(&mut self.library, bytes, size);
+    pub fn fuzz_input(mut self, bytes: &[u8]) {
+        let found = check_bytes(&mut self.library, bytes);
         if let Some(finding) = found.unwrap_or_else(|error| panic!("{error}")) {
             let watch = Stopwatch::start();
             let finding = finding.shrunk(&mut self.library, &|| watch.elapsed() > self.shrink_for);
@@ -227,18 +211,6 @@ impl LibraryCheck {
             let problem = Test(&self.folders).finding(finding, None, &mut self.library);
             panic!("{problem}\nfor LibraryCheck::replay:\n{script}");
         }
-    }
-}
-
-impl Library {
-    /// Does the same as [`LibraryCheck::fuzz`] with the usual settings.
-    ///
-    /// # Panics
-    ///
-    /// With the shrunk script, if a result is wrong or a call panics.
-    #[track_caller]
-    pub fn fuzz(self, bytes: &[u8]) {
-        LibraryCheck::new(self).fuzz(bytes);
     }
 }
 

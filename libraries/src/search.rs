@@ -192,8 +192,8 @@ fn run_confirmed(
 pub(crate) fn check_bytes(
     machine: &mut dyn Machine,
     bytes: &[u8],
-    size: Size,
 ) -> Result<Option<Finding>, LibraryError> {
+    let size = Size::of_input(bytes);
     let (contract, mut bytes) = (machine.contract().clone(), bytes.iter());
     contract.validate().map_err(LibraryError::Adapter)?;
     let choose = &mut |bound: usize| {

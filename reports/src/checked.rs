@@ -34,7 +34,7 @@ pub const SCHEMA_VERSION: u32 = 2;
 /// The results of `sibcheck check`.
 #[derive(Debug, Default)]
 pub struct Report {
-    /// What was asked for; `None` in merged reports of releases that did not record it.
+    /// What was asked for; `None` if merged reports did not record it.
     #[cfg(feature = "command-line")]
     pub job: Option<JobRecord>,
     /// The seed of the first run.

@@ -19,8 +19,6 @@ mod causes;
 mod caveats;
 mod checked;
 #[cfg(feature = "command-line")]
-mod compat;
-#[cfg(feature = "command-line")]
 pub mod conform;
 mod covers;
 pub mod exit;
@@ -29,6 +27,8 @@ mod format;
 #[cfg(feature = "command-line")]
 mod github;
 mod human;
+#[cfg(feature = "command-line")]
+mod job_of_command;
 #[cfg(feature = "command-line")]
 pub mod json;
 #[cfg(feature = "command-line")]

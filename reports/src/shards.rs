@@ -83,5 +83,5 @@ pub(super) fn mismatch(problem: &str, reports: [(&Path, &Json); 2]) -> String {
 fn job(report: &Json) -> Option<Job> {
     let recorded = Job::deserialize(&report["job"]).ok();
     let is_result = report["command"].is_string() || report["part"].is_object();
-    recorded.or_else(|| is_result.then(|| crate::compat::job_of(report)))
+    recorded.or_else(|| is_result.then(|| crate::job_of_command::job_of(report)))
 }

@@ -92,11 +92,11 @@ pub(super) struct ProfileFlags {
 
     /// Declare that nodes wait for their peers before they respond. Latencies then stay well below --period [default:
     /// detected in virtual time]
-    #[arg(long = "needs-quorum", alias = "agrees-first", group = "program", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
+    #[arg(long = "needs-quorum", group = "program", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
     agrees_first: Option<bool>,
 
     /// How long to wait for a silent program, in real milliseconds [default: 500]
-    #[arg(long = "response-timeout-ms", alias = "patience-ms", value_name = "MS", group = "program", value_parser = clap::value_parser!(u32).range(1..=600_000))]
+    #[arg(long = "response-timeout-ms", value_name = "MS", group = "program", value_parser = clap::value_parser!(u32).range(1..=600_000))]
     patience_ms: Option<u32>,
 
     #[command(flatten)]
@@ -156,7 +156,7 @@ pub(super) struct NetworkFlags {
 
     /// How long a node may take to respond to init, as in 30s. Without namespaces, a virtual clock allows at least 60s
     /// [default: 10s, or 60s in namespaces]
-    #[arg(long = "startup-timeout", alias = "start-patience", value_name = "TIME", value_parser = values::duration)]
+    #[arg(long = "startup-timeout", value_name = "TIME", value_parser = values::duration)]
     pub(super) start_patience: Option<Duration>,
 
     /// The date at which runs in virtual time begin, in UTC, as in 2030-01-31 or 2030-01-31T12:00:00Z, or now [default:

@@ -33,7 +33,7 @@ const PROGRAM_KEYS: [&str; 8] = [
 const FILE_KEYS: [&str; 3] = ["version", "seed", "program"];
 
 /// Names that users may try, with the keys that they mean.
-const SYNONYMS: [(&str, &str); 10] = [
+const SYNONYMS: [(&str, &str); 7] = [
     ("bin", "command"),
     ("adapter", "library"),
     ("environment", "env"),
@@ -41,9 +41,6 @@ const SYNONYMS: [(&str, &str); 10] = [
     ("node-count", "nodes"),
     ("operations", "ops"),
     ("nemesis", "faults"),
-    ("patience-ms", "response-timeout-ms"),
-    ("start-patience", "startup-timeout"),
-    ("agrees-first", "needs-quorum"),
 ];
 
 /// What is wrong with a profile, and where.

@@ -18,7 +18,8 @@ fn final_reads_do_not_repair_a_broadcast() {
     if !have("python3") {
         return;
     }
-    let options = "--dialect broadcast --nodes 3 --faults partition --no-ladder --runs 16 --ops 20";
+    let options =
+        "--dialect broadcast --nodes 3 --faults partition --all-faults-at-once --runs 16 --ops 20";
     check("Broadcast", options).expect(1, &["no lost update"]);
     check("Broadcast", &format!("{options} --time lockstep")).expect(1, &["no lost update"]);
     check("Broadcast", &format!("{options} --time real")).expect(1, &["no lost update"]);

@@ -183,7 +183,14 @@ fn a_correct_mv_store_holds_alone_and_in_a_cluster() {
             "siblings: on one node",
         ],
     );
-    let several = ["--runs", "2", "--no-ladder", "--nodes", "3", "--save-first"];
+    let several = [
+        "--runs",
+        "2",
+        "--all-faults-at-once",
+        "--nodes",
+        "3",
+        "--save-first",
+    ];
     let said = place
         .check(&bin, &several)
         .expect(0, &["VALID (claim eventual)"]);
@@ -279,7 +286,7 @@ fn clocks_are_read_and_sent_back_in_the_form_of_the_node() {
             "dvv" => ("2", &["VALID", "clock advance", "context covers"][..]),
             _ => ("1", &["VALID", "clock advance"][..]),
         };
-        let brief = ["--runs", "3", "--no-ladder", "--leave-out", "all"];
+        let brief = ["--runs", "3", "--all-faults-at-once", "--leave-out", "all"];
         let flags = [&["--dialect", dialect, "--nodes", nodes], &brief[..]].concat();
         let place = Place::new(&format!("{dialect}-{form}"));
         place.check(&bin, &flags).expect(0, words);
@@ -300,7 +307,7 @@ fn contexts_that_nobody_can_read_are_carried_back_unread() {
             nodes,
             "--runs",
             "3",
-            "--no-ladder",
+            "--all-faults-at-once",
             "--save-first",
         ];
         let said = place.check(&bin, &flags).expect(

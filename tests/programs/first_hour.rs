@@ -118,7 +118,10 @@ fn a_program_that_dies_at_its_start_is_told_once_and_first() {
 
 #[test]
 fn what_answers_nothing_is_told_in_few_lines() {
-    let said = sibcheck("cat", &["check", "--bin", "cat", "--patience-ms", "50"]);
+    let said = sibcheck(
+        "cat",
+        &["check", "--bin", "cat", "--response-timeout-ms", "50"],
+    );
     assert_eq!(said.code, Some(4), "{said:?}");
     assert!(said.stderr.lines().count() <= 3, "{said:?}");
     assert!(
@@ -379,7 +382,7 @@ fn handlers_that_race_are_seen_in_bursts_only() {
     let three = [
         "--nodes",
         "3",
-        "--no-ladder",
+        "--all-faults-at-once",
         "--bursts",
         "--runs",
         "2",
@@ -418,7 +421,7 @@ fn a_second_init_ok_is_seen() {
     let brief = [
         "--runs",
         "1",
-        "--no-ladder",
+        "--all-faults-at-once",
         "--faults",
         "none",
         "--leave-out",

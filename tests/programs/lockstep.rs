@@ -336,7 +336,7 @@ fn a_store_that_replicates_some_time_after_a_write_is_waited_for() {
 
     def replicate(",
     );
-    let brief = ["--runs", "4", "--ops", "40", "--no-ladder"];
+    let brief = ["--runs", "4", "--ops", "40", "--all-faults-at-once"];
     let three = ["--nodes", "3", "--time", "lockstep", "--faults", "none"];
     // The timers fire during the final reads, or only if they are waited for.
     for delay in ["0.005", "0.1", "1"] {
@@ -420,7 +420,7 @@ fn check_example(name: &str, bin: &str) -> [Option<i32>; 2] {
             "1",
             "--runs",
             "2",
-            "--no-ladder",
+            "--all-faults-at-once",
             "--ops",
             "40",
             "--leave-out",

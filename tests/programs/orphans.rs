@@ -127,7 +127,7 @@ fn start(folder: &PathBuf, token: &str, end: End, time: &str, seed: u64) -> Chil
     };
     let check = format!(
         "--dialect vc --faults none --leave-out all --time {time} --nodes 2 --ops {ops} --runs {runs} \
-         --patience-ms 60 --shrink-for {shrink} --seed {seed}"
+         --response-timeout-ms 60 --shrink-for {shrink} --seed {seed}"
     );
     let arguments: Vec<&str> = ["check", "--bin", &bin]
         .into_iter()

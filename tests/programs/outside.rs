@@ -535,7 +535,12 @@ fn no_argument_acts() {
         &format!("first {acts}"),
         "--verbose",
     ]);
-    for flag in ["--dialect", "--node-names", "--time", "--patience-ms"] {
+    for flag in [
+        "--dialect",
+        "--node-names",
+        "--time",
+        "--response-timeout-ms",
+    ] {
         check(&["--bin", "true", flag, &acts]);
         check(&["--bin", "true", flag, &format!("./{acts}.toml")]);
     }
@@ -603,7 +608,7 @@ fn nothing_that_a_program_says_acts() {
             "1",
             "--faults",
             "none",
-            "--patience-ms",
+            "--response-timeout-ms",
             "100",
             "--leave-out",
             "all",

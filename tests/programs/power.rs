@@ -13,7 +13,7 @@ const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes");
 fn check(name: &str, bin: &str, faults: &str, flags: &[&str]) -> Said {
     let folder = empty_folder(&format!("power-{name}"));
     let check = ["check", "--bin", bin, "--dialect", "lin-kv", "--nodes", "1"];
-    let plain = ["--leave-out", "all", "--seed", "1", "--no-ladder"];
+    let plain = ["--leave-out", "all", "--seed", "1", "--all-faults-at-once"];
     let words = [&check[..], &plain, &["--faults", faults], flags].concat();
     Said::by(&mut sibcheck(&folder, &words))
 }

@@ -58,7 +58,13 @@ fn correct_stores_are_linearizable_on_one_node_and_on_three() {
             assert_eq!(code, Some(0), "{told}");
             assert!(told.contains("VALID (claim linearizable)") && told.contains("dialect lin-kv"));
             // Not every partition meets a message.
-            let faults = ["--faults", "partition,stop", "--no-ladder", "--runs", "4"];
+            let faults = [
+                "--faults",
+                "partition,stop",
+                "--all-faults-at-once",
+                "--runs",
+                "4",
+            ];
             let three = [&["--nodes", "3"], &faults[..]].concat();
             let (code, told) = said(&folder, &[&check[..], &three].concat());
             assert_eq!(code, Some(0), "{told}");
@@ -164,7 +170,7 @@ fn stores_that_promise_less_are_judged_by_what_they_promise() {
                 "--shrink-for",
                 "0s",
             ];
-            let faults = ["--faults", "partition", "--no-ladder"];
+            let faults = ["--faults", "partition", "--all-faults-at-once"];
             let (code, told) = said(&folder, &[&check[..], &brief, &faults].concat());
             let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
             assert!(told.contains(expected) && told.contains(also), "{told}");
@@ -193,7 +199,7 @@ fn writes_that_are_carried_out_twice_are_caught() {
         let node = format!("{}{flag}", bin(RETRIES));
         let check = ["check", "--bin", &node, "--nodes", "3", "--seed", "1"];
         let brief = ["--runs", "40", "--ops", "60", "--leave-out", "all"];
-        let faults = ["--faults", "partition", "--no-ladder"];
+        let faults = ["--faults", "partition", "--all-faults-at-once"];
         // How long an election takes differs from one to the next, and the plans follow from it.
         let times = [
             "--time",
@@ -363,7 +369,7 @@ fn a_raft_store_is_linearizable_in_virtual_time() {
     let faults = [
         "--faults",
         "partition,crash",
-        "--no-ladder",
+        "--all-faults-at-once",
         "--time",
         "virtual",
     ];

@@ -10,7 +10,7 @@ use crate::support::{
 };
 
 const REPLICA: &str = include_str!("../../examples/dialects/replica.toml");
-const CLUSTER: &str = "--nodes 3 --time virtual --period 100ms --leave-out all --shrink-for 0s --no-ladder --faults reorder,partition,loss,duplicate,pause";
+const CLUSTER: &str = "--nodes 3 --time virtual --period 100ms --leave-out all --shrink-for 0s --all-faults-at-once --faults reorder,partition,loss,duplicate,pause";
 /// Correct and broken stores get the same number.
 const RUNS: u64 = 40;
 const CONTEXTS: &str = r#"

@@ -22,7 +22,11 @@ fn served_nodes_are_linearizable_in_virtual_time() {
     let check = [
         "check", "--bin", &bin, "--nodes", "3", "--seed", "1", "--runs", "2",
     ];
-    let faults = ["--faults", "partition,crash,power-loss", "--no-ladder"];
+    let faults = [
+        "--faults",
+        "partition,crash,power-loss",
+        "--all-faults-at-once",
+    ];
     let known = ["--dialect", "store-retries", "--leave-out", "all"];
     let said = support::Said::by(&mut support::sibcheck(
         &folder,
@@ -57,7 +61,7 @@ fn older_values_are_no_older_than_asked_for() {
             "1",
             "--verbose",
         ];
-        let brief = ["--runs", "1", "--no-ladder", "--shrink-for", "0s"];
+        let brief = ["--runs", "1", "--all-faults-at-once", "--shrink-for", "0s"];
         let how = [
             "--faults",
             "partition",

@@ -17,8 +17,7 @@ fn the_shim_finds_what_its_store_loses() {
     }
     let shim = "python3 examples/shims/http_shim.py examples/shims/http_store.py";
     let dialect = "examples/dialects/shim.toml";
-    let brief =
-        "--seed 1 --runs 1 --leave-out all --shrink-for 1s --no-ladder --faults none --ops 40";
+    let brief = "--seed 1 --runs 1 --leave-out all --shrink-for 1s --all-faults-at-once --faults none --ops 40";
     of_each(&[("", 0), (" --last-writer-wins", 1)], |(store, code)| {
         let bin = format!("{shim}{store}");
         let results = support::empty_folder(&format!("shims-shim-{code}"));

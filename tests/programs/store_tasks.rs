@@ -50,7 +50,7 @@ fn each_task_is_detected_and_its_mistakes_are_caught() {
 #[test]
 fn a_duplicate_response_does_not_pass_for_that_to_the_next_request_of_a_transaction() {
     if have("python3") {
-        let check = "check --seed 1 --runs 6 --ops 100 --nodes 3 --dialect store-occ --faults duplicate --no-ladder --verbose";
+        let check = "check --seed 1 --runs 6 --ops 100 --nodes 3 --dialect store-occ --faults duplicate --all-faults-at-once --verbose";
         run(check, &format!("{NODE} occ")).expect(0, &["VALID", "answered more than once"]);
     }
 }
@@ -80,7 +80,7 @@ fn the_served_store_meets_the_samples_and_survives_kills_with_regions() {
     ] {
         run(&format!("conform --strict --dialect store-{dialect}"), &bin).expect(0, &[]);
     }
-    let check = "check --seed 1 --runs 4 --ops 60 --nodes 3 --recovery 300ms --no-ladder --faults crash --dialect store-2pc-occ";
+    let check = "check --seed 1 --runs 4 --ops 60 --nodes 3 --recovery 300ms --all-faults-at-once --faults crash --dialect store-2pc-occ";
     run(check, &bin).expect(0, &["VALID (claim strict-serializable"]);
 }
 
@@ -89,7 +89,7 @@ fn faults_hit_the_leader_of_a_store_of_transactions() {
     let bin = format!("{} node --store raft", env!("CARGO_BIN_EXE_sibcheck"));
     let check = "check --seed 1 --nodes 3 --dialect store-regions --runs 2 --ops 20";
     run(
-        &format!("{check} --faults partition --no-ladder --verbose"),
+        &format!("{check} --faults partition --all-faults-at-once --verbose"),
         &bin,
     )
     .expect(0, &["VALID", "failover takes about"]);

@@ -76,7 +76,7 @@ fn a_declined_period_is_in_the_command_that_repeats_a_check_in_real_time() {
 fn timers_fire_on_time_while_messages_are_lost() {
     if have("python3") {
         let bin = format!("python3 {NODES}/punctual.py");
-        let flags = "--dialect broadcast --nodes 3 --faults partition --no-ladder --runs 6 --ops 6 --seed 1";
+        let flags = "--dialect broadcast --nodes 3 --faults partition --all-faults-at-once --runs 6 --ops 6 --seed 1";
         let words: Vec<_> = ["check", "--bin", &bin]
             .into_iter()
             .chain(flags.split(' '))
@@ -121,7 +121,13 @@ fn gossip_is_tested_under_faults_and_what_is_sent_once_is_found_lost() {
         return;
     }
     let folder = empty_folder("time-gossip");
-    let flags = ["--faults", "partition,loss", "--no-ladder", "--ops", "30"];
+    let flags = [
+        "--faults",
+        "partition,loss",
+        "--all-faults-at-once",
+        "--ops",
+        "30",
+    ];
     let flags = [&flags[..], &SHRINK_FULLY].concat();
     let correct = check_gossip(
         &folder,
@@ -191,7 +197,7 @@ fn the_same_seed_gives_the_same_run_with_timers_and_randomness() {
                 let flags = [
                     "--runs",
                     "4",
-                    "--no-ladder",
+                    "--all-faults-at-once",
                     "--faults",
                     faults,
                     "--save-first",
@@ -229,7 +235,7 @@ fn a_crash_falls_between_an_answer_and_the_file_that_should_have_come_before_it(
         let flags = [
             "--runs",
             "16",
-            "--no-ladder",
+            "--all-faults-at-once",
             "--faults",
             "crash",
             "--time",
@@ -264,7 +270,7 @@ fn a_program_that_goes_on_for_ever_ends_virtual_time_and_that_is_said() {
             "virtual",
             "--period",
             "100ms",
-            "--patience-ms",
+            "--response-timeout-ms",
             "200",
         ];
         let flags = [&brief[..], &time].concat();
@@ -348,7 +354,7 @@ fn so_is_java() {
 fn check_runtime(folder: &Path, bin: &str, seed: u64, runs: u64) {
     let runs = runs.to_string();
     let time = ["--time", "virtual", "--period", "200ms"];
-    let brief = ["--runs", &runs, "--no-ladder", "--format", "json"];
+    let brief = ["--runs", &runs, "--all-faults-at-once", "--format", "json"];
     let faults = ["--faults", "partition,loss,pause,crash"];
     let flags = [&time[..], &brief, &faults].concat();
     let said = Said::by(&mut check_from(seed, folder, bin, "3", &flags));
@@ -373,7 +379,7 @@ fn counters_from_the_time_of_day_are_found_out_by_a_clock_that_jumps_back() {
         let words = [&check[..], &brief, flags].concat();
         Said::by(&mut support::sibcheck(&folder, &words))
     };
-    let wrong = ["--faults", "clock", "--runs", "8", "--no-ladder"];
+    let wrong = ["--faults", "clock", "--runs", "8", "--all-faults-at-once"];
     let found = check("dvv_store_wall_clock.js", &wrong);
     assert_eq!(found.code, Some(1), "{found:?}");
     assert!(found.stdout.contains("the clock of n"), "{found:?}");
@@ -386,7 +392,7 @@ fn counters_from_the_time_of_day_are_found_out_by_a_clock_that_jumps_back() {
             "virtual",
             "--runs",
             "2",
-            "--no-ladder",
+            "--all-faults-at-once",
         ],
     );
     assert_eq!(right.code, Some(0), "{right:?}");
@@ -412,7 +418,7 @@ fn members_of_a_program_leave_and_join_and_a_store_that_mistakes_them_is_found()
             "quorum",
             "--faults",
             faults,
-            "--no-ladder",
+            "--all-faults-at-once",
             "--seed",
             "7000",
         ];

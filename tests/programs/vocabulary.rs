@@ -122,7 +122,13 @@ fn a_context_of_another_key_replaces_nothing() {
     ] {
         let bin = format!("'{}' node --store {store}", env!("CARGO_BIN_EXE_sibcheck"));
         let mut check = vec!["check", "--bin", &bin, "--seed", "1", "--runs", "4"];
-        check.extend(["--no-ladder", "--faults", "none", "--leave-out", "all"]);
+        check.extend([
+            "--all-faults-at-once",
+            "--faults",
+            "none",
+            "--leave-out",
+            "all",
+        ]);
         check.extend(["--nodes", "1", "--format", "json", "--dialect", dialect]);
         check.extend(["--shrink-for", "0s"]);
         check.extend(flag.then_some("--mix-contexts"));
@@ -156,7 +162,7 @@ fn what_a_program_does_not_take_is_told_and_not_drawn() {
     if !have("python3") {
         return;
     }
-    let long = "--patience-ms";
+    let long = "--response-timeout-ms";
     for (flag, kind, how) in [
         ("--refuse-empty", "empty-keys", "write: error 12"),
         ("--drop-nulls", "nulls", "was not returned"),

@@ -233,7 +233,7 @@ fn a_program_with_its_names_built_in_is_given_them() {
     if !have("python3") {
         return;
     }
-    let brief = ["--shrink-for", "0s", "--patience-ms", "100"];
+    let brief = ["--shrink-for", "0s", "--response-timeout-ms", "100"];
     let (_, report) = check("hard-coded", &[&THREE[..], &brief].concat());
     assert!(report.contains("--node-names"), "{report}");
     let named = [&THREE[..], &["--node-names", "n0", "--strict"]].concat();
@@ -268,7 +268,7 @@ fn a_node_that_falls_silent_is_no_pass() {
         Deviation::Silence.name(),
     ];
     // A longer patience would not help, since the node never answers.
-    let brief = [&VC[..], &["--patience-ms", "100"]].concat();
+    let brief = [&VC[..], &["--response-timeout-ms", "100"]].concat();
     fails("mute-later", &brief, &words);
 }
 
@@ -277,7 +277,11 @@ fn answers_out_of_order_find_their_requests() {
     if !have("python3") {
         return;
     }
-    let brief = [&VC[..], &["--shrink-for", "0s", "--patience-ms", "200"]].concat();
+    let brief = [
+        &VC[..],
+        &["--shrink-for", "0s", "--response-timeout-ms", "200"],
+    ]
+    .concat();
     let (code, report) = check("unordered", &brief);
     assert_eq!(code, Some(0), "{report}");
     assert!(!report.contains("VIOLATED"), "{report}");

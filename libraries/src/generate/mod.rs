@@ -44,9 +44,7 @@ pub(crate) fn seeded(seed: u64) -> impl FnMut(usize) -> usize {
 pub(crate) enum Size {
     /// A few replicas and dozens of steps.
     Small,
-    /// Mostly small, but now and then wide or long.
-    Any,
-    /// The same, with a [sparse](Program::is_sparse) program. The saved inputs of fuzz targets must keep all their comparisons.
+    /// Mostly small, but now and then wide or long, with a [sparse](Program::is_sparse) program.
     Sparse,
     /// Sparse, with at most so many drawn steps, and as many gathered replicas. Repetitions shrink with them.
     UpTo(usize),
@@ -136,7 +134,7 @@ pub(crate) fn generate<'c>(
 ) -> (Script, Program<'c>) {
     // Each update is delivered to each replica at the end, which makes a long script longer still.
     let extra_steps = if contract.has("apply") { 90 } else { 340 };
-    let is_any = matches!(size, Size::Any | Size::Sparse | Size::UpTo(_));
+    let is_any = matches!(size, Size::Sparse | Size::UpTo(_));
     let class = match size {
         // A fuzzer's few large scripts should be wide or long more often.
         Size::UpTo(_) => 58 + choose(6),
@@ -159,7 +157,7 @@ pub(crate) fn generate<'c>(
     mutators.extend((mutators.is_empty() || contract.model != Model::Opaque).then_some(main));
     let mut generator = Generator {
         contract,
-        compiler: Compiler::new(contract, matches!(size, Size::Sparse | Size::UpTo(_))),
+        compiler: Compiler::new(contract, is_any),
         steps: Vec::new(),
         replicas,
         authors: if choose(4) == 3 {

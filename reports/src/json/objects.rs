@@ -1,6 +1,6 @@
 //! The objects of the JSON reports. `docs/reference/reports.md` is generated from these types and their comments.
 
-#![expect(clippy::struct_field_names, reason = "the names are released")]
+#![expect(clippy::struct_field_names, reason = "the manual shows the names")]
 
 use std::{
     collections::{BTreeMap, BTreeSet},

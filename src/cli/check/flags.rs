@@ -111,7 +111,7 @@ pub(in crate::cli) struct Arguments {
     bursts: bool,
 
     /// Inject all faults in every run of a program, instead of adding them level by level
-    #[arg(long = "all-faults-at-once", alias = "no-ladder", group = "program")]
+    #[arg(long = "all-faults-at-once", group = "program")]
     no_ladder: bool,
 
     /// Show all statistics, every violation, and proofs in full

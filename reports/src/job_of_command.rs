@@ -1,4 +1,4 @@
-//! Reads the JSON reports of releases that recorded no job.
+//! Converts saved JSON reports that have no field `job`.
 
 use std::path::{Path, PathBuf};
 
