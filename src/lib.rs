@@ -3,7 +3,7 @@
 //! It runs concurrent clients against a store under simulated faults, and checks the recorded histories.
 //!
 //! - [`testing`] checks a data type, a node, a program or a history from a Rust test.
-//! - [`stores`] has the interface of a node, and the reference stores.
+//! - [`stores`] has the interface of a node.
 //! - [`clocks`] has vector clocks and dotted versions.
 //!
 //! Other modules are internal, and hidden here. `ARCHITECTURE.md` describes them.
@@ -64,4 +64,13 @@ mod text_file;
 pub mod workloads;
 
 #[doc(no_inline)]
-pub use {sibcheck_clocks as clocks, sibcheck_stores as stores};
+pub use sibcheck_clocks as clocks;
+
+/// The interface of a node that [`testing::Check`] can run: a state machine with its own messages, timers and storage.
+pub mod stores {
+    pub use sibcheck_stores::{
+        Amount, Change, Effect, EffectsOf, Key, Load, MaybeTombstone, Membership, NumberedWrite,
+        RegisterAct, RegisterAnswer, RegisterRequest, RequestId, Setting, Sibling, SiblingAnswer,
+        SiblingRequest, Siblings, Stamp, StoreError, StoreNode, StoredValue, Version,
+    };
+}

@@ -3,6 +3,7 @@
 
 mod support;
 
+mod api;
 mod architecture;
 mod ci;
 mod cli;

@@ -41,16 +41,17 @@ mod problem;
 #[cfg(feature = "programs")]
 mod program;
 mod replica;
+mod tally;
 
 pub use problem::{Problem, ProblemKind};
 pub use replica::{Replica, Value};
-pub use sibcheck_campaign::Tally;
 pub use sibcheck_checkers::{Claim, Outcome, transactions::Level};
 pub use sibcheck_libraries::{
     Clock, Contexts, Contract, Crdt, Delivery, Library, LibraryCheck, LibraryProblem, Model, Names,
     Operation, Policy, ProcessClock, SiblingStore, Statistics, Unit, Values,
 };
 pub use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
+pub use tally::Tally;
 
 use std::{path::PathBuf, time::Duration};
 
@@ -328,9 +329,9 @@ impl Check {
         if run.told.outcome() != Outcome::Valid && !run.has_retested(&plan) {
             return Err(Problem::new(Outcome::Unknown, verdict(&*run.told)));
         }
-        let mut tally = Tally::default();
+        let mut tally = sibcheck_campaign::Tally::default();
         tally.count(&plan, run);
-        Ok(tally)
+        Ok(Tally::of(tally))
     }
 
     /// Saves and describes a failing run. The number tells its files from those of other runs.

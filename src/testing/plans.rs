@@ -3,13 +3,12 @@
 use std::{path::PathBuf, sync::Mutex, time::Duration};
 
 use sibcheck_base::registry::lock;
-use sibcheck_campaign::Tally;
 use sibcheck_search::{
     Mode,
     rust_test::{RUNS, SEED, given, is_outdated, list},
 };
 
-use super::{Check, Outcome, Problem, plan_text};
+use super::{Check, Outcome, Problem, Tally, plan_text};
 use crate::{
     job::Job,
     observer::{Observer, SavedRun, SavedRuns},
@@ -97,7 +96,7 @@ impl Check {
             return Err(Problem::unknown(why));
         }
         if checked.outcome() == Outcome::Valid {
-            return Ok(checked.tally);
+            return Ok(Tally::of(checked.tally));
         }
         let mut reasons = checked.untested();
         reasons.extend(checked.tally.unknown.into_keys());

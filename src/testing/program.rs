@@ -1,7 +1,7 @@
 //! Checks of programs from a Rust test.
 
 use sibcheck_base::temporary::Temporary;
-use sibcheck_campaign::{Tally, WantedFaults};
+use sibcheck_campaign::WantedFaults;
 use sibcheck_programs::{
     driver::{Program, why_no_virtual_time},
     program_under_test::ProgramUnderTest,
@@ -9,7 +9,7 @@ use sibcheck_programs::{
 
 use sibcheck_simulator::plans::{Kinds, LogPattern, LogRule, Shape, Time};
 
-use super::{Check, Dialect, Outcome, Problem, ProblemKind};
+use super::{Check, Dialect, Outcome, Problem, ProblemKind, Tally};
 use crate::{
     job::Selector,
     settings::{Claimed, Options, Profile},

@@ -11,7 +11,7 @@
 //! By default, `sibcheck check` injects every fault that a store is designed to survive. Wrong clocks and lost disks
 //! occur in every third run. In another third of the runs, clients of `raft` retry at another node after a timeout.
 //!
-//! Users reach this crate as `sibcheck::stores`. What its documentation hides is internal.
+//! This crate is internal, except for the interface of a node, which users reach as `sibcheck::stores`.
 
 #![cfg_attr(
     not(feature = "dynamo"),

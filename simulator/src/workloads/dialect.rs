@@ -25,6 +25,7 @@ use crate::protocol::{Placeholder, StatusSchema, Template};
 
 /// A format of requests and responses.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Dialect {
     /// `vc_write`, `vc_read`: a vector clock for each value.
     Vc,
