@@ -20,7 +20,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 SHELLS = {"bash": "sibcheck.bash", "zsh": "_sibcheck", "fish": "sibcheck.fish"}
-NOTICES = ["README.md", "LICENSE-MIT", "LICENSE-APACHE"]
+NOTICES = ["README.md", "CHANGELOG.md", "LICENSE-MIT", "LICENSE-APACHE"]
 
 
 def output(*command: object) -> str:
