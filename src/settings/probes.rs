@@ -95,7 +95,7 @@ impl Probes {
         let mut probes = Self {
             profile: profile.clone(),
             policy,
-            prober: Prober::on(&program, &options.machine(), nodes, &deaths),
+            prober: Prober::new(&program, &options.machine(), nodes, &deaths),
             deaths,
             log_checks: LogChecks::default(),
             ignores_eof: Arc::default(),

@@ -86,7 +86,7 @@ impl Experiment {
     pub fn run(self, subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {
         let stop = |node| FaultKind::Stop { node };
         let probe = |probe: fn(&mut Prober) -> bool| {
-            let mut prober = Prober::on(
+            let mut prober = Prober::new(
                 &subject.program,
                 &subject.machine,
                 shape.nodes,

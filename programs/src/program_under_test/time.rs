@@ -51,7 +51,7 @@ fn followers(
     if nodes < 2 || !may_follow_leader(&program.dialect) {
         return None;
     }
-    let found = Prober::on(program, machine, nodes, deaths).followers()?;
+    let found = Prober::new(program, machine, nodes, deaths).followers()?;
     // Stores of transactions may well have no leader.
     let has_failover = found.recovery.is_some() && !found.at_once;
     (has_failover || program.dialect.transactions().is_none()).then_some(found)

@@ -91,12 +91,8 @@ pub struct Prober {
 
 impl Prober {
     /// Creates a prober for a program that will be checked on this many nodes. Nothing is started yet.
-    pub fn new(program: &Program, nodes: u32) -> Self {
-        Self::on(program, &Machine::default(), nodes, &ProbeDeaths::default())
-    }
-
-    /// The same for nodes on a machine. Those that die are added to `deaths`.
-    pub fn on(program: &Program, machine: &Machine, nodes: u32, deaths: &ProbeDeaths) -> Self {
+    /// Nodes that die are added to `deaths`.
+    pub fn new(program: &Program, machine: &Machine, nodes: u32, deaths: &ProbeDeaths) -> Self {
         let folder = program.folder.join("trials");
         Self {
             program: Program {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use nix::{errno::Errno, libc, unistd::Pid};
 
 use super::{
-    COMPAT_SYSCALLS, Tracer,
+    SYSCALLS_32_BIT, Tracer,
     memory::{Memory, page_bytes},
     processor::{self, Registers, Syscall},
     vdso::{self, ClockPage},
@@ -23,7 +23,7 @@ impl Tracer {
         let registers = Registers::of(tid)?;
         if registers.is_32_bit() {
             // Its memory is laid out differently.
-            self.leaks.calls.insert(COMPAT_SYSCALLS);
+            self.leaks.calls.insert(SYSCALLS_32_BIT);
             return Ok(());
         }
         let memory = Memory(Pid::from_raw(tid));

@@ -75,7 +75,7 @@ use wakeups::Wakeups;
 use work::Work;
 
 /// The name for 32-bit syscalls in reports: none of them is simulated.
-const COMPAT_SYSCALLS: &str = "32-bit system calls";
+const SYSCALLS_32_BIT: &str = "32-bit system calls";
 
 /// A traced program with all its descendants.
 #[derive(Debug)]

@@ -34,7 +34,7 @@ const ALLOW: u32 = 0x7fff_0000;
 const TRACE: u32 = 0x7ff0_0000;
 
 /// The `SECCOMP_RET_DATA` value that tags stops at 32-bit syscalls.
-pub(super) const COMPAT_SYSCALL_TAG: u16 = 0x3232;
+pub(super) const SYSCALL_32_BIT_TAG: u16 = 0x3232;
 
 /// The offsets of the syscall number, the architecture, and the arguments (`seccomp_data`).
 const NUMBER_OFFSET: u32 = 0;
@@ -120,7 +120,7 @@ impl Filter {
             statement(LOAD, ARCHITECTURE_OFFSET),
             // 32-bit syscalls are executed unchanged, but reported.
             jump(JUMP_EQUAL, ARCHITECTURE, 1, 0),
-            statement(RETURN, TRACE | u32::from(COMPAT_SYSCALL_TAG)),
+            statement(RETURN, TRACE | u32::from(SYSCALL_32_BIT_TAG)),
             statement(LOAD, NUMBER_OFFSET),
         ];
         for row in rows {

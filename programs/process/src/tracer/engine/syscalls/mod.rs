@@ -39,7 +39,7 @@ use nix::{errno::Errno, libc, sys::ptrace, unistd::Pid};
 use sibcheck_base::node_clock::{Reading, Run};
 
 use super::{
-    COMPAT_SYSCALLS, Tracer,
+    SYSCALLS_32_BIT, Tracer,
     descriptors::Descriptor,
     memory::{Borrowed, Memory},
     processor::{Registers, Syscall, failure},
@@ -234,9 +234,9 @@ impl Tracer {
     }
 
     fn dispatch(&mut self, mut call: Call) -> nix::Result<()> {
-        let action = if is_compat(&call)? {
-            self.leaks.calls.insert(COMPAT_SYSCALLS);
-            self.with_storage(|storage| storage.mark_unknown(COMPAT_SYSCALLS.to_owned()));
+        let action = if is_32_bit_call(&call)? {
+            self.leaks.calls.insert(SYSCALLS_32_BIT);
+            self.with_storage(|storage| storage.mark_unknown(SYSCALLS_32_BIT.to_owned()));
             self.has_other_groups = true;
             self.disable_tracking()?;
             Action::Pass
@@ -393,9 +393,9 @@ impl Tracer {
 }
 
 /// Whether a call is one of 32 bits, whose number means something else.
-fn is_compat(call: &Call) -> nix::Result<bool> {
+fn is_32_bit_call(call: &Call) -> nix::Result<bool> {
     Ok(!call.registers.is_native_syscall()
-        && ptrace::getevent(Pid::from_raw(call.tid))? == i64::from(filter::COMPAT_SYSCALL_TAG))
+        && ptrace::getevent(Pid::from_raw(call.tid))? == i64::from(filter::SYSCALL_32_BIT_TAG))
 }
 
 /// Replaces a syscall that returns a descriptor by one that opens a path for reading. `pipe` stays open until then.
