@@ -4,7 +4,7 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
-use crate::support::{have, replay_saved};
+use crate::support::{Said, empty_folder, have, replay_saved, sibcheck};
 
 /// Asserts that a plan fails on one program and passes on the other.
 fn assert_tells_apart(plan: &str, buggy: &str, correct: &str, invariant: &str) {
@@ -34,6 +34,24 @@ fn a_plan_that_was_saved_under_other_rules_gets_its_variations() {
     replay_saved("follower-reads", &served("faulty:follower-reads"))
         .expect(1, &["violated: bounded staleness; in variation"]);
     replay_saved("follower-reads", &served("raft")).expect(0, &["saved under other rules"]);
+}
+
+/// Plans of version 2 have no setup, and name a store besides their program.
+#[test]
+fn a_plan_of_version_2_was_saved_under_other_rules() {
+    if !have("python3") {
+        return;
+    }
+    let bin = "python3 -B examples/nodes/python/gossip_store.py --spread 0";
+    let replay = [
+        "replay",
+        "examples/plans/lost-gossip.json",
+        "--bin",
+        bin,
+        "--results",
+    ];
+    let mut command = sibcheck(env!("CARGO_MANIFEST_DIR").as_ref(), &replay);
+    Said::by(command.arg(empty_folder("saved-version-2"))).expect(0, &["saved under other rules"]);
 }
 
 #[test]

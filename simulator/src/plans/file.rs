@@ -95,7 +95,9 @@ impl PlanFile {
         plan.set_retries(setup.client_retries);
         plan.validated()?;
         check_extra_faults(&plan, &setup.extra_faults)?;
-        let is_of_program = plan.program.is_some() && store.is_none() && setup.test.is_none();
+        let is_of_program = plan.program.is_some()
+            && store.is_none_or(|store| store.dialect().is_none())
+            && setup.test.is_none();
         setup.upgrade_machine(is_of_program && plan.time == Time::Virtual)?;
         if setup.network == NetworkKind::Namespaces && !allows_namespaces(&plan) {
             return Err(PlanError::Table {

@@ -6,13 +6,13 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value as Json};
 use sibcheck_simulator::{
-    plans::Shape,
+    plans::{Machine, Shape},
     with_words,
     workloads::{Dialect, Schema as _, Topology},
 };
 
 use super::{Prober, cluster::Cluster, error::ProbeError, reaction::Reaction};
-use crate::driver::FailureKind;
+use crate::driver::{FailureKind, ProbeDeaths};
 
 /// A dialect whose probe has failed, and not with the error "not supported".
 pub(super) struct Unconfirmed {
@@ -138,7 +138,13 @@ impl Prober {
     fn is_sent_to_peers(&self, dialect: &Dialect, kind: &str) -> bool {
         let mut program = self.program.clone();
         program.dialect = dialect.clone();
-        let mut prober = Self::new(&program, self.nodes.max(Shape::NODES));
+        let nodes = self.nodes.max(Shape::NODES);
+        let mut prober = Self::new(
+            &program,
+            &Machine::default(),
+            nodes,
+            &ProbeDeaths::default(),
+        );
         prober.choose_names();
         prober.peer_types.contains(kind)
     }
