@@ -12,6 +12,8 @@ use std::{
 use sibcheck_base::outside;
 use sibcheck_demo::raft;
 
+use sibcheck_stores::Store;
+
 use crate::support::{code, empty_folder, search, stderr, stdout};
 
 /// The stores that have a demo.
@@ -59,6 +61,24 @@ fn the_script_is_the_same_each_time_and_ends_with_a_verdict() {
         "{}",
         stdout(&bug)
     );
+}
+
+#[test]
+fn every_planted_bug_of_a_store_with_a_demo_can_be_played() {
+    let has_demo = |store: &Store| store.has_cluster_state() && !store.takes_transactions();
+    for store in Store::all()
+        .filter(|store| store.bug().is_some())
+        .filter(has_demo)
+    {
+        let write = if store.has_registers() {
+            "write"
+        } else {
+            "put"
+        };
+        let commands = format!("step 1000\n{write} cart milk\n");
+        let (text, code) = session("bugs", &["--store", &store.to_string()], &commands);
+        assert_eq!(code, 0, "{store}: {text}");
+    }
 }
 
 #[test]

@@ -34,11 +34,7 @@ static STORES: LazyLock<Vec<Store>> = LazyLock::new(|| {
     correct.chain(VARIANTS.map(parse)).collect()
 });
 
-/// Decodes the bytes into a store and a plan for it. The plan names the dialect, if the store has one.
-pub fn decode(data: &[u8]) -> (Store, Plan) {
-    decode_among(&STORES, data)
-}
-
+/// Decodes the bytes into one of these stores and a plan for it. The plan names the dialect, if the store has one.
 fn decode_among(stores: &[Store], data: &[u8]) -> (Store, Plan) {
     let mut choices = ByteChoices::new(data);
     let store = *choices

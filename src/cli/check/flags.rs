@@ -217,10 +217,7 @@ mod tests {
     const DOTTED: Store = Store::DOTTED;
 
     fn shape(arguments: &Arguments, store: Store) -> Result<Shape, Failure> {
-        Ok(crate::settings::store_bounds(
-            &arguments.options()?,
-            store.into(),
-        )?)
+        Ok(crate::settings::store_bounds(&arguments.options()?, store)?)
     }
 
     #[test]

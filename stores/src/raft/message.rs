@@ -1,6 +1,6 @@
 //! The RPCs and the persistent state of a Raft node (paper, figures 2 and 13).
 //!
-//! Variants and fields have their released names. For messages, the store uses the standard names imported below.
+//! Variants and fields have the names under which they are stored. For messages, the store uses the standard names imported below.
 
 use std::sync::Arc;
 

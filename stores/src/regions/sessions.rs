@@ -174,7 +174,7 @@ mod tests {
             configuration::Members,
             state::{Applying, Command},
         },
-        regions::operation,
+        regions::operation::{Op, Order},
         regions::{Operation, State},
         safeguards::Safeguards,
     };
@@ -203,8 +203,8 @@ mod tests {
             key: "x".into(),
             act: Operation {
                 epoch: 0,
-                op: operation::Op::Register(RegisterAct::Write(value.into())),
-                order: operation::Order::Local,
+                op: Op::Register(RegisterAct::Write(value.into())),
+                order: Order::Local,
             },
             numbered: None,
         }
