@@ -4,14 +4,10 @@ use std::time::Duration;
 
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_campaign::{
-    Assumptions, Breach, FirstFailure, Observed, Reproduction, Subject, WithExtraFaults,
-    reproduce_and_shrink,
+    Assumptions, Breach, FirstFailure, Observed, Reproduction, Subject, reproduce_and_shrink,
 };
 use sibcheck_reports::{Proof, kept_by_both, timeline};
-use sibcheck_simulator::{
-    facts::Fact,
-    plans::{ExtraFault, Shrunk},
-};
+use sibcheck_simulator::{facts::Fact, plans::Shrunk};
 
 use crate::observer::{Observer, SavedRun, SavedRuns};
 
@@ -27,8 +23,6 @@ pub(crate) struct Handling<'a> {
 pub(crate) struct PlanFinding {
     pub(crate) proof: Proof,
     pub(crate) needs: Assumptions,
-    /// Those of its shrunk plan.
-    pub(crate) extra_faults: Vec<ExtraFault>,
     /// Which plan of a kept case it is, if it is one.
     pub(crate) kept: Option<String>,
 }
@@ -38,14 +32,14 @@ impl Handling<'_> {
     /// plan of a kept case it is.
     pub(crate) fn follow_up<S: Subject>(
         self,
-        mut subject: WithExtraFaults<'_, S>,
+        subject: &S,
         jobs: usize,
         first: &FirstFailure,
         mut needs: Assumptions,
         kept: Option<String>,
     ) -> PlanFinding {
         let mut runs = SavedRuns {
-            first: SavedRun::new(&subject, &first.plan, &first.observed, &needs.guarantees),
+            first: SavedRun::new(subject, &first.plan, &first.observed, &needs.guarantees),
             is_repeatable: S::IS_DETERMINISTIC,
             smallest: None,
             subject: subject.name(),
@@ -61,28 +55,28 @@ impl Handling<'_> {
                 Err(why) => format!("not saved: {why}"),
             }
         };
-        self.announce(&subject, &first.observed, &needs, &how);
+        self.announce(subject, &first.observed, &needs, &how);
 
         // A kept case was shrunk before it was kept.
         let mut reproduction = if kept.is_some() {
             Reproduction::default()
         } else {
-            self.shrink(&mut subject, jobs, first)
+            self.shrink(subject, jobs, first)
         };
         let first_needs = needs.guarantees.clone();
         let unshrunk = || (first.plan.clone(), first.observed.clone());
         let (mut plan, mut observed) = reproduction.smallest.take().unwrap_or_else(unshrunk);
         if plan != first.plan {
-            needs.narrow(&subject, &mut plan, &mut observed);
+            needs.narrow(subject, &mut plan, &mut observed);
         }
         if needs.guarantees != first_needs {
-            self.announce(&subject, &observed, &needs, "after shrinking");
+            self.announce(subject, &observed, &needs, "after shrinking");
         }
 
-        runs.smallest = Some(SavedRun::new(&subject, &plan, &observed, &needs.guarantees));
+        runs.smallest = Some(SavedRun::new(subject, &plan, &observed, &needs.guarantees));
         let proof = Proof {
             saved: self.observer.save(&runs),
-            notes: notes(&subject, &first.observed, &observed, reproduction.notes),
+            notes: notes(subject, &first.observed, &observed, reproduction.notes),
             original: first.plan.operations(),
             seed: first.seed,
             command: first.command.clone(),
@@ -95,30 +89,17 @@ impl Handling<'_> {
             },
             repeats: reproduction.repeats,
         };
-        PlanFinding {
-            proof,
-            needs,
-            extra_faults: subject.faults,
-            kept,
-        }
+        PlanFinding { proof, needs, kept }
     }
 
     /// Replays and shrinks a failure, or notes why it is not shrunk.
-    fn shrink(
-        self,
-        subject: &mut WithExtraFaults<'_, impl Subject>,
-        jobs: usize,
-        first: &FirstFailure,
-    ) -> Reproduction {
+    fn shrink(self, subject: &impl Subject, jobs: usize, first: &FirstFailure) -> Reproduction {
         let interrupt = self.observer.interrupt();
         let progress = &mut self.observer.begin_shrinking();
         self.observer
             .expect_end(self.shrink_for.unwrap_or_default());
         let mut reproduction =
             reproduce_and_shrink(jobs, subject, first, self.shrink_for, &interrupt, progress);
-        if let Some((plan, observed)) = &mut reproduction.smallest {
-            subject.remove_needless(plan, observed, &interrupt);
-        }
         if reproduction.tries > 0 {
             return reproduction;
         }

@@ -94,9 +94,11 @@ fn every_kind_of_subject_has_every_row_in_every_time_mode() {
         let folder = empty_folder(&format!("covers-subject-{at}"));
         let result = result(&folder, &format!("check --seed 1 --ops 40 {subject}"), 0);
         let states = states(&result);
-        for name in FaultName::ALL
-            .map(FaultName::name)
+        let faults = FaultName::ALL
             .into_iter()
+            .filter(|fault| !fault.is_internal());
+        for name in faults
+            .map(FaultName::name)
             .chain(["replication", "recovery"])
         {
             assert!(states.contains_key(name), "{subject}: {name}");

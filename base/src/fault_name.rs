@@ -50,6 +50,12 @@ pub enum FaultName {
     OldDisk,
     /// What nodes ask services, and their answers, is lost.
     ServiceLoss,
+    /// A file operation of a program fails or stalls.
+    DiskError,
+    /// A bit of a program's file is flipped while its node is down.
+    Corruption,
+    /// A node is asked for one of the actions that it offers.
+    Actions,
 }
 
 impl FaultName {
@@ -73,7 +79,18 @@ impl FaultName {
                 | Self::DiskLoss
                 | Self::OldDisk
                 | Self::ServiceLoss
-        )
+        ) || self.is_internal()
+    }
+
+    /// True for faults that happen inside a program, so that only its run shows whether they strike. They are no part of the
+    /// bounds of plans, and are added to a plan that was drawn.
+    pub const fn is_internal(self) -> bool {
+        self.damages_files() || matches!(self, Self::Actions)
+    }
+
+    /// True for faults after which a node may refuse to work, since its files may be damaged.
+    pub const fn damages_files(self) -> bool {
+        matches!(self, Self::DiskError | Self::Corruption)
     }
 
     /// True for faults after which a node lacks what it had on storage.
@@ -98,7 +115,7 @@ impl FaultName {
     /// True when only programs can have this fault: a store in this process loses its unsynced data in every
     /// crash anyway, and asks no services.
     pub const fn is_of_programs(self) -> bool {
-        matches!(self, Self::PowerLoss | Self::ServiceLoss)
+        matches!(self, Self::PowerLoss | Self::ServiceLoss) || self.is_internal()
     }
 
     /// For a fault that needs virtual time: what can happen there, in words.
@@ -107,6 +124,8 @@ impl FaultName {
             Self::Clock => Some("clocks can be wrong"),
             Self::PowerLoss => Some("power can be lost"),
             Self::ServiceLoss => Some("messages to a service can be lost"),
+            Self::DiskError => Some("file operations can fail"),
+            Self::Corruption => Some("files can be corrupted"),
             _ => None,
         }
     }

@@ -5,7 +5,7 @@
 
 pub mod claim;
 pub mod disk;
-pub mod extra_fault;
+pub mod disk_error;
 pub mod fault_name;
 pub mod files;
 pub mod interrupt;

@@ -1,10 +1,9 @@
 //! What the result of a check rests on, besides its runs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use sibcheck_base::extra_fault::ExtraFaultName;
-use sibcheck_campaign::{FaultLevel, add_counts, logs::PatternCount};
+use sibcheck_campaign::{FaultLevel, logs::PatternCount};
 use sibcheck_simulator::simulation::FaultName;
 
 use crate::Row;
@@ -57,15 +56,9 @@ pub struct Basis {
     /// The hashes of a program's distinct file operations, each with whether a node crashed at it.
     #[serde(default)]
     pub crash_sites: BTreeMap<u64, bool>,
-    /// The extra faults that a flag or the profile names.
+    /// The internal faults that a flag or the profile names.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub declared_extra_faults: Vec<ExtraFaultName>,
-    /// The number of runs in which each kind of extra fault has happened.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub extra_runs: BTreeMap<ExtraFaultName, u64>,
-    /// The kinds of extra fault in the finding's shrunk plan.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub extra_faults_of_finding: BTreeSet<ExtraFaultName>,
+    pub declared_internal_faults: Vec<FaultName>,
     /// The patterns for a program's logs, and how far its runs in all dialects have tested them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub log_patterns: Vec<PatternCount>,
@@ -103,7 +96,6 @@ impl Basis {
         for (site, is_hit) in &other.crash_sites {
             *self.crash_sites.entry(*site).or_default() |= is_hit;
         }
-        add_counts(&mut self.extra_runs, &other.extra_runs);
         PatternCount::add_all(&mut self.log_patterns, &other.log_patterns);
         add_new(&mut self.warnings, &other.warnings);
         add_new(&mut self.other_dialects, &other.other_dialects);

@@ -248,7 +248,7 @@ impl Checked {
         }
     }
 
-    /// A sentence on each row that was declared and not tested: the recovery, the extra faults, and the patterns for logs.
+    /// A sentence on each row that was declared and not tested: the recovery, the internal faults, and the patterns for logs.
     fn untested_declarations(&self) -> Vec<String> {
         let recovery = self
             .basis
@@ -256,9 +256,9 @@ impl Checked {
             .then(|| self.row_of(Aspect::Recovery));
         let extra = self
             .basis
-            .declared_extra_faults
+            .declared_internal_faults
             .iter()
-            .map(|fault| self.row_of(Aspect::Extra(*fault)));
+            .map(|fault| self.row_of(Aspect::Fault(*fault)));
         let rows = recovery.into_iter().chain(extra).chain(self.log_rows());
         rows.filter(|row| self.proof.is_none() && row.state == RowState::NotTested)
             .map(|row| format!("{}: {}", Outside(row.name), row.detail))

@@ -1,13 +1,13 @@
 //! What a verdict covers: a row for everything that a replicated store goes through, which was tested or says why not.
 
 use serde::{Deserialize, Serialize};
-use sibcheck_base::{extra_fault::ExtraFaultName, outside::Outside};
+use sibcheck_base::outside::Outside;
 use sibcheck_campaign::{Breach, had_no_effect, logs::PatternCount};
 use sibcheck_search::{KeptResult, KeptState};
 use sibcheck_simulator::{facts::Fact, runner::Shortfall, simulation::FaultName};
 
 use crate::{
-    Basis, Checked, Proof,
+    Checked, Proof,
     words::{count, thousands},
 };
 
@@ -18,8 +18,6 @@ pub enum Aspect {
     Replication,
     /// A kind of fault.
     Fault(FaultName),
-    /// A kind of extra fault.
-    Extra(ExtraFaultName),
     /// The store serves again once all faults have ended.
     Recovery,
 }
@@ -31,18 +29,12 @@ impl Aspect {
         [Self::Replication]
             .into_iter()
             .chain(faults)
-            .chain(ExtraFaultName::ALL.map(Self::Extra))
             .chain([Self::Recovery])
     }
 
     /// Whether a shortfall has kept it from being tested.
     fn lacks(self, shortfall: &Shortfall) -> bool {
-        match self {
-            Self::Fault(fault) => shortfall.fault() == Some(fault),
-            Self::Extra(ExtraFaultName::DiskError) => *shortfall == Shortfall::DiskError,
-            Self::Extra(ExtraFaultName::Corruption) => *shortfall == Shortfall::Corruption,
-            _ => false,
-        }
+        shortfall.fault().map(Self::Fault) == Some(self)
     }
 
     /// The name of its row.
@@ -50,7 +42,6 @@ impl Aspect {
         match self {
             Self::Replication => "replication",
             Self::Fault(fault) => fault.name(),
-            Self::Extra(fault) => fault.name(),
             Self::Recovery => "recovery",
         }
     }
@@ -114,9 +105,10 @@ const ENDED_AT_FINDING: &str = "the search ended at a finding";
 impl Checked {
     /// All rows of this result, with those of the kept cases of its report.
     pub(super) fn covers(&self, kept: &[KeptResult]) -> Vec<Row> {
-        // Only a program can have extra faults.
-        let is_possible =
-            |aspect: &Aspect| self.program.is_some() || !matches!(aspect, Aspect::Extra(_));
+        // Only a program can have internal faults.
+        let is_possible = |aspect: &Aspect| {
+            self.program.is_some() || !matches!(aspect, Aspect::Fault(fault) if fault.is_internal())
+        };
         let aspects = Aspect::all()
             .filter(is_possible)
             .map(|aspect| self.row_of(aspect));
@@ -144,7 +136,7 @@ impl Checked {
         if self
             .proof
             .as_ref()
-            .is_some_and(|proof| has_aspect(proof, &self.basis, aspect))
+            .is_some_and(|proof| has_aspect(proof, aspect))
         {
             return RowState::Failed.row(name, "the finding has it");
         }
@@ -180,10 +172,6 @@ impl Checked {
                     .map_or(0, |faults| faults.exercised),
                 "fault",
             ),
-            Aspect::Extra(fault) => (
-                self.basis.extra_runs.get(&fault).copied().unwrap_or(0),
-                "run",
-            ),
             Aspect::Recovery => (tally.situations.facts.count(Fact::Recovered), "run"),
         };
         let is_indirect = aspect == Aspect::Replication && tally.traffic.between == 0;
@@ -201,9 +189,9 @@ impl Checked {
         let is_silent = coverage.has_no_peer_traffic();
         let no_messages = "no node sent a message to another";
         let has_outage = |fault: &FaultName| {
-            *fault != FaultName::Reorder && self.exercised(Aspect::Fault(*fault)).is_some()
+            !matches!(fault, FaultName::Reorder | FaultName::Actions)
+                && self.exercised(Aspect::Fault(*fault)).is_some()
         };
-        let has_damage = self.basis.extra_runs.keys().any(|fault| fault.is_of_disk());
         let (state, detail) = match aspect {
             _ if self.tally.outcomes.is_empty() => {
                 (RowState::NotTested, "no run has ended".to_owned())
@@ -228,16 +216,16 @@ impl Checked {
             Aspect::Fault(FaultName::Clock) => {
                 (RowState::NotTested, had_no_effect(&[FaultName::Clock]))
             }
-            Aspect::Fault(_) => (RowState::NotTested, "no message was affected".to_owned()),
-            Aspect::Extra(ExtraFaultName::Actions) => (
+            Aspect::Fault(FaultName::Actions) => (
                 RowState::NotTested,
                 "no node was asked for one; a node offers them in its init_ok".to_owned(),
             ),
-            Aspect::Extra(_) => (
+            Aspect::Fault(FaultName::DiskError | FaultName::Corruption) => (
                 RowState::NotTested,
                 "it hit no file in a node's working directory".to_owned(),
             ),
-            Aspect::Recovery if !FaultName::ALL.iter().any(has_outage) && !has_damage => (
+            Aspect::Fault(_) => (RowState::NotTested, "no message was affected".to_owned()),
+            Aspect::Recovery if !FaultName::ALL.iter().any(has_outage) => (
                 RowState::DoesNotApply,
                 "no run had a fault to recover from".to_owned(),
             ),
@@ -296,12 +284,11 @@ impl Checked {
 }
 
 /// Whether the shrunk plan of a finding has an aspect.
-fn has_aspect(proof: &Proof, basis: &Basis, aspect: Aspect) -> bool {
+fn has_aspect(proof: &Proof, aspect: Aspect) -> bool {
     let plan = &proof.shrunk.plan;
     match aspect {
         Aspect::Replication => plan.nodes > 1,
         Aspect::Fault(name) => plan.faults.iter().any(|fault| fault.what.name() == name),
-        Aspect::Extra(name) => basis.extra_faults_of_finding.contains(&name),
         Aspect::Recovery => proof.breach == Some(Breach::NoRecovery),
     }
 }

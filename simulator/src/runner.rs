@@ -9,9 +9,9 @@
 
 mod behaviours;
 mod cost;
-mod extra_faults;
 mod final_reads;
 mod inspection;
+mod internal_faults;
 mod recovery;
 mod shortfall;
 mod trace;
@@ -30,8 +30,8 @@ use sibcheck_checkers_core::{
 use sibcheck_stores::{Change, Load};
 
 use self::{
-    extra_faults::ExtraFaults,
     final_reads::{FinalReadResults, Round},
+    internal_faults::InternalFaults,
 };
 use crate::{
     facts::{Counts, Fact},
@@ -238,8 +238,8 @@ enum Alarm {
     Settled,
     /// A client resends the request of this operation.
     Retry(OpId),
-    /// The extra fault at this position begins.
-    ExtraFault(u32),
+    /// The internal fault at this position begins.
+    InternalFault(u32),
     DiskErrorEnds,
 }
 
@@ -250,7 +250,7 @@ impl Alarm {
             Self::Timeout(op) => 1 << 32 | op.0 as u64,
             Self::Settled => 2 << 32,
             Self::Retry(op) => 3 << 32 | op.0 as u64,
-            Self::ExtraFault(position) => 4 << 32 | position as u64,
+            Self::InternalFault(position) => 4 << 32 | position as u64,
             Self::DiskErrorEnds => 5 << 32,
         }
     }
@@ -263,7 +263,7 @@ impl Alarm {
             0 => Self::Invoke(index),
             1 => Self::Timeout(OpId(index)),
             3 => Self::Retry(OpId(index)),
-            4 => Self::ExtraFault(index),
+            4 => Self::InternalFault(index),
             5 => Self::DiskErrorEnds,
             _ => Self::Settled,
         }
@@ -316,7 +316,7 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     cost_at_check: u64,
     /// The operation whose timeout is to be extended, because a node produced output just before it expired.
     extended_timeout: Option<OpId>,
-    extra: ExtraFaults,
+    internal: InternalFaults,
 }
 
 /// Implements [`Heard`] with the simulation's upper bounds on what each node knows of the others.
@@ -392,7 +392,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             retried_writes: 0,
             cost_at_check: 0,
             extended_timeout: None,
-            extra: ExtraFaults::default(),
+            internal: InternalFaults::default(),
         }
     }
 
@@ -514,7 +514,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                     .note_unsynced(node, FaultName::PowerLoss, files);
             }
         }
-        self.handle_disk_events();
+        self.handle_fault_events();
     }
 
     fn start(&mut self) {
@@ -528,7 +528,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             self.flush(node);
         }
         self.nodes.begin();
-        self.schedule_extra_faults();
+        self.schedule_internal_faults();
         for client in 0..self.plan.clients.len() {
             self.add_client(Work::Plan { client, next: 0 });
         }
@@ -562,7 +562,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             Fact::SeveralDown,
             self.simulation.had_several_down && self.nodes.live_in_real_time(),
         );
-        facts.note(Fact::StayedDown, self.extra.stays_down);
+        facts.note(Fact::StayedDown, self.internal.stays_down);
         let mut run = Run {
             planned: self.planned,
             first_final_read: self.first_final_read,
@@ -681,7 +681,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 self.planned = self.history.operations.len();
                 self.simulation.heal();
                 self.healed = self.simulation.now();
-                self.heal_extra_faults();
+                self.heal_internal_faults();
                 self.begin_settling();
             }
             Stage::FinalReads => self.end_final_reads(),
@@ -787,7 +787,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                     self.resend(client, op);
                 }
             }
-            Alarm::ExtraFault(position) => self.begin_extra_fault(position),
+            Alarm::InternalFault(position) => self.begin_internal_fault(position as usize),
             Alarm::DiskErrorEnds => self.restart_after_error(),
             Alarm::Settled if matches!(self.stage, Stage::Working | Stage::Recovery) => {
                 self.end_stage();
@@ -1170,6 +1170,9 @@ fn history_fault(nodes: u32, fault: &Fault, record: &FaultRecord) -> Option<hist
             FaultKind::Leave { node } | FaultKind::Remove { node } => {
                 history::FaultKind::Leave(existing(*node)?)
             }
+            FaultKind::DiskError { node, .. } => history::FaultKind::DiskError(*node),
+            FaultKind::Corruption { node, .. } => history::FaultKind::Corruption(*node),
+            FaultKind::Action { node, .. } => history::FaultKind::Action(*node),
             // There was no leader, or the trigger never occurred, so nothing happened.
             FaultKind::Leader(_) | FaultKind::LeaderAt(..) => return None,
             FaultKind::Clock {

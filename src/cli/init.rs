@@ -100,12 +100,10 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
         _ => Ok(()),
     };
     refuse_existing()?;
-    shared.survives = shared.fault_list();
-    shared.faults = None;
+    shared.survives = shared.faults.take();
     let profile = Profile {
         overrides: Options {
             added_faults: std::mem::take(&mut shared.added_faults),
-            extra_faults: std::mem::take(&mut shared.extra_faults),
             ..Options::default()
         },
         command: Some((command.clone(), PathBuf::new())),

@@ -47,7 +47,7 @@ pub(super) fn faults() -> String {
     };
     format!(
         "The faults to inject, separated by commas, or `none`, or `all`. A leading + adds them to the default, as in \
-         +power-loss.\n\nCommon faults: {}.\nOther faults: {}, disk-error, corruption, actions.\n\n\
+         +power-loss.\n\nCommon faults: {}.\nOther faults: {}.\n\n\
          For a built-in store, `all` is the default, and means every fault that the store tolerates. For a program, `all` \
          means the common faults except client-loss, and actions. A program's default is reorder, partition, the actions that \
          its nodes offer, and the faults that probes show it is built for.",

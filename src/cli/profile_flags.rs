@@ -208,15 +208,11 @@ impl NetworkFlags {
 
 impl ProfileFlags {
     pub(super) fn options(&self) -> Result<Options, Failure> {
-        let (faults, added_faults, extra_faults) =
-            match values::added_faults(&self.faults).map_err(Failure::usage)? {
-                Some((added, extra)) => (None, added, extra),
-                None if self.faults.is_empty() => (None, Vec::new(), Vec::new()),
-                None => {
-                    let list = values::faults(&self.faults).map_err(Failure::usage)?;
-                    (Some(list.usual), Vec::new(), list.extra)
-                }
-            };
+        let added_faults = values::added_faults(&self.faults).map_err(Failure::usage)?;
+        let mut faults = None;
+        if added_faults.is_empty() && !self.faults.is_empty() {
+            faults = Some(values::faults(&self.faults).map_err(Failure::usage)?);
+        }
         Ok(Options {
             nodes: self.nodes,
             claim: self.claim,
@@ -239,7 +235,6 @@ impl ProfileFlags {
             node_names: self.node_names.clone(),
             faults,
             added_faults,
-            extra_faults,
             ..self.network.options()?
         })
     }

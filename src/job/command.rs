@@ -45,17 +45,14 @@ fn flags_of(options: &Options) -> Flags {
     let (conditions, schedule) = (options.conditions, options.schedule);
     let (topology, distribution) = (conditions.topology, conditions.distribution);
     let period = |period: Period| period.to_string().replace(' ', "");
-    let extra = &options.extra_faults;
     let faults = options.faults.as_ref().and_then(|faults| match faults {
         WantedFaults::Usual => None,
         WantedFaults::All => Some("all".to_owned()),
-        WantedFaults::Named(faults) => Some(fault_names(faults, extra).join(",")),
+        WantedFaults::Named(faults) => Some(fault_names(faults).join(",")),
     });
     let added = &options.added_faults;
-    let faults = faults.or_else(|| {
-        (!added.is_empty() || !extra.is_empty())
-            .then(|| format!("+{}", fault_names(added, extra).join(",")))
-    });
+    let faults = faults
+        .or_else(|| (!added.is_empty()).then(|| format!("+{}", fault_names(added).join(","))));
     Flags::default()
         .switch("all-faults-at-once", options.no_ladder)
         .value("ops", options.ops)

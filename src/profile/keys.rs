@@ -11,7 +11,7 @@ use sibcheck_simulator::{
 use toml::de::DeValue;
 
 use super::values::{self, MAX_OPERATIONS};
-use crate::settings::{FaultList, Options, Profile};
+use crate::settings::{Options, Profile};
 
 /// The largest value of `max-down`.
 const MAX_DOWN: NonZeroU32 = NonZeroU32::new(100).unwrap();
@@ -57,8 +57,8 @@ pub(super) const KEYS: &[Key] = keys! {
     "leave-out" => leave_out, parsed, |kinds| list(kinds.to_string().split(','));
     "claim" => claim, parsed, quoted;
     "replica-monotonic" => replica_monotonic, boolean, bool::to_string;
-    "faults" => survives, faults, |faults| match &faults.usual {
-        WantedFaults::Named(usual) => list(values::fault_names(usual, &faults.extra)),
+    "faults" => survives, faults, |faults| match faults {
+        WantedFaults::Named(faults) => list(values::fault_names(faults)),
         WantedFaults::All | WantedFaults::Usual => quoted(&"all"),
     };
     "max-down" => max_down, count(MAX_DOWN), NonZeroU32::to_string;
@@ -73,7 +73,7 @@ pub(super) const KEYS: &[Key] = keys! {
 /// keys instead of the flags that were not given.
 pub(crate) fn in_own_words(message: &str, profile: &Profile) -> String {
     let flags = Options {
-        survives: profile.overrides.fault_list(),
+        survives: profile.overrides.faults.clone(),
         ..profile.overrides.clone()
     };
     let tables = || profile.by_dialect.values().chain([&profile.shared]);
@@ -166,7 +166,7 @@ fn variables(value: &DeValue<'_>) -> Result<Variables, String> {
     Ok(texts(value)?.try_into()?)
 }
 
-fn faults(value: &DeValue<'_>) -> Result<FaultList, String> {
+fn faults(value: &DeValue<'_>) -> Result<WantedFaults, String> {
     values::faults(&texts(value)?)
 }
 

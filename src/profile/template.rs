@@ -13,9 +13,7 @@ use super::{
     PLANS_FOLDER, VERSION,
     keys::{KEYS, Key, list, quoted},
 };
-use crate::settings::{
-    Claimed, Fact, FaultList, Options, Prepared, Rule, TimeMode, Topic, promise_alike,
-};
+use crate::settings::{Claimed, Fact, Options, Prepared, Rule, TimeMode, Topic, promise_alike};
 
 /// The width of comments.
 const WIDTH: usize = 80;
@@ -115,6 +113,9 @@ fn declarations(one: &Prepared, all: &[Prepared]) -> Options {
     options.groups = declared.groups;
     // Lost requests harm no store, and `leave` is injected only in dialects that have it.
     let survives = |fault: &FaultName| {
+        if fault.is_internal() {
+            return declared.added_faults.contains(fault);
+        }
         let is_general = matches!(fault, FaultName::ClientLoss | FaultName::Leave);
         certain.faults.contains(fault)
             || is_general
@@ -122,9 +123,8 @@ fn declarations(one: &Prepared, all: &[Prepared]) -> Options {
                     .iter()
                     .any(|other| other.settings.faults.contains(fault))
     };
-    options.survives.get_or_insert_with(|| FaultList {
-        usual: WantedFaults::Named(FaultName::ALL.into_iter().filter(survives).collect()),
-        extra: declared.extra_faults.clone(),
+    options.survives.get_or_insert_with(|| {
+        WantedFaults::Named(FaultName::ALL.into_iter().filter(survives).collect())
     });
     options.claim = options
         .claim

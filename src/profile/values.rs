@@ -2,9 +2,7 @@
 
 use std::{fmt, path::Path, str::FromStr, sync::LazyLock, time::Duration};
 
-use sibcheck_base::{
-    extra_fault::ExtraFaultName, files, outside::Outside, sorting::Order, time::nanos,
-};
+use sibcheck_base::{files, outside::Outside, sorting::Order, time::nanos};
 use sibcheck_campaign::WantedFaults;
 use sibcheck_programs::driver::PERIODS;
 use sibcheck_simulator::{
@@ -13,7 +11,7 @@ use sibcheck_simulator::{
     workloads::Dialect,
 };
 
-use crate::settings::{FaultList, NamedDialect, Period, StartDate, TimeMode};
+use crate::settings::{NamedDialect, Period, StartDate, TimeMode};
 
 /// The most operations in a run.
 pub(crate) const MAX_OPERATIONS: u32 = 100_000;
@@ -110,9 +108,7 @@ pub(crate) fn duration(given: &str) -> Result<Duration, String> {
 }
 
 /// Parses names of faults, `all` or `none`.
-pub(crate) fn faults(names: &[String]) -> Result<FaultList, String> {
-    let is_named = |fault: &ExtraFaultName| names.iter().any(|name| name == fault.name());
-    let extra: Vec<_> = ExtraFaultName::ALL.into_iter().filter(is_named).collect();
+pub(crate) fn faults(names: &[String]) -> Result<WantedFaults, String> {
     let fault = |name: &String| {
         FaultName::ALL
             .into_iter()
@@ -123,35 +119,26 @@ pub(crate) fn faults(names: &[String]) -> Result<FaultList, String> {
                 }
                 _ => format!(
                     "there is no fault {name:?}; the kinds are {}, all and none",
-                    fault_names(&FaultName::ALL, &ExtraFaultName::ALL).join(", ")
+                    fault_names(&FaultName::ALL).join(", ")
                 ),
             })
     };
-    let usual = match names {
+    Ok(match names {
         [all] if all == "all" => WantedFaults::All,
         [none] if none == "none" => WantedFaults::Named(Vec::new()),
-        _ => {
-            let others = names
-                .iter()
-                .filter(|name| extra.iter().all(|fault| fault.name() != *name));
-            WantedFaults::Named(others.map(fault).collect::<Result<_, _>>()?)
-        }
-    };
-    Ok(FaultList { usual, extra })
+        _ => WantedFaults::Named(names.iter().map(fault).collect::<Result<_, _>>()?),
+    })
 }
 
-/// Faults and extra faults.
-type AddedFaults = (Vec<FaultName>, Vec<ExtraFaultName>);
-
-/// Parses names of faults if the first has a plus sign, which adds them to those that would be chosen.
-pub(crate) fn added_faults(names: &[String]) -> Result<Option<AddedFaults>, String> {
+/// Parses names of faults if the first has a plus sign, which adds them to those that would be chosen. Otherwise there are none.
+pub(crate) fn added_faults(names: &[String]) -> Result<Vec<FaultName>, String> {
     let has_sign = |name: &String| name.starts_with('+');
     if !names.first().is_some_and(has_sign) {
         return match names.iter().find(|name| has_sign(name)) {
             Some(name) => Err(format!(
                 "--faults: {name:?} adds a fault, but the list replaces all; put the + before its first name, or drop it"
             )),
-            None => Ok(None),
+            None => Ok(Vec::new()),
         };
     }
     let names: Vec<_> = names
@@ -159,22 +146,18 @@ pub(crate) fn added_faults(names: &[String]) -> Result<Option<AddedFaults>, Stri
         .map(|name| name.strip_prefix('+').unwrap_or(name).to_owned())
         .collect();
     match faults(&names)? {
-        FaultList {
-            usual: WantedFaults::Named(mut added),
-            extra,
-        } if !added.is_empty() || !extra.is_empty() => {
+        WantedFaults::Named(mut added) if !added.is_empty() => {
             added.order();
             added.dedup();
-            Ok(Some((added, extra)))
+            Ok(added)
         }
         _ => Err("--faults: all and none cannot be added; drop the +".to_owned()),
     }
 }
 
 /// The names that [`faults`] reads as these faults.
-pub(crate) fn fault_names(faults: &[FaultName], extra: &[ExtraFaultName]) -> Vec<&'static str> {
+pub(crate) fn fault_names(faults: &[FaultName]) -> Vec<&'static str> {
     let mut names: Vec<_> = faults.iter().map(|fault| fault.name()).collect();
-    names.extend(extra.iter().map(|fault| fault.name()));
     names.extend(names.is_empty().then_some("none"));
     names
 }

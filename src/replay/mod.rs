@@ -14,7 +14,7 @@ use std::{
 
 use sibcheck_base::outside;
 use sibcheck_campaign::{
-    Assumptions, FirstFailure, Observed, Purpose, RunError, Subject, WithExtraFaults,
+    Assumptions, FirstFailure, Observed, Purpose, RunError, Subject,
     kept::{self, KeptFailure, KeptPlan},
 };
 use sibcheck_checkers::Outcome;
@@ -258,11 +258,7 @@ impl<'a> Worker<'a> {
             .map_err(|error| Failure::machine(format!("{path}: {error}")))?;
         self.has_passed_under_other_rules |=
             kept.file.setup.had_other_rules && !matches!(replay, Replay::Failed(_));
-        let KeptFailure {
-            first,
-            extra_faults,
-            variant,
-        } = match replay {
+        let KeptFailure { first, variant } = match replay {
             Replay::Failed(failure) => failure,
             Replay::Passed | Replay::Foreign => {
                 return Ok(plain(Outcome::Valid, "valid".to_owned()));
@@ -277,7 +273,6 @@ impl<'a> Worker<'a> {
             .is_none()
             .then(|| (kept.file.clone(), first.observed.clone()));
         let which = variant.filter(|_| case.known.is_none()).map(|variant| {
-            let subject = &WithExtraFaults::new(subject, &extra_faults);
             let runs = SavedRuns::single(subject, first.seed, &first.plan, &first.observed);
             match self.observer.save(&runs) {
                 Ok(folder) => format!("; in {variant}, saved in {}", outside::path(&folder)),
@@ -434,8 +429,7 @@ fn shrink(
         plan,
         observed,
     };
-    let subject = WithExtraFaults::new(&subject, &setup.extra_faults);
-    let proof = handling.follow_up(subject, 1, &failure, needs, None).proof;
+    let proof = handling.follow_up(&subject, 1, &failure, needs, None).proof;
     let (before, after) = (proof.original, proof.shrunk.plan.operations());
     handling.observer.note(&if after < before {
         format!("shrunk from {before} to {after} operations")

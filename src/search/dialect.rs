@@ -3,6 +3,7 @@
 
 use std::rc::Rc;
 
+use sibcheck_base::fault_name::FaultName;
 use sibcheck_campaign::{Assumptions, CampaignState, kept::KeptPlan};
 use sibcheck_programs::program_under_test::ProgramUnderTest;
 use sibcheck_reports::{Checked, Condition, Setting, exit::Failure};
@@ -257,10 +258,9 @@ fn condition(rule: &Rule, settings: &Settings) -> Condition {
             Guarantee::Recovery => (format!("recovers = {holds}"), format!("--recovers={holds}")),
             Guarantee::Survives(fault) => {
                 let mut faults = settings.certain().faults;
+                faults.retain(|fault| *fault != FaultName::Actions);
                 faults.extend(holds.then_some(fault));
-                let mut extra = settings.extra_faults.clone();
-                extra.retain(|fault| fault.is_of_disk());
-                let names = fault_names(&faults, &extra);
+                let names = fault_names(&faults);
                 (
                     format!("faults = {}", list(names.clone())),
                     format!("--faults {}", names.join(",")),

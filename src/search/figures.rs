@@ -101,8 +101,7 @@ fn add_effects_of_faults(
     }: &Prepared,
 ) {
     let basis = &mut checked.basis;
-    basis.declared_extra_faults = details.declared.named_extra_faults();
-    basis.extra_runs = subject.extra_runs();
+    basis.declared_internal_faults = details.declared.named_internal_faults();
     // Disk errors record the file operations, too.
     if settings
         .faults

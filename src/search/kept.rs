@@ -45,7 +45,6 @@ pub(super) fn declared(job: &Job, shape: &Shape) -> Declared {
             claim: options.claim.and(all.claim),
             replica_monotonic: options.replica_monotonic,
             faults: options.faults.as_ref().and(all.faults),
-            extra_faults: Some(options.wanted_extra_faults()),
         };
     }
     #[cfg(not(feature = "programs"))]

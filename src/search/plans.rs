@@ -4,8 +4,7 @@ use std::{path::PathBuf, rc::Rc, time::Duration};
 
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_campaign::{
-    Assumptions, Breach, CampaignState, FirstFailure, Origin, Search, Subject, WithExtraFaults,
-    kept,
+    Assumptions, Breach, CampaignState, FirstFailure, Origin, Search, Subject, kept,
     schedule::{Request, Sizes},
 };
 use sibcheck_reports::{Basis, Checked, exit::Failure, words::count};
@@ -13,7 +12,7 @@ use sibcheck_search::{
     Account, Engine, FailureClass, Identity, KeptCase, Progress, Replay, Shard, ShouldStop,
     StopRule, Target,
 };
-use sibcheck_simulator::plans::{ExtraFault, Guarantee, Shape};
+use sibcheck_simulator::plans::{Guarantee, Shape};
 
 use super::{Session, kept::KeptPlans, pool_folder::PoolFolder};
 use crate::{
@@ -34,7 +33,6 @@ pub(super) struct Tested<S> {
 /// A failing plan, and the undeclared guarantees that it needs once it is identified.
 pub(super) struct PlanFailure<S> {
     first: FirstFailure,
-    extra_faults: Vec<ExtraFault>,
     needs: Assumptions,
     /// If it is that of a kept case: which plan failed, and the subject as that sets it up.
     kept: Option<(String, S)>,
@@ -126,7 +124,7 @@ impl<'a, S: Subject> Plans<'a, S> {
             command_line,
         } = &self.tested;
         if job.save_first {
-            subject.watch(self.search.first_plan(&**subject).plan);
+            subject.watch(self.search.first_plan(&**subject));
         }
         if let Some(root) = job.pool_folder() {
             let replaces_disks = self.search.request().replaces_disks;
@@ -220,10 +218,9 @@ impl<'a, S: Subject> Plans<'a, S> {
             .campaign()
             .seed
             .wrapping_add(search.request().rounds().start);
-        let subject = &WithExtraFaults::new(subject, &first.extra_faults);
         self.session
             .observer
-            .save(&SavedRuns::single(subject, seed, &first.plan, &observed))
+            .save(&SavedRuns::single(subject, seed, &first, &observed))
     }
 }
 
@@ -252,12 +249,8 @@ pub(super) fn take_results<S: Subject>(
         }
         explain(&mut checked, &mut finding);
         let PlanFinding {
-            mut proof,
-            kept,
-            extra_faults,
-            ..
+            mut proof, kept, ..
         } = finding;
-        checked.basis.extra_faults_of_finding = extra_faults.iter().map(ExtraFault::name).collect();
         if let Some(which) = kept {
             // It has bounds of its own.
             let plan = &proof.shrunk.plan;
@@ -325,7 +318,6 @@ impl<S: Subject> Target for Plans<'_, S> {
                     .map_or_else(String::new, |variant| variant + " of ");
                 PlanFailure {
                     first: failure.first,
-                    extra_faults: failure.extra_faults,
                     needs: Assumptions::default(),
                     kept: Some((format!("{variant}the kept plan {path}"), subject)),
                 }
@@ -343,7 +335,7 @@ impl<S: Subject> Target for Plans<'_, S> {
         for why in self.search.pool().skipped.drain(..) {
             observer.note(&why);
         }
-        let failure = |(mut first, extra_faults): (FirstFailure, _)| {
+        let failure = |mut first: FirstFailure| {
             #[cfg(feature = "programs")]
             match &self.search.origin {
                 // No seed alone gives the plans of an open search, nor those that follow from earlier runs.
@@ -361,7 +353,6 @@ impl<S: Subject> Target for Plans<'_, S> {
             }
             PlanFailure {
                 first,
-                extra_faults,
                 needs: Assumptions::default(),
                 kept: None,
             }
@@ -369,18 +360,10 @@ impl<S: Subject> Target for Plans<'_, S> {
         Ok(failures.into_iter().map(failure).collect())
     }
 
-    fn identify(
-        &mut self,
-        PlanFailure {
-            first,
-            extra_faults,
-            needs,
-            kept,
-        }: &mut Self::Failure,
-    ) -> Identity {
+    fn identify(&mut self, PlanFailure { first, needs, kept }: &mut Self::Failure) -> Identity {
         if kept.is_none() {
             *needs = self.assumptions.needed_by(
-                &WithExtraFaults::new(&*self.tested.subject, extra_faults),
+                &*self.tested.subject,
                 &mut first.plan,
                 &mut first.observed,
             );
@@ -394,12 +377,7 @@ impl<S: Subject> Target for Plans<'_, S> {
 
     fn follow_up(
         &mut self,
-        PlanFailure {
-            first,
-            extra_faults,
-            needs,
-            kept,
-        }: Self::Failure,
+        PlanFailure { first, needs, kept }: Self::Failure,
         identity: &mut Identity,
     ) -> PlanFinding {
         let Session { job, observer } = self.session;
@@ -409,10 +387,9 @@ impl<S: Subject> Target for Plans<'_, S> {
         };
         let (which, own_subject) = kept.unzip();
         if which.is_some() {
-            self.search.count_failure(&first, &extra_faults);
+            self.search.count_failure(&first);
         }
         let subject = own_subject.as_ref().unwrap_or(&self.tested.subject);
-        let subject = WithExtraFaults::new(subject, &extra_faults);
         let finding = handling.follow_up(subject, self.search.jobs, &first, needs, which);
         let (proof, guesses) = (&finding.proof, &finding.needs.guarantees);
         self.search

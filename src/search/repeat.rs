@@ -1,5 +1,6 @@
 //! The jobs that repeat a search, or a part of it. None of them declares what was only guessed.
 
+use sibcheck_base::fault_name::FaultName;
 use sibcheck_campaign::{Search, Subject as _, WantedFaults, schedule::Sizes};
 use sibcheck_programs::driver::NodeNames;
 use sibcheck_reports::{Checked, Report};
@@ -217,27 +218,32 @@ fn with_capabilities(
                 .inferred
                 .iter()
                 .any(|rule| is_fault(rule.guarantee));
+    // A list of faults turns the actions off unless it has them.
+    let internal = declared.named_internal_faults();
+    let mut all = settings.faults.clone();
+    if prepared.subject.offered_actions().is_empty() && !internal.contains(&FaultName::Actions) {
+        all.retain(|fault| *fault != FaultName::Actions);
+    }
+    let mut added_faults = declared.added_faults.clone();
+    added_faults.retain(|fault| !fault.is_internal());
+    added_faults.extend(internal);
     let faults = match &declared.faults {
         Some(WantedFaults::All) => Some(WantedFaults::All),
         _ if !is_known || settings.guesses().into_iter().any(is_fault) => None,
-        _ if declared.named_faults().is_empty() => {
-            Some(WantedFaults::Named(settings.faults.clone()))
+        _ if declared
+            .named_faults()
+            .iter()
+            .all(|fault| fault.is_internal()) =>
+        {
+            Some(WantedFaults::Named(all))
         }
         named => named.clone(),
     };
-    let mut extra_faults = declared.named_extra_faults();
-    // A list of faults would turn the actions off.
-    if matches!(faults, Some(WantedFaults::Named(_)))
-        && !prepared.subject.offered_actions().is_empty()
-    {
-        extra_faults.clone_from(&settings.extra_faults);
-    }
     let mut options = Options {
         // Without a number of operations, the size varies.
         ops: size.map(|size| size.operations),
         faults,
-        added_faults: declared.added_faults.clone(),
-        extra_faults,
+        added_faults,
         no_ladder: declared.no_ladder,
         ..of_program(prepared, &shape)
     };

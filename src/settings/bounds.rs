@@ -176,7 +176,7 @@ fn bounds(
         _ => Shape::usual_faults(store, nodes),
     };
     faults.extend(&options.added_faults);
-    faults.retain(|fault| can_occur(*fault, options, &shape));
+    faults.retain(|fault| !fault.is_internal() && can_occur(*fault, options, &shape));
     // The plans must not depend on the order in which faults are named.
     faults.order();
     faults.dedup();

@@ -1,6 +1,5 @@
 //! Why the plans of a search leave something out. The report adds what became of the rest.
 
-use sibcheck_base::extra_fault::ExtraFaultName;
 use sibcheck_campaign::Subject as _;
 use sibcheck_programs::{driver::Inconclusive, program_under_test::Experiment};
 use sibcheck_reports::{
@@ -63,10 +62,12 @@ impl<'a> Scope<'a> {
         let row = |aspect: Aspect| {
             let (state, detail) = match aspect {
                 Aspect::Replication => (self.shape.nodes == 1).then(|| self.why_one_node()),
+                Aspect::Fault(FaultName::Actions) if self.lacks_actions() => {
+                    Some((DoesNotApply, "no node offers any".to_owned()))
+                }
                 Aspect::Fault(fault) => {
                     (!self.faults.contains(&fault)).then(|| self.why_no_fault(fault))
                 }
-                Aspect::Extra(fault) => self.why_no_extra_fault(fault),
                 Aspect::Recovery => (!self.checks_recovery).then(|| self.why_no_recovery()),
             }?;
             Some(state.row(aspect.name(), detail))
@@ -148,24 +149,15 @@ impl<'a> Scope<'a> {
         }
     }
 
-    /// Why the plans of a program lack an extra fault, if they do.
-    fn why_no_extra_fault(&self, fault: ExtraFaultName) -> Option<Reason> {
-        let (prepared, _) = self.program?;
-        let is_named = self.options.named_extra_faults().contains(&fault);
-        if fault == ExtraFaultName::Actions
-            && !is_named
-            && prepared.subject.offered_actions().is_empty()
-        {
-            return Some((DoesNotApply, "no node offers any".to_owned()));
-        }
-        let needs_virtual = fault.is_of_disk() && self.shape.time != Time::Virtual;
-        let flags = format!(
-            "{}--faults +{}",
-            if needs_virtual { "--time virtual " } else { "" },
-            fault.name()
-        );
-        (!prepared.settings.extra_faults.contains(&fault))
-            .then(|| (NotRequested, format!("to test it: {flags}")))
+    /// Whether no node of a program offers actions, and nobody has asked for them.
+    fn lacks_actions(&self) -> bool {
+        let offers_none =
+            |(prepared, _): (&Prepared, _)| prepared.subject.offered_actions().is_empty();
+        self.program.is_some_and(offers_none)
+            && !self
+                .options
+                .named_internal_faults()
+                .contains(&FaultName::Actions)
     }
 
     /// The fault that a probe saw the program not survive and that is no worse than this one, or else why a probe has no answer.

@@ -16,19 +16,17 @@ mod resolved;
 mod rules;
 mod validation;
 
-pub(crate) use {
-    bounds::store_bounds,
-    draft::Prepared,
-    exclusions::Scope,
-    facts::{Fact, Topic},
-    options::{
-        FaultList, NamedDialect, Options, Period, Profile, StartDate, TimeMode, promise_alike,
-    },
-    probes::Probes,
-    resolved::Settings,
-    rules::Rule,
-    sibcheck_checkers::verify::Claimed,
+pub(crate) use bounds::store_bounds;
+pub(crate) use draft::Prepared;
+pub(crate) use exclusions::Scope;
+pub(crate) use facts::{Fact, Topic};
+pub(crate) use options::{
+    NamedDialect, Options, Period, Profile, StartDate, TimeMode, promise_alike,
 };
+pub(crate) use probes::Probes;
+pub(crate) use resolved::Settings;
+pub(crate) use rules::Rule;
+pub(crate) use sibcheck_checkers::verify::Claimed;
 
 use sibcheck_campaign::Breach;
 

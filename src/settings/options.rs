@@ -2,7 +2,6 @@
 
 use std::{collections::BTreeMap, num::NonZeroU32, path::PathBuf, time::Duration};
 
-use sibcheck_base::extra_fault::ExtraFaultName;
 use sibcheck_campaign::WantedFaults;
 use sibcheck_programs::driver::{NodeNames, Program};
 use sibcheck_simulator::{
@@ -71,7 +70,7 @@ pub(crate) struct Options {
     pub(crate) claim: Option<Claimed>,
     pub(crate) replica_monotonic: Option<bool>,
     /// The faults that a profile declares. Unlike `faults`, they are injected only where they can occur.
-    pub(crate) survives: Option<FaultList>,
+    pub(crate) survives: Option<WantedFaults>,
     pub(crate) replace_disks: Option<bool>,
     pub(crate) recovers: Option<bool>,
     pub(crate) max_down: Option<NonZeroU32>,
@@ -85,19 +84,10 @@ pub(crate) struct Options {
     pub(crate) faults: Option<WantedFaults>,
     /// The faults that are injected besides those that would be chosen.
     pub(crate) added_faults: Vec<FaultName>,
-    /// The extra faults that `--faults` names, with or without a plus sign.
-    pub(crate) extra_faults: Vec<ExtraFaultName>,
     pub(crate) conditions: Conditions,
     pub(crate) schedule: Schedule,
     pub(crate) bursts: bool,
     pub(crate) no_ladder: bool,
-}
-
-/// A list of faults as users write it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct FaultList {
-    pub(crate) usual: WantedFaults,
-    pub(crate) extra: Vec<ExtraFaultName>,
 }
 
 impl Options {
@@ -158,35 +148,29 @@ impl Options {
 
     /// The list of `--faults` that replaces the default, or else that of the profile.
     pub(crate) fn listed_faults(&self) -> Option<&WantedFaults> {
-        self.faults
-            .as_ref()
-            .or(self.survives.as_ref().map(|list| &list.usual))
+        self.faults.as_ref().or(self.survives.as_ref())
     }
 
-    /// The list of `--faults` with its extra faults, if it replaces the default.
-    pub(crate) fn fault_list(&self) -> Option<FaultList> {
-        Some(FaultList {
-            usual: self.faults.clone()?,
-            extra: self.extra_faults.clone(),
-        })
-    }
-
-    /// The extra faults that `--faults` or the profile names.
-    pub(crate) fn named_extra_faults(&self) -> Vec<ExtraFaultName> {
-        let is_named = |fault: &ExtraFaultName| {
-            self.extra_faults.contains(fault)
-                || self.survives.iter().any(|list| list.extra.contains(fault))
-        };
-        ExtraFaultName::ALL.into_iter().filter(is_named).collect()
+    /// The internal faults that `--faults` or the profile names.
+    pub(crate) fn named_internal_faults(&self) -> Vec<FaultName> {
+        let listed = self
+            .listed_faults()
+            .map_or_else(Vec::new, |listed| listed.of(&FaultName::ALL));
+        let is_named =
+            |fault: &FaultName| listed.contains(fault) || self.added_faults.contains(fault);
+        let internal = FaultName::ALL
+            .into_iter()
+            .filter(|fault| fault.is_internal());
+        internal.filter(is_named).collect()
     }
 
     /// These, and the actions unless a list of `--faults` leaves them out. A node that offers them declares them.
-    pub(crate) fn wanted_extra_faults(&self) -> Vec<ExtraFaultName> {
-        let mut faults = self.named_extra_faults();
+    pub(crate) fn wanted_internal_faults(&self) -> Vec<FaultName> {
+        let mut faults = self.named_internal_faults();
         let is_left_out = matches!(self.faults, Some(WantedFaults::Named(_)))
             || self.schedule.steady_for.is_some();
-        if !is_left_out && !faults.contains(&ExtraFaultName::Actions) {
-            faults.push(ExtraFaultName::Actions);
+        if !is_left_out && !faults.contains(&FaultName::Actions) {
+            faults.push(FaultName::Actions);
         }
         faults
     }
@@ -304,9 +288,9 @@ impl Profile {
         let mut options = flags.or(&file);
         if options.time().is_none()
             && options
-                .named_extra_faults()
+                .named_internal_faults()
                 .iter()
-                .any(|fault| fault.is_of_disk())
+                .any(|fault| fault.damages_files())
         {
             options.time = Some(TimeMode(Some(Time::Virtual)));
         }

@@ -379,7 +379,7 @@ impl Probes {
         request.policy = policy;
         request.runs.extend(policy.is_small.then_some(1));
         request.replaces_disks = settings.replaces_disks;
-        request.extra_faults.clone_from(&settings.extra_faults);
+        request.internal_faults = facts.options.wanted_internal_faults();
         request.guessed_faults.clone_from(&settings.faults);
         let certain = settings.certain().faults;
         request

@@ -1,6 +1,6 @@
 //! The settings of a campaign, as a pure function of the facts.
 
-use sibcheck_base::{extra_fault::ExtraFaultName, sorting::Order};
+use sibcheck_base::sorting::Order;
 use sibcheck_campaign::{
     Assumptions, FaultLevel, WantedFaults, add_disk_levels, fault_levels, single_level,
 };
@@ -26,7 +26,6 @@ pub(crate) struct Settings {
     pub(crate) shape: Shape,
     /// The faults to inject.
     pub(crate) faults: Vec<FaultName>,
-    pub(crate) extra_faults: Vec<ExtraFaultName>,
     /// Whether some plans of a search replace a disk.
     pub(crate) replaces_disks: bool,
     /// Whether runs end with the check that the nodes serve again.
@@ -67,15 +66,17 @@ impl Settings {
             }
         }
         faults.extend(&options.added_faults);
+        faults.extend(options.wanted_internal_faults());
         faults.order();
         faults.dedup();
-        shape.faults.extend(&faults);
+        shape
+            .faults
+            .extend(faults.iter().filter(|fault| !fault.is_internal()));
         shape.faults.order();
         shape.faults.dedup();
         Ok(Self {
             shape,
             faults,
-            extra_faults: options.wanted_extra_faults(),
             replaces_disks,
             checks_recovery,
             inferred,
@@ -94,9 +95,11 @@ impl Settings {
                 self.bursts,
             )
         } else {
-            single_level(self.faults.clone(), self.bursts)
+            let mut faults = self.faults.clone();
+            faults.retain(|fault| !fault.is_internal());
+            single_level(faults, self.bursts)
         };
-        add_disk_levels(&mut levels, &self.extra_faults, self.has_levels);
+        add_disk_levels(&mut levels, &self.faults, self.has_levels);
         levels
     }
 

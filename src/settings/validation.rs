@@ -41,10 +41,7 @@ pub(super) fn validate(options: &Options, shape: &Shape) -> Result<(), SettingsE
         options.schedule.steady_for.is_some() && options.faults == Some(WantedFaults::All),
         "--steady-for supports only the faults partition and reorder; replace --faults all with --faults partition,reorder"
     );
-    for fault in options.named_faults() {
-        validate_fault(*fault, options, shape)?;
-    }
-    for fault in options.named_extra_faults() {
+    for fault in options.named_internal_faults() {
         let name = fault.name();
         refuse!(
             shape.store.is_some(),
@@ -55,9 +52,12 @@ pub(super) fn validate(options: &Options, shape: &Shape) -> Result<(), SettingsE
             "--steady-for supports only the faults partition and reorder; leave {name} out of --faults"
         );
         refuse!(
-            fault.is_of_disk() && options.time() != Some(Time::Virtual),
+            fault.damages_files() && options.time() != Some(Time::Virtual),
             "--faults {name} needs virtual time; add --time virtual or drop it"
         );
+    }
+    for fault in options.named_faults() {
+        validate_fault(*fault, options, shape)?;
     }
     refuse!(
         options.localhost_ports.is_some() && !options.has_namespaces(),

@@ -5,7 +5,7 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
 };
 
-use sibcheck_base::{extra_fault::ExtraFaultName, outside};
+use sibcheck_base::outside;
 use sibcheck_campaign::{Breach, Purpose, RunError, Subject as _, WantedFaults};
 use sibcheck_programs::driver::{FailureKind, Program, WorkingFiles, why_no_virtual_time};
 use sibcheck_reports::exit::{Exit, Failure};
@@ -21,7 +21,7 @@ use crate::{
     job::Selector,
     observer::Observer,
     profile::{PLANS_FOLDER, in_own_words},
-    settings::{FaultList, NamedDialect, Options, Prepared, Probes, Profile, SettingsError},
+    settings::{NamedDialect, Options, Prepared, Probes, Profile, SettingsError},
 };
 
 /// Whether anything has had to do without virtual time.
@@ -199,15 +199,11 @@ fn for_this_machine(profile: &Profile, observer: &dyn Observer) -> Profile {
             options.forget_time(has_namespaces);
         }
         let needs_virtual = |fault: &FaultName| fault.in_virtual_time().is_some();
-        if let Some(FaultList {
-            usual: WantedFaults::Named(faults),
-            extra,
-        }) = &mut options.survives
-            && (faults.iter().any(needs_virtual) || extra.iter().any(|fault| fault.is_of_disk()))
+        if let Some(WantedFaults::Named(faults)) = &mut options.survives
+            && faults.iter().any(needs_virtual)
             && falls_back(&profile.overrides, observer)
         {
             faults.retain(|fault| !needs_virtual(fault));
-            extra.retain(|fault| !fault.is_of_disk());
         }
     }
     profile
@@ -218,18 +214,9 @@ pub(crate) fn omitted_faults(declared: &Options, used: &Options) -> Vec<Shortfal
     let (Some(declared), Some(used)) = (&declared.survives, &used.survives) else {
         return Vec::new();
     };
-    let mut usual = declared.usual.of(&FaultName::ALL);
-    usual.retain(|fault| used.usual.of(&[*fault]).is_empty());
-    let mut omitted: Vec<_> = usual.into_iter().map(Shortfall::Fault).collect();
-    for (fault, shortfall) in [
-        (ExtraFaultName::DiskError, Shortfall::DiskError),
-        (ExtraFaultName::Corruption, Shortfall::Corruption),
-    ] {
-        if declared.extra.contains(&fault) && !used.extra.contains(&fault) {
-            omitted.push(shortfall);
-        }
-    }
-    omitted
+    let mut omitted = declared.of(&FaultName::ALL);
+    omitted.retain(|fault| used.of(&[*fault]).is_empty());
+    omitted.into_iter().map(Shortfall::Fault).collect()
 }
 
 /// The probes for a profile's program, of which none has run yet.

@@ -80,7 +80,7 @@ impl Replayer {
             Guarantee::Survives(fault) => options
                 .survives
                 .iter()
-                .all(|faults| faults.usual.of(&[*fault]).is_empty()),
+                .all(|faults| faults.of(&[*fault]).is_empty()),
         });
         let mut program = self.program.clone();
         program.interrupt = observer.interrupt();

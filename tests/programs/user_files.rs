@@ -55,8 +55,7 @@ fn no_fault_changes_a_file_that_a_node_has_linked() {
     let folder = project("links", "store.py");
     let user = folder.join("user");
     let before = snapshot(&user);
-    let usual = FaultName::ALL.map(FaultName::name);
-    let mut faults = [&usual[..], &["disk-error", "corruption"]].concat();
+    let mut faults = FaultName::ALL.map(FaultName::name).to_vec();
     // The dialect has no request for it.
     faults.retain(|fault| *fault != "leave");
     let of_disks = [

@@ -33,7 +33,7 @@ pub(crate) fn until_failure(
         failure = search.advance(subject, Box::new(|_, _| {})).pop();
     }
     assert_eq!(search.error, None);
-    (search, failure.map(|(first, _)| first))
+    (search, failure.map(|first| first))
 }
 
 /// Runs of a built-in store from consecutive seeds, with all faults of their bounds at once.

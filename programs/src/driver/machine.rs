@@ -32,7 +32,12 @@ impl<W: Workload> External<'_, W> {
         if let Some(time) = self.time.simulated_mut() {
             self.fault_rules.in_virtual_time = true;
             let mut names = plan.faults.iter().map(|fault| fault.what.name());
-            if names.any(|name| matches!(name, FaultName::Crash | FaultName::PowerLoss)) {
+            if names.any(|name| {
+                matches!(
+                    name,
+                    FaultName::Crash | FaultName::PowerLoss | FaultName::DiskError
+                )
+            }) {
                 time.crash_points = (0..plan.nodes).collect();
             }
 

@@ -8,7 +8,7 @@ use sibcheck_simulator::{
     simulation::{Death, Transition},
 };
 
-use super::{extra_faults::DiskState, framing::Framer, wire::Packet};
+use super::{framing::Framer, internal_faults::DiskState, wire::Packet};
 
 /// A node of a run.
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]

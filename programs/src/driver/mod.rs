@@ -13,10 +13,10 @@ mod deviations;
 mod disk;
 mod envelope;
 mod expectations;
-mod extra_faults;
 mod failures;
 mod file_operations;
 mod framing;
+mod internal_faults;
 mod lifecycle;
 mod machine;
 mod member;
@@ -74,8 +74,8 @@ use sibcheck_clocks::Actor;
 use sibcheck_process::{ExternalError, Leaks, Process, SpawnOptions, now};
 use sibcheck_simulator::{
     facts::{Counts, Fact},
-    nodes::{DiskEvent, ExtraRequest, Grace, Nodes, Output, Usage},
-    plans::{ExtraFault, Plan, Time},
+    nodes::{FaultEvent, FaultRequest, Grace, Nodes, Output, Usage},
+    plans::{Plan, Time},
     runner::Shortfall,
     simulation::{Address, Death, FaultRules, Nanos, Packets, Transition},
     workloads::{Codec, Request, Schema as _, Topology, Workload},
@@ -86,7 +86,7 @@ use crate::services::Services;
 
 use envelope::MessageIds;
 use expectations::Expectations;
-use extra_faults::ExtraFaults;
+use internal_faults::InternalFaults;
 use member::{Member, Starting};
 use quiescence::Quiescence;
 use recorder::Recorder;
@@ -173,7 +173,7 @@ pub struct External<'p, W: Workload> {
     services: Services,
     /// The number of the operator's requests.
     operator_requests: u64,
-    pub(crate) extra: ExtraFaults,
+    pub(crate) internal: InternalFaults,
     /// The number of messages delivered to nodes, from clients and from nodes.
     pub delivered: u64,
     /// How many messages of each type nodes have sent to each other.
@@ -245,7 +245,7 @@ impl<'p, W: Workload> External<'p, W> {
             topology: plan.topology,
             services: Services::new(plan.network.seed),
             operator_requests: 0,
-            extra: ExtraFaults::default(),
+            internal: InternalFaults::default(),
             delivered: 0,
             sent: BTreeMap::new(),
             first_error: None,
@@ -435,20 +435,16 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         }
     }
 
-    fn extra_faults(&self) -> Vec<ExtraFault> {
-        self.extra.planned.clone()
-    }
-
-    fn apply_extra(&mut self, node: u32, request: ExtraRequest<'_>, out: &mut Vec<Output<Packet>>) {
-        self.handle_extra(node, request, out);
+    fn apply_fault(&mut self, node: u32, request: FaultRequest<'_>, out: &mut Vec<Output<Packet>>) {
+        self.handle_fault(node, request, out);
     }
 
     fn end_plan(&mut self) {
         self.file_operations.end_plan();
     }
 
-    fn take_disk_events(&mut self) -> Vec<DiskEvent> {
-        std::mem::take(&mut self.extra.events)
+    fn take_fault_events(&mut self) -> Vec<FaultEvent> {
+        std::mem::take(&mut self.internal.events)
     }
 
     fn clock_was_used(&mut self, node: u32) -> bool {

@@ -283,7 +283,7 @@ impl<W: Workload> External<'_, W> {
                 "accept any node_id and node_ids; if names are hard-coded, list them in --node-names",
             );
         }
-        self.extra.on_init(node, body);
+        self.internal.on_init(node, body);
         self.status.end_start(self.names[node as usize].as_str());
         if std::mem::replace(&mut self.members[node as usize].initialised, true) {
             self.record_deviation(node, Deviation::Repeated, frame);

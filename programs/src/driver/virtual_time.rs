@@ -6,7 +6,7 @@ use sibcheck_base::time::nanos;
 use sibcheck_process::{Leaks, Tracing};
 use sibcheck_simulator::{
     plans::Plan,
-    simulation::{Fault, FaultKind, Nanos, NodeClock},
+    simulation::{Fault, FaultKind, FaultName, Nanos, NodeClock},
 };
 
 /// After more than this many rounds of settling without a change of the final reads, the nodes are
@@ -56,6 +56,12 @@ impl VirtualTime {
         };
         let power_loss = |fault: &Fault| match fault.what {
             FaultKind::PowerLoss { node, .. } => Some(node),
+            FaultKind::DiskError { node, outage, .. }
+            | FaultKind::Corruption { node, outage, .. }
+                if outage.name() == FaultName::PowerLoss =>
+            {
+                Some(node)
+            }
             _ => None,
         };
         Self {

@@ -9,10 +9,10 @@ use sibcheck_campaign::CheckedRun;
 use sibcheck_checkers_core::Claim;
 use sibcheck_simulator::{
     plans::{
-        ExtendedPlan, ExtraFault, Plan, Position, Shape,
-        restarts::{AfterRestart, Aim, CrashPoint, Ending, Outage},
+        Plan, Position, Shape,
+        restarts::{AfterRestart, Aim, CrashPoint, Ending},
     },
-    simulation::Nanos,
+    simulation::{Nanos, Outage},
 };
 
 use super::START_COST;
@@ -42,7 +42,7 @@ const MAX_PLANS_PER_CALL: usize = 14;
 /// A run in which a site was reached.
 #[derive(Debug)]
 struct Source {
-    run: ExtendedPlan,
+    run: Plan,
     /// The time and the step of each client operation.
     begun: Vec<(Nanos, Position)>,
     cost: u64,
@@ -58,8 +58,8 @@ impl Source {
                 .filter(|fault| fault.what.death().is_some());
             (u64::from(plan.nodes) + deaths.count() as u64) * START_COST
         };
-        let events = self.cost.saturating_sub(starts(&self.run.plan));
-        starts(plan) + events * plan.operations() as u64 / self.run.plan.operations().max(1) as u64
+        let events = self.cost.saturating_sub(starts(&self.run));
+        starts(plan) + events * plan.operations() as u64 / self.run.operations().max(1) as u64
     }
 }
 
@@ -97,7 +97,7 @@ impl CrashSites {
     /// Adds the file operations of a run.
     pub(super) fn add_run(
         &mut self,
-        (plan, extra_faults): (&Plan, &[ExtraFault]),
+        plan: &Plan,
         checked: &CheckedRun,
         operations: &FileOperations,
         cost: u64,
@@ -109,10 +109,7 @@ impl CrashSites {
             .operations()
             .map(|operation| Nanos(operation.invoked));
         let source = Arc::new(Source {
-            run: ExtendedPlan {
-                plan: plan.clone(),
-                extra_faults: extra_faults.to_vec(),
-            },
+            run: plan.clone(),
             begun: times.zip(checked.run.steps.iter().copied()).collect(),
             cost,
         });
@@ -185,7 +182,7 @@ impl CrashSites {
         shape: &Shape,
         of_errors: Option<&Shape>,
         budget: u64,
-    ) -> Vec<ExtendedPlan> {
+    ) -> Vec<Plan> {
         let (mut plans, mut spent) = (Vec::new(), 0);
         while spent <= budget
             && plans.len() < MAX_PLANS_PER_CALL
@@ -198,11 +195,7 @@ impl CrashSites {
     }
 
     /// The next such plan, and its expected cost.
-    fn next_plan(
-        &mut self,
-        shape: &Shape,
-        of_errors: Option<&Shape>,
-    ) -> Option<(ExtendedPlan, u64)> {
+    fn next_plan(&mut self, shape: &Shape, of_errors: Option<&Shape>) -> Option<(Plan, u64)> {
         let Some(of_errors) = of_errors else {
             return self.next_crash(shape);
         };
@@ -217,9 +210,9 @@ impl CrashSites {
     }
 
     /// The next plan with a disk error. The sites take turns, the most frequent first: those of requests have the most to lose.
-    fn next_error(&mut self, shape: &Shape, of_errors: &Shape) -> Option<(ExtendedPlan, u64)> {
+    fn next_error(&mut self, shape: &Shape, of_errors: &Shape) -> Option<(Plan, u64)> {
         let open = self.sites.values_mut().filter(|site| {
-            site.error_tries < ExtendedPlan::AIMED_ERRORS && is_within(&site.source.run.plan, shape)
+            site.error_tries < Plan::AIMED_ERRORS && is_within(&site.source.run, shape)
         });
         let site = open.min_by_key(|site| (site.error_tries, Reverse(site.count)))?;
         let (Source { run, begun, .. }, point) = (
@@ -228,7 +221,7 @@ impl CrashSites {
         );
         let plan = run.with_error_at(begun, point, site.error_tries, of_errors);
         site.error_tries += 1;
-        let cost = site.source.cost_of(&plan.plan) + START_COST;
+        let cost = site.source.cost_of(&plan) + START_COST;
         Some((plan, cost))
     }
 
@@ -237,7 +230,7 @@ impl CrashSites {
     /// A site's run gets a plan for each allowed outage, and one in which all nodes go down and no write follows. That one comes
     /// first if there are peers, which would repair the damage. The sites take turns: first those that were not hit, and of
     /// these the rarest.
-    fn next_crash(&mut self, shape: &Shape) -> Option<(ExtendedPlan, u64)> {
+    fn next_crash(&mut self, shape: &Shape) -> Option<(Plan, u64)> {
         let mut outages = Outage::allowed(shape);
         outages.retain(|outage| *outage != Outage::Stop);
         let mildest = *outages
@@ -250,7 +243,7 @@ impl CrashSites {
         let open = self.sites.values_mut().filter(|site| {
             !site.is_done
                 && site.tries < RUNS_PER_SITE * outages.len()
-                && is_within(&site.source.run.plan, shape)
+                && is_within(&site.source.run, shape)
         });
         let site = open.min_by_key(|site| {
             (
@@ -284,12 +277,9 @@ impl CrashSites {
             .filter_map(|site| site.aim.take())
             .take(if is_last { 0 } else { MAX_FURTHER_SITES })
             .collect();
-        let plan = ending.at_crash_point(&source.run.plan, &source.begun, point, &further);
-        let (cost, extra_faults) = (
-            source.cost_of(&plan),
-            source.run.extra_faults_until(point.at),
-        );
-        Some((ExtendedPlan { plan, extra_faults }, cost))
+        let plan = ending.at_crash_point(&source.run, &source.begun, point, &further);
+        let cost = source.cost_of(&plan);
+        Some((plan, cost))
     }
 }
 
@@ -299,7 +289,8 @@ fn is_within(plan: &Plan, shape: &Shape) -> bool {
         && plan
             .faults
             .iter()
-            .all(|fault| shape.faults.contains(&fault.what.name()))
+            .map(|fault| fault.what.name())
+            .all(|name| name.is_internal() || shape.faults.contains(&name))
 }
 
 #[cfg(test)]
@@ -321,7 +312,7 @@ mod tests {
             ..Shape::of_program(Dialect::LinKv, 3)
         };
         let source = Arc::new(Source {
-            run: generate(&shape, &mut SeededChoices::new(1), String::new()).into(),
+            run: generate(&shape, &mut SeededChoices::new(1), String::new()),
             begun: Vec::new(),
             cost: 1,
         });
@@ -353,7 +344,7 @@ mod tests {
             sites.add(nth.into(), site);
         }
         shape.faults.push(FaultName::Crash);
-        sites.next_plans(&shape, None, 0)[0].plan.faults.len()
+        sites.next_plans(&shape, None, 0)[0].faults.len()
     }
 
     #[test]

@@ -40,8 +40,7 @@ use sibcheck_base::{
     registry::lock,
 };
 use sibcheck_campaign::{
-    Breach, CheckedRun, Observed, Purpose, RunError, Subject, check_run, kept::situation_of,
-    logs::LogViolation,
+    Breach, CheckedRun, Observed, Purpose, RunError, Subject, check_run, logs::LogViolation,
 };
 use sibcheck_checkers_core::{Claim, Outcome, calls, history::Status};
 use sibcheck_process::{self as process, CpuPin};
@@ -151,9 +150,6 @@ impl ProgramUnderTest {
         let mut subject = Self::new(program);
         (subject.schedule.network, subject.is_replay) = (file.setup.network, true);
         subject.schedule.max_down = file.setup.max_down;
-        lock(&subject.stats)
-            .extra_faults
-            .clone_from(&file.setup.extra_faults);
         subject.localhost_ports = file.setup.localhost_ports.clone();
         subject.preempts_threads = file.setup.preempts_threads;
         subject.set_recovery_check(file.setup.checks_recovery);
@@ -311,7 +307,6 @@ impl ProgramUnderTest {
     ) {
         let is_probe = known.is_probe;
         nodes.use_machine(&self.machine, plan, is_probe);
-        nodes.use_extra_faults(&known.extra_faults);
         nodes.check_logs(if is_probe {
             &[]
         } else {
@@ -363,13 +358,13 @@ impl ProgramUnderTest {
         let (log_counts, log_violation) = nodes.end_logs();
         let is_retested = self.log_checks.is_retested_by(&log_counts);
         recorded.run.facts.note(Fact::RetestedPattern, is_retested);
-        recorded.run.shortfalls = self.shortfalls(plan, &stats.extra_faults, &nodes);
+        recorded.run.shortfalls = self.shortfalls(plan, &nodes);
         nodes.finish();
         drop(pin);
         if let Some(behaviours) = &mut stats.behaviours {
             *behaviours = trace.behaviours(plan.nodes, &nodes);
         }
-        let counts = Shown::of_nodes(&nodes, plan, &recorded.run, purpose);
+        let counts = Shown::of_nodes(&nodes, plan, &recorded.run);
         let failure = nodes.failure_on(&self.machine);
         recorded.run.machine_was_busy = failure
             .as_ref()
@@ -390,10 +385,9 @@ impl ProgramUnderTest {
         );
         let checked = check_run::<W>(plan, recorded)?;
         if purpose == Purpose::Search {
-            let (run, operations) = ((plan, &stats.extra_faults[..]), &nodes.file_operations);
             stats
                 .crash_sites
-                .add_run(run, &checked, operations, counts.cost);
+                .add_run(plan, &checked, &nodes.file_operations, counts.cost);
         }
         let (of_machine, mut breach) = match breach {
             Some(Breach::Node(failure)) if failure.is_of_machine() => {
@@ -483,8 +477,6 @@ fn gravest(
 
 /// Adds the situations that limit or extend what a run has shown.
 fn add_situations<W: Workload>(run: &mut runner::Run, nodes: &mut External<'_, W>) {
-    run.situations
-        .extend(nodes.extra.struck.iter().copied().map(situation_of));
     run.facts
         .note(Fact::UnseenTimers, nodes.has_unseen_timers());
     run.facts.note(Fact::Oversized, run.cut_short.is_some());

@@ -30,9 +30,10 @@ impl ProgramUnderTest {
         };
         // Reordering is on from the start, and stops no server.
         let mut faults = plan.faults.iter().zip(&observed.judged.run.faults);
-        let had_faults = !stats.extra_faults.is_empty()
-            || faults
-                .any(|(fault, record)| fault.what != FaultKind::Reorder && record.began.is_some());
+        let had_faults = faults.any(|(fault, record)| {
+            fault.what.name().is_internal()
+                || fault.what != FaultKind::Reorder && record.began.is_some()
+        });
         let needs_real_time = match failure.kind() {
             FailureKind::Restless => true,
             FailureKind::Death | FailureKind::Silence | FailureKind::Mute

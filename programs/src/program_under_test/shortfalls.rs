@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use sibcheck_base::extra_fault::ExtraFaultName;
 use sibcheck_simulator::{
-    plans::{ExtraFault, Plan, Time, restarts::Outage},
+    plans::{Plan, Time},
     runner::Shortfall,
-    simulation::{FaultKind, Nanos},
+    simulation::{FaultKind, Nanos, Outage},
     workloads::Workload,
 };
 
@@ -18,7 +17,6 @@ impl ProgramUnderTest {
     pub(super) fn shortfalls<W: Workload>(
         &self,
         plan: &Plan,
-        extra_faults: &[ExtraFault],
         nodes: &External<'_, W>,
     ) -> BTreeSet<Shortfall> {
         let mut all = nodes.shortfalls.clone();
@@ -26,15 +24,11 @@ impl ProgramUnderTest {
             return all;
         }
         let faults = plan.faults.iter().map(|fault| fault.what.name());
-        let outages = extra_faults.iter().filter_map(ExtraFault::outage);
+        let outages = plan.faults.iter().filter_map(|fault| fault.what.outage());
         for fault in faults.chain(outages.map(Outage::name)) {
             if fault.in_virtual_time().is_some() {
                 all.insert(Shortfall::Fault(fault));
             }
-        }
-        let mut names = extra_faults.iter().map(ExtraFault::name);
-        if names.any(|name| name == ExtraFaultName::DiskError) {
-            all.insert(Shortfall::DiskError);
         }
         // A search asks only for crashes and bursts, which need no virtual time. A saved failure may need their exact place.
         if self.is_replay {

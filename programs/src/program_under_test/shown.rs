@@ -2,12 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sibcheck_base::extra_fault::ExtraFaultName;
-use sibcheck_campaign::{Purpose, add_counts};
+use sibcheck_campaign::add_counts;
 use sibcheck_process::Leaks;
 use sibcheck_simulator::{
     nodes::Nodes as _,
-    plans::{ExtraFault, Plan, Time},
+    plans::{Plan, Time},
     runner::{Behaviours, Run},
     workloads::Workload,
 };
@@ -47,12 +46,8 @@ pub struct Shown {
     pub(super) crash_sites: CrashSites,
     /// The actions that nodes have offered, each with the position of a node.
     pub(super) actions: BTreeSet<(u32, String)>,
-    /// The number of runs in which each kind of extra fault has happened.
-    pub(super) extra_runs: BTreeMap<ExtraFaultName, u64>,
     /// For each action with a response, the text of an error, unless any response was none.
     pub(super) action_errors: BTreeMap<String, Option<String>>,
-    /// The extra faults of the next run.
-    pub(super) extra_faults: Vec<ExtraFault>,
     /// Whether the next run is a probe.
     pub(super) is_probe: bool,
     /// Whether the next run keeps its trace even if it passes.
@@ -65,24 +60,13 @@ impl Shown {
         Self {
             tolerated: self.tolerated.without_counts(),
             real_time_because: self.real_time_because.clone(),
-            extra_faults: self.extra_faults.clone(),
             is_probe: self.is_probe,
             ..Self::default()
         }
     }
 
     /// What the nodes of a finished run have counted.
-    pub(super) fn of_nodes<W: Workload>(
-        nodes: &External<'_, W>,
-        plan: &Plan,
-        run: &Run,
-        purpose: Purpose,
-    ) -> Self {
-        let struck = nodes
-            .extra
-            .struck
-            .iter()
-            .filter(|_| purpose == Purpose::Search);
+    pub(super) fn of_nodes<W: Workload>(nodes: &External<'_, W>, plan: &Plan, run: &Run) -> Self {
         Self {
             cost: if plan.time == Time::Virtual {
                 nodes.starts * START_COST + run.traffic.sent + nodes.usage.timers
@@ -90,10 +74,9 @@ impl Shown {
                 u64::from(plan.nodes)
                     * (START_COST + plan.operations() as u64 * EVENTS_PER_OPERATION)
             },
-            actions: nodes.extra.offered.clone(),
-            extra_runs: struck.map(|kind| (*kind, 1)).collect(),
+            actions: nodes.internal.offered.clone(),
             // Of the responses to an action, the one without an error comes first.
-            action_errors: nodes.extra.responses.iter().rev().cloned().collect(),
+            action_errors: nodes.internal.responses.iter().rev().cloned().collect(),
             delivered: nodes.delivered,
             timers_fired: nodes.usage.timers,
             sent: nodes.sent.clone(),
@@ -105,9 +88,8 @@ impl Shown {
         }
     }
 
-    /// Adds what the extra faults of another run have done.
-    pub(super) fn merge_extra_faults(&mut self, run: &Self) {
-        add_counts(&mut self.extra_runs, &run.extra_runs);
+    /// Adds the responses to the actions of another run.
+    pub(super) fn merge_action_errors(&mut self, run: &Self) {
         for (name, error) in &run.action_errors {
             let known = self
                 .action_errors
@@ -120,7 +102,7 @@ impl Shown {
     /// Adds the observations of another run.
     pub(super) fn merge(&mut self, run: Self) {
         self.tolerated.merge(&run.tolerated);
-        self.merge_extra_faults(&run);
+        self.merge_action_errors(&run);
         self.actions.extend(run.actions);
         self.delivered += run.delivered;
         self.cost += run.cost;

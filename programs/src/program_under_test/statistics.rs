@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use sibcheck_base::{extra_fault::ExtraFaultName, outside::Outside, registry::lock};
+use sibcheck_base::{outside::Outside, registry::lock};
 use sibcheck_process::Leaks;
 use sibcheck_simulator::{
     with_words,
@@ -88,10 +88,5 @@ impl ProgramUnderTest {
             ))
         };
         self.with_stats(|stats| stats.action_errors.iter().filter_map(sentence).collect())
-    }
-
-    /// The number of runs in which each kind of extra fault has happened.
-    pub fn extra_runs(&self) -> BTreeMap<ExtraFaultName, u64> {
-        self.with_stats(|stats| stats.extra_runs.clone())
     }
 }

@@ -5,7 +5,7 @@ use std::{num::NonZeroU32, sync::atomic::Ordering};
 use sibcheck_base::registry::lock;
 use sibcheck_campaign::{Observed, Purpose, RunError, Subject, Traits};
 use sibcheck_simulator::{
-    plans::{ExtendedPlan, ExtraFault, NetworkKind, Plan, PlanFile, SeededChoices, Shape, Time},
+    plans::{NetworkKind, Plan, PlanFile, SeededChoices, Shape, Time},
     runner::Behaviours,
     simulation::Nanos,
 };
@@ -45,7 +45,6 @@ impl Subject for ProgramUnderTest {
         file.setup.preempts_threads = self.preempts_threads && file.plan.allows_preemption();
         file.setup.machine = Some(self.machine.clone());
         file.setup.node_names = Some(self.program.names.to_string());
-        file.setup.extra_faults = self.with_stats(|stats| stats.extra_faults.clone());
         file.setup.add_log_patterns(&self.log_checks.patterns);
         file
     }
@@ -166,7 +165,7 @@ impl Subject for ProgramUnderTest {
 
     fn learn_uncounted(&self, run: Shown) {
         let mut stats = lock(&self.stats);
-        stats.merge_extra_faults(&run);
+        stats.merge_action_errors(&run);
         stats.crash_sites.merge_directed(run.crash_sites);
     }
 
@@ -178,22 +177,10 @@ impl Subject for ProgramUnderTest {
         run.cost
     }
 
-    fn next_aimed_plans(
-        &self,
-        shape: &Shape,
-        of_errors: Option<&Shape>,
-        budget: u64,
-    ) -> Vec<ExtendedPlan> {
+    fn next_aimed_plans(&self, shape: &Shape, of_errors: Option<&Shape>, budget: u64) -> Vec<Plan> {
         lock(&self.stats)
             .crash_sites
             .next_plans(shape, of_errors, budget)
-    }
-
-    fn with_extra_faults(known: &Shown, faults: &[ExtraFault]) -> Option<Shown> {
-        Some(Shown {
-            extra_faults: faults.to_vec(),
-            ..known.carry_over()
-        })
     }
 
     fn offered_actions(&self) -> Vec<(u32, String)> {

@@ -404,12 +404,16 @@ pub(super) fn notes_on_time(program: &ProgramFigures) -> Vec<String> {
     notes
 }
 
-/// The fault level at which a program first failed, unless an extra fault is the cause.
+/// The fault level at which a program first failed, unless an internal fault is the cause.
 pub(super) fn first_failure(checked: &Checked) -> Option<String> {
-    let program = checked
-        .program
-        .as_ref()
-        .filter(|_| checked.basis.extra_faults_of_finding.is_empty())?;
+    let program = checked.program.as_ref()?;
+    let mut faults = checked
+        .proof
+        .iter()
+        .flat_map(|proof| &proof.shrunk.plan.faults);
+    if faults.any(|fault| fault.what.name().is_internal()) {
+        return None;
+    }
     // A crash loses the node's state, even if it affects no message.
     let is_faultless = |proof: &Proof| proof.is_faultless() && proof.shrunk.plan.faults.is_empty();
     first_failed_rung(

@@ -210,11 +210,7 @@ pub(crate) fn messages(tally: &Tally) -> String {
 }
 
 /// The kinds of faults that had an effect: how many affected something, and how many were planned.
-fn faults(Checked { tally, basis, .. }: &Checked) -> String {
-    let extra = basis
-        .extra_runs
-        .iter()
-        .map(|(fault, runs)| format!("{} in {}", fault.name(), count(*runs, "run")));
+fn faults(Checked { tally, .. }: &Checked) -> String {
     let told: Vec<String> = FaultName::ALL
         .into_iter()
         .filter_map(|name| Some((name.name(), tally.faults.get(&name)?)))
@@ -227,7 +223,6 @@ fn faults(Checked { tally, basis, .. }: &Checked) -> String {
                 format!("{exercised} of {} {name}", thousands(faults.planned))
             }
         })
-        .chain(extra)
         .collect();
     if told.is_empty() && tally.faults.is_empty() {
         "none".to_owned()

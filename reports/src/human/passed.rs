@@ -110,7 +110,6 @@ fn faults(checked: &Checked) -> String {
         .into_iter()
         .filter(had_effect)
         .map(FaultName::name)
-        .chain(checked.basis.extra_runs.keys().map(|fault| fault.name()))
         .collect();
     if names.is_empty() {
         "none".to_owned()

@@ -132,7 +132,7 @@ const fn class(kind: &SpanKind) -> &'static str {
         | SpanKind::OldDisk
         | SpanKind::Stop => "down",
         SpanKind::Pause | SpanKind::Leave => "away",
-        SpanKind::Messages | SpanKind::Partition(_) | SpanKind::Clock => "odd",
+        SpanKind::Messages | SpanKind::Partition(_) | SpanKind::Clock | SpanKind::Event(_) => "odd",
     }
 }
 

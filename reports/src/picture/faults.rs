@@ -69,6 +69,8 @@ pub enum SpanKind {
     Pause,
     /// The node was no member of the cluster.
     Leave,
+    /// Something with this name happened inside a node.
+    Event(&'static str),
     /// The node's clock was wrong.
     Clock,
 }
@@ -87,6 +89,7 @@ impl SpanKind {
             Self::Pause => "pause",
             Self::Leave => "left",
             Self::Clock => "wrong clock",
+            Self::Event(name) => name,
         }
     }
 
@@ -178,6 +181,9 @@ impl Shown<'_> {
             | FaultKind::Stop(node)
             | FaultKind::Pause(node)
             | FaultKind::Leave(node)
+            | FaultKind::DiskError(node)
+            | FaultKind::Corruption(node)
+            | FaultKind::Action(node)
             | FaultKind::Clock { node, .. } => vec![*node],
         }
     }
@@ -203,6 +209,9 @@ impl Shown<'_> {
             FaultKind::Pause(_) => SpanKind::Pause,
             FaultKind::Leave(_) => SpanKind::Leave,
             FaultKind::Clock { .. } => SpanKind::Clock,
+            FaultKind::DiskError(_) => SpanKind::Event("disk error"),
+            FaultKind::Corruption(_) => SpanKind::Event("flipped bit"),
+            FaultKind::Action(_) => SpanKind::Event("action"),
         };
         Span {
             detail: detail(self.fault),

@@ -158,7 +158,10 @@ impl Trace {
                 | FaultKind::OldDisk(_)
                 | FaultKind::Stop(_)
                 | FaultKind::Leave(_) => (Fate::AtDeadNode, true),
-                FaultKind::Clock { .. } => continue,
+                FaultKind::Clock { .. }
+                | FaultKind::DiskError(_)
+                | FaultKind::Corruption(_)
+                | FaultKind::Action(_) => continue,
             };
             messages.extend(fault.first.iter().map(|message| Message {
                 from: message.from,

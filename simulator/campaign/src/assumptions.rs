@@ -6,7 +6,7 @@ use sibcheck_simulator::{
     simulation::FaultName,
 };
 
-use super::{Observed, Purpose, RunError, Subject, WithExtraFaults};
+use super::{Observed, Purpose, RunError, Subject};
 
 /// What plans demand of a subject although it was neither declared nor observed.
 #[derive(Clone, Debug, Default)]
@@ -43,7 +43,6 @@ impl Assumptions {
         file: &mut PlanFile,
         purpose: Purpose,
     ) -> Result<Observed, RunError> {
-        let subject = &WithExtraFaults::new(subject, &file.setup.extra_faults);
         let mut observed = subject.run(&file.plan, purpose)?;
         let mut needs = Self::of_saved(std::mem::take(&mut file.setup.assumes));
         if observed.is_finding() {

@@ -1,5 +1,6 @@
 //! The bounds of a campaign's plans, and the results of its runs.
 
+use sibcheck_base::fault_name::FaultName;
 use sibcheck_simulator::plans::Shape;
 
 use super::{Coverage, FaultLevel, FirstFailure, Tally};
@@ -28,15 +29,16 @@ impl CampaignState {
         }
     }
 
-    /// Counts the failure of a run that belongs to no level, at the lowest level from `lowest` on that has its faults.
-    pub fn count_failure(&mut self, failure: &FirstFailure, lowest: usize) {
+    /// Counts the failure of a run that belongs to no level, at the lowest level that has its faults.
+    pub fn count_failure(&mut self, failure: &FirstFailure) {
         let faults = &failure.plan.faults;
         let has_its_faults = |level: &&mut FaultLevel| {
             faults
                 .iter()
-                .all(|fault| level.faults.contains(&fault.what.name()))
+                .map(|fault| fault.what.name())
+                .all(|name| name == FaultName::Actions || level.faults.contains(&name))
         };
-        if let Some(level) = self.levels.iter_mut().skip(lowest).find(has_its_faults) {
+        if let Some(level) = self.levels.iter_mut().find(has_its_faults) {
             level.planned = level.planned.saturating_add(1);
             level.failed = true;
         }
@@ -69,6 +71,7 @@ impl CampaignState {
         let mut shape = self.shape.clone();
         if let Some(level) = self.levels.get(level) {
             shape.faults.clone_from(&level.faults);
+            shape.faults.retain(|fault| !fault.is_internal());
             shape.bursts = level.bursts;
         }
         shape

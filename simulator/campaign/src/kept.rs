@@ -2,14 +2,14 @@
 
 use std::{ops::ControlFlow, time::Duration};
 
-use sibcheck_base::{extra_fault::ExtraFaultName, stopwatch::Stopwatch};
+use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_checkers_core::{
     AnyJudged, Claim, Outcome,
     history::{Fault, FaultKind, Status},
 };
 use sibcheck_search::{FailureClass, Identity, Replay, pool};
 use sibcheck_simulator::{
-    plans::{ExtraFault, PlanFile, Shape, Time, neighbours},
+    plans::{PlanFile, Shape, Time, neighbours},
     runner::Shortfall,
     simulation::FaultName,
 };
@@ -17,16 +17,6 @@ use sibcheck_simulator::{
 use super::{Assumptions, CheckedRun, FirstFailure, Observed, Purpose, Repeats, RunError, Subject};
 
 pub use crate::failure::NODE_FAILURE;
-
-/// The situation of a run in which an extra fault of this kind has happened.
-pub const fn situation_of(fault: ExtraFaultName) -> (&'static str, u64) {
-    let name = match fault {
-        ExtraFaultName::DiskError => "runs with a disk error",
-        ExtraFaultName::Corruption => "runs with a flipped bit",
-        _ => "runs with an action",
-    };
-    (name, 1)
-}
 
 /// The anomalies of a history, which are the causes of its failure.
 pub fn anomalies(judged: &dyn AnyJudged) -> Vec<String> {
@@ -85,8 +75,6 @@ pub struct Declared {
     pub replica_monotonic: Option<bool>,
     /// The faults that it survives.
     pub faults: Option<Vec<FaultName>>,
-    /// The same for extra faults.
-    pub extra_faults: Option<Vec<ExtraFaultName>>,
 }
 
 impl Declared {
@@ -97,12 +85,11 @@ impl Declared {
             claim: Some(shape.claim),
             replica_monotonic: Some(shape.replica_monotonic),
             faults: Some(shape.faults.clone()),
-            extra_faults: None,
         }
     }
 
     /// What a plan demands beyond the declaration, if anything.
-    fn excess_of(&self, PlanFile { plan, setup, .. }: &PlanFile) -> Option<String> {
+    fn excess_of(&self, PlanFile { plan, .. }: &PlanFile) -> Option<String> {
         if let Some(nodes) = self.nodes.filter(|nodes| plan.nodes > *nodes) {
             return Some(format!("it has more nodes than the declared {nodes}"));
         }
@@ -120,17 +107,7 @@ impl Declared {
         }
         let declared = self.faults.as_ref()?;
         let mut faults = plan.faults.iter().map(|fault| fault.what.name());
-        let mut extra = setup.extra_faults.iter().map(ExtraFault::name);
-        let fault = match faults.find(|fault| !is_implied(*fault, declared)) {
-            Some(fault) => fault.name(),
-            None => extra
-                .find(|fault| {
-                    self.extra_faults
-                        .iter()
-                        .any(|declared| !declared.contains(fault))
-                })?
-                .name(),
-        };
+        let fault = faults.find(|fault| !is_implied(*fault, declared))?.name();
         Some(format!(
             "it has the fault {fault}, which is not among the declared ones"
         ))
@@ -179,8 +156,6 @@ pub struct KeptPlan {
 pub struct KeptFailure {
     /// The failing run. It has no command.
     pub first: FirstFailure,
-    /// Its extra faults.
-    pub extra_faults: Vec<ExtraFault>,
     /// Which plan that was, unless it was the kept one itself.
     pub variant: Option<String>,
 }
@@ -327,18 +302,14 @@ impl KeptPlan {
             .position(is_wanted)
             .or_else(|| all.iter().position(has_failed))
         {
-            let ((variant, PlanFile { plan, setup, .. }), observed) = all.swap_remove(at);
+            let ((variant, PlanFile { plan, .. }), observed) = all.swap_remove(at);
             let first = FirstFailure {
                 seed: plan.network.seed,
                 plan,
                 observed,
                 command: String::new(),
             };
-            return Ok(Replay::Failed(KeptFailure {
-                first,
-                extra_faults: setup.extra_faults,
-                variant,
-            }));
+            return Ok(Replay::Failed(KeptFailure { first, variant }));
         }
         if let Some(shortfall) = first_shortfall(&all) {
             return Ok(Replay::Untested(not_tested(shortfall)));
@@ -405,6 +376,16 @@ pub fn has_effective_fault(run: &CheckedRun) -> bool {
         || run.told.faults().iter().any(is_effective)
 }
 
+/// Whether an internal fault of this kind has struck in a run.
+fn has_struck(run: &CheckedRun, name: FaultName) -> bool {
+    run.told.faults().iter().any(|fault| match fault.kind {
+        FaultKind::DiskError(_) => name == FaultName::DiskError,
+        FaultKind::Corruption(_) => name == FaultName::Corruption,
+        FaultKind::Action(_) => name == FaultName::Actions,
+        _ => false,
+    })
+}
+
 /// Why the runs of a case prove nothing although none has failed, if they do not.
 fn why_stale(
     PlanFile { plan, setup, .. }: &PlanFile,
@@ -419,20 +400,19 @@ fn why_stale(
         run.told.outcome() == Outcome::Valid && setup.violated_pattern.is_none()
             || run.has_retested(plan)
     };
-    let has_extra_faults = |run: &&CheckedRun| {
-        let mut situations = setup
-            .extra_faults
-            .iter()
-            .map(|fault| situation_of(fault.name()));
-        situations.all(|situation| run.run.situations.contains(&situation))
+    let has_internal_faults = |run: &&CheckedRun| {
+        let names = plan.faults.iter().map(|fault| fault.what.name());
+        names
+            .filter(|name| name.is_internal())
+            .all(|name| has_struck(run, name))
     };
     let needs_faults = !plan.faults.is_empty() && !setup.idle_faults;
     if setup.violated_pattern.is_none() && !runs.iter().any(has_success) {
         Some("no request succeeds")
+    } else if !runs.iter().any(has_internal_faults) {
+        Some("its disk fault or its action no longer happens")
     } else if needs_faults && !runs.iter().copied().any(has_effective_fault) {
         Some("no fault touches a message, in the plan or in a variation")
-    } else if !runs.iter().any(has_extra_faults) {
-        Some("its disk fault or its action no longer happens")
     } else if runs.iter().any(has_verdict) {
         None
     } else if setup.violated_pattern.is_some() {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Deserializer, Serialize};
-use sibcheck_base::{extra_fault::ExtraFaultName, sorting::Order};
+use sibcheck_base::sorting::Order;
 use sibcheck_checkers_core::Outcome;
 use sibcheck_simulator::{facts::Fact, plans::Plan, simulation::FaultName};
 
@@ -94,15 +94,15 @@ pub fn single_level(faults: Vec<FaultName>, bursts: bool) -> Vec<FaultLevel> {
     vec![FaultLevel { bursts, ..only }]
 }
 
-/// The levels of the extra faults of disks, which follow all others.
-const DISK_LEVELS: [(ExtraFaultName, &str); 2] = [
-    (ExtraFaultName::DiskError, "disk errors"),
-    (ExtraFaultName::Corruption, "corruption"),
+/// The levels of the faults that damage files, which follow all others.
+const DISK_LEVELS: [(FaultName, &str); 2] = [
+    (FaultName::DiskError, "disk errors"),
+    (FaultName::Corruption, "corruption"),
 ];
 
 /// Adds a level for each of these kinds that is a fault of a disk. Without `has_levels`, the only one gets them all.
-pub fn add_disk_levels(levels: &mut Vec<FaultLevel>, kinds: &[ExtraFaultName], has_levels: bool) {
-    for (_, name) in DISK_LEVELS
+pub fn add_disk_levels(levels: &mut Vec<FaultLevel>, kinds: &[FaultName], has_levels: bool) {
+    for (kind, name) in DISK_LEVELS
         .into_iter()
         .filter(|(kind, _)| kinds.contains(kind))
     {
@@ -110,23 +110,13 @@ pub fn add_disk_levels(levels: &mut Vec<FaultLevel>, kinds: &[ExtraFaultName], h
             return;
         };
         if has_levels {
-            let faults = highest.faults.clone();
+            let faults = [&highest.faults[..], &[kind]].concat();
             levels.push(FaultLevel::new(name, faults, Vec::new()));
         } else {
             highest.name = ALL_AT_ONCE;
+            highest.faults.push(kind);
         }
     }
-}
-
-/// Those of these kinds that a level has, if so many levels are `above` it.
-pub(crate) fn disk_faults_at(kinds: &[ExtraFaultName], above: usize) -> Vec<ExtraFaultName> {
-    let mut own: Vec<_> = DISK_LEVELS
-        .into_iter()
-        .map(|(kind, _)| kind)
-        .filter(|kind| kinds.contains(kind))
-        .collect();
-    own.truncate(own.len().saturating_sub(above));
-    own
 }
 
 /// A static name. Deserialized names are leaked.

@@ -434,6 +434,7 @@ fn shrink<S: Subject>(
         // A smaller cluster has not promised to survive as many crashes.
         let has_outage = smaller.faults.iter().any(|fault| {
             fault.what.death().is_some()
+                || fault.what.name().damages_files()
                 || matches!(fault.what.name(), FaultName::Crash | FaultName::Stop)
         });
         if smaller.nodes < nodes && has_outage && subject.max_down().is_some() {

@@ -4,9 +4,7 @@ use std::num::NonZeroU32;
 
 use sibcheck_checkers_core::Outcome;
 use sibcheck_simulator::{
-    plans::{
-        ExtendedPlan, ExtraFault, NetworkKind, Plan, PlanFile, SeededChoices, Shape, Time, generate,
-    },
+    plans::{NetworkKind, Plan, PlanFile, SeededChoices, Shape, Time, generate},
     runner::Behaviours,
     simulation::Nanos,
 };
@@ -142,13 +140,8 @@ pub trait Subject: Sync {
         _shape: &Shape,
         _of_errors: Option<&Shape>,
         _budget: u64,
-    ) -> Vec<ExtendedPlan> {
+    ) -> Vec<Plan> {
         Vec::new()
-    }
-
-    /// The same facts for a run with these extra faults, if the subject can have any.
-    fn with_extra_faults(_known: &Self::Shown, _faults: &[ExtraFault]) -> Option<Self::Shown> {
-        None
     }
 
     /// The actions that its nodes have offered so far, each with the position of a node.

@@ -131,7 +131,7 @@ impl Tally {
     /// Counts the messages and the faults of a run that the failure of a node has ended. It has no outcome.
     pub(crate) fn count_failed(&mut self, plan: &Plan, checked: &CheckedRun) {
         self.traffic.add(&checked.run.traffic);
-        self.count_faults(plan, checked);
+        self.count_faults(plan, checked, |_| true);
     }
 
     /// Counts a run with this outcome, which may follow from its logs.
@@ -179,7 +179,7 @@ impl Tally {
         for delay in history.delays().iter().filter(|_| is_timed) {
             *self.delays.entry(delay / 1_000_000).or_default() += 1;
         }
-        self.count_faults(plan, checked);
+        self.count_faults(plan, checked, |_| true);
     }
 
     /// Counts the writes of the longest strings.
@@ -199,9 +199,18 @@ impl Tally {
         }
     }
 
-    fn count_faults(&mut self, plan: &Plan, checked: &CheckedRun) {
+    /// Counts the faults of a run that are of the wanted kinds.
+    pub(crate) fn count_faults(
+        &mut self,
+        plan: &Plan,
+        checked: &CheckedRun,
+        is_wanted: fn(FaultName) -> bool,
+    ) {
         let run = &checked.run;
         for (fault, record) in plan.faults.iter().zip(&run.faults) {
+            if !is_wanted(fault.what.name()) {
+                continue;
+            }
             let count = self.faults.entry(fault.what.name()).or_default();
             count.planned += 1;
             let affected = record.affected();

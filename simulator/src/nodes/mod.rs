@@ -3,15 +3,15 @@
 //! The runner drives all kinds of nodes through [`Nodes`]. It never inspects messages: the implementations encode
 //! requests and decode responses, and messages between nodes are opaque.
 
-mod extra_faults;
 mod in_process;
+mod internal_faults;
 mod region_node;
 mod serves;
 mod state_log;
 pub mod store_messages;
 
-pub use extra_faults::{DiskEvent, ExtraRequest};
 pub use in_process::{InProcess, Packet, StoreUnderTest, node_name};
+pub use internal_faults::{FaultEvent, FaultRequest};
 pub use region_node::SimulatedRegionNode;
 pub use serves::Serves;
 pub use state_log::StateChange;
@@ -22,7 +22,6 @@ use sibcheck_stores::{Change, Load};
 
 use crate::{
     facts::{Counts, Fact},
-    plans::ExtraFault,
     simulation::{Address, Death, FaultRules, Nanos, Packets, Transition},
     workloads::{Request, Siblings, Workload},
 };
@@ -347,16 +346,11 @@ pub trait Nodes<W: Workload = Siblings> {
         FaultRules::default()
     }
 
-    /// The extra faults of their run.
-    fn extra_faults(&self) -> Vec<ExtraFault> {
-        Vec::new()
-    }
-
-    /// Does to a node what an extra fault needs.
-    fn apply_extra(
+    /// Does to a node what an internal fault needs.
+    fn apply_fault(
         &mut self,
         _node: u32,
-        _request: ExtraRequest<'_>,
+        _request: FaultRequest<'_>,
         _out: &mut Vec<Output<Self::Message>>,
     ) {
     }
@@ -364,8 +358,8 @@ pub trait Nodes<W: Workload = Siblings> {
     /// Announces that the next requests are no steps of the plan, so that no other plan can repeat them.
     fn end_plan(&mut self) {}
 
-    /// Takes what has happened to the node with a failing disk since the last call.
-    fn take_disk_events(&mut self) -> Vec<DiskEvent> {
+    /// Takes what has come of internal faults since the last call.
+    fn take_fault_events(&mut self) -> Vec<FaultEvent> {
         Vec::new()
     }
 

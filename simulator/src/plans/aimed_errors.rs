@@ -1,18 +1,18 @@
 //! Plans that repeat a run up to one of its file operations, which then fails.
 
-use sibcheck_base::extra_fault::DiskError;
+use sibcheck_base::disk_error::DiskError;
 
 use super::{
-    ExtendedPlan, ExtraFault, ExtraFaultKind, Position, Shape,
-    extra_faults::outages_after_damage,
-    restarts::{CrashPoint, Outage, add_client, cut_at},
+    Plan, Position, Shape,
+    internal_faults::outages_after_damage,
+    restarts::{CrashPoint, add_client, cut_at},
 };
-use crate::simulation::Nanos;
+use crate::simulation::{Fault, FaultKind, Nanos, Outage};
 
 /// The errors that are aimed at each file operation, in turn.
 const ERRORS: [DiskError; 3] = [DiskError::Io, DiskError::ShortWrite, DiskError::NoSpace];
 
-impl ExtendedPlan {
+impl Plan {
     /// The number of different plans for one file operation.
     pub const AIMED_ERRORS: usize = 2 * ERRORS.len();
 
@@ -28,7 +28,7 @@ impl ExtendedPlan {
         number: usize,
         shape: &Shape,
     ) -> Self {
-        let (mut plan, _, mut spare) = cut_at(&self.plan, begun, point);
+        let (mut plan, _, mut spare) = cut_at(self, begun, point);
         let duration_ns = Nanos(plan.timeout_ns.0 / 8);
         let write = spare
             .writes
@@ -43,26 +43,17 @@ impl ExtendedPlan {
         let gravest = outages
             .iter()
             .min_by_key(|outage| **outage != Outage::PowerLoss);
-        let mut extra_faults = self.extra_faults_until(point.at);
-        extra_faults.retain(|fault| fault.node == point.node || !fault.name().is_of_disk());
-        extra_faults.push(ExtraFault {
-            what: ExtraFaultKind::DiskError {
-                error: ERRORS[number % ERRORS.len()],
-                nth: point.nth,
-                duration_ns,
-                outage: gravest.copied().unwrap_or(Outage::Stop),
-            },
-            node: point.node,
-            begin_ns: point.since,
+        plan.faults.retain(|fault| {
+            !fault.what.name().damages_files() || fault.what.nodes() == [point.node]
         });
-        Self { plan, extra_faults }
-    }
-
-    /// Its extra faults that have begun by a time.
-    pub fn extra_faults_until(&self, time: Nanos) -> Vec<ExtraFault> {
-        let all = self.extra_faults.iter();
-        all.filter(|fault| fault.begin_ns <= time)
-            .cloned()
-            .collect()
+        let error = FaultKind::DiskError {
+            node: point.node,
+            error: ERRORS[number % ERRORS.len()],
+            nth: point.nth,
+            duration_ns,
+            outage: gravest.copied().unwrap_or(Outage::Stop),
+        };
+        plan.faults.push(Fault::at(point.since, error));
+        plan
     }
 }

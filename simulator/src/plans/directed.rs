@@ -7,9 +7,10 @@ use super::{
     durability::expose_losses,
     generate::{LOCAL, MAX_HEALTHY_LATENCY, generate_mix},
     leaders::RECOVERIES_TO_START,
-    restarts::{AfterRestart, Ending, Outage},
+    restarts::{AfterRestart, Ending},
     rotation::in_order_of_time,
 };
+use crate::simulation::Outage;
 use crate::{
     choices::narrow,
     simulation::{Fault, FaultName, Latency, LeaderFault, Link, Nanos},

@@ -78,7 +78,8 @@ pub(super) fn one(
         }
         FaultName::Leave => leaves(faults, span, (nodes, length), shape, choices),
         FaultName::PowerLoss => power_losses(faults, span, (nodes, length), choices),
-        _ => faults.push(during(span, fault(name, (nodes, length), shape, choices))),
+        _ => faults
+            .extend(fault(name, (nodes, length), shape, choices).map(|what| during(span, what))),
     }
 }
 
@@ -144,10 +145,7 @@ fn crashes(
 ) {
     let mut push = |what, span| faults.push(during(span, what));
     match choices.below(Purpose::Faults, 4) {
-        0 | 1 => push(
-            fault(FaultName::Crash, (nodes, length), shape, choices),
-            span,
-        ),
+        0 | 1 => push(crash(nodes, shape, choices), span),
         // All nodes crash at the same time, as in a power failure, and restart one after the other.
         2 => {
             for node in 0..nodes {
@@ -325,16 +323,16 @@ pub(super) const MOST_FILE_OPERATIONS: u64 = 5;
 /// The most that a clock drifts, in parts per million. Several drifts may add up.
 const MOST_DRIFT_PPM: u64 = 200_000;
 
-/// Draws a fault of this kind.
+/// Draws a fault of this kind, unless it is an internal one.
 pub(super) fn fault(
     name: FaultName,
     (nodes, length): (u32, Nanos),
     shape: &Shape,
     choices: &mut impl Choices,
-) -> FaultKind {
+) -> Option<FaultKind> {
     let mut probability_ppm =
         |low, high| narrow(choices.between(Purpose::Faults, low, high) * 10_000);
-    match name {
+    Some(match name {
         FaultName::Reorder => FaultKind::Reorder,
         FaultName::Loss => FaultKind::Loss {
             // With timers there are few messages, so more of them must be lost.
@@ -351,17 +349,7 @@ pub(super) fn fault(
             probability_ppm: probability_ppm(5, 60),
         },
         FaultName::Partition => partition(nodes, choices),
-        // In virtual time, a node can be killed at a file operation, and so between an answer and a write
-        // that should have come before it.
-        FaultName::Crash if shape.time == Time::Virtual && choices.percent(Purpose::Faults, 75) => {
-            FaultKind::CrashAtFileOperation {
-                node: narrow(choices.below(Purpose::Faults, u64::from(nodes))),
-                nth: narrow(choices.between(Purpose::Faults, 1, MOST_FILE_OPERATIONS)),
-            }
-        }
-        FaultName::Crash => FaultKind::Crash {
-            node: narrow(choices.below(Purpose::Faults, u64::from(nodes))),
-        },
+        FaultName::Crash => crash(nodes, shape, choices),
         FaultName::PowerLoss => FaultKind::PowerLoss {
             node: narrow(choices.below(Purpose::Faults, u64::from(nodes))),
             nth: None,
@@ -384,6 +372,20 @@ pub(super) fn fault(
             node: narrow(choices.below(Purpose::Faults, u64::from(nodes))),
         },
         FaultName::Clock => wrong_clock(nodes, length, choices),
+        FaultName::DiskError | FaultName::Corruption | FaultName::Actions => return None,
+    })
+}
+
+/// Draws a crash. In virtual time, a node can be killed at a file operation, and so between an answer and a write that should
+/// have come before it.
+fn crash(nodes: u32, shape: &Shape, choices: &mut impl Choices) -> FaultKind {
+    let is_aimed = shape.time == Time::Virtual && choices.percent(Purpose::Faults, 75);
+    let node = narrow(choices.below(Purpose::Faults, u64::from(nodes)));
+    if is_aimed {
+        let nth = narrow(choices.between(Purpose::Faults, 1, MOST_FILE_OPERATIONS));
+        FaultKind::CrashAtFileOperation { node, nth }
+    } else {
+        FaultKind::Crash { node }
     }
 }
 

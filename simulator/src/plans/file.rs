@@ -10,7 +10,7 @@ use super::{
     FILE_VERSION, NetworkKind, Plan, Setup, Step, TRANSACTIONS_VERSION, Time,
     error::PlanError,
     setup::WithoutSetup,
-    validation::{MOST_KEYS, check, check_extra_faults},
+    validation::{MOST_KEYS, check},
     version_1, workload_of,
 };
 use crate::workloads::{Act, Dialect, Workload, with_workload};
@@ -93,8 +93,9 @@ impl PlanFile {
             plan.origin = without_program(plan.origin);
         }
         plan.set_retries(setup.client_retries);
+        plan.faults
+            .extend(setup.separate_faults.drain(..).map(Into::into));
         plan.validated()?;
-        check_extra_faults(&plan, &setup.extra_faults)?;
         let is_of_program = plan.program.is_some()
             && store.is_none_or(|store| store.dialect().is_none())
             && setup.test.is_none();

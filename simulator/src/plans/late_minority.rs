@@ -5,11 +5,8 @@
 
 use strum::VariantArray;
 
-use super::{
-    Plan, Shape,
-    restarts::{DOWNTIME, Outage},
-    scenarios::pick,
-};
+use super::{Plan, Shape, restarts::DOWNTIME, scenarios::pick};
+use crate::simulation::Outage;
 use crate::{
     choices::narrow,
     simulation::{Fault, FaultKind, LeaderFault, Nanos, Random},

@@ -99,6 +99,7 @@ fn takes_nodes_down(plan: &Plan) -> bool {
     let mut names = plan.faults.iter().map(|fault| fault.what.name());
     names.any(|name| {
         name.loses_disks()
+            || name.damages_files()
             || matches!(
                 name,
                 FaultName::Stop | FaultName::Crash | FaultName::PowerLoss | FaultName::Leave

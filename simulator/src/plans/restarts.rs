@@ -6,12 +6,10 @@
 
 use std::collections::VecDeque;
 
-use serde::{Deserialize, Serialize};
-
 use super::{LONG_TIMEOUT, Plan, Position, Shape, Step, Time, leaders::RECOVERIES_TO_START};
 use crate::{
     choices::narrow,
-    simulation::{Fault, FaultKind, FaultName, Nanos, Random},
+    simulation::{Fault, Nanos, Outage, Random},
     workloads::WorkloadName,
 };
 
@@ -52,45 +50,12 @@ pub struct Aim {
     pub is_of_start: bool,
 }
 
-/// How a node goes down.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Outage {
-    /// A power loss that keeps the names of files, and may tear their content.
-    Torn,
-    /// A crash.
-    Crash,
-    /// A power loss that leaves only what was synced.
-    PowerLoss,
-    /// A clean shutdown.
-    Stop,
-}
-
 impl Outage {
     /// Those that some bounds allow.
     pub fn allowed(shape: &Shape) -> Vec<Self> {
         let mut all = vec![Self::Torn, Self::Crash, Self::PowerLoss, Self::Stop];
         all.retain(|outage| shape.time == Time::Virtual && shape.faults.contains(&outage.name()));
         all
-    }
-
-    /// The kind of fault.
-    pub fn name(self) -> FaultName {
-        self.of(0, None).name()
-    }
-
-    /// The fault of a node, at its n-th file operation or at once.
-    pub(crate) const fn of(self, node: u32, nth: Option<u32>) -> FaultKind {
-        match (self, nth) {
-            (Self::Stop, _) => FaultKind::Stop { node },
-            (Self::Crash, None) => FaultKind::Crash { node },
-            (Self::Crash, Some(nth)) => FaultKind::CrashAtFileOperation { node, nth },
-            (Self::Torn | Self::PowerLoss, _) => FaultKind::PowerLoss {
-                node,
-                nth,
-                keeps_names: matches!(self, Self::Torn),
-            },
-        }
     }
 }
 
@@ -351,6 +316,7 @@ pub fn restart_quickly(plan: &mut Plan, shape: &Shape, random: &mut Random) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::simulation::FaultName;
     use crate::{
         plans::{SeededChoices, generate},
         simulation::Purpose,

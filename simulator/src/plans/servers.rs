@@ -156,7 +156,10 @@ fn draw_faults(
                 narrow(choices.seed().unwrap_or(0) % u64::from(shape.nodes)),
                 shape.nodes,
             ),
-            _ => faults::fault(kind, (shape.nodes, recovery.times(2)), shape, choices),
+            _ => match faults::fault(kind, (shape.nodes, recovery.times(2)), shape, choices) {
+                Some(what) => what,
+                None => continue,
+            },
         };
         drawn.push(Fault {
             what,

@@ -10,7 +10,7 @@ use serde::{
     },
 };
 
-use super::{ExtraFault, LocalhostPorts, LogPattern, Machine, NetworkKind};
+use super::{LocalhostPorts, LogPattern, Machine, NetworkKind, separate_faults::SeparateFault};
 use crate::simulation::FaultName;
 
 /// What a replay needs besides the [`Plan`](super::Plan).
@@ -50,9 +50,9 @@ pub struct Setup {
     /// Whether it was read from a file that was saved under other rules of virtual time, so that its run may differ.
     #[serde(skip)]
     pub had_other_rules: bool,
-    /// The faults of a program's disk, and the actions of its operator.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub extra_faults: Vec<ExtraFault>,
+    /// The internal faults of a plan that version 0.1 has saved. Reading moves them among its other faults.
+    #[serde(rename = "extra_faults", skip_serializing)]
+    pub(super) separate_faults: Vec<SeparateFault>,
     /// The Rust test whose nodes the plan is for. The plan's store then only selects the workload.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub test: Option<String>,

@@ -2,10 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{
-    ExtraFault, ExtraFaultKind, Plan, Time, WorkloadName, equal_values, error::PlanError,
-    shape::claims,
-};
+use super::{Plan, Time, WorkloadName, equal_values, error::PlanError, shape::claims};
 use crate::{simulation::FaultKind, workloads::Dialect};
 
 /// The most nodes, keys or operations; no machine could finish larger runs.
@@ -219,41 +216,20 @@ fn check_steps(plan: &Plan, last_node: u64) -> Result<(), PlanError> {
     Ok(())
 }
 
-/// Checks the extra faults of a saved plan.
-pub(super) fn check_extra_faults(plan: &Plan, faults: &[ExtraFault]) -> Result<(), PlanError> {
-    let failing_node = faults
-        .iter()
-        .find(|fault| fault.name().is_of_disk())
-        .map(|fault| fault.node);
-    for (index, fault) in faults.iter().enumerate() {
-        let place = |field| format!("setup.extra_faults[{index}].{field}");
-        check(
-            place("node"),
-            fault.node.into(),
-            0,
-            u64::from(plan.nodes) - 1,
-        )?;
-        check(place("begin_ns"), fault.begin_ns.0, 0, LONGEST_NS)?;
-        if let ExtraFaultKind::DiskError { duration_ns, .. } = fault.what {
-            check(place("what.duration_ns"), duration_ns.0, 0, LONGEST_NS)?;
-        }
-        let what = if plan.program.is_none() {
-            "needs a program: remove it"
-        } else if !fault.name().is_of_disk() {
-            continue;
-        } else if plan.time != Time::Virtual {
-            "needs virtual time: set the plan's time to virtual"
-        } else if failing_node != Some(fault.node) {
-            "hits a second disk: give all faults of disks the same node"
-        } else {
-            continue;
-        };
-        return Err(PlanError::Table {
-            place: place("what"),
-            what: what.to_owned(),
-        });
+/// Why a plan cannot have one of its internal faults, with the remedy.
+fn why_impossible(plan: &Plan, fault: &FaultKind) -> Option<&'static str> {
+    let mut all = plan.faults.iter().map(|other| &other.what);
+    if plan.program.is_none() {
+        Some("needs a program: remove it")
+    } else if !fault.name().damages_files() {
+        None
+    } else if plan.time != Time::Virtual {
+        Some("needs virtual time: set the plan's time to virtual")
+    } else if all.find(|first| first.name().damages_files())?.nodes() != fault.nodes() {
+        Some("hits a second disk: give all faults of disks the same node")
+    } else {
+        None
     }
-    Ok(())
 }
 
 fn check_faults(plan: &Plan, last_node: u64) -> Result<(), PlanError> {
@@ -279,6 +255,17 @@ fn check_faults(plan: &Plan, last_node: u64) -> Result<(), PlanError> {
         }
         for node in fault.what.nodes() {
             check(place("what"), node.into(), 0, last_node)?;
+        }
+        if let FaultKind::DiskError { duration_ns, .. } = fault.what {
+            check(place("what.duration_ns"), duration_ns.0, 0, LONGEST_NS)?;
+        }
+        if fault.what.name().is_internal()
+            && let Some(what) = why_impossible(plan, &fault.what)
+        {
+            return Err(PlanError::Table {
+                place: place("what"),
+                what: what.to_owned(),
+            });
         }
     }
     Ok(())

@@ -186,7 +186,10 @@ fn add_missing_faults(plan: &mut Plan, shape: &Shape, choices: &mut impl Choices
                 narrow(choices.below(Purpose::Faults, plan.nodes.into())),
                 plan.nodes,
             ),
-            None => faults::fault(name, (plan.nodes, length), shape, choices),
+            None => match faults::fault(name, (plan.nodes, length), shape, choices) {
+                Some(what) => what,
+                None => continue,
+            },
         };
         let begin_ns = end_ns.since(span);
         plan.faults.push(Fault {

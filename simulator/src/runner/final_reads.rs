@@ -118,7 +118,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
                 },
         };
         for node in 0..self.plan.nodes {
-            if !self.extra.has_given_up(node) {
+            if !self.internal.has_given_up(node) {
                 self.add_client(Work::FinalReads {
                     node,
                     keys: 0..keys,

@@ -77,8 +77,13 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
                 .any(|operation| operation.status == Status::Ok && !operation.action.is_write())
             && !self.nodes.failed()
             && !self.is_hung()
-            && !self.extra.is_damaged
-            && faults().any(|kind| *kind != FaultKind::Reorder)
+            && !self.internal.is_damaged
+            && faults().any(|kind| {
+                !matches!(
+                    kind,
+                    FaultKind::Reorder | FaultKind::DiskError(_) | FaultKind::Action(_)
+                )
+            })
             && !faults().any(is_lasting)
     }
 

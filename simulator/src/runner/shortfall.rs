@@ -19,10 +19,6 @@ const NEEDS_VIRTUAL_TIME: &str =
 pub enum Shortfall {
     /// A fault of this kind was planned outside virtual time.
     Fault(FaultName),
-    /// The same for a disk error.
-    DiskError,
-    /// The same for a flipped bit.
-    Corruption,
     /// The same for a crash at a file operation.
     CrashPoint,
     /// The same for the preemption of threads.
@@ -50,13 +46,13 @@ pub enum LogLoss {
 }
 
 impl Shortfall {
-    /// The kind of fault that it has kept from being tested, unless that is an extra fault.
+    /// The kind of fault that it has kept from being tested, if any.
     pub const fn fault(&self) -> Option<FaultName> {
         match self {
             Self::Fault(fault) => Some(*fault),
             Self::CrashPoint => Some(FaultName::Crash),
             Self::UnknownDurableState(_) => Some(FaultName::PowerLoss),
-            Self::DiskError | Self::Corruption | Self::Preemption | Self::Log(_) => None,
+            Self::Preemption | Self::Log(_) => None,
         }
     }
 
@@ -70,8 +66,6 @@ impl fmt::Display for Shortfall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Fault(fault) => write!(f, "the fault {} {NEEDS_VIRTUAL_TIME}", fault.name()),
-            Self::DiskError => write!(f, "the fault disk-error {NEEDS_VIRTUAL_TIME}"),
-            Self::Corruption => write!(f, "the fault corruption {NEEDS_VIRTUAL_TIME}"),
             Self::CrashPoint => write!(f, "a crash at a file operation {NEEDS_VIRTUAL_TIME}"),
             Self::Preemption => write!(f, "the preemption of threads {NEEDS_VIRTUAL_TIME}"),
             Self::UnknownDurableState(why) => write!(

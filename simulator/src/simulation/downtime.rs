@@ -85,6 +85,11 @@ impl<M: Clone> Simulation<M> {
         self.nodes[node as usize].has_failing_disk = true;
     }
 
+    /// Notes that the internal fault at this position of the plan has struck.
+    pub(crate) fn note_strike(&mut self, index: usize) {
+        self.nemesis.note_strike(index, self.now);
+    }
+
     /// How often a node has gone down.
     pub(crate) fn incarnation(&self, node: u32) -> u32 {
         self.nodes[node as usize].incarnation

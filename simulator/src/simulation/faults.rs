@@ -1,12 +1,14 @@
 //! The faults of a plan, each with a start and an end time.
 
 use serde::{Deserialize, Serialize};
-use sibcheck_base::{fault_name::FaultName, names::variants, sorting::Order, time::Nanos};
+use sibcheck_base::{
+    disk_error::DiskError, fault_name::FaultName, names::variants, sorting::Order, time::Nanos,
+};
 use strum::VariantArray;
 
-use super::Address;
 #[cfg(doc)]
 use super::Leadership;
+use super::{Address, Outage};
 
 /// One scheduled fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,11 +18,20 @@ pub struct Fault {
     pub what: FaultKind,
     /// When it begins.
     pub begin_ns: Nanos,
-    /// When it ends. All faults end at the latest when the run's operations are over.
+    /// When it ends. All faults end at the latest when the run's operations are over. An internal fault ignores this.
     pub end_ns: Nanos,
 }
 
 impl Fault {
+    /// A fault that has no planned duration.
+    pub const fn at(time: Nanos, what: FaultKind) -> Self {
+        Self {
+            what,
+            begin_ns: time,
+            end_ns: time,
+        }
+    }
+
     /// Whether it targets the node that is the leader when it begins.
     pub fn hits_leader(&self) -> bool {
         matches!(self.what, FaultKind::Leader(_) | FaultKind::LeaderAt(..))
@@ -140,6 +151,36 @@ pub enum FaultKind {
     /// Like [`FaultKind::Leader`], but delayed until the trigger next occurs after the start; it keeps its planned
     /// duration. Partitions, pauses, stops and crashes that are active end then.
     LeaderAt(Moment, LeaderFault),
+    /// A file operation of a program fails, and the node may exit. It is restarted after twice the duration, unless its sync
+    /// has only stalled. A node that fails after it was started on damaged files stays down.
+    DiskError {
+        /// The node's position, from 0. All faults of a plan that damage files hit the same node.
+        node: u32,
+        /// What happens.
+        error: DiskError,
+        /// From which file operation on it may strike, counted from 1 since the start of the fault.
+        nth: u32,
+        /// How long the disk stays full, or the sync stalls.
+        duration_ns: Nanos,
+        /// How the node goes down for its restart.
+        outage: Outage,
+    },
+    /// The node of a program restarts with a flipped bit, at the latest when the operations are over.
+    Corruption {
+        /// The node's position, from 0.
+        node: u32,
+        /// Chooses the file, the byte and the bit.
+        choice: u64,
+        /// How the node goes down.
+        outage: Outage,
+    },
+    /// The node of a program is asked for an action, if it is running and offers that.
+    Action {
+        /// The node's position, from 0.
+        node: u32,
+        /// Its name in the node's `init_ok`.
+        name: String,
+    },
 }
 
 /// The trigger of a leader fault: a point at which the leader knows something that the others do not know yet.
@@ -262,7 +303,10 @@ impl FaultKind {
             | Self::Pause { node }
             | Self::Leave { node }
             | Self::Remove { node }
-            | Self::Clock { node, .. } => vec![*node],
+            | Self::Clock { node, .. }
+            | Self::DiskError { node, .. }
+            | Self::Corruption { node, .. }
+            | Self::Action { node, .. } => vec![*node],
             Self::Partition { cut, .. } => cut.iter().flat_map(|&(from, to)| [from, to]).collect(),
             _ => Vec::new(),
         }
@@ -320,66 +364,44 @@ impl FaultKind {
     /// nothing is left of the fault.
     #[must_use]
     pub fn with_nodes(&self, map_node: impl Fn(u32) -> u32) -> Option<Self> {
-        Some(match *self {
-            Self::Partition { shape, ref cut } => {
-                let mut cut: Vec<_> = cut
-                    .iter()
-                    .map(|&(from, to)| (map_node(from), map_node(to)))
-                    .filter(|(from, to)| from != to)
-                    .collect();
+        let mut mapped = self.clone();
+        match &mut mapped {
+            Self::Partition { cut, .. } => {
+                for (from, to) in cut.iter_mut() {
+                    *from = map_node(*from);
+                    *to = map_node(*to);
+                }
+                cut.retain(|(from, to)| from != to);
                 cut.order();
                 cut.dedup();
                 if cut.is_empty() {
                     return None;
                 }
-                Self::Partition { shape, cut }
             }
-            Self::Crash { node } => Self::Crash {
-                node: map_node(node),
-            },
-            Self::CrashAtFileOperation { node, nth } => Self::CrashAtFileOperation {
-                node: map_node(node),
-                nth,
-            },
-            Self::PowerLoss {
-                node,
-                nth,
-                keeps_names,
-            } => Self::PowerLoss {
-                node: map_node(node),
-                nth,
-                keeps_names,
-            },
-            Self::DiskLoss { node } => Self::DiskLoss {
-                node: map_node(node),
-            },
-            Self::OldDisk { node, age_ns } => Self::OldDisk {
-                node: map_node(node),
-                age_ns,
-            },
-            Self::Stop { node } => Self::Stop {
-                node: map_node(node),
-            },
-            Self::Pause { node } => Self::Pause {
-                node: map_node(node),
-            },
-            Self::Leave { node } => Self::Leave {
-                node: map_node(node),
-            },
-            Self::Remove { node } => Self::Remove {
-                node: map_node(node),
-            },
-            Self::Clock {
-                node,
-                jump_ns,
-                drift_ppm,
-            } => Self::Clock {
-                node: map_node(node),
-                jump_ns,
-                drift_ppm,
-            },
-            ref global => global.clone(),
-        })
+            Self::Crash { node }
+            | Self::CrashAtFileOperation { node, .. }
+            | Self::PowerLoss { node, .. }
+            | Self::DiskLoss { node }
+            | Self::OldDisk { node, .. }
+            | Self::Stop { node }
+            | Self::Pause { node }
+            | Self::Leave { node }
+            | Self::Remove { node }
+            | Self::Clock { node, .. }
+            | Self::DiskError { node, .. }
+            | Self::Corruption { node, .. }
+            | Self::Action { node, .. } => *node = map_node(*node),
+            _ => {}
+        }
+        Some(mapped)
+    }
+
+    /// How a fault that damages files takes its node down.
+    pub const fn outage(&self) -> Option<Outage> {
+        match *self {
+            Self::DiskError { outage, .. } | Self::Corruption { outage, .. } => Some(outage),
+            _ => None,
+        }
     }
 
     /// The name used on the command line and in reports.
@@ -400,6 +422,9 @@ impl FaultKind {
             Self::Leave { .. } | Self::Remove { .. } => FaultName::Leave,
             Self::Clock { .. } => FaultName::Clock,
             Self::Leader(fault) | Self::LeaderAt(_, fault) => fault.name(),
+            Self::DiskError { .. } => FaultName::DiskError,
+            Self::Corruption { .. } => FaultName::Corruption,
+            Self::Action { .. } => FaultName::Actions,
         }
     }
 }

@@ -13,6 +13,7 @@ mod leader;
 mod moments;
 mod nemesis;
 mod network;
+mod outage;
 mod packets;
 mod queue;
 mod trace;
@@ -26,6 +27,7 @@ pub use leader::Leadership;
 pub(crate) use moments::FaultPoint;
 pub use nemesis::{AffectedMessage, FaultRecord};
 pub use network::{Link, NetworkPlan, Traffic};
+pub use outage::Outage;
 pub use packets::Packets;
 pub use sibcheck_base::{
     disk::Disk,
@@ -231,6 +233,10 @@ impl<M: Clone> Simulation<M> {
     pub fn new(nodes: u32, network: &NetworkPlan, faults: &[Fault]) -> Self {
         let mut queue = Queue::default();
         for (index, fault) in faults.iter().enumerate() {
+            // The runner begins these.
+            if fault.what.name().is_internal() {
+                continue;
+            }
             if let FaultKind::OldDisk { node, age_ns } = fault.what
                 && node < nodes
             {

@@ -35,7 +35,7 @@ pub struct FaultRecord {
     pub fell: bool,
     /// Whether a node used its clock while this fault skewed it.
     pub clock_used: bool,
-    /// Whether a node was requested to leave the cluster.
+    /// Whether a node was requested to leave the cluster, or an internal fault has struck.
     pub told: bool,
     /// The number of unsynced records that a crash lost, of unsynced files that a power loss rolled back, or of both
     /// that are newer than a restored backup. `None` where that is not known, and for other faults.
@@ -191,6 +191,14 @@ impl Nemesis {
     /// Records that a fault made a node leave the cluster.
     pub(super) fn note_leave_requested(&mut self, index: usize) {
         self.faults[index].record.told = true;
+    }
+
+    /// Records that an internal fault has struck.
+    pub(super) fn note_strike(&mut self, index: usize, now: Nanos) {
+        let record = &mut self.faults[index].record;
+        record.began = Some(now);
+        record.ended = Some(now);
+        record.told = true;
     }
 
     /// Records that a fault never took effect, as if it had not begun.

@@ -291,6 +291,9 @@ impl Network {
             | FaultKind::Leave { .. }
             | FaultKind::Remove { .. }
             | FaultKind::Clock { .. }
+            | FaultKind::DiskError { .. }
+            | FaultKind::Corruption { .. }
+            | FaultKind::Action { .. }
             | FaultKind::Leader(_)
             | FaultKind::LeaderAt(..) => {}
         }

@@ -1,6 +1,6 @@
 //! What the calls of a program return around an error of its disk. `disk_errors.py` has the assertions.
 
-use sibcheck_base::extra_fault::DiskError;
+use sibcheck_base::disk_error::DiskError;
 use sibcheck_process::PlannedError;
 
 use super::*;

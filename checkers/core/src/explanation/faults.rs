@@ -54,6 +54,21 @@ impl<A: Object> Teller<'_, A> {
                 )
             }
             FaultKind::Stop(node) => self.went_down(fault, *node, "shut down cleanly", messages),
+            FaultKind::DiskError(node) => format!(
+                "at {} {} had a disk error",
+                time(fault.began),
+                self.node(*node)
+            ),
+            FaultKind::Corruption(node) => format!(
+                "at {} a bit in a file of {} was flipped",
+                time(fault.began),
+                self.node(*node)
+            ),
+            FaultKind::Action(node) => format!(
+                "at {} {} was asked for an action",
+                time(fault.began),
+                self.node(*node)
+            ),
         }
     }
 

@@ -319,6 +319,9 @@ impl Within<'_> {
             | Kind::Stop(_)
             | Kind::Pause(_)
             | Kind::Leave(_)
+            | Kind::DiskError(_)
+            | Kind::Corruption(_)
+            | Kind::Action(_)
             | Kind::Clock { .. } => Some(self.fault.began),
         }
     }

@@ -8,7 +8,7 @@
 //! - `drift_ppm` says how much too fast the node's clocks ran, in parts per million.
 //! - `began_ns` and `ended_ns` are its times. There is no `ended_ns` if it lasted to the end.
 //! - `affected` counts the messages that were lost, cut off, overtaken, duplicated, delayed or sent to a down node. For
-//!   `clock`, it is 1 if the node used its clock.
+//!   `clock`, it is 1 if the node used its clock, and for `disk-error`, `corruption` and `action` it is 1.
 //! - The optional `unsynced` counts the unsynced records lost (`crash`), the files reset (`power-loss`), or the records
 //!   or files newer than the restored copy (`old-disk`).
 //! - The optional `messages` are the earliest affected messages. `client` replaces `from` in requests, and `to` in
@@ -63,6 +63,9 @@ enum Kind {
     PowerLoss,
     DiskLoss,
     OldDisk,
+    DiskError,
+    Corruption,
+    Action,
 }
 
 /// An affected message: from node to node, or with a client at one end.
@@ -83,6 +86,10 @@ impl FaultLine {
     pub(super) fn of(names: Names<'_>, number: u64, fault: &Fault) -> Option<Self> {
         let node = |node: u32| names.nodes.get(node as usize).cloned();
         let (mut at, mut links, mut jump, mut drift) = (None, Vec::new(), None, None);
+        let mut at_node = |hit: u32, kind: Kind| {
+            at = Some(node(hit)?);
+            Some(kind)
+        };
         let kind = match &fault.kind {
             FaultKind::Reorder => Kind::Reorder,
             FaultKind::Loss => Kind::Loss,
@@ -94,42 +101,23 @@ impl FaultLine {
                 links = pairs.collect::<Option<Vec<_>>>()?;
                 Kind::Partition
             }
-            FaultKind::Crash(down) => {
-                at = Some(node(*down)?);
-                Kind::Crash
-            }
-            FaultKind::PowerLoss(down) => {
-                at = Some(node(*down)?);
-                Kind::PowerLoss
-            }
-            FaultKind::DiskLoss(down) => {
-                at = Some(node(*down)?);
-                Kind::DiskLoss
-            }
-            FaultKind::OldDisk(down) => {
-                at = Some(node(*down)?);
-                Kind::OldDisk
-            }
-            FaultKind::Stop(down) => {
-                at = Some(node(*down)?);
-                Kind::Stop
-            }
-            FaultKind::Pause(still) => {
-                at = Some(node(*still)?);
-                Kind::Pause
-            }
-            FaultKind::Leave(out) => {
-                at = Some(node(*out)?);
-                Kind::Leave
-            }
+            FaultKind::Crash(hit) => at_node(*hit, Kind::Crash)?,
+            FaultKind::PowerLoss(hit) => at_node(*hit, Kind::PowerLoss)?,
+            FaultKind::DiskLoss(hit) => at_node(*hit, Kind::DiskLoss)?,
+            FaultKind::OldDisk(hit) => at_node(*hit, Kind::OldDisk)?,
+            FaultKind::Stop(hit) => at_node(*hit, Kind::Stop)?,
+            FaultKind::Pause(hit) => at_node(*hit, Kind::Pause)?,
+            FaultKind::Leave(hit) => at_node(*hit, Kind::Leave)?,
+            FaultKind::DiskError(hit) => at_node(*hit, Kind::DiskError)?,
+            FaultKind::Corruption(hit) => at_node(*hit, Kind::Corruption)?,
+            FaultKind::Action(hit) => at_node(*hit, Kind::Action)?,
             FaultKind::Clock {
                 node: wrong,
                 jump_ns,
                 drift_ppm,
             } => {
-                at = Some(node(*wrong)?);
                 (jump, drift) = (Some(*jump_ns), Some(*drift_ppm));
-                Kind::Clock
+                at_node(*wrong, Kind::Clock)?
             }
         };
         let messages = fault
@@ -168,11 +156,14 @@ impl FaultLine {
                 | Kind::Pause
                 | Kind::Leave
                 | Kind::Clock
+                | Kind::DiskError
+                | Kind::Corruption
+                | Kind::Action
         );
         let on_links = matches!(self.kind, Kind::Partition);
         if on_a_node != self.node.is_some() || on_links == self.links.is_empty() {
             return Some((
-                "a crash, power-loss, disk-loss, old-disk, stop, pause, leave or clock names its \"node\", a partition its \"links\", and no other fault has these fields",
+                "a crash, power-loss, disk-loss, old-disk, stop, pause, leave, clock, disk-error, corruption or action names its \"node\", a partition its \"links\", and no other fault has these fields",
                 "name the target of the fault",
             ));
         }
@@ -230,6 +221,9 @@ impl FaultLine {
             Kind::Stop => FaultKind::Stop(node),
             Kind::Pause => FaultKind::Pause(node),
             Kind::Leave => FaultKind::Leave(node),
+            Kind::DiskError => FaultKind::DiskError(node),
+            Kind::Corruption => FaultKind::Corruption(node),
+            Kind::Action => FaultKind::Action(node),
             Kind::Clock => FaultKind::Clock {
                 node,
                 jump_ns: self.jump_ns.unwrap_or_default(),

@@ -15,8 +15,8 @@ pub struct Fault {
     /// When it ended; `None` if it lasted until the end of the run.
     pub ended: Option<TimeNs>,
     /// How many messages it affected: lost, dropped by a cut link, reordered, duplicated, delayed,
-    /// or sent to a node that was down. For a wrong clock, which affects no messages: 1 if the node
-    /// used it.
+    /// or sent to a node that was down. For a fault that affects no messages, such as a wrong clock:
+    /// 1 if the node met it.
     pub messages: u64,
     /// The first of these messages, in the order in which they were affected.
     pub first: Vec<AffectedMessage>,
@@ -56,6 +56,12 @@ pub enum FaultKind {
     /// This node was not a member of the cluster: it left when the fault began, and joined again
     /// when it ended.
     Leave(u32),
+    /// A file operation of this node failed or stalled.
+    DiskError(u32),
+    /// A bit in a file of this node was flipped.
+    Corruption(u32),
+    /// This node was asked for one of its actions.
+    Action(u32),
     /// The clock of this node was wrong.
     Clock {
         /// Index into [`History::nodes`](super::History::nodes).

@@ -39,7 +39,7 @@ use std::{
 };
 
 use serde::{Deserialize, Deserializer, Serialize};
-use sibcheck_base::{extra_fault::DiskError, node_clock::NodeClock};
+use sibcheck_base::{disk_error::DiskError, node_clock::NodeClock};
 
 pub use engine::addresses_stay_random;
 pub(super) use engine::{Tracer, awaits_event, blocks_indefinitely, command, cpu_time};

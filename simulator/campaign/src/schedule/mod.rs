@@ -22,10 +22,10 @@ pub use sizes::{SMALL_RUN, Sizes};
 
 use std::{collections::VecDeque, time::Duration};
 
-use sibcheck_base::extra_fault::ExtraFaultName;
-use sibcheck_simulator::plans::{ExtendedPlan, ExtraFault, Shape, Time, condense};
+use sibcheck_base::fault_name::FaultName;
+use sibcheck_simulator::plans::{Plan, Shape, Time, condense};
 
-use crate::{CampaignState, FaultLevel, Subject, levels::disk_faults_at};
+use crate::{CampaignState, FaultLevel, Subject};
 use kind::Kind;
 use ledger::Ledger;
 use request::FIRST_ROUNDS;
@@ -85,21 +85,21 @@ pub(crate) struct Task {
     pub(crate) seed: u64,
     pub(crate) bounds: Shape,
     /// `None` for the random plan of the seed, which the thread that runs it generates.
-    pub(crate) plan: Option<ExtendedPlan>,
+    pub(crate) plan: Option<Plan>,
     /// The kinds of the disk faults that a random plan gets.
-    disk_faults: Vec<ExtraFaultName>,
+    disk_faults: Vec<FaultName>,
     /// The cost with which the ledger has it until it ends.
     pub(crate) estimate: u64,
 }
 
 impl Task {
     /// Takes its plan, or generates it.
-    pub(crate) fn take_plan(&mut self, subject: &impl Subject, request: &Request) -> ExtendedPlan {
+    pub(crate) fn take_plan(&mut self, subject: &impl Subject, request: &Request) -> Plan {
         self.plan.take().unwrap_or_else(|| {
             let seed = self
                 .seed
                 .wrapping_add(DISK_SEEDS * self.disk_faults.len() as u64);
-            let mut plan = ExtendedPlan::from(subject.plan(seed, &self.bounds));
+            let mut plan = subject.plan(seed, &self.bounds);
             if !self.disk_faults.is_empty() {
                 let shape = request.without_guesses(&self.bounds);
                 plan.add_disk_faults(&self.disk_faults, &shape, &mut random_of(seed));
@@ -321,38 +321,19 @@ impl Schedule {
             bounds.faults.clear();
             let mut first = subject.plan(seed, &bounds);
             condense(&mut first, &bounds);
-            plan = Some(first.into());
+            plan = Some(first);
         }
+        let mut disk_faults = self.campaign.levels[level].faults.clone();
+        disk_faults.retain(|fault| fault.damages_files());
         Task {
             supplier: Supplier::Level(level),
             level: Some(level),
             seed,
             bounds,
             plan,
-            disk_faults: self.disk_faults_of(level),
+            disk_faults,
             estimate: 0,
         }
-    }
-
-    /// The kinds of disk fault at a level.
-    fn disk_faults_of(&self, level: usize) -> Vec<ExtraFaultName> {
-        disk_faults_at(
-            &self.request.extra_faults,
-            self.campaign.highest_level() - level,
-        )
-    }
-
-    /// The lowest level that has the disk faults among these, or else the lowest of all.
-    pub(crate) fn lowest_level_with(&self, faults: &[ExtraFault]) -> usize {
-        let kinds = || {
-            faults
-                .iter()
-                .map(ExtraFault::name)
-                .filter(|kind| kind.is_of_disk())
-        };
-        let has_all =
-            |level: &usize| kinds().all(|kind| self.disk_faults_of(*level).contains(&kind));
-        (0..self.campaign.levels.len()).find(has_all).unwrap_or(0)
     }
 
     /// Queues the runs that the levels lack up to this round.
@@ -406,13 +387,14 @@ impl Schedule {
             .iter_mut()
             .flatten()
             .filter_map(|plan| plan.map_err(|why| skipped.push(why)).ok())
+            .filter(|plan| self.request.permits(plan))
             .take(MAX_QUEUED_PLANS);
         self.queue.extend(plans.map(|plan| Task {
             supplier: Supplier::Saved,
             level: Some(self.campaign.highest_level()),
             seed: plan.network.seed,
             bounds: self.campaign.shape.clone(),
-            plan: Some(plan.into()),
+            plan: Some(plan),
             disk_faults: Vec::new(),
             estimate: 0,
         }));

@@ -2,11 +2,10 @@
 
 use std::ops::Range;
 
-use sibcheck_base::extra_fault::ExtraFaultName;
 use sibcheck_search::{Policy, Shard};
 use sibcheck_simulator::{
-    plans::{STRATA, Shape, Time},
-    simulation::FaultName,
+    plans::{Plan, STRATA, Shape, Time},
+    simulation::{Fault, FaultName, Outage},
 };
 
 use super::{kind::Kind, sizes::Sizes};
@@ -28,8 +27,8 @@ pub struct Request {
     pub sizes: Sizes,
     /// Whether some plans replace a disk, at a time when the other nodes have its acknowledged writes.
     pub replaces_disks: bool,
-    /// The kinds of extra fault. Those of disks have the highest fault levels.
-    pub extra_faults: Vec<ExtraFaultName>,
+    /// The kinds of internal fault. Those that damage files have the highest fault levels.
+    pub internal_faults: Vec<FaultName>,
     /// The faults that the subject is only guessed to survive.
     pub guessed_faults: Vec<FaultName>,
     /// Whether the plans of the pool are changed.
@@ -45,6 +44,18 @@ impl Request {
     pub fn rounds(&self) -> Range<u64> {
         self.shard
             .share(self.runs.iter().max().copied().unwrap_or(u64::MAX))
+    }
+
+    /// Whether it permits the internal faults of a plan that an earlier search has saved.
+    pub(super) fn permits(&self, plan: &Plan) -> bool {
+        plan.faults.iter().all(|Fault { what, .. }| {
+            let rests_on_guess = |outage: Outage| {
+                outage != Outage::Stop && self.guessed_faults.contains(&outage.name())
+            };
+            !what.name().is_internal()
+                || self.internal_faults.contains(&what.name())
+                    && !what.outage().is_some_and(rests_on_guess)
+        })
     }
 
     /// Bounds for the faults of disks. These restart their nodes, and no guess is to decide how.

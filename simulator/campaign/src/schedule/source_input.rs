@@ -1,9 +1,9 @@
 //! What a source gets in order to make its plans.
 
-use sibcheck_base::{extra_fault::ExtraFaultName, random::mixed};
+use sibcheck_base::random::mixed;
 use sibcheck_search::Policy;
 use sibcheck_simulator::{
-    plans::{ExtendedPlan, Plan, Shape},
+    plans::{Plan, Shape},
     simulation::{FaultName, Purpose, Random},
 };
 
@@ -16,7 +16,7 @@ pub(super) trait Planner {
     fn random(&self, seed: u64, shape: &Shape) -> Plan;
 
     /// As [`Subject::next_aimed_plans`].
-    fn aimed(&self, shape: &Shape, of_errors: Option<&Shape>, budget: u64) -> Vec<ExtendedPlan>;
+    fn aimed(&self, shape: &Shape, of_errors: Option<&Shape>, budget: u64) -> Vec<Plan>;
 
     /// As [`Subject::offered_actions`].
     fn actions(&self) -> Vec<(u32, String)>;
@@ -30,7 +30,7 @@ impl<S: Subject> Planner for S {
         self.plan(seed, shape)
     }
 
-    fn aimed(&self, shape: &Shape, of_errors: Option<&Shape>, budget: u64) -> Vec<ExtendedPlan> {
+    fn aimed(&self, shape: &Shape, of_errors: Option<&Shape>, budget: u64) -> Vec<Plan> {
         self.next_aimed_plans(shape, of_errors, budget)
     }
 
@@ -67,8 +67,8 @@ impl SourceInput<'_> {
         self.bounds.faults.contains(&fault)
     }
 
-    pub(super) fn wants(&self, fault: ExtraFaultName) -> bool {
-        self.request.extra_faults.contains(&fault)
+    pub(super) fn wants(&self, fault: FaultName) -> bool {
+        self.request.internal_faults.contains(&fault)
     }
 
     pub(super) fn random(&self) -> Random {
@@ -79,7 +79,7 @@ impl SourceInput<'_> {
     pub(super) fn reshape(
         &self,
         scenario: impl FnOnce(&mut Plan, &Shape, &mut Random),
-    ) -> Vec<ExtendedPlan> {
+    ) -> Vec<Plan> {
         let random = &mut self.random();
         let shape = with_mixed_faults(self.bounds.clone(), self.request.policy, random);
         let original = self.subject.random(self.seed, &shape);
@@ -88,7 +88,7 @@ impl SourceInput<'_> {
         if plan == original {
             Vec::new()
         } else {
-            vec![plan.into()]
+            vec![plan]
         }
     }
 
@@ -96,10 +96,10 @@ impl SourceInput<'_> {
     pub(super) fn directed<P: IntoIterator<Item = Plan>>(
         &self,
         plans: impl FnOnce(&Shape, u64) -> P,
-    ) -> Vec<ExtendedPlan> {
+    ) -> Vec<Plan> {
         let plans = plans(self.bounds, self.seed).into_iter();
         plans
-            .map(|plan| self.subject.fitted(plan, self.seed, self.bounds).into())
+            .map(|plan| self.subject.fitted(plan, self.seed, self.bounds))
             .collect()
     }
 }

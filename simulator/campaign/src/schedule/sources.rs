@@ -2,11 +2,11 @@
 //!
 //! A source may use what earlier runs have shown, but it starts no run and reads no clock.
 
-use sibcheck_base::extra_fault::ExtraFaultName::{Actions, DiskError};
+use sibcheck_base::fault_name::FaultName::{Actions, DiskError};
 use sibcheck_simulator::{
     plans::{
-        ExtendedPlan, Time, condense, delay_minority, delay_retries, directed, hold_messages,
-        mutate, race_for_new_keys, replace_disk, restarts::restart_quickly, schedule_leaders,
+        Plan, Time, condense, delay_minority, delay_retries, directed, hold_messages, mutate,
+        race_for_new_keys, replace_disk, restarts::restart_quickly, schedule_leaders,
         stall_commits, takeover_reads,
     },
     simulation::{
@@ -53,7 +53,7 @@ pub(crate) struct Source {
     /// Tests what `plans` does not test itself, or only at the cost of a plan.
     pub(super) applies: fn(&SourceInput<'_>) -> bool,
     /// The plans of a call; none if it has nothing new.
-    pub(super) plans: fn(&SourceInput<'_>) -> Vec<ExtendedPlan>,
+    pub(super) plans: fn(&SourceInput<'_>) -> Vec<Plan>,
 }
 
 /// All sources, in the order of a round: the cheap ones first.
@@ -194,26 +194,26 @@ pub(crate) const SOURCES: &[Source] = &[
     },
 ];
 
-fn actions(input: &SourceInput<'_>) -> Vec<ExtendedPlan> {
+fn actions(input: &SourceInput<'_>) -> Vec<Plan> {
     let (offered, random) = (input.subject.actions(), &mut input.random());
     if offered.is_empty() {
         return Vec::new();
     }
     let shape = with_mixed_faults(input.bounds.clone(), input.request.policy, random);
-    let mut plan = ExtendedPlan::from(input.subject.random(input.seed, &shape));
+    let mut plan = input.subject.random(input.seed, &shape);
     plan.add_actions(&offered, input.bounds, random);
     vec![plan]
 }
 
-fn lost_disk(input: &SourceInput<'_>) -> Vec<ExtendedPlan> {
+fn lost_disk(input: &SourceInput<'_>) -> Vec<Plan> {
     // Another disk has each acknowledged write only as long as all nodes are members.
     let mut shape = input.bounds.clone();
     shape.faults.retain(|fault| *fault == Partition);
     shape.faults.push(DiskLoss);
-    vec![input.subject.random(input.seed, &shape).into()]
+    vec![input.subject.random(input.seed, &shape)]
 }
 
-fn crash_sites(input: &SourceInput<'_>) -> Vec<ExtendedPlan> {
+fn crash_sites(input: &SourceInput<'_>) -> Vec<Plan> {
     let budget = match (input.is_first_call, input.bounds.has_leader()) {
         (false, _) => 0,
         (true, false) => FIRST_CRASHES_COST,
@@ -227,14 +227,14 @@ fn crash_sites(input: &SourceInput<'_>) -> Vec<ExtendedPlan> {
         .aimed(input.bounds, of_errors.as_ref(), budget)
 }
 
-fn isolated_reads(input: &SourceInput<'_>) -> Vec<ExtendedPlan> {
+fn isolated_reads(input: &SourceInput<'_>) -> Vec<Plan> {
     [directed::isolated_reads, takeover_reads]
         .into_iter()
         .flat_map(|plan| input.directed(plan))
         .collect()
 }
 
-fn idle_period(input: &SourceInput<'_>) -> Vec<ExtendedPlan> {
+fn idle_period(input: &SourceInput<'_>) -> Vec<Plan> {
     let lasting = |events: u64| {
         let factor = events
             .checked_div(input.first_events.unwrap_or(0))
@@ -255,12 +255,12 @@ fn idle_period(input: &SourceInput<'_>) -> Vec<ExtendedPlan> {
     input.directed(|bounds, seed| directed::idle_period(bounds, seed, length))
 }
 
-fn mutation(input: &SourceInput<'_>) -> Vec<ExtendedPlan> {
+fn mutation(input: &SourceInput<'_>) -> Vec<Plan> {
     let Some(mut plan) = input.pool.parent(&mut input.random()).cloned() else {
         return Vec::new();
     };
     mutate(&mut plan, input.seed);
-    vec![plan.into()]
+    vec![plan]
 }
 
 #[cfg(test)]

@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_search::{Policy, Progress, Shard, StopRule, pool};
-use sibcheck_simulator::plans::{ExtendedPlan, ExtraFault, Shape, Time};
+use sibcheck_simulator::plans::{Plan, Shape, Time};
 
 use crate::{
-    CampaignState, FaultLevel, FirstFailure, Observed, Purpose, RunError, Subject, WithExtraFaults,
+    CampaignState, FaultLevel, FirstFailure, Observed, Purpose, RunError, Subject,
     schedule::{PlanPool, Request, Schedule, Supplier, Task, kind::Kind, sources::SOURCES},
 };
 use trial::{Executor, Outcome, Trial, drop_unreached_steps, use_real_time};
@@ -25,9 +25,6 @@ const OVERTIME_OF_FIRST_RUN: Duration = Duration::from_secs(20);
 
 /// Gets the numbers of counted and of other runs, after each run.
 pub type OnRun = Box<dyn FnMut(u64, u64) + Send>;
-
-/// A run that has failed, and its extra faults.
-pub type FailedRun = (FirstFailure, Vec<ExtraFault>);
 
 /// What repeats a failure.
 #[derive(Clone, Debug)]
@@ -97,9 +94,8 @@ impl Search {
     }
 
     /// Counts the failure of a run that belongs to no level, such as that of a kept case.
-    pub fn count_failure(&mut self, failure: &FirstFailure, extra_faults: &[ExtraFault]) {
-        let lowest = self.schedule.lowest_level_with(extra_faults);
-        self.schedule.campaign.count_failure(failure, lowest);
+    pub fn count_failure(&mut self, failure: &FirstFailure) {
+        self.schedule.campaign.count_failure(failure);
     }
 
     /// What was asked of it.
@@ -213,7 +209,7 @@ impl Search {
     }
 
     /// The plan of the first run of the lowest fault level.
-    pub fn first_plan(&self, subject: &impl Subject) -> ExtendedPlan {
+    pub fn first_plan(&self, subject: &impl Subject) -> Plan {
         self.schedule
             .level_task(subject, 0, self.request().rounds().start)
             .take_plan(subject, self.request())
@@ -224,19 +220,18 @@ impl Search {
     /// # Errors
     ///
     /// As [`Subject::run`].
-    pub fn first_run(&self, subject: &impl Subject) -> Result<(ExtendedPlan, Observed), RunError> {
+    pub fn first_run(&self, subject: &impl Subject) -> Result<(Plan, Observed), RunError> {
         let mut first = self.first_plan(subject);
         let observed = match subject.take_watched() {
             Some(observed) => observed,
-            None => WithExtraFaults::new(subject, &first.extra_faults)
-                .run(&first.plan, Purpose::Repeat)?,
+            None => subject.run(&first, Purpose::Repeat)?,
         };
-        drop_unreached_steps(&mut first.plan, &observed);
+        drop_unreached_steps(&mut first, &observed);
         Ok((first, observed))
     }
 
     /// Runs the rest of the queue, or the next rounds, up to a failure. Returns the runs that have failed.
-    pub fn advance(&mut self, subject: &impl Subject, on_run: OnRun) -> Vec<FailedRun> {
+    pub fn advance(&mut self, subject: &impl Subject, on_run: OnRun) -> Vec<FirstFailure> {
         self.phase = self.next_phase();
         if self.phase == Phase::Verdict {
             self.schedule.queue_for_verdict(subject);
@@ -287,7 +282,7 @@ impl Search {
     }
 
     /// Runs the queued tasks. Those of a round do not start after the time is over.
-    fn run_queue<S: Subject>(&mut self, subject: &S, on_run: OnRun) -> Vec<FailedRun> {
+    fn run_queue<S: Subject>(&mut self, subject: &S, on_run: OnRun) -> Vec<FirstFailure> {
         let watch = Stopwatch::start();
         let executor = Executor {
             subject,
@@ -367,10 +362,10 @@ impl Search {
         subject: &S,
         task: Task,
         outcome: Outcome<S>,
-    ) -> Option<FailedRun> {
+    ) -> Option<FirstFailure> {
         let Outcome {
             plan,
-            extra_faults,
+            uncounted,
             learned,
             counts,
             behaviours,
@@ -384,6 +379,7 @@ impl Search {
         self.learn(subject, &task, learned);
         self.runs += 1;
         self.schedule.campaign.tally.shortfalls.extend(shortfalls);
+        self.schedule.campaign.tally.add(&uncounted);
         if let Some((level, (tally, result))) = task.level.zip(counts) {
             self.schedule.campaign.tally.add(&tally);
             let level = &mut self.schedule.campaign.levels[level];
@@ -394,7 +390,7 @@ impl Search {
         }
         let Some(observed) = failure else {
             // Until the saved plans have run, every behaviour would seem new.
-            if let Some(behaviours) = behaviours.filter(|_| extra_faults.is_empty())
+            if let Some(behaviours) = behaviours
                 && (task.supplier == Supplier::Saved || self.pool().saved.is_none())
             {
                 self.pool().add(plan, &behaviours);
@@ -408,20 +404,24 @@ impl Search {
             observed,
             command,
         };
-        // Bounds have no extra faults.
+        // Bounds have no internal faults.
         let is_learned = matches!(task.supplier.kind(), Some(Kind::Aimed | Kind::Idle))
-            || !extra_faults.is_empty();
+            || failure
+                .plan
+                .faults
+                .iter()
+                .any(|fault| fault.what.name().is_internal());
         self.origin = Some(Origin {
             bounds: (!is_learned).then_some(task.bounds),
             runs: self.planned_by_level().collect(),
         });
         if task.level.is_none() {
-            self.count_failure(&failure, &extra_faults);
+            self.count_failure(&failure);
         }
         if policy.ends_at_failure {
             self.phase = Phase::Ended;
         }
-        Some((failure, extra_faults))
+        Some(failure)
     }
 }
 
@@ -439,7 +439,7 @@ struct RunningQueue<'t, S: Subject> {
     on_run: OnRun,
     /// The kind of time for which the number of threads was chosen.
     time: Time,
-    failures: Vec<FailedRun>,
+    failures: Vec<FirstFailure>,
     costs: Vec<Cost>,
 }
 

@@ -5,9 +5,9 @@ use std::{collections::BTreeSet, time::Duration};
 use sibcheck_base::stopwatch::Stopwatch;
 
 use sibcheck_simulator::{
-    plans::{ExtendedPlan, ExtraFault, Plan, Shape, Time},
+    plans::{Plan, Shape, Time},
     runner::{Behaviours, Shortfall},
-    simulation::Nanos,
+    simulation::{FaultName, Nanos},
 };
 
 use crate::{
@@ -26,7 +26,8 @@ pub(super) struct Trial<S: Subject> {
 /// What is kept of a finished run.
 pub(super) struct Outcome<S: Subject> {
     pub(super) plan: Plan,
-    pub(super) extra_faults: Vec<ExtraFault>,
+    /// Its internal faults, if it has passed and no level counts it. Some of these occur in no other runs.
+    pub(super) uncounted: Tally,
     pub(super) learned: S::Shown,
     /// Its statistics, and its level with the result of this run alone, if it is counted.
     pub(super) counts: Option<(Tally, FaultLevel)>,
@@ -62,12 +63,8 @@ impl<S: Subject> Executor<'_, S> {
         let Self {
             subject, request, ..
         } = self;
-        let ExtendedPlan {
-            mut plan,
-            extra_faults,
-        } = task.take_plan(*subject, request);
-        let own = S::with_extra_faults(&self.known, &extra_faults);
-        let known = own.as_ref().unwrap_or(&self.known);
+        let mut plan = task.take_plan(*subject, request);
+        let known = &self.known;
         let mut behaviours = None;
         let run = match (task.supplier.kind(), request.policy.records_behaviours) {
             (None, false) => Some(subject.attempt(&plan, Purpose::Search, number, known)?),
@@ -93,6 +90,10 @@ impl<S: Subject> Executor<'_, S> {
         let counts = task
             .level
             .map(|level| count(&self.levels[level], &plan, &observed));
+        let mut uncounted = Tally::default();
+        if counts.is_none() && !observed.is_finding() {
+            uncounted.count_faults(&plan, &observed.judged, FaultName::is_internal);
+        }
         let shortfalls = observed.judged.run.shortfalls.clone();
         let failure = Some(observed).filter(Observed::is_finding);
         if let Some(observed) = &failure {
@@ -100,7 +101,7 @@ impl<S: Subject> Executor<'_, S> {
         }
         Ok(Some(Outcome {
             plan,
-            extra_faults,
+            uncounted,
             learned,
             counts,
             behaviours,

@@ -69,6 +69,8 @@ pub(super) fn gentler(script: &Script) -> Vec<FaultEdit> {
             | FaultKind::OldDisk { .. }
             | FaultKind::Remove { .. }
             | FaultKind::Stop { .. }
+            | FaultKind::DiskError { .. }
+            | FaultKind::Corruption { .. }
             | FaultKind::Leader(LeaderFault::Crash | LeaderFault::Stop)
             | FaultKind::LeaderAt(_, LeaderFault::Crash | LeaderFault::Stop) => {
                 edits.push(FaultEdit::Gentler(fault));
@@ -181,6 +183,12 @@ impl FaultEdit {
             }
             Self::Gentler(fault) => {
                 let what = &mut script.plan.faults.get_mut(fault)?.what;
+                if let FaultKind::DiskError { outage, .. } | FaultKind::Corruption { outage, .. } =
+                    what
+                {
+                    *outage = outage.gentler()?;
+                    return Some(());
+                }
                 *what = match *what {
                     FaultKind::CrashAtFileOperation { node, .. }
                     | FaultKind::DiskLoss { node }

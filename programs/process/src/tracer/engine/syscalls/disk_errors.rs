@@ -3,7 +3,7 @@
 //! An error counts the same operations as a crash point. From its own on, it strikes the first one that can have it.
 
 use nix::errno::Errno;
-use sibcheck_base::{extra_fault::DiskError, node_clock::Run};
+use sibcheck_base::{disk_error::DiskError, node_clock::Run};
 
 use super::{
     super::{Tracer, scheduling::Switch, thread::State},

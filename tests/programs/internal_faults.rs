@@ -84,19 +84,16 @@ fn a_disk_fault_is_shrunk_saved_and_replayed() {
     );
     said.expect(1, &["disk-error, dialect lin-kv: the finding has it"]);
     let mut plan: Json = serde_json::from_slice(&fs::read(folder.join(PLAN)).unwrap()).unwrap();
-    assert_eq!(
-        plan["setup"]["extra_faults"].as_array().unwrap().len(),
-        1,
-        "{plan}"
-    );
+    assert_eq!(plan["faults"].as_array().unwrap().len(), 1, "{plan}");
+    let history = fs::read_to_string(folder.join(PLAN).with_file_name("history.jsonl")).unwrap();
+    assert!(history.contains(r#""kind":"disk-error""#), "{history}");
     run_line(&folder, &format!("replay {} {PLAN}", bin("swallows"))).expect(1, &[]);
     run_line(&folder, &format!("keep {} {PLAN}", bin("swallows"))).expect(0, &[]);
     check_in(&folder, "swallows", "--faults +disk-error").expect(1, &["kept plan"]);
     check_in(&folder, "swallows", "--faults none").expect(0, &["it has the fault disk-error"]);
-    plan["setup"]["extra_faults"][0]["node"] = json!(7);
+    plan["faults"][0]["what"]["disk-error"]["node"] = json!(7);
     fs::write(folder.join("bad.json"), plan.to_string()).unwrap();
-    run_line(&folder, &format!("replay {} bad.json", bin("")))
-        .expect(2, &["setup.extra_faults[0].node"]);
+    run_line(&folder, &format!("replay {} bad.json", bin(""))).expect(2, &["faults[0].what"]);
 }
 
 #[test]

@@ -5,33 +5,26 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value as Json, json};
-use sibcheck_base::{
-    extra_fault::{DiskError, ExtraFaultName},
-    outside::Outside,
-};
+use sibcheck_base::{disk_error::DiskError, outside::Outside};
 use sibcheck_process::{PlannedError, Process};
 use sibcheck_simulator::{
-    nodes::{DiskEvent, ExtraRequest, Output},
-    plans::ExtraFault,
-    simulation::{Death, FaultName},
+    nodes::{FaultEvent, FaultRequest, Output},
+    simulation::Death,
     workloads::Workload,
 };
 
 use super::{External, Packet, deviations::excerpt, parse};
 
-/// The extra faults of a run, and what has come of them.
+/// What has come of the internal faults of a run.
 #[derive(Default)]
-pub(crate) struct ExtraFaults {
-    pub(super) planned: Vec<ExtraFault>,
-    pub(super) events: Vec<DiskEvent>,
+pub(crate) struct InternalFaults {
+    pub(super) events: Vec<FaultEvent>,
     /// The name of each action that was requested, by its `msg_id`.
     requested: BTreeMap<u64, String>,
     /// Each action with a response, and the text of its error if that was one.
     pub(crate) responses: BTreeSet<(String, Option<String>)>,
     /// The actions that the nodes have offered, with the position of each node.
     pub(crate) offered: BTreeSet<(u32, String)>,
-    /// The kinds that have had an effect.
-    pub(crate) struck: BTreeSet<ExtraFaultName>,
 }
 
 /// The faults of one node's disk.
@@ -47,7 +40,7 @@ pub(super) struct DiskState {
     is_damaged: bool,
 }
 
-impl ExtraFaults {
+impl InternalFaults {
     /// Takes the actions that a node lists in its response to `init`.
     pub(super) fn on_init(&mut self, node: u32, body: &Map<String, Json>) {
         let names = body
@@ -61,38 +54,15 @@ impl ExtraFaults {
 }
 
 impl<W: Workload> External<'_, W> {
-    /// Gives the run these extra faults, before its nodes start.
-    pub(crate) fn use_extra_faults(&mut self, faults: &[ExtraFault]) {
-        self.extra.planned = faults.to_vec();
-        for fault in faults {
-            (
-                self.expectations.max_unanswered,
-                self.expectations.timely_responses,
-            ) = (None, false);
-            let Some(time) = self.time.simulated_mut() else {
-                continue;
-            };
-            if fault.name() == ExtraFaultName::DiskError {
-                time.crash_points = (0..).take(self.members.len()).collect();
-            }
-            if fault
-                .outage()
-                .is_some_and(|outage| outage.name() == FaultName::PowerLoss)
-            {
-                time.power_losses.push(fault.node);
-            }
-        }
-    }
-
-    /// Does to a node what an extra fault needs.
-    pub(super) fn handle_extra(
+    /// Does to a node what an internal fault needs.
+    pub(super) fn handle_fault(
         &mut self,
         node: u32,
-        request: ExtraRequest<'_>,
+        request: FaultRequest<'_>,
         out: &mut Vec<Output<Packet>>,
     ) {
         match request {
-            ExtraRequest::Fail(error, nth, duration) => {
+            FaultRequest::Fail(error, nth, duration) => {
                 let duration = duration.0;
                 self.set_disk_error(
                     node,
@@ -104,14 +74,14 @@ impl<W: Workload> External<'_, W> {
                     out,
                 );
             }
-            ExtraRequest::Repair => self.set_disk_error(node, None, out),
-            ExtraRequest::Corrupt(choice) => {
+            FaultRequest::Repair => self.set_disk_error(node, None, out),
+            FaultRequest::Corrupt(choice) => {
                 self.members[node as usize].disk.corruption = Some(choice);
             }
-            ExtraRequest::Act(name) if self.extra.offered.contains(&(node, name.to_owned())) => {
+            FaultRequest::Act(name) if self.internal.offered.contains(&(node, name.to_owned())) => {
                 self.record_fault(node, format!("was asked for the action {}", Outside(name)));
-                self.extra.struck.insert(ExtraFaultName::Actions);
-                self.extra
+                self.internal.events.push(FaultEvent::Asked);
+                self.internal
                     .requested
                     .insert(self.operator_requests + 1, name.to_owned());
                 let body = Map::from_iter([
@@ -120,14 +90,14 @@ impl<W: Workload> External<'_, W> {
                 ]);
                 self.send_as_operator(node, body, out);
             }
-            ExtraRequest::Act(_) => {}
+            FaultRequest::Act(_) => {}
         }
     }
 
     /// Takes a message for the operator if it is the response to an action, which may be any. Returns whether it is.
     pub(super) fn take_action_response(&mut self, node: u32, body: &Map<String, Json>) -> bool {
         let Some(name) = parse::id(body, "in_reply_to")
-            .and_then(|id| self.extra.requested.get(&id))
+            .and_then(|id| self.internal.requested.get(&id))
             .cloned()
         else {
             return false;
@@ -144,7 +114,7 @@ impl<W: Workload> External<'_, W> {
                 ),
             );
         }
-        self.extra.responses.insert((name, error));
+        self.internal.responses.insert((name, error));
         true
     }
 
@@ -173,7 +143,7 @@ impl<W: Workload> External<'_, W> {
         let choice = self.members[node as usize].disk.corruption.take();
         if let Some(place) = choice.and_then(|choice| self.flip_bit(node, choice)) {
             self.record_fault(node, format!("was corrupted: {place} was flipped"));
-            self.extra.struck.insert(ExtraFaultName::Corruption);
+            self.internal.events.push(FaultEvent::Flipped);
             self.members[node as usize].disk.is_damaged = true;
         }
     }
@@ -200,8 +170,7 @@ impl<W: Workload> External<'_, W> {
             member.disk.has_failed = true;
             member.disk.is_damaged |=
                 planned.is_some_and(|planned| planned.error != DiskError::Stall);
-            self.extra.events.push(DiskEvent::Struck);
-            self.extra.struck.insert(ExtraFaultName::DiskError);
+            self.internal.events.push(FaultEvent::Struck);
         }
         for failure in report.failures {
             self.record_fault(node, format!("had a disk error: {failure}"));
@@ -214,12 +183,12 @@ impl<W: Workload> External<'_, W> {
         let disk = &self.members[node as usize].disk;
         let (event, phrase) = if disk.has_failed {
             (
-                DiskEvent::Exited,
+                FaultEvent::Exited,
                 "gave up at the disk error, and is restarted",
             )
         } else if disk.is_damaged {
             (
-                DiskEvent::GaveUp,
+                FaultEvent::GaveUp,
                 "gave up on its damaged files, and stays down",
             )
         } else {
@@ -228,7 +197,7 @@ impl<W: Workload> External<'_, W> {
         if self.members[node as usize].process.is_some() {
             self.kill(node, Death::Kill);
             self.record_fault(node, phrase.to_owned());
-            self.extra.events.push(event);
+            self.internal.events.push(event);
         }
         true
     }

@@ -1,12 +1,12 @@
-//! What the runner and the nodes tell each other about extra faults.
+//! What the runner and the nodes tell each other about internal faults.
 
-use sibcheck_base::extra_fault::DiskError;
+use sibcheck_base::disk_error::DiskError;
 
 use crate::simulation::Nanos;
 
 /// What is done to a node.
 #[derive(Clone, Copy, Debug)]
-pub enum ExtraRequest<'a> {
+pub enum FaultRequest<'a> {
     /// Its disk gets an error, from the file operation with this number on and for this long.
     Fail(DiskError, u32, Nanos),
     /// Its disk works again.
@@ -17,11 +17,15 @@ pub enum ExtraRequest<'a> {
     Act(&'a str),
 }
 
-/// What has happened to a node with a failing disk.
+/// What has come of an internal fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DiskEvent {
+pub enum FaultEvent {
     /// The error has struck.
     Struck,
+    /// The bit was flipped.
+    Flipped,
+    /// The node was asked for the action.
+    Asked,
     /// The process that got the error has ended, and is to be restarted.
     Exited,
     /// A process that was started on damaged files has ended, and the node stays down.
