@@ -34,7 +34,7 @@ use sibcheck_search::KNOWN_EXTENSION;
 use sibcheck_server::{Server, serve};
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
-    plans::{InvariantName, PlanError, PlanFile},
+    plans::{InvariantName, Plan, PlanError},
     protocol::Case,
 };
 
@@ -216,9 +216,9 @@ fn kind(path: &Path) -> Option<Kind> {
 /// How a plan is run, and then its run.
 pub(crate) struct PlanRunner<'a> {
     /// Returns the program for a plan, if there is one, and may adapt the plan to it.
-    pub(crate) program: &'a dyn Fn(&mut PlanFile) -> Option<Program>,
+    pub(crate) program: &'a dyn Fn(&mut Plan) -> Option<Program>,
     pub(crate) purpose: Purpose,
-    pub(crate) run: Option<(PlanFile, Observed)>,
+    pub(crate) run: Option<(Plan, Observed)>,
     /// What the patterns for logs have matched in that run.
     pub(crate) log_counts: Vec<PatternCount>,
 }
@@ -292,11 +292,12 @@ impl Saved {
     }
 
     fn judge_plan(&self, text: &str, runner: &mut PlanRunner<'_>) -> Result<Judged, CorpusError> {
-        let mut file = PlanFile::read(text).map_err(|error| self.malformed(&error))?;
-        let observed = self.run(&mut file, runner)?;
-        runner.run = Some((file.clone(), observed.clone()));
-        let (is_violation, PlanFile { plan, setup, .. }) = (observed.is_violation(), file);
-        let assumed = setup
+        let mut plan = Plan::read(text).map_err(|error| self.malformed(&error))?;
+        let observed = self.run(&mut plan, runner)?;
+        runner.run = Some((plan.clone(), observed.clone()));
+        let is_violation = observed.is_violation();
+        let assumed = plan
+            .setup
             .assumes
             .first()
             .filter(|_| observed.is_finding() && plan.expect.is_none());
@@ -332,7 +333,12 @@ impl Saved {
             .expect
             .as_ref()
             .is_none_or(|expect| expect.verdict == Outcome::Valid);
-        if let Some(pattern) = setup.violated_pattern.filter(|_| !is_violation) {
+        if let Some(pattern) = plan
+            .setup
+            .violated_pattern
+            .as_ref()
+            .filter(|_| !is_violation)
+        {
             return Ok(if observed.judged.has_retested(&plan) {
                 plain(
                     Outcome::Valid,
@@ -366,34 +372,30 @@ impl Saved {
     }
 
     /// Runs a plan. What violated something comes with its trace.
-    fn run(
-        &self,
-        file: &mut PlanFile,
-        runner: &mut PlanRunner<'_>,
-    ) -> Result<Observed, CorpusError> {
-        if file.setup.test.is_some() {
+    fn run(&self, plan: &mut Plan, runner: &mut PlanRunner<'_>) -> Result<Observed, CorpusError> {
+        if plan.setup.test.is_some() {
             return Err(self.malformed(
                 &"this plan was made for the nodes of a Rust test: run it with Check::replay",
             ));
         }
-        let in_process = file.store.is_some_and(|store| store.dialect().is_some());
-        let observed = if let Some(dialect) = file.plan.program.clone().filter(|_| !in_process) {
-            let program = (runner.program)(file).ok_or_else(|| {
+        let in_process = plan.store.is_some_and(|store| store.dialect().is_some());
+        let observed = if let Some(dialect) = plan.program.clone().filter(|_| !in_process) {
+            let program = (runner.program)(plan).ok_or_else(|| {
                 self.malformed(&format_args!(
                     "this plan was made for a program that speaks {dialect}: name it with --bin or --program, or add the plan's folder to the --programs file"
                 ))
             })?;
-            let subject = ProgramUnderTest::for_replay(program, file)
+            let subject = ProgramUnderTest::for_replay(program, plan)
                 .map_err(|error| self.malformed(&error))?;
             let subject = subject.annotated();
-            let observed = Assumptions::replay(&subject, file, runner.purpose);
+            let observed = Assumptions::replay(&subject, plan, runner.purpose);
             runner.log_counts = subject.log_checks.counts();
             observed
         } else {
-            let store = file
+            let store = plan
                 .store
                 .ok_or_else(|| self.malformed(&PlanError::Subject))?;
-            StoreUnderTest::for_replay(store, file).run(&file.plan, runner.purpose)
+            StoreUnderTest::for_replay(store, plan).run(plan, runner.purpose)
         };
         observed.map_err(|error| CorpusError::Run {
             path: self.path.clone(),

@@ -7,7 +7,7 @@ use sibcheck_campaign::{Observed, OnRun, Subject};
 #[cfg(feature = "programs")]
 use sibcheck_programs::program_under_test::Logging;
 use sibcheck_search::Progress;
-use sibcheck_simulator::plans::{Guarantee, Plan, PlanFile};
+use sibcheck_simulator::plans::{Guarantee, Plan};
 
 /// The terminal, or a Rust test. By default it shows nothing.
 pub(crate) trait Observer: Sync {
@@ -64,7 +64,7 @@ pub(crate) trait Observer: Sync {
 /// A plan and a run of it.
 #[derive(Clone)]
 pub(crate) struct SavedRun<'a> {
-    pub(crate) file: PlanFile,
+    pub(crate) plan: Plan,
     pub(crate) observed: &'a Observed,
 }
 
@@ -76,18 +76,18 @@ impl<'a> SavedRun<'a> {
         observed: &'a Observed,
         assumes: &[Guarantee],
     ) -> Self {
-        let mut file = subject.plan_file(plan.clone());
-        file.setup.assumes = assumes.to_vec();
-        file.setup.checks_recovery =
+        let mut plan = subject.with_setup(plan.clone());
+        plan.setup.assumes = assumes.to_vec();
+        plan.setup.checks_recovery =
             observed.judged.run.has_not_recovered() && !observed.judged.violates(None);
-        if file.setup.checks_recovery && !observed.lacks_recovery() {
+        if plan.setup.checks_recovery && !observed.lacks_recovery() {
             // It failed in another way during that step, which demands no recovery.
-            file.setup.assumes.push(Guarantee::Recovery);
+            plan.setup.assumes.push(Guarantee::Recovery);
         }
-        file.setup.violated_pattern = observed
+        plan.setup.violated_pattern = observed
             .log_violation()
             .map(|violation| violation.pattern.clone());
-        Self { file, observed }
+        Self { plan, observed }
     }
 }
 

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use sibcheck_checkers::format::write_history;
 use sibcheck_simulator::{
-    plans::{Plan, PlanFile, SeededChoices, Shape, generate, write_plan},
+    plans::{Plan, SeededChoices, Shape, generate},
     simulation::FaultName,
 };
 use sibcheck_stores::Store;
@@ -50,10 +50,8 @@ fn the_same_seed_gives_the_same_bytes_and_another_one_others() {
 fn a_saved_plan_gives_the_same_bytes() {
     let drawn = plan(Store::DOTTED, 3);
     let mut saved = Vec::new();
-    write_plan(&drawn, &mut saved).unwrap();
-    let read = PlanFile::read(std::str::from_utf8(&saved).unwrap())
-        .unwrap()
-        .plan;
+    drawn.write(&mut saved).unwrap();
+    let read = Plan::read(std::str::from_utf8(&saved).unwrap()).unwrap();
     assert_eq!(history(&read), history(&drawn));
 }
 

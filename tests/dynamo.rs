@@ -6,7 +6,7 @@
 use sibcheck_campaign::Tally;
 use sibcheck_checkers::{Claim, Outcome};
 use sibcheck_simulator::{
-    plans::{PlanFile, Shape},
+    plans::{Plan, Shape},
     simulation::FaultName,
 };
 use sibcheck_stores::Store;
@@ -125,7 +125,7 @@ fn without_blocking_reads_a_later_read_can_see_less() {
 }
 
 fn assert_needs_blocking_reads(plan: &str) {
-    let mut plan = PlanFile::read(plan).unwrap().plan;
+    let mut plan = Plan::read(plan).unwrap();
     for (store, outcome) in [
         ("dynamo:3-2-2-blocking", Outcome::Valid),
         ("dynamo:3-2-2", Outcome::Violated),

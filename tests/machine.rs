@@ -12,7 +12,7 @@ use std::{
 use sibcheck_campaign::Purpose;
 use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_simulator::{
-    plans::{Machine, PlanFile},
+    plans::{Machine, Plan},
     simulation::{Fault, FaultKind, Nanos},
 };
 
@@ -43,7 +43,7 @@ fn bin(arguments: &str) -> String {
     format!("--bin 'python3 -S node.py {arguments}'")
 }
 
-fn subject_for(folder: &Path, name: &str, file: &PlanFile) -> ProgramUnderTest {
+fn subject_for(folder: &Path, name: &str, plan: &Plan) -> ProgramUnderTest {
     let argv = [
         "python3",
         "-S",
@@ -53,11 +53,11 @@ fn subject_for(folder: &Path, name: &str, file: &PlanFile) -> ProgramUnderTest {
     .map(String::from);
     let mut program = Program::new(
         argv.into(),
-        file.plan.program.clone().unwrap(),
+        plan.program.clone().unwrap(),
         folder.join("nodes"),
     );
     program.guard = Some(env!("CARGO_BIN_EXE_sibcheck").into());
-    ProgramUnderTest::for_replay(program, file).unwrap()
+    ProgramUnderTest::for_replay(program, plan).unwrap()
 }
 
 fn saved(folder: &Path, results: &str, file: &str) -> String {
@@ -288,8 +288,8 @@ fn peers_see_a_crash_at_once_and_a_power_loss_when_they_send() {
         return;
     };
     let text = fs::read_to_string(format!("{ROOT}/tests/stored/plans/revision-1-peers.json"));
-    let mut file = PlanFile::read(&text.unwrap()).unwrap();
-    file.setup.machine = Some(Machine::default());
+    let mut plan = Plan::read(&text.unwrap()).unwrap();
+    plan.setup.machine = Some(Machine::default());
     for (what, ends) in [
         (
             FaultKind::Crash { node: 0 },
@@ -309,14 +309,14 @@ fn peers_see_a_crash_at_once_and_a_power_loss_when_they_send() {
             &["keepalive reset", "sending reset"],
         ),
     ] {
-        file.plan.faults = vec![Fault {
+        plan.faults = vec![Fault {
             what,
             begin_ns: Nanos::from_millis(1_000),
             end_ns: Nanos::from_millis(3_000),
         }];
-        file.plan.settle_ns = Nanos::from_millis(4_000);
-        let observed = subject_for(&folder, "Peers", &file)
-            .run(&file.plan, Purpose::Repeat)
+        plan.settle_ns = Nanos::from_millis(4_000);
+        let observed = subject_for(&folder, "Peers", &plan)
+            .run(&plan, Purpose::Repeat)
             .unwrap();
         let logs: String = observed
             .logs

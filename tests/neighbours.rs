@@ -13,7 +13,7 @@ use sibcheck::corpus;
 use sibcheck_campaign::{Purpose, Subject};
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
-    plans::{Plan, PlanFile, Shape, neighbours},
+    plans::{Plan, Shape, neighbours},
 };
 use sibcheck_stores::Store;
 
@@ -38,14 +38,14 @@ fn those_of_the_corpus() {
     let cases = corpus::find(&Path::new(env!("CARGO_MANIFEST_DIR")).join("corpora/plans")).unwrap();
     let (plans, runs) = (AtomicUsize::new(0), AtomicUsize::new(0));
     of_each(&cases, |case| {
-        let file = PlanFile::read(&fs::read_to_string(&case.path).unwrap()).unwrap();
-        let own = file.store.unwrap();
+        let plan = Plan::read(&fs::read_to_string(&case.path).unwrap()).unwrap();
+        let own = plan.store.unwrap();
         let correct = if own.bug().is_some() {
             own.base().into()
         } else {
             own
         };
-        let count = assert_neighbours_pass(correct, &file.plan, case.path.to_str().unwrap());
+        let count = assert_neighbours_pass(correct, &plan, case.path.to_str().unwrap());
         plans.fetch_add(usize::from(count > 0), Ordering::Relaxed);
         runs.fetch_add(count, Ordering::Relaxed);
     });

@@ -19,7 +19,7 @@ use sibcheck_checkers::{
 use sibcheck_reports::picture::{
     Fate, Picture, Reason, Replaced, Scope, SpanKind, States, Trace, Versions, Way,
 };
-use sibcheck_simulator::{nodes::StoreUnderTest, plans::PlanFile};
+use sibcheck_simulator::{nodes::StoreUnderTest, plans::Plan};
 use sibcheck_stores::Store;
 
 use crate::support::search;
@@ -310,9 +310,9 @@ fn a_recorded_register_shows_its_longest_valid_order() {
 /// The run of a plan of the corpus, and its trace.
 fn traced(name: &str) -> (CheckedRun, String) {
     let text = fs::read_to_string(root().join("corpora/plans").join(name)).unwrap();
-    let file = PlanFile::read(&text).unwrap();
-    let observed = StoreUnderTest::from(file.store.unwrap())
-        .run(&file.plan, Purpose::Repeat)
+    let plan = Plan::read(&text).unwrap();
+    let observed = StoreUnderTest::from(plan.store.unwrap())
+        .run(&plan, Purpose::Repeat)
         .unwrap();
     (observed.judged, observed.trace)
 }

@@ -10,7 +10,7 @@ use sibcheck_checkers::{
     history::History,
 };
 use sibcheck_simulator::{
-    plans::{Plan, PlanFile, SeededChoices, Shape, generate, write_plan},
+    plans::{Plan, SeededChoices, Shape, generate},
     simulation::Nanos,
 };
 use sibcheck_stores::Store;
@@ -26,17 +26,17 @@ fn saved(name: &str) -> PathBuf {
 fn old(name: &str) -> (Plan, History) {
     let text = fs::read_to_string(saved(&format!("{name}.json"))).unwrap();
     assert!(text.contains("\"sibcheck_plan\": 1,"));
-    let plan = PlanFile::read(&text).unwrap().plan;
+    let plan = Plan::read(&text).unwrap();
     let history = fs::read(saved(&format!("{name}.jsonl"))).unwrap();
     (plan, read_history(&history[..]).unwrap())
 }
 
 fn again(plan: &Plan) -> Plan {
     let mut bytes = Vec::new();
-    write_plan(plan, &mut bytes).unwrap();
+    plan.write(&mut bytes).unwrap();
     let text = String::from_utf8(bytes).unwrap();
-    assert!(text.contains("\"sibcheck_plan\": 2,"));
-    PlanFile::read(&text).unwrap().plan
+    assert!(text.contains("\"sibcheck_plan\": 5,"));
+    Plan::read(&text).unwrap()
 }
 
 /// Asserts that two histories are equal after both were written and read. Faults are ignored, since
@@ -79,7 +79,7 @@ fn plans_of_version_1_for_programs_run_as_they_did() {
         ("basket", "tests/nodes/basket_store.py"),
         ("vc", "examples/nodes/python/vc_store.py"),
     ] {
-        let (plan, then) = old(name);
+        let (mut plan, then) = old(name);
         let node = format!("{}/{node}", env!("CARGO_MANIFEST_DIR"));
         let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("plans-{name}"));
         let program = Program::new(
@@ -88,11 +88,17 @@ fn plans_of_version_1_for_programs_run_as_they_did() {
             folder,
         );
         let subject = ProgramUnderTest::new(program);
-        for plan in [again(&plan), plan] {
-            let told = subject.run(&plan, Purpose::Repeat).unwrap().judged.told;
-            let now = told.of::<Action>().unwrap();
-            assert_same(&now.history, &then);
+        assert_eq!(again(&plan), plan);
+        let first = subject.run(&plan, Purpose::Repeat).unwrap().judged;
+        assert_eq!(first.told.outcome(), Outcome::Valid);
+        // Each value was then named after its operation.
+        for (op, (client, step)) in first.run.steps.iter().enumerate() {
+            for value in plan.clients[*client][*step].act.values() {
+                plan.values[value as usize] = format!("v{op}").into();
+            }
         }
+        let told = subject.run(&plan, Purpose::Repeat).unwrap().judged.told;
+        assert_same(&told.of::<Action>().unwrap().history, &then);
     }
 }
 

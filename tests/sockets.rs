@@ -8,7 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use sibcheck_simulator::plans::{PlanFile, Time};
+use sibcheck_simulator::plans::{Plan, Time};
 
 use crate::support::{Said, empty_folder, have, run_line, search};
 
@@ -164,9 +164,7 @@ fn a_stale_read_shrinks_and_replays_in_virtual_time() {
         "--dialect lin-kv --nodes 2 --seed 1 --runs 1 --ops 30 --faults none --shrink-for 10m";
     run_line(&folder, &format!("{VIRTUAL} {store} {options}")).expect(1, &["Stale read"]);
     let plan = "sibcheck-results/program-seed-1/plan.json";
-    let saved = PlanFile::read(&fs::read_to_string(folder.join(plan)).unwrap())
-        .unwrap()
-        .plan;
+    let saved = Plan::read(&fs::read_to_string(folder.join(plan)).unwrap()).unwrap();
     assert!(saved.time == Time::Virtual && saved.operations() <= 4);
     run_line(&folder, &format!("replay {store} {plan}")).expect(1, &["Stale read"]);
 }

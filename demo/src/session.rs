@@ -7,9 +7,7 @@ use std::{io, path::Path};
 
 use sibcheck_base::{files, outside};
 use sibcheck_checkers_core::Outcome;
-use sibcheck_simulator::{
-    nodes::node_name, plans::PlanFile, simulation::Nanos, workloads::siblings::TaggedValue,
-};
+use sibcheck_simulator::{nodes::node_name, simulation::Nanos, workloads::siblings::TaggedValue};
 use sibcheck_stores::dynamo::Dynamo;
 
 use super::{
@@ -204,7 +202,7 @@ pub(super) fn judge<N: Steppable>(
 /// Saves what was played as a plan, and returns the command that runs it again. That is not wrapped, so that it can be
 /// copied.
 pub(super) fn save<N: Steppable>(play: &SteppedCluster<N>, file: &Path) -> Result<String, Wrong> {
-    let played = PlanFile::new(play.plan()?, None);
+    let played = play.plan()?;
     files::write(file, |writer| played.write(writer)).map_err(|error| Wrong::File {
         file: outside::path(file).to_string(),
         error,

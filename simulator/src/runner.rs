@@ -106,7 +106,7 @@ const MAX_OPERATIONS_WITH_STATES: usize = 300;
 fn built_in<W: Workload, N: Serves<W>>(store: StoreUnderTest, plan: &Plan) -> InProcess<W, N> {
     let mut nodes = InProcess::of_store(store.store, plan);
     nodes.checks_recovery = store.checks_recovery;
-    if plan.has_retries() {
+    if plan.setup.client_retries {
         nodes.asked_again()
     } else {
         nodes
@@ -339,7 +339,6 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             nodes: plan.nodes,
             keys: &plan.keys,
             values: &plan.values,
-            numbered_values: plan.numbered_values,
             operations: capacity,
             clocks_agree: plan.time != Time::Lockstep,
         };

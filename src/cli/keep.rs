@@ -17,7 +17,7 @@ use sibcheck_campaign::{
     logs::anomaly_of,
 };
 use sibcheck_search::KeptCase;
-use sibcheck_simulator::plans::PlanFile;
+use sibcheck_simulator::plans::Plan;
 
 use super::{
     Exit, Failure,
@@ -224,16 +224,16 @@ fn has_passed(plan: &Path) -> bool {
 }
 
 /// Reads a plan, with the text to keep. That is written anew if reading has taken a command line out of its origin.
-fn read_to_keep(path: &Path) -> Result<(String, PlanFile), Failure> {
-    let (text, file) = read_plan(path)?;
+fn read_to_keep(path: &Path) -> Result<(String, Plan), Failure> {
+    let (text, plan) = read_plan(path)?;
     let saved: Json = serde_json::from_str(&text).unwrap_or_default();
-    if saved["origin"] == file.plan.origin {
-        return Ok((text, file));
+    if saved["origin"] == plan.origin {
+        return Ok((text, plan));
     }
     let mut text = Vec::new();
     // Writing to memory cannot fail.
-    let _ = file.write(&mut text);
-    Ok((String::from_utf8_lossy(&text).into_owned(), file))
+    let _ = plan.write(&mut text);
+    Ok((String::from_utf8_lossy(&text).into_owned(), plan))
 }
 
 /// Keeps a plan with its original, and says how reliably it fails.
@@ -252,7 +252,7 @@ fn keep_plan(
             ));
         }
     };
-    let (text, file) = read_to_keep(path).map_err(|failure| Failure {
+    let (text, plan) = read_to_keep(path).map_err(|failure| Failure {
         message: failure.message
             + "\nkeep takes a plan or a script; for a recorded history, run sibcheck verify in CI",
         ..failure
@@ -262,8 +262,8 @@ fn keep_plan(
         .exists()
         .then(|| read_to_keep(&original))
         .transpose()?;
-    let violated = file.plan.violated.map(|violated| violated.0.name());
-    let violated = violated.or(file.setup.violated_pattern.as_ref().map(anomaly_of));
+    let violated = plan.violated.map(|violated| violated.0.name());
+    let violated = violated.or(plan.setup.violated_pattern.as_ref().map(anomaly_of));
     let folder = program.map_or_else(|| PLANS_FOLDER.into(), Selected::plans);
     let has_node_failure = !verdict_of(path)["node_failure"].is_null();
     let label = violated
@@ -278,7 +278,7 @@ fn keep_plan(
     let case = arguments.case(target, arguments.known.then(|| label.to_owned()));
     let selection = match program {
         Some(program) => program.selector.to_string(),
-        None if file.store.is_none() => " --bin COMMAND".to_owned(),
+        None if plan.store.is_none() => " --bin COMMAND".to_owned(),
         None => String::new(),
     };
     write(

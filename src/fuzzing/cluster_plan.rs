@@ -6,7 +6,7 @@ use sibcheck_campaign::{Purpose, Subject};
 use sibcheck_checkers::judged::Violated;
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
-    plans::{ByteChoices, Choices, Plan, PlanFile, Shape, generate},
+    plans::{ByteChoices, Choices, Plan, Shape, generate},
     simulation,
 };
 use sibcheck_stores::Store;
@@ -84,11 +84,12 @@ pub(super) fn run_among(stores: &[Store], data: &[u8]) {
         history() == history(),
         "the same plan gave two different runs"
     );
-    let (file, mut saved) = (PlanFile::new(plan, Some(store)), Vec::new());
-    file.write(&mut saved).expect("memory takes it");
-    let read = PlanFile::read(&String::from_utf8_lossy(&saved));
+    let plan = StoreUnderTest::from(store).with_setup(plan);
+    let mut saved = Vec::new();
+    plan.write(&mut saved).expect("memory takes it");
+    let read = Plan::read(&String::from_utf8_lossy(&saved));
     assert!(
-        read.as_ref().ok() == Some(&file),
+        read.as_ref().ok() == Some(&plan),
         "the plan was saved as another one: {read:?}"
     );
 }

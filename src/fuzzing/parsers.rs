@@ -13,7 +13,7 @@ use sibcheck_checkers::{
     verify::{Input, Options, verify},
 };
 use sibcheck_libraries::Script;
-use sibcheck_simulator::plans::PlanFile;
+use sibcheck_simulator::plans::Plan;
 
 use super::reports::assert_harmless_line;
 
@@ -56,7 +56,7 @@ pub fn run(data: &[u8]) {
     };
     let text = || String::from_utf8_lossy(bytes);
     match parser % 32 {
-        1 => drop(harmless(PlanFile::read(&text()))),
+        1 => drop(harmless(Plan::read(&text()))),
         2 => {
             if let Some(script) = harmless(Script::read(&text())) {
                 assert_eq!(Script::read(&script.to_json()).ok(), Some(script));

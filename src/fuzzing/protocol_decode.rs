@@ -15,7 +15,7 @@ use sibcheck_clocks::{Dot, VectorClock};
 use sibcheck_libraries::Script;
 use sibcheck_server::Server;
 use sibcheck_simulator::{
-    plans::PlanFile,
+    plans::Plan,
     protocol::{Case, parse_line},
     workloads::Dialect,
 };
@@ -75,10 +75,12 @@ fn files(text: &str) {
             "a script changed in a round trip"
         );
     }
-    if let Ok(plan) = PlanFile::read(text) {
+    if let Ok(mut plan) = Plan::read(text) {
+        // It is saved under today's rules.
+        plan.setup.had_other_rules = false;
         let mut saved = Vec::new();
         let written = plan.write(&mut saved);
-        let again = PlanFile::read(&String::from_utf8_lossy(&saved));
+        let again = Plan::read(&String::from_utf8_lossy(&saved));
         assert!(
             written.is_ok() && again.is_ok_and(|again| again == plan),
             "a plan changed in a round trip"

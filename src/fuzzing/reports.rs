@@ -19,7 +19,7 @@ use sibcheck_reports::{
     FORMATS, Found, Judgement, Page, ReportContent, Source, Verified, json as json_report,
 };
 use sibcheck_simulator::{
-    plans::PlanFile,
+    plans::Plan,
     protocol::{Case, parse_line},
     workloads::Dialect,
 };
@@ -125,7 +125,7 @@ fn files(data: &[u8]) {
     let Ok(text) = std::str::from_utf8(data) else {
         return;
     };
-    if let Err(error) = PlanFile::read(text) {
+    if let Err(error) = Plan::read(text) {
         assert_harmless_line(&error.to_string());
     }
     if let Err(error) = Case::parse(text) {

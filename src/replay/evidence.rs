@@ -11,7 +11,7 @@ use sibcheck_base::{outside, registry::lock, traceback};
 use sibcheck_campaign::Observed;
 use sibcheck_checkers::{AnyJudged, history::OpId};
 use sibcheck_reports::{ReplayedRun, cases::Kind, timeline};
-use sibcheck_simulator::plans::PlanFile;
+use sibcheck_simulator::plans::Plan;
 
 use crate::{
     corpus::Saved,
@@ -54,7 +54,7 @@ impl Evidence<'_> {
     pub(crate) fn record(
         self,
         path: &Path,
-        (file, observed): &(PlanFile, Observed),
+        (plan, observed): &(Plan, Observed),
         as_expected: bool,
     ) -> ReplayedRun {
         let (mut run, judged) = (ReplayedRun::default(), &*observed.judged.told);
@@ -76,7 +76,7 @@ impl Evidence<'_> {
             let notes = timeline::notes(judged, &observed.trace).into_iter();
             run.notes
                 .extend(notes.filter(|note| !traceback::is_quoted_in(note, &failure)));
-            match self.save(path, file, observed) {
+            match self.save(path, plan, observed) {
                 Ok(folder) => run.saved = Some(folder),
                 Err(error) => run.notes.push(format!(
                     "failed to save the run in {}: {error}; name another folder with --results",
@@ -96,7 +96,7 @@ impl Evidence<'_> {
         run
     }
 
-    fn save(self, path: &Path, file: &PlanFile, observed: &Observed) -> std::io::Result<PathBuf> {
+    fn save(self, path: &Path, plan: &Plan, observed: &Observed) -> std::io::Result<PathBuf> {
         /// Keeps two workers from choosing the same folder.
         static SAVING: Mutex<()> = Mutex::new(());
         let path = path.canonicalize()?;
@@ -105,7 +105,7 @@ impl Evidence<'_> {
             .and_then(Path::file_name)
             .or(path.file_stem())
             .unwrap_or_default();
-        let files = files_of_run(file, observed)?;
+        let files = files_of_run(plan, observed)?;
         let _saving = lock(&SAVING);
         write_folder(&self.folder(), &name.to_string_lossy(), &files, |_| false)
     }

@@ -28,7 +28,7 @@ use sibcheck_reports::{
 use sibcheck_search::{KeptCase, KeptState, Replay};
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
-    plans::{PlanFile, Time},
+    plans::{Plan, Time},
 };
 
 use crate::{
@@ -87,7 +87,7 @@ pub(crate) struct Worker<'a> {
     /// Its interrupt ends the runs of programs.
     pub(crate) observer: &'a dyn Observer,
     /// The run of the current case, if it is a plan.
-    run: Option<(PlanFile, Observed)>,
+    run: Option<(Plan, Observed)>,
     /// The labels of the latest failure of a plan or a history.
     labels: Vec<String>,
     /// What the report says of the runs so far.
@@ -225,21 +225,21 @@ impl<'a> Worker<'a> {
         programs: &Programs,
     ) -> Result<Option<Judged>, Failure> {
         let is_plain =
-            |kept: &KeptPlan| kept.file.plan.expect.is_some() || kept.file.setup.test.is_some();
+            |kept: &KeptPlan| kept.plan.expect.is_some() || kept.plan.setup.test.is_some();
         let Some(mut kept) = read_kept(case)?.filter(|kept| !is_plain(kept)) else {
             return Ok(None);
         };
-        match (kept.file.store, programs.of(&case.path)) {
-            (Some(store), _) if kept.file.plan.program.is_none() || store.dialect().is_some() => {
-                let subject = StoreUnderTest::for_replay(store, &kept.file);
+        match (kept.plan.store, programs.of(&case.path)) {
+            (Some(store), _) if kept.plan.program.is_none() || store.dialect().is_some() => {
+                let subject = StoreUnderTest::for_replay(store, &kept.plan);
                 self.run_kept(case, &kept, &subject).map(Some)
             }
             (_, Some(replayer)) => {
                 let subject = replayer.subject_for(&mut kept, self.observer, |program| {
                     program.folder.push(self.number.to_string());
                 })?;
-                self.has_traced |= kept.file.plan.time == Time::Virtual;
-                let _machine = self.reserve_machine(kept.file.plan.time);
+                self.has_traced |= kept.plan.time == Time::Virtual;
+                let _machine = self.reserve_machine(kept.plan.time);
                 self.run_kept(case, &kept, &subject).map(Some)
             }
             _ => Ok(None),
@@ -257,7 +257,7 @@ impl<'a> Worker<'a> {
             .replay(subject, self.threads)
             .map_err(|error| Failure::machine(format!("{path}: {error}")))?;
         self.has_passed_under_other_rules |=
-            kept.file.setup.had_other_rules && !matches!(replay, Replay::Failed(_));
+            kept.plan.setup.had_other_rules && !matches!(replay, Replay::Failed(_));
         let KeptFailure { first, variant } = match replay {
             Replay::Failed(failure) => failure,
             Replay::Passed | Replay::Foreign => {
@@ -271,7 +271,7 @@ impl<'a> Worker<'a> {
         // A variation is a new finding, and is saved as one.
         self.run = variant
             .is_none()
-            .then(|| (kept.file.clone(), first.observed.clone()));
+            .then(|| (kept.plan.clone(), first.observed.clone()));
         let which = variant.filter(|_| case.known.is_none()).map(|variant| {
             let runs = SavedRuns::single(subject, first.seed, &first.plan, &first.observed);
             match self.observer.save(&runs) {
@@ -299,9 +299,8 @@ impl<'a> Worker<'a> {
     /// preemption, or if it was saved under other rules.
     fn judge_with_variations(&mut self, case: &Case<'_>) -> Result<Judged, Failure> {
         let judged = self.judge_file(case)?;
-        let is_fragile = |(file, _): &mut (PlanFile, Observed)| {
-            file.setup.had_other_rules
-                || file.setup.preempts_threads && file.plan.violated.is_some()
+        let is_fragile = |(plan, _): &mut (Plan, Observed)| {
+            plan.setup.had_other_rules || plan.setup.preempts_threads && plan.violated.is_some()
         };
         let has_passed = judged.outcome == Outcome::Valid;
         let Some(run) = self.run.take_if(|run| has_passed && is_fragile(run)) else {
@@ -324,11 +323,11 @@ impl<'a> Worker<'a> {
             .of(&case.saved.path)
             .or_else(|| programs.of(&case.source.path));
         let (time, machine) = (Cell::new(None), Cell::new(None));
-        let program = &|file: &mut PlanFile| {
-            let mut program = replayer?.adapt(file, self.observer);
+        let program = &|plan: &mut Plan| {
+            let mut program = replayer?.adapt(plan, self.observer);
             program.folder.push(self.number.to_string());
-            time.set(Some(file.plan.time));
-            machine.set(Some(self.reserve_machine(file.plan.time)));
+            time.set(Some(plan.time));
+            machine.set(Some(self.reserve_machine(plan.time)));
             Some(program)
         };
         let needs_trace = self.evidence.is_single || self.evidence.is_verbose;
@@ -409,20 +408,19 @@ fn shrink(
     replayer: &Replayer,
     handling: Handling<'_>,
 ) -> Option<Result<PathBuf, Failure>> {
-    let (_, mut file) = read_plan(path)
+    let (_, mut plan) = read_plan(path)
         .ok()
-        .filter(|(_, file)| file.plan.program.is_some())?;
-    let program = replayer.adapt(&mut file, handling.observer);
-    let subject = ProgramUnderTest::for_replay(program, &file)
+        .filter(|(_, plan)| plan.program.is_some())?;
+    let program = replayer.adapt(&mut plan, handling.observer);
+    let subject = ProgramUnderTest::for_replay(program, &plan)
         .ok()?
         .annotated();
-    let PlanFile { plan, setup, .. } = file;
     let observed = match subject.run(&plan, Purpose::Search) {
         Ok(observed) if observed.is_finding() => observed,
         Err(RunError::Machine(why)) => return Some(Err(Failure::machine(why))),
         _ => return None,
     };
-    let needs = Assumptions::of_saved(setup.assumes);
+    let needs = Assumptions::of_saved(plan.setup.assumes.clone());
     let failure = FirstFailure {
         seed: plan.network.seed,
         command: String::new(),

@@ -19,14 +19,14 @@ pub(crate) fn measure(
 ) -> Result<Reliability, Failure> {
     let _task = observer.begin_task("replaying the case, to see how reliably it fails");
     observer.expect_end(MAX_MEASURING_TIME);
-    let reliability = match (kept.file.store, program) {
-        _ if kept.file.setup.test.is_some() => {
+    let reliability = match (kept.plan.store, program) {
+        _ if kept.plan.setup.test.is_some() => {
             return Err(Failure::usage(
                 "it is for a Rust test, which keeps it under SIBCHECK_KEEP=1",
             ));
         }
         (Some(store), _) => {
-            kept.reliability(&StoreUnderTest::for_replay(store, &kept.file), processors())
+            kept.reliability(&StoreUnderTest::for_replay(store, &kept.plan), processors())
         }
         (None, Some(program)) => {
             let folder =

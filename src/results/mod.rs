@@ -11,7 +11,7 @@ use sibcheck_base::{files, outside};
 use sibcheck_campaign::{Observed, annotation, kept};
 
 use sibcheck_reports::{exit::Failure, json, page, timeline};
-use sibcheck_simulator::plans::{InvariantName, PlanFile};
+use sibcheck_simulator::plans::{InvariantName, Plan};
 
 use crate::corpus::{
     LOG_EXTENSION, PAGE_FILE, TIMELINE_FILE, TRACE_FILE, TRAFFIC_FILE, VERDICT_FILE,
@@ -67,7 +67,7 @@ fn write(results: &Path, found: &SavedRuns<'_>) -> io::Result<PathBuf> {
     }
     if let Some(smallest) = &found.smallest {
         files.extend(files_of(smallest)?);
-        files.push((ORIGINAL_PLAN_FILE.to_owned(), bytes_of(&found.first.file)?));
+        files.push((ORIGINAL_PLAN_FILE.to_owned(), bytes_of(&found.first.plan)?));
     }
     // A complete folder of another run gets no first run.
     let name = format!("{}-seed-{}", found.subject, found.seed);
@@ -122,23 +122,23 @@ fn is_page(file: &str) -> bool {
     file.ends_with(PAGE_FILE)
 }
 
-fn bytes_of(file: &PlanFile) -> io::Result<Vec<u8>> {
+fn bytes_of(plan: &Plan) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    file.write(&mut bytes)?;
+    plan.write(&mut bytes)?;
     Ok(bytes)
 }
 
-fn files_of(SavedRun { file, observed }: &SavedRun<'_>) -> io::Result<Vec<File>> {
-    let mut file = file.clone();
-    file.plan.violated = observed.judged.gravest().map(InvariantName);
-    file.setup.idle_faults = observed.is_finding()
-        && !file.plan.faults.is_empty()
+fn files_of(SavedRun { plan, observed }: &SavedRun<'_>) -> io::Result<Vec<File>> {
+    let mut plan = plan.clone();
+    plan.violated = observed.judged.gravest().map(InvariantName);
+    plan.setup.idle_faults = observed.is_finding()
+        && !plan.faults.is_empty()
         && !kept::has_effective_fault(&observed.judged);
-    files_of_run(&file, observed)
+    files_of_run(&plan, observed)
 }
 
 /// The files of a plan and its run.
-pub(crate) fn files_of_run(plan: &PlanFile, observed: &Observed) -> io::Result<Vec<File>> {
+pub(crate) fn files_of_run(plan: &Plan, observed: &Observed) -> io::Result<Vec<File>> {
     let Observed {
         judged,
         trace,

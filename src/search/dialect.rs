@@ -182,13 +182,13 @@ fn kept_plans<'a>(
     let dialect = prepared.subject.dialect().clone();
     let folder = prepared.details.program.folder.clone();
     let subject_for = move |kept: &mut KeptPlan| {
-        let file = &kept.file;
+        let plan = &kept.plan;
         let is_wanted =
             |own| program.profile.only_dialect.is_none() || is_same_dialect(own, &dialect);
         let is_own = program.has_file
-            || file.plan.program.as_ref().is_some_and(is_wanted)
-                && network.is_none_or(|network| file.setup.network == network);
-        if !is_own || file.store.is_some() || file.plan.program.is_none() {
+            || plan.program.as_ref().is_some_and(is_wanted)
+                && network.is_none_or(|network| plan.setup.network == network);
+        if !is_own || plan.store.is_some() || plan.program.is_none() {
             return Ok(None);
         }
         let replayer = Replayer::new(program.profile.clone(), &folder)?;

@@ -6,7 +6,7 @@ use sibcheck_campaign::{CampaignState, Subject, kept::KeptPlan, schedule::Reques
 use sibcheck_reports::{Row, exit::Failure};
 use sibcheck_search::{Engine, Progress, Shard, StopRule};
 use sibcheck_simulator::{
-    plans::{PlanFile, Shape},
+    plans::{Plan, Shape},
     simulation::FaultName,
 };
 
@@ -31,7 +31,7 @@ pub(super) struct InProcessSearch<'a, S: Subject> {
     /// Whether a flag declares that it recovers.
     pub(super) declares_recovery: bool,
     /// Sets the subject up for a kept plan.
-    pub(super) for_kept: fn(S, &PlanFile) -> S,
+    pub(super) for_kept: fn(S, &Plan) -> S,
     kept_folder: &'a Path,
     /// `None` until it has begun.
     engine: Option<Engine<Plans<'a, S>>>,
@@ -68,12 +68,12 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
         };
         let for_kept = self.for_kept;
         let subject_for = move |kept: &mut KeptPlan| {
-            let plan = &kept.file.plan;
+            let plan = &kept.plan;
             let is_own = match subject.built_in() {
                 None => plan.program.is_none() && plan.workload() == shape.workload(),
-                store => kept.file.store == store,
+                store => plan.store == store,
             };
-            Ok(is_own.then(|| for_kept(subject.clone(), &kept.file)))
+            Ok(is_own.then(|| for_kept(subject.clone(), plan)))
         };
         let kept = KeptPlans {
             cases: cases_in(self.kept_folder, job)?,

@@ -78,10 +78,10 @@ fn no_kept(job: &Job) -> &'static str {
 
 /// Whether a case that was kept for a violation in another dialect has only made a node fail, before it served any request.
 fn is_unspoken(kept: &KeptPlan, failure: &KeptFailure, shape: &Shape) -> bool {
-    let (plan, observed) = (&kept.file.plan, &failure.first.observed);
+    let (plan, observed) = (&kept.plan, &failure.first.observed);
     let mut operations = observed.judged.operations();
     plan.program != shape.program
-        && (plan.violated.is_some() || kept.file.setup.violated_pattern.is_some())
+        && (plan.violated.is_some() || plan.setup.violated_pattern.is_some())
         && !observed.is_violation()
         && operations.all(|operation| operation.status != Status::Ok)
 }

@@ -148,9 +148,9 @@ impl<'a, S: Subject> Plans<'a, S> {
             return Ok(());
         };
         added.into_iter().try_for_each(|plan| {
-            let mut file = self.tested.subject.plan_file(plan);
-            file.setup.assumes = self.assumptions.used_by(&file.plan);
-            folder.add(&file)
+            let mut plan = self.tested.subject.with_setup(plan);
+            plan.setup.assumes = self.assumptions.used_by(&plan);
+            folder.add(&plan)
         })
     }
 

@@ -17,7 +17,7 @@ use sibcheck_base::{
 };
 use sibcheck_reports::exit::Failure;
 use sibcheck_simulator::{
-    plans::{Plan, PlanFile, Shape},
+    plans::{Plan, Shape},
     workloads::Dialect,
 };
 use sibcheck_stores::Store;
@@ -104,9 +104,9 @@ impl PoolFolder {
     }
 
     /// Saves a plan, unless it is there already.
-    pub(super) fn add(&self, file: &PlanFile) -> Result<(), Failure> {
+    pub(super) fn add(&self, plan: &Plan) -> Result<(), Failure> {
         let mut text = Vec::new();
-        let saved = file.write(&mut text).and_then(|()| {
+        let saved = plan.write(&mut text).and_then(|()| {
             let id = stable_hash(&String::from_utf8_lossy(&text));
             let path = self.folder.join(format!("{id:016x}.json"));
             if path.exists() {
@@ -127,14 +127,13 @@ impl Iterator for PoolFolder {
         let path = self.unread.pop()?;
         let text =
             crate::text_file::read_text(&path, Kind::Plan).map_err(|error| error.to_string());
-        let why =
-            match text.and_then(|text| PlanFile::read(&text).map_err(|error| error.to_string())) {
-                Ok(file) if file.store == self.store && file.plan.program == self.dialect => {
-                    return Some(Ok(file.plan));
-                }
-                Ok(_) => "it is a plan for another store or dialect".to_owned(),
-                Err(why) => why,
-            };
+        let why = match text.and_then(|text| Plan::read(&text).map_err(|error| error.to_string())) {
+            Ok(plan) if plan.store == self.store && plan.program == self.dialect => {
+                return Some(Ok(plan));
+            }
+            Ok(_) => "it is a plan for another store or dialect".to_owned(),
+            Err(why) => why,
+        };
         Some(Err(format!(
             "skipping {}: {}",
             outside::path(&path),

@@ -65,8 +65,8 @@ pub(super) fn search<'a>(
     search.asked = session.job.options.named_faults();
     search.declares_recovery = session.job.options.recovers == Some(true);
     search.excluded = Scope::of_store(&session.job.options, shape).exclusions();
-    search.for_kept = |tested, file| StoreUnderTest {
-        checks_recovery: tested.checks_recovery && file.setup.checks_recovery,
+    search.for_kept = |tested, plan| StoreUnderTest {
+        checks_recovery: tested.checks_recovery && plan.setup.checks_recovery,
         ..tested
     };
     search

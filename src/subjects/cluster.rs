@@ -3,7 +3,7 @@
 use sibcheck_campaign::{Observed, Purpose, RunError, Subject, check_run};
 use sibcheck_simulator::{
     nodes::{InProcess, Serves},
-    plans::{Plan, PlanFile, Shape},
+    plans::{Plan, Setup, Shape},
     runner,
     workloads::Workload,
 };
@@ -56,10 +56,11 @@ impl Subject for Cluster {
         format!("{SEED}={seed} cargo test {}", self.test)
     }
 
-    fn plan_file(&self, plan: Plan) -> PlanFile {
-        let mut file = PlanFile::new(plan, None);
-        file.setup.test = Some(self.test.clone());
-        file
+    fn setup(&self, _: &Plan) -> Setup {
+        Setup {
+            test: Some(self.test.clone()),
+            ..Setup::default()
+        }
     }
 
     fn known(&self) {}

@@ -6,20 +6,19 @@ use sibcheck_base::{files, outside};
 use sibcheck_campaign::kept::KeptPlan;
 use sibcheck_reports::exit::Failure;
 use sibcheck_search::KeptCase;
-use sibcheck_simulator::plans::PlanFile;
+use sibcheck_simulator::plans::Plan;
 
 /// The files of a finding with its plan, after and before shrinking.
 pub(crate) const PLAN_FILE: &str = "plan.json";
 pub(crate) const ORIGINAL_PLAN_FILE: &str = "original-plan.json";
 
 /// Reads a plan.
-pub(crate) fn read_plan(path: &Path) -> Result<(String, PlanFile), Failure> {
+pub(crate) fn read_plan(path: &Path) -> Result<(String, Plan), Failure> {
     let source = outside::path(path);
     let text = crate::text_file::read_text(path, files::Kind::Plan)
         .map_err(|error| Failure::reading(&error, format!("failed to read {source}: {error}")))?;
-    let file =
-        PlanFile::read(&text).map_err(|error| Failure::usage(format!("{source}: {error}")))?;
-    Ok((text, file))
+    let plan = Plan::read(&text).map_err(|error| Failure::usage(format!("{source}: {error}")))?;
+    Ok((text, plan))
 }
 
 /// The file of a plan before shrinking, in the folder of a finding or beside a kept case. It need not exist.
@@ -41,22 +40,23 @@ pub(crate) fn read_kept(case: &KeptCase) -> Result<Option<KeptPlan>, Failure> {
     if text.is_ok_and(|text| !text.contains("\"sibcheck_plan\"")) {
         return Ok(None);
     }
-    let (file, path) = (read_plan(&case.path)?.1, original_of(&case.path));
+    let (plan, path) = (read_plan(&case.path)?.1, original_of(&case.path));
     let original = path
         .exists()
         .then(|| read_plan(&path))
         .transpose()?
         .map(|(_, original)| original);
-    if original.as_ref().is_some_and(|original| {
-        (&original.plan.program, original.store) != (&file.plan.program, file.store)
-    }) {
+    if original
+        .as_ref()
+        .is_some_and(|original| (&original.program, original.store) != (&plan.program, plan.store))
+    {
         return Err(Failure::usage(format!(
             "{} is for another store or dialect than the plan beside it; remove it",
             outside::path(&path)
         )));
     }
     Ok(Some(KeptPlan {
-        file,
+        plan,
         original,
         known: case.known.clone(),
     }))

@@ -10,7 +10,7 @@ use sibcheck_campaign::kept::KeptPlan;
 use sibcheck_checkers::Claim;
 use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_reports::exit::Failure;
-use sibcheck_simulator::plans::{Guarantee, PlanFile, Time};
+use sibcheck_simulator::plans::{Guarantee, Plan, Time};
 
 use super::program::{falls_back, look_up};
 use crate::{
@@ -34,31 +34,30 @@ impl Replayer {
 
     /// Applies the flags and the declarations to a saved plan, and returns the program for it. Only flags override what the
     /// plan says.
-    pub(crate) fn adapt(&self, file: &mut PlanFile, observer: &dyn Observer) -> Program {
-        let PlanFile { plan, setup, .. } = file;
+    pub(crate) fn adapt(&self, plan: &mut Plan, observer: &dyn Observer) -> Program {
         let flags = &self.profile.overrides;
         let changes_network = flags
             .network
-            .is_some_and(|network| network != setup.network);
-        setup.network = flags.network.unwrap_or(setup.network);
+            .is_some_and(|network| network != plan.setup.network);
+        plan.setup.network = flags.network.unwrap_or(plan.setup.network);
         if let Some(ports) = &flags.localhost_ports {
-            setup.localhost_ports = ports.clone();
+            plan.setup.localhost_ports = ports.clone();
         }
         if flags.date.is_some() || flags.only_env.is_some() {
-            flags.configure_machine(setup.machine.get_or_insert_default());
+            flags.configure_machine(plan.setup.machine.get_or_insert_default());
         }
-        setup.node_names = flags
+        plan.setup.node_names = flags
             .node_names
             .as_ref()
             .map(ToString::to_string)
-            .or(setup.node_names.take());
+            .or(plan.setup.node_names.take());
         let options = Options {
-            network: Some(setup.network),
+            network: Some(plan.setup.network),
             node_names: None,
             ..self.profile.options(plan.program.as_ref())
         };
-        setup.max_down = options.max_down.or(setup.max_down);
-        setup.add_log_patterns(options.log_patterns());
+        plan.setup.max_down = options.max_down.or(plan.setup.max_down);
+        plan.setup.add_log_patterns(options.log_patterns());
         let falls_back = plan.time == Time::Virtual && falls_back(flags, observer);
         match flags.time() {
             None if falls_back || options.has_namespaces() && changes_network => {
@@ -69,8 +68,8 @@ impl Replayer {
             Some(time) => plan.time = time,
             None => {}
         }
-        setup.checks_recovery &= options.recovers != Some(false);
-        setup.assumes.retain(|guarantee| match guarantee {
+        plan.setup.checks_recovery &= options.recovers != Some(false);
+        plan.setup.assumes.retain(|guarantee| match guarantee {
             Guarantee::Recovery => options.recovers.is_none(),
             Guarantee::Quorum => !matches!(
                 options.claim,
@@ -98,9 +97,9 @@ impl Replayer {
         if let Some(original) = &mut kept.original {
             self.adapt(original, observer);
         }
-        let mut program = self.adapt(&mut kept.file, observer);
+        let mut program = self.adapt(&mut kept.plan, observer);
         configure(&mut program);
-        ProgramUnderTest::for_replay(program, &kept.file)
+        ProgramUnderTest::for_replay(program, &kept.plan)
             .map(ProgramUnderTest::annotated)
             .map_err(|error| Failure::usage(error.to_string()))
     }

@@ -64,7 +64,7 @@ use sibcheck_reports::{self as reports, page, words::uncoloured};
 use sibcheck_search::rust_test::{Folders, test_name};
 use sibcheck_simulator::{
     nodes::Serves,
-    plans::{InvariantName, LogRule, PlanFile, Shape},
+    plans::{InvariantName, LogRule, Plan, Shape},
     workloads::{Registers, Siblings, Workload},
 };
 use sibcheck_stores::Store;
@@ -233,13 +233,13 @@ impl Check {
             return Err(Problem::unknown(NO_TRANSACTIONS));
         }
         self.refuse_log_patterns()?;
-        if let Some(file) = self.saved_plan()? {
-            if file.plan.program.is_some() || file.plan.workload() != shape.workload() {
+        if let Some(plan) = self.saved_plan()? {
+            if plan.program.is_some() || plan.workload() != shape.workload() {
                 return Err(Problem::unknown(
                     "the plan to replay was made for another kind of node",
                 ));
             }
-            return self.run_saved(&subject, file);
+            return self.run_saved(&subject, plan);
         }
         // The built-in store survives these, but a user's nodes need not.
         shape
@@ -296,26 +296,25 @@ impl Check {
     }
 
     /// The plan to replay, if one was given.
-    fn saved_plan(&self) -> Result<Option<PlanFile>, Problem> {
-        let read = self.replay.as_deref().map(PlanFile::read).transpose();
+    fn saved_plan(&self) -> Result<Option<Plan>, Problem> {
+        let read = self.replay.as_deref().map(Plan::read).transpose();
         read.map_err(|error| Problem::unknown(format_args!("the plan to replay: {error}")))
     }
 
     /// Runs a saved plan once.
-    fn run_saved<S: Subject>(&self, subject: &S, mut file: PlanFile) -> Result<Tally, Problem> {
+    fn run_saved<S: Subject>(&self, subject: &S, mut plan: Plan) -> Result<Tally, Problem> {
         let observed =
-            Assumptions::replay(subject, &mut file, Purpose::Repeat).map_err(Problem::unknown)?;
-        if let Some(guarantee) = file.setup.assumes.first() {
+            Assumptions::replay(subject, &mut plan, Purpose::Repeat).map_err(Problem::unknown)?;
+        if let Some(guarantee) = plan.setup.assumes.first() {
             return Err(Problem::unknown(format_args!(
                 "the plan fails only under {guarantee}; to demand that, remove its setup.assumes"
             )));
         }
-        let plan = file.plan;
         if observed.is_finding() {
             return Err(self.problem(
                 &subject.name(),
                 plan.network.seed,
-                SavedRun::new(subject, &plan, &observed, &[]).file,
+                SavedRun::new(subject, &plan, &observed, &[]).plan,
                 &observed,
             ));
         }
@@ -323,7 +322,7 @@ impl Check {
         if let Some(shortfall) = run.run.shortfalls.first() {
             return Err(Problem::unknown(shortfall));
         }
-        if file.setup.violated_pattern.is_some() && !run.has_retested(&plan) {
+        if plan.setup.violated_pattern.is_some() && !run.has_retested(&plan) {
             return Err(Problem::unknown(UNTESTED_PATTERN));
         }
         if run.told.outcome() != Outcome::Valid && !run.has_retested(&plan) {
@@ -335,20 +334,14 @@ impl Check {
     }
 
     /// Saves and describes a failing run. The number tells its files from those of other runs.
-    fn problem(
-        &self,
-        subject: &str,
-        number: u64,
-        mut file: PlanFile,
-        observed: &Observed,
-    ) -> Problem {
+    fn problem(&self, subject: &str, number: u64, mut plan: Plan, observed: &Observed) -> Problem {
         let mut text = verdict(&*observed.judged.told);
         if let Some(breach) = &observed.breach {
             let is_of_logs = observed.is_violation() && !observed.judged.violates(None);
             text = format!("{breach}\n{}", if is_of_logs { "" } else { &text });
         }
-        file.plan.violated = observed.judged.gravest().map(InvariantName);
-        let json = plan_text(&file);
+        plan.violated = observed.judged.gravest().map(InvariantName);
+        let json = plan_text(&plan);
         let saved = self
             .folders
             .save(subject.to_owned(), number, &json, &page::of_run(observed));
@@ -370,9 +363,9 @@ fn verdict(judged: &dyn AnyJudged) -> String {
 }
 
 /// The text of a saved plan.
-fn plan_text(file: &PlanFile) -> String {
+fn plan_text(plan: &Plan) -> String {
     let mut json = Vec::new();
     // Writing to memory cannot fail.
-    let _ = file.write(&mut json);
+    let _ = plan.write(&mut json);
     String::from_utf8_lossy(&json).into_owned()
 }

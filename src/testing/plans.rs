@@ -28,14 +28,14 @@ struct Test<'a> {
 
 impl Observer for Test<'_> {
     fn save(&self, runs: &SavedRuns<'_>) -> Result<PathBuf, String> {
-        if let Some(SavedRun { file, observed }) = &runs.smallest {
+        if let Some(SavedRun { plan, observed }) = &runs.smallest {
             let mut problem = self
                 .check
-                .problem(&runs.subject, runs.seed, file.clone(), observed);
+                .problem(&runs.subject, runs.seed, plan.clone(), observed);
             if let Some(which) = runs.kept {
                 problem.text = format!("{}\n  this is {which}", problem.text);
             } else {
-                let (plan, original) = (problem.plan.as_deref(), plan_text(&runs.first.file));
+                let (plan, original) = (problem.plan.as_deref(), plan_text(&runs.first.plan));
                 let kept = self
                     .check
                     .folders

@@ -79,18 +79,18 @@ impl Check {
             kind: ProblemKind::NodeFailure,
             ..Problem::new(Outcome::Violated, failure.to_string())
         })?;
-        if let Some(mut file) = self.saved_plan()? {
-            if file.plan.program.as_ref().map(Dialect::name) != Some(dialect.name()) {
+        if let Some(mut plan) = self.saved_plan()? {
+            if plan.program.as_ref().map(Dialect::name) != Some(dialect.name()) {
                 return Err(Problem::unknown(format_args!(
                     "the plan to replay was not made for the dialect {dialect}"
                 )));
             }
-            if file.plan.time == Time::Virtual && why_no_virtual_time().is_some() {
-                file.plan = file.plan.in_real_time();
+            if plan.time == Time::Virtual && why_no_virtual_time().is_some() {
+                plan = plan.in_real_time();
             }
-            file.setup.add_log_patterns(logs.log_patterns());
-            let subject = ProgramUnderTest::for_replay(program, &file).map_err(Problem::unknown)?;
-            return self.run_saved(&subject.annotated(), file);
+            plan.setup.add_log_patterns(logs.log_patterns());
+            let subject = ProgramUnderTest::for_replay(program, &plan).map_err(Problem::unknown)?;
+            return self.run_saved(&subject.annotated(), plan);
         }
         let mut profile = Profile {
             command: Some((shell_words::join(&program.argv), "".into())),

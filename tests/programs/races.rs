@@ -4,9 +4,9 @@
 
 use std::{fs, path::Path};
 
-use sibcheck_simulator::plans::PlanFile;
-
 use crate::support::{Said, compiled, empty_folder, have, run_line, search};
+
+use sibcheck_simulator::plans::Plan;
 
 const RACES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/races");
 
@@ -93,9 +93,9 @@ fn a_plan_that_was_saved_without_preemptions_gets_none() {
     check(&folder, &format!("{node} racy"), "--seed 1 --nodes 1").expect(1, &[]);
     let text =
         fs::read_to_string(folder.join("sibcheck-results/program-seed-1/plan.json")).unwrap();
-    let mut file = PlanFile::read(&text).unwrap();
-    assert!(std::mem::take(&mut file.setup.preempts_threads));
-    file.write(fs::File::create(folder.join("old.json")).unwrap())
+    let mut plan = Plan::read(&text).unwrap();
+    assert!(std::mem::take(&mut plan.setup.preempts_threads));
+    plan.write(fs::File::create(folder.join("old.json")).unwrap())
         .unwrap();
     run_line(&folder, &format!("replay old.json --bin '{node} racy'")).expect(0, &[]);
 }

@@ -204,12 +204,11 @@ impl<'p, W: Workload> External<'p, W> {
     ) -> Self {
         let nodes = plan.nodes;
         let names: Vec<Actor> = (0..nodes).map(|node| program.names.of(node)).collect();
-        let values = (!plan.numbered_values).then_some(plan.values.as_slice());
         Self {
             program,
             tolerated,
             schema,
-            codec: W::Speaker::new(schema, &names, plan.clients.len(), values),
+            codec: W::Speaker::new(schema, &names, plan.clients.len(), &plan.values),
             names,
             transport: Transport::Pipes,
             members: (0..nodes).map(|_| Member::default()).collect(),

@@ -255,7 +255,7 @@ fn observe<W: Workload>(
     let status = StatusWriter::new(None, is_virtual);
     status.on_spawn(name.as_str(), folder.join("stderr"));
     let values = [W::plain_value(0, true)];
-    let mut codec = W::Speaker::new(schema, &names, 1, Some(&values));
+    let mut codec = W::Speaker::new(schema, &names, 1, &values);
     let mut pending = Vec::new();
     let init = json!({"type": "init", "msg_id": 1, "node_id": name, "node_ids": names});
     let mut requests = vec![(INITIATOR, init)];

@@ -46,7 +46,7 @@ use sibcheck_checkers_core::{Claim, Outcome, calls, history::Status};
 use sibcheck_process::{self as process, CpuPin};
 use sibcheck_simulator::{
     facts::Fact,
-    plans::{LocalhostPorts, Machine, NetworkKind, Plan, PlanFile, Schedule, Time},
+    plans::{LocalhostPorts, Machine, NetworkKind, Plan, Schedule, Time},
     runner,
     simulation::Nanos,
     with_words,
@@ -140,31 +140,31 @@ impl ProgramUnderTest {
     /// # Errors
     ///
     /// When the plan's node names are invalid.
-    pub fn for_replay(mut program: Program, file: &PlanFile) -> Result<Self, BadNames> {
-        if let Some(names) = &file.setup.node_names
+    pub fn for_replay(mut program: Program, plan: &Plan) -> Result<Self, BadNames> {
+        if let Some(names) = &plan.setup.node_names
             && program.names == NodeNames::default()
         {
             program.names = names.parse()?;
         }
-        program.dialect = file.plan.program.clone().unwrap_or(program.dialect);
+        program.dialect = plan.program.clone().unwrap_or(program.dialect);
         let mut subject = Self::new(program);
-        (subject.schedule.network, subject.is_replay) = (file.setup.network, true);
-        subject.schedule.max_down = file.setup.max_down;
-        subject.localhost_ports = file.setup.localhost_ports.clone();
-        subject.preempts_threads = file.setup.preempts_threads;
-        subject.set_recovery_check(file.setup.checks_recovery);
-        subject.machine = file.setup.machine.clone().unwrap_or_default();
-        let patterns = file
+        (subject.schedule.network, subject.is_replay) = (plan.setup.network, true);
+        subject.schedule.max_down = plan.setup.max_down;
+        subject.localhost_ports = plan.setup.localhost_ports.clone();
+        subject.preempts_threads = plan.setup.preempts_threads;
+        subject.set_recovery_check(plan.setup.checks_recovery);
+        subject.machine = plan.setup.machine.clone().unwrap_or_default();
+        let patterns = plan
             .setup
             .log_patterns
             .iter()
-            .chain(&file.setup.violated_pattern);
+            .chain(&plan.setup.violated_pattern);
         subject.log_checks = subject.log_checks.with(patterns.cloned());
         subject.log_checks.is_of_replay = true;
         subject
             .log_checks
             .violated
-            .clone_from(&file.setup.violated_pattern);
+            .clone_from(&plan.setup.violated_pattern);
         Ok(subject)
     }
 

@@ -5,7 +5,7 @@ use std::{num::NonZeroU32, sync::atomic::Ordering};
 use sibcheck_base::registry::lock;
 use sibcheck_campaign::{Observed, Purpose, RunError, Subject, Traits};
 use sibcheck_simulator::{
-    plans::{NetworkKind, Plan, PlanFile, SeededChoices, Shape, Time},
+    plans::{NetworkKind, Plan, SeededChoices, Setup, Shape, Time},
     runner::Behaviours,
     simulation::Nanos,
 };
@@ -37,16 +37,18 @@ impl Subject for ProgramUnderTest {
             .generate(shape, &mut SeededChoices::new(seed), origin)
     }
 
-    fn plan_file(&self, plan: Plan) -> PlanFile {
-        let mut file = PlanFile::new(plan, None);
-        file.setup.network = self.schedule.network;
-        file.setup.max_down = self.schedule.max_down;
-        file.setup.localhost_ports = self.localhost_ports.clone();
-        file.setup.preempts_threads = self.preempts_threads && file.plan.allows_preemption();
-        file.setup.machine = Some(self.machine.clone());
-        file.setup.node_names = Some(self.program.names.to_string());
-        file.setup.add_log_patterns(&self.log_checks.patterns);
-        file
+    fn setup(&self, plan: &Plan) -> Setup {
+        let mut setup = Setup {
+            network: self.schedule.network,
+            max_down: self.schedule.max_down,
+            localhost_ports: self.localhost_ports.clone(),
+            preempts_threads: self.preempts_threads && plan.allows_preemption(),
+            machine: Some(self.machine.clone()),
+            node_names: Some(self.program.names.to_string()),
+            ..Setup::default()
+        };
+        setup.add_log_patterns(&self.log_checks.patterns);
+        setup
     }
 
     fn network(&self) -> NetworkKind {

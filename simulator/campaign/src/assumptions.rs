@@ -2,7 +2,7 @@
 
 use sibcheck_checkers_core::Claim;
 use sibcheck_simulator::{
-    plans::{Guarantee, Plan, PlanFile},
+    plans::{Guarantee, Plan},
     simulation::FaultName,
 };
 
@@ -40,14 +40,14 @@ impl Assumptions {
     /// As [`Subject::run`].
     pub fn replay(
         subject: &impl Subject,
-        file: &mut PlanFile,
+        plan: &mut Plan,
         purpose: Purpose,
     ) -> Result<Observed, RunError> {
-        let mut observed = subject.run(&file.plan, purpose)?;
-        let mut needs = Self::of_saved(std::mem::take(&mut file.setup.assumes));
+        let mut observed = subject.run(plan, purpose)?;
+        let mut needs = Self::of_saved(std::mem::take(&mut plan.setup.assumes));
         if observed.is_finding() {
-            needs.narrow(subject, &mut file.plan, &mut observed);
-            file.setup.assumes = needs.guarantees;
+            needs.narrow(subject, plan, &mut observed);
+            plan.setup.assumes = needs.guarantees;
         }
         Ok(observed)
     }

@@ -9,7 +9,7 @@ use sibcheck_checkers_core::{
 };
 use sibcheck_search::{FailureClass, Identity, Replay, pool};
 use sibcheck_simulator::{
-    plans::{PlanFile, Shape, Time, neighbours},
+    plans::{Plan, Shape, Time, neighbours},
     runner::Shortfall,
     simulation::FaultName,
 };
@@ -89,7 +89,7 @@ impl Declared {
     }
 
     /// What a plan demands beyond the declaration, if anything.
-    fn excess_of(&self, PlanFile { plan, .. }: &PlanFile) -> Option<String> {
+    fn excess_of(&self, plan: &Plan) -> Option<String> {
         if let Some(nodes) = self.nodes.filter(|nodes| plan.nodes > *nodes) {
             return Some(format!("it has more nodes than the declared {nodes}"));
         }
@@ -144,9 +144,9 @@ const MAX_LONG_RUNS: usize = 3;
 #[derive(Debug)]
 pub struct KeptPlan {
     /// The plan.
-    pub file: PlanFile,
+    pub plan: Plan,
     /// The plan before shrinking, if it was kept.
-    pub original: Option<PlanFile>,
+    pub original: Option<Plan>,
     /// The label of its failure, if it is a known bug.
     pub known: Option<String>,
 }
@@ -170,14 +170,14 @@ pub struct Reliability {
 }
 
 /// A plan to try, with its description unless it is the kept one.
-type Variant = (Option<String>, PlanFile);
+type Variant = (Option<String>, Plan);
 
-/// A run of a variant. Its file has only the assumptions that a failure needs.
+/// A run of a variant. Its plan has only the assumptions that a failure needs.
 type Tried = (Variant, Observed);
 
 /// Whether a run has failed without an undeclared promise.
-fn has_failed(((_, file), observed): &Tried) -> bool {
-    observed.is_finding() && file.setup.assumes.is_empty()
+fn has_failed(((_, plan), observed): &Tried) -> bool {
+    observed.is_finding() && plan.setup.assumes.is_empty()
 }
 
 /// The first shortfall in the runs of a case, which begin with that of its plan. Only that run needs virtual time: the failure
@@ -203,7 +203,7 @@ impl KeptPlan {
         declared: &Declared,
         on_left_out: impl FnOnce(String),
     ) -> Option<Replay<F>> {
-        if let Some(why) = declared.excess_of(&self.file) {
+        if let Some(why) = declared.excess_of(&self.plan) {
             return Some(Replay::Inconclusive(format!("not run, since {why}")));
         }
         on_left_out(declared.excess_of(self.original.as_ref()?)?);
@@ -213,21 +213,20 @@ impl KeptPlan {
 
     /// The plan, the original and the neighbours.
     fn variants(&self, subject: &impl Subject) -> Vec<Variant> {
-        let mut variants = vec![(None, self.file.clone())];
+        let mut variants = vec![(None, self.plan.clone())];
         variants.extend(
             self.original
                 .clone()
-                .map(|file| (Some("the original plan".to_owned()), file)),
+                .map(|plan| (Some("the original plan".to_owned()), plan)),
         );
         // The original may need guarantees that shrinking has removed.
         let original = self
             .original
             .as_ref()
-            .filter(|original| original.setup.assumes == self.file.setup.assumes);
-        for (name, plan) in neighbours(&self.file.plan, original.map(|file| &file.plan)) {
-            let mut file = self.file.clone();
-            file.plan = plan;
-            variants.push((Some(name), file));
+            .filter(|original| original.setup.assumes == self.plan.setup.assumes);
+        for (name, mut plan) in neighbours(&self.plan, original) {
+            plan.setup.clone_from(&self.plan.setup);
+            variants.push((Some(name), plan));
         }
         variants.truncate(if subject.has_long_runs() {
             MAX_LONG_RUNS
@@ -246,9 +245,9 @@ impl KeptPlan {
         jobs: usize,
         is_last: impl Fn(&Tried) -> bool + Sync,
     ) -> Result<Vec<Tried>, RunError> {
-        let execute = |(): &mut (), (name, mut file): Variant| {
-            let observed = Assumptions::replay(subject, &mut file, Purpose::Search)?;
-            Ok(((name, file), observed))
+        let execute = |(): &mut (), (name, mut plan): Variant| {
+            let observed = Assumptions::replay(subject, &mut plan, Purpose::Search)?;
+            Ok(((name, plan), observed))
         };
         let mut variants = variants.into_iter();
         let mut all = variants
@@ -257,8 +256,7 @@ impl KeptPlan {
             .into_iter()
             .collect::<Result<Vec<_>, _>>()?;
         if !all.iter().any(&is_last) {
-            let is_alone =
-                self.file.plan.time == Time::Real || S::was_in_real_time(&subject.known());
+            let is_alone = self.plan.time == Time::Real || S::was_in_real_time(&subject.known());
             let workers = &mut vec![(); if is_alone { 1 } else { jobs }];
             let check = |result: &Result<Tried, RunError>| match result {
                 Ok(tried) if !is_last(tried) => ControlFlow::Continue(()),
@@ -282,7 +280,6 @@ impl KeptPlan {
         jobs: usize,
     ) -> Result<Replay<KeptFailure>, RunError> {
         if self
-            .file
             .plan
             .expect
             .as_ref()
@@ -302,7 +299,7 @@ impl KeptPlan {
             .position(is_wanted)
             .or_else(|| all.iter().position(has_failed))
         {
-            let ((variant, PlanFile { plan, .. }), observed) = all.swap_remove(at);
+            let ((variant, plan), observed) = all.swap_remove(at);
             let first = FirstFailure {
                 seed: plan.network.seed,
                 plan,
@@ -316,7 +313,7 @@ impl KeptPlan {
         }
         if let Some(guarantee) = all
             .iter()
-            .find_map(|((_, file), _)| file.setup.assumes.first())
+            .find_map(|((_, plan), _)| plan.setup.assumes.first())
         {
             return Ok(Replay::Inconclusive(format!(
                 "fails only under {guarantee}, which no profile declares"
@@ -324,7 +321,7 @@ impl KeptPlan {
         }
         let runs: Vec<_> = all.iter().map(|(_, observed)| &observed.judged).collect();
         Ok(
-            why_stale(&self.file, &runs)
+            why_stale(&self.plan, &runs)
                 .map_or(Replay::Passed, |why| Replay::Stale(why.to_owned())),
         )
     }
@@ -345,7 +342,7 @@ impl KeptPlan {
         } else {
             REPLAYS - 1
         };
-        variants.splice(..0, vec![(None, self.file.clone()); again]);
+        variants.splice(..0, vec![(None, self.plan.clone()); again]);
         let watch = Stopwatch::start();
         let all = self.run(subject, variants, jobs, |_| {
             watch.elapsed() > MAX_MEASURING_TIME
@@ -387,17 +384,14 @@ fn has_struck(run: &CheckedRun, name: FaultName) -> bool {
 }
 
 /// Why the runs of a case prove nothing although none has failed, if they do not.
-fn why_stale(
-    PlanFile { plan, setup, .. }: &PlanFile,
-    runs: &[&CheckedRun],
-) -> Option<&'static str> {
+fn why_stale(plan: &Plan, runs: &[&CheckedRun]) -> Option<&'static str> {
     let has_success = |run: &&CheckedRun| {
         run.operations()
             .take(run.run.planned)
             .any(|operation| operation.status == Status::Ok)
     };
     let has_verdict = |run: &&CheckedRun| {
-        run.told.outcome() == Outcome::Valid && setup.violated_pattern.is_none()
+        run.told.outcome() == Outcome::Valid && plan.setup.violated_pattern.is_none()
             || run.has_retested(plan)
     };
     let has_internal_faults = |run: &&CheckedRun| {
@@ -406,8 +400,8 @@ fn why_stale(
             .filter(|name| name.is_internal())
             .all(|name| has_struck(run, name))
     };
-    let needs_faults = !plan.faults.is_empty() && !setup.idle_faults;
-    if setup.violated_pattern.is_none() && !runs.iter().any(has_success) {
+    let needs_faults = !plan.faults.is_empty() && !plan.setup.idle_faults;
+    if plan.setup.violated_pattern.is_none() && !runs.iter().any(has_success) {
         Some("no request succeeds")
     } else if !runs.iter().any(has_internal_faults) {
         Some("its disk fault or its action no longer happens")
@@ -415,7 +409,7 @@ fn why_stale(
         Some("no fault touches a message, in the plan or in a variation")
     } else if runs.iter().any(has_verdict) {
         None
-    } else if setup.violated_pattern.is_some() {
+    } else if plan.setup.violated_pattern.is_some() {
         Some(UNTESTED_PATTERN)
     } else {
         Some("no run tests enough for a verdict")

@@ -4,7 +4,7 @@ use std::num::NonZeroU32;
 
 use sibcheck_checkers_core::Outcome;
 use sibcheck_simulator::{
-    plans::{NetworkKind, Plan, PlanFile, SeededChoices, Shape, Time, generate},
+    plans::{NetworkKind, Plan, SeededChoices, Setup, Shape, Time, generate},
     runner::Behaviours,
     simulation::Nanos,
 };
@@ -45,9 +45,21 @@ pub trait Subject: Sync {
         )
     }
 
-    /// A plan with all else that a replay on this subject needs.
-    fn plan_file(&self, plan: Plan) -> PlanFile {
-        PlanFile::new(plan, self.built_in())
+    /// How it sets up its nodes for a plan.
+    fn setup(&self, _plan: &Plan) -> Setup {
+        Setup::default()
+    }
+
+    /// The plan with all that a replay on this subject needs, and with nothing that an earlier run has left in its setup.
+    fn with_setup(&self, plan: Plan) -> Plan {
+        Plan {
+            store: self.built_in().or(plan.store),
+            setup: Setup {
+                client_retries: plan.setup.client_retries,
+                ..self.setup(&plan)
+            },
+            ..plan
+        }
     }
 
     /// How the messages between its nodes travel.

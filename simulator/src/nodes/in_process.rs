@@ -11,7 +11,7 @@ use sibcheck_stores::{
 };
 
 use crate::{
-    plans::{Plan, PlanFile},
+    plans::Plan,
     simulation::{Address, Death, Disk, FaultRules, Nanos, NodeClock, Purpose, Random},
     workloads::{Request, Workload},
 };
@@ -48,10 +48,10 @@ pub struct StoreUnderTest {
 
 impl StoreUnderTest {
     /// A store as it was tested when a plan was saved.
-    pub const fn for_replay(store: Store, file: &PlanFile) -> Self {
+    pub const fn for_replay(store: Store, plan: &Plan) -> Self {
         Self {
             store,
-            checks_recovery: file.setup.checks_recovery,
+            checks_recovery: plan.setup.checks_recovery,
         }
     }
 }

@@ -7,7 +7,7 @@ use crate::{
     workloads::Topology,
 };
 
-use super::{PLAN_VERSION, Plan, Time, generate::ANTI_ENTROPY};
+use super::{Plan, Setup, Time, generate::ANTI_ENTROPY};
 
 impl Plan {
     /// A plan for `nodes` nodes of a store, without operations or faults, with the claim that the store
@@ -15,7 +15,7 @@ impl Plan {
     /// at least one key before it can be run.
     pub fn blank(store: Store, nodes: u32, network: NetworkPlan, origin: String) -> Self {
         let mut plan = Self {
-            sibcheck_plan: PLAN_VERSION,
+            setup: Setup::default(),
             origin,
             store: Some(store),
             program: None,
@@ -25,7 +25,6 @@ impl Plan {
             nodes,
             keys: Vec::new(),
             values: Vec::new(),
-            numbered_values: false,
             network,
             topology: Topology::default(),
             timeout_ns: Nanos::ZERO,

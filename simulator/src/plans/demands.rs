@@ -17,9 +17,8 @@ use crate::{
 };
 
 use super::{
-    Plan, Shape, Step,
+    Plan, Setup, Shape, Step,
     generate::{PERIODS_TO_SETTLE, plain_keys},
-    version_of,
 };
 
 /// A requirement that every store of a dialect must meet.
@@ -134,7 +133,7 @@ fn plan<W: Workload>(
         .map(|key| key as usize + 1);
     let constant = |ns| Latency::Constant { ns };
     let mut plan = Plan {
-        sibcheck_plan: version_of(None, Some(dialect)),
+        setup: Setup::default(),
         origin: format!("sibcheck conform: {what}"),
         store: None,
         program: Some(dialect.clone()),
@@ -146,7 +145,6 @@ fn plan<W: Workload>(
         values: (0..script.values as usize)
             .map(|at| W::plain_value(at, true))
             .collect(),
-        numbered_values: false,
         network: NetworkPlan {
             seed: 0,
             client_latency: constant(CLIENT_LATENCY),

@@ -4,7 +4,7 @@ use std::io;
 
 use sibcheck_checkers_core::Claim;
 
-use super::FILE_VERSION;
+use super::migrate::VERSION;
 
 /// Why a file is not a plan.
 #[derive(Debug, thiserror::Error)]
@@ -24,7 +24,7 @@ pub enum PlanError {
     },
     /// The plan has an unsupported version.
     #[error(
-        "it has plan version {found}, and this build reads versions 1 to {FILE_VERSION}: use a build of sibcheck that wrote version {found}, or save the plan again"
+        "it has plan version {found}, and this build reads versions 1 to {VERSION}: use a build of sibcheck that wrote version {found}, or save the plan again"
     )]
     Version {
         /// The version in the file.

@@ -18,11 +18,11 @@ use crate::{
 };
 
 use super::{
-    Plan, Shape, Step, Stratum, Time,
+    Plan, Setup, Shape, Step, Stratum, Time,
     clients::{Group, clients},
     equal_values, faults, last_writes, leaders, many_siblings, rotation,
     variants::Variant,
-    version_of, vocabulary,
+    vocabulary,
 };
 
 /// How long a client waits for a node whose work takes no virtual time, without the network's latencies.
@@ -239,7 +239,7 @@ fn generate_of<W: Workload>(
     let mut clients = clients(shape, (nodes, keys), &habits, &mut values, choices);
     let (faults, patience) = add_faults::<W>(shape, &mut clients, &mut network, choices);
     let mut plan = Plan {
-        sibcheck_plan: version_of(shape.store, shape.program.as_ref()),
+        setup: Setup::default(),
         origin,
         store: shape.store,
         program: shape.program.clone(),
@@ -249,7 +249,6 @@ fn generate_of<W: Workload>(
         nodes,
         keys: plain_keys::<W>(words, keys as usize),
         values: values.into_table(),
-        numbered_values: false,
         timeout_ns: Nanos::ZERO,
         anti_entropy_ns: ANTI_ENTROPY,
         settle_ns: Nanos::ZERO,

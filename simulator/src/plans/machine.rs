@@ -13,10 +13,10 @@ use sibcheck_base::{
     node_clock::{NodeClock, SECOND},
 };
 
-use super::{Plan, Setup, Time, error::PlanError};
+use super::{Plan, Time};
 
 /// The number with which plans are saved. It grows when a change of the machine's rules changes what a saved plan does.
-const REVISION: u32 = 5;
+pub(super) const REVISION: u32 = 5;
 
 /// The last second of the year 2199. Clocks count nanoseconds in 63 bits.
 const MAX_DATE: u64 = 7_258_118_399;
@@ -30,7 +30,7 @@ const OTHER_BITS: u64 = u64::MAX >> SPEED_BITS;
 #[serde(deny_unknown_fields)]
 pub struct Machine {
     /// [`REVISION`], once the plan has been read.
-    revision: u32,
+    pub(super) revision: u32,
     /// Whether calls take no time, whatever the seed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub instant_work: bool,
@@ -50,30 +50,6 @@ impl Default for Machine {
             date: Date::default(),
             env: None,
         }
-    }
-}
-
-impl Setup {
-    /// Moves a plan that was just read to today's machine. `is_traced` says that it is for a program in virtual time.
-    pub(super) fn upgrade_machine(&mut self, is_traced: bool) -> Result<(), PlanError> {
-        let revision = self.machine.as_ref().map_or(1, |machine| machine.revision);
-        if !(1..=REVISION).contains(&revision) {
-            return Err(PlanError::Table {
-                place: "setup.machine.revision".to_owned(),
-                what: format!(
-                    "is {revision}, but this sibcheck knows 1 to {REVISION}: upgrade sibcheck"
-                ),
-            });
-        }
-        self.had_other_rules = is_traced && revision < REVISION;
-        if self.had_other_rules && revision == 1 {
-            // Calls took no time then, and the plan's timing relies on that.
-            self.machine.get_or_insert_default().instant_work = true;
-        }
-        if let Some(machine) = &mut self.machine {
-            machine.revision = REVISION;
-        }
-        Ok(())
     }
 }
 
@@ -195,36 +171,5 @@ impl From<Variables> for Vec<String> {
 impl fmt::Display for Variables {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&Vec::from(self.clone()).join(","))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_known_revision_becomes_the_current_one() {
-        for (saved, had_other_rules, instant_work) in [
-            ("{}", true, true),
-            (r#"{"machine": {"revision": 1}}"#, true, true),
-            (r#"{"machine": {"revision": 4}}"#, true, false),
-            (r#"{"machine": {"revision": 5}}"#, false, false),
-        ] {
-            let mut setup: Setup = serde_json::from_str(saved).unwrap();
-            setup.upgrade_machine(true).unwrap();
-            let expected = Machine {
-                instant_work,
-                ..Machine::default()
-            };
-            assert_eq!(setup.machine, Some(expected), "{saved}");
-            assert_eq!(setup.had_other_rules, had_other_rules, "{saved}");
-        }
-    }
-
-    #[test]
-    fn a_plan_outside_virtual_time_needs_no_machine() {
-        let mut setup = Setup::default();
-        setup.upgrade_machine(false).unwrap();
-        assert_eq!(setup, Setup::default());
     }
 }

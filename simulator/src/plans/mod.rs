@@ -28,13 +28,13 @@ mod localhost_ports;
 mod log_patterns;
 mod machine;
 mod many_siblings;
+mod migrate;
 mod mutation;
 mod neighbours;
 pub mod restarts;
 mod rotation;
 mod scenarios;
 mod schedule;
-mod separate_faults;
 mod servers;
 mod setup;
 mod shape;
@@ -46,7 +46,6 @@ mod tables;
 mod takeover;
 mod validation;
 mod variants;
-mod version_1;
 mod virtual_servers;
 mod vocabulary;
 
@@ -56,7 +55,6 @@ pub use crate::choices::{Choices, SeededChoices};
 pub use crate::workloads::Act;
 pub use demands::{Demand, Denied, demands};
 pub use error::PlanError;
-pub use file::{PlanFile, write_plan};
 pub use flags::Flags;
 pub(crate) use generate::LONG_TIMEOUT;
 pub use generate::generate;
@@ -98,41 +96,28 @@ use crate::{
     },
 };
 
-/// The version of the files that [`PlanFile`] writes. It reads all earlier ones, too.
-const FILE_VERSION: u32 = 5;
-
-/// The version of a bare [`Plan`], except for transactions and retries.
-pub const PLAN_VERSION: u32 = 2;
-
-/// The version of plans that hold the micro-operations of transactions.
-const TRANSACTIONS_VERSION: u32 = 3;
-
-/// The version of plans in which the clients of a built-in store of registers retry after a timeout.
-const RETRIES_VERSION: u32 = 4;
-
-/// A complete description of one run. `A` is the type of its actions: those of any workload, or, in a file,
-/// those of one.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Plan<A = Act> {
-    /// The format's version.
-    pub sibcheck_plan: u32,
+/// A complete description of one run. `file.rs` writes it, and `migrate.rs` reads it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Plan {
     /// Where the plan came from: mostly the command that drew it. It has no effect on a run.
     pub origin: String,
     /// The store in this process that the plan was made for, if any.
-    #[serde(default, skip_serializing_if = "Option::is_none", with = "by_name")]
+    #[serde(skip)]
     pub store: Option<Store>,
     /// The dialect of the external program that the plan was made for, if any; then `store` is ignored.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub program: Option<Dialect>,
+    /// How its nodes and clients are set up. A drawn plan gets most of this from its subject, when it is saved.
+    #[serde(skip)]
+    pub setup: Setup,
     /// The kind of time in which the plan runs.
-    #[serde(default, skip_serializing_if = "Time::is_lockstep", with = "as_text")]
+    #[serde(skip_serializing_if = "Time::is_lockstep", with = "as_text")]
     pub time: Time,
     /// The claim to check.
     #[serde(with = "as_text")]
     pub claim: Claim,
     /// Whether nodes must also answer reads from their own state and never return to an older one.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub replica_monotonic: bool,
     /// How many nodes there are.
     pub nodes: u32,
@@ -141,14 +126,10 @@ pub struct Plan<A = Act> {
     /// The values; steps name them by position. No two are equal, so that equal positions mean equal
     /// values.
     pub values: Vec<Json>,
-    /// Whether each write gets `v` and the number of its operation as its value, instead of one from
-    /// `values`, as in plans of version 1 for programs.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub numbered_values: bool,
     /// Latencies and the seed of the network's randomness.
     pub network: NetworkPlan,
     /// Who is beside whom, if nodes are told.
-    #[serde(default, skip_serializing_if = "Topology::is_usual")]
+    #[serde(skip_serializing_if = "Topology::is_usual")]
     pub topology: Topology,
     /// How long a client waits for an answer.
     pub timeout_ns: Nanos,
@@ -157,16 +138,16 @@ pub struct Plan<A = Act> {
     /// How long the healed cluster is left alone before the final reads.
     pub settle_ns: Nanos,
     /// What each client does, one operation after the other.
-    pub clients: Vec<Vec<Step<A>>>,
+    pub clients: Vec<Vec<Step>>,
     /// The faults.
     pub faults: Vec<Fault>,
     /// The verdict that a saved regression expects.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub expect: Option<Expected>,
     /// The invariant that a run of the plan violated when the plan was saved. Another run without a
     /// violation shows that the bug is gone if it tests this invariant and every request succeeds, even if
     /// it is too small for a verdict on the claim.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub violated: Option<InvariantName>,
 }
 
@@ -203,25 +184,9 @@ impl Plan {
         workload_of(self.store, self.program.as_ref())
     }
 
-    /// The dialect and the isolation level of its transactions, if it holds their micro-operations.
+    /// The dialect and the isolation level of its transactions, if it has any.
     pub fn transactions(&self) -> Option<TransactionOptions> {
-        let mut steps = self.clients.iter().flatten();
         transactions_of(self.store, self.program.as_ref())
-            .filter(|_| steps.next().is_none_or(Step::is_transaction))
-    }
-
-    /// Whether the clients of a built-in store retry a request at another node after a timeout.
-    pub(crate) fn has_retries(&self) -> bool {
-        self.sibcheck_plan == RETRIES_VERSION
-    }
-
-    /// Sets whether they do.
-    fn set_retries(&mut self, retries: bool) {
-        self.sibcheck_plan = match self.transactions() {
-            _ if retries => RETRIES_VERSION,
-            Some(_) => TRANSACTIONS_VERSION,
-            None => PLAN_VERSION,
-        };
     }
 
     /// The same plan in real time, with a longer timeout.
@@ -338,7 +303,7 @@ impl FromStr for Time {
     }
 }
 
-/// One operation of a client.
+/// One operation of a client. `A` is the type of its act: that of any workload or, while a file is read, of one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Step<A = Act> {
@@ -386,11 +351,6 @@ fn transactions_of(store: Option<Store>, program: Option<&Dialect>) -> Option<Tr
         of_store.map(|_| TransactionOptions::of(Messages::Execute)),
         Dialect::transactions,
     )
-}
-
-/// The version of new plans for a store or a program.
-fn version_of(store: Option<Store>, program: Option<&Dialect>) -> u32 {
-    transactions_of(store, program).map_or(PLAN_VERSION, |_| TRANSACTIONS_VERSION)
 }
 
 /// The workload of a program's dialect, or that of a store in this process.

@@ -173,7 +173,7 @@ pub fn delay_retries(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     let retries = plan
         .program
         .as_ref()
-        .map_or(plan.has_retries(), Dialect::retries_writes);
+        .map_or(plan.setup.client_retries, Dialect::retries_writes);
     let Some(recovery) = shape
         .recovery
         .filter(|_| retries && has_own_timing && allows(FaultName::ClientLoss))

@@ -198,10 +198,7 @@ fn spread(plan: &mut Plan, (length, groups): (Nanos, u32), choices: &mut impl Ch
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{
-        plans::{PlanFile, SeededChoices},
-        workloads::Dialect,
-    };
+    use crate::{plans::SeededChoices, workloads::Dialect};
 
     fn plan(dialect: &Dialect, faults: &[FaultName], seed: u64) -> Plan {
         let shape = Shape {
@@ -216,14 +213,13 @@ mod tests {
     fn saved_plans_of_every_dialect_keep_their_network() {
         for dialect in Dialect::all() {
             for seed in 0..8 {
-                let plan = plan(dialect, &[FaultName::Partition, FaultName::Crash], seed);
+                let mut plan = plan(dialect, &[FaultName::Partition, FaultName::Crash], seed);
                 let mut text = Vec::new();
-                let mut file = PlanFile::new(plan, None);
-                file.setup.network = NetworkKind::Namespaces;
-                file.write(&mut text).unwrap();
-                let read = PlanFile::read(std::str::from_utf8(&text).unwrap());
+                plan.setup.network = NetworkKind::Namespaces;
+                plan.write(&mut text).unwrap();
+                let read = Plan::read(std::str::from_utf8(&text).unwrap());
                 let read = read.unwrap_or_else(|error| panic!("{dialect} {seed}: {error}"));
-                assert_eq!(read, file);
+                assert_eq!(read, plan);
             }
         }
     }

@@ -1,21 +1,14 @@
-//! The part of a saved plan that says how its nodes and clients are set up.
+//! The part of a plan that says how its nodes and clients are set up.
 
-use std::{fmt, marker::PhantomData, num::NonZeroU32};
+use std::{fmt, num::NonZeroU32};
 
-use serde::{
-    Deserialize, Deserializer, Serialize,
-    de::{
-        DeserializeSeed, IgnoredAny, IntoDeserializer, MapAccess, Visitor,
-        value::MapAccessDeserializer,
-    },
-};
+use serde::{Deserialize, Serialize};
 
-use super::{LocalhostPorts, LogPattern, Machine, NetworkKind, separate_faults::SeparateFault};
+use super::{LocalhostPorts, LogPattern, Machine, NetworkKind};
 use crate::simulation::FaultName;
 
-/// What a replay needs besides the [`Plan`](super::Plan).
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+/// How the nodes and clients of a plan are set up, and what its saved run has shown.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Setup {
     /// How the messages between nodes travel.
@@ -28,10 +21,7 @@ pub struct Setup {
     pub node_names: Option<String>,
     /// Whether the clients of a built-in store retry at another node after a timeout.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(super) client_retries: bool,
-    /// Old files may have this key. It has no effect.
-    #[serde(skip_serializing, deserialize_with = "ignored")]
-    pub(super) legacy_timestamps: (),
+    pub client_retries: bool,
     /// Whether the seed preempts the threads of a program.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub preempts_threads: bool,
@@ -50,9 +40,6 @@ pub struct Setup {
     /// Whether it was read from a file that was saved under other rules of virtual time, so that its run may differ.
     #[serde(skip)]
     pub had_other_rules: bool,
-    /// The internal faults of a plan that version 0.1 has saved. Reading moves them among its other faults.
-    #[serde(rename = "extra_faults", skip_serializing)]
-    pub(super) separate_faults: Vec<SeparateFault>,
     /// The Rust test whose nodes the plan is for. The plan's store then only selects the workload.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub test: Option<String>,
@@ -65,10 +52,6 @@ pub struct Setup {
     /// The pattern that the saved run has violated. A replay passes if it tests this one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub violated_pattern: Option<LogPattern>,
-}
-
-fn ignored<'de, D: Deserializer<'de>>(deserializer: D) -> Result<(), D::Error> {
-    IgnoredAny::deserialize(deserializer).map(drop)
 }
 
 impl Setup {
@@ -111,50 +94,5 @@ impl fmt::Display for Guarantee {
             Self::Recovery => f.write_str("the promise to recover"),
             Self::Survives(fault) => write!(f, "the fault {}", fault.name()),
         }
-    }
-}
-
-/// Deserializes an object without its field `setup`. Unlike `#[serde(flatten)]`, it keeps unknown fields an error, and
-/// errors keep their place.
-pub(super) struct WithoutSetup<T>(pub(super) T);
-
-impl<'de, T: Deserialize<'de>> Deserialize<'de> for WithoutSetup<T> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer
-            .deserialize_map(WithoutSetup(PhantomData))
-            .map(Self)
-    }
-}
-
-impl<'de, T: Deserialize<'de>> Visitor<'de> for WithoutSetup<PhantomData<T>> {
-    type Value = T;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a plan")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<T, A::Error> {
-        T::deserialize(MapAccessDeserializer::new(WithoutSetup(map)))
-    }
-}
-
-impl<'de, A: MapAccess<'de>> MapAccess<'de> for WithoutSetup<A> {
-    type Error = A::Error;
-
-    fn next_key_seed<K: DeserializeSeed<'de>>(
-        &mut self,
-        seed: K,
-    ) -> Result<Option<K::Value>, A::Error> {
-        while let Some(key) = self.0.next_key::<String>()? {
-            if key != "setup" {
-                return seed.deserialize(key.into_deserializer()).map(Some);
-            }
-            self.0.next_value::<IgnoredAny>()?;
-        }
-        Ok(None)
-    }
-
-    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, A::Error> {
-        self.0.next_value_seed(seed)
     }
 }

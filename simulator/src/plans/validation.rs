@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Plan, Time, WorkloadName, equal_values, error::PlanError, shape::claims};
-use crate::{simulation::FaultKind, workloads::Dialect};
+use crate::simulation::FaultKind;
 
 /// The most nodes, keys or operations; no machine could finish larger runs.
 const MOST_NODES: u32 = 100;
@@ -22,7 +22,7 @@ const MOST_DRIFT_PPM: u64 = 500_000;
 const SHORTEST_ANTI_ENTROPY_NS: u64 = 100_000;
 
 impl Plan {
-    /// Checks whether [`PlanFile::read`](super::PlanFile::read) would accept the plan. O(plan).
+    /// Checks whether [`Plan::read`] would accept the plan. O(plan).
     ///
     /// # Errors
     ///
@@ -133,10 +133,11 @@ fn validate(plan: &Plan) -> Result<(), PlanError> {
         .program
         .as_ref()
         .is_some_and(equal_values::are_distinguished);
-    if plan.program.is_some() && only_values_tell && !has_versions && !plan.numbered_values {
+    if plan.program.is_some() && only_values_tell && !has_versions {
         check_unique_values(plan)?;
     }
-    if plan.has_retries() && (plan.program.is_some() || plan.workload() != WorkloadName::Registers)
+    if plan.setup.client_retries
+        && (plan.program.is_some() || plan.workload() != WorkloadName::Registers)
     {
         return Err(PlanError::Table {
             place: "setup.client_retries, or version 4,".to_owned(),
@@ -171,10 +172,6 @@ fn validate(plan: &Plan) -> Result<(), PlanError> {
 
 fn check_steps(plan: &Plan, last_node: u64) -> Result<(), PlanError> {
     let last_key = plan.keys.len() as u64 - 1;
-    let options = plan.program.as_ref().and_then(Dialect::transactions);
-    let is_outdated = options
-        .is_some_and(|options| options.is_maelstrom() || options.is_store_task())
-        && plan.transactions().is_none();
     for (number, steps) in plan.clients.iter().enumerate() {
         for (index, step) in steps.iter().enumerate() {
             let place = |field| format!("clients[{number}][{index}].{field}");
@@ -182,7 +179,7 @@ fn check_steps(plan: &Plan, last_node: u64) -> Result<(), PlanError> {
             for key in step.keys().into_iter().chain([step.key]) {
                 check(place("key"), key.into(), 0, last_key)?;
             }
-            if step.is_transaction() != plan.transactions().is_some() || is_outdated {
+            if step.is_transaction() != plan.transactions().is_some() {
                 let what = "does not fit the plan's dialect: every transaction has its micro-operations as \"txn\", and no other step has";
                 return Err(PlanError::Table {
                     place: place("act"),

@@ -66,7 +66,7 @@ impl Variant {
             return;
         };
         if self == Self::Retries && shape.workload() == WorkloadName::Registers {
-            plan.set_retries(true);
+            plan.setup.client_retries = true;
         }
         let loses_disks = plan
             .faults

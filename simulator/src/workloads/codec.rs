@@ -29,14 +29,8 @@ pub trait Codec<'p, W: Workload>: Sized {
     /// The state of an in-flight request that is needed to decode its response.
     type Question;
 
-    /// Creates a codec for these nodes and this many clients. Without `values`, each value is named after its
-    /// operation.
-    fn new(
-        schema: &'p W::Words,
-        nodes: &[Actor],
-        clients: usize,
-        values: Option<&'p [Json]>,
-    ) -> Self;
+    /// Creates a codec for these nodes, this many clients, and the values of a plan.
+    fn new(schema: &'p W::Words, nodes: &[Actor], clients: usize, values: &'p [Json]) -> Self;
 
     /// Returns the client behaviour that this dialect requires.
     fn behaviour(&self) -> W::Behaviour;

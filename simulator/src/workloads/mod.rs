@@ -230,8 +230,6 @@ pub struct RunSetup<'p> {
     pub keys: &'p [Key],
     /// The values of the plan.
     pub values: &'p [Json],
-    /// Whether written values are named after their operations instead of taken from `values`.
-    pub numbered_values: bool,
     /// A lower bound on the number of operations in the run.
     pub operations: usize,
     /// Whether the nodes' clocks follow the time of the run.

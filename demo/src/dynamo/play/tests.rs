@@ -5,7 +5,7 @@ use super::*;
 use sibcheck_checkers_core::Outcome;
 use sibcheck_simulator::{
     choices::{Choices, SeededChoices},
-    plans::PlanFile,
+    plans::Plan,
     runner,
     simulation::{Nanos, Purpose},
     workloads::{Siblings, siblings::TaggedValue},
@@ -69,12 +69,8 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
             assert!(done.clone().all(|(before, after)| before.1 <= after.1));
         }
         let mut saved = Vec::new();
-        PlanFile::new(play.plan().unwrap(), None)
-            .write(&mut saved)
-            .unwrap();
-        let read = PlanFile::read(std::str::from_utf8(&saved).unwrap())
-            .unwrap()
-            .plan;
+        play.plan().unwrap().write(&mut saved).unwrap();
+        let read = Plan::read(std::str::from_utf8(&saved).unwrap()).unwrap();
         let (run, _) =
             runner::drive_store::<Siblings, Dynamo<TaggedValue>>(play.store().into(), &read, false);
         let asked = &run.history.operations[..play.operations().len()];

@@ -6,7 +6,7 @@ use sibcheck_checkers_core::{Outcome, history::Status};
 use sibcheck_simulator::{
     choices::{Choices, SeededChoices},
     nodes::SimulatedRegionNode,
-    plans::PlanFile,
+    plans::Plan,
     runner,
     simulation::Purpose,
     workloads::Registers,
@@ -70,12 +70,8 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
         play.pass(play.patience()).unwrap();
         play.ask("last", "k0", None, (&What::Read, true)).unwrap();
         let mut saved = Vec::new();
-        PlanFile::new(play.plan().unwrap(), None)
-            .write(&mut saved)
-            .unwrap();
-        let read = PlanFile::read(std::str::from_utf8(&saved).unwrap())
-            .unwrap()
-            .plan;
+        play.plan().unwrap().write(&mut saved).unwrap();
+        let read = Plan::read(std::str::from_utf8(&saved).unwrap()).unwrap();
         let (run, _) = runner::drive_store::<Registers, SimulatedRegionNode>(
             play.store().into(),
             &read,

@@ -255,7 +255,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         let names: Vec<_> = names.collect();
         Self {
             values,
-            codec: W::Speaker::new(schema, &names, 1, Some(values)),
+            codec: W::Speaker::new(schema, &names, 1, values),
             timeout: prober.response_timeout(),
             target: 0,
             requests: 0,

@@ -20,7 +20,7 @@ use crate::{
 pub struct Act {
     /// The request.
     #[serde(deserialize_with = "deserialize_by_name")]
-    pub(super) call: Call,
+    pub(crate) call: Call,
     /// The index of the value that the request sends, if it sends one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) value: Option<u32>,
@@ -62,7 +62,7 @@ fn deserialize_by_name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Cal
 const fn sends_value(call: Call) -> bool {
     matches!(
         call,
-        Call::Echo | Call::Broadcast | Call::Add | Call::Send | Call::Enqueue | Call::TxnExecute
+        Call::Echo | Call::Broadcast | Call::Add | Call::Send | Call::Enqueue
     )
 }
 
@@ -81,7 +81,7 @@ impl Act {
         }
     }
 
-    pub(super) fn transaction(txn: MicroOps) -> Self {
+    pub(crate) fn transaction(txn: MicroOps) -> Self {
         let call = if txn.has_writes() {
             Call::TxnExecute
         } else {

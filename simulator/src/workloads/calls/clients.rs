@@ -63,8 +63,6 @@ pub struct Clients {
     stalled_polls: BTreeMap<usize, u32>,
     /// For each key, how many values transactions have written to it.
     written: Vec<u64>,
-    /// Whether the plan's transactions have the fixed shapes of version 2.
-    has_fixed_shapes: bool,
     /// The last operation that a node refused.
     refused: Option<OpId>,
     /// The messages of transactions.
@@ -93,7 +91,6 @@ impl workloads::Clients<Calls> for Clients {
             max_list_extra_keys: 0,
             stalled_polls: BTreeMap::new(),
             written: vec![0; setup.keys.len()],
-            has_fixed_shapes: false,
             refused: None,
             messages: Messages::Execute,
             conversations: BTreeMap::new(),
@@ -149,7 +146,6 @@ impl workloads::Clients<Calls> for Clients {
         if !act.txn.is_empty() {
             return self.transaction(call.client, act, false);
         }
-        self.has_fixed_shapes = true;
         let value = act.value.and_then(|value| self.values.get(value as usize));
         let value = value.cloned().unwrap_or_default();
         let more_keys = act.more_keys.unwrap_or(0);
@@ -162,7 +158,7 @@ impl workloads::Clients<Calls> for Clients {
     }
 
     fn final_read(&mut self, call: workloads::Call) -> Invocation<Calls> {
-        if self.model == Model::Transactions && !self.has_fixed_shapes {
+        if self.model == Model::Transactions {
             self.stalled_polls.remove(&call.client);
             return self.final_transaction(call);
         }
@@ -260,11 +256,7 @@ impl workloads::Clients<Calls> for Clients {
         log: &[Operation],
     ) -> Option<Invocation<Calls>> {
         let polled = &log.get(call.op.at())?.action;
-        if polled.last
-            && polled.call == Call::TxnRead
-            && !self.has_fixed_shapes
-            && self.refused == Some(call.op)
-        {
+        if polled.last && polled.call == Call::TxnRead && self.refused == Some(call.op) {
             let retries = self.stalled_polls.entry(call.client).or_default();
             *retries += 1;
             return (*retries <= MAX_FINAL_RETRIES).then(|| self.final_transaction(call));
@@ -449,7 +441,6 @@ impl Clients {
             call,
             key,
             named_keys: &named_keys,
-            keys: &self.keys,
             value,
             next_offsets: self.next_offsets.get(&caller.client).unwrap_or(&no_offsets),
             committed: &self.committed,

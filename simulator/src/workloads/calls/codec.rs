@@ -31,15 +31,10 @@ impl Codec {
 impl<'p> workloads::Codec<'p, Calls> for Codec {
     type Question = Ask;
 
-    fn new(
-        schema: &'p Schema,
-        _nodes: &[Actor],
-        _clients: usize,
-        values: Option<&'p [Json]>,
-    ) -> Self {
+    fn new(schema: &'p Schema, _nodes: &[Actor], _clients: usize, values: &'p [Json]) -> Self {
         Self {
             schema: schema.clone(),
-            values: values.unwrap_or_default().to_vec(),
+            values: values.to_vec(),
         }
     }
 

@@ -11,7 +11,7 @@ pub const MAX_TXN_LENGTH: u8 = 16;
 
 /// What a micro-operation does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Verb {
+pub(crate) enum Verb {
     #[serde(rename = "r")]
     Read,
     #[serde(rename = "w")]
@@ -35,11 +35,11 @@ impl Verb {
 }
 
 /// A verb, and the position of its key in the plan.
-pub(super) type MicroOp = (Verb, u16);
+pub(crate) type MicroOp = (Verb, u16);
 
 /// The micro-operations of a transaction; none for any other request.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct MicroOps([Option<MicroOp>; MAX_TXN_LENGTH as usize]);
+pub(crate) struct MicroOps([Option<MicroOp>; MAX_TXN_LENGTH as usize]);
 
 impl FromIterator<MicroOp> for MicroOps {
     /// Takes at most [`MAX_TXN_LENGTH`].

@@ -28,6 +28,7 @@ pub use clients::{Clients, Reply};
 pub use codec::Codec;
 pub use description::Description;
 pub use micro_ops::MAX_TXN_LENGTH;
+pub(crate) use micro_ops::Verb;
 pub use schema::Schema;
 pub use store_tasks::TYPES as STORE_TASK_REQUESTS;
 pub(crate) use store_tasks::decode as decode_response;
@@ -99,8 +100,6 @@ struct Spec {
 struct RequestState<'m> {
     call: Call,
     key: &'m str,
-    /// All keys of the run.
-    keys: &'m [Key],
     /// The keys that the request names, beginning with `key`.
     named_keys: &'m [&'m str],
     /// The request's value in the plan.

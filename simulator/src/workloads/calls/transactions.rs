@@ -1,12 +1,9 @@
 //! `transactions`: each reads and writes several keys atomically.
 
-use serde_json::{Value as Json, json};
+use serde_json::json;
 use sibcheck_checkers_core::calls::Call;
-use sibcheck_stores::Key;
 
-use super::{
-    Act, Messages, RequestSchema, RequestState, Spec, TransactionOptions, micro_ops::Verb,
-};
+use super::{Act, Messages, RequestSchema, Spec, TransactionOptions, micro_ops::Verb};
 use crate::{simulation::Nanos, workloads::Script};
 
 const REQUEST_FIELDS: &[super::FieldSpec] = &[(
@@ -39,7 +36,8 @@ pub(super) const SPEC: Spec = Spec {
     final_read: Call::TxnRead,
     has_keys: true,
     sends_unusual_values: false,
-    argument,
+    // Clients make it from the micro-operations.
+    argument: |_| None,
     topology_request: None,
     probe: || vec![json!({"type": "txn_execute", "operations": [{"op": "get", "key": "k1"}]})],
     accepts_probe_response: |response| response["type"] == "txn_execute_ok",
@@ -141,33 +139,4 @@ pub(super) fn demands(options: TransactionOptions, nodes: u32) -> Vec<(&'static 
         ));
     }
     scripts
-}
-
-/// The operations of a transaction in a plan of version 2, which holds no micro-operations: one of eight shapes, chosen by
-/// its value, on two keys of a group of three neighbouring keys.
-#[expect(clippy::unnecessary_wraps, reason = "it is a workload's `argument`")]
-fn argument(state: &RequestState<'_>) -> Option<Json> {
-    let (keys, key) = (state.keys, state.key);
-    let at = keys.iter().position(|other| other.as_str() == key);
-    let at = at.unwrap_or(0);
-    let first = at - at % 3;
-    let other = keys.get(first + (at + 1) % 3).or(keys.get(first));
-    let other = other.map(Key::as_str).filter(|other| *other != key);
-    // A plan with one key has been shrunk. It still needs two keys to expose a partial transaction.
-    let second = format!("{key}b");
-    let other = other.unwrap_or(&second);
-    let get = |key: &str| json!({"op": "get", "key": key});
-    let put = |key: &str| json!({"op": "put", "key": key, "value": state.value});
-    let delete = |key: &str| json!({"op": "delete", "key": key});
-    if state.call == Call::TxnRead {
-        return Some(json!([get(key), get(other)]));
-    }
-    Some(match state.value.as_u64().unwrap_or(0) % 8 {
-        0 | 1 => json!([put(key), put(other)]),
-        2 | 3 => json!([get(key), put(key), put(other)]),
-        4 => json!([get(key), get(other), put(key)]),
-        5 => json!([get(other), put(key)]),
-        6 => json!([put(key), get(key), put(other), get(other)]),
-        _ => json!([delete(key), put(other)]),
-    })
 }

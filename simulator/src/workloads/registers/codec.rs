@@ -16,7 +16,7 @@ use crate::{
 pub struct Codec<'p> {
     schema: &'p Schema,
     nodes: Vec<Actor>,
-    values: Option<&'p [Json]>,
+    values: &'p [Json],
     /// By client.
     sessions: BTreeMap<u32, Session>,
 }
@@ -68,12 +68,7 @@ impl RequestKind {
 impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
     type Question = SentRequest;
 
-    fn new(
-        schema: &'p Schema,
-        nodes: &[Actor],
-        _clients: usize,
-        values: Option<&'p [Json]>,
-    ) -> Self {
+    fn new(schema: &'p Schema, nodes: &[Actor], _clients: usize, values: &'p [Json]) -> Self {
         Self {
             schema,
             nodes: nodes.to_vec(),
@@ -184,7 +179,7 @@ impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
     }
 
     fn trial(&self, position: u32, _tag: u64) -> Vec<(&'static str, Ask)> {
-        let value = self.values.and_then(|values| values.get(position as usize));
+        let value = self.values.get(position as usize);
         let value = value.cloned().unwrap_or_default();
         let mut probes = vec![("write", Ask::Write(value.clone())), ("read", Ask::Read)];
         if self.schema.cas.is_some() {
@@ -243,7 +238,7 @@ mod tests {
             question: request_kind,
             client: 0,
         };
-        Codec::new(schema, &[], 1, None).understand(&sent, &body)
+        Codec::new(schema, &[], 1, &[]).understand(&sent, &body)
     }
 
     #[test]

@@ -7,11 +7,10 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value as Json;
 use sibcheck_base::sorting::Order;
 use sibcheck_checkers_core::{
     Claim, Invariant,
-    history::{self, Action, Data, Header, History, OpId, Read, Status, Value, Write},
+    history::{self, Action, Header, History, OpId, Read, Status, Value, Write},
     judge,
 };
 use sibcheck_clocks::VectorClock;
@@ -52,7 +51,6 @@ pub struct Clients {
     /// Only for dialects without contexts.
     observations: Option<Observations>,
     values: RecordedValues,
-    numbered_values: bool,
     /// The session state of each client, by key.
     sessions: Vec<BTreeMap<u32, Session>>,
     /// The value that a client will write in place of what it is reading.
@@ -78,7 +76,6 @@ impl workloads::Clients<Siblings> for Clients {
             nodes: setup.nodes,
             observations: None,
             values: RecordedValues::of(setup.values),
-            numbered_values: setup.numbered_values,
             sessions: Vec::new(),
             resolving: BTreeMap::new(),
             contexts: Vec::with_capacity(setup.operations),
@@ -460,11 +457,7 @@ impl Clients {
         if self.behaviour.tagged || value.position.is_none() {
             return self.values.recorded(value);
         }
-        let data = if self.numbered_values {
-            Data::from(Json::from(format!("v{}", value.tag)))
-        } else {
-            self.values.recorded(value).data
-        };
+        let data = self.values.recorded(value).data;
         Value { tag: None, data }
     }
 

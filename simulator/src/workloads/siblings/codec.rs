@@ -34,8 +34,8 @@ pub struct Codec<'p> {
     observed: ObservedFormat,
     /// The last counter that each client used in its own slot, by client and key.
     client_counters: BTreeMap<(Name, Key), u64>,
-    /// The values of the plan; `None` if each value is named after its operation.
-    values: Option<&'p [Json]>,
+    /// The values of the plan.
+    values: &'p [Json],
 }
 
 /// The state of an in-flight request that is needed to decode its response.
@@ -49,12 +49,7 @@ pub struct RequestKind {
 impl<'p> workloads::Codec<'p, Siblings> for Codec<'p> {
     type Question = RequestKind;
 
-    fn new(
-        schema: &'p Schema,
-        nodes: &[Actor],
-        clients: usize,
-        values: Option<&'p [Json]>,
-    ) -> Self {
+    fn new(schema: &'p Schema, nodes: &[Actor], clients: usize, values: &'p [Json]) -> Self {
         let contexts = schema.contexts();
         let slots = match contexts {
             Contexts::Made => (1..=clients)
@@ -211,10 +206,9 @@ impl Codec<'_> {
 
     /// Encodes a value, which identifies its write. A delete sends a marker that no write uses.
     fn encode_value(&self, value: TaggedValue) -> Json {
-        match (value.position, self.values) {
-            (Some(at), Some(values)) => values.get(at as usize).cloned().unwrap_or_default(),
-            (Some(_), None) => format!("v{}", value.tag).into(),
-            (None, _) => delete_marker(value.tag).into(),
+        match value.position {
+            Some(at) => self.values.get(at as usize).cloned().unwrap_or_default(),
+            None => delete_marker(value.tag).into(),
         }
     }
 
