@@ -405,8 +405,10 @@ impl Saved {
 
     fn judge_history(&self) -> Result<Judged, CorpusError> {
         let file = HistoryFile::new(&self.path).map_err(|error| self.unreadable(error))?;
-        let mut options = verify::Options::default();
-        options.allows_any_claim = true;
+        let options = verify::Options {
+            allows_any_claim: true,
+            ..verify::Options::default()
+        };
         let judgement = verify::verify(&file, &options).map_err(|error| match error {
             verify::Error::Io(error) => self.unreadable(error),
             other => self.malformed(&other),

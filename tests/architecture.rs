@@ -343,9 +343,7 @@ fn modules(folder: &str) -> Modules {
     collect(&root().join(folder), &mut files);
     let sources = files
         .iter()
-        .filter(|file| !file.ends_with('/') && !file.ends_with("tests.rs"))
-        // Released paths point both ways.
-        .filter(|file| !file.contains("/compat"));
+        .filter(|file| !file.ends_with('/') && !file.ends_with("tests.rs"));
     let module = |file: &String| {
         let text = fs::read_to_string(root().join(file)).unwrap();
         let (code, _) = text

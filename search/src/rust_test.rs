@@ -114,6 +114,10 @@ fn file_name(name: &str) -> String {
 }
 
 /// Reads a kept case.
+///
+/// # Errors
+///
+/// When the file cannot be read.
 pub fn read_case(path: &Path) -> Result<String, String> {
     let bytes = files::read(path, files::Kind::Plan).map_err(|error| unreadable(path, error))?;
     Ok(String::from_utf8_lossy(&bytes)
@@ -138,6 +142,10 @@ pub fn unreadable(path: &Path, error: impl Display) -> String {
 }
 
 /// A number in the environment.
+///
+/// # Errors
+///
+/// When the variable holds something else.
 pub fn given(variable: &str) -> Result<Option<u64>, String> {
     let parse = |text: String| {
         text.parse()

@@ -84,11 +84,13 @@ pub fn run(data: &[u8]) {
 /// The options for a history. The parsers from 16 on are the built-in models.
 fn options(parser: u8, flags: u8) -> Options<'static> {
     let has = |bit: u8| flags >> bit & 1 == 1;
-    let mut options = Options::default();
-    options.budget = BUDGET;
-    options.model = parser
-        .checked_sub(16)
-        .and_then(|model| BuiltIn::NAMES.get(usize::from(model))?.parse().ok());
+    let mut options = Options {
+        budget: BUDGET,
+        model: parser
+            .checked_sub(16)
+            .and_then(|model| BuiltIn::NAMES.get(usize::from(model))?.parse().ok()),
+        ..Options::default()
+    };
     options.import.initial = has(0).then(|| 0.into());
     options.import.null_is_unknown = has(1);
     options.import.keyed = has(2).then(|| has(3));

@@ -258,12 +258,14 @@ impl Check {
     /// When the claim is violated, or the history cannot be read or decided.
     pub fn history(&self, text: &[u8]) -> Result<(), Problem> {
         self.refuse_log_patterns()?;
-        let mut options = verify::Options::default();
-        options.claim = self
-            .isolation
-            .map(Claimed::Level)
-            .or(self.claim.map(Claimed::Claim));
-        options.allows_any_claim = true;
+        let options = verify::Options {
+            claim: self
+                .isolation
+                .map(Claimed::Level)
+                .or(self.claim.map(Claimed::Claim)),
+            allows_any_claim: true,
+            ..verify::Options::default()
+        };
         let judgement = verify::verify(&text, &options).map_err(Problem::unknown)?;
         let verify::Found::Judged(judged) = judgement.found else {
             unreachable!("one claim was checked");

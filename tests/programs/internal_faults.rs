@@ -6,8 +6,9 @@
 use std::{fs, path::Path};
 
 use serde_json::{Value as Json, json};
+use sibcheck::testing::{Check, Dialect, FaultName};
 
-use crate::support::{Said, empty_folder, have, of_each, run_line};
+use crate::support::{Said, empty_folder, have, of_each, python, run_line, shell};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const PLAN: &str = "sibcheck-results/program-seed-1/plan.json";
@@ -22,7 +23,7 @@ fn check_in(folder: &Path, way: &str, flags: &str) -> Said {
 }
 
 fn check(way: &str, faults: &str) -> Said {
-    let folder = empty_folder(&format!("extra-{way}-{faults}"));
+    let folder = empty_folder(&format!("internal-{way}-{faults}"));
     check_in(&folder, way, &format!("--faults {faults} --shrink-for 0s"))
 }
 
@@ -76,7 +77,7 @@ fn a_disk_fault_is_shrunk_saved_and_replayed() {
     if !have("python3") {
         return;
     }
-    let folder = empty_folder("extra-replay");
+    let folder = empty_folder("internal-replay");
     let said = check_in(
         &folder,
         "swallows",
@@ -97,11 +98,55 @@ fn a_disk_fault_is_shrunk_saved_and_replayed() {
 }
 
 #[test]
+fn a_rust_test_names_a_disk_fault() {
+    if !have("python3") {
+        return;
+    }
+    let check = |way: &str| {
+        let node = python(&format!("{ROOT}/tests/nodes/failing_disk.py"), &[way]);
+        Check::new()
+            .seed(1)
+            .runs(4)
+            .operations(40)
+            .faults([FaultName::DiskError])
+            .program(node, Dialect::LinKv)
+    };
+    check("").unwrap();
+    let problem = check("swallows").unwrap_err().to_string();
+    assert!(problem.contains("had a disk error"), "{problem}");
+}
+
+#[test]
+fn a_pooled_disk_fault_runs_only_where_it_is_named() {
+    if !have("python3") {
+        return;
+    }
+    let folder = empty_folder("internal-pool");
+    let fuzz = |way: &str, faults: &str| {
+        fs::write(folder.join("way"), way).unwrap();
+        let node = format!(
+            "exec python3 -SB {ROOT}/tests/nodes/failing_disk.py $(cat {}/way)",
+            folder.display()
+        );
+        let flags = "--dialect lin-kv --nodes 1 --leave-out all,cas --time virtual --seed 1 --ops 20 --runs 6 --shrink-for 0s";
+        run_line(
+            &folder,
+            &format!("fuzz --bin \"sh -c '{node}'\" {flags} --faults {faults}"),
+        )
+    };
+    fuzz("", "stop,corruption").expect(0, &[]);
+    let grep = "grep -rq corruption.: sibcheck-results/corpus";
+    Said::by(&mut shell(&folder, grep)).expect(0, &[]);
+    fuzz("trusts", "stop").expect(0, &["resuming with"]);
+    fuzz("trusts", "stop,corruption").expect(1, &["was corrupted"]);
+}
+
+#[test]
 fn a_named_fault_must_happen_and_needs_virtual_time() {
     if !have("python3") {
         return;
     }
-    let folder = empty_folder("extra-named");
+    let folder = empty_folder("internal-named");
     let echo = format!(
         "check --bin 'python3 -SB {ROOT}/examples/nodes/python/echo.py' --dialect echo --runs 1 --ops 10"
     );
@@ -124,7 +169,7 @@ fn offered_actions_are_used_unless_a_list_leaves_them_out() {
     if !have("python3") {
         return;
     }
-    let folder = empty_folder("extra-actions");
+    let folder = empty_folder("internal-actions");
     for time in ["virtual", "lockstep"] {
         let flags = format!("--time {time} --shrink-for 0s");
         check_in(&folder, "forgets", &flags).expect(1, &["n1 was asked for the action compact"]);

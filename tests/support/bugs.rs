@@ -3,6 +3,7 @@
 use sibcheck_stores::Store;
 
 /// The store `faulty:NAME`.
+#[allow(clippy::unwrap_used, reason = "a panic fails the test")]
 pub(crate) fn faulty(name: &str) -> Store {
     format!("faulty:{name}").parse().unwrap()
 }

@@ -33,10 +33,11 @@ pub(crate) fn until_failure(
         failure = search.advance(subject, Box::new(|_, _| {})).pop();
     }
     assert_eq!(search.error, None);
-    (search, failure.map(|first| first))
+    (search, failure)
 }
 
 /// Runs of a built-in store from consecutive seeds, with all faults of their bounds at once.
+#[expect(clippy::struct_field_names, reason = "it is the name of the flag")]
 pub(crate) struct Runs {
     pub(crate) store: Store,
     pub(crate) shape: Shape,

@@ -174,6 +174,10 @@ impl fmt::Display for Format {
 /// Turns the values of a file into events or records, as a jq filter does.
 pub trait Filter {
     /// Gives each output to `take`, until that breaks. Inputs and outputs are JSON texts.
+    ///
+    /// # Errors
+    ///
+    /// When the filter fails on an input.
     fn run(
         &self,
         inputs: &mut dyn Iterator<Item = String>,

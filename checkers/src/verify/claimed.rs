@@ -21,6 +21,10 @@ impl Claimed {
     }
 
     /// The claim for an object that has no isolation levels.
+    ///
+    /// # Errors
+    ///
+    /// When it is a level.
     pub fn claim(self) -> Result<Claim, String> {
         match self {
             Self::Claim(claim) => Ok(claim),
@@ -31,6 +35,10 @@ impl Claimed {
     }
 
     /// The level for transactions.
+    ///
+    /// # Errors
+    ///
+    /// When it is a claim to which no level corresponds.
     pub fn level(self) -> Result<Level, String> {
         match self {
             Self::Level(level) => Ok(level),

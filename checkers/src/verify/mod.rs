@@ -38,6 +38,10 @@ pub trait Input {
     fn name(&self) -> String;
 
     /// Its bytes, from the start.
+    ///
+    /// # Errors
+    ///
+    /// When it cannot be opened.
     fn open(&self) -> io::Result<Box<dyn Read + '_>>;
 }
 
@@ -52,6 +56,10 @@ impl Input for &[u8] {
 }
 
 /// Checks a history, and returns its verdict with the remarks on how it was read.
+///
+/// # Errors
+///
+/// When the history cannot be read, or does not fit the options.
 pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<Judgement, Error> {
     let reading = Reading::of(input, options.clone());
     #[cfg(feature = "foreign-formats")]

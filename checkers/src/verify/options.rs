@@ -24,6 +24,10 @@ pub trait OwnModel {
     fn name(&self) -> String;
 
     /// Checks the history of the named file for linearizability.
+    ///
+    /// # Errors
+    ///
+    /// When the model fails, or does not fit the history.
     fn check(
         &self,
         file: &str,

@@ -66,8 +66,10 @@ fn each_preloaded_register_may_begin_with_a_value_of_its_own() {
     assert_eq!(judged(table), Ok(Outcome::Violated));
     let then = |row: &str| {
         use sibcheck_checkers::verify::{Options, verify};
-        let mut options = Options::default();
-        options.preloaded = true;
+        let options = Options {
+            preloaded: true,
+            ..Options::default()
+        };
         let verified = verify(&format!("{table}{row}\n").as_bytes(), &options);
         verified
             .map(|judgement| judgement.found.outcome())

@@ -110,15 +110,15 @@ impl Subject for ProgramUnderTest {
     }
 
     fn traits(&self) -> Traits {
-        let mut traits = Traits::default();
-        traits.is_program = true;
-        traits.is_steady = self.schedule.steady_for.is_some();
-        traits.may_need_consensus = may_follow_leader(self.dialect());
-        traits.has_threads =
-            self.with_stats(|stats| stats.has_threads) && why_no_virtual_time().is_none();
-        traits.uses_services = self.with_stats(|stats| stats.uses_services);
-        traits.max_idle_period = MAX_IDLE_PERIOD;
-        traits
+        Traits {
+            is_program: true,
+            is_steady: self.schedule.steady_for.is_some(),
+            may_need_consensus: may_follow_leader(self.dialect()),
+            has_threads: self.with_stats(|stats| stats.has_threads)
+                && why_no_virtual_time().is_none(),
+            uses_services: self.with_stats(|stats| stats.uses_services),
+            max_idle_period: MAX_IDLE_PERIOD,
+        }
     }
 
     fn fit(&self, plan: &mut Plan, shape: &Shape) {

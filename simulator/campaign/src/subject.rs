@@ -122,6 +122,10 @@ pub trait Subject: Sync {
 
     /// Like [`Subject::attempt`] for a directed plan of a search in this kind of time. Returns no run if the subject cannot take
     /// the plan.
+    ///
+    /// # Errors
+    ///
+    /// As [`Subject::run`].
     fn attempt_directed(
         &self,
         plan: &Plan,

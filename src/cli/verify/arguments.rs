@@ -223,10 +223,12 @@ impl Arguments {
     /// The options that the flags stand for, apart from the user's own model and filter.
     pub(super) fn options<'a>(&self) -> Options<'a> {
         let is_yes = |given: Option<YesOrNo>| given.map(|given| matches!(given, YesOrNo::Yes));
-        let mut options = Options::default();
-        options.claim = self.claim;
-        options.strongest = self.strongest;
-        options.replica_monotonic = self.replica_monotonic;
+        let mut options = Options {
+            claim: self.claim,
+            strongest: self.strongest,
+            replica_monotonic: self.replica_monotonic,
+            ..Options::default()
+        };
         if let Some(Choice::BuiltIn(model)) = self.model {
             options.model = Some(model);
         }

@@ -24,7 +24,6 @@ mod dotted;
 mod dvv_set;
 mod json;
 #[cfg(any(test, feature = "laws"))]
-#[doc(hidden)]
 pub mod laws;
 #[cfg(test)]
 #[path = "../../../tests/support/property_tests.rs"]

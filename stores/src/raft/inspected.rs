@@ -80,7 +80,7 @@ impl<M: StateMachine> Group<M> {
             term: self.hard_state.term,
             leader: self.leader,
             snapshot,
-            entries: entries.to_vec(),
+            entries: entries.clone(),
             committed: self.commit_index,
             value,
         }

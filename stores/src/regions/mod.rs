@@ -1,4 +1,4 @@
-//! The store `raft`: a transactional key-value store in the manner of TiKV.
+//! The store `raft`: a transactional key-value store in the manner of `TiKV`.
 //!
 //! The key space is divided into ranges, the *regions*. Each is a multi-version store that a [Raft](crate::raft) group
 //! of its own replicates on every node. The node that receives a request *coordinates* it: it routes operations to the

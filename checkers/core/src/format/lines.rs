@@ -436,7 +436,11 @@ fn write(
     }))
 }
 
-/// Checks the version in a header.
+/// The version of a value, from the fields of its line.
+///
+/// # Errors
+///
+/// When the fields do not belong together.
 pub fn version(
     clock: Option<ReportedClock>,
     dot: Option<(Name, u64)>,

@@ -40,7 +40,6 @@ use std::{borrow::Cow, fmt::Debug, hash::Hash, ops::Range};
 use serde::de::DeserializeOwned;
 
 pub use crate::linearize::Budget;
-#[doc(hidden)]
 pub use check::check_calls;
 pub use object::{DeadEnd, Figures};
 
@@ -101,7 +100,6 @@ pub trait Model {
     }
 
     /// Whether an operation is impossible in this state and in all that can follow it.
-    #[doc(hidden)]
     fn is_too_late(
         &self,
         state: &Self::State,
@@ -112,31 +110,26 @@ pub trait Model {
     }
 
     /// Something that a request lacks in this state, and that only a request which supplies it can bring about.
-    #[doc(hidden)]
     fn lacks(&self, state: &Self::State, request: &Self::Request) -> Option<u64> {
         None
     }
 
     /// Whether a request may bring about what another lacks.
-    #[doc(hidden)]
     fn supplies(&self, request: &Self::Request, need: u64) -> bool {
         true
     }
 
     /// The time by which a request without a response must have taken effect, if a later response shows that it has.
-    #[doc(hidden)]
     fn deadline(&self, request: &Self::Request) -> Option<TimeNs> {
         None
     }
 
     /// A fuller reason for a refusal, which would be too slow to give in every step.
-    #[doc(hidden)]
     fn refusal(&self, state: &Self::State, request: &Self::Request) -> Option<String> {
         None
     }
 
     /// The memory of what states share, in bytes.
-    #[doc(hidden)]
     fn shared_bytes(&self) -> u64 {
         0
     }
@@ -183,13 +176,10 @@ pub struct Exchange {
     /// The line of the request in its file.
     pub line: Option<u64>,
     /// What the whole completion says. The status follows only from its envelope, since a user's model reads the rest itself.
-    #[doc(hidden)]
     pub ending: Option<Ending>,
     /// The time and the text of a rejection whose status is not `ok`.
-    #[doc(hidden)]
     pub rejection: Option<Box<(TimeNs, Box<str>)>>,
     /// The number of the declaration that has renamed its function, from 1; 0 if none has.
-    #[doc(hidden)]
     pub alias: u8,
 }
 

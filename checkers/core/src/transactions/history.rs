@@ -66,7 +66,6 @@ pub(super) enum Scalar {
 
 /// What transactions refer to by number.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Tables {
     pub(super) steps: Vec<Step>,
     pub(super) observed: Vec<u32>,

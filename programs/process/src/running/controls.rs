@@ -28,6 +28,10 @@ impl Process {
     }
 
     /// Logs the tracer's decisions on the node of a run whose files are in `folder`, if logs were asked for.
+    ///
+    /// # Errors
+    ///
+    /// When the log cannot be created.
     pub fn open_log(&mut self, folder: &Path) -> Result<(), ExternalError> {
         let opened = self
             .tracer

@@ -388,6 +388,10 @@ impl Process {
     }
 
     /// Like [`Process::settle`], with a deadline in place of the idle timeout.
+    ///
+    /// # Errors
+    ///
+    /// As [`Process::settle`].
     pub fn settle_until(
         &mut self,
         deadline: Instant,

@@ -88,6 +88,10 @@ impl Process {
     }
 
     /// Like [`Process::wait`], but returns as soon as there is a line. In real time a program need never become idle.
+    ///
+    /// # Errors
+    ///
+    /// As [`Process::wait`].
     pub fn wait_for_line(
         &mut self,
         up_to: Duration,

@@ -592,8 +592,9 @@ fn to_u32(node: usize) -> u32 {
 
 /// Syncs take time, so that a response that does not wait for one comes before its end.
 fn slow_syncs() -> WorkTimes {
-    let mut times = WorkTimes::default();
-    times.sync = Nanos::from_micros(100).0;
-    times.busy_period = Nanos::from_millis(2).0;
-    times
+    WorkTimes {
+        sync: Nanos::from_micros(100).0,
+        busy_period: Nanos::from_millis(2).0,
+        ..WorkTimes::default()
+    }
 }

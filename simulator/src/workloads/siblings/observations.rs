@@ -85,12 +85,13 @@ impl Observations {
                 .horizons
                 .remove(&id)
                 .filter(|_| op.status == Status::Ok);
-            let mut observation = Observation::default();
-            observation.keeps_siblings = self.keeps_siblings;
-            observation.is_exact = context.is_some_and(|(_, is_exact)| *is_exact);
-            observation.horizon = horizon.map(|limits| {
-                ReportedClock::from_entries(history.nodes.iter().cloned().zip(limits))
-            });
+            let observation = Observation {
+                keeps_siblings: self.keeps_siblings,
+                is_exact: context.is_some_and(|(_, is_exact)| *is_exact),
+                horizon: horizon.map(|limits| {
+                    ReportedClock::from_entries(history.nodes.iter().cloned().zip(limits))
+                }),
+            };
             let sources: Sources = context.iter().map(|(read, _)| *read).collect();
             write.sources = sources.with_observation(Some(observation));
         }
