@@ -24,9 +24,7 @@ use sibcheck_campaign::{
     kept::{UNTESTED_PATTERN, not_tested},
     logs::{PatternCount, anomaly_of},
 };
-use sibcheck_checkers::{
-    Anomaly, AnyJudged, Claim, Invariant, Outcome, history::Header, import, verify,
-};
+use sibcheck_checkers::{Anomaly, AnyJudged, Invariant, Outcome, import, verify};
 use sibcheck_libraries::Script;
 use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_reports::cases::{CaseFile, Judged, Kind};
@@ -463,11 +461,6 @@ impl Saved {
             trace: String::new(),
         })
     }
-}
-
-/// The claim by which a history is judged: the one in its header, or `eventual`.
-pub fn claim_of(header: &Header) -> Claim {
-    header.claim.unwrap_or(Claim::Eventual)
 }
 
 /// The result of a case that has to be valid, without evidence.

@@ -11,7 +11,7 @@ use clap::{Args, Command, Id};
 use crate::profile::values;
 
 /// The arguments of all commands that apply to libraries.
-const COMPATIBLE: &str = "library call_timeout seed runs duration shard jobs shrink_for results first verbose format \
+const APPLICABLE: &str = "library call_timeout seed runs duration shard jobs shrink_for results first verbose format \
                           output shrink diagram paths finding name model force no_profile profile program_name \
                           no_kept known only list color require_profile";
 
@@ -30,7 +30,7 @@ pub(super) struct LibraryFlags {
 
 /// Whether an argument of any command applies to libraries.
 pub(super) fn applies_to_libraries(id: &Id) -> bool {
-    COMPATIBLE.split(' ').any(|own| id == own)
+    APPLICABLE.split(' ').any(|own| id == own)
 }
 
 /// Lets a command's `--library`, if it has one, refuse the flags for stores and programs.
