@@ -8,7 +8,7 @@ use sibcheck_base::random::mixed;
 
 use super::{Act, Plan, Step, Time};
 use crate::{
-    simulation::{FaultName, Nanos},
+    simulation::{FaultKind, FaultName, Nanos},
     workloads::{registers, siblings},
 };
 
@@ -17,6 +17,9 @@ const MAX_NEIGHBOURS: usize = 18;
 
 /// The most in real time, where each takes seconds.
 const MAX_IN_REAL_TIME: usize = 6;
+
+/// The most file operations by which a crash point of a plan with other rules is moved. Each distance is a further neighbour.
+const MAX_CRASH_SHIFT: u32 = 4;
 
 /// How a neighbour differs from its plan.
 #[derive(Clone, Copy)]
@@ -91,7 +94,24 @@ pub fn neighbours(plan: &Plan, original: Option<&Plan>) -> Vec<(String, Plan)> {
     } else {
         MAX_NEIGHBOURS
     });
+    if plan.setup.had_other_rules {
+        all.extend((1..=MAX_CRASH_SHIFT).filter_map(|shift| with_later_crashes(plan, shift)));
+    }
     all
+}
+
+/// The plan with its crash points so many file operations later, if it has any. Earlier rules counted fewer operations.
+fn with_later_crashes(plan: &Plan, shift: u32) -> Option<(String, Plan)> {
+    let mut later = plan.clone();
+    for fault in &mut later.faults {
+        if let FaultKind::CrashAtFileOperation { nth, .. }
+        | FaultKind::PowerLoss { nth: Some(nth), .. } = &mut fault.what
+        {
+            *nth = nth.saturating_add(shift);
+        }
+    }
+    let is_new = later != *plan && later.validated().is_ok();
+    is_new.then(|| (format!("a variation (crash points {shift} later)"), later))
 }
 
 /// Whether a plan has a fault that takes a node down or out of its cluster.
