@@ -183,7 +183,6 @@ fn no_name_or_value_of_a_history_acts() {
                 let verdict = sibcheck_checkers::transactions::check_all(&history, 1_000).unwrap();
                 assert_reported(found(history, verdict), None, &whose);
             }
-            other => panic!("{whose}: {other:?}"),
         }
         judged += 1;
         // A truncated file is either an error or a shorter history.

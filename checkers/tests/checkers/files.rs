@@ -136,7 +136,7 @@ fn wrong_faults_are_told_with_their_place() {
         (
             "\"crash\"",
             "\"reorder\"",
-            "a crash, power-loss, disk-loss, old-disk, stop, pause, leave or clock names",
+            "a crash, power-loss, disk-loss, old-disk, stop, pause, leave, clock, disk-error, corruption or action names",
         ),
         (
             "\"crash\"",
