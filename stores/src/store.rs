@@ -172,10 +172,10 @@ impl Store {
         }
     }
 
-    /// Why a cluster of this size promises that, if it follows from quorums. A planted bug voids the reason.
+    /// Why a cluster of this size promises that, if it follows from quorums. A bug that breaks an invariant voids the reason.
     pub fn claim_because(self, nodes: u32) -> Option<String> {
         match self.base {
-            _ if self.bug().is_some() => None,
+            _ if self.breaks().is_some() => None,
             Base::Dynamo(quorums) => Some(quorums.claim_because(nodes as usize)),
             Base::Raft(reads) if nodes > 1 => Some(reads.claim_because().to_owned()),
             Base::RaftTransactions if nodes > 1 => {
