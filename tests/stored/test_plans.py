@@ -46,14 +46,17 @@ class Machine(Project):
             self.replay(f"--bin 'python3 -SB machine.py {node}' plans/revision-1-{name}.json")
 
     def test_plans_of_revisions_2_and_3_fail_until_the_fix(self):
-        """No release wrote revision 2, so these are the same plans with that number."""
+        """No release wrote revision 2, so these are the same plans with that number.
+
+        The crashed start fails only in a variation with a later crash point.
+        """
         for name in ["torn-write", "crashed-start"]:
             path = self.folder / f"plans/revision-3-{name}.json"
             plan = json.loads(path.read_text())
             plan["setup"]["machine"]["revision"] = 2
             (self.folder / "revision-2.json").write_text(json.dumps(plan))
             for file in [path.relative_to(self.folder), "revision-2.json"]:
-                self.replay(f"{journal(name)} {file}", 1)
+                self.output(f"replay {journal(name)} {file}", 1)
                 self.replay(f"{journal('fixed')} {file}")
 
     def test_a_replay_saves_its_run_with_a_timeline(self):
