@@ -4,8 +4,6 @@ use std::io;
 
 use sibcheck_checkers_core::Claim;
 
-use super::migrate::VERSION;
-
 /// Why a file is not a plan.
 #[derive(Debug, thiserror::Error)]
 pub enum PlanError {
@@ -24,11 +22,13 @@ pub enum PlanError {
     },
     /// The plan has an unsupported version.
     #[error(
-        "it has plan version {found}, and this build reads versions 1 to {VERSION}: use a build of sibcheck that wrote version {found}, or save the plan again"
+        "it has plan version {found}, and this build reads versions 1 to {newest}: use a build of sibcheck that wrote version {found}, or save the plan again"
     )]
     Version {
         /// The version in the file.
         found: u64,
+        /// The newest version that this build reads.
+        newest: u32,
     },
     /// A value that the format allows but no run can have.
     #[error("{place} is {value}, but {rule}")]

@@ -230,7 +230,10 @@ pub(super) fn read(text: &str) -> Result<Plan, PlanError> {
                 stored.into_plan(keys, values, Act::from)
             })
         }
-        found => Err(PlanError::Version { found }),
+        found => Err(PlanError::Version {
+            found,
+            newest: VERSION,
+        }),
     }
 }
 
