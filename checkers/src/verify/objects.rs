@@ -31,10 +31,20 @@ fn isolation(options: &Options<'_>, history: transactions::History) -> Result<Fo
         Some(Claimed::Claim(Claim::Convergent)) if options.allows_any_claim => None,
         claimed => claimed.map(Claimed::level).transpose()?,
     };
-    let level = level
-        .or(history.tables.claimed())
-        .or(options.default_level)
-        .filter(|_| !options.strongest);
+    let claimed = history.tables.claimed();
+    let level = match history.header.claim {
+        None => level
+            .or(claimed)
+            .or(options.default_level)
+            .filter(|_| !options.strongest),
+        // A file that names a claim in place of a level can have no other.
+        Some(only) if level.is_some() && level != claimed && !options.allows_any_claim => {
+            return Err(format!(
+                "the only claim of this file is {only}; correct --claim"
+            ));
+        }
+        Some(_) => claimed,
+    };
     let judged = transactions::check_with_repeats(history, level, options.budget.steps);
     Ok(Found::Judged(Box::new(
         judged.map_err(|repeated| repeated.to_string())?,

@@ -66,7 +66,7 @@ pub(super) fn history(model: Model, text: &str) -> History {
 pub(super) fn of(model: Model, operations: Vec<Operation>) -> History {
     History {
         header: Header::default(),
-        clients: (0..operations.len())
+        clients: (0..=operations.iter().map(|each| each.client).max().unwrap_or(0))
             .map(|at| format!("c{at}").into())
             .collect(),
         nodes: ["n1", "n2", "n3"].map(Into::into).to_vec(),
@@ -325,7 +325,7 @@ fn each_invariant_is_broken_by_a_smallest_history_and_kept_by_a_near_miss() {
         let found = violated(&history(model, broken), least);
         assert_eq!(found, BTreeSet::from([invariant]), "{model}:\n{broken}");
         let kept = history(model, kept);
-        let exercised = judged(&kept, BOTH).exercised();
+        let verdict = judged(&kept, BOTH).to_json();
         assert_eq!(
             violated(&kept, BOTH),
             BTreeSet::new(),
@@ -333,9 +333,7 @@ fn each_invariant_is_broken_by_a_smallest_history_and_kept_by_a_near_miss() {
             kept.operations
         );
         assert!(
-            exercised
-                .iter()
-                .any(|&(each, count)| each == invariant && count > 0),
+            verdict["exercised"][invariant.name()].as_u64() > Some(0),
             "{model}: {invariant}"
         );
     }

@@ -320,8 +320,10 @@ fn other_encodings_and_other_objects_are_refused() {
     );
     let log = b"0 :invoke :write \"\xe4\"\n0 :ok :write \"\xe4\"\n";
     assert!(refused(log).contains("UTF-8"), "{}", refused(log));
-    let transaction = b"{:process 0 :type :invoke :f :read :value [[:r 9 nil]]}\n";
-    assert!(refused(transaction).contains("another object"));
+    let unknown = b"{:process 0 :type :invoke :f :juggle :value 9}\n";
+    assert!(refused(unknown).contains("another object"));
+    let transaction = read("{:process 0 :type :invoke :f :read :value [[:r 9 nil]]}\n");
+    assert!(matches!(transaction.history, AnyHistory::Transactions(_)));
 }
 
 #[test]

@@ -51,14 +51,9 @@ pub fn check_run<W: Workload>(
     plan: &Plan,
     Recorded { history, run }: Recorded<W::Object>,
 ) -> Result<CheckedRun, RunError> {
-    let calls =
-        W::as_calls(&history).filter(|calls| calls.tables.model == calls::Model::Transactions);
-    if let Some(calls) = calls {
-        let (level, has_details) = match plan.transactions() {
-            Some(options) => (options.level(), options.is_store_task()),
-            None => (Some(transactions::Level::STRICT_SERIALIZABLE), false),
-        };
-        let history = transactions::from_calls(calls, level, has_details).map_err(senseless)?;
+    if let (Some(options), Some(calls)) = (plan.transactions(), W::as_calls(&history)) {
+        let history = transactions::from_calls(calls, options.level(), options.is_store_task())
+            .map_err(senseless)?;
         return judged_as(plan, history, run);
     }
     judged_as(plan, history, run)

@@ -47,9 +47,10 @@ mod log;
 mod logs;
 mod queues;
 mod sets;
-mod transactions;
+pub(crate) mod transactions;
 mod tries;
 mod unique_ids;
+pub(crate) mod validation;
 
 use std::collections::BTreeMap;
 
@@ -58,18 +59,16 @@ pub use explanation::{ANSWERED, ELSEWHERE, RETURNED};
 pub use finding::Finding;
 pub use history::{Action, Call, History, Model, Operation, Tables};
 pub use transactions::has_results;
+pub use validation::HistoryFault;
 
 use crate::{
     by_claim::ByClaim,
     claim::{Claim, Promise},
-    history::{Data, OpId, Status, TimeNs},
+    history::{OpId, TimeNs},
     parallel::map_each,
-    raw_json::Raw,
     verdict::{self, Exercised, Invariant, Judgeable, Outcome, Reason, Unknown},
 };
-pub(crate) use history::{field, items};
-use history::{fields, is_keyed, is_list, whole};
-pub(crate) use transactions::{key_name, returned};
+use history::{field, fields, is_keyed, items, whole};
 
 /// The verdict on such a history.
 pub type Verdict = verdict::Verdict<Action>;
@@ -88,20 +87,6 @@ pub struct Figures {
     /// The stable latency of each element of a set, as Jepsen defines it: the time from its acknowledgement, or from the
     /// first read that returned it, to the start of the last read that lacked it.
     pub delays: Vec<TimeNs>,
-}
-
-/// A contradiction within a history, or an answer of the wrong kind. The store is not to blame for it, but whatever
-/// recorded or edited the history.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum HistoryFault {
-    /// An operation makes no sense.
-    #[error("operation {op}: {what}")]
-    Operation {
-        /// The operation.
-        op: OpId,
-        /// What is wrong.
-        what: &'static str,
-    },
 }
 
 /// What must hold for an object.
@@ -124,7 +109,7 @@ fn rules(model: Model) -> fn(&History, &mut Tested) {
 ///
 /// When the history contradicts itself.
 pub fn judge(history: &History, promise: Promise) -> Result<Verdict, HistoryFault> {
-    check(history)?;
+    validation::check(history)?;
     let rules = rules(history.tables.model);
     let mut tested = Tested::new(promise);
     if !is_keyed(history) {
@@ -169,71 +154,6 @@ pub fn judge_all_claims(history: &History) -> Result<ByClaim<Action>, HistoryFau
     let claims = history.tables.model.claims().iter();
     let verdicts = claims.map(|claim| judge(history, (*claim).into()));
     Ok(ByClaim::new(verdicts.collect::<Result<_, _>>()?))
-}
-
-/// Checks every operation by itself.
-pub(crate) fn check(history: &History) -> Result<(), HistoryFault> {
-    const PIECE: usize = 10_000;
-    let pieces: Vec<_> = history.operations.chunks(PIECE).collect();
-    let wrong = map_each(history.operations.len(), pieces, |piece| {
-        piece
-            .iter()
-            .enumerate()
-            .find_map(|(at, operation)| Some((at, wrong(history, operation)?)))
-    });
-    let mut wrong = (0..).step_by(PIECE).zip(wrong);
-    let first = wrong.find_map(|(start, wrong)| wrong.map(|(at, what)| (start + at, what)));
-    first.map_or(Ok(()), |(at, what)| {
-        let op = OpId::new(at);
-        Err(HistoryFault::Operation { op, what })
-    })
-}
-
-/// What is wrong with an operation, if anything.
-fn wrong(history: &History, operation: &Operation) -> Option<&'static str> {
-    let Action {
-        call,
-        asked,
-        answered,
-        ..
-    } = &operation.action;
-    let counts = matches!(history.tables.model, Model::GCounter | Model::PnCounter);
-    let ok = operation.status == Status::Ok;
-    if ok && operation.completed.is_none() {
-        return Some("it is ok and has no completion; give it one, or make it info");
-    }
-    if operation
-        .completed
-        .is_some_and(|completed| completed < operation.invoked)
-    {
-        return Some("it completed before it was invoked");
-    }
-    let is_whole = |data: &Data| whole(data).is_some();
-    let of_offsets = |data: &Data| logs::is_map(data, |offset| offset.as_u64().is_some());
-    match call {
-        Call::Add if counts && !is_whole(asked) => Some("it adds something that is not an integer"),
-        Call::Read if ok && counts && !is_whole(answered) => Some("it did not return an integer"),
-        Call::Read if ok && !counts && !is_list(answered) => Some("it returned no list"),
-        Call::Enqueue if asked.is_null() => {
-            Some("it enqueues null, which stands for an empty queue")
-        }
-        Call::Send if Raw(&asked.text()).fields().count() != 2 => {
-            Some("it has no \"key\" and \"msg\"")
-        }
-        Call::Send if ok && answered.as_u64().is_none() => Some("it returned no offset"),
-        Call::Poll | Call::CommitOffsets if !of_offsets(asked) => Some("it names no offsets"),
-        Call::ListCommittedOffsets if ok && !of_offsets(answered) => Some("it returned no offsets"),
-        Call::TxnExecute | Call::TxnRead if !transactions::is_transaction(asked) => {
-            Some("it has no list of operations, each with \"op\" (put, get or delete) and \"key\"")
-        }
-        Call::Poll if ok && !logs::is_answer(answered) => {
-            Some("it returned no lists of offsets with their messages")
-        }
-        Call::TxnExecute | Call::TxnRead if ok && !transactions::is_answer(asked, answered) => {
-            Some("it returned no result for each operation, or for each get")
-        }
-        _ => None,
-    }
 }
 
 /// What was tested, and what was found.

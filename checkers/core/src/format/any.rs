@@ -10,7 +10,7 @@ use super::{
     transactions,
 };
 use crate::{
-    calls::{History as Calls, Model},
+    calls::history::{History as Calls, Model},
     history::History,
     registers::history::History as Registers,
     transactions::version_4,

@@ -8,7 +8,11 @@ use super::{
     Builder, History, Level, MixedKey, RepeatedWrite, Transaction, check, details::Details,
 };
 use crate::{
-    Judged, calls,
+    Judged,
+    calls::{
+        history::{Action as Call, History as Calls, field},
+        transactions::returned,
+    },
     claim::Claim,
     history::{self, Actions, Operation, Status},
     registers::{self, history::Action},
@@ -80,13 +84,13 @@ pub(super) fn convert<A: Actions, E>(
 ///
 /// When a key is both a register and a list.
 pub fn from_calls(
-    source: &calls::History,
+    source: &Calls,
     claimed: Option<Level>,
     has_details: bool,
 ) -> Result<History, MixedKey> {
     let mut details = BTreeMap::new();
     let mut history = convert(source, |builder, op, operation| {
-        let calls::Action {
+        let Call {
             asked,
             answered,
             last,
@@ -94,7 +98,7 @@ pub fn from_calls(
         } = &operation.action;
         let asked = asked.to_json();
         let steps = asked.as_array().map_or(&[][..], Vec::as_slice);
-        let is_mismatched = calls::field(answered, MISMATCHED).is_some();
+        let is_mismatched = field(answered, MISMATCHED).is_some();
         if has_details {
             let results = answered.to_json();
             details.extend(
@@ -102,7 +106,7 @@ pub fn from_calls(
                     .map(|found| (op.0, found)),
             );
         }
-        let mut results = calls::returned(steps, answered, Json::is_array).into_iter();
+        let mut results = returned(steps, answered, Json::is_array).into_iter();
         for step in steps {
             let (key, value) = (
                 step["key"].as_str().unwrap_or_default(),

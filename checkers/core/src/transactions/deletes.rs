@@ -5,7 +5,8 @@ use super::{
     finding::Proof,
     history::Effect,
     index::Index,
-    orders::{ABSENT, Ordered, Step, Transaction, explained},
+    orders::{ABSENT, Ordered, Step, Transaction, search},
+    witness,
 };
 use crate::{history::Status, verdict::Reason};
 
@@ -23,6 +24,14 @@ fn may_explain(deleter: &Transaction, reader: &Transaction) -> bool {
     let deletes_it =
         |step: &Step| matches!(*step, Step::Write { key, value: ABSENT } if is_read(key));
     Some(deleter.invoked) <= reader.acknowledged && deleter.steps.iter().any(deletes_it)
+}
+
+/// Looks for an order that explains what all transactions returned: by a guess, and else by a search.
+fn explained(all: &[Transaction], keys: usize) -> Ordered {
+    if witness::explains(all, keys) {
+        return Ordered::Found;
+    }
+    search(all, keys)
 }
 
 /// Why the history is not strictly serializable, if it is not.

@@ -116,19 +116,11 @@ pub(super) enum Ordered {
     TooMany,
 }
 
-/// Looks for an order that explains what all transactions returned: by a guess, and else by a search.
-pub(super) fn explained(all: &[Transaction], keys: usize) -> Ordered {
-    if super::witness::explains(all, keys) {
-        return Ordered::Found;
-    }
-    search(all, keys)
-}
-
 /// Looks for an order of all transactions. If there is none, finds few that have none.
 ///
 /// Keys that no transaction connects are searched apart from each other: if each part has an order that is consistent with
 /// real time, so has the whole, as with single objects that are linearizable.
-fn search(transactions: &[Transaction], keys: usize) -> Ordered {
+pub(super) fn search(transactions: &[Transaction], keys: usize) -> Ordered {
     let mut ordered = Ordered::Found;
     for (part, keys) in parts(transactions, keys) {
         match search_part(&part, keys) {

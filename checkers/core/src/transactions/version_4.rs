@@ -4,7 +4,7 @@
 //! ops are `get` and `delete`. `answered` lists a result per operation or per `get`, or maps keys to results. A result is
 //! the value, or an object with a `value`.
 //!
-//! Every key is a register, also if it holds a list, and equal numbers are one value. The claim is strict
+//! Every key is a register, also if it holds a list, and equal numbers are one value. The only claim is strict
 //! serializability, for which a final read is a read like any other.
 
 use std::collections::BTreeSet;
@@ -12,7 +12,16 @@ use std::collections::BTreeSet;
 use serde_json::Value as Json;
 
 use super::{History, Level, MixedKey, convert::convert};
-use crate::{calls, history::Status, numbers::make_numbers_exact};
+use crate::{
+    calls::{
+        history::{History as Calls, items},
+        transactions::{key_name, returned},
+        validation::{HistoryFault, check},
+    },
+    claim::Claim,
+    history::Status,
+    numbers::make_numbers_exact,
+};
 
 /// A text that is the same for equal values.
 fn text(value: &Json) -> String {
@@ -22,18 +31,17 @@ fn text(value: &Json) -> String {
 }
 
 /// The transactions of these calls.
-pub(crate) fn read(source: &calls::History) -> Result<History, calls::HistoryFault> {
-    calls::check(source)?;
+pub(crate) fn read(source: &Calls) -> Result<History, HistoryFault> {
+    check(source)?;
     let operations = source.operations.iter();
-    let steps = operations.flat_map(|operation| calls::items(&operation.action.asked));
+    let steps = operations.flat_map(|operation| items(&operation.action.asked));
     let written: BTreeSet<_> = steps.map(|step| text(&step["value"])).collect();
     let history = convert(source, |builder, _, operation| {
-        let steps = calls::items(&operation.action.asked);
+        let steps = items(&operation.action.asked);
         let is_written = |value: &Json| written.contains(&text(value));
-        let mut results =
-            calls::returned(steps, &operation.action.answered, is_written).into_iter();
+        let mut results = returned(steps, &operation.action.answered, is_written).into_iter();
         for step in steps {
-            let key = &calls::key_name(&step["key"]);
+            let key = &key_name(&step["key"]);
             match step["op"].as_str() {
                 Some("put") => builder.write(key, &text(&step["value"]))?,
                 Some("delete") => builder.write(key, "null")?,
@@ -51,6 +59,7 @@ pub(crate) fn read(source: &calls::History) -> Result<History, calls::HistoryFau
     let Ok(mut history) = history else {
         unreachable!("no key is a list");
     };
+    history.header.claim = Some(Claim::Linearizable);
     history.tables.claimed = Some(Level::STRICT_SERIALIZABLE);
     Ok(history)
 }
