@@ -102,6 +102,10 @@ class Fields(Project):
                 commands[field].add("merge-" + ("library" if "--library" in line else line.split()[0]))
         return commands
 
+    def test_transactions_count_strict_serializability(self):
+        (store,) = self.report("check --store raft:2pc --seed 1 --runs 2")["stores"]
+        self.assertGreater(store["exercised"]["strict serializability"], 0)
+
     def test_every_field_remains_with_its_type(self):
         fields = self.fields()
         rows = [line.split("\t") for line in (HERE / "reports/fields.tsv").read_text().splitlines()]

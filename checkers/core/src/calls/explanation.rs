@@ -43,6 +43,7 @@ impl Object for Action {
         Invariant::StableOffsets,
         Invariant::CompletePolls,
         Invariant::CommittedOffsets,
+        Invariant::StrictSerializability,
     ];
 
     fn has_keys(history: &History) -> bool {
