@@ -20,6 +20,7 @@ const NARROW: &str = r#"{
     "network": {"seed": 1, "client_latency": {"constant": {"ns": 100000}}, "node_latency": {"constant": {"ns": 100000}}},
     "clients": [[{"think_ns": 0, "node": 0, "key": 0, "act": {"call": "broadcast", "value": 0}}]],
     "faults": [{"what": {"partition": {"shape": "single-node", "cut": [[0, 1]]}}, "begin_ns": 50000, "end_ns": 150000}],
+    "setup": {"machine": {"revision": 5, "date": "2023-11-14T22:13:20Z", "instant_work": true}},
     "violated": "no lost update"
 }"#;
 
