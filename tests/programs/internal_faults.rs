@@ -83,7 +83,8 @@ fn a_disk_fault_is_shrunk_saved_and_replayed() {
         "swallows",
         "--faults disk-error,corruption --verbose",
     );
-    said.expect(1, &["disk-error, dialect lin-kv: the finding has it"]);
+    let said = said.expect(1, &["disk-error, dialect lin-kv: the finding has it"]);
+    assert!(!said.stdout.contains("had a disk error\n"), "{said:?}");
     let mut plan: Json = serde_json::from_slice(&fs::read(folder.join(PLAN)).unwrap()).unwrap();
     assert_eq!(plan["faults"].as_array().unwrap().len(), 1, "{plan}");
     let history = fs::read_to_string(folder.join(PLAN).with_file_name("history.jsonl")).unwrap();

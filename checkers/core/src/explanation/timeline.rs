@@ -168,10 +168,7 @@ pub(crate) fn last_moments<A: Object>(history: &History<A>, most: usize) -> Vec<
     let first = shown.first().filter(|_| skipped > 0);
     let first = first.map_or(0, |op| history.operations[op.at()].invoked);
     // A cluster that has not recovered may fail long after its last fault.
-    let faults = history
-        .faults
-        .iter()
-        .filter(|fault| fault.messages > 0 || is_relevant_restart(fault));
+    let faults = history.faults.iter().filter(|fault| is_step(fault));
     let begin = faults
         .map(|fault| fault.began)
         .max()
@@ -183,6 +180,15 @@ pub(crate) fn last_moments<A: Object>(history: &History<A>, most: usize) -> Vec<
         &mut moments,
     );
     moments
+}
+
+/// Whether a fault can be a step of a proof. A report takes those inside a node from the trace, which says what they did.
+fn is_step(fault: &Fault) -> bool {
+    let is_inside = matches!(
+        fault.kind,
+        FaultKind::DiskError(_) | FaultKind::Corruption(_) | FaultKind::Action(_)
+    );
+    !is_inside && (fault.messages > 0 || is_relevant_restart(fault))
 }
 
 /// Whether a node may have forgotten something. A power loss takes a program's memory, even if its files were synced.
@@ -204,7 +210,7 @@ fn add_faults<A: Object>(
         .collect();
     let mut faults: Vec<(TimeNs, usize, String)> = (0..)
         .zip(&history.faults)
-        .filter(|(_, fault)| fault.messages > 0 || is_relevant_restart(fault))
+        .filter(|(_, fault)| is_step(fault))
         .filter_map(|(at, fault)| {
             let within = Within {
                 fault,
