@@ -21,7 +21,8 @@ spec:
             - |
               results=/shards/$JOB_COMPLETION_INDEX
               mkdir -p $results
-              exec sibcheck fuzz --profile sibcheck.toml --for 30m --shard auto/20 --results $results --format json --output $results/report.json
+              exec sibcheck fuzz --profile sibcheck.toml --for 30m --shard auto/20 \
+                --results $results --format json --output $results/report.json
           volumeMounts:
             - name: shards
               mountPath: /shards
