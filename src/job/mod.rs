@@ -7,12 +7,13 @@ mod command;
 pub(crate) use command::{Selector, flag};
 
 use std::{
+    io,
     ops::Range,
     path::{Path, PathBuf},
     time::Duration,
 };
 
-use sibcheck_base::random::mixed;
+use sibcheck_base::{outside, random::mixed};
 use sibcheck_campaign::Limits;
 use sibcheck_reports::exit::Failure;
 use sibcheck_search::{Mode, Policy, Shard, pool::processors};
@@ -25,6 +26,14 @@ pub(crate) const RESULTS_FOLDER: &str = "sibcheck-results";
 
 /// The distance between the first seeds of two dialects.
 const SEEDS_PER_DIALECT: u64 = 1_000_000_000;
+
+/// The failure to write into the results folder.
+pub(crate) fn unwritable(results: &Path, error: &io::Error) -> Failure {
+    let results = outside::path(results);
+    Failure::machine(format!(
+        "failed to write into {results}: {error}; name another folder with --results"
+    ))
+}
 
 /// All that was asked for. Each field has the meaning of the flag of its name.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -18,7 +18,7 @@ use crate::corpus::{
 };
 
 use crate::{
-    job::RESULTS_FOLDER,
+    job::{RESULTS_FOLDER, unwritable},
     observer::{SavedRun, SavedRuns},
     subjects::kept::{ORIGINAL_PLAN_FILE, PLAN_FILE},
 };
@@ -35,14 +35,6 @@ pub(crate) const HISTORY_FILE: &str = "history.jsonl";
 /// Refuses a folder for results that no file can be written to.
 pub(crate) fn can_save(results: &Path) -> Result<(), Failure> {
     files::can_hold_files(results).map_err(|error| unwritable(results, &error))
-}
-
-/// The failure to write into the results folder.
-pub(crate) fn unwritable(results: &Path, error: &io::Error) -> Failure {
-    let results = outside::path(results);
-    Failure::machine(format!(
-        "failed to write into {results}: {error}; name another folder with --results"
-    ))
 }
 
 /// Saves a finding in the results folder and returns its own folder, or a message if that fails.

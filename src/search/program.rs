@@ -14,7 +14,7 @@ use super::{
     kept::{cases_in, not_taken},
 };
 use crate::{
-    results::unwritable,
+    job::unwritable,
     settings::{NamedDialect, Prepared, Probes},
     subjects::program::{self, Selected},
 };
