@@ -342,6 +342,9 @@ impl Check {
             let is_of_logs = observed.is_violation() && !observed.judged.violates(None);
             text = format!("{breach}\n{}", if is_of_logs { "" } else { &text });
         }
+        for cause in reports::timeline::causes(&*observed.judged.told, &observed.trace) {
+            text = format!("{text}  cause       {cause}\n");
+        }
         plan.violated = observed.judged.gravest().map(InvariantName);
         let json = plan_text(&plan);
         let saved = self
