@@ -109,6 +109,17 @@ fn a_power_loss_that_cannot_be_tracked_is_no_pass() {
 }
 
 #[test]
+fn an_inferred_power_loss_that_cannot_be_tracked_is_no_pass() {
+    let Some(folder) = &project("inferred") else {
+        return;
+    };
+    let check = format!("sibcheck check {SHORT} --jobs 1 --bin 'python3 node.py syncs hoards'");
+    run(folder, &check).expect(0, &["power-loss"]);
+    run(folder, &format!("ulimit -n 100; {check}"))
+        .expect(3, &["Too many open files", "ulimit -n"]);
+}
+
+#[test]
 fn a_log_that_may_lack_lines_is_no_pass() {
     let Some(folder) = &project("logs") else {
         return;

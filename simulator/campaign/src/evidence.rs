@@ -52,7 +52,6 @@ impl<'a> Evidence<'a> {
         };
         let mut gaps = self.coverage.gaps();
         gaps.retain(|gap| match gap {
-            Gap::Shortfall(shortfall) => !are_optional(shortfall.fault().as_slice()),
             Gap::Faults(_, faults) => !are_optional(faults),
             Gap::Level(name) => {
                 let mut levels = self.coverage.levels.iter();
