@@ -105,7 +105,7 @@ fn what_must_not_be_there_is_not_there() {
     let forbidden = [
         ("checkers/src", &["rand", "std::fs", "std::net"][..]),
         ("checkers/core/src", &["rand", "std::fs", "std::net"]),
-        ("stores/clocks/src", &["std::fs", "std::time"]),
+        ("clocks/src", &["std::fs", "std::time"]),
         ("stores/src", &["std::fs", "std::time", "std::io"]),
         (
             "simulator/src/simulation",
@@ -152,9 +152,9 @@ const CRATES: [(&str, &[&str]); 18] = [
     ("checkers/core", &["base"]),
     ("checkers", &["checkers/core"]),
     ("oracles", &["checkers/core"]),
-    ("stores/clocks", &["base"]),
-    ("libraries", &["search", "stores/clocks"]),
-    ("stores", &["stores/clocks"]),
+    ("clocks", &["base"]),
+    ("libraries", &["search", "clocks"]),
+    ("stores", &["clocks"]),
     ("simulator", &["checkers/core", "stores"]),
     ("simulator/built-in", &["simulator"]),
     ("simulator/campaign", &["search", "simulator/built-in"]),

@@ -26,7 +26,7 @@ mod json;
 #[cfg(any(test, feature = "laws"))]
 pub mod laws;
 #[cfg(test)]
-#[path = "../../../tests/support/property_tests.rs"]
+#[path = "../../tests/support/property_tests.rs"]
 mod property_tests;
 mod vector;
 
