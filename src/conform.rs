@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use sibcheck_base::temporary::Temporary;
 use sibcheck_campaign::{Purpose, RunError, WantedFaults};
+use sibcheck_engine::Policy;
 use sibcheck_programs::{
     driver::{FailureKind, Program, converse},
     program_under_test::ProgramUnderTest,
@@ -12,7 +13,6 @@ use sibcheck_reports::{
     conform::{CaseResult, Conformed, Ran, Report},
     exit::{Exit, Failure},
 };
-use sibcheck_search::Policy;
 use sibcheck_simulator::{
     plans::{Kinds, Shape, Step, demands},
     protocol::Case,

@@ -7,7 +7,7 @@ use std::{
 };
 
 use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
-use sibcheck_search::{
+use sibcheck_engine::{
     Engine, KeptCase, StopRule,
     rust_test::{Folders, RUNS, SEED, given, is_outdated, list, read_case, unreadable},
 };

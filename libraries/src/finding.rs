@@ -5,7 +5,7 @@ use std::{fmt, time::Duration};
 use serde_json::Value as Json;
 use sibcheck_base::outside::{Outside, OutsideLines};
 
-use sibcheck_search::{FailureClass, Identity};
+use sibcheck_engine::{FailureClass, Identity};
 
 use crate::{
     assertion::{Mismatch, Test, check_distinct, normalize},
@@ -164,7 +164,7 @@ pub enum Replay {
     Failed(Box<Finding>),
 }
 
-impl From<Replay> for sibcheck_search::Replay<Finding> {
+impl From<Replay> for sibcheck_engine::Replay<Finding> {
     fn from(replay: Replay) -> Self {
         match replay {
             Replay::Passed => Self::Passed,

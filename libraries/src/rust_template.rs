@@ -1,6 +1,6 @@
 //! Writes a Rust test with an adapter to fill in, and a fuzz target for the same adapter.
 
-use sibcheck_search::rust_test::KEPT_FOLDER;
+use sibcheck_engine::rust_test::KEPT_FOLDER;
 
 use crate::contract::Model;
 

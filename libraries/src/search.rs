@@ -7,7 +7,7 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use sibcheck_search::{
+use sibcheck_engine::{
     Progress, ShouldStop,
     pool::{self, Schedule},
 };

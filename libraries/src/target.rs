@@ -7,7 +7,7 @@ use std::{
 };
 
 use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_search::{Identity, KeptCase, Progress, Replay, ShouldStop, StopRule, Target};
+use sibcheck_engine::{Identity, KeptCase, Progress, Replay, ShouldStop, StopRule, Target};
 
 use crate::{
     finding::{Finding, replay},

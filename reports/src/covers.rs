@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use sibcheck_base::outside::Outside;
 use sibcheck_campaign::{Breach, had_no_effect, logs::PatternCount};
-use sibcheck_search::{KeptResult, KeptState};
+use sibcheck_engine::{KeptResult, KeptState};
 use sibcheck_simulator::{facts::Fact, runner::Shortfall, simulation::FaultName};
 
 use crate::{

@@ -11,7 +11,7 @@ use std::{
 
 use sibcheck_base::interrupt::EndSignal;
 use sibcheck_checkers::Outcome;
-use sibcheck_search::KeptState;
+use sibcheck_engine::KeptState;
 
 /// How a command ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
-use sibcheck_search::Mode;
+use sibcheck_engine::Mode;
 
 use crate::json::objects::Job;
 

@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 use sibcheck_base::{outside, sorting::Order};
 use sibcheck_campaign::{Shard, Tally, add_counts};
 
-use sibcheck_search::{Account, Work};
+use sibcheck_engine::{Account, Work};
 
 use crate::{
     exit::Exit,

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use serde::Deserialize;
 use serde_json::Value as Json;
 use sibcheck_base::outside;
-use sibcheck_search::Mode;
+use sibcheck_engine::Mode;
 
 use crate::json::objects::Job;
 

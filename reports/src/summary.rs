@@ -4,7 +4,7 @@ use crate::words::{count, thousands, uncoloured};
 use sibcheck_base::outside::{Outside, OutsideLines, path};
 use sibcheck_checkers::{AnyJudged, Object, Outcome, by_claim::ByClaim};
 
-use sibcheck_search::KeptState;
+use sibcheck_engine::KeptState;
 
 use crate::exit::Exit;
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Command, builder::Resettable};
-use sibcheck_search::Mode;
+use sibcheck_engine::Mode;
 
 use super::{
     Exit, Failure,

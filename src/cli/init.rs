@@ -8,8 +8,8 @@ use sibcheck_base::{
     temporary::Temporary,
 };
 
+use sibcheck_engine::Policy;
 use sibcheck_libraries::Model;
-use sibcheck_search::Policy;
 use sibcheck_simulator::plans::Time;
 
 use super::{Exit, Failure, output, profile_flags::ProfileFlags, terminal::Terminal};

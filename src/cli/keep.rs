@@ -16,7 +16,7 @@ use sibcheck_campaign::{
     kept::{NODE_FAILURE, Reliability},
     logs::anomaly_of,
 };
-use sibcheck_search::KeptCase;
+use sibcheck_engine::KeptCase;
 use sibcheck_simulator::plans::Plan;
 
 use super::{

@@ -10,9 +10,9 @@ use clap::Args;
 use sibcheck_base::{outside, temporary::Temporary};
 use sibcheck_campaign::Shard;
 use sibcheck_checkers::Outcome;
+use sibcheck_engine::{KeptCase, pool};
 use sibcheck_programs::driver::NodeNames;
 use sibcheck_reports::{Replayed, ReportContent, words::count};
-use sibcheck_search::{KeptCase, pool};
 
 use super::{
     Exit, Failure,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_search::Progress;
+use sibcheck_engine::Progress;
 
 use super::output;
 

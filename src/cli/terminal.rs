@@ -9,9 +9,9 @@ use std::{
 
 use sibcheck_base::{interrupt::Interrupt, registry::lock};
 use sibcheck_campaign::OnRun;
+use sibcheck_engine::Progress;
 use sibcheck_programs::program_under_test::Logging;
 use sibcheck_reports::words::count;
-use sibcheck_search::Progress;
 
 use super::{
     Failure, output,

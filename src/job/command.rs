@@ -6,7 +6,7 @@ use std::{
 };
 
 use sibcheck_campaign::WantedFaults;
-use sibcheck_search::{
+use sibcheck_engine::{
     Mode,
     rust_test::{RUNS, SEED, test_name},
 };

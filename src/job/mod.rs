@@ -15,8 +15,8 @@ use std::{
 
 use sibcheck_base::{outside, random::mixed};
 use sibcheck_campaign::Limits;
+use sibcheck_engine::{Mode, Policy, Shard, pool::processors};
 use sibcheck_reports::exit::Failure;
-use sibcheck_search::{Mode, Policy, Shard, pool::processors};
 
 #[cfg(feature = "programs")]
 use crate::settings::{NamedDialect, Options};

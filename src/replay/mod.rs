@@ -18,6 +18,7 @@ use sibcheck_campaign::{
     kept::{self, KeptFailure, KeptPlan},
 };
 use sibcheck_checkers::Outcome;
+use sibcheck_engine::{KeptCase, KeptState, Replay};
 use sibcheck_libraries::Finding;
 use sibcheck_programs::program_under_test::ProgramUnderTest;
 use sibcheck_reports::{
@@ -25,7 +26,6 @@ use sibcheck_reports::{
     cases::{Judged, Kind},
     exit::{Exit, Failure},
 };
-use sibcheck_search::{KeptCase, KeptState, Replay};
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
     plans::{Plan, Time},

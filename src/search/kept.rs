@@ -8,8 +8,8 @@ use sibcheck_campaign::{
     kept::{Declared, KeptFailure, KeptPlan},
 };
 use sibcheck_checkers::history::Status;
+use sibcheck_engine::{KeptCase, Mode, Replay};
 use sibcheck_reports::exit::Failure;
-use sibcheck_search::{KeptCase, Mode, Replay};
 use sibcheck_simulator::plans::Shape;
 
 use super::Session;
@@ -56,13 +56,13 @@ pub(super) fn declared(job: &Job, shape: &Shape) -> Declared {
 #[cfg(feature = "programs")]
 pub(super) fn not_taken(
     cases: &[KeptCase],
-    results: &[sibcheck_search::KeptResult],
+    results: &[sibcheck_engine::KeptResult],
     what: &str,
-) -> Vec<sibcheck_search::KeptResult> {
+) -> Vec<sibcheck_engine::KeptResult> {
     let why = format!("not run, since it is not for {what}");
     let all = cases
         .iter()
-        .map(|case| case.result(sibcheck_search::KeptState::Inconclusive, why.clone()));
+        .map(|case| case.result(sibcheck_engine::KeptState::Inconclusive, why.clone()));
     all.filter(|case| results.iter().all(|result| result.path != case.path))
         .collect()
 }

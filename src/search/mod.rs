@@ -20,11 +20,11 @@ mod repeat;
 #[cfg(feature = "command-line")]
 pub(crate) mod stores;
 
+use sibcheck_engine::{Progress, Shard, StopRule, next_target};
 use sibcheck_reports::{
     Report,
     exit::{Exit, Failure},
 };
-use sibcheck_search::{Progress, Shard, StopRule, next_target};
 
 use crate::{job::Job, observer::Observer, subjects::AnySubject};
 use in_process::InProcessSearch;

@@ -7,11 +7,11 @@ use sibcheck_campaign::{
     Assumptions, Breach, CampaignState, FirstFailure, Origin, Search, Subject, kept,
     schedule::{Request, Sizes},
 };
-use sibcheck_reports::{Basis, Checked, exit::Failure, words::count};
-use sibcheck_search::{
+use sibcheck_engine::{
     Account, Engine, FailureClass, Identity, KeptCase, Progress, Replay, Shard, ShouldStop,
     StopRule, Target,
 };
+use sibcheck_reports::{Basis, Checked, exit::Failure, words::count};
 use sibcheck_simulator::plans::{Guarantee, Shape};
 
 use super::{Session, kept::KeptPlans, pool_folder::PoolFolder};

@@ -2,9 +2,9 @@
 
 use sibcheck_base::{outside::Outside, sorting::Order, stopwatch::Stopwatch, temporary::Temporary};
 use sibcheck_checkers::Outcome;
+use sibcheck_engine::{KeptCase, Progress, Shard, StopRule, is_required};
 use sibcheck_programs::driver::ClusterStatus;
 use sibcheck_reports::{Checked, exit::Failure};
-use sibcheck_search::{KeptCase, Progress, Shard, StopRule, is_required};
 use sibcheck_simulator::plans::Guarantee;
 
 use super::{

@@ -11,6 +11,7 @@ use sibcheck_campaign::{
     schedule::{Request, Sizes},
 };
 use sibcheck_checkers::Claim;
+use sibcheck_engine::{Inference, Policy};
 use sibcheck_programs::{
     driver::{Inconclusive, NodeNames, ProbeDeaths, Prober, Program, Undetected, Vocabulary},
     program_under_test::{
@@ -18,7 +19,6 @@ use sibcheck_programs::{
         settle_time,
     },
 };
-use sibcheck_search::{Inference, Policy};
 use sibcheck_simulator::{
     plans::{Shape, Time},
     workloads::{Dialect, WorkloadName},

@@ -5,7 +5,7 @@ use sibcheck_campaign::{
     Assumptions, FaultLevel, WantedFaults, add_disk_levels, fault_levels, single_level,
 };
 use sibcheck_checkers::Claim;
-use sibcheck_search::Policy;
+use sibcheck_engine::Policy;
 use sibcheck_simulator::{
     plans::{Guarantee, Shape},
     simulation::FaultName,

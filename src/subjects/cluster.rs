@@ -9,7 +9,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use sibcheck_search::rust_test::SEED;
+use sibcheck_engine::rust_test::SEED;
 
 /// The nodes of a Rust test.
 #[derive(Clone, Debug)]

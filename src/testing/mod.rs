@@ -60,8 +60,8 @@ use sibcheck_checkers::{
     AnyJudged,
     verify::{self, Claimed},
 };
+use sibcheck_engine::rust_test::{Folders, test_name};
 use sibcheck_reports::{self as reports, page, words::uncoloured};
-use sibcheck_search::rust_test::{Folders, test_name};
 use sibcheck_simulator::{
     nodes::Serves,
     plans::{InvariantName, LogRule, Plan, Shape},

@@ -3,7 +3,7 @@
 use std::{path::PathBuf, sync::Mutex, time::Duration};
 
 use sibcheck_base::registry::lock;
-use sibcheck_search::{
+use sibcheck_engine::{
     Mode,
     rust_test::{RUNS, SEED, given, is_outdated, list},
 };

@@ -10,7 +10,7 @@ use sibcheck_campaign::{
     schedule::Request, single_level,
 };
 use sibcheck_checkers::{History, history::Action};
-use sibcheck_search::StopRule;
+use sibcheck_engine::StopRule;
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
     plans::{Plan, Shape, Shrunk},

@@ -10,8 +10,8 @@ use std::{
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use sibcheck_base::names::as_text;
+use sibcheck_engine::{KeptResult, Mode, Shard, Work};
 use sibcheck_libraries::{Event, Statistics};
-use sibcheck_search::{KeptResult, Mode, Shard, Work};
 
 use crate::{Row, basis::Condition};
 

@@ -6,7 +6,7 @@ use sibcheck_base::{
     sorting::Order,
 };
 use sibcheck_checkers::{Outcome, import::Remark};
-use sibcheck_search::KeptState;
+use sibcheck_engine::KeptState;
 
 use super::{Part, check, document, library, proof, text, title};
 use crate::{

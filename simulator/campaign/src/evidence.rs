@@ -1,7 +1,7 @@
 //! Decides the outcome of a campaign, for reports and Rust tests alike.
 
 use sibcheck_checkers_core::Outcome;
-use sibcheck_search::FailureClass;
+use sibcheck_engine::FailureClass;
 use sibcheck_simulator::{facts::Fact, simulation::FaultName};
 
 use crate::{Coverage, Gap, Limits};

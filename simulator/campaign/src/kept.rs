@@ -7,7 +7,7 @@ use sibcheck_checkers_core::{
     AnyJudged, Claim, Outcome,
     history::{Fault, FaultKind, Status},
 };
-use sibcheck_search::{FailureClass, Identity, Replay, pool};
+use sibcheck_engine::{FailureClass, Identity, Replay, pool};
 use sibcheck_simulator::{
     plans::{Plan, Shape, Time, neighbours},
     runner::Shortfall,

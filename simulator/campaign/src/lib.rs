@@ -41,7 +41,7 @@ pub use levels::{FaultLevel, WantedFaults, fault_levels, had_no_effect, single_l
 pub use reproduce::{Repeats, Reproduction, reproduce_and_shrink};
 pub use search::{OnRun, Origin, Search};
 pub use shrink_limit::{MAX_SHRINK_TIME, ShrinkLimit};
-pub use sibcheck_search::{NoShard, Shard};
+pub use sibcheck_engine::{NoShard, Shard};
 pub use situations::Situations;
 pub use subject::{FirstFailure, Observed, Purpose, Subject, Traits};
 pub use tally::{Answers, FaultCount, Tally, add_counts};

@@ -8,9 +8,9 @@ use sibcheck_base::{
     outside,
     stopwatch::Stopwatch,
 };
+use sibcheck_engine::{Mode, Shard};
 use sibcheck_programs::program_under_test::Logging;
 use sibcheck_reports::{Report, ReportContent, page};
-use sibcheck_search::{Mode, Shard};
 
 use super::{
     Exit, Failure, command_line::CommandLine, format::GivenFormat, output, selection::Subjects,

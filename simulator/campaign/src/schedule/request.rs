@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use sibcheck_search::{Policy, Shard};
+use sibcheck_engine::{Policy, Shard};
 use sibcheck_simulator::{
     plans::{Plan, STRATA, Shape, Time},
     simulation::{Fault, FaultName, Outage},

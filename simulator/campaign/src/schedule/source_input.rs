@@ -1,7 +1,7 @@
 //! What a source gets in order to make its plans.
 
 use sibcheck_base::random::mixed;
-use sibcheck_search::Policy;
+use sibcheck_engine::Policy;
 use sibcheck_simulator::{
     plans::{Plan, Shape},
     simulation::{FaultName, Purpose, Random},

@@ -8,7 +8,7 @@ mod trial;
 use std::time::Duration;
 
 use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_search::{Policy, Progress, Shard, StopRule, pool};
+use sibcheck_engine::{Policy, Progress, Shard, StopRule, pool};
 use sibcheck_simulator::plans::{Plan, Shape, Time};
 
 use crate::{
