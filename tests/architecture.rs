@@ -160,8 +160,8 @@ const CRATES: [(&str, &[&str]); 18] = [
     ("simulator/campaign", &["engine", "simulator/built-in"]),
     ("server", &["simulator"]),
     ("crates/ptrace", &[]),
-    ("programs/process", &["base", "crates/ptrace"]),
-    ("programs", &["programs/process", "simulator/campaign"]),
+    ("crates/process", &["base", "crates/ptrace"]),
+    ("programs", &["crates/process", "simulator/campaign"]),
     ("reports", &["checkers", "libraries", "programs"]),
     ("demo", &["reports"]),
     (".", &["oracles", "demo", "server"]),
@@ -521,7 +521,7 @@ const LONG: [(&str, &str); 5] = [
         "one state: time, network and faults of a run",
     ),
     (
-        "programs/process/src/idle.rs",
+        "crates/process/src/idle.rs",
         "the proof that a program is idle, with its tests",
     ),
     (
