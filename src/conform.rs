@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use sibcheck_base::temporary::Temporary;
 use sibcheck_campaign::{Purpose, RunError, WantedFaults};
-use sibcheck_engine::Policy;
-use sibcheck_programs::{
+use sibcheck_driver::{
     driver::{FailureKind, Program, converse},
     program_under_test::ProgramUnderTest,
 };
+use sibcheck_engine::Policy;
 use sibcheck_reports::{
     conform::{CaseResult, Conformed, Ran, Report},
     exit::{Exit, Failure},

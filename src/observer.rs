@@ -4,9 +4,9 @@ use std::{any::Any, path::PathBuf, time::Duration};
 
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{Observed, OnRun, Subject};
-use sibcheck_engine::Progress;
 #[cfg(feature = "programs")]
-use sibcheck_programs::program_under_test::Logging;
+use sibcheck_driver::program_under_test::Logging;
+use sibcheck_engine::Progress;
 use sibcheck_simulator::plans::{Guarantee, Plan};
 
 /// The terminal, or a Rust test. By default it shows nothing.

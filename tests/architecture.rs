@@ -161,8 +161,8 @@ const CRATES: [(&str, &[&str]); 18] = [
     ("server", &["simulator"]),
     ("crates/ptrace", &[]),
     ("crates/process", &["base", "crates/ptrace"]),
-    ("programs", &["crates/process", "crates/campaign"]),
-    ("reports", &["checkers", "libraries", "programs"]),
+    ("crates/driver", &["crates/process", "crates/campaign"]),
+    ("reports", &["checkers", "libraries", "crates/driver"]),
     ("demo", &["reports"]),
     (".", &["oracles", "demo", "server"]),
 ];
@@ -235,7 +235,7 @@ const LAYERS: [(&str, &[&str]); 3] = [
         ],
     ),
     (
-        "programs/src",
+        "crates/driver/src",
         &["services", "log_checker", "driver", "program_under_test"],
     ),
     (

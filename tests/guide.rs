@@ -12,7 +12,7 @@ use std::{
     process::{Command, Output},
 };
 
-use sibcheck_programs::driver::Deviation;
+use sibcheck_driver::driver::Deviation;
 use sibcheck_simulator::simulation::FaultName;
 
 fn root() -> &'static Path {

@@ -10,7 +10,7 @@ use std::{
 };
 
 use sibcheck_campaign::Purpose;
-use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
+use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_simulator::{
     plans::{Machine, Plan},
     simulation::{Fault, FaultKind, Nanos},

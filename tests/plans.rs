@@ -65,7 +65,7 @@ fn plans_of_version_1_for_stores_run_as_they_did() {
 fn plans_of_version_1_for_programs_run_as_they_did() {
     use sibcheck_campaign::Purpose;
     use sibcheck_checkers::history::Action;
-    use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
+    use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 
     if std::process::Command::new("python3")
         .arg("--version")

@@ -11,11 +11,11 @@ use sibcheck_campaign::{
 use sibcheck_checkers::{
     Claim, Invariant, Object, Outcome, Promise, history::Fault, transactions::Level,
 };
+#[cfg(feature = "programs")]
+use sibcheck_driver::driver::{Deviation, UnknownRequest, UnsupportedKind};
 use sibcheck_engine::{FailureClass, KeptResult, KeptState, Work};
 #[cfg(feature = "programs")]
 use sibcheck_process::Leaks;
-#[cfg(feature = "programs")]
-use sibcheck_programs::driver::{Deviation, UnknownRequest, UnsupportedKind};
 use sibcheck_simulator::{
     plans::{Shape, Shrunk, Time},
     simulation::FaultName,

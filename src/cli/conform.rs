@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use sibcheck_base::{files, outside};
-use sibcheck_programs::driver::NodeNames;
+use sibcheck_driver::driver::NodeNames;
 use sibcheck_reports::ReportContent;
 use sibcheck_simulator::{protocol::Case, workloads::Dialect};
 

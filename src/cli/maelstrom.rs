@@ -14,7 +14,7 @@ use sibcheck_base::{
 };
 use sibcheck_campaign::Tally;
 use sibcheck_checkers::transactions::Level;
-use sibcheck_programs::program_under_test::Logging;
+use sibcheck_driver::program_under_test::Logging;
 use sibcheck_simulator::{simulation::Distribution, workloads::Topology};
 
 use super::{

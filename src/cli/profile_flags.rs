@@ -3,7 +3,7 @@
 use std::{num::NonZeroU32, time::Duration};
 
 use clap::{Args, ValueHint};
-use sibcheck_programs::driver::NodeNames;
+use sibcheck_driver::driver::NodeNames;
 use sibcheck_simulator::{
     plans::{Kinds, LocalhostPorts, LogPattern, LogRule, NetworkKind, Variables},
     workloads::calls::MAX_TXN_LENGTH,

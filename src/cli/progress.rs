@@ -12,7 +12,7 @@ use sibcheck_base::{
     registry::{Registry, lock},
     stopwatch::Stopwatch,
 };
-use sibcheck_programs::driver::ClusterStatus;
+use sibcheck_driver::driver::ClusterStatus;
 use sibcheck_reports::words::count;
 
 use super::output;

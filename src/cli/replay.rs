@@ -10,8 +10,8 @@ use clap::Args;
 use sibcheck_base::{outside, temporary::Temporary};
 use sibcheck_campaign::Shard;
 use sibcheck_checkers::Outcome;
+use sibcheck_driver::driver::NodeNames;
 use sibcheck_engine::{KeptCase, pool};
-use sibcheck_programs::driver::NodeNames;
 use sibcheck_reports::{Replayed, ReportContent, words::count};
 
 use super::{

@@ -9,8 +9,8 @@ use std::{
 
 use sibcheck_base::{interrupt::Interrupt, registry::lock};
 use sibcheck_campaign::OnRun;
+use sibcheck_driver::program_under_test::Logging;
 use sibcheck_engine::Progress;
-use sibcheck_programs::program_under_test::Logging;
 use sibcheck_reports::words::count;
 
 use super::{

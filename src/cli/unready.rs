@@ -7,7 +7,7 @@ use std::{
 };
 
 use sibcheck_base::outside::{self, Outside};
-use sibcheck_programs::driver::{ClusterStatus, StartingNode};
+use sibcheck_driver::driver::{ClusterStatus, StartingNode};
 
 use crate::results::write_folder;
 

@@ -4,7 +4,7 @@ use std::{fmt, path::Path, str::FromStr, sync::LazyLock, time::Duration};
 
 use sibcheck_base::{files, outside::Outside, sorting::Order, time::nanos};
 use sibcheck_campaign::WantedFaults;
-use sibcheck_programs::driver::PERIODS;
+use sibcheck_driver::driver::PERIODS;
 use sibcheck_simulator::{
     plans::Time,
     simulation::{FaultName, Nanos},

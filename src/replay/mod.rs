@@ -18,9 +18,9 @@ use sibcheck_campaign::{
     kept::{self, KeptFailure, KeptPlan},
 };
 use sibcheck_checkers::Outcome;
+use sibcheck_driver::program_under_test::ProgramUnderTest;
 use sibcheck_engine::{KeptCase, KeptState, Replay};
 use sibcheck_libraries::Finding;
-use sibcheck_programs::program_under_test::ProgramUnderTest;
 use sibcheck_reports::{
     ReplayedRun,
     cases::{Judged, Kind},

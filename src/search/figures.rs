@@ -2,7 +2,7 @@
 
 use sibcheck_campaign::{CampaignState, Search};
 use sibcheck_checkers::Claim;
-use sibcheck_programs::program_under_test::Experiment;
+use sibcheck_driver::program_under_test::Experiment;
 use sibcheck_reports::{Checked, NO_VIRTUAL_TIME, Oddity, ProgramFigures, RowState, words::count};
 use sibcheck_simulator::{facts, plans::Time, simulation::FaultName, workloads::Dialect};
 

@@ -2,8 +2,8 @@
 
 use sibcheck_base::{outside::Outside, sorting::Order, stopwatch::Stopwatch, temporary::Temporary};
 use sibcheck_checkers::Outcome;
+use sibcheck_driver::driver::ClusterStatus;
 use sibcheck_engine::{KeptCase, Progress, Shard, StopRule, is_required};
-use sibcheck_programs::driver::ClusterStatus;
 use sibcheck_reports::{Checked, exit::Failure};
 use sibcheck_simulator::plans::Guarantee;
 

@@ -2,8 +2,8 @@
 
 use sibcheck_base::fault_name::FaultName;
 use sibcheck_campaign::{Search, Subject as _, WantedFaults, schedule::Sizes};
+use sibcheck_driver::driver::NodeNames;
 use sibcheck_engine::Shard;
-use sibcheck_programs::driver::NodeNames;
 use sibcheck_reports::{Checked, Report};
 use sibcheck_simulator::{
     plans::{Date, Guarantee, Shape, Time},

@@ -10,7 +10,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use sibcheck_programs::driver::NodeNames;
+use sibcheck_driver::driver::NodeNames;
 
 use super::{
     Claimed, SettingsError,

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, rc::Rc};
 
 use sibcheck_campaign::schedule::{Request, SMALL_RUN};
-use sibcheck_programs::{
+use sibcheck_driver::{
     driver::{ProbeDeaths, Program, Vocabulary},
     program_under_test::{Logging, ProgramUnderTest, pace_clients},
 };

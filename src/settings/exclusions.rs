@@ -1,7 +1,7 @@
 //! Why the plans of a search leave something out. The report adds what became of the rest.
 
 use sibcheck_campaign::Subject as _;
-use sibcheck_programs::{driver::Inconclusive, program_under_test::Experiment};
+use sibcheck_driver::{driver::Inconclusive, program_under_test::Experiment};
 use sibcheck_reports::{
     Aspect, Row,
     RowState::{self, DoesNotApply, NotPromised, NotRequested, NotTested},

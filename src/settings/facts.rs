@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use sibcheck_programs::{driver::Inconclusive, program_under_test::Experiment};
+use sibcheck_driver::{driver::Inconclusive, program_under_test::Experiment};
 
 use super::options::Options;
 

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, num::NonZeroU32, path::PathBuf, time::Duration};
 
 use sibcheck_campaign::WantedFaults;
-use sibcheck_programs::driver::{NodeNames, Program};
+use sibcheck_driver::driver::{NodeNames, Program};
 use sibcheck_simulator::{
     plans::{
         Conditions, Date, Kinds, LocalhostPorts, LogPattern, Machine, NetworkKind, Schedule, Shape,

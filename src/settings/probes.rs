@@ -11,14 +11,14 @@ use sibcheck_campaign::{
     schedule::{Request, Sizes},
 };
 use sibcheck_checkers::Claim;
-use sibcheck_engine::{Inference, Policy};
-use sibcheck_programs::{
+use sibcheck_driver::{
     driver::{Inconclusive, NodeNames, ProbeDeaths, Prober, Program, Undetected, Vocabulary},
     program_under_test::{
         Experiment, LogChecks, Logging, ProgramUnderTest, may_follow_leader, settle_real_time,
         settle_time,
     },
 };
+use sibcheck_engine::{Inference, Policy};
 use sibcheck_simulator::{
     plans::{Shape, Time},
     workloads::{Dialect, WorkloadName},

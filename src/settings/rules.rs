@@ -4,8 +4,8 @@
 //! A probe that times out or whose node fails is no evidence. An inferred fault that affects no run only
 //! causes a warning, whereas a declared one makes the check inconclusive.
 
+use sibcheck_driver::program_under_test::Experiment;
 use sibcheck_engine::Inference::{self, Cheap, Full, Neutral};
-use sibcheck_programs::program_under_test::Experiment;
 use sibcheck_simulator::{
     plans::{
         Guarantee::{self, Quorum, Recovery, ReplacedDisks, Survives},

@@ -8,7 +8,7 @@ use std::{
 use sibcheck_base::{files, outside};
 use sibcheck_campaign::kept::KeptPlan;
 use sibcheck_checkers::Claim;
-use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
+use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_reports::exit::Failure;
 use sibcheck_simulator::plans::{Guarantee, Plan, Time};
 

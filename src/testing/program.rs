@@ -2,7 +2,7 @@
 
 use sibcheck_base::temporary::Temporary;
 use sibcheck_campaign::WantedFaults;
-use sibcheck_programs::{
+use sibcheck_driver::{
     driver::{Program, why_no_virtual_time},
     program_under_test::ProgramUnderTest,
 };

@@ -3,7 +3,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 use sibcheck::testing::Dialect;
-use sibcheck_programs::{
+use sibcheck_driver::{
     driver::{Inconclusive, Program},
     program_under_test::{Experiment, ProgramUnderTest},
 };

@@ -16,7 +16,7 @@ use std::{
 use sibcheck::workloads::Dialect;
 use sibcheck_campaign::Purpose;
 use sibcheck_checkers::Outcome;
-use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
+use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_simulator::{
     plans::{SeededChoices, Shape, Time, generate},
     simulation::{FaultName, Nanos},

@@ -11,7 +11,7 @@ use sibcheck_campaign::{
     CampaignState, FirstFailure, Search, WantedFaults, fault_levels, reproduce_and_shrink,
 };
 use sibcheck_checkers::Outcome;
-use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
+use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_simulator::{plans::Shape, simulation::FaultName};
 
 use crate::support::{self, have, runs::until_failure};

@@ -12,7 +12,7 @@ use sibcheck::workloads::{
 };
 use sibcheck_campaign::{CheckedRun, Purpose};
 use sibcheck_checkers::Outcome;
-use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
+use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_simulator::{
     plans::{Kinds, Plan, STRATA, SeededChoices, Shape, Step, Stratum, generate},
     runner,

@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 use sibcheck::workloads::Dialect;
 use sibcheck_campaign::Purpose;
 use sibcheck_checkers::Outcome;
-use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
+use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_simulator::plans::{Kinds, SeededChoices, Shape, generate};
 
 use crate::support::{have, of_each, python, sibcheck};

@@ -13,7 +13,7 @@ use std::{
     process::Output,
 };
 
-use sibcheck_programs::driver::Deviation;
+use sibcheck_driver::driver::Deviation;
 
 use crate::support::{self, have, of_each, search};
 

@@ -114,7 +114,7 @@ pub(crate) fn have(program: &str) -> bool {
 
 /// Whether this machine has virtual time. If not, prints that the test is skipped.
 pub(crate) fn has_virtual_time() -> bool {
-    let has = sibcheck_programs::driver::why_no_virtual_time().is_none();
+    let has = sibcheck_driver::driver::why_no_virtual_time().is_none();
     if !has {
         skip("virtual time");
     }

@@ -14,8 +14,8 @@ use sibcheck_base::{
 };
 use sibcheck_campaign::FaultLevel;
 use sibcheck_checkers::Outcome;
+use sibcheck_driver::driver::{UnknownRequest, UnsupportedKind};
 use sibcheck_engine::Work;
-use sibcheck_programs::driver::{UnknownRequest, UnsupportedKind};
 use sibcheck_simulator::{
     facts::Fact,
     plans::{Kind, Shape, Time},

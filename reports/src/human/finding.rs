@@ -4,7 +4,7 @@ use std::fmt::{self, Write};
 
 use sibcheck_base::{outside::Outside, traceback};
 use sibcheck_checkers::Outcome;
-use sibcheck_programs::driver::Deviation;
+use sibcheck_driver::driver::Deviation;
 
 use super::{
     check::{

@@ -8,8 +8,8 @@ use sibcheck_base::{
     outside,
     stopwatch::Stopwatch,
 };
+use sibcheck_driver::program_under_test::Logging;
 use sibcheck_engine::{Mode, Shard};
-use sibcheck_programs::program_under_test::Logging;
 use sibcheck_reports::{Report, ReportContent, page};
 
 use super::{
