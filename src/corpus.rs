@@ -28,8 +28,8 @@ use sibcheck_checkers::{Anomaly, AnyJudged, Invariant, Outcome, import, verify};
 use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_engine::KNOWN_EXTENSION;
 use sibcheck_libraries::Script;
+use sibcheck_node::{Server, serve};
 use sibcheck_reports::cases::{CaseFile, Judged, Kind};
-use sibcheck_server::{Server, serve};
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
     plans::{InvariantName, Plan, PlanError},

@@ -158,13 +158,13 @@ const CRATES: [(&str, &[&str]); 18] = [
     ("simulator", &["checkers/core", "stores"]),
     ("crates/built-in", &["simulator"]),
     ("crates/campaign", &["engine", "crates/built-in"]),
-    ("server", &["simulator"]),
+    ("crates/node", &["simulator"]),
     ("crates/ptrace", &[]),
     ("crates/process", &["base", "crates/ptrace"]),
     ("crates/driver", &["crates/process", "crates/campaign"]),
     ("reports", &["checkers", "libraries", "crates/driver"]),
     ("demo", &["reports"]),
-    (".", &["oracles", "demo", "server"]),
+    (".", &["oracles", "demo", "crates/node"]),
 ];
 
 /// The source folder of every crate.

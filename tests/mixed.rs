@@ -5,7 +5,7 @@
 use std::{fs, time::Duration};
 
 use serde_json::{Value as Json, json};
-use sibcheck_server::Server;
+use sibcheck_node::Server;
 
 use crate::{
     regions::converse,

@@ -6,7 +6,7 @@
 use std::{fs, path::Path, time::Duration};
 
 use serde_json::{Value as Json, json};
-use sibcheck_server::Server;
+use sibcheck_node::Server;
 use sibcheck_stores::Store;
 
 use crate::support::{Said, empty_folder, search, sibcheck};

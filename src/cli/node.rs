@@ -3,8 +3,8 @@
 use std::{io, path::PathBuf, time::Duration};
 
 use clap::Args;
+use sibcheck_node::{DataFolder, GROUP, ServeError, Server, serve};
 use sibcheck_process::DATA_DIR_VARIABLE;
-use sibcheck_server::{DataFolder, GROUP, ServeError, Server, serve};
 use sibcheck_stores::Store;
 
 use super::{Exit, Failure, lists};
@@ -51,7 +51,7 @@ pub(super) fn node(arguments: &Arguments) -> Result<Exit, Failure> {
             "the store {store} is not served; it runs only in `sibcheck check --store {store}`"
         )));
     }
-    let refused = |error: sibcheck_server::FolderError| Failure::machine(error.to_string());
+    let refused = |error: sibcheck_node::FolderError| Failure::machine(error.to_string());
     let mut server = Server::of_store(
         arguments.store,
         Duration::from_millis(arguments.anti_entropy_ms),

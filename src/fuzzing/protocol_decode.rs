@@ -13,7 +13,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_clocks::{Dot, VectorClock};
 use sibcheck_libraries::Script;
-use sibcheck_server::Server;
+use sibcheck_node::Server;
 use sibcheck_simulator::{
     plans::Plan,
     protocol::{Case, parse_line},

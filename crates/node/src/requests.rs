@@ -347,7 +347,7 @@ mod tests {
 
     #[test]
     fn the_words_of_the_dialect_file_are_understood() {
-        let text = include_str!("../../examples/dialects/dynamo.toml");
+        let text = include_str!("../../../examples/dialects/dynamo.toml");
         let dialect = Dialect::from_toml(text).unwrap();
         assert_eq!(dialect.name(), "dynamo");
         let written: toml::Table = text.parse().unwrap();
