@@ -108,7 +108,7 @@ fn what_must_not_be_there_is_not_there() {
         ("clocks/src", &["std::fs", "std::time"]),
         ("stores/src", &["std::fs", "std::time", "std::io"]),
         (
-            "simulator/src/simulation",
+            "crates/simulator/src/simulation",
             &["sibcheck_stores", "std::time"],
         ),
         (
@@ -155,10 +155,10 @@ const CRATES: [(&str, &[&str]); 18] = [
     ("clocks", &["base"]),
     ("libraries", &["engine", "clocks"]),
     ("stores", &["clocks"]),
-    ("simulator", &["checkers/core", "stores"]),
-    ("crates/built-in", &["simulator"]),
+    ("crates/simulator", &["checkers/core", "stores"]),
+    ("crates/built-in", &["crates/simulator"]),
     ("crates/campaign", &["engine", "crates/built-in"]),
-    ("crates/node", &["simulator"]),
+    ("crates/node", &["crates/simulator"]),
     ("crates/ptrace", &[]),
     ("crates/process", &["base", "crates/ptrace"]),
     ("crates/driver", &["crates/process", "crates/campaign"]),
@@ -222,7 +222,7 @@ fn no_crate_uses_a_later_one() {
 /// The layers within a crate. Each uses only those before it. Modules that are not listed may be used by all.
 const LAYERS: [(&str, &[&str]); 3] = [
     (
-        "simulator/src",
+        "crates/simulator/src",
         &[
             "facts",
             "simulation",
@@ -513,11 +513,11 @@ fn circles_are_found_however_they_are_written() {
 const LONG: [(&str, &str); 5] = [
     ("stores/src/registry/bugs.rs", "one table"),
     (
-        "simulator/src/runner.rs",
+        "crates/simulator/src/runner.rs",
         "one state: a run from the first request to the last read",
     ),
     (
-        "simulator/src/simulation/mod.rs",
+        "crates/simulator/src/simulation/mod.rs",
         "one state: time, network and faults of a run",
     ),
     (

@@ -8,7 +8,7 @@ mod raft_orders;
 mod raft_reads;
 mod raft_retries;
 mod regions;
-#[path = "../../../tests/support/search.rs"]
+#[path = "../../../../tests/support/search.rs"]
 mod search;
 
 use sibcheck_oracles::SplitMix64;

@@ -290,7 +290,7 @@ impl World {
         let header = json!({
             "sibcheck_history": 3,
             "object": "register",
-            "origin": "simulator/tests/stores/raft_orders.rs",
+            "origin": "crates/simulator/tests/stores/raft_orders.rs",
             "claim": "linearizable",
             "operations": self.operations.len(),
         });

@@ -362,7 +362,7 @@ impl World {
     fn history(&self) -> String {
         let header = json!({
             "sibcheck_history": 2,
-            "origin": "simulator/tests/stores/orders.rs",
+            "origin": "crates/simulator/tests/stores/orders.rs",
             "claim": self.claim.name(),
             "tombstones": "reaped",
             "operations": self.operations.len(),
