@@ -106,7 +106,7 @@ fn what_must_not_be_there_is_not_there() {
         ("checkers/src", &["rand", "std::fs", "std::net"][..]),
         ("checkers/core/src", &["rand", "std::fs", "std::net"]),
         ("clocks/src", &["std::fs", "std::time"]),
-        ("stores/src", &["std::fs", "std::time", "std::io"]),
+        ("crates/stores/src", &["std::fs", "std::time", "std::io"]),
         (
             "crates/simulator/src/simulation",
             &["sibcheck_stores", "std::time"],
@@ -154,8 +154,8 @@ const CRATES: [(&str, &[&str]); 18] = [
     ("oracles", &["checkers/core"]),
     ("clocks", &["base"]),
     ("libraries", &["engine", "clocks"]),
-    ("stores", &["clocks"]),
-    ("crates/simulator", &["checkers/core", "stores"]),
+    ("crates/stores", &["clocks"]),
+    ("crates/simulator", &["checkers/core", "crates/stores"]),
     ("crates/built-in", &["crates/simulator"]),
     ("crates/campaign", &["engine", "crates/built-in"]),
     ("crates/node", &["crates/simulator"]),
@@ -511,7 +511,7 @@ fn circles_are_found_however_they_are_written() {
 
 /// The files that may be longer than [`LONGEST`], with the reason.
 const LONG: [(&str, &str); 5] = [
-    ("stores/src/registry/bugs.rs", "one table"),
+    ("crates/stores/src/registry/bugs.rs", "one table"),
     (
         "crates/simulator/src/runner.rs",
         "one state: a run from the first request to the last read",

@@ -73,7 +73,7 @@ pub enum ServeError {
 }
 
 /// Longer lines are skipped, to limit the memory used. Messages of nodes are shorter, as a key has no more siblings
-/// than fit (`MOST_BYTES_OF_KEY` in `stores/src/dynamo/coordinate.rs`).
+/// than fit (`MOST_BYTES_OF_KEY` in `crates/stores/src/dynamo/coordinate.rs`).
 const LONGEST_LINE: usize = 256 << 20;
 
 /// How many levels of arrays and objects a field of a request may have. A message between nodes adds fewer than 20, and so

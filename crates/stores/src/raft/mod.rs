@@ -76,7 +76,7 @@
 //! # Regions
 //!
 //! A *region* is a key range with its own Raft group on all nodes. The code of regions and transactions starts at
-//! `stores/src/regions/mod.rs`, and the headers of its files have the protocols step by step.
+//! `crates/stores/src/regions/mod.rs`, and the headers of its files have the protocols step by step.
 //!
 //! - A split is a log entry, triggered by `region_split` or when a region's latest values exceed 1 MiB. The right half
 //!   gets the split key (`faulty:border-key-twice`) and a new id, and both halves get a new *epoch*, the version number

@@ -25,7 +25,7 @@ mod load;
 mod name;
 mod node;
 #[cfg(test)]
-#[path = "../../tests/support/property_tests.rs"]
+#[path = "../../../tests/support/property_tests.rs"]
 mod property_tests;
 pub mod raft;
 pub mod regions;
