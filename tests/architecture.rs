@@ -151,7 +151,7 @@ const CRATES: [(&str, &[&str]); 18] = [
     ("engine", &["base"]),
     ("checkers/core", &["base"]),
     ("checkers", &["checkers/core"]),
-    ("oracles", &["checkers/core"]),
+    ("crates/oracles", &["checkers/core"]),
     ("clocks", &["base"]),
     ("libraries", &["engine", "clocks"]),
     ("crates/stores", &["clocks"]),
@@ -164,7 +164,7 @@ const CRATES: [(&str, &[&str]); 18] = [
     ("crates/driver", &["crates/process", "crates/campaign"]),
     ("reports", &["checkers", "libraries", "crates/driver"]),
     ("demo", &["reports"]),
-    (".", &["oracles", "demo", "crates/node"]),
+    (".", &["crates/oracles", "demo", "crates/node"]),
 ];
 
 /// The source folder of every crate.
@@ -525,7 +525,7 @@ const LONG: [(&str, &str); 5] = [
         "the proof that a program is idle, with its tests",
     ),
     (
-        "oracles/src/siblings/generate.rs",
+        "crates/oracles/src/siblings/generate.rs",
         "one simulator, kept apart from that of the program",
     ),
 ];
