@@ -1,7 +1,7 @@
 // Older files, which are not linted. Add no new one.
 const older = [
   "examples/nodes/javascript/{dvv_store,dvv_store_dup_dots,dvv_store_wall_clock,g_set,gossip_store,kafka,lin_kv}.js",
-  "reports/src/page/script.js",
+  "crates/reports/src/page/script.js",
   "tests/nodes/runtimes.js",
   "tests/pages/{geometry,use}.js",
   "tests/programs/virtual_time/waits.js",

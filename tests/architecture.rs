@@ -162,8 +162,8 @@ const CRATES: [(&str, &[&str]); 18] = [
     ("crates/ptrace", &[]),
     ("crates/process", &["base", "crates/ptrace"]),
     ("crates/driver", &["crates/process", "crates/campaign"]),
-    ("reports", &["checkers", "libraries", "crates/driver"]),
-    ("demo", &["reports"]),
+    ("crates/reports", &["checkers", "libraries", "crates/driver"]),
+    ("demo", &["crates/reports"]),
     (".", &["crates/oracles", "demo", "crates/node"]),
 ];
 

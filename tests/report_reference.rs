@@ -8,9 +8,9 @@ use crate::support::blocks::compare;
 
 /// The files with the types.
 const SOURCES: [&str; 8] = [
-    "reports/src/json/objects.rs",
-    "reports/src/basis.rs",
-    "reports/src/covers.rs",
+    "crates/reports/src/json/objects.rs",
+    "crates/reports/src/basis.rs",
+    "crates/reports/src/covers.rs",
     "engine/src/account.rs",
     "engine/src/kept.rs",
     "libraries/src/search.rs",
