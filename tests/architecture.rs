@@ -163,8 +163,8 @@ const CRATES: [(&str, &[&str]); 18] = [
     ("crates/process", &["base", "crates/ptrace"]),
     ("crates/driver", &["crates/process", "crates/campaign"]),
     ("crates/reports", &["checkers", "libraries", "crates/driver"]),
-    ("demo", &["crates/reports"]),
-    (".", &["crates/oracles", "demo", "crates/node"]),
+    ("crates/demo", &["crates/reports"]),
+    (".", &["crates/oracles", "crates/demo", "crates/node"]),
 ];
 
 /// The source folder of every crate.

@@ -16,7 +16,7 @@ mod narrator;
 pub mod raft;
 mod refusal;
 #[cfg(test)]
-#[path = "../../tests/support/search.rs"]
+#[path = "../../../tests/support/search.rs"]
 mod search;
 mod session;
 pub mod transactions;
