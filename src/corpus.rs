@@ -24,9 +24,10 @@ use sibcheck_campaign::{
     kept::{UNTESTED_PATTERN, not_tested},
     logs::{PatternCount, anomaly_of},
 };
-use sibcheck_checkers::{Anomaly, AnyJudged, Invariant, Outcome, import, verify};
+use sibcheck_checkers::{Anomaly, AnyJudged, Invariant, Outcome};
 use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_engine::KNOWN_EXTENSION;
+use sibcheck_importers::{import, verify};
 use sibcheck_libraries::Script;
 use sibcheck_node::{Server, serve};
 use sibcheck_reports::cases::{CaseFile, Judged, Kind};

@@ -8,7 +8,7 @@ use std::{
 };
 
 use sibcheck_base::outside;
-use sibcheck_checkers::verify;
+use sibcheck_importers::verify;
 
 /// The most bytes of a pipe that are kept for a second reading.
 const MAX_KEPT: usize = 1 << 30;

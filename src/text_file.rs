@@ -6,7 +6,7 @@ use std::{
 };
 
 use sibcheck_base::files::{Kind, read, read_whole};
-use sibcheck_checkers::import::{self, ImportError};
+use sibcheck_importers::import::{self, ImportError};
 
 /// How files begin that an editor saved with a byte-order mark or as UTF-16, and those that gzip has packed.
 const MARKS: [&[u8]; 4] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff", b"\x1f\x8b"];

@@ -103,8 +103,8 @@ fn the_files_of_fuzz_targets_only_call_them() {
 #[test]
 fn what_must_not_be_there_is_not_there() {
     let forbidden = [
-        ("checkers/src", &["rand", "std::fs", "std::net"][..]),
-        ("checkers/core/src", &["rand", "std::fs", "std::net"]),
+        ("crates/importers/src", &["rand", "std::fs", "std::net"][..]),
+        ("checkers/src", &["rand", "std::fs", "std::net"]),
         ("clocks/src", &["std::fs", "std::time"]),
         ("crates/stores/src", &["std::fs", "std::time", "std::io"]),
         (
@@ -149,20 +149,23 @@ fn what_must_not_be_there_is_not_there() {
 const CRATES: [(&str, &[&str]); 18] = [
     ("base", &[]),
     ("engine", &["base"]),
-    ("checkers/core", &["base"]),
-    ("checkers", &["checkers/core"]),
-    ("crates/oracles", &["checkers/core"]),
+    ("checkers", &["base"]),
+    ("crates/importers", &["checkers"]),
+    ("crates/oracles", &["checkers"]),
     ("clocks", &["base"]),
     ("libraries", &["engine", "clocks"]),
     ("crates/stores", &["clocks"]),
-    ("crates/simulator", &["checkers/core", "crates/stores"]),
+    ("crates/simulator", &["checkers", "crates/stores"]),
     ("crates/built-in", &["crates/simulator"]),
     ("crates/campaign", &["engine", "crates/built-in"]),
     ("crates/node", &["crates/simulator"]),
     ("crates/ptrace", &[]),
     ("crates/process", &["base", "crates/ptrace"]),
     ("crates/driver", &["crates/process", "crates/campaign"]),
-    ("crates/reports", &["checkers", "libraries", "crates/driver"]),
+    (
+        "crates/reports",
+        &["crates/importers", "libraries", "crates/driver"],
+    ),
     ("crates/demo", &["crates/reports"]),
     (".", &["crates/oracles", "crates/demo", "crates/node"]),
 ];
@@ -210,12 +213,27 @@ fn no_crate_uses_a_later_one() {
         allowed.insert(folder, below);
     }
     assert!(edges > 50, "{edges} dependencies were looked at");
-    for member in workspace["members"].as_array().unwrap() {
-        let member = member.as_str().unwrap();
-        assert!(
-            allowed.contains_key(member) || member.starts_with("benches/"),
-            "{member} is not in CRATES"
-        );
+    for entry in fs::read_dir(root().join("crates")).unwrap() {
+        let folder = format!("crates/{}", entry.unwrap().file_name().to_str().unwrap());
+        assert!(allowed.contains_key(&*folder), "{folder} is not in CRATES");
+    }
+}
+
+#[test]
+fn a_folder_has_the_name_of_its_package() {
+    for (folder, _) in CRATES.iter().filter(|(folder, _)| *folder != ".") {
+        let name = format!("sibcheck-{}", folder.trim_start_matches("crates/"));
+        assert_eq!(manifest(folder)["package"]["name"].as_str(), Some(&*name));
+    }
+}
+
+#[test]
+fn of_the_top_level_only_the_command_uses_internal_crates() {
+    let is_internal = |folder: &&str| folder.starts_with("crates/");
+    for (folder, below) in CRATES {
+        if folder != "." && !is_internal(&folder) {
+            assert!(!below.iter().any(is_internal), "{folder} uses {below:?}");
+        }
     }
 }
 
@@ -602,27 +620,10 @@ fn what_has_a_name_is_documented() {
 
 #[test]
 fn every_published_crate_has_the_licenses() {
-    let mut folders = vec![root()];
-    let mut published = 0;
-    while let Some(folder) = folders.pop() {
-        let Ok(manifest) = fs::read_to_string(folder.join("Cargo.toml")) else {
-            continue;
-        };
-        folders.extend(
-            fs::read_dir(&folder)
-                .unwrap()
-                .map(|entry| entry.unwrap().path()),
-        );
-        if !manifest.contains("publish = false") {
-            published += 1;
-            for license in ["LICENSE-MIT", "LICENSE-APACHE"] {
-                assert!(
-                    folder.join(license).is_file(),
-                    "{} lacks {license}",
-                    folder.display()
-                );
-            }
+    for (folder, _) in CRATES {
+        for license in ["LICENSE-MIT", "LICENSE-APACHE"] {
+            let file = root().join(folder).join(license);
+            assert!(file.is_file(), "{folder} lacks {license}");
         }
     }
-    assert!(published >= 18, "{published}");
 }

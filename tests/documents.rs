@@ -195,7 +195,7 @@ fn the_tables_of_questions_are_the_codes() {
     let path = root().join("docs/reference/questions.md");
     for (mark, table) in ["questions", "names"]
         .iter()
-        .zip(sibcheck_checkers::verify::reference())
+        .zip(sibcheck_importers::verify::reference())
     {
         compare(&path, mark, &table, |is, should| is == should);
     }

@@ -18,9 +18,9 @@ use sibcheck_checkers::{
     AnyJudged, Invariant, Judged,
     explanation::{FindingKind, Moment},
     format::AnyHistory,
-    import::{Options, import},
     transactions::{Level, check},
 };
+use sibcheck_importers::import::{Options, import};
 use sibcheck_reports::words::wrapped;
 
 /// The most words of a summary.

@@ -5,10 +5,10 @@
 use std::{convert::Infallible, fs, io, sync::Arc};
 
 use serde_json::Value as Json;
-use sibcheck_checkers::explanation::{Explanation, FindingKind};
 use sibcheck_checkers::{
     Anomaly, AnyJudged, Claim, History, Invariant, Judged, Object, Outcome, Promise, Verdict,
     Violation,
+    explanation::{Explanation, FindingKind},
     history::{Actions, Header, OpId},
     object::Numbers,
     relations::Link,

@@ -1,7 +1,8 @@
-//! Judges recorded histories of replicated sibling stores (Dynamo, Riak and their family).
+//! Histories, verdicts, and a checker for each data model: siblings, registers, transactions, collections and
+//! sequential models.
 //!
 //! A [`History`] goes in, a [`Verdict`] comes out, and nothing else happens: no I/O beyond decoding
-//! a history ([`mod@format`]), no store, no clock library, no randomness. Causality is recomputed from
+//! a history ([`mod@format`]), no store, no clock library, no randomness. For siblings, causality is recomputed from
 //! provenance (which answer each context came from), so a store's own clocks can never vouch for
 //! themselves. With unique values a read of a multi-value register determines exactly what its
 //! replica had seen; every check is therefore a comparison of sets, sound and complete for the
@@ -25,16 +26,56 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-pub mod import;
-pub mod models;
+mod anomaly;
+pub mod bounded;
+pub mod by_claim;
+pub mod calls;
+pub mod ending;
+pub mod explanation;
+mod finding_kinds;
+pub mod format;
+pub mod history;
+pub mod index;
+pub mod interned;
+pub mod judged;
+mod linearize;
+pub mod numbers;
+pub mod object;
+pub mod object_model;
+mod parallel;
+pub mod pieces;
 #[cfg(test)]
 #[path = "../../tests/support/property_tests.rs"]
 mod property_tests;
-pub mod verify;
+pub mod raw_json;
+pub mod registers;
+pub mod relations;
+pub mod sequential;
+pub mod shown;
+mod siblings;
+pub mod transactions;
+pub mod verdict;
 
-pub use sibcheck_checkers_core::{
-    Anomaly, AnyJudged, Claim, History, HistoryFault, Invariant, Judged, Object, ObjectModel,
-    Outcome, Promise, Scarcity, Situation, Situations, Verdict, Violation, by_claim, calls, claim,
-    explanation, format, history, invariant, judge, judged, object, object_model, registers,
-    relations, sequential, shown, situations, strongest, told_operations, transactions, verdict,
-};
+pub use anomaly::Anomaly;
+pub use claim::{Claim, Promise};
+pub use explanation::told_operations;
+pub use history::History;
+pub use judged::{AnyJudged, Judged};
+pub use object::Object;
+pub use object_model::ObjectModel;
+pub use sibcheck_base::{claim, invariant, names, outside, sorting};
+pub use siblings::situations::{Situation, Situations};
+pub use siblings::{HistoryFault, Scarcity, situations, strongest, strongest::strongest};
+pub use verdict::{Invariant, Outcome, Verdict, Violation};
+
+use siblings::Examination;
+
+/// Tests on every key of `history` everything that a claim or a [`Promise`] includes.
+///
+/// # Errors
+///
+/// When the history contradicts itself, so that no verdict on the store would mean anything.
+pub fn judge(history: &History, promise: impl Into<Promise>) -> Result<Verdict, HistoryFault> {
+    let promise = promise.into();
+    Ok(Examination::of(history, &[promise])?.verdict(promise))
+}

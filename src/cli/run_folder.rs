@@ -8,12 +8,8 @@ use std::{
 
 use serde_json::Value as Json;
 use sibcheck_base::outside::{self, Outside};
-use sibcheck_checkers::{
-    Claim, Outcome,
-    import::{Described, Remark, edn_to_json},
-    shown,
-    transactions::Level,
-};
+use sibcheck_checkers::{Claim, Outcome, shown, transactions::Level};
+use sibcheck_importers::import::{Described, Remark, edn_to_json};
 use sibcheck_reports::{Found, Judgement};
 
 use super::Failure;

@@ -9,15 +9,14 @@ use arbitrary::{Arbitrary, Unstructured};
 use serde_json::json;
 use sibcheck_checkers::{
     Claim, Outcome,
-    format::AnyHistory,
-    format::read_history,
-    import::{Options, import, write_registers},
+    format::{AnyHistory, read_history},
     judge,
     registers::{
         self, Budget, History, HistoryFault,
         history::{Action, Clock, Interner, Operation, Status, ValueId},
     },
 };
+use sibcheck_importers::import::{Options, import, write_registers};
 use sibcheck_oracles::registers::brute_force;
 
 /// The limits of a search; a search that exceeds them returns unknown.

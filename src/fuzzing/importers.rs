@@ -12,10 +12,10 @@ use sibcheck_checkers::{
     Claim, Outcome, calls,
     format::AnyHistory,
     history::Tombstones,
-    import::{Imported, Options, import, write_registers},
     judge,
     registers::{self, history::Action},
 };
+use sibcheck_importers::import::{Imported, Options, import, write_registers};
 
 use super::{histories, reports::assert_harmless_line};
 

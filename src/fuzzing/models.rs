@@ -1,10 +1,9 @@
 //! Compares the built-in sequential models with brute force.
 
-use sibcheck_checkers::{
-    Outcome,
+use sibcheck_checkers::{Outcome, sequential::Budget};
+use sibcheck_importers::{
     import::{Options, import_verbatim},
     models::BuiltIn,
-    sequential::Budget,
 };
 
 /// The first byte chooses a model, and the others a history.
@@ -23,7 +22,7 @@ pub fn run(data: &[u8]) {
         .check(
             file.history,
             Budget::default(),
-            &sibcheck_checkers::models::Options::default(),
+            &sibcheck_importers::models::Options::default(),
         )
         .expect("operations of the model");
     assert_eq!(

@@ -5,11 +5,10 @@
 
 use std::{fmt::Display, ops::ControlFlow, path::Path};
 
-use sibcheck_checkers::{
-    history::Tombstones,
+use sibcheck_checkers::{history::Tombstones, sequential::Budget};
+use sibcheck_importers::{
     import::Filter,
     models::BuiltIn,
-    sequential::Budget,
     verify::{Input, Options, verify},
 };
 use sibcheck_libraries::Script;

@@ -12,9 +12,9 @@ use sibcheck_base::outside;
 use sibcheck_checkers::{
     Claim, History, Judged,
     format::{AnyHistory, read_recorded},
-    import::{Options, import},
     judge, registers, strongest,
 };
+use sibcheck_importers::import::{Options, import};
 use sibcheck_reports::{
     FORMATS, Found, Judgement, Page, ReportContent, Source, Verified, json as json_report,
 };

@@ -3,9 +3,9 @@
 use arbitrary::Unstructured;
 use sibcheck_checkers::{
     format::{AnyHistory, read_recorded},
-    import::{Options, import},
     transactions::check_all,
 };
+use sibcheck_importers::import::{Options, import};
 use sibcheck_oracles::transactions::generate_from;
 
 use super::reports::assert_harmless;

@@ -56,11 +56,9 @@ pub use tally::Tally;
 use std::{path::PathBuf, time::Duration};
 
 use sibcheck_campaign::{Assumptions, Observed, Purpose, Subject, kept::UNTESTED_PATTERN};
-use sibcheck_checkers::{
-    AnyJudged,
-    verify::{self, Claimed},
-};
+use sibcheck_checkers::AnyJudged;
 use sibcheck_engine::rust_test::{Folders, test_name};
+use sibcheck_importers::verify::{self, Claimed};
 use sibcheck_reports::{self as reports, page, words::uncoloured};
 use sibcheck_simulator::{
     nodes::Serves,

@@ -21,11 +21,11 @@ use sibcheck_base::outside;
 use sibcheck_checkers::{
     Claim, History, Judged, Object, Verdict, calls,
     format::{AnyHistory, read_history, read_recorded},
-    import::{Options, import},
     judge,
     registers::{self, Budget},
     strongest,
 };
+use sibcheck_importers::import::{Options, import};
 use sibcheck_reports::{FORMATS, Found, Judgement, Page, ReportContent, Source, Verified};
 
 use crate::support::{self, of_each, search};

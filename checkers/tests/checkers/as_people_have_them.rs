@@ -3,9 +3,9 @@
 use sibcheck_checkers::{
     Outcome,
     format::AnyHistory,
-    import::{Options, import},
     registers::{self, Budget},
 };
+use sibcheck_importers::import::{Options, import};
 
 use crate::search;
 
@@ -65,7 +65,7 @@ fn each_preloaded_register_may_begin_with_a_value_of_its_own() {
     let table = "client,op,key,value,start,end\na,get,x,10,1,2\na,get,y,20,3,4\na,put,x,11,5,6\n";
     assert_eq!(judged(table), Ok(Outcome::Violated));
     let then = |row: &str| {
-        use sibcheck_checkers::verify::{Options, verify};
+        use sibcheck_importers::verify::{Options, verify};
         let options = Options {
             preloaded: true,
             ..Options::default()
@@ -206,7 +206,7 @@ fn histories_in_an_array_are_read() {
         "{\"sibcheck_history\":1,\"origin\":\"o\",\"tombstones\":\"shown\",\"operations\":0}";
     let array = format!("[\n  {}\n]\n", lines.replace(',', ",\n    "));
     for text in [array, format!("[{lines}]")] {
-        let mut read = sibcheck_checkers::import::open(text.as_bytes()).unwrap();
+        let mut read = sibcheck_importers::import::open(text.as_bytes()).unwrap();
         let history = sibcheck_checkers::format::read_recorded(&mut read).unwrap();
         assert!(matches!(history, AnyHistory::Siblings(_)));
     }

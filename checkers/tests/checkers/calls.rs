@@ -5,15 +5,12 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
-    AnyJudged, Judged,
-    verify::{Found, Options, verify},
-};
-use sibcheck_checkers::{
-    Claim, Invariant, Outcome, Promise,
+    AnyJudged, Claim, Invariant, Judged, Outcome, Promise,
     calls::{Action, Call, History, Model, Operation, Tables, judge},
     format::{AnyHistory, read_recorded, write_calls},
     history::{Data, Header, Status},
 };
+use sibcheck_importers::verify::{Found, Options, verify};
 
 pub(super) const BOTH: Promise = Promise {
     claim: Claim::Quorum,

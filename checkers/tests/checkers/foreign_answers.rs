@@ -4,10 +4,10 @@ use sibcheck_checkers::{
     Claim, Outcome,
     format::AnyHistory,
     history::Action,
-    import::{Imported, Options, import},
     judge,
     registers::{self, Budget, history::Status},
 };
+use sibcheck_importers::import::{Imported, Options, import};
 
 use crate::support::remarks::says;
 

@@ -5,8 +5,8 @@ use sibcheck_checkers::{
     calls::{Model, judge},
     format::{AnyHistory, read_recorded, write_calls},
     history::OpId,
-    import::{ImportError, Options, import},
 };
+use sibcheck_importers::import::{ImportError, Options, import};
 
 /// What a file is found to be, by the claim: the object, the outcome, and what is violated.
 fn found(text: &str, claim: Claim) -> (Model, Outcome, Vec<Invariant>) {

@@ -1,10 +1,7 @@
 //! Keys of foreign formats that look alike are kept apart, or it is told that they are not.
 
-use sibcheck_checkers::{
-    format::AnyHistory,
-    history::Name,
-    import::{Options, import},
-};
+use sibcheck_checkers::{format::AnyHistory, history::Name};
+use sibcheck_importers::import::{Options, import};
 
 /// The keys that lines name, and what is told of those that are written in several ways.
 fn keys(lines: &str) -> (Vec<Name>, Option<String>) {

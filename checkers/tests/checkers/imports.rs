@@ -5,13 +5,12 @@ use std::{fs, path::Path};
 use proptest::prelude::*;
 use sibcheck_checkers::{
     Claim, Invariant, Outcome,
-    format::AnyHistory,
-    format::read_recorded,
+    format::{AnyHistory, read_recorded},
     history::{Action, OpId},
-    import::{Format, ImportError, Imported, Options, import, write_registers},
     judge,
     registers::{self, Budget, history::Status},
 };
+use sibcheck_importers::import::{Format, ImportError, Imported, Options, import, write_registers};
 
 use crate::support::remarks::says;
 
@@ -165,7 +164,7 @@ fn plain_registers() {
         r#""client":"c1","f":"cas","swapped""#,
     );
     let import =
-        sibcheck_checkers::import::import(swapped.as_bytes(), "changed", &Options::default())
+        sibcheck_importers::import::import(swapped.as_bytes(), "changed", &Options::default())
             .unwrap();
     assert_eq!(
         outcome(&import).0,

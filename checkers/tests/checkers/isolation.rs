@@ -9,9 +9,9 @@ use sibcheck_checkers::{
     Outcome,
     format::AnyHistory,
     history::{Operation, Status},
-    import::{Options, import},
     transactions::{Builder, History, Level, check, check_all},
 };
+use sibcheck_importers::import::{Options, import};
 use sibcheck_oracles::{
     SplitMix64,
     transactions::{enumerate, generate},

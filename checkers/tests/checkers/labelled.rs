@@ -11,9 +11,9 @@ use std::{
 use sibcheck_checkers::{
     Outcome,
     format::AnyHistory,
-    import::{Imported, Options, import},
     registers::{self, Budget, verdict::Reason},
 };
+use sibcheck_importers::import::{Imported, Options, import};
 use sibcheck_oracles::registers::brute_force;
 
 /// The folder of the labelled histories.

@@ -3,11 +3,10 @@
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use serde_json::json;
-use sibcheck_checkers::{
-    Outcome,
+use sibcheck_checkers::{Outcome, sequential::Budget};
+use sibcheck_importers::{
     import::{Options, import_verbatim},
     models::BuiltIn,
-    sequential::Budget,
 };
 
 use crate::search;
@@ -41,7 +40,7 @@ fn agree(seed: u64, histories: u64) {
                 .check(
                     history,
                     Budget::default(),
-                    &sibcheck_checkers::models::Options::default(),
+                    &sibcheck_importers::models::Options::default(),
                 )
                 .unwrap()
                 .judged
@@ -92,7 +91,7 @@ fn a_rejected_condition_rules_out_an_unknown_revision() {
             .check(
                 history,
                 Budget::default(),
-                &sibcheck_checkers::models::Options::default(),
+                &sibcheck_importers::models::Options::default(),
             )
             .unwrap();
         assert_eq!(checked.judged.verdict.outcome, expected);

@@ -7,10 +7,10 @@ use sibcheck_checkers::{
     Claim, Outcome,
     format::AnyHistory,
     history::Tombstones,
-    import::{ImportError, Imported, Options, import, write_registers},
     judge,
     registers::{self, Budget},
 };
+use sibcheck_importers::import::{ImportError, Imported, Options, import, write_registers};
 
 use crate::support::remarks::says;
 

@@ -3,9 +3,9 @@
 use sibcheck_checkers::{
     Outcome,
     format::AnyHistory,
-    import::{Format, ImportError, Imported, Options, import},
     registers::{self, Budget},
 };
+use sibcheck_importers::import::{Format, ImportError, Imported, Options, import};
 
 use crate::support::remarks::says;
 

@@ -16,7 +16,6 @@ use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Outcome,
     format::AnyHistory,
-    import::{Options, import, write_registers},
     registers::{
         Budget, History,
         history::{Action, Clock, Interner, Operation, Status},
@@ -24,6 +23,7 @@ use sibcheck_checkers::{
         verdict::Reason,
     },
 };
+use sibcheck_importers::import::{Options, import, write_registers};
 use sibcheck_oracles::registers::{
     brute_force,
     generate::{self, generate},

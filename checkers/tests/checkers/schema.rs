@@ -8,11 +8,11 @@ use sibcheck_checkers::{
     Claim, Invariant, Outcome, calls,
     format::{AnyHistory, read_history, read_recorded},
     history::OpId,
-    import::{Options, import},
     judge,
     registers::{self, Budget},
     verdict::{Reason, Unknown},
 };
+use sibcheck_importers::import::{Options, import};
 
 fn root() -> &'static Path {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))

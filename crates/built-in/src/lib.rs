@@ -7,7 +7,7 @@ mod transaction_store;
 
 pub use region_cluster::RegionCluster;
 
-use sibcheck_checkers_core::{calls, registers};
+use sibcheck_checkers::{calls, registers};
 use sibcheck_simulator::{
     nodes::{SimulatedRegionNode, StoreUnderTest},
     plans::Plan,

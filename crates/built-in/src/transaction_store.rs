@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
-use sibcheck_checkers_core::calls::Model;
+use sibcheck_checkers::calls::Model;
 use sibcheck_simulator::{
     nodes::Serves,
     plans::Plan,

@@ -1,6 +1,6 @@
 //! Decides whether a failure depends on guarantees that were only assumed.
 
-use sibcheck_checkers_core::Claim;
+use sibcheck_checkers::Claim;
 use sibcheck_simulator::{
     plans::{Guarantee, Plan},
     simulation::FaultName,

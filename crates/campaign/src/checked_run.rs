@@ -7,7 +7,7 @@ use std::{
     sync::Arc,
 };
 
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     AnyJudged, Invariant, Judged, Object, Outcome, Verdict, calls,
     history::{Action, History, OpId, Status},
     judged::Operation,

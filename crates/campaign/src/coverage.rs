@@ -4,7 +4,7 @@
 
 use std::fmt;
 
-use sibcheck_checkers_core::Outcome;
+use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{
     facts::Fact, plans::Shape, runner::Shortfall, simulation::FaultName, workloads::Dialect,
 };

@@ -1,6 +1,6 @@
 //! Decides the outcome of a campaign, for reports and Rust tests alike.
 
-use sibcheck_checkers_core::Outcome;
+use sibcheck_checkers::Outcome;
 use sibcheck_engine::FailureClass;
 use sibcheck_simulator::{facts::Fact, simulation::FaultName};
 

@@ -3,7 +3,7 @@
 use std::{ops::ControlFlow, time::Duration};
 
 use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     AnyJudged, Claim, Outcome,
     history::{Fault, FaultKind, Status},
 };

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Deserializer, Serialize};
 use sibcheck_base::sorting::Order;
-use sibcheck_checkers_core::Outcome;
+use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{facts::Fact, plans::Plan, simulation::FaultName};
 
 use super::CheckedRun;

@@ -6,7 +6,7 @@
 use std::{borrow::Cow, collections::BTreeSet, ops::ControlFlow, time::Duration};
 
 use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
-use sibcheck_checkers_core::{Invariant, history::FaultKind as Recorded};
+use sibcheck_checkers::{Invariant, history::FaultKind as Recorded};
 use sibcheck_engine::pool;
 use sibcheck_simulator::{
     plans::{self, LogPattern, Plan, Position, ShrinkHints, Shrinker, Shrunk, Time},

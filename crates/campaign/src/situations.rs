@@ -1,7 +1,7 @@
 //! How often situations arose in some runs. Those that decide something are typed, and get their names only in a report.
 
 use serde::{Deserialize, Serialize};
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     AnyJudged, Outcome,
     transactions::{Level, Transaction},
 };

@@ -2,7 +2,7 @@
 
 use std::num::NonZeroU32;
 
-use sibcheck_checkers_core::Outcome;
+use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{
     plans::{NetworkKind, Plan, SeededChoices, Setup, Shape, Time, generate},
     runner::Behaviours,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
-use sibcheck_checkers_core::{Outcome, history::Status, judged::Operation, verdict::Exercised};
+use sibcheck_checkers::{Outcome, history::Status, judged::Operation, verdict::Exercised};
 use sibcheck_simulator::{
     facts::Fact,
     plans::Plan,

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 use sibcheck_campaign::{CheckedRun, check_run};
-use sibcheck_checkers_core::{history, shown};
+use sibcheck_checkers::{history, shown};
 use sibcheck_simulator::{
     nodes::{InProcess, Nodes, Serves, node_name},
     plans::{Act, Plan, Step},

@@ -1,7 +1,7 @@
 //! Why a step of the demo cannot be done.
 
 use sibcheck_campaign::RunError;
-use sibcheck_checkers_core::shown;
+use sibcheck_checkers::shown;
 use sibcheck_clocks::Actor;
 use sibcheck_simulator::{plans::PlanError, simulation::Nanos};
 use sibcheck_stores::{Key, Store};

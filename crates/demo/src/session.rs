@@ -6,7 +6,7 @@
 use std::{io, path::Path};
 
 use sibcheck_base::{files, outside};
-use sibcheck_checkers_core::Outcome;
+use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{nodes::node_name, simulation::Nanos, workloads::siblings::TaggedValue};
 use sibcheck_stores::dynamo::Dynamo;
 

@@ -1,6 +1,6 @@
 //! Words that the demos of all stores need.
 
-use sibcheck_checkers_core::history::{Operation, Status};
+use sibcheck_checkers::history::{Operation, Status};
 use sibcheck_reports::words::wrapped;
 use sibcheck_simulator::{nodes::node_name, simulation::Nanos};
 use sibcheck_stores::Key;

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use sibcheck_campaign::Tally;
-use sibcheck_checkers::verdict::Reason;
 use sibcheck_checkers::{
     AnyJudged, Judged, Outcome,
     transactions::{Level, Transaction},
+    verdict::Reason,
 };
 
 use crate::words::count;

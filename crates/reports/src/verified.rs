@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-pub use sibcheck_checkers::verify::{Found, Judgement, Source};
+pub use sibcheck_importers::verify::{Found, Judgement, Source};
 
 use crate::exit::Failure;
 

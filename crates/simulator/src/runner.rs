@@ -23,7 +23,7 @@ pub use trace::{Trace, sends_omitted_message};
 use std::{collections::BTreeSet, ops::Range};
 
 use compact_str::format_compact;
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     Object,
     history::{self, Action, Header, History, OpId, Operation, Party, Status},
 };

@@ -7,7 +7,8 @@ use std::{
 
 use clap::{Args, ValueEnum};
 use sibcheck_base::{files, outside};
-use sibcheck_checkers::{format, import};
+use sibcheck_checkers::format;
+use sibcheck_importers::import;
 use sibcheck_oracles::registers::generate::{self, Shape};
 use sibcheck_simulator::{
     plans::{Choices, SeededChoices},

@@ -7,11 +7,10 @@ use clap::{
     builder::{PossibleValuesParser, TypedValueParser},
 };
 use serde_json::Value as Json;
-use sibcheck_checkers::{
-    history::Tombstones,
+use sibcheck_checkers::{history::Tombstones, registers::Budget};
+use sibcheck_importers::{
     import::{self, FieldRole, OutcomeWord},
     models::{BuiltIn, Convention},
-    registers::Budget,
     verify::Options,
 };
 

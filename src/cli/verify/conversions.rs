@@ -3,7 +3,7 @@
 use jaq_core::Error;
 use jaq_json::{Val, ValR, read::parse_single};
 use serde::de::IgnoredAny;
-use sibcheck_checkers::import::check_depth;
+use sibcheck_importers::import::check_depth;
 
 /// The one value that a text holds.
 pub(super) fn from_json(input: &Val) -> ValR {

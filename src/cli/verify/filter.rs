@@ -19,7 +19,8 @@ use jaq_std::{
     input::{HasInputs, Inputs, RcIter},
 };
 use sibcheck_base::{files, outside::Outside};
-use sibcheck_checkers::{import, shown};
+use sibcheck_checkers::shown;
+use sibcheck_importers::import;
 
 use super::{
     conversions::{from_json, to_number},

@@ -14,8 +14,8 @@ use std::{
 };
 
 use sibcheck_base::outside;
-use sibcheck_checkers::{
-    Outcome,
+use sibcheck_checkers::Outcome;
+use sibcheck_importers::{
     import::{self, Remark},
     verify::{self, Error, Options},
 };

@@ -7,8 +7,8 @@ use sibcheck_checkers::{
     Judged,
     history::{Operation, Status},
     sequential::{Budget, Call, Exchange, History, Model, ModelError, Step, check_calls},
-    verify::{Error, OwnModel},
 };
+use sibcheck_importers::verify::{Error, OwnModel};
 use sibcheck_libraries::{Adapter, Host, LibraryError};
 
 use crate::{

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use sibcheck_checkers::{
     Outcome,
     format::AnyHistory,
-    import::{Options, import, write_registers},
     registers::{
         Budget, History, Verdict, Violation,
         history::{Action, OpId, Operation, Status},
@@ -13,6 +12,7 @@ use sibcheck_checkers::{
         verdict::Finding,
     },
 };
+use sibcheck_importers::import::{Options, import, write_registers};
 use sibcheck_oracles::registers::brute_force;
 
 use super::notation::text;

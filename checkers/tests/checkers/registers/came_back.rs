@@ -3,9 +3,9 @@
 use sibcheck_checkers::{
     Outcome,
     format::AnyHistory,
-    import::{Options, import},
     registers::{self, Budget},
 };
+use sibcheck_importers::import::{Options, import};
 
 #[test]
 fn a_value_that_comes_back_is_said_to_have_been_replaced() {

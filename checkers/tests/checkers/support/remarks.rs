@@ -1,6 +1,6 @@
 //! Looks up the remarks of an import.
 
-use sibcheck_checkers::import::Imported;
+use sibcheck_importers::import::Imported;
 
 /// Whether an import has a remark of a kind that contains a text.
 pub(crate) fn says(import: &Imported, kind: &str, text: &str) -> bool {

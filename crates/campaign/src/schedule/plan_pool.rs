@@ -1,7 +1,7 @@
 //! The plans that have reached new behaviour. Memory is flat: behaviours have a fixed range, and the pool is bounded.
 
 use sibcheck_base::random::stable_hash;
-use sibcheck_checkers_core::history::Action;
+use sibcheck_checkers::history::Action;
 use sibcheck_simulator::{plans::Plan, runner::Behaviours, simulation::Random};
 
 use crate::{CheckedRun, Situations};

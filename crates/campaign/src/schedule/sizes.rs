@@ -3,7 +3,7 @@
 //! Small runs are quick to shrink. Large ones reach thresholds, and spend less of their time on starting the nodes. A run of
 //! several [groups](Shape::groups) is like as many usual runs side by side.
 
-use sibcheck_checkers_core::Claim;
+use sibcheck_checkers::Claim;
 use sibcheck_simulator::{
     plans::{STRATA, Shape, Time, fewest_runs},
     with_words,

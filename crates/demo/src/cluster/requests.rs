@@ -1,6 +1,6 @@
 //! Clients' requests to a cluster that is controlled step by step.
 
-use sibcheck_checkers_core::history::{self, Status};
+use sibcheck_checkers::history::{self, Status};
 use sibcheck_simulator::{
     plans::{Act, Plan, Step},
     simulation::Nanos,

@@ -1,6 +1,6 @@
 //! The cluster of the Dynamo-style store: its owners, siblings and members, and what clients ask of it.
 
-use sibcheck_checkers_core::history;
+use sibcheck_checkers::history;
 use sibcheck_simulator::{
     nodes::node_name,
     plans::{self, Plan},

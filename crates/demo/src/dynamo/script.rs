@@ -4,7 +4,7 @@
 //! which node was first; the answers of the commands show that. The ring determines which node plays which
 //! part.
 
-use sibcheck_checkers_core::Outcome;
+use sibcheck_checkers::Outcome;
 use sibcheck_reports::words::count;
 use sibcheck_simulator::{nodes::node_name, workloads::siblings::TaggedValue};
 use sibcheck_stores::{

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     history::{Action, Name, Read, ReportedClock, Sibling, Status, Version, Write},
     shown,
 };
@@ -120,7 +120,7 @@ fn sibling(sibling: &Sibling) -> String {
     }
 }
 
-fn data(data: &sibcheck_checkers_core::history::Data) -> String {
+fn data(data: &sibcheck_checkers::history::Data) -> String {
     shown_value(&data.to_json())
 }
 

@@ -4,7 +4,7 @@
 //! elected; the answers of the commands show that. Looks ahead tell how long an election will take, and the latencies
 //! of the play tell where an entry is after some milliseconds.
 
-use sibcheck_checkers_core::{Outcome, history::Status, registers::history::Action};
+use sibcheck_checkers::{Outcome, history::Status, registers::history::Action};
 use sibcheck_simulator::{
     nodes::{SimulatedRegionNode, node_name},
     simulation::Nanos,

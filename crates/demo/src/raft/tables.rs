@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt::Write as _};
 
-use sibcheck_checkers_core::shown;
+use sibcheck_checkers::shown;
 use sibcheck_reports::words::wrapped;
 use sibcheck_simulator::nodes::node_name;
 use sibcheck_stores::{

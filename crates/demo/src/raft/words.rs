@@ -1,6 +1,6 @@
 //! Describes requests and their answers in words.
 
-use sibcheck_checkers_core::{history::Status, registers::history::Action, shown};
+use sibcheck_checkers::{history::Status, registers::history::Action, shown};
 use sibcheck_reports::words::count;
 use sibcheck_simulator::{
     nodes::{SimulatedRegionNode, node_name},

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value as Json;
 use sibcheck_base::outside::Outside;
 use sibcheck_built_in::RegionCluster;
-use sibcheck_checkers_core::history::Status;
+use sibcheck_checkers::history::Status;
 use sibcheck_reports::words::wrapped;
 use sibcheck_simulator::{nodes::node_name, simulation::Nanos};
 use sibcheck_stores::{

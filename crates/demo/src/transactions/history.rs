@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use serde_json::Value as Json;
 use sibcheck_base::outside::Outside;
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     Judged,
     history::{Name, Operation, Status},
     registers::Budget,

@@ -1,7 +1,7 @@
 //! The commands of the demo of transactions: their list, their arguments, and responses in words.
 
 use serde_json::Value as Json;
-use sibcheck_checkers_core::history::Status;
+use sibcheck_checkers::history::Status;
 use sibcheck_stores::{
     Key,
     regions::{Decision, Failure, Response, Version, key_of},

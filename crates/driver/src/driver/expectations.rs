@@ -1,6 +1,6 @@
 //! What can be expected of responses, given the plan of a run.
 
-use sibcheck_checkers_core::Invariant;
+use sibcheck_checkers::Invariant;
 use sibcheck_simulator::plans::Plan;
 
 /// The number of unanswered requests after which a program that has never responded counts as unresponsive. If nodes

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use serde_json::{Map, Value as Json};
 use sibcheck_base::outside::Outside;
-use sibcheck_checkers_core::history::Operation;
+use sibcheck_checkers::history::Operation;
 use sibcheck_simulator::workloads::{Codec as _, Workload};
 
 use super::{Deviation, External, FailureKind, deviations, member::Member};

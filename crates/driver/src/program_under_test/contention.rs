@@ -1,7 +1,7 @@
 //! Slows down the clients of a program without timers, if they get in each other's way.
 
 use sibcheck_campaign::Subject as _;
-use sibcheck_checkers_core::history::Status;
+use sibcheck_checkers::history::Status;
 use sibcheck_simulator::{
     plans::{SeededChoices, Shape, Time, generate},
     simulation::Nanos,

@@ -6,7 +6,7 @@
 use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
 
 use sibcheck_campaign::CheckedRun;
-use sibcheck_checkers_core::Claim;
+use sibcheck_checkers::Claim;
 use sibcheck_simulator::{
     plans::{
         Plan, Position, Shape,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sibcheck_campaign::{CheckedRun, Observed, RunError, Subject};
-use sibcheck_checkers_core::{Claim, Outcome, history::Status};
+use sibcheck_checkers::{Claim, Outcome, history::Status};
 use sibcheck_simulator::{
     facts::Fact,
     plans::{Conditions, Kinds, Plan, SeededChoices, Shape, Step, Time, generate},

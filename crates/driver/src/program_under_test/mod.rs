@@ -42,7 +42,7 @@ use sibcheck_base::{
 use sibcheck_campaign::{
     Breach, CheckedRun, Observed, Purpose, RunError, Subject, check_run, logs::LogViolation,
 };
-use sibcheck_checkers_core::{Claim, Outcome, calls, history::Status};
+use sibcheck_checkers::{Claim, Outcome, calls, history::Status};
 use sibcheck_process::{self as process, CpuPin};
 use sibcheck_simulator::{
     facts::Fact,

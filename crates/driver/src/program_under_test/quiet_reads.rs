@@ -5,7 +5,7 @@
 //! or the reads themselves have helped. A second run, with the full wait and one round, tells which.
 
 use sibcheck_campaign::Observed;
-use sibcheck_checkers_core::Claim;
+use sibcheck_checkers::Claim;
 use sibcheck_simulator::{
     facts::Fact,
     plans::{Plan, Time},

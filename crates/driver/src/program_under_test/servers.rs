@@ -1,7 +1,7 @@
 //! Tells a server that fails from one that cannot run in virtual time.
 
 use sibcheck_campaign::RunError;
-use sibcheck_checkers_core::history::Status;
+use sibcheck_checkers::history::Status;
 use sibcheck_simulator::{plans::Plan, simulation::FaultKind};
 
 use super::{Observed, ProgramUnderTest, Purpose, Shown};

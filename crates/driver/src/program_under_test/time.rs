@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use sibcheck_checkers_core::Claim;
+use sibcheck_checkers::Claim;
 use sibcheck_process::supported;
 use sibcheck_simulator::{
     plans::{Machine, Shape, Time},

@@ -6,7 +6,7 @@
 
 use serde_json::Value as Json;
 
-use sibcheck_checkers_core::registers::{
+use sibcheck_checkers::registers::{
     history::{Action, History, HistoryFault, OpId, Operation, Status},
     verdict::{Start, Violation},
 };

@@ -7,7 +7,7 @@
 
 use serde_json::Value as Json;
 
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     Claim,
     history::Header,
     registers::history::{Action, History, Name, OpId, Operation, Status, Tables, Time, ValueId},

@@ -2,7 +2,7 @@
 //!
 //! The definitions are those of `docs/models/registers.md`. Appends are not supported: a value then stems from several writes.
 
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     Invariant,
     registers::history::{Action, History, OpId, Operation, Status, Time, ValueId},
 };

@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 use naive::Naive;
 use replicas::Observed;
 use set::Set;
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     claim::Promise, history::History, object_model::ObjectModel, verdict::Invariant,
 };
 
@@ -65,7 +65,7 @@ pub struct Answers {
 impl Answers {
     /// Computes the result of every invariant.
     ///
-    /// The history has to be consistent (see [`HistoryFault`](sibcheck_checkers_core::HistoryFault)). It
+    /// The history has to be consistent (see [`HistoryFault`](sibcheck_checkers::HistoryFault)). It
     /// must also have no operations that precede themselves within one instant, through answers at
     /// equal times.
     ///

@@ -25,7 +25,7 @@ use std::{
     io,
 };
 
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     claim::Claim,
     format::write_history,
     history::{

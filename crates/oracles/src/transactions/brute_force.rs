@@ -3,7 +3,7 @@
 //! Serializability and snapshot isolation are replayed (Cerone, Bernardi and Gotsman 2015). The levels with sessions are
 //! the axioms of Biswas and Enea (2019). Adya's two weakest levels ask for an order that agrees with ww, and with wr.
 
-use sibcheck_checkers_core::{history::Status, transactions::Level};
+use sibcheck_checkers::{history::Status, transactions::Level};
 
 use super::{Case, Step, Transaction, written};
 

@@ -1,6 +1,6 @@
 //! Every small history.
 
-use sibcheck_checkers_core::history::Status;
+use sibcheck_checkers::history::Status;
 
 use super::{Case, Step, Transaction};
 

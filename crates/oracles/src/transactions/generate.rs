@@ -1,6 +1,6 @@
 //! Random histories: serial executions whose reads see older states, and now and then anything.
 
-use sibcheck_checkers_core::history::Status;
+use sibcheck_checkers::history::Status;
 
 use super::{Case, Step, Transaction, written};
 use crate::SplitMix64;

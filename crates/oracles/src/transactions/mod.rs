@@ -10,7 +10,7 @@ pub use enumerate::enumerate;
 pub use generate::{generate, generate_from};
 pub use list_append::write_list_append;
 
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     history::{Operation, Status},
     transactions::{Builder, History, Level, Verdict, check},
     verdict::Reason,

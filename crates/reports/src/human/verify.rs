@@ -4,7 +4,8 @@
 use std::fmt::{self, Write};
 
 use sibcheck_base::outside;
-use sibcheck_checkers::{Outcome, import::Remark};
+use sibcheck_checkers::Outcome;
+use sibcheck_importers::import::Remark;
 
 use crate::{
     verified::{Found, Judgement, Verified},

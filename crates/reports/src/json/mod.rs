@@ -10,7 +10,8 @@ use sibcheck_campaign::{
     Answers, Breach, CheckedRun, Efficiency, FaultCount, PERCENTILES, Shard, Tally,
     logs::anomaly_of,
 };
-use sibcheck_checkers::{Outcome, import::Remark};
+use sibcheck_checkers::Outcome;
+use sibcheck_importers::import::Remark;
 use sibcheck_simulator::{
     protocol::{Compared, Difference},
     simulation::Traffic,

@@ -5,8 +5,9 @@ use sibcheck_base::{
     outside::{self, Outside, OutsideLines},
     sorting::Order,
 };
-use sibcheck_checkers::{Outcome, import::Remark};
+use sibcheck_checkers::Outcome;
 use sibcheck_engine::KeptState;
+use sibcheck_importers::import::Remark;
 
 use super::{Part, check, document, library, proof, text, title};
 use crate::{

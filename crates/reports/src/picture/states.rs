@@ -3,7 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
-use sibcheck_checkers::{AnyJudged, history::Name, history::TimeNs, shown};
+use sibcheck_checkers::{
+    AnyJudged,
+    history::{Name, TimeNs},
+    shown,
+};
 
 use super::{steps::Steps, trace::MOST_LINES};
 

@@ -1,7 +1,7 @@
 //! Lets the nodes of the store `raft` serve the clients of registers and of transactions in process.
 
 use serde_json::{Value as Json, json};
-use sibcheck_checkers_core::calls::Model;
+use sibcheck_checkers::calls::Model;
 use sibcheck_stores::{
     Change, EffectsOf, Load, RegisterAct, RegisterAnswer, RegisterRequest, RequestId, Setting,
     Store, StoreNode,

@@ -1,7 +1,7 @@
 //! Converts between the requests and responses of clients and those of in-process stores.
 
 use serde_json::Value as Json;
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     history::{Read, Tombstones},
     shown,
 };

@@ -1,6 +1,6 @@
 //! Draws how the clients of a plan behave, and their steps.
 
-use sibcheck_checkers_core::Claim;
+use sibcheck_checkers::Claim;
 
 use super::{Shape, Step, Stratum, Time};
 use crate::{

@@ -6,7 +6,7 @@
 //! concurrent operations start together. If nodes have timers, operations are several periods apart, and the
 //! first one waits as long, so that the nodes can elect a leader.
 
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     AnyJudged,
     history::{OpId, Status},
 };

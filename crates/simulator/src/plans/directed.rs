@@ -1,6 +1,6 @@
 //! Directed plans: situations that a check of a program must reach, and that its few random plans often miss.
 
-use sibcheck_checkers_core::{Claim, calls::Call};
+use sibcheck_checkers::{Claim, calls::Call};
 
 use super::{
     Conditions, Kind, Kinds, Plan, SeededChoices, Shape, Step, Table, Time,

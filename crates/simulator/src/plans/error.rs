@@ -2,7 +2,7 @@
 
 use std::io;
 
-use sibcheck_checkers_core::Claim;
+use sibcheck_checkers::Claim;
 
 /// Why a file is not a plan.
 #[derive(Debug, thiserror::Error)]

@@ -3,7 +3,7 @@
 //! Swarm testing (Groce et al. 2012): each plan draws its own mix of operations, its own kinds of
 //! fault and its own hot keys, because uniform mixes hide the bugs that need many of one thing.
 
-use sibcheck_checkers_core::Claim;
+use sibcheck_checkers::Claim;
 use sibcheck_stores::Key;
 
 use crate::{

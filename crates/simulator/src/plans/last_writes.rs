@@ -2,7 +2,7 @@
 //!
 //! A node often repairs a lost update by accident, with its next one. The loss shows only if nothing is written afterwards.
 
-use sibcheck_checkers_core::Claim;
+use sibcheck_checkers::Claim;
 
 use super::{Shape, Step, Time, faults};
 use crate::{

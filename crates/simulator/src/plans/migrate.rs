@@ -20,7 +20,7 @@ use serde::{
 };
 use serde_json::Value as Json;
 use sibcheck_base::{disk_error::DiskError, names::as_text, outside};
-use sibcheck_checkers_core::{Claim, calls::Call};
+use sibcheck_checkers::{Claim, calls::Call};
 use sibcheck_stores::{Key, Store};
 
 use super::{

@@ -84,7 +84,7 @@ use std::{fmt, str::FromStr};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use sibcheck_base::names::{as_text, variants};
-use sibcheck_checkers_core::{Claim, Invariant, Outcome, Promise};
+use sibcheck_checkers::{Claim, Invariant, Outcome, Promise};
 use sibcheck_stores::{Key, Store};
 use strum::{IntoStaticStr, VariantArray};
 

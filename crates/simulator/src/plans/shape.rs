@@ -1,7 +1,7 @@
 //! The bounds within which plans are drawn, and the flags of the command line for them.
 
 use serde::{Deserialize, Serialize};
-use sibcheck_checkers_core::Claim;
+use sibcheck_checkers::Claim;
 use sibcheck_stores::Store;
 
 use crate::{

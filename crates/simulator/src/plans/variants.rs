@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-use sibcheck_checkers_core::Claim;
+use sibcheck_checkers::Claim;
 
 use super::{Plan, Shape};
 use crate::{

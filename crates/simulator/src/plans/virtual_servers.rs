@@ -3,7 +3,7 @@
 //! No probe has measured their timers or confirmed their leader, and they get too few runs to leave a kind of fault to chance.
 
 use sibcheck_base::sorting::Order;
-use sibcheck_checkers_core::Claim;
+use sibcheck_checkers::Claim;
 use strum::VariantArray;
 
 use super::{NetworkKind, Plan, Shape, faults, generate::generate_mix};

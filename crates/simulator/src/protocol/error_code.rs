@@ -1,7 +1,7 @@
 //! The protocol's error codes, and what each means for the operation.
 
 use serde_json::{Map, Value as Json};
-use sibcheck_checkers_core::numbers::make_numbers_exact;
+use sibcheck_checkers::numbers::make_numbers_exact;
 
 /// Why a node refused a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

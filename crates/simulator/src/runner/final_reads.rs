@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use sibcheck_checkers_core::{Claim, history::Status};
+use sibcheck_checkers::{Claim, history::Status};
 
 use super::{Alarm, Runner, Stage, Work, index};
 use crate::{

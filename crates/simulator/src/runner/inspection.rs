@@ -5,7 +5,7 @@
 //! respond to the first read at once, that read and the write continue as ordinary operations. The node's own
 //! work takes no time meanwhile, or no store that writes a file would respond at once.
 
-use sibcheck_checkers_core::history::{OpId, Status};
+use sibcheck_checkers::history::{OpId, Status};
 
 use super::{Alarm, Runner, SimulatedKnowledge, Work, index};
 use crate::{

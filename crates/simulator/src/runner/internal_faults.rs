@@ -3,7 +3,7 @@
 //! All faults of disks hit one node. An error that has not struck is replaced by the next.
 
 use sibcheck_base::disk_error::DiskError;
-use sibcheck_checkers_core::history::Status;
+use sibcheck_checkers::history::Status;
 
 use super::{Alarm, Runner, Stage, index};
 use crate::{

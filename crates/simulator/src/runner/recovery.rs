@@ -4,7 +4,7 @@
 //! settle. These operations are no part of the history, and stay in the trace only if they did not succeed. So a run that
 //! recovers is recorded exactly as it is without this step.
 
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     Object as _,
     history::{FaultKind, Status},
 };

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use serde_json::Value as Json;
-use sibcheck_checkers_core::history::Name;
+use sibcheck_checkers::history::Name;
 
 use crate::{
     nodes::{Nodes, StateChange},

@@ -1,7 +1,7 @@
 //! The interface between the clients of a workload and the messages of a dialect.
 
 use serde_json::{Map, Value as Json};
-use sibcheck_checkers_core::history::Name;
+use sibcheck_checkers::history::Name;
 use sibcheck_clocks::Actor;
 use sibcheck_stores::Key;
 

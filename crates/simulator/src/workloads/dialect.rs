@@ -12,7 +12,7 @@ use serde::{
 };
 use serde_json::{Map, Value as Json};
 use sibcheck_base::outside::{self, Outside};
-use sibcheck_checkers_core::{Claim, calls::Model};
+use sibcheck_checkers::{Claim, calls::Model};
 use strum::VariantArray;
 
 use super::{

@@ -1,6 +1,6 @@
 //! The interface for generating the acts of a plan at random.
 
-use sibcheck_checkers_core::Claim;
+use sibcheck_checkers::Claim;
 
 use super::{Values, Workload};
 use crate::choices::Choices;

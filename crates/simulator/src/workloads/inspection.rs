@@ -1,6 +1,6 @@
 //! What the runner reports to workloads about the state of replicas.
 
-use sibcheck_checkers_core::history::OpId;
+use sibcheck_checkers::history::OpId;
 
 /// The successful reads that a node served directly before and after it received a write, with no other message or
 /// timer in between.

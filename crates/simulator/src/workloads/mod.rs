@@ -44,7 +44,7 @@ use std::fmt::Debug;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::DeserializeOwned};
 use serde_json::{Map, Value as Json};
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     Claim, Invariant, Object,
     history::{Actions, Header, History, OpId, Operation, Status},
 };
@@ -83,8 +83,8 @@ pub trait Workload: Copy + Debug + 'static {
 
     /// The history as one of calls, which may hold transactions, if it is one.
     fn as_calls(
-        _history: &sibcheck_checkers_core::History<Self::Object>,
-    ) -> Option<&sibcheck_checkers_core::History<sibcheck_checkers_core::calls::Action>> {
+        _history: &sibcheck_checkers::History<Self::Object>,
+    ) -> Option<&sibcheck_checkers::History<sibcheck_checkers::calls::Action>> {
         None
     }
 

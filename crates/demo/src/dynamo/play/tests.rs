@@ -2,7 +2,7 @@
 //! change nothing.
 
 use super::*;
-use sibcheck_checkers_core::Outcome;
+use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{
     choices::{Choices, SeededChoices},
     plans::Plan,

@@ -2,7 +2,7 @@
 //! refused steps change nothing.
 
 use super::*;
-use sibcheck_checkers_core::{Outcome, history::Status};
+use sibcheck_checkers::{Outcome, history::Status};
 use sibcheck_simulator::{
     choices::{Choices, SeededChoices},
     nodes::SimulatedRegionNode,

@@ -8,7 +8,7 @@ use std::{fmt, time::Duration};
 
 use serde_json::{Map, Value as Json};
 use sibcheck_base::sorting::Order;
-use sibcheck_checkers_core::calls::Model;
+use sibcheck_checkers::calls::Model;
 use sibcheck_simulator::{
     plans::Shape,
     protocol::ErrorCode,

@@ -18,7 +18,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_checkers_core::{numbers::make_numbers_exact, shown};
+use sibcheck_checkers::{numbers::make_numbers_exact, shown};
 use sibcheck_simulator::{
     plans::{Kind, Table},
     protocol::ErrorCode,

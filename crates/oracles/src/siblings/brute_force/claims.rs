@@ -1,7 +1,7 @@
 //! Checks session guarantees, quorums and causality by comparing every operation with every other.
 
 use super::{Relation, Set, naive::Naive};
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     history::{History, Status},
     verdict::Invariant,
 };

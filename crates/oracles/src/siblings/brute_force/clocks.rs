@@ -1,7 +1,7 @@
 //! Checks reported clocks and dots, entry by entry and pair by pair.
 
 use super::naive::Naive;
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     history::{ReportedClock, Version},
     verdict::Invariant,
 };

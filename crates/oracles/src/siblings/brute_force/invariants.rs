@@ -5,7 +5,7 @@ use super::{
     clocks::{at_most, same_version},
     naive::Naive,
 };
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     history::{Sibling, Status},
     verdict::Invariant,
 };

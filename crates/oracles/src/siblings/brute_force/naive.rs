@@ -1,7 +1,7 @@
 //! The operations of one key and their properties, found by comparing everything with everything.
 
 use super::{Relation, Set};
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     history::{Action, History, Operation, Read, Sibling, Status, Tombstones, Version, Write},
     object_model::ObjectModel,
 };

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{LARGEST, Relation, Set, TooLarge, naive::Naive};
-use sibcheck_checkers_core::history::Status;
+use sibcheck_checkers::history::Status;
 
 /// The beginning of an order, reduced to what matters for its continuation. Orders that have placed
 /// the same operations and have the same last write can continue in the same ways.

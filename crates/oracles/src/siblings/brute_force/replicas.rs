@@ -1,6 +1,6 @@
 //! Causality in the replica model, where a write supersedes what its replica holds.
 
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     history::{Action, History, Observation, Status},
     object_model::ObjectModel,
 };

@@ -1,6 +1,6 @@
 //! Joins the clocks that nodes have seen.
 
-use sibcheck_checkers_core::history::{Entries, Name, ReportedClock};
+use sibcheck_checkers::history::{Entries, Name, ReportedClock};
 
 /// The larger counter of each name. Returns a clone of a clock that has them all. O(entries).
 pub(super) fn join(a: &ReportedClock, b: &ReportedClock) -> ReportedClock {

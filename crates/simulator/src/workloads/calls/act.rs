@@ -1,7 +1,7 @@
 //! What a client does in one step, and the weight of each request.
 
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
-use sibcheck_checkers_core::{Claim, calls::Call, transactions::Interface};
+use sibcheck_checkers::{Claim, calls::Call, transactions::Interface};
 
 use super::{
     Calls, Messages, Schema, Spec, TransactionOptions,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     Claim, Invariant,
     calls::{Action, Call, History, Model, Tables, judge},
     history::{self, Data, Header, OpId, Status},

@@ -1,7 +1,7 @@
 //! The codec for the dialects of [`Calls`].
 
 use serde_json::{Map, Value as Json};
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     calls::{Call, Model, has_results},
     numbers::make_numbers_exact,
 };

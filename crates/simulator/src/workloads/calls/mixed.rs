@@ -1,7 +1,7 @@
 //! The clients of `store-mixed`, which use all interfaces of the store `raft` on the same keys.
 
 use serde_json::{Value as Json, json};
-use sibcheck_checkers_core::transactions::Interface;
+use sibcheck_checkers::transactions::Interface;
 
 use super::{
     Reply,

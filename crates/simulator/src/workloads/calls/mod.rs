@@ -2,7 +2,7 @@
 //! building a store.
 //!
 //! Each has one file here (a `Spec`): its requests with their fields, weights and arguments. Its invariants are in a
-//! file of `sibcheck_checkers_core::calls`. Everything else is in this folder, once for all of them.
+//! file of `sibcheck_checkers::calls`. Everything else is in this folder, once for all of them.
 
 mod act;
 mod broadcast;
@@ -38,7 +38,7 @@ use std::collections::BTreeMap;
 
 use compact_str::format_compact;
 use serde_json::{Map, Value as Json};
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     Claim, History,
     calls::{ANSWERED, Action, Call, ELSEWHERE, Model, RETURNED},
     transactions::Level,

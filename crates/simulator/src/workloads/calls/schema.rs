@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value as Json, json};
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     Claim,
     calls::{Call, Model},
 };

@@ -4,7 +4,7 @@
 //! split first asks for the regions. It is recorded like a `txn_execute`, as a list of operations with a result for each.
 
 use serde_json::{Map, Value as Json, json};
-use sibcheck_checkers_core::numbers::make_numbers_exact;
+use sibcheck_checkers::numbers::make_numbers_exact;
 
 use super::{Reply, txn::Messages};
 use crate::{

@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     numbers::make_numbers_exact,
     transactions::{Level, MISMATCHED},
 };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     Invariant,
     history::{self, Header, OpId, Status},
     numbers::make_numbers_exact,

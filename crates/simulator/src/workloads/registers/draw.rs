@@ -1,6 +1,6 @@
 //! Generates random acts on registers.
 
-use sibcheck_checkers_core::Claim;
+use sibcheck_checkers::Claim;
 
 use super::{Act, Expectation, Registers, Schema};
 use crate::{

@@ -22,7 +22,7 @@ pub use task::Task;
 
 use compact_str::format_compact;
 use serde_json::Value as Json;
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     Claim,
     registers::{CLAIMS, history::Action, situations},
 };

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
-use sibcheck_checkers_core::Claim;
+use sibcheck_checkers::Claim;
 
 use super::{Act, Behaviour, Task, redirect};
 use crate::{

@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use sibcheck_base::sorting::Order;
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     Claim, Invariant,
     history::{self, Action, Header, History, OpId, Read, Status, Value, Write},
     judge,

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use compact_str::format_compact;
 use serde_json::{Map, Value as Json};
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     ObjectModel,
     history::{Name, Version},
 };

@@ -1,7 +1,7 @@
 //! Decodes the responses of sibling stores.
 
 use serde_json::{Map, Value as Json};
-use sibcheck_checkers_core::history::{Data, Read, Sibling, Value, Version};
+use sibcheck_checkers::history::{Data, Read, Sibling, Value, Version};
 use sibcheck_clocks::{Actor, ClockForm, Dot, DottedVersionVector, VectorClock};
 
 use super::{Context, Contexts, Reply, Schema, WriteSchema, reported};

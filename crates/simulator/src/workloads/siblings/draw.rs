@@ -1,6 +1,6 @@
 //! Generates random acts on siblings.
 
-use sibcheck_checkers_core::Claim;
+use sibcheck_checkers::Claim;
 
 use super::{Act, ContextChoice, Contexts, Schema, Siblings};
 use crate::{

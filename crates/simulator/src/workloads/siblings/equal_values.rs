@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use sibcheck_checkers_core::history::{OpId, Sibling, Siblings, Version};
+use sibcheck_checkers::history::{OpId, Sibling, Siblings, Version};
 
 /// A write with its version, once it is acknowledged.
 #[derive(Debug)]

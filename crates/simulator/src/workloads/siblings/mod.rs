@@ -26,7 +26,7 @@ pub(crate) use recording::{Reports, reported};
 
 use compact_str::format_compact;
 use serde_json::Value as Json;
-use sibcheck_checkers_core::{Claim, Situation, history::Action};
+use sibcheck_checkers::{Claim, Situation, history::Action};
 use sibcheck_stores::Key;
 
 use super::{Script, Workload};

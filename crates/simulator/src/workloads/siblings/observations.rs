@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use sibcheck_checkers_core::history::{
+use sibcheck_checkers::history::{
     Action, History, Observation, OpId, Operation, ReportedClock, Sibling, Sources, Status,
 };
 

@@ -1,7 +1,7 @@
 //! Converts the values, clocks and versions of sibling stores to the types of histories.
 
 use serde_json::Value as Json;
-use sibcheck_checkers_core::history::{
+use sibcheck_checkers::history::{
     ClockPool, Data, ReportedClock, Sibling as RecordedSibling, Value, Version as RecordedVersion,
 };
 use sibcheck_clocks::VectorClock;

@@ -7,7 +7,7 @@ use std::{
 
 use serde::{Serialize, Serializer};
 use serde_json::Value as Json;
-use sibcheck_checkers_core::{
+use sibcheck_checkers::{
     ObjectModel,
     history::{Read, Tombstones, Version},
 };

@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
-use sibcheck_checkers_core::{Claim, Invariant, history::Tombstones};
+use sibcheck_checkers::{Claim, Invariant, history::Tombstones};
 use sibcheck_clocks::ClockForm;
 
 use super::{Act, glossary, validation};

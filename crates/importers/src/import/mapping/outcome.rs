@@ -1,0 +1,332 @@
+//! The one place that reads how an operation has ended.
+//!
+//! | a completion has | ending |
+//! | --- | --- |
+//! | the type `info` | unknown |
+//! | 404, 412 or a word such as `ErrVersion` as its type, status or error | rejected |
+//! | another status, or the type `fail` | as [`Kind::of`] says |
+//! | another error | unknown |
+//! | `swapped` or `acquired` false; `success` false in an event | rejected |
+//! | `success` false in a record, which has no other sign of a timeout | unknown |
+//!
+//! Jepsen's clients decide themselves what an `:error` means, so there it only explains a failure.
+
+use compact_str::CompactString;
+use sibcheck_checkers::{
+    ending::{Ending, Rejection},
+    raw_json::Raw,
+};
+
+use super::{columns::Column, fields::Fields};
+
+/// The type of an event: an invocation, or how the operation completed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    Invoke,
+    Ok,
+    Fail,
+    Info,
+}
+
+impl Kind {
+    /// The type of an event, given its field for that.
+    pub(crate) fn of_event(said: Raw<'_>) -> Option<Self> {
+        Self::of(said).or_else(|| match &*plain(said.0) {
+            "invocation" | "request" | "call" | "enter" | "start" | "begin" => Some(Self::Invoke),
+            "completion" | "response" | "return" | "exit" => Some(Self::Ok),
+            _ => None,
+        })
+    }
+
+    /// The same for fields that may be those of a record, which may be a `request` too.
+    pub(crate) fn unless_record(said: Raw<'_>, fields: &Fields) -> Option<Self> {
+        let has_start = fields
+            .get(Column::Start)
+            .is_some_and(|start| !start.is_object());
+        if has_start {
+            Self::of(said)
+        } else {
+            Self::of_event(said)
+        }
+    }
+
+    /// The type of an event, or how an operation ended, in the words and signs that people use. An error may leave the
+    /// outcome open.
+    pub(crate) fn of(said: Raw<'_>) -> Option<Self> {
+        match said.0.as_bytes() {
+            b"\"invoke\"" | b"\":invoke\"" => return Some(Self::Invoke),
+            b"\"ok\"" | b"\":ok\"" => return Some(Self::Ok),
+            b"\"fail\"" | b"\":fail\"" => return Some(Self::Fail),
+            _ => {}
+        }
+        let said = said.as_name().trim_start_matches(':').to_lowercase();
+        Some(match said.as_str() {
+            "invoke" => Self::Invoke,
+            "ok" | "true" | "success" | "succeeded" | "done" | "committed" => Self::Ok,
+            "fail" | "failed" | "refused" | "rejected" | "aborted" => Self::Fail,
+            "info" | "unknown" | "error" | "timeout" | "timed out" | "timedout"
+            | "deadlineexceeded" | "deadline_exceeded" | "false" | "null" => Self::Info,
+            // A status code of HTTP.
+            code => match code.trim_end_matches(".0").parse().ok()? {
+                200..=299 => Self::Ok,
+                // Too late, or the server failed: it may have happened.
+                408 | 500..=599 => Self::Info,
+                400..=499_u64 => Self::Fail,
+                _ => return None,
+            },
+        })
+    }
+}
+
+/// Where a completion stands.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Source {
+    Event,
+    JepsenEvent,
+    Record,
+}
+
+/// How stores say which value they found in place of the expected one.
+const OF_VALUES: [&str; 5] = ["value", "but had", "but was", "but got", "but found"];
+
+/// What else stores compare.
+const OF_OTHERS: [&str; 7] = [
+    "version",
+    "revision",
+    "etag",
+    "index",
+    "generation",
+    "sequence",
+    "epoch",
+];
+
+/// A name in small letters, without separators.
+pub(crate) fn plain(name: &str) -> CompactString {
+    if name.bytes().all(|byte| byte.is_ascii_lowercase()) {
+        return name.into();
+    }
+    name.chars()
+        .filter(char::is_ascii_alphanumeric)
+        .map(|letter| letter.to_ascii_lowercase())
+        .collect()
+}
+
+/// Whether a flag is false, as programs and spreadsheets write that.
+pub(crate) fn is_false(flag: Raw<'_>) -> bool {
+    ["false", "f", "0", "0.0", "no"]
+        .iter()
+        .any(|no| no.eq_ignore_ascii_case(flag.0.trim_matches('"')))
+}
+
+impl From<Kind> for Ending {
+    fn from(kind: Kind) -> Self {
+        match kind {
+            Kind::Ok => Self::Succeeded,
+            Kind::Fail => Self::Failed,
+            Kind::Info | Kind::Invoke => Self::Unknown,
+        }
+    }
+}
+
+/// The ending of a code or a word that says more than whether something has failed.
+pub(crate) fn specific(said: Raw<'_>) -> Option<Ending> {
+    Some(match &*plain(said.0.trim_end_matches(".0")) {
+        "404" | "410" | "404notfound" | "notfound" | "keynotfound" | "nosuchkey" | "errnokey" => {
+            Ending::Rejected(Rejection::Missing)
+        }
+        "412" | "412preconditionfailed" | "preconditionfailed" | "errversion" => {
+            Ending::Rejected(Rejection::Version)
+        }
+        "valuemismatch" => Ending::Rejected(Rejection::Condition),
+        "errmaybe" => Ending::Executed,
+        _ => return None,
+    })
+}
+
+/// Whether a status says that an operation has succeeded.
+pub(crate) fn is_success(said: Raw<'_>) -> bool {
+    Kind::of(said) == Some(Kind::Ok)
+}
+
+/// Whether a status or an error says that a key does not exist.
+pub(crate) fn is_not_found(said: Raw<'_>) -> bool {
+    specific(said) == Some(Ending::Rejected(Rejection::Missing))
+}
+
+/// Whether an error says that no response has come.
+pub(crate) fn is_of_transport(error: &str) -> bool {
+    let error = plain(error);
+    let parts = ["timeout", "timedout", "deadline", "connect", "unavailable"];
+    parts.iter().any(|part| error.contains(part))
+}
+
+/// What the fields of a completion say, or else those of its result, as in Porcupine's operations.
+pub(crate) fn said_within<T>(fields: &Fields, said: impl Fn(&Fields) -> Option<T>) -> Option<T> {
+    let result = fields
+        .get(Column::Output)
+        .filter(|result| result.is_object());
+    said(fields).or_else(|| said(&Fields::of(result?)))
+}
+
+/// Whether the type, the status or the error of a completion says that no response has come. `is_lost` judges an error.
+pub(crate) fn has_timed_out(fields: &Fields, is_lost: impl Fn(&str) -> bool) -> bool {
+    let is_open = |said: Raw<'_>| {
+        Kind::of(said) == Some(Kind::Info) && !matches!(&*plain(said.0), "error" | "false" | "null")
+    };
+    let says_so = |fields: &Fields| {
+        let has = |column, test: &dyn Fn(Raw<'_>) -> bool| fields.get(column).is_some_and(test);
+        (has(Column::Type, &is_open)
+            || has(Column::Status, &is_open)
+            || has(Column::TimedOut, &|flag| flag.0 == "true")
+            || has(Column::Error, &|error| is_lost(error.0)))
+        .then_some(())
+    };
+    said_within(fields, says_so).is_some()
+}
+
+/// Whether a flag with this name is true after a timeout, so that false is no rejection.
+pub(crate) fn names_timeout(name: &str) -> bool {
+    matches!(Column::named(name), Some((Column::TimedOut, _)))
+}
+
+/// Whether the name of the status is that of a flag, such as `ok`, in which 0 is false.
+pub(crate) fn has_flag_as_status(fields: &Fields) -> bool {
+    !matches!(fields.spelling(Column::Status), Some("status" | "outcome"))
+}
+
+/// Whether an error is one: some recorders always have the field.
+pub(crate) fn is_error(error: Raw<'_>) -> bool {
+    let none = [
+        "", "0", "false", "null", "nil", "<nil>", "none", "ok", "no error",
+    ];
+    !none.contains(&&*error.as_name().trim().to_lowercase())
+}
+
+/// Parses an error as Maelstrom records it: a keyword, or a vector of a keyword and a text.
+///
+/// Stores that compare versions reject with the same keyword although the register holds the expected value. So in
+/// Jepsen's formats a failed precondition needs a text that speaks of the value.
+pub(crate) fn of_maelstrom(error: Raw<'_>, needs_text: bool) -> Option<Rejection> {
+    let mut items = error.items();
+    let name = items.next().unwrap_or(error).as_str()?;
+    match name.trim_start_matches(':') {
+        "precondition-failed" => {
+            // In `history.txt` the text has no quotes, so each word is an item.
+            let text = items
+                .map(Raw::as_name)
+                .collect::<Vec<_>>()
+                .join(" ")
+                .to_lowercase();
+            let speaks_of = |words: &[&str]| words.iter().any(|word| text.contains(word));
+            let is_of_value = !needs_text || speaks_of(&OF_VALUES) && !speaks_of(&OF_OTHERS);
+            Some(if is_of_value {
+                Rejection::Condition
+            } else {
+                Rejection::Version
+            })
+        }
+        "key-does-not-exist" => Some(Rejection::Missing),
+        "empty" | "exhausted" => Some(Rejection::Empty),
+        _ => None,
+    }
+}
+
+/// The ending of a completion of some `kind`, which is `Ok` for a record.
+pub(crate) fn ending(kind: Kind, fields: &Fields, source: Source) -> Ending {
+    let is_jepsen = source == Source::JepsenEvent;
+    let error = fields.get(Column::Error).filter(|error| is_error(*error));
+    match kind {
+        Kind::Info | Kind::Invoke => return Ending::Unknown,
+        Kind::Fail => {
+            if let Some(why) = error
+                .or(fields.get(Column::Value))
+                .and_then(|error| of_maelstrom(error, is_jepsen))
+            {
+                return Ending::Rejected(why);
+            }
+        }
+        // Most completions say nothing else.
+        Kind::Ok
+            if error.is_none()
+                && ![Column::Status, Column::Swapped, Column::TimedOut]
+                    .iter()
+                    .any(|column| fields.columns().has(*column)) =>
+        {
+            return Ending::Succeeded;
+        }
+        Kind::Ok => {}
+    }
+    let error = error.filter(|_| {
+        !is_jepsen || kind == Kind::Fail || fields.spelling(Column::Error) != Some("error")
+    });
+    let status = fields
+        .get(Column::Status)
+        .filter(|status| source == Source::Record || !status.is_null());
+    let code = fields.get(Column::Type).filter(|code| !code.is_string());
+    if let Some(ending) = [code, status, error]
+        .into_iter()
+        .flatten()
+        .find_map(specific)
+    {
+        return ending;
+    }
+    let is_declined = status.is_some_and(|status| {
+        status.0 == "false" || is_false(status) && has_flag_as_status(fields)
+    });
+    let has_timed_out = fields.get(Column::TimedOut) == Some(Raw("true"));
+    match status.and_then(Kind::of) {
+        _ if kind == Kind::Fail => Ending::Failed,
+        _ if has_timed_out || is_declined && (source == Source::Record || error.is_some()) => {
+            Ending::Unknown
+        }
+        _ if is_declined => Ending::Rejected(Rejection::Condition),
+        Some(kind @ (Kind::Fail | Kind::Info)) => kind.into(),
+        None if error.is_some() => Ending::Unknown,
+        _ if fields.get(Column::Swapped).is_some_and(is_false) => {
+            Ending::Rejected(if fields.spelling(Column::Swapped) == Some("swapped") {
+                Rejection::NotSwapped
+            } else {
+                Rejection::Condition
+            })
+        }
+        _ => Ending::Succeeded,
+    }
+}
+
+/// Whether a response says that its key does not exist, if it is that of a read.
+pub(crate) fn found_nothing(ending: Ending, fields: &Fields) -> bool {
+    ending == Ending::Rejected(Rejection::Missing)
+        || matches!(
+            ending,
+            Ending::Succeeded | Ending::Rejected(Rejection::NotSwapped)
+        ) && fields.get(Column::Output) == Some(Raw("false"))
+            && fields.spelling(Column::Output) == Some("found")
+}
+
+/// How a write ended that returned this word, and of which nothing else tells it. A number may also be a version.
+pub(crate) fn of_result(word: Raw<'_>) -> Option<Ending> {
+    let word =
+        Some(word).filter(|word| word.is_string() && word.0.contains(char::is_alphabetic))?;
+    specific(word).or(Kind::of(word)
+        .filter(|kind| *kind != Kind::Invoke)
+        .map(Ending::from))
+}
+
+/// Whether the result of a write is a word that is not understood.
+pub(crate) fn is_unknown_word(result: Raw<'_>) -> bool {
+    result.is_string() && result.0.contains(char::is_alphabetic) && of_result(result).is_none()
+}
+
+/// Whether the result of a write says something that is not read: no known outcome, nor the value that was written.
+/// The true of a delete may say that its key existed.
+pub(crate) fn is_ignored(result: Raw<'_>, fields: &Fields, is_delete: bool) -> bool {
+    !matches!(result.0, "null" | "\"\"")
+        && (result.0 != "true" || is_delete)
+        && of_result(result).is_none()
+        && Some(result) != fields.get(Column::Value)
+}
+
+/// The ending of a response that is given as text.
+pub(crate) fn of_response(response: &str) -> Ending {
+    ending(Kind::Ok, &Fields::of(Raw(response)), Source::Event)
+}

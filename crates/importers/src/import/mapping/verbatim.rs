@@ -1,0 +1,338 @@
+//! Reads operations of any kind for a model. The value of each event is the object of all its fields.
+
+use std::{borrow::Cow, collections::BTreeSet};
+
+use sibcheck_checkers::{
+    ending::{Ending, Rejection},
+    history::{Clock, Header, Operation, Status},
+    interned::NameTable,
+    raw_json::{Raw, push_string},
+    sequential::{Exchange, History},
+};
+
+use super::{
+    columns::Column,
+    event::{Event, Function, Kind, Marks, Text, malformed},
+    fields::Fields,
+    moment::Moment,
+    outcome::{self, Source, is_error},
+    outcome_words::DECLARED_SUCCESS,
+    records,
+    spelling::Key,
+};
+use crate::import::{
+    Fault,
+    pairing::{self, BadEvent, Operations},
+};
+
+/// Whether an imported operation is a read.
+fn is_read(exchange: &Exchange) -> bool {
+    let function = Raw(&exchange.request).field("f");
+    function.is_some_and(|name| Function::is_read(&name.as_name()))
+}
+
+/// A JSON object with the given fields, and then the other ones of two objects.
+fn merged(first: &[(&str, Option<Raw<'_>>)], inner: Option<Raw<'_>>, outer: Raw<'_>) -> String {
+    let first = first
+        .iter()
+        .filter_map(|(name, value)| Some((Cow::from(*name), (*value)?)));
+    let inner = || inner.into_iter().flat_map(Raw::fields);
+    let shadowed: BTreeSet<_> = inner().map(|(name, _)| name).collect();
+    let others = inner().chain(outer.fields().filter(|(name, _)| !shadowed.contains(name)));
+    let mut text = String::with_capacity(outer.0.len());
+    text.push('{');
+    for (name, value) in first
+        .clone()
+        .chain(others.filter(|(name, _)| first.clone().all(|(given, _)| given != *name)))
+    {
+        if text.len() > 1 {
+            text.push(',');
+        }
+        push_string(&mut text, &name);
+        match value
+            .0
+            .strip_prefix("\":")
+            .filter(|_| name == "f" || name == "type")
+        {
+            Some(keyword) => text.extend([":\"", keyword]),
+            None => text.extend([":", value.0]),
+        }
+    }
+    text + "}"
+}
+
+/// The parts of an event or a record, also of one that has an object for its input and one for its output, as in Porcupine.
+struct Parts<'f> {
+    fields: &'f Fields,
+    function: Option<Raw<'f>>,
+    key: Option<Raw<'f>>,
+}
+
+impl Parts<'_> {
+    /// An event with a value, the fields of an inner object, and all outer ones.
+    fn event(
+        &self,
+        line: u64,
+        time: Option<Moment>,
+        value: Option<Raw<'_>>,
+        inner: Option<Raw<'_>>,
+    ) -> Event {
+        let fields = self.fields;
+        let client = fields.get(Column::Client);
+        let named = [
+            ("f", self.function),
+            ("value", value),
+            ("key", self.key),
+            ("process", client),
+        ];
+        let outer = fields
+            .verbatim
+            .as_deref()
+            .and_then(|all| all.get(1..))
+            .unwrap_or_default();
+        let mut text = String::with_capacity(outer.len() + 2);
+        text.push('{');
+        let mut replaces = inner.is_some();
+        for ((name, given), column) in
+            named
+                .into_iter()
+                .zip([Column::Function, Column::Value, Column::Key, Column::Client])
+        {
+            match given {
+                Some(_) if fields.for_models.has(column) => {
+                    replaces |= given != fields.get(column)
+                        || fields.unknown().iter().any(|other| other.as_str() == name);
+                }
+                Some(given) => {
+                    replaces |= given.0.starts_with("\":");
+                    text.extend(["\"", name, "\":", given.0, ","]);
+                }
+                None => {}
+            }
+        }
+        text.extend([outer, "}"]);
+        Event {
+            line,
+            time,
+            kind: Kind::Invoke,
+            client: client
+                .map(|client| Key::of(client, true).name)
+                .unwrap_or_default(),
+            function: Some(Function::Operation),
+            key: None,
+            node: None,
+            value: Some(Text::from(if replaces {
+                merged(&named, inner, Raw(&text))
+            } else {
+                text
+            })),
+            marks: Marks {
+                alias: fields.alias,
+                ..Marks::default()
+            },
+            versions: None,
+            word: None,
+        }
+    }
+}
+
+/// Gives `push` the event with these fields, or the invocation and the completion of a record.
+pub(crate) fn events(
+    line: u64,
+    fields: &Fields,
+    source: Source,
+    mut push: impl FnMut(Event),
+) -> Result<(), Fault> {
+    let is_record = source == Source::Record;
+    let [mut function, mut key, mut value, mut output] =
+        [Column::Function, Column::Key, Column::Value, Column::Output]
+            .map(|column| fields.get(column));
+    let input = value.filter(|input| is_record && function.is_none() && input.is_object());
+    let nested_output = input.and(output).filter(|output| output.is_object());
+    let nested =
+        input.map(|input| Box::new([input, nested_output.unwrap_or(Raw::NULL)].map(Fields::of)));
+    let mut response = fields;
+    if let Some([request, inner]) = nested.as_deref() {
+        let of_type = request
+            .get(Column::Type)
+            .filter(|name| name.is_string() && !input.is_some_and(records::is_request_of_etcd));
+        function = request.get(Column::Function).or(of_type);
+        key = key.or(request.get(Column::Key));
+        value = request.get(Column::Value);
+        output = inner
+            .get(Column::Value)
+            .or(inner.get(Column::Output))
+            .or(output.filter(|_| nested_output.is_none()));
+        response = inner;
+    }
+    let parts = Parts {
+        fields,
+        function,
+        key,
+    };
+    let (kind, end, mut ending) = if is_record {
+        let fault = |problem| Fault {
+            line,
+            problem,
+            remedy: records::REMEDY,
+        };
+        let (start, end) = records::span(fields).map_err(fault)?;
+        let ending = records::ending(fields, end).map_err(fault)?;
+        push(parts.event(line, Some(start), value, input));
+        if end.is_none() {
+            return Ok(());
+        }
+        (records::kind(fields).unwrap_or(Kind::Ok), end, ending)
+    } else {
+        let kind = fields
+            .get(Column::Client)
+            .and(fields.get(Column::Type))
+            .and_then(Kind::of_event);
+        let kind = kind.ok_or_else(|| {
+            malformed(
+                line,
+                "expected a \"client\", and a \"type\" of invoke, ok, fail or info (--outcome declares another)",
+            )
+        })?;
+        let time = fields.get(Column::Time).and_then(Moment::of);
+        if kind == Kind::Invoke {
+            push(parts.event(line, time, value, None));
+            return Ok(());
+        }
+        (kind, time, outcome::ending(kind, fields, source))
+    };
+    let is_declared = fields.get(Column::Status) == Some(DECLARED_SUCCESS);
+    if ending == Ending::Succeeded && nested.is_some() && !is_declared {
+        ending = outcome::ending(kind, response, source);
+    }
+    let is_read = || function.is_some_and(|name| Function::is_read(&name.as_name()));
+    let is_missing = outcome::found_nothing(ending, response) && is_read();
+    // A result may be a word for how the operation ended. That of a read is its value, unless it has another.
+    let said = output
+        .filter(|_| input.is_none())
+        .and_then(outcome::of_result)
+        .filter(|said| value.is_some() || *said != Ending::Succeeded || !is_read());
+    let is_flag = output == Some(Raw("true"))
+        && fields.spelling(Column::Output) == Some("found")
+        && is_read();
+    let is_status = said.and(value).and(output).and_then(Kind::of).is_some();
+    let returned = match value {
+        _ if is_missing => Some(Raw::NULL),
+        Some(value) if !is_record && !value.is_null() => Some(value),
+        _ => output
+            .filter(|_| !is_flag && !is_status)
+            .or(value.filter(|_| input.is_none()))
+            .or(is_record.then_some(Raw::NULL)),
+    };
+    let mut completion = parts.event(line, end, returned, nested_output);
+    completion.marks.ending = said
+        .filter(|_| ending == Ending::Succeeded)
+        .unwrap_or(ending);
+    completion.kind = match kind {
+        _ if is_missing => Kind::Ok,
+        Kind::Ok => envelope([fields, response], is_record)
+            .or(said.and(output).and_then(Kind::of))
+            .unwrap_or(kind),
+        _ => kind,
+    };
+    push(completion);
+    Ok(())
+}
+
+/// What the status or the error of a completion says. A user's model gets any other response, and reads it itself.
+fn envelope([fields, response]: [&Fields; 2], is_record: bool) -> Option<Kind> {
+    let status = fields
+        .get(Column::Status)
+        .filter(|status| is_record || !matches!(status.0, "false" | "null"));
+    let has_error = |fields: &Fields| {
+        // Under another name it may be an answer, such as `ErrNoKey`.
+        let is_open = |error: Raw<'_>| {
+            fields.spelling(Column::Error) == Some("error") || outcome::is_of_transport(error.0)
+        };
+        fields
+            .get(Column::Error)
+            .is_some_and(|error| is_error(error) && is_open(error))
+            || fields.get(Column::TimedOut) == Some(Raw("true"))
+    };
+    status
+        .and_then(Kind::of)
+        .filter(|kind| *kind != Kind::Invoke)
+        .or((is_record && (has_error(fields) || has_error(response))).then_some(Kind::Info))
+}
+
+/// The history. If values are pairs, each key is a partition.
+pub(crate) fn interpret(operations: &mut Operations, are_pairs: bool) -> History {
+    let push = |(keys, list): &mut (NameTable, Vec<Operation<Exchange>>),
+                all: &Operations,
+                recorded: &pairing::Operation|
+     -> Result<(), BadEvent> {
+        let (request, response) = (recorded.asked().unwrap_or(Raw::NULL), recorded.answered());
+        if let Some(other) = response
+            .and_then(|response| response.field("f"))
+            .filter(|other| request.field("f") != Some(*other))
+        {
+            return Err(all.mismatched(
+                recorded,
+                recorded.completed,
+                &format!("to a {}", sibcheck_checkers::shown::value(&other.to_json())),
+            ));
+        }
+        let mut operation = all.timed(recorded, recorded.client, Exchange::default());
+        let unpair =
+            |event: Raw<'_>| match are_pairs.then(|| event.field("value")?.tuple()).flatten() {
+                Some([key, value]) => (
+                    Some(Key::of(key, true).name),
+                    merged(&[("key", Some(key)), ("value", Some(value))], None, event).into(),
+                ),
+                None => (None, event.0.into()),
+            };
+        // A model takes the client for the owner of a lock.
+        let with_own_client = all
+            .file_of_client(recorded)
+            .zip(request.field("process"))
+            .map(|(file, name)| {
+                let name = serde_json::json!(format!("{}@{file}", name.as_name())).to_string();
+                merged(&[("process", Some(Raw(&name)))], None, request)
+            });
+        let (key, request) = unpair(with_own_client.as_deref().map_or(request, Raw));
+        if are_pairs && key.is_none() && recorded.status != Status::Fail {
+            return Err(recorded.bad_request(
+                "expected the pair of a key and a value",
+                "give every operation its key, or use --keyed no",
+            ));
+        }
+        operation.key = key.map_or(0, |key| keys.number(key.as_str()));
+        (operation.action.request, operation.action.response) =
+            (request, response.map(|response| unpair(response).1));
+        operation.action.alias = recorded.marks.alias;
+        operation.action.ending = Some(recorded.marks.ending);
+        let completed = all.time(recorded.completed);
+        let action = &mut operation.action;
+        match action.response.take_if(|_| recorded.status != Status::Ok) {
+            // Its completion has not repeated the function.
+            Some(text)
+                if recorded.marks.ending == Ending::Rejected(Rejection::Missing)
+                    && is_read(action) =>
+            {
+                let found = merged(&[("value", Some(Raw::NULL))], None, Raw(&text));
+                action.response = Some(found.into());
+                (operation.status, operation.completed) = (Status::Ok, Some(completed));
+            }
+            rejection => action.rejection = rejection.map(|text| Box::new((completed, text))),
+        }
+        operation.action.line = Some(all.line(recorded.invoked));
+        list.push(operation);
+        Ok(())
+    };
+    let (keys, list) = operations.interpret(Default::default, push);
+    History {
+        clients: operations.clients.names.clone(),
+        keys: keys.names,
+        operations: list,
+        header: Header {
+            clock: Clock::Positions,
+            ..Header::default()
+        },
+        ..History::default()
+    }
+}

@@ -1,0 +1,250 @@
+//! Decides what a history is about, from the functions and values of all its operations.
+
+use sibcheck_checkers::{
+    calls::Model, format::AnyHistory, history::Action, raw_json::Raw,
+    registers::history::Action as Register,
+};
+
+use super::{calls, transactions::has_balances};
+use crate::import::{
+    Described, ImportError, Settings,
+    mapping::{
+        columns::{Column, Columns},
+        event::{Event, Function},
+        micro_ops::{Step, first_verb},
+    },
+    pairing::{Operation, Operations},
+    syntax::plain,
+};
+
+/// What a history is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Object {
+    Registers,
+    Siblings,
+    Calls(Model),
+    Transactions,
+    Bank,
+}
+
+impl Object {
+    /// The object that the user or the header names.
+    pub(crate) const fn named(
+        by_user: Option<Described>,
+        by_header: Option<plain::Object>,
+    ) -> Option<Self> {
+        Some(match (by_user, by_header) {
+            (Some(Described::Calls(model)), _) => Self::Calls(model),
+            (_, Some(plain::Object::Siblings)) => Self::Siblings,
+            (Some(Described::Registers), _) | (_, Some(plain::Object::Register)) => Self::Registers,
+            (None, None) => return None,
+        })
+    }
+
+    /// Whether it has a function.
+    const fn has(self, function: Function) -> bool {
+        use {Function as F, Model as M};
+        matches!(
+            (self, function),
+            (
+                Self::Registers | Self::Siblings,
+                F::Read | F::Write | F::Delete
+            ) | (Self::Registers, F::CompareAndSet | F::Append)
+                | (Self::Calls(M::GSet), F::Add | F::Read)
+                | (
+                    Self::Calls(M::GCounter | M::PnCounter),
+                    F::Add | F::Increment | F::Decrement | F::Read
+                )
+                | (Self::Calls(M::Broadcast), F::Broadcast | F::Read)
+                | (Self::Calls(M::UniqueIds), F::Generate)
+                | (Self::Calls(M::Echo), F::Echo)
+                | (Self::Calls(M::Queue), F::Enqueue | F::Dequeue | F::Drain)
+                | (
+                    Self::Calls(M::Kafka),
+                    F::Send | F::Poll | F::Txn | F::Assign | F::Subscribe
+                )
+                | (Self::Transactions, F::Txn | F::Read | F::Write | F::Append)
+                | (Self::Bank, F::Transfer | F::Read)
+                | (Self::Calls(_), F::Crash | F::DebugTopicPartitions)
+        )
+    }
+
+    /// Whether a field of events is used, or cannot change its verdict.
+    pub(crate) fn uses(self, column: Column) -> bool {
+        match column {
+            Column::Key => !matches!(self, Self::Calls(model) if !model.is_keyed()),
+            Column::Expected | Column::Replaced | Column::Swapped => self == Self::Registers,
+            Column::Final => {
+                self.has(Function::Read) && !matches!(self, Self::Registers | Self::Bank)
+            }
+            Column::Amount => self.has(Function::Increment),
+            Column::FromStart => self == Self::Calls(Model::Kafka),
+            Column::Tombstone => false,
+            other => self == Self::Siblings || !Column::OF_VERSIONS.contains(&other),
+        }
+    }
+}
+
+/// The functions of a file in the order in which they first occur, each with that line.
+#[derive(Default)]
+pub(crate) struct Functions {
+    first_lines: Vec<(Function, u64)>,
+    /// The name and the line of the first transaction of reads, writes and appends.
+    transaction: Option<(&'static str, u64)>,
+}
+
+impl Functions {
+    /// Notes the function of an event.
+    pub(crate) fn add(&mut self, event: &Event) {
+        let Some(function) = event.function else {
+            return;
+        };
+        if self.transaction.is_none()
+            && (function == Function::Txn || Object::Registers.has(function))
+            && let Some(verb) = event.value.as_deref().map(Raw).and_then(first_verb)
+        {
+            let name = if function == Function::Txn {
+                function.name()
+            } else {
+                verb
+            };
+            self.transaction = Some((name, event.line));
+        }
+        if self.first_lines.iter().all(|(known, _)| *known != function) {
+            self.first_lines.push((function, event.line));
+        }
+    }
+
+    /// The object of the first function that tells one. The values tell a set from a counter, and siblings from registers.
+    pub(crate) fn object(
+        &self,
+        operations: &Operations,
+        columns: Columns,
+        settings: &Settings<'_>,
+    ) -> Object {
+        let only = |function| self.first_lines.iter().all(|(known, _)| *known == function);
+        let mut responses = operations
+            .list
+            .iter()
+            .filter_map(Operation::answered)
+            .peekable();
+        if self.transaction.is_some() {
+            return Object::Transactions;
+        } else if self
+            .first_lines
+            .iter()
+            .any(|(function, _)| *function == Function::Transfer)
+            || only(Function::Read) && responses.peek().is_some() && responses.all(has_balances)
+        {
+            return Object::Bank;
+        }
+        let told = self.first_lines.iter().find_map(|(function, _)| {
+            Some(match function {
+                Function::Read
+                | Function::Transfer
+                | Function::Crash
+                | Function::Operation
+                | Function::DebugTopicPartitions => return None,
+                Function::Write | Function::Delete | Function::CompareAndSet | Function::Append => {
+                    None
+                }
+                Function::Add | Function::Increment | Function::Decrement => {
+                    Some(calls::set_or_counter(operations, settings))
+                }
+                Function::Broadcast => Some(Model::Broadcast),
+                Function::Generate => Some(Model::UniqueIds),
+                Function::Echo => Some(Model::Echo),
+                Function::Enqueue | Function::Dequeue | Function::Drain => Some(Model::Queue),
+                Function::Send
+                | Function::Poll
+                | Function::Txn
+                | Function::Assign
+                | Function::Subscribe => Some(Model::Kafka),
+            })
+        });
+        if let Some(model) = told.flatten() {
+            return Object::Calls(model);
+        }
+        let mut reads = operations
+            .list
+            .iter()
+            .filter(|each| each.function == Function::Read);
+        let of_registers =
+            self.demand(Object::Siblings).is_err() || reads.any(|read| read.answered().is_some());
+        let hints = [Column::Context, Column::Clock, Column::Dot, Column::Final];
+        let may_be_siblings = !settings.is_edn
+            && !operations.are_records
+            && hints.iter().any(|hint| columns.has(*hint));
+        if columns.has(Column::Siblings) || may_be_siblings && !of_registers {
+            Object::Siblings
+        } else {
+            Object::Registers
+        }
+    }
+
+    /// Whether a register lacks some of them, but fewer than another object does.
+    pub(crate) fn are_nearer_to_register(&self, other: Object) -> bool {
+        let [of_register, of_other] = [Object::Registers, other].map(|object| {
+            let functions = self.first_lines.iter();
+            functions
+                .filter(|(function, _)| !object.has(*function))
+                .count()
+        });
+        of_register > 0 && of_register < of_other
+    }
+
+    /// Checks that an object has all functions.
+    pub(crate) fn demand(&self, object: Object) -> Result<(), ImportError> {
+        if let Some((function, line)) = self.transaction.filter(|_| object != Object::Transactions)
+        {
+            let function = function.to_owned();
+            return Err(ImportError::OtherObject { line, function });
+        }
+        let Some((function, line)) = self
+            .first_lines
+            .iter()
+            .find(|(function, _)| !object.has(*function))
+        else {
+            return Ok(());
+        };
+        let name = if *function == Function::CompareAndSet {
+            "cas"
+        } else {
+            function.name()
+        };
+        Err(ImportError::OtherObject {
+            line: *line,
+            function: name.to_owned(),
+        })
+    }
+}
+
+/// Whether nothing but null was written or read, as after a mistake in the path of the values.
+pub(crate) fn lacks_values(history: &AnyHistory, recorded: &Operations) -> bool {
+    match history {
+        AnyHistory::Registers(history) => history.operations.iter().all(|each| match each.action {
+            Register::Read(None) => true,
+            Register::Read(Some(id))
+            | Register::Write(id)
+            | Register::Append(id)
+            | Register::CompareAndSet { new: id, .. } => history.value(id).is_null(),
+        }),
+        AnyHistory::Siblings(history) => history.operations.iter().all(|each| match &each.action {
+            Action::Write(write) => write.value.data.is_null() && write.value.tag.is_none(),
+            Action::Read(read) => read.siblings.iter().all(|each| each.value.data.is_null()),
+        }),
+        _ => {
+            let values = recorded
+                .list
+                .iter()
+                .flat_map(|each| [each.asked(), each.answered()]);
+            let is_empty = |value: Raw<'_>| {
+                value.is_null() || value.is_array() && value.items().all(Raw::is_null)
+            };
+            let is_empty_step = |item| Step::of(item).is_some_and(|step| is_empty(step.value));
+            values.flatten().all(|value| {
+                is_empty(value) || value.is_array() && value.items().all(is_empty_step)
+            })
+        }
+    }
+}

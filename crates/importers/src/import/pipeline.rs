@@ -1,0 +1,461 @@
+//! Takes paired operations through the last steps of an import, up to their history.
+
+use std::io::BufRead;
+
+use serde_json::Value as Json;
+use sibcheck_checkers::{
+    calls::Model, format::AnyHistory, history::Tombstones, numbers::make_numbers_exact,
+    registers::history::History, sequential,
+};
+
+use super::{
+    Fault, Format, ImportError, Options, Remark,
+    mapping::{
+        columns::Column,
+        event::malformed,
+        hints::Hints,
+        outcome_words::is_result_field,
+        records,
+        roles::{FieldRole, Role},
+        verbatim, word_remarks,
+    },
+    objects::{
+        absent::make_absent,
+        calls, conditions, keys,
+        object::{Object, lacks_values},
+        registers,
+        replaced::{self, Swaps},
+        siblings, transactions,
+    },
+    pairing::{
+        Operations,
+        paired::Paired,
+        places::{Place, Places},
+    },
+    syntax::{
+        plain::{HeaderLine, Numbers},
+        sessions,
+    },
+};
+
+/// How a file in another tool's format was read.
+#[derive(Clone, Debug)]
+pub struct Source {
+    /// The format.
+    pub format: Format,
+    /// What was assumed, and what could therefore not be checked.
+    pub remarks: Vec<Remark>,
+    /// Where reading stopped before the end, and why.
+    pub fault: Option<Fault>,
+}
+
+impl Source {
+    /// Puts the notes before the other remarks.
+    fn new(format: Format, mut remarks: Vec<Remark>, fault: Option<Fault>) -> Self {
+        remarks.sort_by_key(|remark| !remark.is_note);
+        Self {
+            format,
+            remarks,
+            fault,
+        }
+    }
+
+    /// The first remark of a kind.
+    pub fn remark(&self, kind: &str) -> Option<&Remark> {
+        self.remarks.iter().find(|remark| remark.kind == kind)
+    }
+
+    /// The same without the remarks on fields and words.
+    pub(crate) fn with_notes_only(mut self) -> Self {
+        self.remarks.retain(|remark| remark.is_note);
+        self
+    }
+}
+
+/// A history, and all that its import has noticed.
+pub(crate) struct Read<H> {
+    pub(crate) history: H,
+    pub(crate) source: Source,
+    pub(crate) hints: Hints,
+    pub(crate) places: Places,
+}
+
+impl<H> Read<H> {
+    pub(crate) fn new(history: H, source: Source) -> Self {
+        Self {
+            history,
+            source,
+            hints: Hints::default(),
+            places: Places::default(),
+        }
+    }
+}
+
+/// What the user, the header and the format say about how values are to be read.
+pub(crate) struct Settings<'s> {
+    pub(super) origin: &'s str,
+    pub(super) options: &'s Options,
+    pub(super) is_edn: bool,
+    /// Whether `1.0` is `1`.
+    pub(super) exact: bool,
+    /// Whether values are pairs of a key and a value, unless that has to be inferred.
+    pub(super) are_pairs: Option<bool>,
+    pub(super) initial: Option<Json>,
+    pub(super) tombstones: Option<Tombstones>,
+}
+
+impl<'s> Settings<'s> {
+    fn of(
+        origin: &'s str,
+        options: &'s Options,
+        header: Option<&'s HeaderLine>,
+        format: Format,
+        paired: &Paired,
+    ) -> Self {
+        let is_edn = matches!(format, Format::JepsenEdn | Format::JepsenLog);
+        let exact = !is_edn && header.is_none_or(|header| header.numbers != Some(Numbers::Typed));
+        let mut initial = header.map(|header| header.initial.clone());
+        initial
+            .iter_mut()
+            .filter(|_| exact)
+            .for_each(make_numbers_exact);
+        let Operations {
+            are_records, list, ..
+        } = &paired.operations;
+        let has_key_field = *are_records || list.iter().any(|each| each.key.is_some());
+        let are_pairs = options.keyed.or(paired.extras.tuples.then_some(true));
+        Self {
+            origin: header
+                .and_then(|header| header.origin.as_deref())
+                .unwrap_or(origin),
+            options,
+            is_edn,
+            exact,
+            are_pairs: if has_key_field {
+                Some(false)
+            } else {
+                are_pairs
+            },
+            initial: options.initial.clone().or(initial),
+            tombstones: options
+                .tombstones
+                .or(header.and_then(|header| header.tombstones)),
+        }
+    }
+}
+
+impl Paired {
+    /// The format that reports name. Records may also be EDN.
+    const fn format(&self, detected: Format) -> Format {
+        if self.operations.are_records {
+            Format::Records
+        } else {
+            detected
+        }
+    }
+
+    /// Applies results, conditions and replaced values, and interprets the operations as those of registers.
+    fn registers(
+        &mut self,
+        settings: &Settings<'_>,
+        remarks: &mut Vec<Remark>,
+    ) -> Result<History, ImportError> {
+        let maps_replaced = self.mapped.outputs > 0 && self.extras.columns.has(Column::Replaced);
+        let Self {
+            operations,
+            extras,
+            layout,
+            ..
+        } = self;
+        if records::settle_results(operations) {
+            extras
+                .unknown
+                .retain(|name| !is_result_field(name.as_str()));
+        }
+        let are_pairs = settings
+            .are_pairs
+            .map_or_else(|| keys::are_pairs(operations), Ok)?;
+        let declared: Vec<_> = layout.declared().cloned().collect();
+        remarks.extend(conditions::apply(
+            operations,
+            settings.options.expects_absent,
+            are_pairs,
+        ));
+        conditions::accept_unswapped(operations);
+        if maps_replaced
+            || declared
+                .iter()
+                .any(|field| field.role == Role::ReplacedValue)
+        {
+            let swaps = Swaps {
+                return_values: maps_replaced || layout.swaps_return_values(),
+                absent: layout.absent(),
+                initial: settings.initial.as_ref(),
+                outcomes: declared.iter().filter_map(FieldRole::outcome).collect(),
+                have_flags: extras.columns.has(Column::Swapped),
+            };
+            remarks.extend(swaps.read_rejections(&mut operations.list, are_pairs));
+            remarks.extend(swaps.apply(operations, are_pairs));
+            replaced::apply(operations, &layout.replacing, are_pairs);
+        } else if extras.columns.has(Column::Replaced) {
+            extras.unknown.insert(Column::Replaced.name().into());
+        }
+        let mut history = registers::interpret(operations, are_pairs, settings, remarks)?;
+        if let Some(absent) = layout.absent() {
+            make_absent(&mut history, absent);
+        }
+        Ok(history)
+    }
+
+    /// Interprets the operations as transactions, or as those of a bank.
+    fn transactions(
+        &mut self,
+        is_bank: bool,
+        settings: &Settings<'_>,
+        remarks: &mut Vec<Remark>,
+    ) -> sibcheck_checkers::transactions::History {
+        if is_bank {
+            transactions::unquote_balances(&mut self.operations);
+        } else {
+            remarks.extend(self.extras.first_set.map(Remark::sorted_sets));
+        }
+        transactions::interpret(&mut self.operations, is_bank, settings)
+    }
+
+    /// A remark on the fields of events that an object does not use.
+    fn unused_fields(&self, object: Object) -> Option<Remark> {
+        let is_used = |column: &Column| match column {
+            Column::Start | Column::End => self.operations.are_records,
+            Column::Time => !self.operations.are_records,
+            other => object.uses(*other),
+        };
+        let unused = self.extras.columns.iter().filter(|column| !is_used(column));
+        let mut names: Vec<String> = unused.map(|column| column.name().to_owned()).collect();
+        names.extend(self.extras.unknown.iter().map(ToString::to_string));
+        let has_sums = self.operations.has_sums
+            && matches!(object, Object::Calls(Model::GCounter | Model::PnCounter));
+        names.extend(has_sums.then(|| Remark::SUMS.to_owned()));
+        let has_other_values = self.operations.has_other_values
+            && matches!(object, Object::Registers | Object::Calls(Model::GSet))
+            && !self.extras.columns.has(Column::Output);
+        names.extend(has_other_values.then(|| Remark::WRITE_VALUES.to_owned()));
+        Remark::unused_fields(names)
+    }
+}
+
+/// Imports a text by the documented names.
+pub(super) fn read(
+    mut reader: impl BufRead,
+    origin: &str,
+    options: &Options,
+) -> Result<Read<AnyHistory>, ImportError> {
+    let beginning = reader
+        .fill_buf()
+        .map_err(|source| ImportError::Io { line: 1, source })?;
+    if let Some(syntax) = sessions::Syntax::detect(beginning) {
+        return read_sessions(reader, syntax, origin, options);
+    }
+    let mut paired = Paired::new(false, &[]);
+    paired.add_text(reader)?;
+    interpret(paired, origin, options)
+}
+
+/// Decides the object of some operations, and interprets their values.
+pub(crate) fn interpret(
+    mut paired: Paired,
+    origin: &str,
+    options: &Options,
+) -> Result<Read<AnyHistory>, ImportError> {
+    paired.layout.check_declared()?;
+    let mut format = paired.detected;
+    let header = paired.header.take();
+    let named = Object::named(
+        options.object,
+        header.as_ref().and_then(|header| header.object),
+    );
+    if paired.operations.list.is_empty() {
+        return Err(nothing(&mut paired.operations).into());
+    }
+    if paired.operations.are_records {
+        demand_ends(&paired)?;
+    } else if format == Format::Records {
+        format = Format::Plain;
+    }
+    let settings = Settings::of(origin, options, header.as_ref(), format, &paired);
+    let operations = &mut paired.operations;
+    let object = named.unwrap_or_else(|| {
+        paired
+            .functions
+            .object(operations, paired.extras.columns, &settings)
+    });
+    let object = match object {
+        // Neither fits, and the error should name the odd function, such as a cache's `add`.
+        Object::Calls(_) if named.is_none() && paired.functions.are_nearer_to_register(object) => {
+            Object::Registers
+        }
+        object => object,
+    };
+    paired
+        .functions
+        .demand(object)
+        .map_err(|error| paired.extras.in_own_words(error))?;
+    let mut remarks = order(operations, format)?;
+    let places = Place::of_all(operations);
+    remarks.extend(records::no_read_values(operations).filter(|_| object != Object::Siblings));
+    remarks.extend(word_remarks::remarks(operations, &paired.layout));
+    let (history, is_empty) = match object {
+        Object::Registers => {
+            let history = paired.registers(&settings, &mut remarks)?;
+            let is_empty = history.operations.is_empty();
+            (AnyHistory::Registers(history), is_empty)
+        }
+        Object::Siblings => {
+            let history = siblings::interpret(operations, &settings, &mut remarks);
+            let is_empty = history.keys.is_empty();
+            (AnyHistory::Siblings(history), is_empty)
+        }
+        Object::Calls(model) => {
+            let history = calls::interpret(operations, model, &settings, &mut remarks)?;
+            (AnyHistory::Calls(history), operations.list.is_empty())
+        }
+        Object::Transactions | Object::Bank => {
+            let history = paired.transactions(object == Object::Bank, &settings, &mut remarks);
+            (
+                AnyHistory::Transactions(history),
+                paired.operations.list.is_empty(),
+            )
+        }
+    };
+    if is_empty {
+        return Err(nothing(&mut paired.operations).into());
+    }
+    if settings.exact && matches!(object, Object::Registers | Object::Siblings) {
+        remarks.push(Remark::note(
+            "equal_numbers",
+            "numbers that are equal are one value: 1.0 is 1",
+        ));
+    }
+    remarks.extend(Remark::skipped(paired.extras.skipped));
+    remarks.extend(paired.unused_fields(object));
+    remarks.extend(paired.mapped.remark());
+    remarks.extend(lacks_values(&history, &paired.operations).then(Remark::no_values));
+    let source = Source::new(
+        paired.format(format),
+        remarks,
+        paired.operations.fault.take(),
+    );
+    Ok(Read {
+        history,
+        source,
+        hints: paired.extras.hints,
+        places: Places::new(places, paired.operations, paired.extras.nemesis),
+    })
+}
+
+/// The history of some operations that only a model interprets.
+pub(crate) fn keep_verbatim(
+    mut paired: Paired,
+    options: &Options,
+) -> Result<Read<sequential::History>, ImportError> {
+    paired.layout.check_declared()?;
+    if paired.operations.list.is_empty() {
+        return Err(nothing(&mut paired.operations).into());
+    } else if paired.operations.are_records {
+        demand_ends(&paired)?;
+    }
+    let format = paired.format(paired.detected);
+    let mut remarks = Vec::from_iter(paired.mapped.remark());
+    let Paired {
+        mut operations,
+        extras,
+        layout,
+        ..
+    } = paired;
+    remarks.extend(order(&mut operations, format)?);
+    let places = Place::of_all(&operations);
+    remarks.extend(word_remarks::remarks(&operations, &layout));
+    let are_pairs = options.keyed.unwrap_or(extras.tuples);
+    let history = verbatim::interpret(&mut operations, are_pairs);
+    remarks.extend(are_pairs.then(Remark::keyed));
+    remarks.extend(Remark::skipped(extras.skipped));
+    let source = Source::new(format, remarks, operations.fault.take());
+    Ok(Read {
+        history,
+        source,
+        hints: extras.hints,
+        places: Places::new(places, operations, extras.nemesis),
+    })
+}
+
+/// Imports transactions that are listed by session.
+pub(crate) fn read_sessions(
+    reader: impl BufRead,
+    syntax: sessions::Syntax,
+    origin: &str,
+    options: &Options,
+) -> Result<Read<AnyHistory>, ImportError> {
+    if options.initial.is_some() || options.null_is_unknown {
+        return Err(ImportError::Fault(Fault {
+            line: 1,
+            problem: format!("{} defines the initial value itself", syntax.name()),
+            remedy: "leave --initial and --null out",
+        }));
+    }
+    let history = AnyHistory::Transactions(syntax.read(reader, origin)?);
+    let remark = Remark::new(
+        "sessions",
+        "format",
+        format!("{}, which has sessions and no times", syntax.name()),
+    );
+    Ok(Read::new(
+        history,
+        Source::new(Format::Records, vec![remark], None),
+    ))
+}
+
+/// Sorts the operations, and returns the notes on their order and pairing.
+fn order(operations: &mut Operations, format: Format) -> Result<Vec<Remark>, Fault> {
+    let mut notes = vec![if operations.sort(format == Format::JepsenLog)? {
+        Remark::note(
+            Remark::SORTED,
+            "events were not listed in the order of their times, so they were sorted by them",
+        )
+    } else {
+        Remark::note(
+            "order_only",
+            "only the order of events was used, and times in reports are their numbers",
+        )
+    }];
+    let open = operations.asked_again;
+    if open > 0 {
+        let text = format!(
+            "{open} operations got no response before their client's next request, so their outcome is unknown"
+        );
+        notes.push(Remark::limit("asked_again", text));
+    }
+    Ok(notes)
+}
+
+/// Why a file has no operations.
+fn nothing(operations: &mut Operations) -> Fault {
+    let none = || malformed(1, "expected operations of clients, found none");
+    operations.fault.take().unwrap_or_else(none)
+}
+
+/// Refuses records of which none has an end: its name was not understood.
+fn demand_ends(paired: &Paired) -> Result<(), Fault> {
+    if paired
+        .operations
+        .list
+        .iter()
+        .any(|each| each.completed != each.invoked)
+    {
+        return Ok(());
+    }
+    Err(Fault {
+        line: paired.operations.line(0),
+        problem: "expected the times at which operations ended, found none in the whole file"
+            .to_owned(),
+        remedy: records::REMEDY,
+    })
+}

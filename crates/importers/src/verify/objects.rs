@@ -1,0 +1,166 @@
+//! Checks a history by the rules of its object: siblings, registers, collections or transactions.
+
+use std::{fmt::Display, sync::Arc};
+
+use sibcheck_checkers::{
+    Claim, History, Judged, Promise, calls, format::AnyHistory, judge, registers, strongest,
+    transactions,
+};
+
+use super::{Claimed, Error, Found, Options};
+use crate::import;
+
+/// Judges a history by the rules of its object.
+pub(super) fn check(options: &Options<'_>, history: AnyHistory) -> Result<Found, Error> {
+    let found = match history {
+        AnyHistory::Siblings(history) => siblings(options, history),
+        AnyHistory::Registers(history) => registers(options, history),
+        AnyHistory::Calls(history) => calls(options, history),
+        AnyHistory::Transactions(history) => isolation(options, history),
+    };
+    found.map_err(Error::Invalid)
+}
+
+/// Checks transactions for the claimed isolation level, or for every level.
+fn isolation(options: &Options<'_>, history: transactions::History) -> Result<Found, String> {
+    if options.replica_monotonic {
+        return Err(
+            "these are transactions, and --replica-monotonic applies only to siblings; leave it out"
+                .to_owned(),
+        );
+    }
+    let level = match options.claim {
+        Some(Claimed::Claim(Claim::Convergent)) if options.allows_any_claim => None,
+        claimed => claimed.map(Claimed::level).transpose()?,
+    };
+    let claimed = history.tables.claimed();
+    let level = match history.header.claim {
+        None => level
+            .or(claimed)
+            .or(options.default_level)
+            .filter(|_| !options.strongest),
+        // A file that names a claim in place of a level can have no other.
+        Some(only) if level.is_some() && level != claimed && !options.allows_any_claim => {
+            return Err(format!(
+                "the only claim of this file is {only}; correct --claim"
+            ));
+        }
+        Some(_) => claimed,
+    };
+    let judged = transactions::check_with_repeats(history, level, options.budget.steps);
+    Ok(Found::Judged(Box::new(
+        judged.map_err(|repeated| repeated.to_string())?,
+    )))
+}
+
+/// Judges a history of siblings.
+fn siblings(options: &Options<'_>, history: History) -> Result<Found, String> {
+    let claim = options
+        .claim()?
+        .or(history.header.claim)
+        .unwrap_or(Claim::Eventual);
+    if !Claim::OF_SIBLINGS.contains(&claim) && !options.allows_any_claim {
+        return Err(format!(
+            "{claim} applies only to registers, and these are siblings; correct --claim"
+        ));
+    }
+    if options.strongest {
+        let strongest = strongest(&history).map_err(contradicts)?.into();
+        let history = Arc::new(history);
+        return Ok(Found::Strongest { history, strongest });
+    }
+    let promise = Promise {
+        claim,
+        replica_monotonic: options.replica_monotonic,
+    };
+    let verdict = judge(&history, promise).map_err(contradicts)?;
+    let history = Arc::new(history);
+    Ok(Found::Judged(Box::new(Judged { history, verdict })))
+}
+
+/// Judges a history of registers.
+fn registers(options: &Options<'_>, mut history: registers::History) -> Result<Found, String> {
+    if options.preloaded {
+        import::objects::initial::preload(&mut history);
+    }
+    if options.replica_monotonic {
+        return Err(
+            "these are registers, and --replica-monotonic applies only to siblings; leave it out"
+                .to_owned(),
+        );
+    }
+    if options.strongest {
+        let verdicts = registers::judge_all_claims(&history, options.budget);
+        return Ok(Found::ByClaim {
+            verdicts: verdicts.map_err(contradicts)?,
+            history: Arc::new(history),
+        });
+    }
+    let claim = options.claim()?.or(history.header.claim);
+    let claim = claim.unwrap_or(Claim::Linearizable);
+    if !registers::CLAIMS.contains(&claim) {
+        let judged = transactions::check_registers(&history, claim, options.budget.steps);
+        return Ok(Found::Judged(Box::new(
+            judged.map_err(|why| format!("--claim {claim}: {why}"))?,
+        )));
+    }
+    let verdict = registers::judge_claim(&history, claim, options.budget).map_err(contradicts)?;
+    let history = Arc::new(history);
+    Ok(Found::Judged(Box::new(Judged { history, verdict })))
+}
+
+/// Judges a history of an object whose clients only ask and get an answer.
+fn calls(options: &Options<'_>, history: calls::History) -> Result<Found, String> {
+    if options.strongest {
+        return Ok(Found::CallsByClaim {
+            verdicts: calls::judge_all_claims(&history).map_err(contradicts)?,
+            history: Arc::new(history),
+        });
+    }
+    let known = history.tables.model.claims();
+    let usual = history.header.claim.unwrap_or(Claim::Eventual);
+    let promise = Promise {
+        claim: options.claim()?.unwrap_or(usual),
+        replica_monotonic: options.replica_monotonic,
+    };
+    if !known.contains(&promise.claim) && !options.allows_any_claim {
+        let (claim, object) = (promise.claim, history.tables.model);
+        let model = match object {
+            _ if claim != Claim::Linearizable => "",
+            calls::Model::GCounter | calls::Model::PnCounter => ", or give --model counter",
+            calls::Model::GSet => ", or give --model set",
+            _ => "",
+        };
+        return Err(format!(
+            "{claim} does not apply to {object}, whose claims are {}; correct --claim{model}",
+            known
+                .iter()
+                .map(ToString::to_string)
+                .collect::<Vec<_>>()
+                .join(" or ")
+        ));
+    }
+    let tests = history.tables.model.invariants();
+    if promise.replica_monotonic
+        && !tests.contains(&sibcheck_checkers::Invariant::ReplicaMonotonicity)
+    {
+        let object = history.tables.model;
+        return Err(format!(
+            "--replica-monotonic does not apply to {object}: leave it out"
+        ));
+    }
+    if promise.replica_monotonic && history.nodes.is_empty() {
+        return Err(
+            "the history does not say which node answered; leave --replica-monotonic out"
+                .to_owned(),
+        );
+    }
+    let verdict = calls::judge(&history, promise).map_err(contradicts)?;
+    let history = Arc::new(history);
+    Ok(Found::Judged(Box::new(Judged { history, verdict })))
+}
+
+/// The message for a history that contradicts itself.
+fn contradicts(fault: impl Display) -> String {
+    format!("the history contradicts itself: {fault}")
+}

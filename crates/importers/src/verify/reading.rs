@@ -1,0 +1,149 @@
+//! A file that was read and checked under one set of options.
+
+use sibcheck_checkers::{AnyJudged, Invariant, Outcome};
+
+use super::{Found, Input, Judgement, Options, Source};
+use crate::{
+    import::{
+        Remark,
+        mapping::hints::{Hint, Hints},
+        pairing::places::Places,
+    },
+    models::{BuiltIn, Checked},
+};
+
+/// The verdict on a file, and all that questions need to know about it.
+pub(super) struct Reading<'a> {
+    pub(super) input: &'a dyn Input,
+    pub(super) options: Options<'a>,
+    pub(super) judgement: Judgement,
+    pub(super) hints: Hints,
+    #[cfg_attr(
+        not(feature = "foreign-formats"),
+        expect(dead_code, reason = "only `proof` reads it")
+    )]
+    pub(super) places: Places,
+    /// The built-in model, if one has checked the file.
+    pub(super) model: Option<(BuiltIn, Checked)>,
+    /// Whether the file fits that model better if the store chooses its own versions.
+    pub(super) fits_own_versions: bool,
+}
+
+impl<'a> Reading<'a> {
+    pub(super) fn new(
+        input: &'a dyn Input,
+        options: Options<'a>,
+        found: Found,
+        source: Option<Source>,
+    ) -> Self {
+        Self {
+            input,
+            options,
+            judgement: Judgement { found, source },
+            hints: Hints::default(),
+            places: Places::default(),
+            model: None,
+            fits_own_versions: false,
+        }
+    }
+
+    /// The history with its verdict, unless all claims were checked.
+    pub(super) fn judged(&self) -> Option<&dyn AnyJudged> {
+        match &self.judgement.found {
+            Found::Judged(judged) => Some(&**judged),
+            _ => None,
+        }
+    }
+
+    /// The name of the object, such as `register`.
+    pub(super) fn object(&self) -> &'static str {
+        self.judged().map_or("", AnyJudged::object)
+    }
+
+    /// Whether the file was checked as a register, although the user has not said that it is one.
+    pub(super) fn is_detected_register(&self) -> bool {
+        self.object() == "register" && self.options.import.object.is_none()
+    }
+
+    pub(super) fn is_valid(&self) -> bool {
+        self.judgement.found.outcome() == Outcome::Valid
+    }
+
+    pub(super) fn is_violated(&self) -> bool {
+        self.judgement.found.outcome() == Outcome::Violated
+    }
+
+    /// The sentence of its main violation.
+    pub(super) fn headline(&self) -> Option<String> {
+        let judged = self.judged()?;
+        let sentence = judged
+            .violations()
+            .get(judged.lead())?
+            .explanation()
+            .to_string();
+        Some(sentence.trim_end_matches('.').to_owned())
+    }
+
+    /// Whether a value was read that nobody wrote.
+    pub(super) fn has_garbage_read(&self) -> bool {
+        let mut violations = self.judged().into_iter().flat_map(AnyJudged::violations);
+        violations.any(|each| {
+            each.invariant == Invariant::NoThinAir || each.explanation().kind.is_garbage_read()
+        })
+    }
+
+    /// The line up to which the file was read.
+    pub(super) fn last_line(&self) -> u64 {
+        let source = self.judgement.source.as_ref();
+        let fault = source.and_then(|source| source.fault.as_ref());
+        fault.map_or(u64::MAX, |fault| fault.line)
+    }
+
+    /// The remarks on how the file was read.
+    pub(super) fn remarks(&self) -> impl Iterator<Item = &Remark> {
+        self.judgement
+            .source
+            .iter()
+            .flat_map(|source| &source.remarks)
+    }
+
+    /// The first remark of a kind.
+    pub(super) fn remark(&self, kind: &str) -> Option<&Remark> {
+        self.judgement.source.as_ref()?.remark(kind)
+    }
+
+    /// The names of the fields that it has not used.
+    pub(super) fn unused(&self) -> Vec<&str> {
+        let names = self.remarks().flat_map(|remark| &remark.unused);
+        names.map(String::as_str).collect()
+    }
+
+    /// The paths of the unused fields whose names suggest a role, unless the user has given them one.
+    pub(super) fn named(&self, wanted: Hint) -> Vec<&str> {
+        let hinted = self.hints.iter().filter(|(_, hint)| *hint == wanted);
+        let mut paths: Vec<_> = hinted.map(|(path, _)| path).collect();
+        if self.model.is_some() {
+            // A model has the name of the result before those of its members.
+            let is_hinted = |path: &&str| {
+                paths.contains(path)
+                    || path
+                        .split_once('.')
+                        .is_some_and(|(_, rest)| paths.contains(&rest))
+            };
+            paths = self.unused().into_iter().filter(is_hinted).collect();
+        }
+        let fields = &self.options.fields;
+        paths.retain(|path| !fields.iter().any(|field| field.covers(path)));
+        paths
+    }
+
+    /// Whether the file has more to remark on than fields that are simply ignored.
+    pub(super) fn may_raise_questions(&self) -> bool {
+        self.options.describes_file()
+            || self.hints.iter().next().is_some()
+            || self.unused().contains(&Remark::SUMS)
+            || self
+                .remarks()
+                .any(|remark| !remark.is_note && remark.kind != Remark::UNUSED_FIELDS)
+    }
+}
