@@ -531,7 +531,7 @@ fn circles_are_found_however_they_are_written() {
 const LONG: [(&str, &str); 5] = [
     ("crates/stores/src/registry/bugs.rs", "one table"),
     (
-        "crates/simulator/src/runner.rs",
+        "crates/simulator/src/runner/mod.rs",
         "one state: a run from the first request to the last read",
     ),
     (
@@ -543,7 +543,7 @@ const LONG: [(&str, &str); 5] = [
         "the proof that a program is idle, with its tests",
     ),
     (
-        "crates/oracles/src/siblings/generate.rs",
+        "crates/oracles/src/siblings/generate/mod.rs",
         "one simulator, kept apart from that of the program",
     ),
 ];
