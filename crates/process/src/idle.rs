@@ -43,7 +43,7 @@ use std::{
 
 use super::{
     now,
-    threads::{self, Blocking, LastPid, SchedStat, State, TaskStatus, Thread},
+    threads::{self, Blocking, LastPid, SchedStat, SchedulingState, TaskStatus, Thread},
     tracer, wakeups,
 };
 
@@ -313,8 +313,8 @@ impl IdleDetector {
                     && tracer::awaits_event(syscall, arguments, tracer.reads_pipe(thread.process))
             };
             match thread.blocked_state(awaits_event).ok()? {
-                Some(State::Sleeping) => continue,
-                Some(State::Runnable) => self.tracked[..=index].rotate_right(1),
+                Some(SchedulingState::Sleeping) => continue,
+                Some(SchedulingState::Runnable) => self.tracked[..=index].rotate_right(1),
                 None if thread.tid != root => drop(self.tracked.remove(index)),
                 _ => return None,
             }
@@ -343,7 +343,7 @@ impl IdleDetector {
             if tracked.thread.process == self.root
                 && matches!(
                     tracked.thread.state()?,
-                    Some(State::Sleeping | State::Runnable)
+                    Some(SchedulingState::Sleeping | SchedulingState::Runnable)
                 )
             {
                 return Ok(false);
@@ -551,16 +551,21 @@ impl TrackedThread {
         let checked_at = *clock;
         let state = self.thread.state()?;
         match (state, policy) {
-            (Some(State::Uninterruptible | State::Stopped), StopPolicy::Traced(true)) => {}
-            (Some(State::Runnable | State::Uninterruptible), _)
-            | (Some(State::Stopped), StopPolicy::Traced(false)) => return Ok(ThreadCheck::Busy),
+            (
+                Some(SchedulingState::Uninterruptible | SchedulingState::Stopped),
+                StopPolicy::Traced(true),
+            ) => {}
+            (Some(SchedulingState::Runnable | SchedulingState::Uninterruptible), _)
+            | (Some(SchedulingState::Stopped), StopPolicy::Traced(false)) => {
+                return Ok(ThreadCheck::Busy);
+            }
             _ => {}
         }
         if self.update_schedstat()? {
             return Ok(ThreadCheck::Ran);
         }
         match state {
-            Some(State::Zombie) | None => Ok(ThreadCheck::Exited),
+            Some(SchedulingState::Zombie) | None => Ok(ThreadCheck::Exited),
             Some(_) => {
                 self.asleep_until = checked_at;
                 Ok(ThreadCheck::Asleep)

@@ -44,10 +44,10 @@ pub enum StderrLoss {
     Cut,
 }
 
-static FILES: Registry<State> = Registry::new();
+static FILES: Registry<FileState> = Registry::new();
 
 #[derive(Debug)]
-struct State {
+struct FileState {
     file: File,
     /// Its device and inode.
     identity: (u64, u64),
@@ -62,7 +62,7 @@ struct State {
     loss: Option<StderrLoss>,
 }
 
-impl State {
+impl FileState {
     fn length(&self) -> u64 {
         self.file.metadata().map_or(0, |file| file.len())
     }
@@ -127,7 +127,7 @@ fn allocate(file: &File, range: Range<u64>) -> bool {
 
 /// The stderr of all incarnations of a node. Its size is limited as long as this exists.
 #[derive(Clone, Debug)]
-pub struct StderrFile(Arc<Mutex<State>>);
+pub struct StderrFile(Arc<Mutex<FileState>>);
 
 impl StderrFile {
     /// Begins to watch a file, or joins those who watch it.
@@ -146,7 +146,7 @@ impl StderrFile {
             .into_iter()
             .find(|known| lock(known).identity == identity);
         Ok(Self(known.unwrap_or_else(|| {
-            FILES.add(State {
+            FILES.add(FileState {
                 file,
                 identity,
                 dropped: 0,

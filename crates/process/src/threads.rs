@@ -20,7 +20,7 @@ const ESRCH: i32 = 3;
 
 /// The scheduling state of a thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum State {
+pub(super) enum SchedulingState {
     /// In an interruptible sleep: it waits for something other than a disk.
     Sleeping,
     /// Stopped by SIGSTOP or a tracer.
@@ -33,7 +33,7 @@ pub(super) enum State {
     Runnable,
 }
 
-impl State {
+impl SchedulingState {
     /// Parses a `stat` line: `pid (name) S …`. The name may hold anything, also `)`.
     fn parse(stat: &[u8]) -> Option<Self> {
         /// Position of the number of threads after the name: field 20 of `proc_pid_stat(5)`.
@@ -151,12 +151,12 @@ impl Thread {
     }
 
     /// Reads the thread's state; `None` if it is gone.
-    pub(super) fn state(&self) -> io::Result<Option<State>> {
+    pub(super) fn state(&self) -> io::Result<Option<SchedulingState>> {
         let mut buffer = [0; STAT_BYTES];
         let Some(length) = none_if_gone(self.stat.read_at(&mut buffer, 0))? else {
             return Ok(None);
         };
-        match State::parse(&buffer[..length]) {
+        match SchedulingState::parse(&buffer[..length]) {
             Some(state) => Ok(Some(state)),
             None => Err(io::Error::new(
                 io::ErrorKind::InvalidData,
@@ -184,7 +184,7 @@ impl Thread {
     pub(super) fn blocked_state(
         &self,
         awaits_event: impl Fn(u32, [u64; 1]) -> bool,
-    ) -> io::Result<Option<State>> {
+    ) -> io::Result<Option<SchedulingState>> {
         let mut buffer = [0; SYSCALL_BYTES];
         let file = self
             .syscall
@@ -194,9 +194,9 @@ impl Thread {
             return Ok(None);
         };
         match Self::parse_syscall(&buffer[..length]) {
-            None if buffer[0] == b'r' => Ok(Some(State::Runnable)),
+            None if buffer[0] == b'r' => Ok(Some(SchedulingState::Runnable)),
             Some((syscall, arguments)) if awaits_event(syscall, arguments) => {
-                Ok(Some(State::Sleeping))
+                Ok(Some(SchedulingState::Sleeping))
             }
             _ => self.state(),
         }
@@ -363,7 +363,8 @@ pub(super) fn schedstat_is_available() -> bool {
     let state = fs::read("/proc/thread-self/stat").ok();
     // Kernels without `CONFIG_SCHED_INFO` print zeros.
     counts.is_some_and(|count| count != "0")
-        && state.is_some_and(|stat| State::parse(&stat) == Some(State::Runnable))
+        && state
+            .is_some_and(|stat| SchedulingState::parse(&stat) == Some(SchedulingState::Runnable))
 }
 
 #[cfg(test)]
@@ -378,21 +379,25 @@ mod tests {
     fn state_is_parsed_after_any_name() {
         for name in ["sh", "a) R 1 (b", "x y", "", ")"] {
             for (letter, threads, expected) in [
-                ('S', 1, State::Sleeping),
-                ('R', 1, State::Runnable),
-                ('D', 3, State::Uninterruptible),
-                ('T', 1, State::Stopped),
-                ('t', 1, State::Stopped),
-                ('Z', 1, State::Zombie),
-                ('Z', 2, State::Sleeping),
-                ('X', 1, State::Runnable),
+                ('S', 1, SchedulingState::Sleeping),
+                ('R', 1, SchedulingState::Runnable),
+                ('D', 3, SchedulingState::Uninterruptible),
+                ('T', 1, SchedulingState::Stopped),
+                ('t', 1, SchedulingState::Stopped),
+                ('Z', 1, SchedulingState::Zombie),
+                ('Z', 2, SchedulingState::Sleeping),
+                ('X', 1, SchedulingState::Runnable),
             ] {
                 let line = stat(name, letter, threads);
-                assert_eq!(State::parse(line.as_bytes()), Some(expected), "{line}");
+                assert_eq!(
+                    SchedulingState::parse(line.as_bytes()),
+                    Some(expected),
+                    "{line}"
+                );
             }
         }
-        assert_eq!(State::parse(b""), None);
-        assert_eq!(State::parse(b"7 (sh)"), None);
+        assert_eq!(SchedulingState::parse(b""), None);
+        assert_eq!(SchedulingState::parse(b"7 (sh)"), None);
     }
 
     #[test]

@@ -39,7 +39,7 @@ use super::{
 use empty_reads::EmptyReads;
 pub use ending::Ended;
 use ending::open_pidfd;
-use pipes::Unsent;
+use pipes::PendingLine;
 pub use pipes::await_any;
 pub use traced::await_startup;
 
@@ -83,7 +83,7 @@ pub struct Process {
     stdout: ChildStdout,
     stdout_closed: bool,
     /// Input for which the pipe had no room.
-    unsent: VecDeque<Unsent>,
+    unsent: VecDeque<PendingLine>,
     lines: LineSplitter,
     line: Vec<u8>,
     chunk: Box<[u8]>,

@@ -25,7 +25,7 @@ const FEW_BYTES: usize = 2_048;
 const FEW_LINES: usize = 16;
 
 /// A line that has not been written completely.
-pub(super) struct Unsent {
+pub(super) struct PendingLine {
     bytes: Vec<u8>,
     written: usize,
 }
@@ -73,7 +73,7 @@ impl Process {
             Ok(written) => {
                 if written < bytes.len() {
                     let bytes = std::mem::take(&mut bytes);
-                    self.unsent.push_back(Unsent { bytes, written });
+                    self.unsent.push_back(PendingLine { bytes, written });
                 }
                 Ok(())
             }

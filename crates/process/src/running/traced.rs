@@ -14,7 +14,7 @@ use super::{
     Activity, CONFIRM, ExternalError, Idle, IdleDetector, Line, MAX_EXTENSION_FACTOR, MAX_SLEEP,
     Process, SPIN_DURATION, Tracer, backoff, now,
 };
-use crate::{Unsettled, tracer::Knowledge};
+use crate::{Unsettled, tracer::KnownActivity};
 
 /// How long a program runs before the wait counts as long.
 const SHORT_WAIT: Duration = Duration::from_millis(20);
@@ -131,12 +131,12 @@ impl Process {
     /// Handles stops, and starts the next thread if all others have blocked. `None` if this system does not show that.
     pub(super) fn run_traced(&mut self) -> Result<Option<Activity>, ExternalError> {
         let activity = match self.with_tracer(Tracer::run)? {
-            Knowledge::Busy => return Ok(Some(Activity::Busy)),
-            Knowledge::Idle => return Ok(Some(Activity::Idle)),
-            Knowledge::ToConfirm => self
+            KnownActivity::Busy => return Ok(Some(Activity::Busy)),
+            KnownActivity::Idle => return Ok(Some(Activity::Idle)),
+            KnownActivity::ToConfirm => self
                 .confirm()
                 .map_err(|source| self.system_error(CONFIRM, source))?,
-            Knowledge::Unknown => {
+            KnownActivity::Unknown => {
                 self.handle_stops()?;
                 self.scan()
                     .map_err(|source| self.system_error("read /proc", source))?

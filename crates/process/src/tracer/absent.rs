@@ -4,7 +4,7 @@ use std::{io, path::Path, process::Command};
 
 use sibcheck_base::node_clock::NodeClock;
 
-use super::{Knowledge, Leaks, Tracing};
+use super::{KnownActivity, Leaks, Tracing};
 
 /// An uninhabited type, since no program can be traced here.
 #[derive(Debug)]
@@ -149,7 +149,7 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn run(&mut self) -> io::Result<Knowledge> {
+    pub(crate) fn run(&mut self) -> io::Result<KnownActivity> {
         match *self {}
     }
 

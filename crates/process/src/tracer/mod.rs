@@ -112,7 +112,7 @@ const REAL_TIME_WAITS: [&str; 6] = [
 /// What the tracer knows of a program that it has run for a while.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[allow(dead_code, reason = "some builds have no tracer")]
-pub(super) enum Knowledge {
+pub(super) enum KnownActivity {
     /// A thread can run.
     Busy,
     /// No thread can run.

@@ -8,7 +8,7 @@ use sibcheck_base::node_clock::ClockKind;
 
 use super::{
     Tracer,
-    memory::{Borrowed, Memory},
+    memory::{BorrowedMemory, Memory},
     processor::{Registers, Syscall, Trap},
 };
 use crate::threads::has_signal_handler;
@@ -88,7 +88,7 @@ impl Tracer {
         }) = handler
             && !has_signal_handler(tid, SIGSEGV)
         {
-            let room = Borrowed::new(memory, &registers, &action)?;
+            let room = BorrowedMemory::new(memory, &registers, &action)?;
             let install =
                 Syscall::new(libc::SYS_rt_sigaction, [SIGSEGV as u64, room.address, 0, 8]);
             self.inject(tid, instruction, install)?;

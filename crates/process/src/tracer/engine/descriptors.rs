@@ -60,7 +60,7 @@ impl Descriptor {
 
 /// What is remembered of a descriptor.
 #[derive(Debug)]
-struct Entry {
+struct DescriptorInfo {
     descriptor: Descriptor,
     /// Whether it has `O_NONBLOCK`, once that was asked.
     is_non_blocking: Option<bool>,
@@ -71,7 +71,7 @@ struct Entry {
 /// a descriptor are traced.
 #[derive(Debug, Default)]
 pub(super) struct Descriptors {
-    entries: BTreeMap<(i32, u32), Entry>,
+    entries: BTreeMap<(i32, u32), DescriptorInfo>,
     /// The program has a `signalfd`, whose events only its own threads can fetch.
     pub(super) has_signalfd: bool,
 }
@@ -86,7 +86,7 @@ impl Descriptors {
         if descriptor != Descriptor::Unknown {
             self.entries.insert(
                 (process, number),
-                Entry {
+                DescriptorInfo {
                     descriptor,
                     is_non_blocking: None,
                     epoll: OnceLock::new(),

@@ -135,13 +135,13 @@ impl TimeValue {
 /// Memory below a thread's stack, borrowed for the arguments of a syscall of ours. Dropping it puts the old content back:
 /// below a small stack, such as a goroutine's, there may be other data.
 #[derive(Debug)]
-pub(super) struct Borrowed {
+pub(super) struct BorrowedMemory {
     memory: Memory,
     pub(super) address: u64,
     saved: Vec<u8>,
 }
 
-impl Borrowed {
+impl BorrowedMemory {
     /// Borrows room for these bytes, and writes them there.
     pub(super) fn new(memory: Memory, registers: &Registers, bytes: &[u8]) -> Result<Self, Errno> {
         Self::at(memory, registers.scratch(bytes.len()), bytes)
@@ -161,7 +161,7 @@ impl Borrowed {
     }
 }
 
-impl Drop for Borrowed {
+impl Drop for BorrowedMemory {
     fn drop(&mut self) {
         // It fails only if the thread is gone.
         let _ = self.memory.write(self.address, &self.saved);

@@ -67,7 +67,7 @@ use stops::Stop;
 use storage::Storage;
 use syscalls::{CrashPoint, ExitHandler, FailingDisk, Filter, RandomDevices, Sites, Sockets};
 pub(crate) use syscalls::{awaits_event, blocks_indefinitely};
-use thread::{State, Thread, Threads};
+use thread::{Thread, ThreadState, Threads};
 use time::ClockReads;
 use timers::Timers;
 use vdso::ClockPage;
@@ -191,7 +191,7 @@ impl Tracer {
             leaks: Leaks::default(),
         };
         tracer.add_thread(root, Thread::new(root, root, VISIBLE_CPU_MASK));
-        tracer.set_state(root, State::Running);
+        tracer.set_state(root, ThreadState::Running);
         Ok(tracer)
     }
 
@@ -379,7 +379,7 @@ impl Tracer {
     }
 
     /// Changes the state of a thread, and returns the previous one.
-    fn set_state(&mut self, tid: i32, state: State) -> Option<State> {
+    fn set_state(&mut self, tid: i32, state: ThreadState) -> Option<ThreadState> {
         self.threads.set_state(tid, state, &self.clock)
     }
 

@@ -23,7 +23,7 @@ use rustix::{
 use sibcheck_base::node_clock::Run;
 use sibcheck_ptrace::set_time_slice;
 
-use super::{Tracer, ignore_esrch, steps::BUSY_WAIT_STEP, thread::State};
+use super::{Tracer, ignore_esrch, steps::BUSY_WAIT_STEP, thread::ThreadState};
 
 /// The shortest time slice that the kernel grants. On a busy machine, a woken thread with a short slice runs at once; otherwise
 /// each stop would wait for the slice of another process to end.
@@ -163,15 +163,15 @@ impl Tracer {
         let switches = self.run_queue.switches;
         let (rank, state) = match switch {
             Some(Switch::Preempted(wakeup)) if has_others && self.rules.woken_runs_first => {
-                (-wakeup, State::Ready)
+                (-wakeup, ThreadState::Ready)
             }
             Some(Switch::Woken) if has_others && !self.rules.woken_runs_first => {
-                (switches, State::Ready)
+                (switches, ThreadState::Ready)
             }
-            Some(Switch::Yielded) => (switches + 1, State::Ready),
-            Some(Switch::Deferred) => (i64::MIN, State::Deferred),
+            Some(Switch::Yielded) => (switches + 1, ThreadState::Ready),
+            Some(Switch::Deferred) => (i64::MIN, ThreadState::Deferred),
             Some(Switch::Preempted(_) | Switch::Woken) | None => {
-                return self.resume(tid, State::Running);
+                return self.resume(tid, ThreadState::Running);
             }
         };
         if let Some(thread) = self.threads.get(&tid) {
@@ -222,7 +222,7 @@ impl Tracer {
         self.begin_turn(tid);
         self.progress += 1;
         self.log(tid, format_args!("runs"));
-        if let Some(State::Deferred) = self.set_state(tid, State::Running) {
+        if let Some(ThreadState::Deferred) = self.set_state(tid, ThreadState::Running) {
             ignore_esrch(self.on_syscall_entry(tid))?;
             return Ok(true);
         }
@@ -231,7 +231,7 @@ impl Tracer {
             self.leaks.crept += BUSY_WAIT_STEP;
             self.advance_and_fire(BUSY_WAIT_STEP)?;
         }
-        self.resume(tid, State::Running)?;
+        self.resume(tid, ThreadState::Running)?;
         if !self.wakeups.are_known() {
             // A scan before it has run would be wasted.
             std::thread::yield_now();

@@ -17,7 +17,7 @@ use super::{
     processor::{Registers, VFORK},
     scheduling::Switch,
     syscalls::restart_unless_handled,
-    thread::{Channel, State, Thread},
+    thread::{Channel, Thread, ThreadState},
 };
 use crate::threads::{TaskStatus, has_signal_handler};
 
@@ -93,7 +93,7 @@ impl Tracer {
             self.handle_stop(tid, stop)?;
             // A wait is mostly the last thing before the program is idle, unless all I/O counts as one.
             if !self.rules.strict_turns
-                && matches!(self.threads.state(tid), Some(State::Blocked(_)))
+                && matches!(self.threads.state(tid), Some(ThreadState::Blocked(_)))
             {
                 break;
             }
@@ -182,7 +182,7 @@ impl Tracer {
     pub(super) fn wait_for_new_threads(&mut self) {
         for tid in self
             .threads
-            .ids(|thread| matches!(thread.state(), State::New) && !thread.group_stopped)
+            .ids(|thread| matches!(thread.state(), ThreadState::New) && !thread.group_stopped)
         {
             let early = self.pending_stops.remove(&tid);
             // Errors only concern threads that are gone.
@@ -229,7 +229,7 @@ impl Tracer {
             Stop::Exec => self.on_exec(tid),
             Stop::Interrupt => {
                 thread.group_stopped = false;
-                let is_new = matches!(thread.state(), State::New);
+                let is_new = matches!(thread.state(), ThreadState::New);
                 self.go_on(tid, is_new.then_some(Switch::Woken))
             }
             Stop::Group(_) => {
@@ -243,9 +243,9 @@ impl Tracer {
     }
 
     /// Lets a stopped thread go on in this state.
-    pub(super) fn resume(&mut self, tid: i32, state: State) -> nix::Result<()> {
+    pub(super) fn resume(&mut self, tid: i32, state: ThreadState) -> nix::Result<()> {
         let how = match state {
-            State::Finishing { .. } | State::Blocked(_) => Resume::ToSyscall,
+            ThreadState::Finishing { .. } | ThreadState::Blocked(_) => Resume::ToSyscall,
             _ => Resume::Run,
         };
         self.set_state(tid, state);
@@ -283,7 +283,7 @@ impl Tracer {
         // The mask of its handler may pass other pending signals on to other threads.
         self.expect_signal()?;
         self.log(tid, format_args!("gets signal {signal}"));
-        self.resume(tid, State::Running)
+        self.resume(tid, ThreadState::Running)
     }
 
     /// Starts tracking the thread or process that a thread has spawned.
@@ -370,7 +370,7 @@ impl Tracer {
                 self.leaks.calls.insert("a program for another processor");
             }
         }
-        self.resume(tid, State::Running)
+        self.resume(tid, ThreadState::Running)
     }
 
     fn on_exit(&mut self, tid: i32, status: i32) -> nix::Result<()> {

@@ -20,7 +20,7 @@ use crate::threads::Blocking;
 
 /// The state of a thread.
 #[derive(Debug)]
-pub(super) enum State {
+pub(super) enum ThreadState {
     /// It has not reached its first stop.
     New,
     /// It was resumed. It may be blocked in a syscall that is not traced.
@@ -87,7 +87,7 @@ impl Channel {
 
 /// How the tracer ends a wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum End {
+pub(super) enum WaitEnd {
     TimesOut,
     Returns(i64),
 }
@@ -102,7 +102,7 @@ pub(super) struct Wait {
     /// The epoll instance for which it is the only thread to wait.
     pub(super) epoll: Option<Epoll>,
     /// The tracer has ended it, and the stop at its exit is yet to be handled.
-    pub(super) end: Option<End>,
+    pub(super) end: Option<WaitEnd>,
 }
 
 impl Wait {
@@ -135,7 +135,7 @@ pub(super) struct Thread {
     pub(super) address_space: i32,
     /// Its position in the creation order of all threads and timers of the node.
     pub(super) number: u64,
-    state: State,
+    state: ThreadState,
     /// The time under which it is listed in [`Threads::deadlines`].
     deadline: Option<Run>,
     pub(super) interrupted_wait: Option<InterruptedWait>,
@@ -159,7 +159,7 @@ impl Thread {
             process,
             address_space,
             number: 0,
-            state: State::New,
+            state: ThreadState::New,
             deadline: None,
             interrupted_wait: None,
             signal: 0,
@@ -171,7 +171,7 @@ impl Thread {
         }
     }
 
-    pub(super) const fn state(&self) -> &State {
+    pub(super) const fn state(&self) -> &ThreadState {
         &self.state
     }
 
@@ -179,10 +179,10 @@ impl Thread {
     pub(super) const fn is_kept_stopped(&self) -> bool {
         matches!(
             self.state,
-            State::Ready
-                | State::Deferred
-                | State::Held(_)
-                | State::Blocked(Wait {
+            ThreadState::Ready
+                | ThreadState::Deferred
+                | ThreadState::Held(_)
+                | ThreadState::Blocked(Wait {
                     parked: Some(_),
                     ..
                 })
@@ -192,7 +192,9 @@ impl Thread {
     /// Whether a thread that is awake is expected to stop before it blocks.
     pub(super) const fn will_stop(&self) -> bool {
         match &self.state {
-            State::Blocked(wait) => wait.end.is_some() || matches!(wait.waker, Waker::NonBlocking),
+            ThreadState::Blocked(wait) => {
+                wait.end.is_some() || matches!(wait.waker, Waker::NonBlocking)
+            }
             _ => true,
         }
     }
@@ -200,7 +202,7 @@ impl Thread {
     /// Its wait, if that goes on and has not entered the kernel.
     pub(super) const fn parked_wait(&self) -> Option<&Wait> {
         match &self.state {
-            State::Blocked(wait) if wait.parked.is_some() && wait.end.is_none() => Some(wait),
+            ThreadState::Blocked(wait) if wait.parked.is_some() && wait.end.is_none() => Some(wait),
             _ => None,
         }
     }
@@ -214,7 +216,7 @@ impl Thread {
     /// The timeout of its wait, until that has ended.
     pub(super) const fn timeout(&self) -> Option<&Timeout> {
         match &self.state {
-            State::Blocked(wait) if wait.end.is_none() => wait.timeout.as_ref(),
+            ThreadState::Blocked(wait) if wait.end.is_none() => wait.timeout.as_ref(),
             _ => None,
         }
     }
@@ -256,7 +258,7 @@ impl Threads {
         self.by_id.get_mut(&tid)
     }
 
-    pub(super) fn state(&self, tid: i32) -> Option<&State> {
+    pub(super) fn state(&self, tid: i32) -> Option<&ThreadState> {
         self.by_id.get(&tid).map(Thread::state)
     }
 
@@ -267,16 +269,21 @@ impl Threads {
     }
 
     /// Changes the state of a thread, and returns the previous one.
-    pub(super) fn set_state(&mut self, tid: i32, state: State, clock: &NodeClock) -> Option<State> {
+    pub(super) fn set_state(
+        &mut self,
+        tid: i32,
+        state: ThreadState,
+        clock: &NodeClock,
+    ) -> Option<ThreadState> {
         let previous = std::mem::replace(&mut self.by_id.get_mut(&tid)?.state, state);
         self.update_deadline(tid, clock);
         Some(previous)
     }
 
     /// Records how the wait of a thread ends, and returns that wait.
-    pub(super) fn end_wait(&mut self, tid: i32, end: End) -> Option<&Wait> {
+    pub(super) fn end_wait(&mut self, tid: i32, end: WaitEnd) -> Option<&Wait> {
         let thread = self.by_id.get_mut(&tid)?;
-        let State::Blocked(wait) = &mut thread.state else {
+        let ThreadState::Blocked(wait) = &mut thread.state else {
             return None;
         };
         wait.end = Some(end);
@@ -306,7 +313,7 @@ impl Threads {
             self.deadlines.remove(&(deadline, thread.number, tid));
         }
         thread.deadline = match thread.state {
-            State::Held(until) => Some(until),
+            ThreadState::Held(until) => Some(until),
             _ => thread.timeout().map(|timeout| timeout.when(clock)),
         };
         if let Some(deadline) = thread.deadline {

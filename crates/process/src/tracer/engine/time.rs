@@ -14,7 +14,7 @@ use super::{
     processor::Registers,
     scheduling::Switch,
     steps::Steps,
-    thread::{Channel, End, State, Thread},
+    thread::{Channel, Thread, ThreadState, WaitEnd},
     timers::TimerId,
     vdso::{ClockPage, READ_BUDGET},
 };
@@ -281,7 +281,7 @@ impl Tracer {
         if self
             .threads
             .values()
-            .any(|thread| matches!(thread.state(), State::Held(_)))
+            .any(|thread| matches!(thread.state(), ThreadState::Held(_)))
         {
             self.preemptions.end();
         }
@@ -344,10 +344,10 @@ impl Tracer {
             if self.work.has_begun(tid) {
                 return self.go_on(tid, Some(Switch::Deferred));
             }
-            self.set_state(tid, State::Running);
+            self.set_state(tid, ThreadState::Running);
             return self.on_syscall_entry(tid);
         };
         self.record_clock_use(timeout.deadline.kind);
-        self.end_wait(tid, End::TimesOut)
+        self.end_wait(tid, WaitEnd::TimesOut)
     }
 }

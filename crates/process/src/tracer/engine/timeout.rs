@@ -27,7 +27,7 @@ pub(super) struct Timeout {
     pub(super) deadline: Reading,
     /// When the wait began.
     pub(super) started: Run,
-    pub(super) kind: Kind,
+    pub(super) kind: WaitKind,
     /// The syscall as the program made it.
     pub(super) syscall: Syscall,
     /// The program passed a zero timeout.
@@ -36,7 +36,7 @@ pub(super) struct Timeout {
 
 /// How a syscall reports the end of its wait. A time value is where it writes the remaining time.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Kind {
+pub(super) enum WaitKind {
     /// It returns 0 at its deadline, and the remaining time if it is interrupted.
     Sleep(Option<TimeValue>),
     /// It returns 0 at its deadline.
@@ -72,7 +72,8 @@ impl Timeout {
 
     /// Whether the wait is a sleep of at most [`MAX_SHORT_SLEEP`].
     pub(super) fn is_short_sleep(&self, clock: &NodeClock) -> bool {
-        matches!(self.kind, Kind::Sleep(_)) && self.when(clock) - self.started <= MAX_SHORT_SLEEP
+        matches!(self.kind, WaitKind::Sleep(_))
+            && self.when(clock) - self.started <= MAX_SHORT_SLEEP
     }
 
     /// Adjusts the registers at syscall exit, however the wait ended. `timed_out` means that it was interrupted at its
@@ -100,8 +101,8 @@ impl Timeout {
             clock.lacks(self.deadline, now)
         };
         match self.kind {
-            Kind::Sleep(Some(slot)) if interrupted => slot.write(memory, remaining),
-            Kind::Poll(Some(slot)) | Kind::Select(slot) => slot.write(memory, remaining),
+            WaitKind::Sleep(Some(slot)) if interrupted => slot.write(memory, remaining),
+            WaitKind::Poll(Some(slot)) | WaitKind::Select(slot) => slot.write(memory, remaining),
             _ => {}
         }
         if !interrupted {
@@ -120,10 +121,10 @@ impl Timeout {
     /// Writes the outputs of a timeout, and returns the syscall's return value.
     fn write_timeout_result(&self, memory: Memory) -> i64 {
         match self.kind {
-            Kind::Fails(errno) => return failure(errno),
-            Kind::Sleep(_) | Kind::Poll(None) => {}
-            Kind::Poll(Some(remaining)) => remaining.write(memory, 0),
-            Kind::Select(remaining) => {
+            WaitKind::Fails(errno) => return failure(errno),
+            WaitKind::Sleep(_) | WaitKind::Poll(None) => {}
+            WaitKind::Poll(Some(remaining)) => remaining.write(memory, 0),
+            WaitKind::Select(remaining) => {
                 remaining.write(memory, 0);
                 let [count, sets @ ..] = self.syscall.arguments;
                 let words = count.min(1 << 20).div_ceil(64);

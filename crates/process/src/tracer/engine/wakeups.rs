@@ -33,9 +33,9 @@ use super::{
     Tracer, ignore_esrch,
     memory::Memory,
     stops::Stop,
-    thread::{Channel, End, State, Thread, Wait, Waker},
+    thread::{Channel, Thread, ThreadState, Wait, WaitEnd, Waker},
 };
-use crate::{threads::Blocking, tracer::Knowledge};
+use crate::{threads::Blocking, tracer::KnownActivity};
 
 /// The environment variable with which a scan has to confirm each conclusion that all threads have blocked.
 pub(super) const ORACLE_VARIABLE: &str = "SIBCHECK_TRACER_ORACLE";
@@ -135,7 +135,7 @@ impl Wakeups {
 
 /// What a look at a thread has found.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Look {
+enum ThreadActivity {
     /// Its stop is now pending.
     Stopped,
     Blocked,
@@ -158,7 +158,7 @@ impl Tracer {
     }
 
     /// Runs the program's threads in turn, for as long as their states are known without a scan.
-    pub(crate) fn run(&mut self) -> io::Result<Knowledge> {
+    pub(crate) fn run(&mut self) -> io::Result<KnownActivity> {
         if self.wakeups.are_known() && !self.shares_cpu() {
             // A thread that is woken from another CPU still seems blocked for a moment.
             self.wakeups.require_scan();
@@ -169,11 +169,11 @@ impl Tracer {
                 for tid in self.parked_listeners() {
                     self.unpark(tid)?;
                 }
-                return Ok(Knowledge::Unknown);
+                return Ok(KnownActivity::Unknown);
             }
             if let Some(&tid) = self.wakeups.awake.last() {
                 if !self.follow(tid, || alarm.is_some())? {
-                    return Ok(Knowledge::Busy);
+                    return Ok(KnownActivity::Busy);
                 }
             } else if (self.wakeups.has_output || self.next_pending().is_none())
                 && let Some(tid) = self.wakeups.unchecked.pop_last()
@@ -188,16 +188,16 @@ impl Tracer {
                 for tid in self.parked_listeners() {
                     self.look(tid)?;
                 }
-                return Ok(Knowledge::ToConfirm);
+                return Ok(KnownActivity::ToConfirm);
             } else if !self.run_next_thread()? {
                 self.wakeups.idles += 1;
                 if !self.wakeups.idles.is_multiple_of(IDLES_PER_SCAN) {
-                    return Ok(Knowledge::Idle);
+                    return Ok(KnownActivity::Idle);
                 }
                 self.wakeups.require_scan();
             }
         }
-        Ok(Knowledge::Busy)
+        Ok(KnownActivity::Busy)
     }
 
     /// Notes that a scan has found all threads blocked.
@@ -215,7 +215,7 @@ impl Tracer {
     /// Whether a thread is the only one that may be executing the program's code.
     pub(super) fn runs_alone(&self, tid: i32) -> bool {
         let runs_too = |other: &i32| {
-            *other != tid && matches!(self.threads.state(*other), Some(State::Running))
+            *other != tid && matches!(self.threads.state(*other), Some(ThreadState::Running))
         };
         !self.wakeups.are_untracked() && !self.wakeups.awake.iter().any(runs_too)
     }
@@ -236,7 +236,7 @@ impl Tracer {
     }
 
     /// Ends the wait of a blocked thread, which then stops at the exit of its syscall.
-    pub(super) fn end_wait(&mut self, tid: i32, end: End) -> nix::Result<()> {
+    pub(super) fn end_wait(&mut self, tid: i32, end: WaitEnd) -> nix::Result<()> {
         self.futexes.remove(tid);
         let Some(wait) = self.threads.end_wait(tid, end) else {
             return Ok(());
@@ -274,23 +274,23 @@ impl Tracer {
             std::thread::yield_now();
         }
         let look = self.look(tid)?;
-        if look == Look::Blocked {
+        if look == ThreadActivity::Blocked {
             self.on_blocked(tid);
         }
-        Ok(look != Look::Runnable)
+        Ok(look != ThreadActivity::Runnable)
     }
 
     /// Looks at a thread that I/O may have woken.
     fn check_listener(&mut self, tid: i32) -> io::Result<()> {
         match self.look(tid)? {
-            Look::Blocked => return Ok(()),
+            ThreadActivity::Blocked => return Ok(()),
             // It is the only waiter of its epoll instance, and has no wake-up to pass on.
-            Look::Stopped if self.holds(tid.cast_unsigned()) => return Ok(()),
-            Look::Stopped => {}
-            Look::Runnable => self.wakeups.on_wake(tid),
+            ThreadActivity::Stopped if self.holds(tid.cast_unsigned()) => return Ok(()),
+            ThreadActivity::Stopped => {}
+            ThreadActivity::Runnable => self.wakeups.on_wake(tid),
         }
         // It makes room by reading, and may wake the next waiter for what it leaves.
-        if let Some(State::Blocked(Wait {
+        if let Some(ThreadState::Blocked(Wait {
             waker: Waker::Io(channel),
             ..
         })) = self.threads.state(tid)
@@ -300,7 +300,7 @@ impl Tracer {
         Ok(())
     }
 
-    fn look(&mut self, tid: i32) -> io::Result<Look> {
+    fn look(&mut self, tid: i32) -> io::Result<ThreadActivity> {
         if let Some(Wait {
             epoll: Some(epoll),
             parked: Some(registers),
@@ -309,21 +309,21 @@ impl Tracer {
         {
             let Some(result) = epoll.complete(registers.syscall(), Memory(Pid::from_raw(tid)))
             else {
-                return Ok(Look::Blocked);
+                return Ok(ThreadActivity::Blocked);
             };
-            self.end_wait(tid, End::Returns(result))?;
-            return Ok(Look::Stopped);
+            self.end_wait(tid, WaitEnd::Returns(result))?;
+            return Ok(ThreadActivity::Stopped);
         }
         match self.threads.get(&tid).map(|thread| thread.blocking(tid)) {
-            Some(Blocking::Runnable) => return Ok(Look::Runnable),
+            Some(Blocking::Runnable) => return Ok(ThreadActivity::Runnable),
             Some(Blocking::Blocked) => {}
             Some(Blocking::Hidden) | None => self.wakeups.require_scan(),
         }
         // `/proc` shows a stopped thread as blocked.
         Ok(if self.fetch_stop(tid, WaitOptions::NOHANG)? {
-            Look::Stopped
+            ThreadActivity::Stopped
         } else {
-            Look::Blocked
+            ThreadActivity::Blocked
         })
     }
 
@@ -343,18 +343,18 @@ impl Tracer {
 
     /// Lets a parked thread enter the kernel.
     fn unpark(&mut self, tid: i32) -> nix::Result<()> {
-        if let Some(State::Blocked(mut wait)) = self.set_state(tid, State::Running)
+        if let Some(ThreadState::Blocked(mut wait)) = self.set_state(tid, ThreadState::Running)
             && let Some(registers) = wait.parked.take()
         {
             ignore_esrch(registers.store(tid))?;
-            self.resume(tid, State::Blocked(wait))?;
+            self.resume(tid, ThreadState::Blocked(wait))?;
         }
         Ok(())
     }
 
     fn on_blocked(&mut self, tid: i32) {
         match self.threads.state(tid) {
-            Some(State::Blocked(Wait {
+            Some(ThreadState::Blocked(Wait {
                 waker: Waker::Io(channel),
                 end: None,
                 ..
@@ -362,7 +362,7 @@ impl Tracer {
                 self.wakeups.forget(tid);
                 self.wakeups.listeners.push((tid, *channel));
             }
-            Some(State::Blocked(Wait {
+            Some(ThreadState::Blocked(Wait {
                 waker: Waker::Tracer(_) | Waker::Signal,
                 end: None,
                 ..

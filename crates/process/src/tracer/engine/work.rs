@@ -10,7 +10,7 @@ use std::{collections::BTreeMap, fs, io, os::unix::fs::MetadataExt, path::Path};
 
 use sibcheck_base::{node_clock::Run, random::mixed};
 
-use super::{Tracer, descriptors, scheduling::Switch, storage::SyncId, thread::State};
+use super::{Tracer, descriptors, scheduling::Switch, storage::SyncId, thread::ThreadState};
 use crate::Tracing;
 
 /// The calls of one program that take time.
@@ -69,7 +69,9 @@ impl Tracer {
     pub(crate) fn set_instant_work(&mut self, is_instant: bool) -> bool {
         self.work.is_instant = is_instant;
         let mut held: Vec<i32> = self.work.in_flight.keys().copied().collect();
-        held.retain(|tid| is_instant && matches!(self.threads.state(*tid), Some(State::Held(_))));
+        held.retain(|tid| {
+            is_instant && matches!(self.threads.state(*tid), Some(ThreadState::Held(_)))
+        });
         for tid in &held {
             // It only joins the run queue, which cannot fail.
             let _ = self.go_on(*tid, Some(Switch::Deferred));

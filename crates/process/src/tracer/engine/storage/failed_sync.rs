@@ -14,7 +14,7 @@ use super::{super::memory::page_bytes, Extent, Snapshot, Storage, SyncId};
 use crate::sparse::{for_each_difference, read_range};
 
 /// The content of each such page, by inode and offset. A page with other content was written through a mapping.
-pub(super) type Unwritten = BTreeMap<(u64, u64), Vec<u8>>;
+pub(super) type UnwrittenPages = BTreeMap<(u64, u64), Vec<u8>>;
 
 impl Storage {
     /// Ends a sync without making anything durable. If it `drops_pages`, later syncs leave out what it should have written.

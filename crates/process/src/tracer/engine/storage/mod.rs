@@ -49,11 +49,11 @@ use rustix::fs::Timespec;
 use super::file_times::stamp_of;
 use crate::sparse::{copy, copy_bytes};
 use change::Change;
-use failed_sync::Unwritten;
+use failed_sync::UnwrittenPages;
 
 /// The target of a directory entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Entry {
+enum EntryTarget {
     /// A file, by its inode number.
     File(u64),
     Folder,
@@ -63,7 +63,7 @@ enum Entry {
 }
 
 /// All names, by path relative to the folder. A folder comes before its content.
-type Names = BTreeMap<PathBuf, Entry>;
+type NameTable = BTreeMap<PathBuf, EntryTarget>;
 
 /// The stamps of files and folders, by the same paths. That of the folder itself is empty.
 type Times = BTreeMap<PathBuf, Timespec>;
@@ -120,7 +120,7 @@ pub(super) struct Storage {
     /// The folder with the synced contents of files, by inode number.
     copies: PathBuf,
     /// The names as of the last sync.
-    names: Names,
+    names: NameTable,
     times: Times,
     files: BTreeMap<u64, SyncedFile>,
     last_sync: SyncId,
@@ -128,12 +128,12 @@ pub(super) struct Storage {
     pub(super) file_syncs: u64,
     /// What the syncs in flight will make durable, oldest first.
     pending_files: Vec<Snapshot>,
-    pending_names: BTreeMap<SyncId, (Names, Times)>,
+    pending_names: BTreeMap<SyncId, (NameTable, Times)>,
     /// The least length of synced files by unsynced truncations, by inode and by the last sync that began before them.
     truncations: BTreeMap<(u64, SyncId), u64>,
     /// The length to which each file was last set, by inode.
     set_lengths: BTreeMap<u64, u64>,
-    unwritten: Unwritten,
+    unwritten: UnwrittenPages,
     /// Why the durable state is unknown, if it is.
     unknown: Option<String>,
     /// The seed that chooses which unsynced content survives with the names. Without one, none does.
@@ -152,7 +152,7 @@ impl Storage {
             device: fs::metadata(folder)?.dev(),
             folder: folder.to_owned(),
             copies,
-            names: Names::new(),
+            names: NameTable::new(),
             times: Times::new(),
             files: BTreeMap::new(),
             last_sync: SyncId::default(),
@@ -161,7 +161,7 @@ impl Storage {
             pending_names: BTreeMap::new(),
             truncations: BTreeMap::new(),
             set_lengths: BTreeMap::new(),
-            unwritten: Unwritten::new(),
+            unwritten: UnwrittenPages::new(),
             unknown: None,
             tear_seed: None,
             reverted: BTreeMap::new(),
@@ -231,7 +231,7 @@ impl Storage {
         self.begin_with(|storage, names| {
             let mut seen = BTreeSet::new();
             for (path, entry) in names {
-                if let Entry::File(inode) = entry
+                if let EntryTarget::File(inode) = entry
                     && seen.insert(*inode)
                 {
                     match File::open(storage.folder.join(path)) {
@@ -248,7 +248,7 @@ impl Storage {
 
     fn begin_with(
         &mut self,
-        take_snapshots: impl FnOnce(&mut Self, &Names) -> io::Result<()>,
+        take_snapshots: impl FnOnce(&mut Self, &NameTable) -> io::Result<()>,
     ) -> SyncId {
         self.last_sync.0 += 1;
         self.track(|storage| {
@@ -280,8 +280,7 @@ impl Storage {
         }
         if let Some((names, times)) = self.pending_names.remove(&sync) {
             self.pending_names.retain(|other, _| *other > sync);
-            let is_covered =
-                |entry: &Entry| matches!(entry, Entry::File(inode) if inodes.contains(inode));
+            let is_covered = |entry: &EntryTarget| matches!(entry, EntryTarget::File(inode) if inodes.contains(inode));
             self.file_syncs += u64::from(names.values().any(is_covered) || names != self.names);
             (self.names, self.times) = (names, times);
             self.forget_removed();
@@ -397,7 +396,7 @@ impl Storage {
         let (names, _) = scan(&self.folder, self.device).ok()?;
         let (path, _) = names
             .iter()
-            .find(|(_, entry)| **entry == Entry::File(inode))?;
+            .find(|(_, entry)| **entry == EntryTarget::File(inode))?;
         File::open(self.folder.join(path)).ok()
     }
 
@@ -412,17 +411,17 @@ impl Drop for Storage {
     }
 }
 
-fn inodes(names: &Names) -> impl Iterator<Item = u64> {
+fn inodes(names: &NameTable) -> impl Iterator<Item = u64> {
     names.values().filter_map(|entry| match entry {
-        Entry::File(inode) => Some(*inode),
+        EntryTarget::File(inode) => Some(*inode),
         _ => None,
     })
 }
 
 /// Lists the names in a folder and below. Names removed meanwhile may be missing.
-fn scan(folder: &Path, device: u64) -> io::Result<(Names, Times)> {
+fn scan(folder: &Path, device: u64) -> io::Result<(NameTable, Times)> {
     crate::node_folder::refuse_link(folder)?;
-    let (mut names, mut times) = (Names::new(), Times::new());
+    let (mut names, mut times) = (NameTable::new(), Times::new());
     let own_time = fs::metadata(folder).ok().as_ref().and_then(stamp_of);
     times.extend(own_time.map(|time| (PathBuf::new(), time)));
     let mut pending = vec![PathBuf::new()];
@@ -441,16 +440,16 @@ fn scan(folder: &Path, device: u64) -> io::Result<(Names, Times)> {
                 Err(error) => return Err(error),
             };
             let entry = if metadata.dev() != device {
-                Entry::Other
+                EntryTarget::Other
             } else if metadata.is_file() {
-                Entry::File(metadata.ino())
+                EntryTarget::File(metadata.ino())
             } else if metadata.is_dir() {
                 pending.push(path.clone());
-                Entry::Folder
+                EntryTarget::Folder
             } else if metadata.is_symlink() {
-                Entry::Symlink(fs::read_link(dir_entry.path())?)
+                EntryTarget::Symlink(fs::read_link(dir_entry.path())?)
             } else {
-                Entry::Other
+                EntryTarget::Other
             };
             times.extend(stamp_of(&metadata).map(|time| (path.clone(), time)));
             names.insert(path, entry);

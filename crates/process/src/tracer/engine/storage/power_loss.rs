@@ -11,8 +11,8 @@ use std::{
 use sibcheck_base::random::{mixed, stable_hash};
 
 use super::{
-    super::file_times::stamp_of, Entry, Names, Storage, SyncId, SyncedFile, Times, change::Change,
-    scan, tear,
+    super::file_times::stamp_of, EntryTarget, NameTable, Storage, SyncId, SyncedFile, Times,
+    change::Change, scan, tear,
 };
 use crate::{
     node_folder::{NodeFolder, refuse_link},
@@ -33,7 +33,7 @@ impl Storage {
         let (present, present_times) = scan(&self.folder, self.device)?;
         let folder = NodeFolder::open(&self.folder)?;
         for path in folder.detached_files() {
-            if let Some(Entry::File(inode)) = present.get(path) {
+            if let Some(EntryTarget::File(inode)) = present.get(path) {
                 self.adopt(*inode, path)?;
             }
         }
@@ -48,14 +48,16 @@ impl Storage {
         let mut reverted = BTreeMap::new();
         // Remove the content of a folder before the folder itself.
         for (path, entry) in present.iter().rev() {
-            let removable = *entry != Entry::Other || names.contains_key(path);
+            let removable = *entry != EntryTarget::Other || names.contains_key(path);
             if removable && names.get(path) != Some(entry) {
                 reverted.insert(path.clone(), Change::Vanished(self.length(path)));
                 folder.remove(path)?;
             }
         }
-        let unchanged = |(path, entry): (&PathBuf, &Entry)| match entry {
-            Entry::File(inode) if names.get(path) == Some(entry) => Some((*inode, path.clone())),
+        let unchanged = |(path, entry): (&PathBuf, &EntryTarget)| match entry {
+            EntryTarget::File(inode) if names.get(path) == Some(entry) => {
+                Some((*inode, path.clone()))
+            }
             _ => None,
         };
         // The paths at which files exist at this point.
@@ -75,10 +77,10 @@ impl Storage {
                 continue;
             }
             match entry {
-                Entry::Other => continue,
-                Entry::Folder => folder.create_folder(path)?,
-                Entry::Symlink(target) => folder.create_symlink(path, target)?,
-                Entry::File(inode) => {
+                EntryTarget::Other => continue,
+                EntryTarget::Folder => folder.create_folder(path)?,
+                EntryTarget::Symlink(target) => folder.create_symlink(path, target)?,
+                EntryTarget::File(inode) => {
                     if let Some(existing) = paths.get(inode) {
                         folder.create_hard_link(path, existing)?;
                     } else {
@@ -118,14 +120,16 @@ impl Storage {
     }
 
     /// Gives the reverted files and their folders their durable times.
-    fn restore_times(&self, folder: &NodeFolder, names: &Names, times: &Times) {
+    fn restore_times(&self, folder: &NodeFolder, names: &NameTable, times: &Times) {
         let paths = self
             .reverted
             .keys()
             .flat_map(|path| path.ancestors().take(2));
         for path in paths {
             let synced = match names.get(path) {
-                Some(Entry::File(inode)) => self.files.get(inode).and_then(|file| file.modified),
+                Some(EntryTarget::File(inode)) => {
+                    self.files.get(inode).and_then(|file| file.modified)
+                }
                 _ => None,
             };
             if let Some(time) = synced.or_else(|| times.get(path).copied()) {

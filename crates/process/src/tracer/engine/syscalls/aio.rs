@@ -10,16 +10,16 @@ use nix::libc;
 use super::{
     super::{
         Tracer, descriptors,
-        memory::{Borrowed, Memory, TimeValue},
+        memory::{BorrowedMemory, Memory, TimeValue},
         processor::Syscall,
         storage::Extent,
         thread::Waker,
-        timeout::Kind,
+        timeout::WaitKind,
     },
-    Action, Call, Decision,
+    Call, Decision, EntryAction,
     disk_errors::FileFault,
     files,
-    waits::{Limit, Request},
+    waits::{Limit, WaitRequest},
     written::Destination,
 };
 
@@ -98,7 +98,7 @@ pub(super) fn submit(tracer: &mut Tracer, call: &Call) -> Decision {
                 libc::F_SETFL as u64,
                 buffered.into(),
             ];
-            return Ok(Action::repeat_after(
+            return Ok(EntryAction::repeat_after(
                 call,
                 Syscall::new(libc::SYS_fcntl, arguments),
                 None,
@@ -110,13 +110,13 @@ pub(super) fn submit(tracer: &mut Tracer, call: &Call) -> Decision {
     let times = tracer.rules.work_times;
     let longest = if syncs { times.sync } else { times.write };
     if changes_files && let Some(until) = tracer.begin_work(call.tid, longest, None) {
-        return Ok(Action::Hold(until));
+        return Ok(EntryAction::Hold(until));
     }
     if !tracer.run_queue.admit_output() {
-        return Ok(Action::Defer);
+        return Ok(EntryAction::Defer);
     }
     if changes_files && matches!(tracer.fault_at(call), Some(FileFault::Crash)) {
-        return Ok(Action::Crash);
+        return Ok(EntryAction::Crash);
     }
     let mut changes = Vec::new();
     for block in blocks
@@ -126,14 +126,14 @@ pub(super) fn submit(tracer: &mut Tracer, call: &Call) -> Decision {
         if descriptors::flags(call.tid, block.descriptor) & libc::O_ACCMODE == libc::O_RDONLY {
             tracer.leaks.calls.insert(call.name);
         } else {
-            changes.extend(Borrowed::at(
+            changes.extend(BorrowedMemory::at(
                 call.memory,
                 block.address + OPERATION_OFFSET,
                 &WRITES[0].to_le_bytes(),
             ));
         }
     }
-    Ok(Action::inspect(call, move |tracer, call| {
+    Ok(EntryAction::inspect(call, move |tracer, call| {
         drop(changes);
         let submitted = blocks
             .iter()
@@ -154,5 +154,5 @@ pub(super) fn submit(tracer: &mut Tracer, call: &Call) -> Decision {
 
 pub(super) fn get_events(tracer: &mut Tracer, call: &Call) -> Decision {
     let limit = Limit::after(call, TimeValue::timespec(call.syscall.arguments[4]));
-    Request::new(call, 4, limit, Kind::Poll(None)).block(tracer, Waker::Unknown)
+    WaitRequest::new(call, 4, limit, WaitKind::Poll(None)).block(tracer, Waker::Unknown)
 }

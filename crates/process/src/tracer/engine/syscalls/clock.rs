@@ -4,7 +4,7 @@ use sibcheck_base::node_clock::{ClockKind, SECOND};
 
 use super::{
     super::{Tracer, processor::failure, timeout::clock_kind},
-    Action, Call, Decision,
+    Call, Decision, EntryAction,
 };
 
 pub(super) fn clock_gettime(tracer: &mut Tracer, call: &Call) -> Decision {
@@ -44,7 +44,7 @@ pub(super) fn times(tracer: &mut Tracer, call: &Call) -> Decision {
 
 /// Replaces the uptime, which is the first word of the result.
 pub(super) fn sysinfo(_: &mut Tracer, call: &Call) -> Decision {
-    Ok(Action::inspect(call, |tracer, call| {
+    Ok(EntryAction::inspect(call, |tracer, call| {
         let uptime = tracer.read_clock(call.tid, &call.registers, ClockKind::Steady) / SECOND;
         if call.registers.result() == 0 {
             call.memory
@@ -65,8 +65,8 @@ fn read(
     let ns = tracer.read_clock(call.tid, &call.registers, kind);
     let result = respond(ns).map_or_else(failure, u64::cast_signed);
     Ok(if tracer.yields_after_clock_read(before) {
-        Action::Yield(result)
+        EntryAction::Yield(result)
     } else {
-        Action::Return(result)
+        EntryAction::Return(result)
     })
 }

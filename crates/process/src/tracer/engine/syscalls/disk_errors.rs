@@ -6,10 +6,10 @@ use nix::errno::Errno;
 use sibcheck_base::{disk_error::DiskError, node_clock::Run};
 
 use super::{
-    super::{Tracer, scheduling::Switch, thread::State},
+    super::{Tracer, scheduling::Switch, thread::ThreadState},
     Call,
     mappings::Mapping,
-    operands::{Change, Effect},
+    operands::{Change, FileEffect},
     short_write::ShortWrite,
     sites,
     sync_errors::SyncErrors,
@@ -54,7 +54,7 @@ pub(super) enum FileFault {
 
 /// The operations that can fail.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Operation {
+enum FallibleOperation {
     Write,
     Sync,
     /// One that needs room for a name or for data.
@@ -83,7 +83,7 @@ impl Tracer {
         }
         self.disk.full_until = 0;
         self.disk.has_just_filled = false;
-        let is_held = |tid: &i32| matches!(self.threads.state(*tid), Some(State::Held(_)));
+        let is_held = |tid: &i32| matches!(self.threads.state(*tid), Some(ThreadState::Held(_)));
         let Some(tid) = self.disk.stalled.filter(is_held) else {
             return false;
         };
@@ -101,7 +101,7 @@ impl Tracer {
     pub(super) fn disk_error_at(&mut self, call: &Call) -> Option<FileFault> {
         if self.now < self.disk.full_until || self.disk.has_just_filled {
             self.operation_of(call)
-                .filter(|kind| *kind != Operation::Sync)?;
+                .filter(|kind| *kind != FallibleOperation::Sync)?;
             self.disk.has_just_filled = false;
             self.advance_to(self.now + FAILED_CALL_TIME);
             let (call, disk) = (sites::describe(call), &mut self.disk);
@@ -120,10 +120,10 @@ impl Tracer {
         }
         let (error, until) = (planned.error, self.now.saturating_add(planned.duration));
         let (fault, effect) = match (error, self.operation_of(call)?) {
-            (DiskError::Io, Operation::Write | Operation::Sync) => {
+            (DiskError::Io, FallibleOperation::Write | FallibleOperation::Sync) => {
                 (FileFault::Error(Errno::EIO), "failed with EIO".to_owned())
             }
-            (DiskError::NoSpace, Operation::Write | Operation::Creation) => {
+            (DiskError::NoSpace, FallibleOperation::Write | FallibleOperation::Creation) => {
                 self.disk.full_until = until;
                 self.disk.refused.clear();
                 if let Some(part) = ShortWrite::filling_disk(call) {
@@ -138,12 +138,12 @@ impl Tracer {
                     )
                 }
             }
-            (DiskError::ShortWrite, Operation::Write) => {
+            (DiskError::ShortWrite, FallibleOperation::Write) => {
                 let part = ShortWrite::half_of(call)?;
                 let effect = format!("was short, and ended after byte {}", part.length);
                 (FileFault::Short(part), effect)
             }
-            (DiskError::Stall, Operation::Sync) => {
+            (DiskError::Stall, FallibleOperation::Sync) => {
                 self.disk.stalled = Some(call.tid);
                 (FileFault::Stall(until), "stalled".to_owned())
             }
@@ -159,12 +159,12 @@ impl Tracer {
     }
 
     /// The kind of a call, if it concerns the node's folder and can fail.
-    fn operation_of(&self, call: &Call) -> Option<Operation> {
+    fn operation_of(&self, call: &Call) -> Option<FallibleOperation> {
         if call.name == "msync" {
             let own = Mapping::of_msync(call)
                 .iter()
                 .any(|mapping| self.folder.contains(&mapping.path));
-            return own.then_some(Operation::Sync);
+            return own.then_some(FallibleOperation::Sync);
         }
         let Change { effect, file, .. } = Change::of(call);
         let exists = file.within(&self.folder, call.tid).is_some();
@@ -176,11 +176,11 @@ impl Tracer {
         };
         let (operation, applies) = match (call.name, effect) {
             ("io_submit" | "unlink" | "unlinkat" | "rmdir", _) => return None,
-            ("fsync" | "fdatasync", _) => (Operation::Sync, exists),
-            ("fallocate", _) => (Operation::Creation, exists),
-            (_, Effect::Data) => (Operation::Write, exists),
-            (_, Effect::Open | Effect::Name) => (Operation::Creation, is_new()),
-            (_, Effect::Length | Effect::Times) => return None,
+            ("fsync" | "fdatasync", _) => (FallibleOperation::Sync, exists),
+            ("fallocate", _) => (FallibleOperation::Creation, exists),
+            (_, FileEffect::Data) => (FallibleOperation::Write, exists),
+            (_, FileEffect::Open | FileEffect::Name) => (FallibleOperation::Creation, is_new()),
+            (_, FileEffect::Length | FileEffect::Times) => return None,
         };
         applies.then_some(operation)
     }

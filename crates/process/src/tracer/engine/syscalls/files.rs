@@ -16,12 +16,12 @@ use super::{
         processor::Syscall,
         storage::{Extent, Storage, SyncId},
     },
-    Action, Call, Decision, ExitHandler,
+    Call, Decision, EntryAction, ExitHandler,
     disk_errors::FileFault,
     mappings::Mapping,
-    operands::{Change, Effect, Operand},
+    operands::{Change, FileEffect, Operand},
     sites, status,
-    sync_errors::{self, DoubtfulSync, Outcome},
+    sync_errors::{self, DoubtfulSync, SyncOutcome},
     written::Destination,
 };
 
@@ -91,27 +91,27 @@ const PLAIN_WRITES: [&str; 5] = ["write", "writev", "pwrite64", "pwritev", "pwri
 pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
     let change = Change::of(call);
     let descriptor = match change.file {
-        Operand::Descriptor(number) if change.effect != Effect::Times => Some(number),
+        Operand::Descriptor(number) if change.effect != FileEffect::Times => Some(number),
         _ => None,
     };
     let is_synced = LazyCell::new(|| {
         descriptor.is_some_and(|number| asks_for_sync(call) || is_synchronous(call.tid, number))
     });
-    if let Some(number) = descriptor.filter(|_| change.effect == Effect::Data) {
+    if let Some(number) = descriptor.filter(|_| change.effect == FileEffect::Data) {
         if tracer.descriptor_at(call, number) != Descriptor::File {
-            return Ok(Action::Pass);
+            return Ok(EntryAction::Pass);
         }
         let times = tracer.rules.work_times;
         let takes_time = times.write.max(times.sync) > 0;
         let is_log =
             (takes_time || tracer.rules.file_operations) && tracer.work.is_stderr(call.tid, number);
         if is_log {
-            return Ok(Action::Pass);
+            return Ok(EntryAction::Pass);
         }
         if takes_time && !tracer.work.has_begun(call.tid) {
             let longest = if *is_synced { times.sync } else { times.write };
             if let Some(until) = tracer.begin_work(call.tid, longest, None) {
-                return Ok(Action::Hold(until));
+                return Ok(EntryAction::Hold(until));
             }
         }
     }
@@ -124,8 +124,8 @@ pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
         Some(FileFault::Short(part)) => short_write = Some(part),
         Some(FileFault::Error(Errno::EIO)) if writes_and_syncs() => fails_to_sync = true,
         Some(FileFault::Error(errno)) => return Ok(Err(errno).into()),
-        Some(FileFault::Stall(until)) => return Ok(Action::Hold(until)),
-        Some(FileFault::Crash) => return Ok(Action::Crash),
+        Some(FileFault::Stall(until)) => return Ok(EntryAction::Hold(until)),
+        Some(FileFault::Crash) => return Ok(EntryAction::Crash),
     }
     let original = call.syscall;
     let executed = short_write.as_ref().map_or(original, |part| part.syscall);
@@ -137,7 +137,7 @@ pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
     };
     let is_own = prepare(tracer, call, &change);
     let syncs = tracer.rules.durability && *is_synced;
-    let may_rewrite = change.effect == Effect::Data
+    let may_rewrite = change.effect == FileEffect::Data
         && tracer
             .storage
             .as_ref()
@@ -149,7 +149,7 @@ pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
             Some((file, number, Destination::of(call, number)))
         });
     if !is_own && written.is_none() && short_write.is_none() && doubtful.is_none() {
-        return Ok(Action::Pass);
+        return Ok(EntryAction::Pass);
     }
     let at_exit = move |tracer: &mut Tracer, call: &Call| {
         drop(short_write);
@@ -166,17 +166,22 @@ pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
         });
         let outcome = match doubtful {
             Some((sync, position)) => end_doubtful_write(tracer, call, original, &sync, position)?,
-            None => Outcome::Succeeds,
+            None => SyncOutcome::Succeeds,
         };
         if let Some(extent) = extent {
             tracer.with_storage(|storage| match outcome {
-                Outcome::Succeeds => storage.record_write(extent, syncs),
-                Outcome::Fails { drops_pages } => storage.record_failed_write(extent, drops_pages),
+                SyncOutcome::Succeeds => storage.record_write(extent, syncs),
+                SyncOutcome::Fails { drops_pages } => {
+                    storage.record_failed_write(extent, drops_pages)
+                }
             });
         }
         Ok(None)
     };
-    Ok(Action::Inspect(executed, ExitHandler(Box::new(at_exit))))
+    Ok(EntryAction::Inspect(
+        executed,
+        ExitHandler(Box::new(at_exit)),
+    ))
 }
 
 /// Decides whether a synchronous write fails, after it has written. If so, its descriptor is back at its earlier `position`.
@@ -186,9 +191,9 @@ fn end_doubtful_write(
     original: Syscall,
     sync: &DoubtfulSync,
     position: Option<u64>,
-) -> nix::Result<Outcome> {
+) -> nix::Result<SyncOutcome> {
     let outcome = sync.decide(tracer, call)?;
-    if let (Outcome::Fails { .. }, Some(position)) = (outcome, position) {
+    if let (SyncOutcome::Fails { .. }, Some(position)) = (outcome, position) {
         let arguments = [original.arguments[0], position, libc::SEEK_SET as u64];
         let seek = Syscall::new(libc::SYS_lseek, arguments);
         tracer.inject(call.tid, call.registers.syscall_address(), seek)?;
@@ -224,7 +229,7 @@ fn prepare(tracer: &Tracer, call: &Call, change: &Change) -> bool {
     {
         tracer.stamp(&file);
     }
-    matches!(change.effect, Effect::Name | Effect::Open)
+    matches!(change.effect, FileEffect::Name | FileEffect::Open)
         || change.file.within(&tracer.folder, call.tid).is_some()
 }
 
@@ -232,7 +237,7 @@ fn prepare(tracer: &Tracer, call: &Call, change: &Change) -> bool {
 fn record(tracer: &mut Tracer, call: &Call, change: &Change) -> nix::Result<()> {
     let opened = u32::try_from(call.registers.result())
         .ok()
-        .filter(|_| change.effect == Effect::Open)
+        .filter(|_| change.effect == FileEffect::Open)
         .map(Operand::Descriptor);
     if opened.is_some() {
         sync_errors::on_open(tracer, call)?;
@@ -240,7 +245,7 @@ fn record(tracer: &mut Tracer, call: &Call, change: &Change) -> nix::Result<()> 
     let file = opened.as_ref().unwrap_or(&change.file);
     if let Some(file) = file.within(&tracer.folder, call.tid) {
         tracer.stamp(&file);
-        if matches!(change.effect, Effect::Length | Effect::Open) {
+        if matches!(change.effect, FileEffect::Length | FileEffect::Open) {
             tracer.with_storage(|storage| {
                 if let Some(file) = file.metadata() {
                     storage.on_truncate(file.ino(), file.len());
@@ -251,7 +256,7 @@ fn record(tracer: &mut Tracer, call: &Call, change: &Change) -> nix::Result<()> 
         tracer.advance_to(tracer.now + CLOCK_TICK);
         status::watch(tracer, call)?;
     }
-    if matches!(change.effect, Effect::Name | Effect::Open) {
+    if matches!(change.effect, FileEffect::Name | FileEffect::Open) {
         let names = change.old_name.iter().chain([&change.file]);
         for parent in names.filter_map(Operand::parent) {
             if let Some(parent) = parent.within(&tracer.folder, call.tid) {
@@ -265,9 +270,9 @@ fn record(tracer: &mut Tracer, call: &Call, change: &Change) -> nix::Result<()> 
 /// A call that matters only as a crash point.
 fn crash_point(tracer: &mut Tracer, call: &Call) -> Decision {
     Ok(if matches!(tracer.fault_at(call), Some(FileFault::Crash)) {
-        Action::Crash
+        EntryAction::Crash
     } else {
-        Action::Pass
+        EntryAction::Pass
     })
 }
 
@@ -281,21 +286,21 @@ pub(super) fn fsync(tracer: &mut Tracer, call: &Call) -> Decision {
         Some(storage.begin_sync([file?.into()]))
     };
     let hold = begin_sync(tracer, call, begin);
-    Ok(hold.unwrap_or_else(|| end_or_fail_sync(tracer, call, Action::Return(0))))
+    Ok(hold.unwrap_or_else(|| end_or_fail_sync(tracer, call, EntryAction::Return(0))))
 }
 
 pub(super) fn sync(tracer: &mut Tracer, call: &Call) -> Decision {
     let hold = begin_sync(tracer, call, |storage| Some(storage.begin_sync_of_all()));
-    Ok(hold.unwrap_or_else(|| end_sync(tracer, call, Action::Return(0))))
+    Ok(hold.unwrap_or_else(|| end_sync(tracer, call, EntryAction::Return(0))))
 }
 
 pub(super) fn syncfs(tracer: &mut Tracer, call: &Call) -> Decision {
     let descriptor = tracer.descriptor(call);
     if descriptor == Descriptor::Unknown {
-        return Ok(Action::Pass);
+        return Ok(EntryAction::Pass);
     }
     let action = sync(tracer, call)?;
-    let has_ended = !matches!(action, Action::Hold(_));
+    let has_ended = !matches!(action, EntryAction::Hold(_));
     if has_ended && descriptor.is_on_disk() && tracer.disk.sync_errors.take_for_syncfs() {
         tracer.disk.report_earlier_error(call.name);
         return Ok(Err(Errno::EIO).into());
@@ -322,7 +327,7 @@ pub(super) fn msync(tracer: &mut Tracer, call: &Call) -> Decision {
         (covers_names || !extents.is_empty()).then(|| storage.begin_sync(extents))
     };
     let hold = begin_sync(tracer, call, begin);
-    Ok(hold.unwrap_or_else(|| end_or_fail_sync(tracer, call, Action::Pass)))
+    Ok(hold.unwrap_or_else(|| end_or_fail_sync(tracer, call, EntryAction::Pass)))
 }
 
 /// Begins the sync of a call, unless it has begun. Returns the action that holds its thread, if the sync takes time.
@@ -330,23 +335,23 @@ fn begin_sync(
     tracer: &mut Tracer,
     call: &Call,
     begin: impl FnOnce(&mut Storage) -> Option<SyncId>,
-) -> Option<Action> {
+) -> Option<EntryAction> {
     if tracer.work.has_begun(call.tid) {
         return None;
     }
     let sync = tracer.with_storage(begin).flatten();
     tracer
         .begin_work(call.tid, tracer.rules.work_times.sync, sync)
-        .map(Action::Hold)
+        .map(EntryAction::Hold)
 }
 
 /// Like [`end_sync`], for a sync that is a file operation and may have a fault.
-fn end_or_fail_sync(tracer: &mut Tracer, call: &Call, then: Action) -> Action {
+fn end_or_fail_sync(tracer: &mut Tracer, call: &Call, then: EntryAction) -> EntryAction {
     let fails = match tracer.fault_at(call) {
         None | Some(FileFault::Short(_)) => false,
         Some(FileFault::Error(_)) => true,
-        Some(FileFault::Crash) => return Action::Crash,
-        Some(FileFault::Stall(until)) => return Action::Hold(until),
+        Some(FileFault::Crash) => return EntryAction::Crash,
+        Some(FileFault::Stall(until)) => return EntryAction::Hold(until),
     };
     let Some(doubtful) = DoubtfulSync::of(tracer, call, fails) else {
         return end_sync(tracer, call, then);
@@ -357,19 +362,19 @@ fn end_or_fail_sync(tracer: &mut Tracer, call: &Call, then: Action) -> Action {
         let outcome = doubtful.decide(tracer, call)?;
         if let Some(sync) = sync {
             tracer.with_storage(|storage| match outcome {
-                Outcome::Succeeds => storage.end_sync(sync),
-                Outcome::Fails { drops_pages } => storage.fail_sync(sync, drops_pages),
+                SyncOutcome::Succeeds => storage.end_sync(sync),
+                SyncOutcome::Fails { drops_pages } => storage.fail_sync(sync, drops_pages),
             });
         }
         outcome.finish(call, original, 0).map(|()| None)
     };
     // A call without an effect leads to the exit.
     let nothing = Syscall::new(libc::SYS_getpid, []);
-    Action::Inspect(nothing, ExitHandler(Box::new(at_exit)))
+    EntryAction::Inspect(nothing, ExitHandler(Box::new(at_exit)))
 }
 
 /// Makes durable what the sync of a call covers, and returns `then`.
-fn end_sync(tracer: &mut Tracer, call: &Call, then: Action) -> Action {
+fn end_sync(tracer: &mut Tracer, call: &Call, then: EntryAction) -> EntryAction {
     if let Some(sync) = tracer.work.finish(call.tid) {
         tracer.with_storage(|storage| storage.end_sync(sync));
     }

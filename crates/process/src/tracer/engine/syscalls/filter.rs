@@ -11,7 +11,7 @@ use super::{
         memory::Memory,
         processor::{ARCHITECTURE, Syscall},
     },
-    row::{Condition, FUTEX_OPERATION_BITS, FUTEX_WAITS, Row, Scope},
+    row::{Condition, FUTEX_OPERATION_BITS, FUTEX_WAITS, Scope, SyscallRow},
 };
 
 /// One instruction in the kernel's format.
@@ -113,7 +113,7 @@ impl Filter {
 
     /// Builds the filter that stops each row's syscall under the conditions that `select` returns for it.
     pub(super) fn new(
-        rows: &[Row],
+        rows: &[SyscallRow],
         select: impl Fn(Scope, Condition) -> Option<Condition>,
     ) -> Self {
         let mut program = vec![

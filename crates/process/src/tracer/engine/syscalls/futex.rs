@@ -12,16 +12,16 @@ use super::{
         futexes::{Futex, Waiter},
         memory::TimeValue,
         processor::failure,
-        thread::{Channel, End, Waker},
-        timeout::{Kind, clock_kind},
+        thread::{Channel, WaitEnd, Waker},
+        timeout::{WaitKind, clock_kind},
     },
-    Action, Call, Decision,
+    Call, Decision, EntryAction,
     row::{Condition, FUTEX_WAITS},
-    waits::{self, Limit, Request},
+    waits::{self, Limit, WaitRequest},
 };
 
 const ANY_BIT: u32 = u32::MAX;
-const TIMES_OUT: Kind = Kind::Fails(Errno::ETIMEDOUT);
+const TIMES_OUT: WaitKind = WaitKind::Fails(Errno::ETIMEDOUT);
 
 pub(super) fn futex(tracer: &mut Tracer, call: &Call) -> Decision {
     if Condition::Futex(FUTEX_WAITS).holds(&call.syscall) {
@@ -34,7 +34,7 @@ pub(super) fn futex(tracer: &mut Tracer, call: &Call) -> Decision {
         served(tracer, call, 0).filter(|_| !has_flag(call, libc::FUTEX_CLOCK_REALTIME))
     else {
         tracer.wakeups.on_output(Channel::Futexes);
-        return Ok(Action::Pass);
+        return Ok(EntryAction::Pass);
     };
     let count = call.syscall.int(2);
     let last = call.syscall.int(5);
@@ -52,7 +52,7 @@ pub(super) fn futex(tracer: &mut Tracer, call: &Call) -> Decision {
     };
     // The kernel finds no waiter either, or the right error.
     Ok(if result == Ok(0) {
-        Action::Pass
+        EntryAction::Pass
     } else {
         result.into()
     })
@@ -72,7 +72,7 @@ pub(super) fn in_kernel(tracer: &mut Tracer, _: &Call) -> Decision {
     tracer.wakeups.on_output(Channel::Futexes);
     let waiters = tracer.futexes.all();
     wake_all(tracer, &waiters)?;
-    Ok(Action::Pass)
+    Ok(EntryAction::Pass)
 }
 
 /// Such a call whose timeout is at this position, before its clock.
@@ -84,8 +84,8 @@ fn wait_in_kernel(tracer: &mut Tracer, call: &Call, position: usize) -> Decision
         arguments[position],
         clock_kind(arguments[position + 1]),
     ) {
-        Limit::None => Ok(Action::Pass),
-        limit => Request::new(call, position, limit, TIMES_OUT).block(tracer, Waker::Unknown),
+        Limit::None => Ok(EntryAction::Pass),
+        limit => WaitRequest::new(call, position, limit, TIMES_OUT).block(tracer, Waker::Unknown),
     }
 }
 
@@ -99,7 +99,7 @@ fn wait(tracer: &mut Tracer, call: &Call) -> Decision {
         }
         _ => Limit::at(call, time, ClockKind::Steady),
     };
-    let request = Request::new(call, 3, limit, TIMES_OUT);
+    let request = WaitRequest::new(call, 3, limit, TIMES_OUT);
     let bitset = match operation(call) {
         libc::FUTEX_WAIT if !is_wall_time => ANY_BIT,
         libc::FUTEX_WAIT_BITSET if call.syscall.int(5) != 0 => call.syscall.int(5),
@@ -109,7 +109,7 @@ fn wait(tracer: &mut Tracer, call: &Call) -> Decision {
         return request.block(tracer, Waker::Io(Channel::Futexes));
     };
     let mut action = request.pause(tracer)?;
-    if let Action::Block(_, wait) = &mut action {
+    if let EntryAction::Block(_, wait) = &mut action {
         match value(call, futex) {
             Ok(value) if value == call.syscall.int(2) => tracer.futexes.enqueue(
                 futex,
@@ -118,8 +118,8 @@ fn wait(tracer: &mut Tracer, call: &Call) -> Decision {
                     bitset,
                 },
             ),
-            Ok(_) => wait.end = Some(End::Returns(failure(Errno::EAGAIN))),
-            Err(errno) => wait.end = Some(End::Returns(failure(errno))),
+            Ok(_) => wait.end = Some(WaitEnd::Returns(failure(Errno::EAGAIN))),
+            Err(errno) => wait.end = Some(WaitEnd::Returns(failure(errno))),
         }
     }
     Ok(action)
@@ -135,7 +135,7 @@ fn wake(tracer: &mut Tracer, futex: Futex, count: u32, bitset: u32) -> nix::Resu
 fn wake_all(tracer: &mut Tracer, waiters: &[Waiter]) -> nix::Result<i64> {
     let mut woken = 0;
     for waiter in waiters {
-        tracer.end_wait(waiter.tid, End::Returns(0))?;
+        tracer.end_wait(waiter.tid, WaitEnd::Returns(0))?;
         woken += 1;
     }
     Ok(woken)

@@ -4,7 +4,7 @@ use nix::libc;
 
 use super::{
     super::{Tracer, descriptors::Descriptor, preemption, processor, thread::Channel},
-    Action, Call, Decision, files, machine, open_instead, random, redirect_filter,
+    Call, Decision, EntryAction, files, machine, open_instead, random, redirect_filter,
     row::Condition,
     signals, sockets, sync_errors, waits,
 };
@@ -50,7 +50,7 @@ fn open_path(tracer: &mut Tracer, call: &Call, position: usize) -> Decision {
         return open_instead(call, &copy, libc::O_CLOEXEC as u64, None);
     }
     if let Some(trap) = processor::trap_at_open(call.tid, &path) {
-        return Ok(Action::inspect(call, move |tracer, call| {
+        return Ok(EntryAction::inspect(call, move |tracer, call| {
             tracer.set_trap(call.tid, call.registers.syscall_address(), trap)?;
             Ok(None)
         }));
@@ -62,7 +62,7 @@ fn open_path(tracer: &mut Tracer, call: &Call, position: usize) -> Decision {
     if opens_log {
         // The log is a file, but behaves like the pipe or terminal that programs expect.
         let flags = (flags & !libc::O_TRUNC | libc::O_APPEND).cast_unsigned();
-        return Ok(Action::with_argument(call, position + 1, flags.into()));
+        return Ok(EntryAction::with_argument(call, position + 1, flags.into()));
     }
     if files::changes_by_opening(tracer, call, flags) {
         return files::change(tracer, call);
@@ -71,15 +71,15 @@ fn open_path(tracer: &mut Tracer, call: &Call, position: usize) -> Decision {
 }
 
 /// Passes a call after which the descriptor at this position may be a file, and sees to it that writes to it stop.
-fn pass_redirect(tracer: &mut Tracer, call: &Call, position: u8) -> Action {
+fn pass_redirect(tracer: &mut Tracer, call: &Call, position: u8) -> EntryAction {
     // With strict turns, all writes stop anyway.
     let needs_filter = !tracer.rules.strict_turns
         && Condition::Stdio(position).holds(&call.syscall)
         && tracer.folder.redirected.insert(call.process);
     if !needs_filter {
-        return Action::Pass;
+        return EntryAction::Pass;
     }
-    Action::inspect(call, |tracer, call| {
+    EntryAction::inspect(call, |tracer, call| {
         if !tracer.add_filter(call, &redirect_filter())? {
             tracer.leaks.calls.insert("writes to a redirected stdout");
         }
@@ -92,11 +92,11 @@ pub(super) fn close(tracer: &mut Tracer, call: &Call) -> Decision {
         return Ok(pass_redirect(tracer, call, 0));
     }
     let action = match tracer.descriptor(call) {
-        Descriptor::File => Action::Pass,
-        _ if waits::defers_to_epoll_waiter(tracer, call) => Action::Defer,
+        Descriptor::File => EntryAction::Pass,
+        _ if waits::defers_to_epoll_waiter(tracer, call) => EntryAction::Defer,
         _ => sockets::notify(tracer, call)?,
     };
-    if matches!(action, Action::Pass) {
+    if matches!(action, EntryAction::Pass) {
         let number = call.syscall.int(0);
         tracer.descriptors.forget(call.process, number..=number);
     }
@@ -125,14 +125,14 @@ pub(super) fn unshare(tracer: &mut Tracer, call: &Call) -> Decision {
     if call.syscall.int(0).cast_signed() & libc::CLONE_FILES != 0 {
         tracer.disable_tracking()?;
     }
-    Ok(Action::Pass)
+    Ok(EntryAction::Pass)
 }
 
 /// A call that may change whether its descriptor blocks.
 fn set_flags(tracer: &mut Tracer, call: &Call) -> Decision {
     let descriptor = tracer.descriptor(call);
     tracer.descriptors.forget_flags(descriptor);
-    Ok(Action::Pass)
+    Ok(EntryAction::Pass)
 }
 
 pub(super) fn ioctl(tracer: &mut Tracer, call: &Call) -> Decision {
@@ -145,7 +145,7 @@ pub(super) fn ioctl(tracer: &mut Tracer, call: &Call) -> Decision {
 /// A call that may wake the other end of a descriptor, but is not scheduled.
 pub(super) fn transfer(tracer: &mut Tracer, _: &Call) -> Decision {
     tracer.wakeups.on_output(Channel::Any);
-    Ok(Action::Pass)
+    Ok(EntryAction::Pass)
 }
 
 pub(super) fn splice(tracer: &mut Tracer, call: &Call) -> Decision {
@@ -160,7 +160,7 @@ pub(super) fn fcntl(tracer: &mut Tracer, call: &Call) -> Decision {
             signals::subscribe(tracer, call)
         }
         libc::F_SETFL => set_flags(tracer, call),
-        _ => Ok(Action::Pass),
+        _ => Ok(EntryAction::Pass),
     }
 }
 
@@ -219,7 +219,7 @@ fn write_or(
     otherwise: impl FnOnce(&mut Tracer) -> Decision,
 ) -> Decision {
     if tracer.threads.len() > 1 && !tracer.work.has_begun(call.tid) && tracer.preemptions.is_due() {
-        Ok(Action::Hold(tracer.now + preemption::DURATION))
+        Ok(EntryAction::Hold(tracer.now + preemption::DURATION))
     } else if Condition::NotStdio.holds(&call.syscall) {
         otherwise(tracer)
     } else if tracer.descriptor(call) == Descriptor::File {
@@ -227,9 +227,9 @@ fn write_or(
     } else if tracer.rules.strict_turns {
         let channel = Channel::of(tracer.descriptor(call));
         tracer.wakeups.on_output(channel);
-        Ok(Action::Pass)
+        Ok(EntryAction::Pass)
     } else {
-        Ok(Action::Pass)
+        Ok(EntryAction::Pass)
     }
 }
 

@@ -7,7 +7,7 @@ use nix::{errno::Errno, libc};
 
 use super::{
     super::{Tracer, cpu::VISIBLE_CPU_MASK},
-    Action, Call, Decision,
+    Call, Decision, EntryAction,
 };
 use crate::namespaces::PRIVATE_FOLDER;
 
@@ -64,15 +64,15 @@ pub(super) fn getrusage(_: &mut Tracer, call: &Call) -> Decision {
 
 pub(super) fn sigaction(tracer: &mut Tracer, call: &Call) -> Decision {
     tracer.record_fault_handler(call.process, &call.registers, call.memory);
-    Ok(Action::Pass)
+    Ok(EntryAction::Pass)
 }
 
 /// Keeps the process dumpable: otherwise it could be inspected only with `CAP_SYS_PTRACE`.
 pub(super) fn set_dumpable(_: &mut Tracer, call: &Call) -> Decision {
     Ok(if call.syscall.arguments[1] == 0 {
-        Action::Return(0)
+        EntryAction::Return(0)
     } else {
-        Action::Pass
+        EntryAction::Pass
     })
 }
 
@@ -83,7 +83,7 @@ pub(super) fn unavailable(_: &mut Tracer, _: &Call) -> Decision {
 
 pub(super) fn change_group(tracer: &mut Tracer, _: &Call) -> Decision {
     tracer.has_other_groups = true;
-    Ok(Action::Pass)
+    Ok(EntryAction::Pass)
 }
 
 /// If a path is the `stat` of a process, writes a copy without measurements, and returns its path in the node.

@@ -1,7 +1,7 @@
 //! Handles the syscalls at which a thread stops.
 //!
 //! [`table`] has a row for each call, which says when it stops and names its handler. A handler only decides: it returns an
-//! [`Action`], which [`Tracer::apply`] carries out.
+//! [`EntryAction`], which [`Tracer::apply`] carries out.
 
 #![expect(clippy::unnecessary_wraps, reason = "all handlers have one signature")]
 
@@ -41,10 +41,10 @@ use sibcheck_base::node_clock::{Reading, Run};
 use super::{
     SYSCALLS_32_BIT, Tracer,
     descriptors::Descriptor,
-    memory::{Borrowed, Memory},
+    memory::{BorrowedMemory, Memory},
     processor::{Registers, Syscall, failure},
     scheduling::Switch,
-    thread::{State, Wait, Waker},
+    thread::{ThreadState, Wait, Waker},
 };
 pub(super) use disk_errors::FailingDisk;
 pub(super) use files::CrashPoint;
@@ -92,7 +92,7 @@ impl Call {
 }
 
 /// What happens to a syscall at its entry.
-enum Action {
+enum EntryAction {
     /// The kernel executes it.
     Pass,
     /// It returns this result without being executed.
@@ -111,7 +111,7 @@ enum Action {
     Crash,
 }
 
-impl Action {
+impl EntryAction {
     /// Lets the kernel execute the call, and calls `handler` at its exit.
     fn inspect(call: &Call, handler: impl AtExit) -> Self {
         Self::Inspect(call.syscall, ExitHandler(Box::new(handler)))
@@ -141,7 +141,7 @@ impl Action {
     }
 
     /// Lets the kernel execute `first`, whose arguments `room` holds. The thread then makes its own call again.
-    fn repeat_after(call: &Call, first: Syscall, room: Option<Borrowed>) -> Self {
+    fn repeat_after(call: &Call, first: Syscall, room: Option<BorrowedMemory>) -> Self {
         let original = call.syscall;
         let repeat = move |_: &mut Tracer, call: &Call| {
             drop(room);
@@ -154,13 +154,13 @@ impl Action {
     }
 }
 
-impl From<nix::Result<i64>> for Action {
+impl From<nix::Result<i64>> for EntryAction {
     fn from(result: nix::Result<i64>) -> Self {
         Self::Return(result.unwrap_or_else(failure))
     }
 }
 
-impl fmt::Display for Action {
+impl fmt::Display for EntryAction {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Pass => write!(formatter, "pass"),
@@ -183,7 +183,7 @@ impl fmt::Display for Action {
 }
 
 /// The result of a handler. An error is the tracer's own, and not one that the syscall returns.
-type Decision = nix::Result<Action>;
+type Decision = nix::Result<EntryAction>;
 
 /// A closure for the exit of a syscall. It returns why the thread may have to wait.
 trait AtExit:
@@ -239,52 +239,52 @@ impl Tracer {
             self.with_storage(|storage| storage.mark_unknown(SYSCALLS_32_BIT.to_owned()));
             self.has_other_groups = true;
             self.disable_tracking()?;
-            Action::Pass
+            EntryAction::Pass
         } else if let Some(row) = table::find(call.syscall.number) {
             call.name = row.name;
             (row.handler)(self, &call)?
         } else {
             // A filter of the program's own has stopped it.
-            Action::Pass
+            EntryAction::Pass
         };
         self.apply(&call, action)
     }
 
     /// Carries out a handler's decision, and logs it.
-    fn apply(&mut self, call: &Call, action: Action) -> nix::Result<()> {
+    fn apply(&mut self, call: &Call, action: EntryAction) -> nix::Result<()> {
         let tid = call.tid;
         self.log(tid, format_args!("{}: {action}", call.name));
-        if !matches!(action, Action::Hold(_) | Action::Defer) {
+        if !matches!(action, EntryAction::Hold(_) | EntryAction::Defer) {
             self.work.finish(tid);
         }
         match action {
-            Action::Pass => self.resume(tid, State::Running),
-            Action::Return(result) => {
+            EntryAction::Pass => self.resume(tid, ThreadState::Running),
+            EntryAction::Return(result) => {
                 call.skip(result)?;
-                self.resume(tid, State::Running)
+                self.resume(tid, ThreadState::Running)
             }
-            Action::Yield(result) => {
+            EntryAction::Yield(result) => {
                 call.skip(result)?;
                 self.go_on(tid, Some(Switch::Yielded))
             }
-            Action::Block(syscall, wait) => self.begin_wait(call, syscall, wait),
-            Action::Inspect(syscall, handler) => {
+            EntryAction::Block(syscall, wait) => self.begin_wait(call, syscall, wait),
+            EntryAction::Inspect(syscall, handler) => {
                 call.replace(syscall)?;
                 let first_argument = syscall.arguments[0];
                 self.resume(
                     tid,
-                    State::Finishing {
+                    ThreadState::Finishing {
                         handler,
                         first_argument,
                     },
                 )
             }
-            Action::Hold(until) => {
-                self.set_state(tid, State::Held(until));
+            EntryAction::Hold(until) => {
+                self.set_state(tid, ThreadState::Held(until));
                 Ok(())
             }
-            Action::Defer => self.go_on(tid, Some(Switch::Deferred)),
-            Action::Crash => {
+            EntryAction::Defer => self.go_on(tid, Some(Switch::Deferred)),
+            EntryAction::Crash => {
                 self.expect_signal()?;
                 self.kill_program();
                 Ok(())
@@ -304,7 +304,7 @@ impl Tracer {
                 wait.parked
                     .insert(Box::new(call.registers))
                     .set_syscall(syscall);
-                self.set_state(tid, State::Blocked(wait));
+                self.set_state(tid, ThreadState::Blocked(wait));
                 self.wakeups.on_wake(tid);
                 Ok(())
             }
@@ -315,21 +315,21 @@ impl Tracer {
                     .insert(Box::new(call.registers))
                     .set_syscall(syscall);
                 let end = wait.end;
-                self.set_state(tid, State::Blocked(wait));
+                self.set_state(tid, ThreadState::Blocked(wait));
                 end.map_or(Ok(()), |end| self.end_wait(tid, end))
             }
             _ => {
                 call.replace(syscall)?;
-                self.resume(tid, State::Blocked(wait))
+                self.resume(tid, ThreadState::Blocked(wait))
             }
         }
     }
 
     /// Handles a thread at the exit of a syscall.
     pub(super) fn on_syscall_exit(&mut self, tid: i32) -> nix::Result<()> {
-        match self.set_state(tid, State::Running) {
-            Some(State::Blocked(wait)) => self.finish_wait(tid, &wait),
-            Some(State::Finishing {
+        match self.set_state(tid, ThreadState::Running) {
+            Some(ThreadState::Blocked(wait)) => self.finish_wait(tid, &wait),
+            Some(ThreadState::Finishing {
                 handler: ExitHandler(handler),
                 first_argument,
             }) => {
@@ -337,7 +337,7 @@ impl Tracer {
                 let switch = handler(self, &call)?;
                 self.go_on(tid, switch)
             }
-            _ => self.resume(tid, State::Running),
+            _ => self.resume(tid, ThreadState::Running),
         }
     }
 
@@ -362,7 +362,7 @@ impl Tracer {
 
     /// Adds a filter to the process of a thread that is at the exit of a call. Returns whether that has worked.
     fn add_filter(&mut self, call: &Call, filter: &Filter) -> nix::Result<bool> {
-        let room = Borrowed::new(call.memory, &call.registers, &vec![0; filter.size()])?;
+        let room = BorrowedMemory::new(call.memory, &call.registers, &vec![0; filter.size()])?;
         let install = filter.write(call.memory, room.address)?;
         Ok(self.inject(call.tid, call.registers.syscall_address(), install)? == Some(0))
     }
@@ -405,7 +405,7 @@ fn open_instead(
     flags: u64,
     pipe: Option<std::io::PipeReader>,
 ) -> Decision {
-    let path = Borrowed::new(call.memory, &call.registers, format!("{path}\0").as_bytes())?;
+    let path = BorrowedMemory::new(call.memory, &call.registers, format!("{path}\0").as_bytes())?;
     let open = Syscall::new(libc::SYS_openat, [0, path.address, flags]);
     let original = call.syscall;
     let restore = move |tracer: &mut Tracer, call: &Call| {
@@ -423,5 +423,5 @@ fn open_instead(
         registers.store(call.tid)?;
         Ok(None)
     };
-    Ok(Action::Inspect(open, ExitHandler(Box::new(restore))))
+    Ok(EntryAction::Inspect(open, ExitHandler(Box::new(restore))))
 }

@@ -26,7 +26,7 @@ pub(super) enum Operand {
 
 /// What a call changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Effect {
+pub(super) enum FileEffect {
     Data,
     Length,
     /// It opens the file, and creates or empties it.
@@ -39,7 +39,7 @@ pub(super) enum Effect {
 /// A change of a file.
 #[derive(Debug)]
 pub(super) struct Change {
-    pub(super) effect: Effect,
+    pub(super) effect: FileEffect,
     /// The file, or its new name.
     pub(super) file: Operand,
     /// The name that a rename removes.
@@ -53,19 +53,19 @@ impl Change {
         let path = |position| Operand::path(call, position);
         let at = |position| Operand::at(call, position);
         let (effect, file) = match call.name {
-            "splice" | "copy_file_range" => (Effect::Data, descriptor(2)),
-            "ftruncate" | "fallocate" => (Effect::Length, descriptor(0)),
-            "truncate" => (Effect::Length, path(0)),
-            "open" | "creat" => (Effect::Open, path(0)),
-            "openat" => (Effect::Open, at(0)),
-            "unlink" | "mkdir" | "rmdir" => (Effect::Name, path(0)),
-            "unlinkat" | "mkdirat" => (Effect::Name, at(0)),
-            "rename" | "link" | "symlink" => (Effect::Name, path(1)),
-            "symlinkat" => (Effect::Name, at(1)),
-            "renameat" | "renameat2" | "linkat" => (Effect::Name, at(2)),
-            "utime" | "utimes" => (Effect::Times, path(0)),
-            "utimensat" | "futimesat" => (Effect::Times, at(0)),
-            _ => (Effect::Data, descriptor(0)),
+            "splice" | "copy_file_range" => (FileEffect::Data, descriptor(2)),
+            "ftruncate" | "fallocate" => (FileEffect::Length, descriptor(0)),
+            "truncate" => (FileEffect::Length, path(0)),
+            "open" | "creat" => (FileEffect::Open, path(0)),
+            "openat" => (FileEffect::Open, at(0)),
+            "unlink" | "mkdir" | "rmdir" => (FileEffect::Name, path(0)),
+            "unlinkat" | "mkdirat" => (FileEffect::Name, at(0)),
+            "rename" | "link" | "symlink" => (FileEffect::Name, path(1)),
+            "symlinkat" => (FileEffect::Name, at(1)),
+            "renameat" | "renameat2" | "linkat" => (FileEffect::Name, at(2)),
+            "utime" | "utimes" => (FileEffect::Times, path(0)),
+            "utimensat" | "futimesat" => (FileEffect::Times, at(0)),
+            _ => (FileEffect::Data, descriptor(0)),
         };
         let old_name = match call.name {
             "rename" => Some(path(0)),

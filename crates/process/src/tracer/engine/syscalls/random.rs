@@ -11,7 +11,7 @@ use nix::libc;
 
 use super::{
     super::{Tracer, descriptors::Descriptor},
-    Action, Call, Decision, descriptor_filter,
+    Call, Decision, EntryAction, descriptor_filter,
 };
 
 /// How many of the node's random bytes a new descriptor reserves. Saved plans depend on this number.
@@ -43,13 +43,13 @@ pub(super) fn getrandom(tracer: &mut Tracer, call: &Call) -> Decision {
 pub(super) fn dup(tracer: &mut Tracer, call: &Call) -> Decision {
     match tracer.descriptor(call) {
         Descriptor::RandomDevice => new_descriptor(call),
-        _ => Ok(Action::Pass),
+        _ => Ok(EntryAction::Pass),
     }
 }
 
 /// A call that returns a descriptor of a random device.
 pub(super) fn new_descriptor(call: &Call) -> Decision {
-    Ok(Action::inspect(call, |tracer, call| {
+    Ok(EntryAction::inspect(call, |tracer, call| {
         let Ok(descriptor) = u32::try_from(call.registers.result()) else {
             return Ok(None);
         };
@@ -73,9 +73,9 @@ pub(super) fn new_descriptor(call: &Call) -> Decision {
 /// A read into one buffer.
 pub(super) fn read(tracer: &mut Tracer, call: &Call) -> Decision {
     if tracer.descriptor(call) != Descriptor::RandomDevice {
-        return Ok(Action::Pass);
+        return Ok(EntryAction::Pass);
     }
-    Ok(Action::inspect(call, |tracer, call| {
+    Ok(EntryAction::inspect(call, |tracer, call| {
         let length = u64::try_from(call.registers.result()).unwrap_or(0);
         fill_buffer(tracer, call, call.syscall.arguments[1], length)?;
         Ok(None)
@@ -85,9 +85,9 @@ pub(super) fn read(tracer: &mut Tracer, call: &Call) -> Decision {
 /// A read into several buffers.
 pub(super) fn readv(tracer: &mut Tracer, call: &Call) -> Decision {
     if tracer.descriptor(call) != Descriptor::RandomDevice {
-        return Ok(Action::Pass);
+        return Ok(EntryAction::Pass);
     }
-    Ok(Action::inspect(call, |tracer, call| {
+    Ok(EntryAction::inspect(call, |tracer, call| {
         let mut iovec = call.syscall.arguments[1];
         let mut remaining = u64::try_from(call.registers.result()).unwrap_or(0);
         while remaining > 0 {

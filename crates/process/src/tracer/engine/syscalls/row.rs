@@ -19,7 +19,7 @@ pub(super) const FUTEX_WAITS: &[u32] = &[0, 9, 6, 11, 13];
 pub(super) const FUTEX_WAKES: &[u32] = &[1, 10, 5];
 
 /// What the tracer knows of a syscall.
-pub(super) struct Row {
+pub(super) struct SyscallRow {
     pub(super) name: &'static str,
     /// `None` if this processor lacks the call.
     pub(super) number: Option<u32>,
@@ -29,7 +29,7 @@ pub(super) struct Row {
     pub(super) sleep: Sleep,
 }
 
-impl Row {
+impl SyscallRow {
     /// Whether a call has stopped only so that the tracer learns of it. Such a stop does not count towards the length of a turn.
     pub(super) fn is_only_watched(&self, syscall: &Syscall, rules: &Rules) -> bool {
         let applies = |scope: Scope| {

@@ -7,7 +7,7 @@ use nix::libc;
 use super::{
     super::{
         descriptors,
-        memory::{Borrowed, page_bytes},
+        memory::{BorrowedMemory, page_bytes},
         processor::Syscall,
     },
     Call,
@@ -24,13 +24,14 @@ pub(super) struct ShortWrite {
     /// The number of bytes that it writes.
     pub(super) length: u64,
     /// The length of its last buffer in the program's memory, which is restored when this is dropped.
-    _last_length: Option<Borrowed>,
+    _last_length: Option<BorrowedMemory>,
 }
 
 impl ShortWrite {
     /// A write of the first half of a call's first buffer.
     pub(super) fn half_of(call: &Call) -> Option<Self> {
-        let write = Write::of(call).filter(|write| !matches!(write.source, Source::File(_)))?;
+        let write =
+            WriteCall::of(call).filter(|write| !matches!(write.source, DataSource::File(_)))?;
         write.cut(call, write.lengths.first()? / 2)
     }
 
@@ -39,7 +40,7 @@ impl ShortWrite {
     /// Linux runs out of room at the end of a page. A test's files are too short for most appends to cross one, so these are
     /// cut in their middle. An overwrite keeps to the pages, since programs rely on that for their headers.
     pub(super) fn filling_disk(call: &Call) -> Option<Self> {
-        let write = Write::of(call)?;
+        let write = WriteCall::of(call)?;
         let file_length = file_length(call, write.descriptor)?;
         let start = write.offset.unwrap_or(file_length);
         let end = write
@@ -56,7 +57,7 @@ impl ShortWrite {
 }
 
 /// Where a call has the bytes that it writes.
-enum Source {
+enum DataSource {
     Buffer,
     Vectors,
     /// In another file. The argument at this position limits their number.
@@ -64,23 +65,29 @@ enum Source {
 }
 
 /// A write that can be short.
-struct Write {
+struct WriteCall {
     descriptor: u32,
     /// Where it begins; `None` if it appends.
     offset: Option<u64>,
-    source: Source,
+    source: DataSource,
     /// The length of each of its buffers.
     lengths: Vec<u64>,
 }
 
-impl Write {
+impl WriteCall {
     fn of(call: &Call) -> Option<Self> {
         let arguments = call.syscall.arguments;
         let (source, lengths) = match call.name {
-            "write" | "pwrite64" => (Source::Buffer, vec![arguments[2]]),
-            "writev" | "pwritev" | "pwritev2" => (Source::Vectors, vector_lengths(call)?),
-            "sendfile" => (Source::File(3), vec![unread(call, 1)?.min(arguments[3])]),
-            "copy_file_range" => (Source::File(4), vec![unread(call, 0)?.min(arguments[4])]),
+            "write" | "pwrite64" => (DataSource::Buffer, vec![arguments[2]]),
+            "writev" | "pwritev" | "pwritev2" => (DataSource::Vectors, vector_lengths(call)?),
+            "sendfile" => (
+                DataSource::File(3),
+                vec![unread(call, 1)?.min(arguments[3])],
+            ),
+            "copy_file_range" => (
+                DataSource::File(4),
+                vec![unread(call, 0)?.min(arguments[4])],
+            ),
             _ => return None,
         };
         let is_copy = call.name == "copy_file_range";
@@ -113,9 +120,9 @@ impl Write {
         }
         let mut last_length = None;
         let syscall = match self.source {
-            Source::Buffer => call.syscall.with_argument(2, length),
-            Source::File(position) => call.syscall.with_argument(position, length),
-            Source::Vectors => {
+            DataSource::Buffer => call.syscall.with_argument(2, length),
+            DataSource::File(position) => call.syscall.with_argument(position, length),
+            DataSource::Vectors => {
                 let mut last = 0;
                 let mut rest = length;
                 for whole in &self.lengths {
@@ -126,7 +133,8 @@ impl Write {
                     last += 1;
                 }
                 let address = call.syscall.arguments[1] + last * VECTOR_BYTES + LENGTH_OFFSET;
-                last_length = Some(Borrowed::at(call.memory, address, &rest.to_le_bytes()).ok()?);
+                last_length =
+                    Some(BorrowedMemory::at(call.memory, address, &rest.to_le_bytes()).ok()?);
                 call.syscall.with_argument(2, last + 1)
             }
         };

@@ -1,11 +1,11 @@
 //! Syscalls that send a signal, or let the kernel wake threads later.
 
-use super::{super::Tracer, Action, Call, Decision};
+use super::{super::Tracer, Call, Decision, EntryAction};
 
 /// A call that sends a signal, and counts as an output.
 pub(super) fn kill(tracer: &mut Tracer, call: &Call) -> Decision {
     if !tracer.run_queue.admit_output() {
-        return Ok(Action::Defer);
+        return Ok(EntryAction::Defer);
     }
     send(tracer, call)
 }
@@ -14,7 +14,7 @@ pub(super) fn kill(tracer: &mut Tracer, call: &Call) -> Decision {
 pub(super) fn send(tracer: &mut Tracer, _: &Call) -> Decision {
     tracer.may_have_exits = true;
     tracer.expect_signal()?;
-    Ok(Action::Pass)
+    Ok(EntryAction::Pass)
 }
 
 pub(super) fn signalfd(tracer: &mut Tracer, call: &Call) -> Decision {
@@ -26,5 +26,5 @@ pub(super) fn signalfd(tracer: &mut Tracer, call: &Call) -> Decision {
 /// A call after which a thread may be woken without any call that is traced.
 pub(super) fn subscribe(tracer: &mut Tracer, _: &Call) -> Decision {
     tracer.disable_tracking()?;
-    Ok(Action::Pass)
+    Ok(EntryAction::Pass)
 }

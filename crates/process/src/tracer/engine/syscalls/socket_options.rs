@@ -19,11 +19,11 @@ use super::{
     super::{
         Tracer,
         descriptors::{self, Descriptor},
-        memory::{Borrowed, TimeValue},
+        memory::{BorrowedMemory, TimeValue},
         processor::{Registers, Syscall},
         thread::Channel,
     },
-    Action, Call, Decision, socket_filter,
+    Call, Decision, EntryAction, socket_filter,
 };
 use crate::Tap;
 
@@ -201,7 +201,7 @@ pub(super) fn socket(tracer: &mut Tracer, call: &Call) -> Decision {
     let port = is_internet.then(|| tracer.sockets.next_port()).flatten();
     if !tracer.rules.strict_turns && tracer.sockets.filtered.insert(call.process) {
         tracer.sockets.are_filtered = true;
-        return Ok(Action::inspect(call, |tracer, call| {
+        return Ok(EntryAction::inspect(call, |tracer, call| {
             if !tracer.add_filter(call, &socket_filter())? {
                 tracer.leaks.calls.insert("sockets");
             }
@@ -209,11 +209,11 @@ pub(super) fn socket(tracer: &mut Tracer, call: &Call) -> Decision {
         }));
     }
     let Some(port) = port.filter(|_| tracer.rules.fixed_ports) else {
-        return Ok(Action::Pass);
+        return Ok(EntryAction::Pass);
     };
-    Ok(Action::inspect(call, move |tracer, call| {
+    Ok(EntryAction::inspect(call, move |tracer, call| {
         if let Ok(socket) = u64::try_from(call.registers.result())
-            && let Ok(range) = Borrowed::new(
+            && let Ok(range) = BorrowedMemory::new(
                 call.memory,
                 &call.registers,
                 &(port << 16 | port).to_le_bytes(),
@@ -245,11 +245,11 @@ pub(super) fn set(tracer: &mut Tracer, call: &Call) -> Decision {
         && let Descriptor::Socket(inode) = tracer.descriptor(call)
     {
         tracer.sockets.timeouts.insert((inode, option), timeout);
-        return Ok(Action::Return(0));
+        return Ok(EntryAction::Return(0));
     }
     // Some options release data that was held back.
     tracer.wakeups.on_io(Channel::Sockets);
-    Ok(Action::Pass)
+    Ok(EntryAction::Pass)
 }
 
 /// Returns a timeout that was recorded.
@@ -263,14 +263,14 @@ pub(super) fn get(tracer: &mut Tracer, call: &Call) -> Decision {
             .sockets
             .timeout(inode, call.syscall.int(2).cast_signed())
     {
-        return Ok(Action::inspect(call, move |_, call| {
+        return Ok(EntryAction::inspect(call, move |_, call| {
             if call.registers.result() == 0 {
                 TimeValue::timeval(value).write(call.memory, timeout);
             }
             Ok(None)
         }));
     }
-    Ok(Action::Pass)
+    Ok(EntryAction::Pass)
 }
 
 /// Asks for the longest backlog. The kernel would repeat the handshake for a full one by its own clock.
@@ -282,7 +282,7 @@ pub(super) fn listen(_: &mut Tracer, call: &Call) -> Decision {
             tracer.sockets.listening_ports.insert(port);
         }
     };
-    Ok(Action::with_argument_then(
+    Ok(EntryAction::with_argument_then(
         call,
         1,
         i32::MAX as u64,
@@ -292,7 +292,7 @@ pub(super) fn listen(_: &mut Tracer, call: &Call) -> Decision {
 
 /// Lets a thread send a delayed acknowledgement before it reads a socket, since the peer may hold data back until then.
 /// `None` if it has just done so, or need not.
-pub(super) fn acknowledge(tracer: &mut Tracer, call: &Call) -> Option<Action> {
+pub(super) fn acknowledge(tracer: &mut Tracer, call: &Call) -> Option<EntryAction> {
     let sockets = &mut tracer.sockets;
     if !tracer.rules.acknowledges_at_reads
         || sockets.count == 0
@@ -300,7 +300,7 @@ pub(super) fn acknowledge(tracer: &mut Tracer, call: &Call) -> Option<Action> {
     {
         return None;
     }
-    let on = Borrowed::new(call.memory, &call.registers, &1_i32.to_le_bytes()).ok()?;
+    let on = BorrowedMemory::new(call.memory, &call.registers, &1_i32.to_le_bytes()).ok()?;
     let arguments = [
         call.syscall.arguments[0],
         libc::IPPROTO_TCP as u64,
@@ -309,7 +309,7 @@ pub(super) fn acknowledge(tracer: &mut Tracer, call: &Call) -> Option<Action> {
         4,
     ];
     sockets.acknowledged.insert(call.tid);
-    Some(Action::repeat_after(
+    Some(EntryAction::repeat_after(
         call,
         Syscall::new(libc::SYS_setsockopt, arguments),
         Some(on),

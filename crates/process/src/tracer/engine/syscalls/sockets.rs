@@ -7,9 +7,9 @@ use super::{
         Tracer,
         descriptors::Descriptor,
         thread::{Channel, Wait, Waker},
-        timeout::{Kind, Timeout},
+        timeout::{Timeout, WaitKind},
     },
-    Action, Call, Decision, socket_options, waits,
+    Call, Decision, EntryAction, socket_options, waits,
 };
 
 /// An event loop is woken by a write of at most this many bytes to its `eventfd`, pipe or socket.
@@ -25,7 +25,7 @@ pub(super) fn accept(tracer: &mut Tracer, call: &Call) -> Decision {
         && tracer.sockets.on_accept(call.tid, listener)
     {
         let timeout = timeout(tracer, call, libc::SO_RCVTIMEO, Errno::EAGAIN);
-        return Ok(Action::Block(
+        return Ok(EntryAction::Block(
             call.syscall,
             Wait::new(Waker::Io(Channel::Sockets), timeout),
         ));
@@ -72,7 +72,7 @@ fn input(tracer: &mut Tracer, call: &Call, flags: i32) -> Decision {
         Waker::Io(Channel::of(tracer.descriptor(call)))
     };
     let timeout = timeout(tracer, call, libc::SO_RCVTIMEO, Errno::EAGAIN);
-    Ok(Action::Block(call.syscall, Wait::new(waker, timeout)))
+    Ok(EntryAction::Block(call.syscall, Wait::new(waker, timeout)))
 }
 
 /// Whether a `write` or `sendto` affects the order of threads, unless it goes to a file.
@@ -89,7 +89,7 @@ pub(super) fn is_socket(tracer: &mut Tracer, call: &Call) -> bool {
 /// A call that sends one buffer.
 pub(super) fn sendto(tracer: &mut Tracer, call: &Call) -> Decision {
     match send(tracer, call)? {
-        Action::Pass if is_scheduled_output(tracer, call) => waits::wake(tracer, call),
+        EntryAction::Pass if is_scheduled_output(tracer, call) => waits::wake(tracer, call),
         action => Ok(action),
     }
 }
@@ -107,7 +107,7 @@ pub(super) fn send(tracer: &mut Tracer, call: &Call) -> Decision {
         && tracer.sockets.is_local(call, inode)
         && let Some(until) = tracer.begin_work(call.tid, longest, None)
     {
-        return Ok(Action::Hold(until));
+        return Ok(EntryAction::Hold(until));
     }
     output(tracer, call, Errno::EAGAIN)
 }
@@ -119,22 +119,22 @@ pub(super) fn connect(tracer: &mut Tracer, call: &Call) -> Decision {
 /// A call that wakes those who wait for its descriptor or the other end, without waiting itself.
 pub(super) fn notify(tracer: &mut Tracer, call: &Call) -> Decision {
     if !tracer.run_queue.admit_output() {
-        return Ok(Action::Defer);
+        return Ok(EntryAction::Defer);
     }
     let channel = Channel::of(tracer.descriptor(call));
     if channel == Channel::Sockets {
         tracer.sockets.before_output();
     }
     tracer.wakeups.on_output(channel);
-    Ok(Action::Pass)
+    Ok(EntryAction::Pass)
 }
 
 fn output(tracer: &mut Tracer, call: &Call, at_timeout: Errno) -> Decision {
     if !tracer.rules.strict_turns {
         return Ok(timed_wait(tracer, call, libc::SO_SNDTIMEO, at_timeout));
     }
-    if matches!(notify(tracer, call)?, Action::Defer) {
-        return Ok(Action::Defer);
+    if matches!(notify(tracer, call)?, EntryAction::Defer) {
+        return Ok(EntryAction::Defer);
     }
     // A blocked sender goes on whenever there is room, without coming to a stop.
     let waker = if never_blocks(tracer, call) {
@@ -143,14 +143,14 @@ fn output(tracer: &mut Tracer, call: &Call, at_timeout: Errno) -> Decision {
         Waker::Unknown
     };
     let timeout = timeout(tracer, call, libc::SO_SNDTIMEO, at_timeout);
-    Ok(Action::Block(call.syscall, Wait::new(waker, timeout)))
+    Ok(EntryAction::Block(call.syscall, Wait::new(waker, timeout)))
 }
 
 /// Without strict turns, a call is followed to its end only if it has a timeout.
-fn timed_wait(tracer: &mut Tracer, call: &Call, option: i32, error: Errno) -> Action {
+fn timed_wait(tracer: &mut Tracer, call: &Call, option: i32, error: Errno) -> EntryAction {
     match timeout(tracer, call, option, error) {
-        None => Action::Pass,
-        timeout => Action::Block(call.syscall, Wait::new(Waker::Unknown, timeout)),
+        None => EntryAction::Pass,
+        timeout => EntryAction::Block(call.syscall, Wait::new(Waker::Unknown, timeout)),
     }
 }
 
@@ -171,7 +171,7 @@ fn timeout(tracer: &mut Tracer, call: &Call, option: i32, error: Errno) -> Optio
     Some(Timeout {
         deadline: tracer.clock.after(tracer.now, duration),
         started: tracer.now,
-        kind: Kind::Fails(error),
+        kind: WaitKind::Fails(error),
         syscall: call.syscall,
         is_poll: false,
     })

@@ -6,7 +6,7 @@ use std::mem::offset_of;
 
 use nix::libc;
 
-use super::{super::Tracer, Action, Call, Decision, operands::Operand, status_filter};
+use super::{super::Tracer, Call, Decision, EntryAction, operands::Operand, status_filter};
 
 /// The offsets of the modification time in a result, and of the other times. Each has 16 bytes.
 type Layout = (usize, &'static [usize]);
@@ -59,11 +59,11 @@ fn replace_times(
     (modified, others): Layout,
 ) -> Decision {
     let Some(file) = file.within(&tracer.folder, call.tid) else {
-        return Ok(Action::Pass);
+        return Ok(EntryAction::Pass);
     };
     tracer.stamp(&file);
     let result = call.syscall.arguments[position];
-    Ok(Action::inspect(call, move |_, call| {
+    Ok(EntryAction::inspect(call, move |_, call| {
         if call.registers.result() == 0 {
             let time: [u8; 16] = call.memory.read(result + modified as u64)?;
             for offset in others {

@@ -22,7 +22,7 @@ use super::{
         Tracer, descriptors,
         processor::{Syscall, failure},
     },
-    Action, Call,
+    Call, EntryAction,
     mappings::Mapping,
     operands::Change,
     sites,
@@ -136,7 +136,7 @@ impl Description {
 
 /// How a sync ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Outcome {
+pub(super) enum SyncOutcome {
     Succeeds,
     /// It returns `EIO`. If it `drops_pages`, later syncs leave out what it should have written.
     Fails {
@@ -149,7 +149,7 @@ pub(super) enum Outcome {
 pub(super) struct DoubtfulSync {
     descriptions: Vec<Description>,
     /// How it ends by itself, whatever earlier syncs have done.
-    own_outcome: Outcome,
+    own_outcome: SyncOutcome,
     /// The call in words.
     name: String,
 }
@@ -167,11 +167,11 @@ impl DoubtfulSync {
             // Through a mapping, the same bytes could be written again unseen.
             let is_mapped = call.name == "msync"
                 || Mapping::can_write(call.tid, call.syscall.int(0), &tracer.threads);
-            Outcome::Fails {
+            SyncOutcome::Fails {
                 drops_pages: !is_mapped,
             }
         } else if descriptions.iter().any(has_failed) {
-            Outcome::Succeeds
+            SyncOutcome::Succeeds
         } else {
             return None;
         };
@@ -183,8 +183,8 @@ impl DoubtfulSync {
     }
 
     /// Decides how it ends, at the exit of its call.
-    pub(super) fn decide(&self, tracer: &mut Tracer, call: &Call) -> nix::Result<Outcome> {
-        if self.own_outcome != Outcome::Succeeds {
+    pub(super) fn decide(&self, tracer: &mut Tracer, call: &Call) -> nix::Result<SyncOutcome> {
+        if self.own_outcome != SyncOutcome::Succeeds {
             for description in &self.descriptions {
                 tracer.disk.sync_errors.record(description);
             }
@@ -193,15 +193,15 @@ impl DoubtfulSync {
         for description in &self.descriptions {
             has_news |= catch_up(tracer, call, description)?;
         }
-        if self.own_outcome == Outcome::Succeeds && has_news {
+        if self.own_outcome == SyncOutcome::Succeeds && has_news {
             tracer.disk.report_earlier_error(&self.name);
-            return Ok(Outcome::Fails { drops_pages: false });
+            return Ok(SyncOutcome::Fails { drops_pages: false });
         }
         Ok(self.own_outcome)
     }
 }
 
-impl Outcome {
+impl SyncOutcome {
     /// Ends a call at its exit: with this `result` if the sync succeeds, and with the registers of the `original`.
     pub(super) fn finish(self, call: &Call, original: Syscall, result: i64) -> nix::Result<()> {
         let mut registers = call.registers;
@@ -215,17 +215,17 @@ impl Outcome {
 }
 
 /// Passes a call that opens a file without changing it, and marks the new description if a sync of that file has failed.
-pub(super) fn pass_open(tracer: &Tracer, call: &Call) -> Action {
+pub(super) fn pass_open(tracer: &Tracer, call: &Call) -> EntryAction {
     let failed = &tracer.disk.sync_errors.files;
     if failed.is_empty() {
-        return Action::Pass;
+        return EntryAction::Pass;
     }
     let file = Change::of(call).file.within(&tracer.folder, call.tid);
     match file.and_then(|file| file.metadata()) {
         Some(file) if failed.contains_key(&(file.dev(), file.ino())) => {
-            Action::inspect(call, |tracer, call| on_open(tracer, call).map(|()| None))
+            EntryAction::inspect(call, |tracer, call| on_open(tracer, call).map(|()| None))
         }
-        _ => Action::Pass,
+        _ => EntryAction::Pass,
     }
 }
 

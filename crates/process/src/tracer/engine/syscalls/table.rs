@@ -14,7 +14,7 @@ use super::{
     futex, io, machine, random,
     row::{
         Condition::{Always, Equals, Futex, Millis, NonNull, NotStdio, Stdio, TimedFutexWait},
-        FUTEX_WAITS, FUTEX_WAKES, Row, Scope, Sleep,
+        FUTEX_WAITS, FUTEX_WAKES, Scope, Sleep, SyscallRow,
     },
     signals, socket_options, sockets, status, timers, waits,
 };
@@ -27,7 +27,7 @@ macro_rules! rows {
     (@number _) => { None };
     (@number $number:literal) => { Some($number) };
     ($($name:ident $first:tt $second:tt $handler:path, [$($scope:ident: $condition:expr),+] $(, $sleep:ident)?;)*) => {
-        &[$(Row {
+        &[$(SyscallRow {
             name: stringify!($name),
             number: [rows!(@number $first), rows!(@number $second)][NUMBER_COLUMN],
             handler: $handler,
@@ -45,7 +45,7 @@ const SO_SNDTIMEO: u32 = libc::SO_SNDTIMEO.cast_unsigned();
 const ITIMER_REAL: u32 = libc::ITIMER_REAL.cast_unsigned();
 
 /// Frequent calls come first, as the filter checks them one by one.
-static TABLE: &[Row] = rows! {
+static TABLE: &[SyscallRow] = rows! {
     futex             202  98 futex::futex,           [All: TimedFutexWait, WakerFirst: Futex(FUTEX_WAITS),
                                                        WokenFirst: Futex(FUTEX_WAKES), Watch: Always], Event;
     read                0  63 io::read,               [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio], Read;
@@ -205,8 +205,8 @@ static TABLE: &[Row] = rows! {
 };
 
 /// Returns the row of a syscall.
-pub(super) fn find(number: i64) -> Option<&'static Row> {
-    static BY_NUMBER: LazyLock<Vec<Option<&Row>>> = LazyLock::new(|| {
+pub(super) fn find(number: i64) -> Option<&'static SyscallRow> {
+    static BY_NUMBER: LazyLock<Vec<Option<&SyscallRow>>> = LazyLock::new(|| {
         let last = TABLE.iter().filter_map(|row| row.number).max().unwrap_or(0);
         (0..=last)
             .map(|number| TABLE.iter().find(|row| row.number == Some(number)))

@@ -12,7 +12,7 @@ use super::{
         timeout::clock_kind,
         timers::{Setting, SigEvent, TimerId},
     },
-    Action, Call, Decision, NO_DEVICES, open_instead,
+    Call, Decision, EntryAction, NO_DEVICES, open_instead,
 };
 use crate::namespaces::PRIVATE_FOLDER;
 
@@ -27,7 +27,7 @@ pub(super) fn alarm(tracer: &mut Tracer, call: &Call) -> Decision {
     let remaining = replace(tracer, TimerId::alarm(call.process), setting, None).value;
     // At least one second while the timer is armed.
     let seconds = ((remaining + SECOND / 2) / SECOND).max(u64::from(remaining > 0));
-    Ok(Action::Return(seconds.cast_signed()))
+    Ok(EntryAction::Return(seconds.cast_signed()))
 }
 
 pub(super) fn setitimer(tracer: &mut Tracer, call: &Call) -> Decision {
@@ -38,7 +38,7 @@ pub(super) fn setitimer(tracer: &mut Tracer, call: &Call) -> Decision {
         read(call, TimeValue::timeval(new))
     };
     let Some(setting) = setting else {
-        return Ok(Action::Pass);
+        return Ok(EntryAction::Pass);
     };
     let previous = replace(tracer, TimerId::alarm(call.process), setting, None);
     respond(call, TimeValue::timeval(old), previous)
@@ -58,7 +58,7 @@ pub(super) fn timerfd_create(tracer: &mut Tracer, call: &Call) -> Decision {
     // The kernel rejects other clocks and flags, or needs privileges for them.
     if !matches!(clock, 0 | 1 | 7) || flags & !FLAGS != 0 || tracer.leaks.calls.contains(NO_DEVICES)
     {
-        return Ok(Action::Pass);
+        return Ok(EntryAction::Pass);
     }
     let name = tracer
         .rules
@@ -78,14 +78,14 @@ pub(super) fn timerfd_create(tracer: &mut Tracer, call: &Call) -> Decision {
 pub(super) fn timerfd_settime(tracer: &mut Tracer, call: &Call) -> Decision {
     match tracer.descriptor(call) {
         Descriptor::Pipe(inode) => settime(tracer, call, TimerId::timerfd(inode)),
-        _ => Ok(Action::Pass),
+        _ => Ok(EntryAction::Pass),
     }
 }
 
 pub(super) fn timerfd_gettime(tracer: &mut Tracer, call: &Call) -> Decision {
     match tracer.descriptor(call) {
         Descriptor::Pipe(inode) => gettime(tracer, call, TimerId::timerfd(inode)),
-        _ => Ok(Action::Pass),
+        _ => Ok(EntryAction::Pass),
     }
 }
 
@@ -95,10 +95,10 @@ pub(super) fn timer_create(tracer: &mut Tracer, call: &Call) -> Decision {
     if matches!(clock, 2 | 3 | 0x8000_0000..) {
         tracer.leaks.calls.insert("a timer of CPU time");
         tracer.disable_tracking()?;
-        return Ok(Action::Pass);
+        return Ok(EntryAction::Pass);
     }
     Ok(match SigEvent::read(call.memory, event, clock) {
-        Ok(sigevent) => Action::inspect(call, move |tracer, call| {
+        Ok(sigevent) => EntryAction::inspect(call, move |tracer, call| {
             if call.registers.result() == 0 {
                 tracer
                     .timers
@@ -130,7 +130,7 @@ pub(super) fn timer_delete(tracer: &mut Tracer, call: &Call) -> Decision {
     tracer
         .timers
         .delete(call.process, call.syscall.int(0).cast_signed());
-    Ok(Action::Pass)
+    Ok(EntryAction::Pass)
 }
 
 fn settime(tracer: &mut Tracer, call: &Call, id: TimerId) -> Decision {
@@ -139,7 +139,7 @@ fn settime(tracer: &mut Tracer, call: &Call, id: TimerId) -> Decision {
         tracer.timers.clock_id(id),
         read(call, TimeValue::timespec(new)),
     ) else {
-        return Ok(Action::Pass);
+        return Ok(EntryAction::Pass);
     };
     let previous = replace(
         tracer,
@@ -152,7 +152,7 @@ fn settime(tracer: &mut Tracer, call: &Call, id: TimerId) -> Decision {
 
 fn gettime(tracer: &Tracer, call: &Call, id: TimerId) -> Decision {
     if tracer.timers.clock_id(id).is_none() {
-        return Ok(Action::Pass);
+        return Ok(EntryAction::Pass);
     }
     let setting = tracer.timers.setting(id, &tracer.clock, tracer.now);
     respond(

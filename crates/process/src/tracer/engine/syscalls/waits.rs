@@ -11,10 +11,10 @@ use super::{
         memory::{Memory, TimeValue},
         polling::PollKind,
         processor::{RESTARTS_BEFORE_SIGNALS, Registers, Syscall, failure, pause},
-        thread::{Channel, End, Wait, Waker},
-        timeout::{ERESTARTNOHAND, ERESTARTSYS, Kind, Timeout, clock_kind},
+        thread::{Channel, Wait, WaitEnd, Waker},
+        timeout::{ERESTARTNOHAND, ERESTARTSYS, Timeout, WaitKind, clock_kind},
     },
-    Action, Call, Decision, never_restarts,
+    Call, Decision, EntryAction, never_restarts,
 };
 
 /// The `clock_nanosleep` flag for an absolute time.
@@ -28,28 +28,34 @@ const TINY_SLEEP_DURATION: u64 = 1_500_000;
 
 /// A call that waits for a signal or a child, without a timeout.
 pub(super) fn for_signal(_: &mut Tracer, call: &Call) -> Decision {
-    Ok(Action::Block(call.syscall, Wait::new(Waker::Signal, None)))
+    Ok(EntryAction::Block(
+        call.syscall,
+        Wait::new(Waker::Signal, None),
+    ))
 }
 
 /// A call that waits for a lock of the kernel, without a timeout.
 pub(super) fn for_lock(_: &mut Tracer, call: &Call) -> Decision {
-    Ok(Action::Block(call.syscall, Wait::new(Waker::Unknown, None)))
+    Ok(EntryAction::Block(
+        call.syscall,
+        Wait::new(Waker::Unknown, None),
+    ))
 }
 
 /// A call whose timeout is not simulated.
 pub(super) fn in_real_time(tracer: &mut Tracer, call: &Call) -> Decision {
     tracer.leaks.calls.insert(call.name);
-    Ok(Action::Pass)
+    Ok(EntryAction::Pass)
 }
 
 pub(super) fn sched_yield(_: &mut Tracer, _: &Call) -> Decision {
-    Ok(Action::Yield(0))
+    Ok(EntryAction::Yield(0))
 }
 
 /// A call that has woken another thread if its result is positive.
 pub(super) fn wake(tracer: &mut Tracer, call: &Call) -> Decision {
     let switch = tracer.run_queue.next_wakeup();
-    Ok(Action::inspect(call, move |_, call| {
+    Ok(EntryAction::inspect(call, move |_, call| {
         Ok((call.registers.result() > 0).then_some(switch))
     }))
 }
@@ -83,12 +89,12 @@ pub(super) fn poll(tracer: &mut Tracer, call: &Call) -> Decision {
 
 pub(super) fn epoll_wait(tracer: &mut Tracer, call: &Call) -> Decision {
     if call.syscall.int(3) != 0 && defers_to_epoll_waiter(tracer, call) {
-        return Ok(Action::Defer);
+        return Ok(EntryAction::Defer);
     }
     let mut action = poll_for_millis(tracer, call, 3)?;
     // The kernel has to see a signal mask or an invalid size at once.
     let has_mask = call.syscall.number == libc::SYS_epoll_pwait && call.syscall.arguments[4] != 0;
-    if let Action::Block(_, wait) = &mut action
+    if let EntryAction::Block(_, wait) = &mut action
         && !has_mask
         && (1..=MAX_EVENTS).contains(&call.syscall.int(2))
         && !tracer.wakeups.are_untracked()
@@ -112,53 +118,53 @@ pub(super) fn defers_to_epoll_waiter(tracer: &mut Tracer, call: &Call) -> bool {
 
 pub(super) fn epoll_pwait2(tracer: &mut Tracer, call: &Call) -> Decision {
     let duration = TimeValue::timespec(call.syscall.arguments[3]);
-    Request::new(call, 3, Limit::after(call, duration), Kind::Poll(None))
+    WaitRequest::new(call, 3, Limit::after(call, duration), WaitKind::Poll(None))
         .poll(tracer, PollKind::Select)
 }
 
 pub(super) fn ppoll(tracer: &mut Tracer, call: &Call) -> Decision {
     let duration = TimeValue::timespec(call.syscall.arguments[2]);
-    Request::new(
+    WaitRequest::new(
         call,
         2,
         Limit::after(call, duration),
-        Kind::Poll(Some(duration)),
+        WaitKind::Poll(Some(duration)),
     )
     .poll(tracer, PollKind::Select)
 }
 
 pub(super) fn select(tracer: &mut Tracer, call: &Call) -> Decision {
     let duration = TimeValue::timeval(call.syscall.arguments[4]);
-    Request::new(
+    WaitRequest::new(
         call,
         4,
         Limit::after(call, duration),
-        Kind::Select(duration),
+        WaitKind::Select(duration),
     )
     .poll(tracer, PollKind::Select)
 }
 
 pub(super) fn pselect(tracer: &mut Tracer, call: &Call) -> Decision {
     let duration = TimeValue::timespec(call.syscall.arguments[4]);
-    Request::new(
+    WaitRequest::new(
         call,
         4,
         Limit::after(call, duration),
-        Kind::Select(duration),
+        WaitKind::Select(duration),
     )
     .poll(tracer, PollKind::Select)
 }
 
 pub(super) fn sigtimedwait(tracer: &mut Tracer, call: &Call) -> Decision {
     let limit = Limit::after(call, TimeValue::timespec(call.syscall.arguments[2]));
-    Request::new(call, 2, limit, Kind::Fails(Errno::EAGAIN)).block(tracer, Waker::Signal)
+    WaitRequest::new(call, 2, limit, WaitKind::Fails(Errno::EAGAIN)).block(tracer, Waker::Signal)
 }
 
 /// A poll whose timeout is the argument at this position.
 fn poll_for_millis(tracer: &mut Tracer, call: &Call, position: usize) -> Decision {
     let millis = u64::try_from(call.syscall.int(position).cast_signed());
     let limit = millis.map_or(Limit::None, |millis| Limit::After(millis * 1_000_000));
-    let mut request = Request::new(call, position, limit, Kind::Poll(None));
+    let mut request = WaitRequest::new(call, position, limit, WaitKind::Poll(None));
     request.untimed.arguments[position] = match limit {
         Limit::None => call.syscall.arguments[position],
         _ => u32::MAX.into(),
@@ -169,20 +175,20 @@ fn poll_for_millis(tracer: &mut Tracer, call: &Call, position: usize) -> Decisio
 fn sleep(tracer: &Tracer, call: &Call, limit: Limit, remaining: Option<TimeValue>) -> Decision {
     let limit = match limit {
         Limit::After(1..TINY_SLEEP_THRESHOLD) => Limit::After(TINY_SLEEP_DURATION),
-        Limit::None => return Ok(Action::Pass),
+        Limit::None => return Ok(EntryAction::Pass),
         other => other,
     };
-    let request = Request {
+    let request = WaitRequest {
         call,
         untimed: call.syscall,
         limit,
-        kind: Kind::Sleep(remaining),
+        kind: WaitKind::Sleep(remaining),
         is_poll: false,
     };
     match request.deadline(tracer) {
         Some(deadline) if tracer.clock.when(deadline) > tracer.now => request.pause(tracer),
-        None if limit == Limit::Invalid => Ok(Action::Pass),
-        _ => Ok(Action::Return(0)),
+        None if limit == Limit::Invalid => Ok(EntryAction::Pass),
+        _ => Ok(EntryAction::Return(0)),
     }
 }
 
@@ -218,19 +224,19 @@ impl Limit {
 }
 
 /// The wait that a call asks for.
-pub(super) struct Request<'c> {
+pub(super) struct WaitRequest<'c> {
     call: &'c Call,
     /// The same call without its timeout.
     untimed: Syscall,
     limit: Limit,
-    kind: Kind,
+    kind: WaitKind,
     /// It is made to wait although its timeout is zero.
     is_poll: bool,
 }
 
-impl<'c> Request<'c> {
+impl<'c> WaitRequest<'c> {
     /// The wait of a call whose argument at this position points to its timeout.
-    pub(super) const fn new(call: &'c Call, position: usize, limit: Limit, kind: Kind) -> Self {
+    pub(super) const fn new(call: &'c Call, position: usize, limit: Limit, kind: WaitKind) -> Self {
         Self {
             call,
             untimed: call.syscall.with_argument(position, 0),
@@ -280,13 +286,13 @@ impl<'c> Request<'c> {
                     syscall: call.syscall,
                     is_poll,
                 };
-                Action::Block(self.untimed, Wait::new(waker, Some(timeout)))
+                EntryAction::Block(self.untimed, Wait::new(waker, Some(timeout)))
             }
             None if self.limit == Limit::None => {
-                Action::Block(self.untimed, Wait::new(waker, None))
+                EntryAction::Block(self.untimed, Wait::new(waker, None))
             }
             // It does not wait, or the kernel returns the right error.
-            None => Action::Pass,
+            None => EntryAction::Pass,
         })
     }
 }
@@ -296,7 +302,7 @@ impl Tracer {
     pub(super) fn finish_wait(&mut self, tid: i32, wait: &Wait) -> nix::Result<()> {
         self.futexes.remove(tid);
         self.sockets.on_wait_end(tid)?;
-        let timed_out = wait.end == Some(End::TimesOut);
+        let timed_out = wait.end == Some(WaitEnd::TimesOut);
         if wait.timeout.as_ref().is_some_and(|timeout| timeout.is_poll) {
             self.pollers.of(tid).on_poll_end(timed_out);
         }
@@ -310,7 +316,7 @@ impl Tracer {
                 None => Registers::at_exit(tid, syscall.arguments[0])?,
             };
             registers.set_syscall(syscall);
-            if let Some(End::Returns(result)) = wait.end {
+            if let Some(WaitEnd::Returns(result)) = wait.end {
                 registers.skip(result);
             } else if let Some(timeout) = &wait.timeout {
                 let memory = Memory(Pid::from_raw(tid));

@@ -313,14 +313,14 @@ fn each_reverted_file_is_described() {
 
 /// A model of a folder that follows the definition; inode numbers are never reused.
 #[derive(Clone, Default)]
-struct Model {
+struct FolderModel {
     names: BTreeMap<String, usize>,
     texts: Vec<String>,
     synced_names: BTreeMap<String, usize>,
     synced_texts: BTreeMap<usize, String>,
 }
 
-impl Model {
+impl FolderModel {
     fn sync_names(&mut self) {
         self.synced_names = self.names.clone();
     }
@@ -340,7 +340,7 @@ impl Model {
 }
 
 /// Applies a random action to both the folder and the model.
-fn apply_random_action(disk: &mut Disk, model: &mut Model, random: &mut Random) {
+fn apply_random_action(disk: &mut Disk, model: &mut FolderModel, random: &mut Random) {
     let mut below = |bound| random.below(bound);
     let name = format!("f{}", below(4));
     let other = format!("f{}", below(4));
@@ -397,7 +397,7 @@ fn storage_agrees_with_the_model() {
     for seed in 0..60 {
         let mut random = Random::new(seed, Purpose::Operations);
         let mut disk = Disk::new("model");
-        let mut model = Model::default();
+        let mut model = FolderModel::default();
         for _ in 0..4 {
             for _ in 0..random.below(25) {
                 apply_random_action(&mut disk, &mut model, &mut random);
