@@ -25,18 +25,18 @@ const MAX_QUOTED_BYTES: usize = 16 << 20;
 
 /// Where a line comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Origin {
+pub(crate) struct LineOrigin {
     pub(crate) node: u32,
     /// Whatever lets the caller find its time.
     pub(crate) stamp: u32,
 }
 
 /// A line with its start, if that was kept.
-pub(crate) type Quote = (Origin, Option<Box<str>>);
+pub(crate) type Quote = (LineOrigin, Option<Box<str>>);
 
 /// The lines that violate a pattern.
 #[derive(Debug)]
-pub(crate) struct Violation {
+pub(crate) struct PatternViolation {
     pub(crate) pattern: LogPattern,
     pub(crate) key: Option<String>,
     pub(crate) lines: Vec<Quote>,
@@ -47,7 +47,7 @@ pub(crate) struct Violation {
 pub(crate) struct LogChecker {
     /// The patterns, and how far each was tested.
     pub(crate) counts: Vec<PatternCount>,
-    pub(crate) violation: Option<Violation>,
+    pub(crate) violation: Option<PatternViolation>,
     /// Why some lines were not checked against a pattern that they could have violated.
     pub(crate) loss: Option<LogLoss>,
     /// The first value and line of each key. With 128 bits, two keys never get one entry.
@@ -64,7 +64,7 @@ impl LogChecker {
     }
 
     /// Checks a line without its colours. One that has no line feed may lack a part of its key or value, and is not compared.
-    pub(crate) fn check(&mut self, origin: Origin, bytes: &[u8]) {
+    pub(crate) fn check(&mut self, origin: LineOrigin, bytes: &[u8]) {
         let line = text_of(bytes);
         for at in 0..self.counts.len() {
             if self.violation.is_some() {
@@ -86,7 +86,7 @@ impl LogChecker {
             self.violation = found.map(|(key, mut lines)| {
                 lines.push((origin, Some(quote(&line))));
                 let pattern = self.counts[at].pattern.clone();
-                Violation {
+                PatternViolation {
                     pattern,
                     key,
                     lines,
@@ -110,7 +110,7 @@ impl LogChecker {
     fn compare(
         &mut self,
         at: usize,
-        origin: Origin,
+        origin: LineOrigin,
         line: &str,
     ) -> Option<(Option<String>, Vec<Quote>)> {
         let count = &mut self.counts[at];
@@ -186,7 +186,7 @@ mod tests {
     fn checked(rule: LogRule, pattern: &str, lines: &[(u32, &[u8])]) -> LogChecker {
         let mut checker = LogChecker::new(&[LogPattern::new(rule, pattern).unwrap()]);
         for (stamp, (node, line)) in (0..).zip(lines) {
-            checker.check(Origin { node: *node, stamp }, line);
+            checker.check(LineOrigin { node: *node, stamp }, line);
         }
         checker
     }
@@ -230,8 +230,8 @@ mod tests {
         let patterns = [LEADER, r"follower in (?<key>\d+)"]
             .map(|text| LogPattern::new(LogRule::Agree, text).unwrap());
         let mut checker = LogChecker::new(&patterns);
-        checker.check(Origin { node: 0, stamp: 0 }, b"leader of 1\n");
-        checker.check(Origin { node: 1, stamp: 1 }, b"follower in 1\n");
+        checker.check(LineOrigin { node: 0, stamp: 0 }, b"leader of 1\n");
+        checker.check(LineOrigin { node: 1, stamp: 1 }, b"follower in 1\n");
         assert!(checker.violation.is_none());
     }
 
@@ -268,9 +268,9 @@ mod tests {
         let mut checker = checked(LogRule::Agree, LEADER, &[]);
         checker.quoted_bytes = MAX_QUOTED_BYTES;
         for node in 0..2 {
-            checker.check(Origin { node, stamp: node }, b"leader of 7\n");
+            checker.check(LineOrigin { node, stamp: node }, b"leader of 7\n");
         }
-        let Violation { key, lines, .. } = checker.violation.unwrap();
+        let PatternViolation { key, lines, .. } = checker.violation.unwrap();
         assert_eq!(key.unwrap(), "7");
         assert_eq!(
             [&lines[0].1, &lines[1].1],

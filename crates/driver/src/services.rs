@@ -36,8 +36,8 @@ const REPLICAS: u64 = 5;
 pub struct Services {
     random: Random,
     linearizable: Keys,
-    sequential: Sequential,
-    replicas: Vec<Replica>,
+    sequential: SequentialStore,
+    replicas: Vec<LwwReplica>,
     next_timestamp: u64,
     requests: u64,
     /// The number of responses of `lww-kv` that were based on a stale value.
@@ -48,18 +48,18 @@ pub struct Services {
 type Keys = BTreeMap<String, Json>;
 
 /// The effect of a request on a key.
-enum Effect {
+enum KeyEffect {
     Nothing,
     Set(Json),
 }
 
 /// Evaluates a request against a key's stored value, if any. Returns the effect and the response.
-fn apply(body: &Body, stored: Option<&Json>) -> (Effect, Json) {
+fn apply(body: &Body, stored: Option<&Json>) -> (KeyEffect, Json) {
     let field = |name| body.get(name).cloned().unwrap_or_default();
     let error = |code: ErrorCode, text: &str| {
         let code = code.number();
         (
-            Effect::Nothing,
+            KeyEffect::Nothing,
             json!({"type": "error", "code": code, "text": text}),
         )
     };
@@ -70,16 +70,17 @@ fn apply(body: &Body, stored: Option<&Json>) -> (Effect, Json) {
         Json::Null | Json::Bool(false)
     );
     match (body.get("type").and_then(Json::as_str), stored) {
-        (Some("read"), Some(value)) => {
-            (Effect::Nothing, json!({"type": "read_ok", "value": value}))
-        }
-        (Some("write"), _) => (Effect::Set(field("value")), json!({"type": "write_ok"})),
+        (Some("read"), Some(value)) => (
+            KeyEffect::Nothing,
+            json!({"type": "read_ok", "value": value}),
+        ),
+        (Some("write"), _) => (KeyEffect::Set(field("value")), json!({"type": "write_ok"})),
         (Some("cas"), None) if !creates => absent(),
         (Some("cas"), Some(value)) if field("from") != *value => {
             let text = format!("current value {value} is not {}", field("from"));
             error(ErrorCode::PreconditionFailed, &text)
         }
-        (Some("cas"), _) => (Effect::Set(field("to")), json!({"type": "cas_ok"})),
+        (Some("cas"), _) => (KeyEffect::Set(field("to")), json!({"type": "cas_ok"})),
         (Some("read"), None) => absent(),
         _ => error(
             ErrorCode::NotSupported,
@@ -90,7 +91,7 @@ fn apply(body: &Body, stored: Option<&Json>) -> (Effect, Json) {
 
 /// A sequentially consistent store: all clients see the states in the same order, but may lag behind.
 #[derive(Debug, Default)]
-struct Sequential {
+struct SequentialStore {
     /// The newest states, each with the key that it changed and the value before.
     changes: VecDeque<(String, Option<Json>)>,
     current: Keys,
@@ -102,7 +103,7 @@ struct Sequential {
     stale: u64,
 }
 
-impl Sequential {
+impl SequentialStore {
     /// The value of a key in an earlier state.
     fn value_at(&self, state: u64, key: &str) -> Option<&Json> {
         let since = usize::try_from(self.latest - state).unwrap_or(usize::MAX);
@@ -122,7 +123,7 @@ impl Sequential {
         };
         let stored = self.value_at(state, &key);
         let (effect, response) = apply(body, stored);
-        let changes = matches!(&effect, Effect::Set(value) if stored != Some(value));
+        let changes = matches!(&effect, KeyEffect::Set(value) if stored != Some(value));
         if !changes {
             self.stale +=
                 u64::from(stored != self.current.get(&key) && response["type"] != "write_ok");
@@ -131,7 +132,7 @@ impl Sequential {
         }
         // A request that changes the state must apply to the newest state.
         let (effect, response) = apply(body, self.current.get(&key));
-        if let Effect::Set(value) = effect
+        if let KeyEffect::Set(value) = effect
             && self.current.get(&key) != Some(&value)
         {
             let before = self.current.insert(key.clone(), value);
@@ -148,7 +149,7 @@ impl Sequential {
 
 /// One replica of `lww-kv`: each value has the timestamp of its write.
 #[derive(Clone, Debug, Default)]
-struct Replica(BTreeMap<String, (u64, Json)>);
+struct LwwReplica(BTreeMap<String, (u64, Json)>);
 
 impl Services {
     /// Creates the services in their initial state.
@@ -156,8 +157,8 @@ impl Services {
         Self {
             random: Random::new(seed, Purpose::Services),
             linearizable: Keys::new(),
-            sequential: Sequential::default(),
-            replicas: vec![Replica::default(); usize::try_from(REPLICAS).unwrap_or(1)],
+            sequential: SequentialStore::default(),
+            replicas: vec![LwwReplica::default(); usize::try_from(REPLICAS).unwrap_or(1)],
             next_timestamp: 0,
             requests: 0,
             stale_replicas: 0,
@@ -191,7 +192,7 @@ impl Services {
         let mut response = match service {
             "lin-kv" => {
                 let (effect, response) = apply(body, self.linearizable.get(&key));
-                if let Effect::Set(value) = effect {
+                if let KeyEffect::Set(value) = effect {
                     self.linearizable.insert(key, value);
                 }
                 response
@@ -238,7 +239,7 @@ impl Services {
             .max_by_key(|(timestamp, _)| *timestamp)
             .map(|(_, value)| value);
         self.stale_replicas += u64::from(stored != newest && response["type"] != "write_ok");
-        if let Effect::Set(value) = effect {
+        if let KeyEffect::Set(value) = effect {
             self.replicas[target].0.insert(key, (self.requests, value));
         }
         response

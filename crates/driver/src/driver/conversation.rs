@@ -87,7 +87,7 @@ fn run_script(
 }
 
 /// The messages on these lines, up to the first text that is not a message.
-fn messages(lines: &[Line]) -> (Vec<Json>, Option<framing::Malformed>) {
+fn messages(lines: &[Line]) -> (Vec<Json>, Option<framing::MalformedText>) {
     let mut framer = Framer::default();
     let mut messages = Vec::new();
     for line in lines {

@@ -3,7 +3,7 @@
 use sibcheck_process::ExternalError;
 
 use super::{
-    FailureKind, NodeFailure, STDOUT_IS_FOR_MESSAGES, deviations::excerpt, framing::Malformed,
+    FailureKind, NodeFailure, STDOUT_IS_FOR_MESSAGES, deviations::excerpt, framing::MalformedText,
 };
 
 /// An invalid line of a node's output.
@@ -37,7 +37,7 @@ pub(super) fn of_line(line: &BadLine<'_>) -> NodeFailure {
 }
 
 /// The failure of a probed node that wrote something other than a message.
-pub(super) fn of_malformed(node: &str, malformed: &Malformed) -> NodeFailure {
+pub(super) fn of_malformed(node: &str, malformed: &MalformedText) -> NodeFailure {
     of_line(&BadLine {
         node,
         number: malformed.number,

@@ -33,7 +33,7 @@ pub(super) struct Frame {
 
 /// Text that is not a message.
 #[derive(Debug, PartialEq)]
-pub(super) struct Malformed {
+pub(super) struct MalformedText {
     pub(super) number: u64,
     pub(super) text: String,
     pub(super) why: String,
@@ -45,7 +45,7 @@ impl Framer {
     /// # Errors
     ///
     /// When the text is not a message and cannot become one with more lines.
-    pub(super) fn push(&mut self, line: &Line) -> Result<Option<Frame>, Malformed> {
+    pub(super) fn push(&mut self, line: &Line) -> Result<Option<Frame>, MalformedText> {
         let split = !self.partial.is_empty();
         if split {
             self.partial.push(b'\n');
@@ -71,7 +71,7 @@ impl Framer {
                 }
                 return Ok(None);
             }
-            Err(error) => Err(Malformed {
+            Err(error) => Err(MalformedText {
                 number: self.first_line,
                 text: String::from_utf8_lossy(bytes).into_owned(),
                 why: error.why,
@@ -88,12 +88,12 @@ impl Framer {
 
     /// Called when the node is idle: returns an incomplete message as garbage, since it will not be
     /// completed.
-    pub(super) fn take_incomplete(&mut self) -> Option<Malformed> {
+    pub(super) fn take_incomplete(&mut self) -> Option<MalformedText> {
         if self.partial.is_empty() {
             return None;
         }
         let partial = std::mem::take(&mut self.partial);
-        Some(Malformed {
+        Some(MalformedText {
             number: self.first_line,
             text: String::from_utf8_lossy(&partial).into_owned(),
             why: "it is cut off: the program became idle before completing it".to_owned(),
@@ -105,7 +105,7 @@ impl Framer {
 mod tests {
     use super::*;
 
-    fn push(framer: &mut Framer, number: u64, text: &str) -> Result<Option<Frame>, Malformed> {
+    fn push(framer: &mut Framer, number: u64, text: &str) -> Result<Option<Frame>, MalformedText> {
         framer.push(&Line {
             number,
             bytes: text.as_bytes().to_vec(),

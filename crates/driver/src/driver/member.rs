@@ -26,7 +26,7 @@ pub(super) struct Member {
     /// Its output during startup.
     pub(super) outbox: Vec<Output<Packet>>,
     /// Its startup state from a restart until it is ready.
-    pub(super) starting: Option<Starting>,
+    pub(super) starting: Option<PendingStart>,
     /// Responses from services, queued while it is not ready.
     pub(super) service_responses: Vec<String>,
     /// The number of consecutive requests that it has not answered.
@@ -99,7 +99,7 @@ pub(super) fn processes(members: &[Member]) -> impl Iterator<Item = &Process> {
 }
 
 /// A node that was restarted while the others go on: in real time, if it is a server, or if it may wait for them.
-pub(super) struct Starting {
+pub(super) struct PendingStart {
     /// The deadline for its response to `init`, and then to the greeting, on the run's clock.
     pub(super) deadline: Duration,
     /// Whether it was sent its greeting.

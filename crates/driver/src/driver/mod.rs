@@ -87,7 +87,7 @@ use crate::services::Services;
 use envelope::MessageIds;
 use expectations::Expectations;
 use internal_faults::InternalFaults;
-use member::{Member, Starting};
+use member::{Member, PendingStart};
 use quiescence::Quiescence;
 use recorder::Recorder;
 use status::StatusWriter;

@@ -19,7 +19,7 @@ use super::{
     Deviation, External, FailureKind, INITIATOR, Output, Packet, STDOUT_IS_FOR_MESSAGES, Wire,
     deviations,
     failures::BadLine,
-    framing::{Frame, Malformed},
+    framing::{Frame, MalformedText},
     operator::OPERATOR,
     parse,
 };
@@ -506,7 +506,7 @@ impl<W: Workload> External<'_, W> {
     }
 
     fn fail_not_a_message(&mut self, node: u32, frame: &Frame, why: &str) {
-        let malformed = Malformed {
+        let malformed = MalformedText {
             number: frame.number,
             text: frame.text.clone(),
             why: why.to_owned(),
@@ -514,7 +514,7 @@ impl<W: Workload> External<'_, W> {
         self.fail_malformed(node, &malformed);
     }
 
-    fn fail_malformed(&mut self, node: u32, malformed: &Malformed) {
+    fn fail_malformed(&mut self, node: u32, malformed: &MalformedText) {
         let what = format!("is not a message: {}", malformed.why);
         let expected = self.example_envelope(node);
         self.fail_at(

@@ -14,7 +14,7 @@ use sibcheck_simulator::{
     workloads::{Schema as _, Workload},
 };
 
-use super::{External, INITIATOR, Member, Packet, Program, Starting, transport::init_body};
+use super::{External, INITIATOR, Member, Packet, PendingStart, Program, transport::init_body};
 
 /// The real time between two checks of a starting node.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -122,7 +122,7 @@ impl<W: Workload> External<'_, W> {
 
     /// Lets the run go on while a restarted node handles its `init`.
     fn start_in_background(&mut self, node: u32, hears_peers: bool) {
-        self.members[node as usize].starting = Some(Starting {
+        self.members[node as usize].starting = Some(PendingStart {
             deadline: self.time.now() + self.init_timeout(),
             greeted: false,
             hears_peers,

@@ -67,7 +67,7 @@ pub struct Packet {
     /// For a message from a peer, its distance from the request or timer that started its chain.
     pub(super) hop: Option<u32>,
     /// What a node has sent over a socket. The wire is then empty.
-    pub(super) relayed: Option<Arc<crate::relay::Message>>,
+    pub(super) relayed: Option<Arc<crate::relay::RelayMessage>>,
 }
 
 impl Packet {

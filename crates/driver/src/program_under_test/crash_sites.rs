@@ -41,14 +41,14 @@ const MAX_PLANS_PER_CALL: usize = 14;
 
 /// A run in which a site was reached.
 #[derive(Debug)]
-struct Source {
+struct SourceRun {
     run: Plan,
     /// The time and the step of each client operation.
     begun: Vec<(Nanos, Position)>,
     cost: u64,
 }
 
-impl Source {
+impl SourceRun {
     /// The expected cost of a plan that repeats a part of this run.
     fn cost_of(&self, plan: &Plan) -> u64 {
         let starts = |plan: &Plan| {
@@ -66,7 +66,7 @@ impl Source {
 /// A distinct file operation.
 #[derive(Debug)]
 struct Site {
-    source: Arc<Source>,
+    source: Arc<SourceRun>,
     /// Some of its occurrences in that run, spread over it.
     points: [CrashPoint; POINTS_PER_SITE],
     /// How a further crash may reach it, until one was aimed at it.
@@ -108,7 +108,7 @@ impl CrashSites {
         let times = checked
             .operations()
             .map(|operation| Nanos(operation.invoked));
-        let source = Arc::new(Source {
+        let source = Arc::new(SourceRun {
             run: plan.clone(),
             begun: times.zip(checked.run.steps.iter().copied()).collect(),
             cost,
@@ -215,7 +215,7 @@ impl CrashSites {
             site.error_tries < Plan::AIMED_ERRORS && is_within(&site.source.run, shape)
         });
         let site = open.min_by_key(|site| (site.error_tries, Reverse(site.count)))?;
-        let (Source { run, begun, .. }, point) = (
+        let (SourceRun { run, begun, .. }, point) = (
             &*site.source,
             site.points[site.error_tries % POINTS_PER_SITE],
         );
@@ -311,7 +311,7 @@ mod tests {
             time: Time::Virtual,
             ..Shape::of_program(Dialect::LinKv, 3)
         };
-        let source = Arc::new(Source {
+        let source = Arc::new(SourceRun {
             run: generate(&shape, &mut SeededChoices::new(1), String::new()),
             begun: Vec::new(),
             cost: 1,

@@ -5,21 +5,21 @@
 use sibcheck_base::random::mixed;
 
 use super::{
-    EndId, Message, Payload,
+    EndId, Payload, RelayMessage,
     endpoint::{MAX_SEGMENT_BYTES, wrapped},
-    packet::{Content, Segment},
-    stream::{Phase, Position},
+    packet::{PacketContent, Segment},
+    stream::{StreamPhase, StreamPosition},
 };
 
-impl Message {
+impl RelayMessage {
     /// Its packets. It must not have been truncated.
     pub(crate) fn packets(&self) -> Vec<Vec<u8>> {
         let contents = match self.payload {
-            Payload::Datagram => vec![Content::Udp(self.data.clone())],
+            Payload::Datagram => vec![PacketContent::Udp(self.data.clone())],
             Payload::Stream(end, position) => self
                 .segments(end, position)
                 .into_iter()
-                .map(Content::Tcp)
+                .map(PacketContent::Tcp)
                 .collect(),
         };
         contents
@@ -28,13 +28,13 @@ impl Message {
             .collect()
     }
 
-    fn segments(&self, end: EndId, position: Position) -> Vec<Segment> {
+    fn segments(&self, end: EndId, position: StreamPosition) -> Vec<Segment> {
         // Its first sequence number tells a connection from an earlier one between the same ports.
         let initial = (mixed(end.connection, 0) >> 32) as u32;
         let sequence = |count| initial.wrapping_add(wrapped(count));
         let segment = |count| Segment {
             sequence: sequence(count),
-            ack: (self.received.phase != Phase::New)
+            ack: (self.received.phase != StreamPhase::New)
                 .then(|| sequence(self.received.sequence_length())),
             window: u16::MAX,
             ..Segment::default()
@@ -53,10 +53,10 @@ impl Message {
                 ..segment(start)
             })
             .collect();
-        if segments.is_empty() || position.phase != Phase::Open {
+        if segments.is_empty() || position.phase != StreamPhase::Open {
             segments.push(Segment {
-                fin: position.phase == Phase::Closed,
-                reset: position.phase == Phase::Reset,
+                fin: position.phase == StreamPhase::Closed,
+                reset: position.phase == StreamPhase::Reset,
                 ..segment(1 + position.bytes)
             });
         }

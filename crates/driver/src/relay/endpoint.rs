@@ -5,7 +5,7 @@
 
 use super::{
     packet::{Flow, Segment},
-    stream::{Phase, Stream},
+    stream::{Stream, StreamPhase},
 };
 
 /// How many bytes a node may send before it gets an acknowledgement. Those of all its sockets have to fit into its tap.
@@ -16,7 +16,7 @@ pub(super) const MAX_SEGMENT_BYTES: usize = 32 << 10;
 
 /// Whether a socket still takes part in its connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum State {
+enum EndpointState {
     Live,
     /// It gets a reset next.
     Aborted,
@@ -33,7 +33,7 @@ pub(super) struct Endpoint {
     pub(super) outgoing: Stream,
     /// The socket's first sequence number, once it has sent one.
     pub(super) initial_sequence: Option<u32>,
-    state: State,
+    state: EndpointState,
     /// How many sequence numbers the socket was given, and how many it has acknowledged.
     offered: usize,
     acknowledged: usize,
@@ -55,7 +55,7 @@ impl Endpoint {
             flow,
             outgoing: Stream::default(),
             initial_sequence: None,
-            state: State::Live,
+            state: EndpointState::Live,
             offered: 0,
             acknowledged: 0,
             window: 0,
@@ -65,11 +65,11 @@ impl Endpoint {
     }
 
     pub(super) fn is_gone(&self) -> bool {
-        self.state == State::Gone
+        self.state == EndpointState::Gone
     }
 
     pub(super) fn is_forgotten(&self) -> bool {
-        self.state == State::Forgotten
+        self.state == EndpointState::Forgotten
     }
 
     /// Whether a socket that had to stop sending can go on.
@@ -79,7 +79,7 @@ impl Endpoint {
 
     /// Whether the kernel has ignored a segment, as it does while a listener's backlog is full.
     pub(super) fn is_stalled(&self) -> bool {
-        self.state == State::Live && self.acknowledged < self.offered
+        self.state == EndpointState::Live && self.acknowledged < self.offered
     }
 
     /// Offers again what the kernel has ignored.
@@ -90,20 +90,22 @@ impl Endpoint {
     /// Resets this socket, and tells its peer.
     pub(super) fn abort(&mut self) {
         self.state = match self.state {
-            State::Live => State::Aborted,
-            State::Forgotten => {
+            EndpointState::Live => EndpointState::Aborted,
+            EndpointState::Forgotten => {
                 self.outgoing.drop_in_flight();
-                State::Gone
+                EndpointState::Gone
             }
-            State::Aborted | State::Gone => return,
+            EndpointState::Aborted | EndpointState::Gone => return,
         };
-        self.outgoing.enter(Phase::Reset);
+        self.outgoing.enter(StreamPhase::Reset);
     }
 
     /// Ends this socket without telling its peer, if it exists. Returns the segment that removes it from its kernel.
     pub(super) fn forget(&mut self) -> Option<Segment> {
-        let ack = self.expected().filter(|_| self.state == State::Live)?;
-        self.state = State::Forgotten;
+        let ack = self
+            .expected()
+            .filter(|_| self.state == EndpointState::Live)?;
+        self.state = EndpointState::Forgotten;
         Some(Segment {
             sequence: wrapped(self.offered),
             ack: Some(ack),
@@ -122,8 +124,8 @@ impl Endpoint {
 
     /// Whether both directions are closed once the socket has this many sequence numbers.
     fn is_complete(&self, count: usize, incoming: &Stream) -> bool {
-        self.outgoing.written.phase == Phase::Closed
-            && incoming.arrived.phase == Phase::Closed
+        self.outgoing.written.phase == StreamPhase::Closed
+            && incoming.arrived.phase == StreamPhase::Closed
             && count == incoming.arrived.sequence_length()
     }
 
@@ -132,19 +134,19 @@ impl Endpoint {
         if segment.reset {
             // Without the state TIME-WAIT, a closed socket responds in this way to its peer's close.
             if !self.is_complete(self.offered, incoming) || self.offered - self.acknowledged > 1 {
-                self.outgoing.enter(Phase::Reset);
+                self.outgoing.enter(StreamPhase::Reset);
             }
-            self.state = State::Gone;
+            self.state = EndpointState::Gone;
             return;
         }
         if segment.syn {
             self.initial_sequence.get_or_insert(segment.sequence);
-            self.outgoing.enter(Phase::Connecting);
+            self.outgoing.enter(StreamPhase::Connecting);
         }
         let (Some(ack), Some(expected)) = (segment.ack, self.expected()) else {
             return;
         };
-        self.outgoing.enter(Phase::Open);
+        self.outgoing.enter(StreamPhase::Open);
         let acknowledged = self
             .acknowledged
             .saturating_add(ack.wrapping_sub(wrapped(self.acknowledged)) as usize);
@@ -159,11 +161,11 @@ impl Endpoint {
         if let Some(data) = segment
             .data
             .get(repeated..)
-            .filter(|_| self.outgoing.written.phase == Phase::Open)
+            .filter(|_| self.outgoing.written.phase == StreamPhase::Open)
         {
             self.outgoing.write(data);
             if segment.fin {
-                self.outgoing.enter(Phase::Closed);
+                self.outgoing.enter(StreamPhase::Closed);
             }
         }
     }
@@ -180,27 +182,28 @@ impl Endpoint {
         let end = (1 + arrived.bytes)
             .min(self.acknowledged + usize::from(self.window))
             .min(self.offered + MAX_SEGMENT_BYTES);
-        if self.acknowledged > 0 && self.offered < end && self.state == State::Live {
+        if self.acknowledged > 0 && self.offered < end && self.state == EndpointState::Live {
             segment.data = incoming.read(self.offered - 1..end - 1);
             self.offered = end;
         }
         match (self.state, arrived.phase) {
-            (State::Gone | State::Forgotten, _) | (State::Live, Phase::New) => return None,
-            (State::Aborted, _) | (_, Phase::Reset) if segment.data.is_empty() => {
-                (self.state, segment.reset) = (State::Gone, true);
+            (EndpointState::Gone | EndpointState::Forgotten, _)
+            | (EndpointState::Live, StreamPhase::New) => return None,
+            (EndpointState::Aborted, _) | (_, StreamPhase::Reset) if segment.data.is_empty() => {
+                (self.state, segment.reset) = (EndpointState::Gone, true);
                 return self.initial_sequence.map(|_| segment);
             }
             _ if self.offered == 0 => {
                 (self.offered, segment.syn) = (1, true);
                 return Some(segment);
             }
-            _ if arrived.phase == Phase::Connecting || self.acknowledged == 0 => return None,
+            _ if arrived.phase == StreamPhase::Connecting || self.acknowledged == 0 => return None,
             _ => {}
         }
-        segment.fin = arrived.phase == Phase::Closed && self.offered == 1 + arrived.bytes;
+        segment.fin = arrived.phase == StreamPhase::Closed && self.offered == 1 + arrived.bytes;
         self.offered += usize::from(segment.fin);
         if self.is_complete(self.acknowledged, incoming) {
-            self.state = State::Gone;
+            self.state = EndpointState::Gone;
         }
         let is_needed = std::mem::take(&mut self.owes_ack)
             || self.can_resume()

@@ -9,7 +9,7 @@ use super::{
     EndId,
     endpoint::Endpoint,
     packet::Flow,
-    stream::{Phase, Position},
+    stream::{StreamPhase, StreamPosition},
 };
 
 /// How many bytes a truncated message keeps.
@@ -19,7 +19,7 @@ const LABEL_LENGTH: usize = 40;
 
 /// What a node has sent over one socket.
 #[derive(Debug)]
-pub(crate) struct Message {
+pub(crate) struct RelayMessage {
     /// The position of the receiver.
     pub(crate) to: u32,
     /// What it does, apart from its data.
@@ -33,7 +33,7 @@ pub(crate) struct Message {
     /// The flow as its sender sees it.
     pub(super) flow: Flow,
     /// How much of the opposite stream had arrived at its sender.
-    pub(super) received: Position,
+    pub(super) received: StreamPosition,
     pub(super) payload: Payload,
 }
 
@@ -41,12 +41,12 @@ pub(crate) struct Message {
 #[derive(Debug)]
 pub(super) enum Payload {
     /// The stream from this end, up to a position.
-    Stream(EndId, Position),
+    Stream(EndId, StreamPosition),
     /// Its data.
     Datagram,
 }
 
-impl Message {
+impl RelayMessage {
     pub(super) fn datagram(flow: Flow, data: Vec<u8>) -> Self {
         Self {
             to: flow.peer,
@@ -55,25 +55,25 @@ impl Message {
             length: data.len(),
             data,
             flow,
-            received: Position::default(),
+            received: StreamPosition::default(),
             payload: Payload::Datagram,
         }
     }
 
     /// The message that announces all that an end has written, with the data that is new.
-    pub(super) fn of_stream(id: EndId, end: &Endpoint, received: Position) -> Self {
+    pub(super) fn of_stream(id: EndId, end: &Endpoint, received: StreamPosition) -> Self {
         let (stream, flow) = (&end.outgoing, end.flow);
         let data = stream.read(stream.sent.bytes.max(stream.arrived.bytes)..stream.written.bytes);
         // False if no server has accepted the connection.
         let has_socket = end.initial_sequence.is_some();
         let kind = match stream.written.phase {
-            Phase::New | Phase::Connecting => "connect",
-            Phase::Open if !data.is_empty() => "data",
-            Phase::Open if id.is_server => "accept",
-            Phase::Open => "connected",
-            Phase::Closed => "close",
-            Phase::Reset if has_socket => "reset",
-            Phase::Reset => "refuse",
+            StreamPhase::New | StreamPhase::Connecting => "connect",
+            StreamPhase::Open if !data.is_empty() => "data",
+            StreamPhase::Open if id.is_server => "accept",
+            StreamPhase::Open => "connected",
+            StreamPhase::Closed => "close",
+            StreamPhase::Reset if has_socket => "reset",
+            StreamPhase::Reset => "refuse",
         };
         Self {
             to: flow.peer,

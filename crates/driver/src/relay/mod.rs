@@ -21,9 +21,9 @@ use std::{
 };
 
 use endpoint::Endpoint;
-pub(crate) use message::Message;
 use message::Payload;
-use packet::{Content, Flow, Segment};
+pub(crate) use message::RelayMessage;
+use packet::{Flow, PacketContent, Segment};
 
 /// The time until the first retransmission, as in Linux. It doubles up to the maximum.
 const FIRST_RETRY: Duration = Duration::from_millis(200);
@@ -73,7 +73,7 @@ struct Host {
     retries: BTreeMap<EndId, Retry>,
     /// Packets for the node, and messages from it, that belong to no connection.
     packets: VecDeque<Vec<u8>>,
-    messages: Vec<Message>,
+    messages: Vec<RelayMessage>,
 }
 
 /// The client's and the server's end of each connection, by its number.
@@ -116,7 +116,7 @@ impl Relay {
     pub(crate) fn on_packet(&mut self, node: u32, peer: u32, packet: &[u8]) {
         // Broadcasts and multicasts have no single receiver.
         match packet::decode(node, peer, packet).filter(|_| (peer as usize) < self.hosts.len()) {
-            Some((flow, Content::Tcp(mut segment))) => {
+            Some((flow, PacketContent::Tcp(mut segment))) => {
                 // The real kernel closes the sockets of a node that has lost power.
                 let is_off = self.hosts[node as usize].state == HostState::Off;
                 segment.fin &= !is_off;
@@ -124,9 +124,9 @@ impl Relay {
                     self.on_segment(flow, &segment);
                 }
             }
-            Some((flow, Content::Udp(data))) => self.hosts[node as usize]
+            Some((flow, PacketContent::Udp(data))) => self.hosts[node as usize]
                 .messages
-                .push(Message::datagram(flow, data)),
+                .push(RelayMessage::datagram(flow, data)),
             None => {}
         }
     }
@@ -154,11 +154,12 @@ impl Relay {
                 self.hosts[flow.peer as usize].changed.insert(id.other());
             }
         } else if let Some(sequence) = segment.ack.filter(|_| !segment.reset) {
-            host.packets.extend(flow.encode(&Content::Tcp(Segment {
-                sequence,
-                reset: true,
-                ..Segment::default()
-            })));
+            host.packets
+                .extend(flow.encode(&PacketContent::Tcp(Segment {
+                    sequence,
+                    reset: true,
+                    ..Segment::default()
+                })));
         }
     }
 
@@ -196,13 +197,13 @@ impl Relay {
             host.changed.iter().find_map(|id| {
                 let (end, other) = self.connections.ends(*id)?;
                 end.flow
-                    .encode(&Content::Tcp(end.next_segment(&other.outgoing)?))
+                    .encode(&PacketContent::Tcp(end.next_segment(&other.outgoing)?))
             })
         })
     }
 
     /// Returns what a node has sent, with one message for each socket. The node must have got all its packets.
-    pub(crate) fn take_messages(&mut self, node: u32, now: Duration) -> Vec<Message> {
+    pub(crate) fn take_messages(&mut self, node: u32, now: Duration) -> Vec<RelayMessage> {
         let host = &mut self.hosts[node as usize];
         for id in std::mem::take(&mut host.changed) {
             let Some((end, other)) = self.connections.ends(id) else {
@@ -213,7 +214,7 @@ impl Relay {
             let is_in_flight = stream.arrived < stream.written && !other.is_gone();
             if is_in_flight && stream.sent < stream.written {
                 host.messages
-                    .push(Message::of_stream(id, end, other.outgoing.arrived));
+                    .push(RelayMessage::of_stream(id, end, other.outgoing.arrived));
                 end.outgoing.sent = end.outgoing.written;
             }
             if is_in_flight && !end.is_forgotten() || end.is_stalled() {
@@ -247,14 +248,14 @@ impl Relay {
     }
 
     /// Takes a message that has reached its receiver.
-    pub(crate) fn on_arrival(&mut self, message: &Message, now: Duration) {
+    pub(crate) fn on_arrival(&mut self, message: &RelayMessage, now: Duration) {
         let host = &mut self.hosts[message.to as usize];
         match &message.payload {
             Payload::Datagram => host.packets.extend(
                 message
                     .flow
                     .reversed()
-                    .encode(&Content::Udp(message.data.clone())),
+                    .encode(&PacketContent::Udp(message.data.clone())),
             ),
             Payload::Stream(id, position) => {
                 let Some((sender, receiver)) = self.connections.ends(*id) else {
@@ -285,7 +286,7 @@ impl Relay {
     }
 
     /// Takes a message that was lost at random. That resets its connection, since TCP would hide the loss.
-    pub(crate) fn on_loss(&mut self, message: &Message) {
+    pub(crate) fn on_loss(&mut self, message: &RelayMessage) {
         if let Payload::Stream(id, _) = message.payload {
             self.abort(id);
             self.abort(id.other());
@@ -308,7 +309,7 @@ impl Relay {
                 && let Some(reset) = self.connections.ends(id).and_then(|(end, _)| end.forget())
             {
                 let host = &mut self.hosts[node as usize];
-                host.packets.extend(flow.encode(&Content::Tcp(reset)));
+                host.packets.extend(flow.encode(&PacketContent::Tcp(reset)));
                 host.changed.insert(id);
             }
         }

@@ -33,13 +33,13 @@ pub(super) struct Segment {
 }
 
 /// What a packet carries.
-pub(super) enum Content {
+pub(super) enum PacketContent {
     Tcp(Segment),
     Udp(Vec<u8>),
 }
 
 /// Decodes a packet that a node has sent to a peer; `None` for other protocols.
-pub(super) fn decode(node: u32, peer: u32, packet: &[u8]) -> Option<(Flow, Content)> {
+pub(super) fn decode(node: u32, peer: u32, packet: &[u8]) -> Option<(Flow, PacketContent)> {
     let packet = SlicedPacket::from_ip(packet).ok()?;
     let NetSlice::Ipv4(ip) = packet.net? else {
         return None;
@@ -48,7 +48,7 @@ pub(super) fn decode(node: u32, peer: u32, packet: &[u8]) -> Option<(Flow, Conte
         TransportSlice::Udp(udp) => (
             udp.source_port(),
             udp.destination_port(),
-            Content::Udp(udp.payload().to_vec()),
+            PacketContent::Udp(udp.payload().to_vec()),
         ),
         TransportSlice::Tcp(tcp) => {
             let segment = Segment {
@@ -63,7 +63,7 @@ pub(super) fn decode(node: u32, peer: u32, packet: &[u8]) -> Option<(Flow, Conte
             (
                 tcp.source_port(),
                 tcp.destination_port(),
-                Content::Tcp(segment),
+                PacketContent::Tcp(segment),
             )
         }
         _ => return None,
@@ -93,16 +93,16 @@ impl Flow {
     }
 
     /// Encodes a packet for the local socket; `None` if it is too long.
-    pub(super) fn encode(self, content: &Content) -> Option<Vec<u8>> {
+    pub(super) fn encode(self, content: &PacketContent) -> Option<Vec<u8>> {
         let Self { local, remote, .. } = self;
         let ip = PacketBuilder::ipv4(remote.ip().octets(), local.ip().octets(), TIME_TO_LIVE);
         let mut packet = Vec::new();
         match content {
-            Content::Udp(data) => ip
+            PacketContent::Udp(data) => ip
                 .udp(remote.port(), local.port())
                 .write(&mut packet, data)
                 .ok()?,
-            Content::Tcp(segment) => {
+            PacketContent::Tcp(segment) => {
                 let mut header = TcpHeader::new(
                     remote.port(),
                     local.port(),

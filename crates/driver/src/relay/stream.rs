@@ -10,7 +10,7 @@ pub(super) const CAPACITY: usize = 256 << 10;
 
 /// The stages of a stream, in order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Phase {
+pub(super) enum StreamPhase {
     #[default]
     New,
     /// The sender has asked for a connection.
@@ -23,15 +23,15 @@ pub(super) enum Phase {
 
 /// How far a stream has got. A later position is greater.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Position {
-    pub(super) phase: Phase,
+pub(super) struct StreamPosition {
+    pub(super) phase: StreamPhase,
     pub(super) bytes: usize,
 }
 
-impl Position {
+impl StreamPosition {
     /// The sequence numbers that TCP has used by then: one to open, one for each byte, and one to close.
     pub(super) fn sequence_length(self) -> usize {
-        1 + self.bytes + usize::from(self.phase == Phase::Closed)
+        1 + self.bytes + usize::from(self.phase == StreamPhase::Closed)
     }
 }
 
@@ -41,11 +41,11 @@ pub(super) struct Stream {
     /// The last bytes written, which the receiver has not taken yet.
     queue: VecDeque<u8>,
     /// What the sender has written.
-    pub(super) written: Position,
+    pub(super) written: StreamPosition,
     /// What messages have announced.
-    pub(super) sent: Position,
+    pub(super) sent: StreamPosition,
     /// What the receiver may get.
-    pub(super) arrived: Position,
+    pub(super) arrived: StreamPosition,
 }
 
 impl Stream {
@@ -55,7 +55,7 @@ impl Stream {
     }
 
     /// Enters a phase, unless it is past.
-    pub(super) fn enter(&mut self, phase: Phase) {
+    pub(super) fn enter(&mut self, phase: StreamPhase) {
         self.written.phase = self.written.phase.max(phase);
     }
 

@@ -31,12 +31,12 @@ struct Socket {
 struct Pair {
     relay: Relay,
     sockets: [Socket; 2],
-    in_flight: Vec<Message>,
+    in_flight: Vec<RelayMessage>,
     now: Duration,
 }
 
 #[derive(Clone, Debug)]
-enum Event {
+enum PairEvent {
     Write(u32, usize),
     Close(u32),
     Deliver(usize),
@@ -84,7 +84,7 @@ impl Pair {
         };
         socket.sequence = socket.sequence.wrapping_add(length(&segment));
         let to_peer = if node == 0 { FLOW.reversed() } else { FLOW };
-        let packet = to_peer.encode(&Content::Tcp(segment)).unwrap();
+        let packet = to_peer.encode(&PacketContent::Tcp(segment)).unwrap();
         for _ in 0..2 {
             self.relay.on_packet(node, 1 - node, &packet);
         }
@@ -121,7 +121,7 @@ impl Pair {
         {
             self.relay.retry(node, self.now);
             while let Some(packet) = self.relay.next_packet(node) {
-                if let Some((_, Content::Tcp(segment))) = packet::decode(0, 0, &packet) {
+                if let Some((_, PacketContent::Tcp(segment))) = packet::decode(0, 0, &packet) {
                     self.receive(node, &segment);
                 }
             }
@@ -135,10 +135,10 @@ impl Pair {
         socket.is_open && !socket.has_closed && !socket.got_reset
     }
 
-    fn apply(&mut self, event: &Event) {
+    fn apply(&mut self, event: &PairEvent) {
         let count = self.in_flight.len();
         match *event {
-            Event::Write(node, bytes) if self.can_send(node) => {
+            PairEvent::Write(node, bytes) if self.can_send(node) => {
                 let Socket { sent, window, .. } = &mut self.sockets[node as usize];
                 let data: Vec<u8> = (0..251)
                     .cycle()
@@ -154,7 +154,7 @@ impl Pair {
                     },
                 );
             }
-            Event::Close(node) if self.can_send(node) => {
+            PairEvent::Close(node) if self.can_send(node) => {
                 self.sockets[node as usize].has_closed = true;
                 self.send(
                     node,
@@ -164,29 +164,31 @@ impl Pair {
                     },
                 );
             }
-            Event::Deliver(at) if count > 0 => self
+            PairEvent::Deliver(at) if count > 0 => self
                 .relay
                 .on_arrival(&self.in_flight.remove(at % count), self.now),
-            Event::Duplicate(at) if count > 0 => {
+            PairEvent::Duplicate(at) if count > 0 => {
                 self.relay.on_arrival(&self.in_flight[at % count], self.now);
             }
-            Event::Cut(at) if count > 0 => drop(self.in_flight.remove(at % count)),
-            Event::Lose(at) if count > 0 => self.relay.on_loss(&self.in_flight.remove(at % count)),
-            Event::Crash(node) => {
+            PairEvent::Cut(at) if count > 0 => drop(self.in_flight.remove(at % count)),
+            PairEvent::Lose(at) if count > 0 => {
+                self.relay.on_loss(&self.in_flight.remove(at % count))
+            }
+            PairEvent::Crash(node) => {
                 self.relay.set_down(node, HostState::Killed, []);
                 // Its kernel resets its connections.
                 for (_, id) in self.relay.ends_of(node) {
                     self.relay.abort(id);
                 }
             }
-            Event::PowerLoss(node) => {
+            PairEvent::PowerLoss(node) => {
                 self.relay.set_down(node, HostState::Off, []);
                 self.settle();
                 self.relay
                     .set_up(node, |_| [(80, 40_000), (40_000, 80)].into());
             }
-            Event::IgnorePacket(node) => self.sockets[node as usize].ignores_next = true,
-            Event::Wait => self.now += MAX_RETRY,
+            PairEvent::IgnorePacket(node) => self.sockets[node as usize].ignores_next = true,
+            PairEvent::Wait => self.now += MAX_RETRY,
             _ => {}
         }
         self.settle();
@@ -194,9 +196,9 @@ impl Pair {
 
     fn heal(&mut self) {
         for _ in 0..5 {
-            self.apply(&Event::Wait);
+            self.apply(&PairEvent::Wait);
             while !self.in_flight.is_empty() {
-                self.apply(&Event::Deliver(0));
+                self.apply(&PairEvent::Deliver(0));
             }
         }
         assert_eq!((self.relay.due(0), self.relay.due(1)), (None, None));
@@ -207,18 +209,18 @@ fn length(segment: &Segment) -> u32 {
     u32::try_from(segment.data.len()).unwrap() + u32::from(segment.syn || segment.fin)
 }
 
-fn event() -> impl Strategy<Value = Event> {
+fn event() -> impl Strategy<Value = PairEvent> {
     prop_oneof![
-        40 => (0..2_u32, 1..3_000_usize).prop_map(|(node, bytes)| Event::Write(node, bytes)),
-        3 => (0..2_u32).prop_map(Event::Close),
-        40 => (0..9_usize).prop_map(Event::Deliver),
-        10 => (0..9_usize).prop_map(Event::Duplicate),
-        15 => (0..9_usize).prop_map(Event::Cut),
-        1 => (0..9_usize).prop_map(Event::Lose),
-        1 => (0..2_u32).prop_map(Event::Crash),
-        1 => (0..2_u32).prop_map(Event::PowerLoss),
-        5 => (0..2_u32).prop_map(Event::IgnorePacket),
-        15 => Just(Event::Wait),
+        40 => (0..2_u32, 1..3_000_usize).prop_map(|(node, bytes)| PairEvent::Write(node, bytes)),
+        3 => (0..2_u32).prop_map(PairEvent::Close),
+        40 => (0..9_usize).prop_map(PairEvent::Deliver),
+        10 => (0..9_usize).prop_map(PairEvent::Duplicate),
+        15 => (0..9_usize).prop_map(PairEvent::Cut),
+        1 => (0..9_usize).prop_map(PairEvent::Lose),
+        1 => (0..2_u32).prop_map(PairEvent::Crash),
+        1 => (0..2_u32).prop_map(PairEvent::PowerLoss),
+        5 => (0..2_u32).prop_map(PairEvent::IgnorePacket),
+        15 => Just(PairEvent::Wait),
     ]
 }
 
@@ -233,10 +235,10 @@ proptest! {
         }
         for node in 0..2 {
             pair.heal();
-            pair.apply(&Event::Close(node));
+            pair.apply(&PairEvent::Close(node));
         }
         pair.heal();
-        let may_reset = events.iter().any(|event| matches!(event, Event::Lose(_) | Event::Crash(_) | Event::PowerLoss(_)));
+        let may_reset = events.iter().any(|event| matches!(event, PairEvent::Lose(_) | PairEvent::Crash(_) | PairEvent::PowerLoss(_)));
         let [client, server] = &pair.sockets;
         for (sender, receiver) in [(client, server), (server, client)] {
             prop_assert!(sender.sent.starts_with(&receiver.received));
@@ -252,8 +254,8 @@ proptest! {
 fn a_connection_stays_pending_across_a_partition() {
     let mut pair = Pair::connecting();
     for _ in 0..10 {
-        pair.apply(&Event::Cut(0));
-        pair.apply(&Event::Wait);
+        pair.apply(&PairEvent::Cut(0));
+        pair.apply(&PairEvent::Wait);
     }
     assert!(
         pair.sockets
@@ -268,14 +270,14 @@ fn a_connection_stays_pending_across_a_partition() {
 fn after_a_power_loss_the_peer_hears_nothing_until_it_sends() {
     let mut pair = Pair::connecting();
     pair.heal();
-    pair.apply(&Event::Write(1, 10));
-    pair.apply(&Event::Cut(0));
+    pair.apply(&PairEvent::Write(1, 10));
+    pair.apply(&PairEvent::Cut(0));
     pair.relay.set_down(1, HostState::Off, []);
     pair.heal();
     pair.relay.set_up(1, |_| BTreeSet::new());
     pair.heal();
     assert!(pair.can_send(0) && !pair.sockets[0].got_end);
-    pair.apply(&Event::Write(0, 1));
+    pair.apply(&PairEvent::Write(0, 1));
     pair.heal();
     assert!(pair.sockets[0].got_reset && pair.sockets[0].received.is_empty());
     assert!(pair.relay.connections.0.is_empty());
@@ -286,7 +288,7 @@ fn a_sender_waits_while_its_buffer_is_full() {
     let mut pair = Pair::connecting();
     pair.heal();
     for _ in 0..100 {
-        pair.apply(&Event::Write(0, 10_000));
+        pair.apply(&PairEvent::Write(0, 10_000));
     }
     assert!((CAPACITY..CAPACITY + 10_000).contains(&pair.sockets[0].sent.len()));
     pair.heal();
@@ -296,7 +298,7 @@ fn a_sender_waits_while_its_buffer_is_full() {
 
 #[test]
 fn a_message_is_named_by_its_first_line_if_that_is_text() {
-    let name = |data: &[u8]| Message::datagram(FLOW, data.to_vec()).body()["type"].take();
+    let name = |data: &[u8]| RelayMessage::datagram(FLOW, data.to_vec()).body()["type"].take();
     assert_eq!(name(b"GET /a HTTP/1.1\r\nHost: n2\r\n"), "GET /a HTTP/1.1");
     assert_eq!(name(&[b'x'; 999]), "x".repeat(40));
     for binary in [&b"\x1b[2J"[..], b"\xff\xfe", b"3\r\n\0\0\0", b"\r\n"] {

@@ -11,11 +11,11 @@ use sibcheck_simulator::{
     workloads::{Dialect, Schema as _, Topology},
 };
 
-use super::{Prober, cluster::Cluster, error::ProbeError, reaction::Reaction};
+use super::{Prober, cluster::ProbeCluster, error::ProbeError, reaction::Reaction};
 use crate::driver::{FailureKind, ProbeDeaths};
 
 /// A dialect whose probe has failed, and not with the error "not supported".
-pub(super) struct Unconfirmed {
+pub(super) struct UnconfirmedDialect {
     pub(super) dialect: Dialect,
     /// The type of the probe's first request.
     pub(super) kind: String,
@@ -28,7 +28,7 @@ pub(super) struct Unconfirmed {
     pub(super) has_hung: bool,
 }
 
-impl Unconfirmed {
+impl UnconfirmedDialect {
     /// Whether a probe with another request type got the same reaction.
     pub(super) fn has_common_reaction(&self, all: &[Self]) -> bool {
         all.iter()
@@ -49,7 +49,7 @@ impl Prober {
     }
 
     /// Adds the broken dialects to those that were `found`, so that their runs report what is wrong.
-    pub(super) fn add_broken(&mut self, found: &mut Vec<Dialect>, all: &[Unconfirmed]) {
+    pub(super) fn add_broken(&mut self, found: &mut Vec<Dialect>, all: &[UnconfirmedDialect]) {
         let mut stateful = found.clone();
         stateful.retain(Dialect::has_shared_state);
         let (plausible, others): (Vec<_>, Vec<_>) = all.iter().partition(|one| one.is_plausible);
@@ -85,7 +85,7 @@ impl Prober {
     }
 
     /// Whether the program treats the first requests of a probe otherwise than the same under made-up types.
-    fn differs_from_made_up(&mut self, one: &Unconfirmed) -> Option<bool> {
+    fn differs_from_made_up(&mut self, one: &UnconfirmedDialect) -> Option<bool> {
         let names: Vec<_> = (0..self.nodes)
             .map(|node| self.program.names.of(node))
             .collect();
@@ -122,7 +122,7 @@ impl Prober {
                 .cluster
                 .as_mut()
                 .filter(|cluster| cluster.has_budget())
-                .map(Cluster::take_log)?,
+                .map(ProbeCluster::take_log)?,
             Err(ProbeError::Failed(failure)) if failure.kind() != FailureKind::BusyMachine => {
                 failure.without_place().to_string()
             }

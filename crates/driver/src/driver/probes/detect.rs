@@ -19,8 +19,8 @@ use sibcheck_simulator::{
 use crate::driver::{FailureKind, NodeFailure, NodeNames, Program, deviations};
 
 use super::{
-    Prober, broken::Unconfirmed, cluster::Cluster, error::ProbeError, guess, reaction::Reaction,
-    refusals::Refusals, vocabulary::ProbeClient,
+    Prober, broken::UnconfirmedDialect, cluster::ProbeCluster, error::ProbeError, guess,
+    reaction::Reaction, refusals::Refusals, vocabulary::ProbeClient,
 };
 
 /// Why no dialect was detected.
@@ -43,7 +43,7 @@ impl fmt::Display for Uncheckable {
 }
 
 /// The outcome of probing a cluster for a dialect.
-enum Outcome {
+enum DialectSupport {
     /// The nodes speak the dialect.
     Supported,
     /// The nodes only reported being temporarily unavailable, as nodes of this dialect do without a leader.
@@ -71,7 +71,7 @@ struct ProbeResults {
     answered: Vec<(String, Option<Dialect>)>,
     /// The reactions to the probes of other dialects.
     refused: Refusals,
-    unconfirmed: Vec<Unconfirmed>,
+    unconfirmed: Vec<UnconfirmedDialect>,
 }
 
 /// A detection that has begun.
@@ -158,18 +158,18 @@ impl ProbeResults {
         &mut self,
         dialect: Dialect,
         kind: &str,
-        outcome: Result<Outcome, ProbeError>,
+        outcome: Result<DialectSupport, ProbeError>,
     ) -> Result<String, NodeFailure> {
         Ok(match outcome {
-            Ok(Outcome::Supported) => {
+            Ok(DialectSupport::Supported) => {
                 self.plausible.push(dialect);
                 "a response without the required fields".to_owned()
             }
-            Ok(Outcome::Unavailable) => {
+            Ok(DialectSupport::Unavailable) => {
                 self.unavailable.get_or_insert(dialect);
                 "error 11 (temporarily unavailable)".to_owned()
             }
-            Ok(Outcome::OtherResponse(response)) => {
+            Ok(DialectSupport::OtherResponse(response)) => {
                 // Either dialect reads null for a lost write, but only lists can be empty.
                 let has_lists = dialect
                     .transactions()
@@ -186,11 +186,11 @@ impl ProbeResults {
                 }
                 deviations::excerpt(&response.to_string())
             }
-            Ok(Outcome::UncodedError(response)) => {
+            Ok(DialectSupport::UncodedError(response)) => {
                 self.answered.push((kind.to_owned(), Some(dialect)));
                 deviations::excerpt(&response.to_string())
             }
-            Ok(Outcome::NoResponse) => NO_RESPONSE.to_owned(),
+            Ok(DialectSupport::NoResponse) => NO_RESPONSE.to_owned(),
             Err(ProbeError::NotStarted(failure)) => return Err(failure),
             Err(ProbeError::Failed(failure))
                 if failure.kind() == FailureKind::Interrupted || failure.is_of_machine() =>
@@ -394,29 +394,31 @@ impl Prober {
         let kind = kind.unwrap_or_default().to_owned();
         let (mut was_greeted, mut has_hung) = (false, false);
         let outcome = self.try_dialect(&dialect, &mut was_greeted, &mut has_hung);
-        let is_silent = matches!(outcome, Ok(Outcome::NoResponse));
+        let is_silent = matches!(outcome, Ok(DialectSupport::NoResponse));
         let log = self
             .cluster
             .as_mut()
             .filter(|_| is_silent)
-            .map(Cluster::take_log);
-        let is_confirmed = matches!(outcome, Ok(Outcome::Supported | Outcome::Unavailable))
-            && self.confirms(&dialect);
+            .map(ProbeCluster::take_log);
+        let is_confirmed = matches!(
+            outcome,
+            Ok(DialectSupport::Supported | DialectSupport::Unavailable)
+        ) && self.confirms(&dialect);
         if is_confirmed {
             self.end();
             results.confirmed.push(dialect);
             return Ok(());
         }
         let is_refused =
-            matches!(&outcome, Ok(Outcome::OtherResponse(response)) if is_refusal(response));
-        let is_unsupported = matches!(&outcome, Ok(Outcome::OtherResponse(Json::Object(body))) if ErrorCode::of(body) == Some(ErrorCode::NotSupported));
-        let is_plausible = matches!(outcome, Ok(Outcome::Supported));
+            matches!(&outcome, Ok(DialectSupport::OtherResponse(response)) if is_refusal(response));
+        let is_unsupported = matches!(&outcome, Ok(DialectSupport::OtherResponse(Json::Object(body))) if ErrorCode::of(body) == Some(ErrorCode::NotSupported));
+        let is_plausible = matches!(outcome, Ok(DialectSupport::Supported));
         let failed_after_greeting = was_greeted && (is_silent || outcome.is_err());
         let description = results.add(dialect.clone(), &kind, outcome)?;
         results.refused.add(kind.clone(), &description);
         let requests = serde_json::json!([greeting, probe]).to_string();
         let reaction = Reaction::new(&requests, &log.unwrap_or(description));
-        let one = Unconfirmed {
+        let one = UnconfirmedDialect {
             dialect,
             kind,
             reaction,
@@ -476,7 +478,7 @@ impl Prober {
         dialect: &Dialect,
         was_greeted: &mut bool,
         has_hung: &mut bool,
-    ) -> Result<Outcome, ProbeError> {
+    ) -> Result<DialectSupport, ProbeError> {
         let (timeout, interval) = (self.response_timeout(), self.retry_interval());
         with_words!(dialect.words(), W, schema => {
             let probe = schema.probe();
@@ -487,7 +489,7 @@ impl Prober {
                 *was_greeted = cluster.has_accepted_greeting;
                 // Nodes that need consensus may still have to elect a leader, or block each other.
                 let attempts = if W::AGREES_FIRST { ROUNDS * nodes } else { 1 };
-                let mut outcome = Outcome::NoResponse;
+                let mut outcome = DialectSupport::NoResponse;
                 for attempt in 0..attempts {
                     for (at, body) in probe.iter().enumerate() {
                         let mut response = None;
@@ -523,21 +525,21 @@ impl Prober {
                         let response = Json::Object(response);
                         // A node that is not the leader may send this error for any request.
                         if code == Some(ErrorCode::TemporarilyUnavailable) {
-                            outcome = Outcome::OtherResponse(response);
+                            outcome = DialectSupport::OtherResponse(response);
                         } else if W::AGREES_FIRST && code.is_some_and(may_lack_leader) {
-                            outcome = Outcome::OtherResponse(response);
+                            outcome = DialectSupport::OtherResponse(response);
                             if cluster.is_simulated() {
                                 cluster.run_for(ELECTION_TIME.saturating_sub(cluster.time()))?;
                             }
                         } else if code.is_none() && response["type"] == "error" {
-                            outcome = Outcome::UncodedError(response);
+                            outcome = DialectSupport::UncodedError(response);
                         } else if schema.is_spoken(&response) {
-                            return Ok(Outcome::Supported);
+                            return Ok(DialectSupport::Supported);
                         } else if code.is_none() && at + 1 < probe.len() {
                             // The next response decides.
-                            outcome = Outcome::OtherResponse(response);
+                            outcome = DialectSupport::OtherResponse(response);
                         } else {
-                            return Ok(Outcome::OtherResponse(response));
+                            return Ok(DialectSupport::OtherResponse(response));
                         }
                     }
                     if !cluster.has_budget() {
@@ -549,7 +551,7 @@ impl Prober {
                 }
                 Ok(match outcome {
                     // Nothing contradicts that it speaks the dialect.
-                    Outcome::OtherResponse(response) if schema.is_spoken(&response) => Outcome::Unavailable,
+                    DialectSupport::OtherResponse(response) if schema.is_spoken(&response) => DialectSupport::Unavailable,
                     outcome => outcome,
                 })
             })

@@ -10,7 +10,7 @@ use sibcheck_simulator::{simulation::Nanos, with_words, workloads::Workload};
 
 use crate::driver::timers::{clamp_period, median_gap, round_to_two_digits};
 
-use super::{Prober, cluster::Cluster, error::ProbeError, vocabulary::ProbeClient};
+use super::{Prober, cluster::ProbeCluster, error::ProbeError, vocabulary::ProbeClient};
 
 /// The limit of the observation for nodes that poll. Unlike real time, it does not depend on the machine's load.
 const MAX_WAKEUPS: u32 = 12_000;
@@ -68,7 +68,7 @@ impl Prober {
 
 fn measure_failover<W: Workload>(
     client: &mut ProbeClient<'_, W>,
-    cluster: &mut Cluster,
+    cluster: &mut ProbeCluster,
 ) -> Result<Option<Followers>, ProbeError> {
     for _ in 0..Followers::OBSERVATION_TIME.as_secs() {
         cluster.run_for(Duration::from_secs(1))?;
@@ -116,7 +116,7 @@ fn measure_failover<W: Workload>(
 /// Partitions the leader, and returns the time until another node accepts a write, if one does.
 fn fail_over<W: Workload>(
     client: &mut ProbeClient<'_, W>,
-    cluster: &mut Cluster,
+    cluster: &mut ProbeCluster,
     heartbeat: Duration,
 ) -> Result<Option<Duration>, ProbeError> {
     let nodes = cluster.names().len();

@@ -38,7 +38,7 @@ use sibcheck_simulator::{
 };
 
 use super::{FailureKind, NodeFailure, NodeNames, ProbeDeaths, Program, envelope::MessageIds};
-use cluster::Cluster;
+use cluster::ProbeCluster;
 use detect::Detection;
 use error::ProbeError;
 
@@ -79,7 +79,7 @@ pub struct Prober {
     pub hung: Vec<Dialect>,
     /// Whether the program crashes on a message without an `id`, while its dialect is not known yet.
     needs_ids: bool,
-    cluster: Option<Cluster>,
+    cluster: Option<ProbeCluster>,
     /// The CPU to which the cluster is pinned.
     cpu: Option<usize>,
     /// How many clusters were started.
@@ -164,7 +164,10 @@ impl Prober {
     }
 
     /// Runs a probe like [`Prober::with_cluster`], and then discards the cluster and its files. `None` if a node failed.
-    fn once<T>(&mut self, probe: impl FnMut(&mut Cluster) -> Result<T, ProbeError>) -> Option<T> {
+    fn once<T>(
+        &mut self,
+        probe: impl FnMut(&mut ProbeCluster) -> Result<T, ProbeError>,
+    ) -> Option<T> {
         let result = self.with_cluster(probe);
         self.end();
         self.remove_files();
@@ -180,7 +183,7 @@ impl Prober {
     /// program turns out not to work on a simulated clock, the probe is retried on the machine's clock.
     fn with_cluster<T>(
         &mut self,
-        mut probe: impl FnMut(&mut Cluster) -> Result<T, ProbeError>,
+        mut probe: impl FnMut(&mut ProbeCluster) -> Result<T, ProbeError>,
     ) -> Result<T, ProbeError> {
         loop {
             let cpu = self.cpu.filter(|_| self.cluster.is_some());
@@ -237,7 +240,7 @@ impl Prober {
         }
     }
 
-    fn start(&mut self) -> Result<Cluster, ProbeError> {
+    fn start(&mut self) -> Result<ProbeCluster, ProbeError> {
         let program = self.program.clone();
         let mut start_with = |needs_ids| {
             self.started += 1;
@@ -251,7 +254,7 @@ impl Prober {
                     NodeFailure::with_message(FailureKind::Start, error.to_string(), None);
                 ProbeError::NotStarted(failure.of_machine())
             })?;
-            Cluster::start(
+            ProbeCluster::start(
                 &program,
                 &self.machine,
                 self.nodes,
@@ -260,7 +263,7 @@ impl Prober {
                 ids,
             )
         };
-        let has_died = |started: &Result<Cluster, ProbeError>| match started {
+        let has_died = |started: &Result<ProbeCluster, ProbeError>| match started {
             Err(ProbeError::NotStarted(failure)) => failure.kind() == FailureKind::Death,
             _ => false,
         };

@@ -10,7 +10,7 @@ use crate::driver::NodeNames;
 
 use super::{
     Prober,
-    cluster::Cluster,
+    cluster::ProbeCluster,
     error::ProbeError,
     vocabulary::{ProbeClient, ROUNDS},
 };
@@ -87,7 +87,7 @@ impl Prober {
 
 fn survey<W: Workload>(
     client: &mut ProbeClient<'_, W>,
-    cluster: &mut Cluster,
+    cluster: &mut ProbeCluster,
     interval: Duration,
 ) -> Result<Survey, ProbeError> {
     let nodes = cluster.names().len();

@@ -9,7 +9,7 @@ use sibcheck_simulator::{
     workloads::{AnySchema, Dialect, registers::Task},
 };
 
-use super::{Prober, cluster::Cluster};
+use super::{Prober, cluster::ProbeCluster};
 
 /// The number of attempts before a request counts as unsupported. Nodes may still have to elect a leader.
 const ATTEMPTS: usize = 6;
@@ -97,7 +97,7 @@ impl Prober {
     fn outcomes<const N: usize>(&mut self, bodies: &[Json; N]) -> Option<[Option<bool>; N]> {
         let (timeout, interval) = (self.response_timeout(), self.retry_interval());
         let write = json!({"type": "write", "key": 0, "value": 0});
-        let send = |cluster: &mut Cluster, node, body: &Json| {
+        let send = |cluster: &mut ProbeCluster, node, body: &Json| {
             let response = cluster
                 .request(node, &object(body.clone()), timeout)
                 .ok()??;

@@ -29,7 +29,7 @@ use sibcheck_stores::Key;
 
 use crate::driver::FailureKind;
 
-use super::{Prober, RETRY_INTERVAL, cluster::Cluster, error::ProbeError};
+use super::{Prober, RETRY_INTERVAL, cluster::ProbeCluster, error::ProbeError};
 
 /// A kind of keys or values that a program does not accept.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -267,7 +267,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
     }
 
     /// Tries one node after the other until one accepts a plain value.
-    fn find_target(&mut self, cluster: &mut Cluster, interval: Duration) -> ProbeResult<()> {
+    fn find_target(&mut self, cluster: &mut ProbeCluster, interval: Duration) -> ProbeResult<()> {
         let nodes = cluster.names().len();
         // Nodes that need consensus may still have to elect a leader.
         let rounds = if W::AGREES_FIRST { ROUNDS } else { 1 };
@@ -290,7 +290,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
     /// cluster is still usable. Adds the JSON types of the values that were read back to `kept_types`.
     fn try_kind(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ProbeCluster,
         kind: Kind,
         kept_types: &mut Vec<Discriminant<Json>>,
     ) -> Result<(Option<String>, bool), ProbeError> {
@@ -329,7 +329,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
     /// Whether a node accepts a plain write.
     pub(super) fn write_plain(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ProbeCluster,
         node: usize,
         timeout: Duration,
     ) -> Result<bool, ProbeError> {
@@ -340,7 +340,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
     /// Whether the node of the last request accepts the value at this position for a new key.
     pub(super) fn write(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ProbeCluster,
         position: u32,
     ) -> Result<bool, ProbeError> {
         let key = W::plain_key(FIRST_FRESH_KEY + self.requests as usize);
@@ -359,7 +359,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
     /// the dialect requires, and whether the read returned something.
     pub(super) fn write_and_read(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ProbeCluster,
         node: usize,
     ) -> Result<(bool, bool), ProbeError> {
         self.target = node;
@@ -380,7 +380,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
     /// since they may still have to elect a leader.
     pub(super) fn write_or_read_back(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ProbeCluster,
         key: usize,
         is_read: bool,
     ) -> Result<bool, ProbeError> {
@@ -409,14 +409,18 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
     }
 
     /// Writes a value to an unused key and reads it back.
-    fn round_trip_fresh_key(&mut self, cluster: &mut Cluster, position: usize) -> ProbeResult<()> {
+    fn round_trip_fresh_key(
+        &mut self,
+        cluster: &mut ProbeCluster,
+        position: usize,
+    ) -> ProbeResult<()> {
         self.round_trip(cluster, None, position)
     }
 
     /// Writes a value to a key, or to an unused one, and reads it back.
     fn round_trip(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ProbeCluster,
         key: Option<Key>,
         position: usize,
     ) -> ProbeResult<()> {
@@ -455,7 +459,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
     /// Sends a request, and returns the values in the response.
     fn request(
         &mut self,
-        cluster: &mut Cluster,
+        cluster: &mut ProbeCluster,
         step: &'static str,
         key: Key,
         ask: W::Ask,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use sibcheck_process::{StderrFile, StderrLoss};
 use sibcheck_simulator::{plans::LogPattern, runner::LogLoss};
 
-use crate::log_checker::{LogChecker, Origin};
+use crate::log_checker::{LineOrigin, LogChecker};
 
 /// The longest line that is checked as a whole.
 const MAX_LINE_BYTES: usize = 16 << 20;
@@ -13,7 +13,7 @@ const CHUNK_BYTES: u64 = 64 << 10;
 
 /// How far a node's log has been read.
 #[derive(Default)]
-struct Position {
+struct LogPosition {
     offset: u64,
     /// The start of the line that the node is writing.
     line: Vec<u8>,
@@ -26,7 +26,7 @@ struct Position {
 /// The checker of a run, and its place in each log.
 pub(super) struct LogReader {
     pub(super) checker: LogChecker,
-    positions: BTreeMap<u32, Position>,
+    positions: BTreeMap<u32, LogPosition>,
 }
 
 impl LogReader {
@@ -49,7 +49,7 @@ impl LogReader {
     }
 
     /// Checks the lines that a log has completed up to this length.
-    pub(super) fn read(&mut self, origin: Origin, file: &StderrFile, length: u64) {
+    pub(super) fn read(&mut self, origin: LineOrigin, file: &StderrFile, length: u64) {
         let loss = self.check_loss(file);
         let position = self.positions.entry(origin.node).or_default();
         // What follows may be pieces of lines, which could match or disagree although no line does.
@@ -97,7 +97,8 @@ impl LogReader {
         };
         if !position.line.is_empty() {
             let stamp = position.stamp;
-            self.checker.check(Origin { node, stamp }, &position.line);
+            self.checker
+                .check(LineOrigin { node, stamp }, &position.line);
         }
         position.line.clear();
         position.is_cut = false;

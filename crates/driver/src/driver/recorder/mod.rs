@@ -21,8 +21,8 @@ use sibcheck_simulator::{
 
 use super::{External, Packet};
 use crate::{
-    log_checker::{Origin, Violation},
-    relay::Message,
+    log_checker::{LineOrigin, PatternViolation},
+    relay::RelayMessage,
 };
 use log_reader::LogReader;
 
@@ -34,28 +34,28 @@ const HEADER_BYTES: usize = 64;
 const MAX_STARTUP_BYTES: usize = 8 << 20;
 
 /// Something that the simulation does not see.
-enum Event {
+enum SideEvent {
     /// The node's log has reached this length.
     Logged(u64),
     /// The starting node got a message, from this peer if from any.
     Startup(Option<u32>, Packet),
     /// The node sent something over a socket.
-    Sent(Arc<Message>),
+    Sent(Arc<RelayMessage>),
     Text(Kind, String),
 }
 
-struct Entry {
+struct TimedEvent {
     /// The number of events in the trace before it.
     position: usize,
     ns: i64,
     node: u32,
-    event: Event,
+    event: SideEvent,
 }
 
 /// The annotations of one run.
 #[derive(Default)]
 pub(super) struct Recorder {
-    entries: Vec<Entry>,
+    entries: Vec<TimedEvent>,
     /// The number of entries that have their place in the trace; `None` until the clients begin.
     placed: Option<usize>,
     /// The log of each node, and its length at its latest entry.
@@ -113,10 +113,10 @@ impl Recorder {
         let mut logs = log_lines::read(&self.logs);
         let (mut all, mut startup_bytes) = (Vec::new(), 0);
         for entry in &self.entries {
-            let Entry { position, ns, .. } = *entry;
+            let TimedEvent { position, ns, .. } = *entry;
             let name = &names[entry.node as usize];
             let sender = match entry.event {
-                Event::Startup(Some(peer), _) => Some(&names[peer as usize]),
+                SideEvent::Startup(Some(peer), _) => Some(&names[peer as usize]),
                 _ => None,
             };
             let mut add = |kind, text| {
@@ -133,7 +133,7 @@ impl Recorder {
                 ));
             };
             match &entry.event {
-                Event::Logged(length) => {
+                SideEvent::Logged(length) => {
                     let Some(log) = logs.get_mut(&entry.node) else {
                         continue;
                     };
@@ -143,8 +143,8 @@ impl Recorder {
                     log.take_before(*length)
                         .for_each(|line| add(Kind::Log, line));
                 }
-                Event::Startup(..) if startup_bytes > MAX_STARTUP_BYTES => {}
-                Event::Startup(_, message) => {
+                SideEvent::Startup(..) if startup_bytes > MAX_STARTUP_BYTES => {}
+                SideEvent::Startup(_, message) => {
                     let json = message.to_json(names);
                     startup_bytes += json.len();
                     add(Kind::Startup, json);
@@ -158,12 +158,12 @@ impl Recorder {
                         );
                     }
                 }
-                Event::Sent(message) => {
+                SideEvent::Sent(message) => {
                     for packet in message.packets() {
                         add(Kind::Packet, BASE64_STANDARD.encode(packet));
                     }
                 }
-                Event::Text(kind, text) => add(*kind, text.clone()),
+                SideEvent::Text(kind, text) => add(*kind, text.clone()),
             }
         }
         all
@@ -171,9 +171,9 @@ impl Recorder {
 }
 
 impl<W: Workload> External<'_, W> {
-    fn record(&mut self, node: u32, event: Event) {
+    fn record(&mut self, node: u32, event: SideEvent) {
         let ns = nanos(self.time.now()).cast_signed();
-        self.recorder.entries.push(Entry {
+        self.recorder.entries.push(TimedEvent {
             position: 0,
             ns,
             node,
@@ -198,9 +198,9 @@ impl<W: Workload> External<'_, W> {
         }
         if let Some(reader) = reader {
             let stamp = u32::try_from(entries.len()).unwrap_or(u32::MAX);
-            reader.read(Origin { node, stamp }, file, length);
+            reader.read(LineOrigin { node, stamp }, file, length);
         }
-        self.record(node, Event::Logged(length));
+        self.record(node, SideEvent::Logged(length));
     }
 
     /// Has the logs of the run checked against these patterns.
@@ -233,13 +233,13 @@ impl<W: Workload> External<'_, W> {
         self.shortfalls.extend(checker.loss.map(Shortfall::Log));
         self.recorder
             .place(usize::MAX, self.recorder.now, self.time.is_real());
-        let line = |(Origin { node, stamp }, text): (_, Option<Box<str>>)| LogLine {
+        let line = |(LineOrigin { node, stamp }, text): (_, Option<Box<str>>)| LogLine {
             node: self.names[node as usize].to_string(),
             ns: self.recorder.entries[stamp as usize].ns,
             text: text.map(String::from),
         };
         let violation = checker.violation.map(
-            |Violation {
+            |PatternViolation {
                  pattern,
                  key,
                  lines,
@@ -255,12 +255,12 @@ impl<W: Workload> External<'_, W> {
     /// Records a message that a starting node gets directly.
     pub(super) fn record_startup(&mut self, node: u32, sender: Option<u32>, message: Packet) {
         self.record_log(node);
-        self.record(node, Event::Startup(sender, message));
+        self.record(node, SideEvent::Startup(sender, message));
     }
 
     /// Records what a fault has done to a node, as a phrase that follows its name.
     pub(super) fn record_fault(&mut self, node: u32, phrase: String) {
-        self.record(node, Event::Text(Kind::Files, phrase));
+        self.record(node, SideEvent::Text(Kind::Files, phrase));
     }
 
     /// Records the file operation at which a dead process crashed, and what it lost with its power.
@@ -276,20 +276,24 @@ impl<W: Workload> External<'_, W> {
     }
 
     /// Records what a node sends over a socket. Beyond the limit, the message keeps only the start of its data.
-    pub(super) fn record_sent(&mut self, node: u32, mut message: Message) -> Arc<Message> {
+    pub(super) fn record_sent(
+        &mut self,
+        node: u32,
+        mut message: RelayMessage,
+    ) -> Arc<RelayMessage> {
         if self.recorder.traffic_bytes > MAX_TRAFFIC_BYTES {
             message.truncate();
             return Arc::new(message);
         }
         self.recorder.traffic_bytes += HEADER_BYTES + message.length;
         let message = Arc::new(message);
-        self.record(node, Event::Sent(Arc::clone(&message)));
+        self.record(node, SideEvent::Sent(Arc::clone(&message)));
         if self.recorder.traffic_bytes > MAX_TRAFFIC_BYTES {
             let text = format!(
                 "payloads and traffic.pcap were cut after {} MiB of traffic",
                 MAX_TRAFFIC_BYTES >> 20
             );
-            self.record(node, Event::Text(Kind::Limit, text));
+            self.record(node, SideEvent::Text(Kind::Limit, text));
         }
         message
     }

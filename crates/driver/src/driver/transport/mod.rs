@@ -14,17 +14,17 @@ use sibcheck_simulator::{
 };
 
 use super::{External, FailureKind, NodeFailure, Program};
-use relayed::Relayed;
-use routed::Routed;
+use relayed::RelayedNetwork;
+use routed::RoutedNetwork;
 
 /// What carries the messages between nodes.
 pub(super) enum Transport {
     /// Their stdin and stdout, and the simulated network.
     Pipes,
     /// Their sockets and the kernel's routes, in real time.
-    Routed(Routed),
+    Routed(RoutedNetwork),
     /// Their sockets, the relay and the simulated network, in virtual time.
-    Relayed(Relayed),
+    Relayed(RelayedNetwork),
 }
 
 impl Transport {
@@ -36,14 +36,14 @@ impl Transport {
         self.relayed().is_some()
     }
 
-    const fn relayed(&self) -> Option<&Relayed> {
+    const fn relayed(&self) -> Option<&RelayedNetwork> {
         match self {
             Self::Relayed(relayed) => Some(relayed),
             _ => None,
         }
     }
 
-    pub(super) const fn relayed_mut(&mut self) -> Option<&mut Relayed> {
+    pub(super) const fn relayed_mut(&mut self) -> Option<&mut RelayedNetwork> {
         match self {
             Self::Relayed(relayed) => Some(relayed),
             _ => None,
@@ -108,8 +108,8 @@ impl<W: Workload> External<'_, W> {
             self.program
                 .create_network(plan.nodes, &self.folder, ports, plan.time)?;
         self.transport = match plan.time {
-            Time::Virtual => Transport::Relayed(Relayed::new(namespaces, taps, plan)),
-            Time::Real | Time::Lockstep => Transport::Routed(Routed::new(namespaces, plan)),
+            Time::Virtual => Transport::Relayed(RelayedNetwork::new(namespaces, taps, plan)),
+            Time::Real | Time::Lockstep => Transport::Routed(RoutedNetwork::new(namespaces, plan)),
         };
         Ok(())
     }

@@ -13,7 +13,7 @@ use sibcheck_simulator::{
 };
 
 use super::super::{External, FailureKind, Packet};
-use crate::relay::{HostState, Message, Relay};
+use crate::relay::{HostState, Relay, RelayMessage};
 
 /// How long final reads are repeated at least while they differ or fail. Anti-entropy may run only every few minutes.
 const MIN_CONVERGENCE_TIMEOUT: Nanos = Nanos::from_millis(360_000);
@@ -25,7 +25,7 @@ const SETTLE_TIMES: u64 = 360;
 const FIRST_ROUND: Nanos = Nanos::from_millis(20_000);
 
 /// The relayed network of a run.
-pub(in crate::driver) struct Relayed {
+pub(in crate::driver) struct RelayedNetwork {
     taps: Vec<Tap>,
     pub(in crate::driver) namespaces: Namespaces,
     pub(in crate::driver) relay: Relay,
@@ -36,7 +36,7 @@ pub(in crate::driver) struct Relayed {
     waited: Nanos,
 }
 
-impl Relayed {
+impl RelayedNetwork {
     pub(in crate::driver) fn new(namespaces: Namespaces, taps: Vec<Tap>, plan: &Plan) -> Self {
         Self {
             relay: Relay::new(taps.len()),
@@ -82,7 +82,7 @@ impl<W: Workload> External<'_, W> {
     /// Acts on the run's sockets, if it has any, and passes the current time. An error ends the run.
     fn with_sockets<T>(
         &mut self,
-        action: impl FnOnce(&mut Relayed, Duration) -> io::Result<T>,
+        action: impl FnOnce(&mut RelayedNetwork, Duration) -> io::Result<T>,
     ) -> Option<T> {
         let result = action(self.transport.relayed_mut()?, self.time.now());
         result.map_err(|error| self.fail_network(&error)).ok()
@@ -157,7 +157,7 @@ impl<W: Workload> External<'_, W> {
     pub(in crate::driver) fn deliver_relayed(
         &mut self,
         node: u32,
-        message: &Message,
+        message: &RelayMessage,
         out: &mut Vec<Output<Packet>>,
     ) {
         if let Some(sockets) = self.transport.relayed_mut() {

@@ -32,7 +32,7 @@ const SETTLE_TIMES: u64 = 30;
 const ROUND: Nanos = Nanos::from_millis(500);
 
 /// The namespaces of a run, and the state of their links. Links are at the index sender × nodes + receiver.
-pub(in crate::driver) struct Routed {
+pub(in crate::driver) struct RoutedNetwork {
     pub(in crate::driver) namespaces: Namespaces,
     cut: Vec<bool>,
     packets_sent: Vec<u64>,
@@ -42,7 +42,7 @@ pub(in crate::driver) struct Routed {
     diverged_at: Option<Instant>,
 }
 
-impl Routed {
+impl RoutedNetwork {
     pub(super) fn new(namespaces: Namespaces, plan: &Plan) -> Self {
         let settle_times = Duration::from_nanos(plan.settle_ns.times(SETTLE_TIMES).0);
         let links = (plan.nodes as usize).pow(2);
@@ -73,7 +73,7 @@ impl<W: Workload> External<'_, W> {
     /// Acts on the run's network, if it has one. An error ends the run.
     pub(in crate::driver) fn with_network<T>(
         &mut self,
-        action: impl FnOnce(&mut Routed) -> io::Result<T>,
+        action: impl FnOnce(&mut RoutedNetwork) -> io::Result<T>,
     ) -> Option<T> {
         let Transport::Routed(network) = &mut self.transport else {
             return None;

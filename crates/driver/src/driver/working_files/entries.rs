@@ -34,7 +34,7 @@ const TOOL_MARKERS: [&str; 3] = ["pyvenv.cfg", "conda-meta", "CACHEDIR.TAG"];
 
 /// A file, or a folder with all that is in it.
 #[derive(Debug)]
-pub(super) struct Entry {
+pub(super) struct WorkingEntry {
     /// The folder that has it. All other paths are relative to this one.
     pub(super) parent: PathBuf,
     pub(super) name: PathBuf,
@@ -61,7 +61,7 @@ impl Size {
     }
 }
 
-impl Entry {
+impl WorkingEntry {
     /// Lists what is at an absolute path, apart from what cannot be read.
     fn read(path: &Path, is_named: bool) -> Option<Self> {
         let mut entry = Self {
@@ -108,13 +108,15 @@ fn is_tool_folder(folder: &Path) -> bool {
 }
 
 /// The named folders, and then the other entries of a folder from the smallest to the largest.
-pub(super) fn read(folder: &Path, named: &[PathBuf]) -> Vec<Entry> {
+pub(super) fn read(folder: &Path, named: &[PathBuf]) -> Vec<WorkingEntry> {
     let others = fs::read_dir(folder).into_iter().flatten().flatten();
-    let others = others.filter_map(|other| Entry::read(&other.path(), false));
-    let named = named.iter().filter_map(|path| Entry::read(path, true));
-    let mut entries: Vec<Entry> = Vec::new();
+    let others = others.filter_map(|other| WorkingEntry::read(&other.path(), false));
+    let named = named
+        .iter()
+        .filter_map(|path| WorkingEntry::read(path, true));
+    let mut entries: Vec<WorkingEntry> = Vec::new();
     for entry in named.chain(others) {
-        let is_taken = |known: &Entry| known.is_named && known.name == entry.name;
+        let is_taken = |known: &WorkingEntry| known.is_named && known.name == entry.name;
         if !entries
             .iter()
             .take_while(|known| known.is_named)
@@ -128,7 +130,10 @@ pub(super) fn read(folder: &Path, named: &[PathBuf]) -> Vec<Entry> {
 }
 
 /// The entries that fit a limit together, in their order. Named ones only have to fit [`LARGE`].
-pub(super) fn fitting(entries: &[Entry], limit: Size) -> impl Iterator<Item = &Entry> {
+pub(super) fn fitting(
+    entries: &[WorkingEntry],
+    limit: Size,
+) -> impl Iterator<Item = &WorkingEntry> {
     let mut used = Size::default();
     entries.iter().filter(move |entry| {
         if entry.is_named {

@@ -1,6 +1,6 @@
 //! Gives nodes their own copies of the working directory, if they do not start in an empty folder.
 //!
-//! Each time a program dies at its start, its nodes get the next [`Stage`]. A copy that a node changes is that program's data
+//! Each time a program dies at its start, its nodes get the next [`FolderStage`]. A copy that a node changes is that program's data
 //! from some earlier use. Later nodes do not get it, unless they cannot start without it.
 
 mod entries;
@@ -17,7 +17,7 @@ use std::{
 use sibcheck_base::{outside, registry::lock};
 use sibcheck_process::node_folder::NodeFolder;
 
-use entries::{Entry, LARGE, SMALL};
+use entries::{LARGE, SMALL, WorkingEntry};
 
 /// Python would write its compiled modules beside the copies, where disk faults would damage them.
 const VARIABLES: &[(&str, &str)] = &[("PYTHONDONTWRITEBYTECODE", "1")];
@@ -27,7 +27,7 @@ const MAX_LISTED: usize = 5;
 
 /// What is in a node's folder at its first start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum Stage {
+enum FolderStage {
     #[default]
     Empty,
     /// Copies of the smallest entries.
@@ -41,7 +41,7 @@ enum Stage {
 /// What the runs of a program have shown it to need.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Needs {
-    stage: Stage,
+    stage: FolderStage,
     /// Whether the program has died at every stage, so that none is tried again.
     is_final: bool,
     /// The entries in which a node has changed a file.
@@ -57,10 +57,10 @@ pub struct WorkingFiles {
     project: Option<PathBuf>,
     /// The folders that the command line names without a path.
     named: Vec<PathBuf>,
-    entries: OnceLock<Vec<Entry>>,
+    entries: OnceLock<Vec<WorkingEntry>>,
     needs: Mutex<Needs>,
     /// The first stage at which the program has started.
-    sufficient: OnceLock<Stage>,
+    sufficient: OnceLock<FolderStage>,
 }
 
 impl WorkingFiles {
@@ -69,7 +69,7 @@ impl WorkingFiles {
     pub fn new(named: Vec<PathBuf>, project: Option<PathBuf>) -> Self {
         let mut needs = Needs::default();
         if !named.is_empty() || project.is_some() {
-            needs.stage = Stage::Small;
+            needs.stage = FolderStage::Small;
         }
         Self {
             project,
@@ -83,26 +83,28 @@ impl WorkingFiles {
         lock(&self.needs).clone()
     }
 
-    fn all_entries(&self) -> &[Entry] {
+    fn all_entries(&self) -> &[WorkingEntry] {
         self.entries.get_or_init(|| {
             let folder = self.project.clone().or_else(|| env::current_dir().ok());
             entries::read(&folder.unwrap_or_default(), &self.named)
         })
     }
 
-    fn entries_at(&self, stage: Stage) -> Vec<&Entry> {
+    fn entries_at(&self, stage: FolderStage) -> Vec<&WorkingEntry> {
         match stage {
-            Stage::Empty => Vec::new(),
-            Stage::Small | Stage::Linked => entries::fitting(self.all_entries(), SMALL).collect(),
-            Stage::Large => entries::fitting(self.all_entries(), LARGE).collect(),
+            FolderStage::Empty => Vec::new(),
+            FolderStage::Small | FolderStage::Linked => {
+                entries::fitting(self.all_entries(), SMALL).collect()
+            }
+            FolderStage::Large => entries::fitting(self.all_entries(), LARGE).collect(),
         }
     }
 
     /// The links of a stage, each with its target.
-    fn links_at(&self, stage: Stage) -> Vec<(&Path, PathBuf)> {
+    fn links_at(&self, stage: FolderStage) -> Vec<(&Path, PathBuf)> {
         let mut links = Vec::new();
         for entry in self.entries_at(stage) {
-            if stage >= Stage::Linked || entry.is_named {
+            if stage >= FolderStage::Linked || entry.is_named {
                 let folders = entry.tool_folders.iter();
                 links.extend(folders.map(|path| (path.as_path(), entry.parent.join(path))));
             }
@@ -116,7 +118,7 @@ impl WorkingFiles {
         path: &Path,
     ) -> io::Result<&'static [(&'static str, &'static str)]> {
         let needs = self.needs();
-        if needs.stage == Stage::Empty {
+        if needs.stage == FolderStage::Empty {
             return Ok(&[]);
         }
         if fs::read_dir(path).is_ok_and(|mut names| names.next().is_some()) {
@@ -193,7 +195,7 @@ impl WorkingFiles {
             }
             let Some(next) = self.stage_after(needs.stage) else {
                 // If it has never started, the copies stay: later runs then show its real error, not a missing file.
-                let fallback = needs.stage.min(Stage::Small);
+                let fallback = needs.stage.min(FolderStage::Small);
                 needs.stage = self.sufficient.get().copied().unwrap_or(fallback);
                 needs.is_final = true;
                 return result;
@@ -203,9 +205,9 @@ impl WorkingFiles {
     }
 
     /// The next stage that gives a node more.
-    fn stage_after(&self, stage: Stage) -> Option<Stage> {
+    fn stage_after(&self, stage: FolderStage) -> Option<FolderStage> {
         let content = |stage| (self.entries_at(stage).len(), self.links_at(stage).len());
-        let stages = [Stage::Small, Stage::Linked, Stage::Large];
+        let stages = [FolderStage::Small, FolderStage::Linked, FolderStage::Large];
         stages
             .into_iter()
             .find(|next| *next > stage && content(*next) != content(stage))
@@ -213,7 +215,7 @@ impl WorkingFiles {
 
     /// Advice for a program that has died at its start, if some entries were too large to be tried.
     pub(super) fn advice(&self) -> Option<String> {
-        let copied = self.entries_at(Stage::Large);
+        let copied = self.entries_at(FolderStage::Large);
         let all = self.all_entries().iter();
         let missing = all.filter(|entry| !copied.iter().any(|other| std::ptr::eq(*other, *entry)));
         let missing = listed(missing.map(|entry| entry.name.as_path()))?;

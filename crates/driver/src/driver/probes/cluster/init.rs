@@ -7,7 +7,7 @@ use sibcheck_simulator::{
     workloads::{Schema as _, Topology},
 };
 
-use super::Cluster;
+use super::ProbeCluster;
 use crate::driver::{
     INITIATOR, Program, probes::error::ProbeError, startup::virtual_init_timeout,
     transport::init_body,
@@ -16,7 +16,7 @@ use crate::driver::{
 /// The message limit until all nodes have responded to `init`. A program such as `cat` echoes messages forever.
 const MAX_STARTUP_MESSAGES: u64 = 10_000;
 
-impl Cluster {
+impl ProbeCluster {
     /// Waits until every node has responded to its `init`, and to the greeting of the dialect.
     pub(super) fn initialise(&mut self, program: &Program) -> Result<(), ProbeError> {
         for node in 0..self.members.len() {

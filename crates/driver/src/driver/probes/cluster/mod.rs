@@ -77,7 +77,7 @@ struct Member {
 }
 
 /// A probe cluster.
-pub(in crate::driver) struct Cluster {
+pub(in crate::driver) struct ProbeCluster {
     /// The network namespaces of the nodes, if they have any. They are dropped before the members.
     namespaces: Option<Namespaces>,
     names: Vec<Actor>,
@@ -109,12 +109,12 @@ pub(in crate::driver) struct Cluster {
     pub(super) peer_types: BTreeSet<String>,
     /// Whether a node has responded to the last greeting, and not with an error.
     pub(super) has_accepted_greeting: bool,
-    /// The stderr of the first node, at the position of the last [`Cluster::take_log`].
+    /// The stderr of the first node, at the position of the last [`ProbeCluster::take_log`].
     log: Option<File>,
     pub(super) status: StatusWriter,
 }
 
-impl Cluster {
+impl ProbeCluster {
     /// Starts a cluster with its files below `folder`, and waits until every node has responded to its `init`.
     pub(in crate::driver) fn start(
         program: &Program,
