@@ -173,16 +173,16 @@ pub struct Reliability {
 type Variant = (Option<String>, Plan);
 
 /// A run of a variant. Its plan has only the assumptions that a failure needs.
-type Tried = (Variant, Observed);
+type VariantRun = (Variant, Observed);
 
 /// Whether a run has failed without an undeclared promise.
-fn has_failed(((_, plan), observed): &Tried) -> bool {
+fn has_failed(((_, plan), observed): &VariantRun) -> bool {
     observed.is_finding() && plan.setup.assumes.is_empty()
 }
 
 /// The first shortfall in the runs of a case, which begin with that of its plan. Only that run needs virtual time: the failure
 /// was seen without the further faults of the original.
-fn first_shortfall(all: &[Tried]) -> Option<&Shortfall> {
+fn first_shortfall(all: &[VariantRun]) -> Option<&Shortfall> {
     let mut runs = all
         .iter()
         .map(|(_, observed)| &observed.judged.run.shortfalls);
@@ -243,8 +243,8 @@ impl KeptPlan {
         subject: &S,
         variants: Vec<Variant>,
         jobs: usize,
-        is_last: impl Fn(&Tried) -> bool + Sync,
-    ) -> Result<Vec<Tried>, RunError> {
+        is_last: impl Fn(&VariantRun) -> bool + Sync,
+    ) -> Result<Vec<VariantRun>, RunError> {
         let execute = |(): &mut (), (name, mut plan): Variant| {
             let observed = Assumptions::replay(subject, &mut plan, Purpose::Search)?;
             Ok(((name, plan), observed))
@@ -258,8 +258,8 @@ impl KeptPlan {
         if !all.iter().any(&is_last) {
             let is_alone = self.plan.time == Time::Real || S::was_in_real_time(&subject.known());
             let workers = &mut vec![(); if is_alone { 1 } else { jobs }];
-            let check = |result: &Result<Tried, RunError>| match result {
-                Ok(tried) if !is_last(tried) => ControlFlow::Continue(()),
+            let check = |result: &Result<VariantRun, RunError>| match result {
+                Ok(run) if !is_last(run) => ControlFlow::Continue(()),
                 _ => ControlFlow::Break(()),
             };
             for result in pool::map(variants, workers, execute, check) {
@@ -290,8 +290,8 @@ impl KeptPlan {
             ));
         }
         let known = self.known.as_ref().filter(|label| !label.is_empty());
-        let is_wanted = |tried: &Tried| {
-            has_failed(tried) && known.is_none_or(|label| identity(&tried.1).labels.contains(label))
+        let is_wanted = |run: &VariantRun| {
+            has_failed(run) && known.is_none_or(|label| identity(&run.1).labels.contains(label))
         };
         let mut all = self.run(subject, self.variants(subject), jobs, is_wanted)?;
         if let Some(at) = all

@@ -2,7 +2,7 @@
 
 /// How the plans of a source are made. All kinds but the first are directed: only programs get them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum SourceKind {
     /// By reshaping a random plan.
     Scenario,
     /// From a seed, for one situation.

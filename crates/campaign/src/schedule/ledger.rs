@@ -10,7 +10,7 @@ const MAX_CALLS_PER_ROUND: u64 = 1_000;
 
 /// The costs of one supplier.
 #[derive(Clone, Copy, Default)]
-struct Entry {
+struct SupplierCosts {
     /// The number of a source's next call.
     calls: u64,
     /// The cost of its ended and its queued runs.
@@ -20,7 +20,7 @@ struct Entry {
     spent: u64,
 }
 
-impl Entry {
+impl SupplierCosts {
     const fn mean(self) -> Option<u64> {
         self.spent.checked_div(self.runs)
     }
@@ -28,8 +28,8 @@ impl Entry {
 
 /// The costs of a search, in the units of [`Subject::cost`](crate::Subject::cost).
 pub(crate) struct Ledger {
-    random: Entry,
-    sources: Vec<Entry>,
+    random: SupplierCosts,
+    sources: Vec<SupplierCosts>,
 }
 
 impl Ledger {
@@ -40,14 +40,14 @@ impl Ledger {
         is_program: bool,
         uniform_calls: impl Fn(usize) -> u128,
     ) -> Self {
-        let entry = |calls: u128| Entry {
+        let entry = |calls: u128| SupplierCosts {
             calls: if is_program {
                 round.saturating_mul(MAX_CALLS_PER_ROUND)
             } else {
                 calls.try_into().unwrap_or(0)
             },
             charged: if is_program { 0 } else { calls },
-            ..Entry::default()
+            ..SupplierCosts::default()
         };
         Self {
             random: entry(round.into()),
@@ -55,14 +55,14 @@ impl Ledger {
         }
     }
 
-    fn entry(&mut self, supplier: Supplier) -> &mut Entry {
+    fn entry(&mut self, supplier: Supplier) -> &mut SupplierCosts {
         match supplier {
             Supplier::Source(source) => &mut self.sources[source],
             Supplier::Level(_) | Supplier::Saved => &mut self.random,
         }
     }
 
-    fn estimate(&self, entry: Entry) -> u64 {
+    fn estimate(&self, entry: SupplierCosts) -> u64 {
         entry.mean().or(self.random.mean()).unwrap_or(0).max(1)
     }
 

@@ -26,11 +26,11 @@ use sibcheck_base::fault_name::FaultName;
 use sibcheck_simulator::plans::{Plan, Shape, Time, condense};
 
 use crate::{CampaignState, FaultLevel, Subject};
-use kind::Kind;
+use kind::SourceKind;
 use ledger::Ledger;
 use request::FIRST_ROUNDS;
 use source_input::{SourceInput, random_of, with_mixed_faults};
-use sources::{MIN_ROUNDS, SOURCES, Source};
+use sources::{MIN_ROUNDS, PlanSource, SOURCES};
 
 /// The time for the runs of a check, unless a time or their number is given.
 const DEFAULT_TIME: Duration = Duration::from_secs(10);
@@ -69,7 +69,7 @@ pub(crate) enum Supplier {
 
 impl Supplier {
     /// The kind of its source, if it is one.
-    pub(crate) const fn kind(self) -> Option<Kind> {
+    pub(crate) const fn kind(self) -> Option<SourceKind> {
         match self {
             Self::Source(source) => Some(SOURCES[source].kind),
             Self::Level(_) | Self::Saved => None,
@@ -142,7 +142,7 @@ impl Schedule {
 
         let rounds = request.rounds();
         let uniform_calls = |source: usize| {
-            let Source {
+            let PlanSource {
                 first_calls,
                 weight,
                 ..
@@ -162,9 +162,9 @@ impl Schedule {
             round: None,
             end: match request.runs.iter().max() {
                 None if is_default => MAX_DEFAULT_ROUNDS,
-                Some(all @ 1..) if rounds.start == 0 => rounds
-                    .end
-                    .max((*all).clamp(MIN_ROUNDS, FIRST_ROUNDS) + request.delay(Kind::Directed)),
+                Some(all @ 1..) if rounds.start == 0 => rounds.end.max(
+                    (*all).clamp(MIN_ROUNDS, FIRST_ROUNDS) + request.delay(SourceKind::Directed),
+                ),
                 _ => rounds.end,
             },
             next_runs: vec![rounds.start; campaign.levels.len()],
@@ -414,13 +414,13 @@ impl Schedule {
         let source = &SOURCES[at];
 
         let traits = subject.traits();
-        let is_scenario = source.kind == Kind::Scenario;
+        let is_scenario = source.kind == SourceKind::Scenario;
         // Directed plans do not wait for servers in real time.
         let can_be_directed = traits.is_program
             && !(subject.has_long_runs() && self.campaign.shape.time == Time::Real);
         if traits.is_steady
             || !is_scenario && !can_be_directed
-            || self.request.policy.is_small && source.kind != Kind::Race
+            || self.request.policy.is_small && source.kind != SourceKind::Race
         {
             return Vec::new();
         }

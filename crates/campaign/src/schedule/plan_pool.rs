@@ -16,7 +16,7 @@ const CONTESTANTS: usize = 6;
 const WARM_UP_RUNS: u64 = 256;
 
 /// A plan that reached a new behaviour.
-struct Kept {
+struct PooledPlan {
     plan: Plan,
     behaviour: usize,
 }
@@ -35,7 +35,7 @@ pub struct PlanPool {
     runs: u64,
     /// The number of runs that showed each behaviour.
     counts: Vec<u32>,
-    plans: Vec<Kept>,
+    plans: Vec<PooledPlan>,
 }
 
 impl PlanPool {
@@ -59,7 +59,7 @@ impl PlanPool {
             self.plans.swap_remove(commonest.unwrap_or(0));
         }
         self.added.push(plan.clone());
-        self.plans.push(Kept { plan, behaviour });
+        self.plans.push(PooledPlan { plan, behaviour });
     }
 
     /// Forgets the plans that could still run, but not the behaviours that were seen.

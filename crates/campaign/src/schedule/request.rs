@@ -8,7 +8,7 @@ use sibcheck_simulator::{
     simulation::{Fault, FaultName, Outage},
 };
 
-use super::{kind::Kind, sizes::Sizes};
+use super::{kind::SourceKind, sizes::Sizes};
 
 /// The number of rounds in which every source that applies is called.
 pub(super) const FIRST_ROUNDS: u64 = 4;
@@ -69,11 +69,11 @@ impl Request {
 
     /// The number of rounds by which the sources of a kind come later. Without fault levels a round has a single random run, so
     /// directed runs would otherwise take most of the first minute. Servers get too few runs to wait that long.
-    pub(super) fn delay(&self, kind: Kind) -> u64 {
+    pub(super) fn delay(&self, kind: SourceKind) -> u64 {
         let comes_early = match kind {
-            Kind::Scenario => true,
-            Kind::Race => !self.follows_virtual_dialect,
-            Kind::Directed | Kind::Aimed | Kind::Idle => false,
+            SourceKind::Scenario => true,
+            SourceKind::Race => !self.follows_virtual_dialect,
+            SourceKind::Directed | SourceKind::Aimed | SourceKind::Idle => false,
         };
         if self.policy.mixes_faults && !comes_early && !self.has_long_runs {
             STRATA
@@ -84,7 +84,7 @@ impl Request {
 
     /// The number of rounds after which every source has had its first calls.
     pub(super) fn end_of_first_calls(&self) -> u64 {
-        FIRST_ROUNDS + self.delay(Kind::Directed)
+        FIRST_ROUNDS + self.delay(SourceKind::Directed)
     }
 
     /// The round from which the weights of the sources apply. A check always completes its first pass, so that has only the
@@ -125,7 +125,8 @@ mod tests {
                 follows_virtual_dialect,
                 ..Request::default()
             };
-            [Kind::Scenario, Kind::Race, Kind::Aimed].map(|kind| request.delay(kind))
+            [SourceKind::Scenario, SourceKind::Race, SourceKind::Aimed]
+                .map(|kind| request.delay(kind))
         };
         assert_eq!(delays(Policy::CHECK, true), [0, 0, 0]);
         assert_eq!(delays(Policy::FUZZ, false), [0, 0, 8]);

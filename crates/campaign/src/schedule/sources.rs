@@ -16,7 +16,7 @@ use sibcheck_simulator::{
 };
 
 use super::{
-    kind::Kind::{self, Aimed, Directed, Idle, Race, Scenario},
+    kind::SourceKind::{self, Aimed, Directed, Idle, Race, Scenario},
     source_input::{SourceInput, with_mixed_faults},
 };
 
@@ -41,9 +41,9 @@ const FIRST_CRASHES_COST_WITH_LEADER: u64 = 8_000;
     not(test),
     expect(dead_code, reason = "a test writes the manual's table")
 )]
-pub(crate) struct Source {
+pub(crate) struct PlanSource {
     pub(crate) name: &'static str,
-    pub(crate) kind: Kind,
+    pub(crate) kind: SourceKind,
     /// Its calls in each of the first rounds. A seed repeats a failure only if one of them is within [`MIN_ROUNDS`].
     pub(super) first_calls: [u64; 4],
     /// What its runs may cost after the first pass, in percent of the cost of the random runs.
@@ -58,134 +58,134 @@ pub(crate) struct Source {
 
 /// All sources, in the order of a round: the cheap ones first.
 #[rustfmt::skip]
-pub(crate) const SOURCES: &[Source] = &[
-    Source {
+pub(crate) const SOURCES: &[PlanSource] = &[
+    PlanSource {
         name: "contention", kind: Scenario, first_calls: [0, 1, 0, 0], weight: 50,
         effect: "There are no faults, and clients hardly pause.",
         needs: "transactions with a leader",
         applies: |input| input.bounds.has_leader() && input.bounds.has_transactions(),
         plans: |input| input.reshape(|plan, bounds, _| condense(plan, bounds)),
     },
-    Source {
+    PlanSource {
         name: "slow writer", kind: Race, first_calls: [0, 1, 0, 0], weight: 10,
         effect: "One writer's messages to the services stall, so that others meet its writes half done.",
         needs: "a service, several nodes and clients, neither `--latency` nor `--rate`",
         applies: |input| input.traits.uses_services,
         plans: |input| input.directed(directed::slow_writer),
     },
-    Source {
+    PlanSource {
         name: "bursts", kind: Race, first_calls: [0, 1, 0, 1], weight: 20,
         effect: "All clients use one key at one node, which shows a missing lock.",
         needs: "several threads and clients, a machine with virtual time, neither `--time real` nor `--rate`",
         applies: |input| input.traits.has_threads,
         plans: |input| input.directed(directed::bursts),
     },
-    Source {
+    PlanSource {
         name: "unusual values", kind: Directed, first_calls: [0, 1, 0, 0], weight: 1,
         effect: "Each value gets its own key, which shows a lost `0` or `false`.",
         needs: "values that `--leave-out` does not exclude",
         applies: |_| true,
         plans: |input| input.directed(directed::unusual_values),
     },
-    Source {
+    PlanSource {
         name: "new keys", kind: Scenario, first_calls: [0, 1, 0, 1], weight: 70,
         effect: "Transactions race for two new keys, without faults.",
         needs: "a program whose transactions get new keys",
         applies: |input| input.traits.is_program && input.bounds.has_transactions(),
         plans: |input| input.reshape(race_for_new_keys),
     },
-    Source {
+    PlanSource {
         name: "stalled commits", kind: Scenario, first_calls: [0, 1, 0, 1], weight: 100,
         effect: "Clients hardly pause, while one node after the other is briefly paused.",
         needs: "transactions with a leader, `pause`",
         applies: |input| input.bounds.has_leader() && input.bounds.has_transactions() && input.allows(Pause),
         plans: |input| input.reshape(stall_commits),
     },
-    Source {
+    PlanSource {
         name: "actions", kind: Scenario, first_calls: [0, 2, 1, 1], weight: 60,
         effect: "Nodes are asked for their actions in a random run, and may crash during them.",
         needs: "a node that offers actions",
         applies: |input| input.wants(Actions),
         plans: actions,
     },
-    Source {
+    PlanSource {
         name: "restarts", kind: Directed, first_calls: [0, 1, 0, 0], weight: 3,
         effect: "Each node, and then all nodes, restart quickly after a run without other faults.",
         needs: "`stop`, `crash` or `power-loss`, virtual time",
         applies: |_| true,
         plans: |input| input.directed(directed::restarts),
     },
-    Source {
+    PlanSource {
         name: "leader schedule", kind: Scenario, first_calls: [0, 0, 1, 1], weight: 120,
         effect: "Faults choose each leader, to stage cases such as figure 8 of the Raft paper.",
         needs: "registers with a leader, at least three nodes, `partition` and `pause`",
         applies: |input| input.bounds.has_leader() && !input.bounds.has_transactions(),
         plans: |input| input.reshape(|plan, bounds, random| schedule_leaders(plan, bounds, input.seed, random)),
     },
-    Source {
+    PlanSource {
         name: "held messages", kind: Scenario, first_calls: [0, 0, 1, 0], weight: 40,
         effect: "Single messages are delayed until a later term.",
         needs: "a leader, `reorder`, no `--latency`",
         applies: |input| input.bounds.has_leader(),
         plans: |input| input.reshape(hold_messages),
     },
-    Source {
+    PlanSource {
         name: "late retries", kind: Scenario, first_calls: [0, 0, 1, 0], weight: 50,
         effect: "Clients retry after many other writes, and after a failover or a restart of all nodes.",
         needs: "registers with a leader and retries, `client-loss`",
         applies: |input| input.bounds.has_leader() && !input.bounds.has_transactions() && input.allows(ClientLoss),
         plans: |input| input.reshape(delay_retries),
     },
-    Source {
+    PlanSource {
         name: "quick restart", kind: Scenario, first_calls: [0, 0, 1, 0], weight: 25,
         effect: "A node restarts at once and takes the last requests of a random run.",
         needs: "`stop`, `crash` or `power-loss`, virtual time",
         applies: |input| input.bounds.time == Time::Virtual,
         plans: |input| input.reshape(restart_quickly),
     },
-    Source {
+    PlanSource {
         name: "late minority", kind: Scenario, first_calls: [0, 0, 1, 1], weight: 30,
         effect: "All nodes go down, a majority returns long before the rest, and further faults follow.",
         needs: "`stop`, `crash` or `power-loss`, at least three nodes, virtual time",
         applies: |input| input.bounds.time == Time::Virtual,
         plans: |input| input.reshape(delay_minority),
     },
-    Source {
+    PlanSource {
         name: "lost disk", kind: Scenario, first_calls: [0, 0, 1, 0], weight: 40,
         effect: "A node loses its disk while another node lags and the leader is cut off.",
         needs: "a leader, `--replace-disks`",
         applies: |input| input.request.replaces_disks && input.bounds.has_leader(),
         plans: lost_disk,
     },
-    Source {
+    PlanSource {
         name: "replaced disk", kind: Scenario, first_calls: [0, 0, 1, 1], weight: 50,
         effect: "A node with an empty or old disk takes writes before it hears from the others.",
         needs: "neither a leader nor transactions, `--replace-disks`",
         applies: |input| input.request.replaces_disks && !input.bounds.has_leader() && !input.bounds.has_transactions(),
         plans: |input| input.reshape(|plan, _, random| replace_disk(plan, random)),
     },
-    Source {
+    PlanSource {
         name: "crash sites", kind: Aimed, first_calls: [0, 0, 1, 3], weight: 50,
         effect: "Nodes crash at the distinct file operations of earlier runs, or these fail, until none is left.",
         needs: "`crash`, `power-loss` or `disk-error`, virtual time",
         applies: |_| true,
         plans: crash_sites,
     },
-    Source {
+    PlanSource {
         name: "isolated reads", kind: Directed, first_calls: [0, 0, 1, 0], weight: 2,
         effect: "Each node in turn is isolated. Reads come to it, and to the others while one of them takes over.",
         needs: "a leader, at least three nodes, `partition`, virtual time, a claim other than `eventual`",
         applies: |_| true,
         plans: isolated_reads,
     },
-    Source {
+    PlanSource {
         name: "idle periods", kind: Idle, first_calls: [0, 1, 1, 1], weight: 1,
         effect: "The nodes get no request for a long time, so that slow timers fire.",
         needs: "virtual time; only a program's first such dialect",
         applies: |input| !input.request.follows_virtual_dialect,
         plans: idle_period,
     },
-    Source {
+    PlanSource {
         name: "mutations", kind: Scenario, first_calls: [0, 0, 0, 0], weight: 33,
         effect: "A plan of the pool runs again with other latencies and client timing.",
         needs: "`fuzz --mutate`",
@@ -269,8 +269,8 @@ mod tests {
 
     #[test]
     fn the_manual_has_the_table_of_sources() {
-        let row = |source: &Source| {
-            let Source {
+        let row = |source: &PlanSource| {
+            let PlanSource {
                 name,
                 weight,
                 effect,

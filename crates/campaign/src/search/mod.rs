@@ -3,7 +3,7 @@
 //! The results of the queued runs are counted in order. When the time is over, nothing more starts, and runs that go on for
 //! long are abandoned. A check then still makes the runs without which it would have no verdict.
 
-mod trial;
+mod executor;
 
 use std::time::Duration;
 
@@ -13,9 +13,9 @@ use sibcheck_simulator::plans::{Plan, Shape, Time};
 
 use crate::{
     CampaignState, FaultLevel, FirstFailure, Observed, Purpose, RunError, Subject,
-    schedule::{PlanPool, Request, Schedule, Supplier, Task, kind::Kind, sources::SOURCES},
+    schedule::{PlanPool, Request, Schedule, Supplier, Task, kind::SourceKind, sources::SOURCES},
 };
-use trial::{Executor, Outcome, Trial, drop_unreached_steps, use_real_time};
+use executor::{Executor, RunSummary, TaskResult, drop_unreached_steps, use_real_time};
 
 /// How long a run may go on after the time is over.
 const OVERTIME: Duration = Duration::from_secs(1);
@@ -37,7 +37,7 @@ pub struct Origin {
 
 /// Which runs a search is making.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Phase {
+enum CampaignPhase {
     /// None yet.
     New,
     /// The first run of each level, without which there is nothing to report.
@@ -61,7 +61,7 @@ pub struct Search {
     /// The maximum number of parallel runs. In real time there is only one.
     pub jobs: usize,
     schedule: Schedule,
-    phase: Phase,
+    phase: CampaignPhase,
     /// The number of finished runs, and of those that no fault level counts.
     runs: u64,
     other_runs: u64,
@@ -77,7 +77,7 @@ impl Search {
         jobs: usize,
     ) -> Self {
         Self {
-            phase: Phase::New,
+            phase: CampaignPhase::New,
             schedule: Schedule::new(subject, campaign, request, rule.duration.is_some()),
             origin: None,
             error: None,
@@ -161,10 +161,10 @@ impl Search {
             runs: self.runs,
             cost: self.schedule.ledger.total(),
             behaviours: self.schedule.pool.behaviours,
-            is_covered: self.phase == Phase::Ended || self.is_covered(),
+            is_covered: self.phase == CampaignPhase::Ended || self.is_covered(),
             needs_runs: self.policy().needs_verdict,
             default_time: self.schedule.default_time(),
-            is_finished: self.phase == Phase::Ended || self.error.is_some(),
+            is_finished: self.phase == CampaignPhase::Ended || self.error.is_some(),
             ..Progress::default()
         }
     }
@@ -203,8 +203,8 @@ impl Search {
             level.own = narrower.own;
         }
         self.schedule.discard_plans();
-        if self.phase == Phase::Ended {
-            self.phase = Phase::Rounds;
+        if self.phase == CampaignPhase::Ended {
+            self.phase = CampaignPhase::Rounds;
         }
     }
 
@@ -233,20 +233,20 @@ impl Search {
     /// Runs the rest of the queue, or the next rounds, up to a failure. Returns the runs that have failed.
     pub fn advance(&mut self, subject: &impl Subject, on_run: OnRun) -> Vec<FirstFailure> {
         self.phase = self.next_phase();
-        if self.phase == Phase::Verdict {
+        if self.phase == CampaignPhase::Verdict {
             self.schedule.queue_for_verdict(subject);
             if self.schedule.queue.is_empty() {
-                self.phase = Phase::Ended;
+                self.phase = CampaignPhase::Ended;
             }
         } else if self.schedule.queue.is_empty() {
             self.schedule.queue_rounds(subject);
         }
         let needs_verdict = self.policy().needs_verdict;
         let overtime = match self.phase {
-            Phase::New | Phase::Ended => return Vec::new(),
-            Phase::Rounds => OVERTIME,
-            Phase::FirstRuns if !needs_verdict => OVERTIME_OF_FIRST_RUN,
-            Phase::FirstRuns | Phase::Verdict => Duration::MAX,
+            CampaignPhase::New | CampaignPhase::Ended => return Vec::new(),
+            CampaignPhase::Rounds => OVERTIME,
+            CampaignPhase::FirstRuns if !needs_verdict => OVERTIME_OF_FIRST_RUN,
+            CampaignPhase::FirstRuns | CampaignPhase::Verdict => Duration::MAX,
         };
         let rule = self.rule.clone();
         let failures = rule.abandoning(overtime, || self.run_queue(subject, on_run));
@@ -254,18 +254,18 @@ impl Search {
         let may_add_runs =
             needs_verdict && self.request().may_add_runs(&self.schedule.campaign.shape);
         if self.schedule.is_finished() && !rule.is_over() && !may_add_runs {
-            self.phase = Phase::Ended;
+            self.phase = CampaignPhase::Ended;
         }
         failures
     }
 
-    fn next_phase(&self) -> Phase {
+    fn next_phase(&self) -> CampaignPhase {
         let has_no_rounds_left = self.rule.is_over() || self.schedule.is_finished();
         match self.phase {
-            Phase::Ended => Phase::Ended,
-            Phase::New if !self.policy().is_small => Phase::FirstRuns,
-            _ if has_no_rounds_left && self.policy().needs_verdict => Phase::Verdict,
-            _ => Phase::Rounds,
+            CampaignPhase::Ended => CampaignPhase::Ended,
+            CampaignPhase::New if !self.policy().is_small => CampaignPhase::FirstRuns,
+            _ if has_no_rounds_left && self.policy().needs_verdict => CampaignPhase::Verdict,
+            _ => CampaignPhase::Rounds,
         }
     }
 
@@ -351,7 +351,7 @@ impl Search {
         }
         if task.level.is_some() {
             subject.learn(learned);
-        } else if task.supplier.kind() != Some(Kind::Idle) {
+        } else if task.supplier.kind() != Some(SourceKind::Idle) {
             subject.learn_uncounted(learned);
         }
     }
@@ -361,9 +361,9 @@ impl Search {
         &mut self,
         subject: &S,
         task: Task,
-        outcome: Outcome<S>,
+        summary: RunSummary<S>,
     ) -> Option<FirstFailure> {
-        let Outcome {
+        let RunSummary {
             plan,
             uncounted,
             learned,
@@ -371,7 +371,7 @@ impl Search {
             behaviours,
             shortfalls,
             failure,
-        } = outcome;
+        } = summary;
         let policy = self.policy();
         self.schedule
             .ledger
@@ -405,12 +405,14 @@ impl Search {
             command,
         };
         // Bounds have no internal faults.
-        let is_learned = matches!(task.supplier.kind(), Some(Kind::Aimed | Kind::Idle))
-            || failure
-                .plan
-                .faults
-                .iter()
-                .any(|fault| fault.what.name().is_internal());
+        let is_learned = matches!(
+            task.supplier.kind(),
+            Some(SourceKind::Aimed | SourceKind::Idle)
+        ) || failure
+            .plan
+            .faults
+            .iter()
+            .any(|fault| fault.what.name().is_internal());
         self.origin = Some(Origin {
             bounds: (!is_learned).then_some(task.bounds),
             runs: self.planned_by_level().collect(),
@@ -419,14 +421,14 @@ impl Search {
             self.count_failure(&failure);
         }
         if policy.ends_at_failure {
-            self.phase = Phase::Ended;
+            self.phase = CampaignPhase::Ended;
         }
         Some(failure)
     }
 }
 
 /// The time of one run.
-struct Cost {
+struct RunTime {
     supplier: Supplier,
     elapsed: Duration,
     is_finished: bool,
@@ -440,12 +442,12 @@ struct RunningQueue<'t, S: Subject> {
     /// The kind of time for which the number of threads was chosen.
     time: Time,
     failures: Vec<FirstFailure>,
-    costs: Vec<Cost>,
+    costs: Vec<RunTime>,
 }
 
 impl<S: Subject> pool::Schedule for RunningQueue<'_, S> {
     type Task = (Task, u64);
-    type Trial = Trial<S>;
+    type Trial = TaskResult<S>;
 
     fn next_task(&mut self) -> Option<Self::Task> {
         let Search {
@@ -454,7 +456,8 @@ impl<S: Subject> pool::Schedule for RunningQueue<'_, S> {
             phase,
             ..
         } = &mut *self.search;
-        let is_stopped = rule.interrupt.is_raised() || *phase == Phase::Rounds && rule.is_over();
+        let is_stopped =
+            rule.interrupt.is_raised() || *phase == CampaignPhase::Rounds && rule.is_over();
         if is_stopped || !self.failures.is_empty() || schedule.campaign.shape.time != self.time {
             return None;
         }
@@ -463,40 +466,40 @@ impl<S: Subject> pool::Schedule for RunningQueue<'_, S> {
 
     fn observe(
         &mut self,
-        Trial {
+        TaskResult {
             task,
             elapsed,
             result,
-        }: Trial<S>,
+        }: TaskResult<S>,
     ) {
         let search = &mut *self.search;
-        if search.phase == Phase::Ended {
+        if search.phase == CampaignPhase::Ended {
             return;
         }
-        self.costs.push(Cost {
+        self.costs.push(RunTime {
             supplier: task.supplier,
             elapsed,
             is_finished: result.is_ok(),
         });
         match result {
-            Ok(outcome) => {
+            Ok(summary) => {
                 if let Supplier::Source(source) = task.supplier {
-                    let events = outcome
+                    let events = summary
                         .as_ref()
-                        .map_or(0, |outcome| S::events(&outcome.learned));
+                        .map_or(0, |summary| S::events(&summary.learned));
                     search.schedule.first_events[source].get_or_insert(events);
                 }
                 self.failures
-                    .extend(outcome.and_then(|outcome| search.count(self.subject, task, outcome)));
+                    .extend(summary.and_then(|summary| search.count(self.subject, task, summary)));
                 (self.on_run)(search.counted_runs(), search.other_runs);
             }
             Err(RunError::Interrupted) => {}
             Err(RunError::Machine(why)) => {
                 search.error = Some(why);
-                search.phase = Phase::Ended;
+                search.phase = CampaignPhase::Ended;
             }
         }
-        if search.phase == Phase::Ended {
+        if search.phase == CampaignPhase::Ended {
             search.rule.interrupt.cancel();
         }
     }

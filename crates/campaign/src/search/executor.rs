@@ -12,19 +12,19 @@ use sibcheck_simulator::{
 
 use crate::{
     FaultLevel, Observed, Purpose, RunError, Subject, Tally,
-    schedule::{Request, Supplier, Task, kind::Kind, plan_pool::add_outcomes},
+    schedule::{Request, Supplier, Task, kind::SourceKind, plan_pool::add_outcomes},
 };
 
 /// A task and what came of it.
-pub(super) struct Trial<S: Subject> {
+pub(super) struct TaskResult<S: Subject> {
     pub(super) task: Task,
     pub(super) elapsed: Duration,
     /// `None` if the subject could not take the plan.
-    pub(super) result: Result<Option<Outcome<S>>, RunError>,
+    pub(super) result: Result<Option<RunSummary<S>>, RunError>,
 }
 
 /// What is kept of a finished run.
-pub(super) struct Outcome<S: Subject> {
+pub(super) struct RunSummary<S: Subject> {
     pub(super) plan: Plan,
     /// Its internal faults, if it has passed and no level counts it. Some of these occur in no other runs.
     pub(super) uncounted: Tally,
@@ -49,17 +49,17 @@ pub(super) struct Executor<'a, S: Subject> {
 
 impl<S: Subject> Executor<'_, S> {
     /// Runs a task in the folder with this number.
-    pub(super) fn execute(&self, mut task: Task, number: u64) -> Trial<S> {
+    pub(super) fn execute(&self, mut task: Task, number: u64) -> TaskResult<S> {
         let watch = Stopwatch::start();
         let result = self.run(&mut task, number);
-        Trial {
+        TaskResult {
             task,
             elapsed: watch.elapsed(),
             result,
         }
     }
 
-    fn run(&self, task: &mut Task, number: u64) -> Result<Option<Outcome<S>>, RunError> {
+    fn run(&self, task: &mut Task, number: u64) -> Result<Option<RunSummary<S>>, RunError> {
         let Self {
             subject, request, ..
         } = self;
@@ -68,7 +68,7 @@ impl<S: Subject> Executor<'_, S> {
         let mut behaviours = None;
         let run = match (task.supplier.kind(), request.policy.records_behaviours) {
             (None, false) => Some(subject.attempt(&plan, Purpose::Search, number, known)?),
-            (None | Some(Kind::Scenario), true) => {
+            (None | Some(SourceKind::Scenario), true) => {
                 let (observed, learned, mut seen) = subject.explore(&plan, number, known)?;
                 add_outcomes(&mut seen, &observed.judged);
                 behaviours = (!observed.is_finding()).then_some(seen);
@@ -99,7 +99,7 @@ impl<S: Subject> Executor<'_, S> {
         if let Some(observed) = &failure {
             drop_unreached_steps(&mut plan, observed);
         }
-        Ok(Some(Outcome {
+        Ok(Some(RunSummary {
             plan,
             uncounted,
             learned,
