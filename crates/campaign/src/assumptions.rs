@@ -127,8 +127,8 @@ impl Assumptions {
                 claim: Claim::Eventual,
                 ..plan.clone()
             };
-            let run = observed.judged.against(&weaker).map(|judged| Observed {
-                judged,
+            let run = observed.judged.against(&weaker).map(|run| Observed {
+                judged: run,
                 ..observed.clone()
             });
             if let Some(run) = run.filter(Observed::is_finding) {

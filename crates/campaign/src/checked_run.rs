@@ -54,9 +54,9 @@ pub fn check_run<W: Workload>(
     if let (Some(options), Some(calls)) = (plan.transactions(), W::as_calls(&history)) {
         let history = transactions::from_calls(calls, options.level(), options.is_store_task())
             .map_err(senseless)?;
-        return judged_as(plan, history, run);
+        return check_history(plan, history, run);
     }
-    judged_as(plan, history, run)
+    check_history(plan, history, run)
 }
 
 fn senseless(error: impl fmt::Display) -> RunError {
@@ -65,7 +65,7 @@ fn senseless(error: impl fmt::Display) -> RunError {
     ))
 }
 
-fn judged_as<A: Object>(
+fn check_history<A: Object>(
     plan: &Plan,
     history: History<A>,
     run: Run,
@@ -110,7 +110,7 @@ impl CheckedRun {
     pub(super) fn against(&self, plan: &Plan) -> Option<Self> {
         let mut history = self.siblings()?.clone();
         history.header.claim = Some(plan.claim);
-        judged_as(plan, history, self.run.clone()).ok()
+        check_history(plan, history, self.run.clone()).ok()
     }
 
     /// The violated invariant that shrinking must preserve. Invariants about values come before
@@ -283,7 +283,7 @@ mod tests {
             };
             recorded.run.machine_was_busy = true;
             let checked = check_run::<Siblings>(&plan, recorded)
-                .expect("it can be judged")
+                .expect("it can be checked")
                 .told;
             assert_eq!(checked.outcome(), outcome);
             let why = checked.why_briefly(&checked.unknown()[0]);

@@ -19,8 +19,8 @@ use super::{Assumptions, CheckedRun, FirstFailure, Observed, Purpose, Repeats, R
 pub use crate::failure::NODE_FAILURE;
 
 /// The anomalies of a history, which are the causes of its failure.
-pub fn anomalies(judged: &dyn AnyJudged) -> Vec<String> {
-    judged
+pub fn anomalies(checked: &dyn AnyJudged) -> Vec<String> {
+    checked
         .violations()
         .iter()
         .map(|violation| violation.anomaly.name.to_owned())
@@ -28,8 +28,8 @@ pub fn anomalies(judged: &dyn AnyJudged) -> Vec<String> {
 }
 
 /// The violated invariants, each once. They are the labels of a failure.
-pub fn invariants(judged: &dyn AnyJudged) -> Vec<String> {
-    let mut names: Vec<_> = judged
+pub fn invariants(checked: &dyn AnyJudged) -> Vec<String> {
+    let mut names: Vec<_> = checked
         .violations()
         .iter()
         .map(|violation| violation.invariant.name().to_owned())
@@ -41,8 +41,8 @@ pub fn invariants(judged: &dyn AnyJudged) -> Vec<String> {
 
 /// The identity of a failing run that needs no guess.
 pub fn identity(observed: &Observed) -> Identity {
-    let judged = &*observed.judged.told;
-    let (mut causes, mut labels) = (anomalies(judged), invariants(judged));
+    let checked = &*observed.judged.told;
+    let (mut causes, mut labels) = (anomalies(checked), invariants(checked));
     if let Some(breach) = &observed.breach {
         let label = breach.label().to_owned();
         let pattern = breach

@@ -401,7 +401,7 @@ impl<S: Subject> Reproducer<'_, S> {
             self.threads,
             |tries, best| {
                 let size = best.operations() + FAULT_SIZE * best.faults.len();
-                let proceed = limit.go_on(tries, size) && !interrupt.is_raised();
+                let proceed = limit.should_continue(tries, size) && !interrupt.is_raised();
                 if proceed {
                     progress(tries, best.operations());
                 }

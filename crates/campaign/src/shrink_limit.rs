@@ -52,11 +52,11 @@ impl ShrinkLimit {
 
     /// Whether to continue after `tries` attempts, when the smallest failing plan has this size. Only a tenth or more is a gain.
     /// A custom limit is used up whatever is gained.
-    pub fn go_on(&mut self, tries: u64, smallest: usize) -> bool {
+    pub fn should_continue(&mut self, tries: u64, smallest: usize) -> bool {
         if smallest <= self.best.0 - self.best.0.div_ceil(10) && smallest < self.best.0 {
             self.best = (smallest, tries);
         }
-        let patience = match (self.custom_limit, self.is_violation) {
+        let max_stalled_attempts = match (self.custom_limit, self.is_violation) {
             (Some(_), _) => u64::MAX,
             (None, true) if self.are_attempts_cheap => u64::MAX,
             (None, true) => {
@@ -64,7 +64,7 @@ impl ShrinkLimit {
             }
             (None, false) => MIN_STALLED_ATTEMPTS,
         };
-        !self.has_expired(tries) && tries.saturating_sub(self.best.1) <= patience
+        !self.has_expired(tries) && tries.saturating_sub(self.best.1) <= max_stalled_attempts
     }
 
     /// Whether the time limit that applies after `tries` attempts has passed.
@@ -87,7 +87,7 @@ mod tests {
     fn attempts(custom_limit: Option<Duration>, size: impl Fn(u64) -> u64) -> usize {
         let mut limit = ShrinkLimit::begin(custom_limit, true);
         (0..1_000)
-            .take_while(|tries| limit.go_on(*tries, size(*tries).try_into().unwrap()))
+            .take_while(|tries| limit.should_continue(*tries, size(*tries).try_into().unwrap()))
             .count()
     }
 

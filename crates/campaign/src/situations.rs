@@ -25,9 +25,9 @@ pub struct Situations {
 
 impl Situations {
     /// Adds those of a history.
-    pub fn add_history(&mut self, judged: &dyn AnyJudged) {
-        self.named.add(judged.situations());
-        self.add_levels(judged);
+    pub fn add_history(&mut self, checked: &dyn AnyJudged) {
+        self.named.add(checked.situations());
+        self.add_levels(checked);
     }
 
     /// Adds those of a run and its history.
@@ -39,11 +39,11 @@ impl Situations {
         self.facts.add(run.facts.iter());
     }
 
-    fn add_levels(&mut self, judged: &dyn AnyJudged) {
-        let Some(judged) = judged.of::<Transaction>() else {
+    fn add_levels(&mut self, checked: &dyn AnyJudged) {
+        let Some(checked) = checked.of::<Transaction>() else {
             return;
         };
-        for &(level, outcome) in &judged.verdict.figures.levels {
+        for &(level, outcome) in &checked.verdict.figures.levels {
             self.kept_levels.note(level, outcome == Outcome::Valid);
             self.violated_levels
                 .note(level, outcome == Outcome::Violated);

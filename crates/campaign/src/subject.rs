@@ -250,13 +250,13 @@ impl Observed {
     /// When a run fails.
     pub fn in_process(
         purpose: Purpose,
-        run: impl FnOnce() -> Result<CheckedRun, RunError>,
+        run_untraced: impl FnOnce() -> Result<CheckedRun, RunError>,
         run_traced: impl FnOnce() -> Result<(CheckedRun, String), RunError>,
     ) -> Result<Self, RunError> {
-        let judged = run()?;
+        let run = run_untraced()?;
         let mut observed = Self {
-            breach: Breach::of_recovery(&judged),
-            judged,
+            breach: Breach::of_recovery(&run),
+            judged: run,
             trace: String::new(),
             logs: Vec::new(),
         };

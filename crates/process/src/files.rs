@@ -105,16 +105,16 @@ fn stderr_tail_of(text: &str) -> StderrTail {
     let truncate = |line: &String| {
         Outside(line.chars().take(MAX_TAIL_LINE_CHARS).collect::<String>()).to_string()
     };
-    let shown = |range: Range<usize>| lines[range].iter().map(truncate).collect::<Vec<_>>();
+    let excerpt = |range: Range<usize>| lines[range].iter().map(truncate).collect::<Vec<_>>();
     let start = lines.len().saturating_sub(MAX_TAIL_LINES);
     let (error, start) = match last_error(&lines) {
-        Some(error) if error.end < start => (Some(shown(error).join("\n  ")), start),
+        Some(error) if error.end < start => (Some(excerpt(error).join("\n  ")), start),
         Some(error) => (None, start.min(error.start)),
         None => (None, start),
     };
     StderrTail {
         error,
-        tail: shown(start..lines.len()),
+        tail: excerpt(start..lines.len()),
     }
 }
 
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn the_innermost_frame_is_shown_without_colors() {
+    fn the_innermost_frame_is_displayed_without_colors() {
         for depth in 0..30 {
             let frames = "\tat outer\n".repeat(depth);
             let go_frames = "main.onError(0x1)\n\t/a/main.go:9 +0x1d\n".repeat(depth);
@@ -194,9 +194,9 @@ mod tests {
                     "Traceback\n{frames}  File a.py, in innermost\n    x[0]\n    ~^^^\nKeyError: 0\n{noise}"
                 ),
             ] {
-                let shown = crate::format_stderr_tail(&stderr_tail_of(&text));
-                assert_eq!(shown.matches("innermost").count(), 1, "{shown}");
-                assert!(!shown.contains(['\\', '\x1b']), "{shown}");
+                let excerpt = crate::format_stderr_tail(&stderr_tail_of(&text));
+                assert_eq!(excerpt.matches("innermost").count(), 1, "{excerpt}");
+                assert!(!excerpt.contains(['\\', '\x1b']), "{excerpt}");
             }
         }
     }

@@ -198,7 +198,7 @@ impl<W: Workload> External<'_, W> {
         if !self.members[node as usize]
             .process
             .as_ref()
-            .is_some_and(Process::fell)
+            .is_some_and(Process::has_hit_crash_point)
         {
             return false;
         }
@@ -275,7 +275,7 @@ impl<W: Workload> External<'_, W> {
         self.status.on_spawn(&launch.name, launch.stderr_file);
         self.recorder.on_spawn(node, &process);
         process.open_log(&launch.folder)?;
-        process.doom(self.members[node as usize].crash_point);
+        process.set_crash_point(self.members[node as usize].crash_point);
         self.starts += 1;
         self.file_operations.on_spawn(node);
         self.members[node as usize].process = Some(process);
@@ -421,7 +421,7 @@ impl<W: Workload> External<'_, W> {
         member
             .process
             .as_mut()
-            .is_none_or(|process| process.doom(nth))
+            .is_none_or(|process| process.set_crash_point(nth))
     }
 
     /// Kills a node, if it is not dead yet, and removes the data that this kind of death loses. Returns the number of

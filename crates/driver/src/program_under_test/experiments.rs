@@ -148,7 +148,7 @@ pub(super) fn works_only_in_lockstep(subject: &ProgramUnderTest, shape: &Shape) 
                 time,
                 ..shape.clone()
             },
-            TRIAL_WRITES,
+            PROBE_WRITES,
         )
         .ok()?;
         let checked = run(subject, &plan).ok()?;
@@ -171,7 +171,7 @@ pub(super) fn works_only_in_lockstep(subject: &ProgramUnderTest, shape: &Shape) 
 }
 
 /// The number of writes in such a run.
-const TRIAL_WRITES: usize = 4;
+const PROBE_WRITES: usize = 4;
 
 /// The length of a fault that only has to happen.
 const BRIEF: Nanos = Nanos::from_millis(1);

@@ -30,7 +30,7 @@ pub struct Shown {
     pub(super) cost: u64,
     /// How many messages of each type nodes have sent to each other.
     pub(super) sent: BTreeMap<String, u64>,
-    pub(super) saw_opaque_clock: bool,
+    pub(super) has_opaque_clock: bool,
     /// Whether a node has had more than one thread.
     pub(super) has_threads: bool,
     /// Whether a node has called a service.
@@ -80,7 +80,7 @@ impl Shown {
             delivered: nodes.delivered,
             timers_fired: nodes.usage.timers,
             sent: nodes.sent.clone(),
-            saw_opaque_clock: nodes.heard_opaque(),
+            has_opaque_clock: nodes.heard_opaque(),
             uses_services: nodes.used_services(),
             first_error: nodes.first_error.clone(),
             leaks: nodes.leaks().cloned().unwrap_or_default(),
@@ -108,7 +108,7 @@ impl Shown {
         self.cost += run.cost;
         self.timers_fired += run.timers_fired;
         add_counts(&mut self.sent, &run.sent);
-        self.saw_opaque_clock |= run.saw_opaque_clock;
+        self.has_opaque_clock |= run.has_opaque_clock;
         self.has_threads |= run.has_threads;
         self.uses_services |= run.uses_services;
         self.first_error = self.first_error.take().or(run.first_error);

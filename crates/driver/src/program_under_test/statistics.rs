@@ -54,7 +54,7 @@ impl ProgramUnderTest {
     /// What was not exercised with this number of nodes because the dialect cannot express it, one sentence
     /// each.
     pub fn not_exercised(&self, nodes: u32) -> Vec<String> {
-        let opaque = self.with_stats(|stats| stats.saw_opaque_clock);
+        let opaque = self.with_stats(|stats| stats.has_opaque_clock);
         with_words!(self.program.dialect.words(), W, schema => schema.not_exercised(nodes, opaque))
     }
 

@@ -88,7 +88,7 @@ impl Process {
 
     /// Sets a crash point: the program crashes just before its n-th change or sync of a file from now;
     /// `None` clears it. Returns false where this is not supported.
-    pub fn doom(&mut self, nth: Option<u32>) -> bool {
+    pub fn set_crash_point(&mut self, nth: Option<u32>) -> bool {
         match &mut self.tracer {
             Some(tracer) => {
                 tracer.crash_at_file_operation(nth);
@@ -157,8 +157,8 @@ impl Process {
         self.tracer.as_ref().is_some_and(Tracer::is_busy_polling)
     }
 
-    /// Whether the program crashed at the crash point set by [`Process::doom`].
-    pub fn fell(&self) -> bool {
+    /// Whether the program crashed at the crash point set by [`Process::set_crash_point`].
+    pub fn has_hit_crash_point(&self) -> bool {
         self.tracer.as_ref().is_some_and(Tracer::has_crashed)
     }
 

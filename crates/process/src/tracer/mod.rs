@@ -133,10 +133,10 @@ pub struct Tracing {
     pub stream: u64,
     /// The node's clock.
     pub clock: NodeClock,
-    /// Whether crash points can be set before file operations ([`Process::doom`]), which costs a ptrace-stop at each of
+    /// Whether crash points can be set before file operations ([`Process::set_crash_point`]), which costs a ptrace-stop at each of
     /// them.
     ///
-    /// [`Process::doom`]: super::Process::doom
+    /// [`Process::set_crash_point`]: super::Process::doom
     pub file_operations: bool,
     /// Whether its machine can lose power ([`Process::lose_power`]), which costs a copy of each file
     /// that is synced, and of its whole folder at the start.

@@ -434,7 +434,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
             }
             let returned = match self.request(cluster, step, key.clone(), ask)? {
                 Ok(returned) => returned,
-                // The program supports the request. The runs judge whether it compares correctly.
+                // The program supports the request. The runs check whether it compares correctly.
                 Err(_) if is_plain && self.got_mismatch() => continue,
                 Err(how) => return Ok(Err(how)),
             };

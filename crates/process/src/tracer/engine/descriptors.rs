@@ -98,10 +98,10 @@ impl Descriptors {
 
     /// Whether a descriptor that was looked up has `O_NONBLOCK`.
     pub(super) fn is_non_blocking(&mut self, process: i32, tid: i32, number: u32) -> bool {
-        let ask = || flags(tid, number) & libc::O_NONBLOCK != 0;
+        let read_flag = || flags(tid, number) & libc::O_NONBLOCK != 0;
         self.entries
             .get_mut(&(process, number))
-            .is_some_and(|entry| *entry.is_non_blocking.get_or_insert_with(ask))
+            .is_some_and(|entry| *entry.is_non_blocking.get_or_insert_with(read_flag))
     }
 
     /// The epoll instance of a descriptor that was looked up. A thread counts as its waiter while it has the result.

@@ -158,7 +158,7 @@ impl Tracer {
     }
 
     /// Puts a stopped thread in the run queue if the node's order asks for that at this switch, and resumes it otherwise.
-    pub(super) fn go_on(&mut self, tid: i32, switch: Option<Switch>) -> nix::Result<()> {
+    pub(super) fn resume_or_queue(&mut self, tid: i32, switch: Option<Switch>) -> nix::Result<()> {
         let has_others = self.threads.len() > 1;
         let switches = self.run_queue.switches;
         let (rank, state) = match switch {
@@ -182,7 +182,11 @@ impl Tracer {
     }
 
     /// Resumes or queues a thread at the exit of a syscall that may have blocked.
-    pub(super) fn go_on_after_wait(&mut self, tid: i32, timed_out: bool) -> nix::Result<()> {
+    pub(super) fn resume_or_queue_after_wait(
+        &mut self,
+        tid: i32,
+        timed_out: bool,
+    ) -> nix::Result<()> {
         let switch = match &mut self.run_queue.turn {
             Some(turn) if turn.thread == tid => {
                 turn.calls += 1;
@@ -195,7 +199,7 @@ impl Tracer {
             }
             _ => Some(Switch::Woken),
         };
-        self.go_on(tid, switch)
+        self.resume_or_queue(tid, switch)
     }
 
     /// Whether a thread yields after it has read the clock. If that has advanced the time by a step since `before`, it reads in a

@@ -224,13 +224,13 @@ impl Tracer {
             }
             Stop::VforkDone => {
                 thread.in_vfork = false;
-                self.go_on(tid, self.rules.strict_turns.then_some(Switch::Woken))
+                self.resume_or_queue(tid, self.rules.strict_turns.then_some(Switch::Woken))
             }
             Stop::Exec => self.on_exec(tid),
             Stop::Interrupt => {
                 thread.group_stopped = false;
                 let is_new = matches!(thread.state(), ThreadState::New);
-                self.go_on(tid, is_new.then_some(Switch::Woken))
+                self.resume_or_queue(tid, is_new.then_some(Switch::Woken))
             }
             Stop::Group(_) => {
                 thread.group_stopped = true;
@@ -267,7 +267,7 @@ impl Tracer {
             && let Ok(Some(instruction)) = self.emulate_instruction(tid, registers)
         {
             self.log(tid, format_args!("{instruction}"));
-            return self.go_on(
+            return self.resume_or_queue(
                 tid,
                 self.yields_after_clock_read(before)
                     .then_some(Switch::Yielded),
@@ -322,7 +322,7 @@ impl Tracer {
             }
         }
         let switch = self.run_queue.next_wakeup();
-        self.go_on(tid, Some(switch))
+        self.resume_or_queue(tid, Some(switch))
     }
 
     pub(super) fn add_thread(&mut self, tid: i32, mut thread: Thread) {

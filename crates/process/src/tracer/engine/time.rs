@@ -342,7 +342,7 @@ impl Tracer {
     fn on_deadline(&mut self, tid: i32) -> nix::Result<()> {
         let Some(timeout) = self.threads.get(&tid).and_then(Thread::timeout) else {
             if self.work.has_begun(tid) {
-                return self.go_on(tid, Some(Switch::Deferred));
+                return self.resume_or_queue(tid, Some(Switch::Deferred));
             }
             self.set_state(tid, ThreadState::Running);
             return self.on_syscall_entry(tid);

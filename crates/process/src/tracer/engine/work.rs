@@ -74,7 +74,7 @@ impl Tracer {
         });
         for tid in &held {
             // It only joins the run queue, which cannot fail.
-            let _ = self.go_on(*tid, Some(Switch::Deferred));
+            let _ = self.resume_or_queue(*tid, Some(Switch::Deferred));
         }
         !held.is_empty()
     }

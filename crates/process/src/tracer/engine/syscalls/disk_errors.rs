@@ -88,7 +88,7 @@ impl Tracer {
             return false;
         };
         // It only joins the run queue, which cannot fail.
-        let _ = self.go_on(tid, Some(Switch::Deferred));
+        let _ = self.resume_or_queue(tid, Some(Switch::Deferred));
         true
     }
 

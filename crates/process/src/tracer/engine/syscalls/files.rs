@@ -95,7 +95,7 @@ pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
         _ => None,
     };
     let is_synced = LazyCell::new(|| {
-        descriptor.is_some_and(|number| asks_for_sync(call) || is_synchronous(call.tid, number))
+        descriptor.is_some_and(|number| has_sync_flag(call) || is_synchronous(call.tid, number))
     });
     if let Some(number) = descriptor.filter(|_| change.effect == FileEffect::Data) {
         if tracer.descriptor_at(call, number) != Descriptor::File {
@@ -217,7 +217,7 @@ pub(super) fn changes_by_opening(tracer: &Tracer, call: &Call, flags: i32) -> bo
 }
 
 /// Whether a write itself asks for durability.
-fn asks_for_sync(call: &Call) -> bool {
+fn has_sync_flag(call: &Call) -> bool {
     call.name == "pwritev2"
         && call.syscall.int(5).cast_signed() & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0
 }

@@ -265,7 +265,7 @@ impl Tracer {
             }
             EntryAction::Yield(result) => {
                 call.skip(result)?;
-                self.go_on(tid, Some(Switch::Yielded))
+                self.resume_or_queue(tid, Some(Switch::Yielded))
             }
             EntryAction::Block(syscall, wait) => self.begin_wait(call, syscall, wait),
             EntryAction::Inspect(syscall, handler) => {
@@ -283,7 +283,7 @@ impl Tracer {
                 self.set_state(tid, ThreadState::Held(until));
                 Ok(())
             }
-            EntryAction::Defer => self.go_on(tid, Some(Switch::Deferred)),
+            EntryAction::Defer => self.resume_or_queue(tid, Some(Switch::Deferred)),
             EntryAction::Crash => {
                 self.expect_signal()?;
                 self.kill_program();
@@ -298,7 +298,7 @@ impl Tracer {
         match wait.waker {
             Waker::NonBlocking if self.wakeups.are_known() && self.run_queue.keeps_turn(tid) => {
                 self.count_stop()?;
-                self.go_on_after_wait(tid, false)
+                self.resume_or_queue_after_wait(tid, false)
             }
             Waker::Io(_) if self.wakeups.are_known() && wait.epoll.is_some() => {
                 wait.parked
@@ -335,7 +335,7 @@ impl Tracer {
             }) => {
                 let call = self.current_call(tid, Registers::at_exit(tid, first_argument)?)?;
                 let switch = handler(self, &call)?;
-                self.go_on(tid, switch)
+                self.resume_or_queue(tid, switch)
             }
             _ => self.resume(tid, ThreadState::Running),
         }

@@ -144,7 +144,7 @@ impl Sockets {
 
     /// Whether the socket of a call leads to the same node. Without a tap, all do.
     pub(super) fn is_local(&mut self, call: &Call, inode: u64) -> bool {
-        let ask = || {
+        let query = || {
             let socket = descriptors::duplicate(call.process, call.syscall.int(0))?;
             let (own, peer) = (getsockname(&socket).ok()?, getpeername(&socket).ok()??);
             Some(
@@ -157,7 +157,7 @@ impl Sockets {
             || *self
                 .is_local
                 .entry(inode)
-                .or_insert_with(|| ask().unwrap_or(false))
+                .or_insert_with(|| query().unwrap_or(false))
     }
 
     /// The port for the next socket. Once all were used, the kernel has to find a free one.

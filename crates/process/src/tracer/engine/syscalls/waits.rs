@@ -335,7 +335,7 @@ impl Tracer {
         if RESTARTS_BEFORE_SIGNALS && wait.end.is_none() {
             restart_unless_handled(tid, Registers::of(tid)?)?;
         }
-        self.go_on_after_wait(tid, timed_out)
+        self.resume_or_queue_after_wait(tid, timed_out)
     }
 }
 
