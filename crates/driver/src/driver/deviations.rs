@@ -129,7 +129,7 @@ impl Deviation {
 
 /// The deviations and other observations from all runs of a program so far.
 #[derive(Debug, Default)]
-pub struct Tolerated {
+pub struct ProtocolObservations {
     /// In some run, nodes did not exit at the end of their input and had to be killed. Runs share this at once, since each
     /// would wait for it in real time.
     pub(crate) ignores_eof: Arc<AtomicBool>,
@@ -145,7 +145,7 @@ pub struct Tolerated {
     wait_helped: AtomicBool,
 }
 
-impl Tolerated {
+impl ProtocolObservations {
     /// Counts a deviation, and keeps the location of the first of its kind.
     pub(super) fn record(&self, deviation: Deviation, place: impl FnOnce() -> String) {
         if self.counts[deviation as usize].fetch_add(1, Ordering::Relaxed) == 0 {
@@ -238,7 +238,7 @@ mod tests {
 
     #[test]
     fn the_first_of_a_kind_is_kept() {
-        let tolerated = Tolerated::default();
+        let tolerated = ProtocolObservations::default();
         for number in [4, 9] {
             tolerated.record(Deviation::MergedLines, || format!("n1 line {number}"));
         }

@@ -44,7 +44,7 @@ mod wire;
 mod working_files;
 
 pub use conversation::converse;
-pub use deviations::{Deviation, Tolerated};
+pub use deviations::{Deviation, ProtocolObservations};
 pub(crate) use file_operations::FileOperations;
 pub use names::{BadNames, NodeNames};
 pub use probe_deaths::ProbeDeaths;
@@ -114,7 +114,7 @@ struct SentRequest<Q> {
 /// The nodes of one run.
 pub struct External<'p, W: Workload> {
     program: &'p Program,
-    tolerated: &'p Tolerated,
+    tolerated: &'p ProtocolObservations,
     schema: &'p W::Words,
     names: Vec<Actor>,
     /// The nodes, in the order of their names.
@@ -198,7 +198,7 @@ impl<'p, W: Workload> External<'p, W> {
     pub fn new(
         program: &'p Program,
         schema: &'p W::Words,
-        tolerated: &'p Tolerated,
+        tolerated: &'p ProtocolObservations,
         plan: &'p Plan,
         folder: PathBuf,
     ) -> Self {

@@ -213,7 +213,7 @@ const fn power_loss(node: u32) -> FaultKind {
 fn observe(subject: &ProgramUnderTest, plan: &Plan) -> Result<Observed, Inconclusive> {
     let program = &subject.program;
     // A bug that needs a slow disk must not pass for a promise that the program does not make.
-    let known = super::Shown {
+    let known = super::ProgramFacts {
         is_probe: true,
         ..subject.known()
     };

@@ -5,21 +5,21 @@ mod command;
 mod contention;
 mod crash_sites;
 mod experiments;
+mod facts;
 mod log_checks;
 mod logging;
 mod quiet_reads;
 mod servers;
 mod shortfalls;
-mod shown;
 mod statistics;
 mod subject;
 mod time;
 
 pub use contention::pace_clients;
 pub use experiments::Experiment;
+pub use facts::ProgramFacts;
 pub use log_checks::LogChecks;
 pub use logging::Logging;
-pub use shown::Shown;
 pub use time::{NeedsVirtualTime, may_follow_leader, settle_real_time, settle_time};
 
 use std::{
@@ -54,7 +54,8 @@ use sibcheck_simulator::{
 };
 
 use crate::driver::{
-    BadNames, External, FailureKind, NodeFailure, NodeNames, ProbeDeaths, Program, Tolerated,
+    BadNames, External, FailureKind, NodeFailure, NodeNames, ProbeDeaths, Program,
+    ProtocolObservations,
 };
 
 /// How much later than a node this process may get the signal that ends their job.
@@ -82,7 +83,7 @@ pub struct ProgramUnderTest {
     preempts_threads: bool,
     /// Whether its runs end with the check that the nodes serve again.
     checks_recovery: AtomicBool,
-    stats: Mutex<Shown>,
+    stats: Mutex<ProgramFacts>,
     schedule: Schedule,
     /// The ports on localhost, in namespaces.
     pub localhost_ports: LocalhostPorts,
@@ -120,9 +121,9 @@ impl ProgramUnderTest {
             is_replay: false,
             preempts_threads: true,
             checks_recovery: AtomicBool::new(false),
-            stats: Mutex::new(Shown {
+            stats: Mutex::new(ProgramFacts {
                 real_time_because,
-                ..Shown::default()
+                ..ProgramFacts::default()
             }),
             schedule: Schedule::default(),
             localhost_ports: LocalhostPorts::default(),
@@ -207,7 +208,7 @@ impl ProgramUnderTest {
         plan: &Plan,
         purpose: Purpose,
         number: u64,
-        stats: &mut Shown,
+        stats: &mut ProgramFacts,
     ) -> Result<Observed, RunError> {
         if self.schedule.network == NetworkKind::Namespaces && plan.time == Time::Virtual {
             return self.run_servers(plan, purpose, number, stats);
@@ -228,7 +229,7 @@ impl ProgramUnderTest {
         plan: &Plan,
         purpose: Purpose,
         number: u64,
-        stats: &mut Shown,
+        stats: &mut ProgramFacts,
     ) -> Result<Observed, RunError> {
         let has_died = |observed: &Observed| {
             let failure = observed.node_failure().map(NodeFailure::kind);
@@ -252,11 +253,11 @@ impl ProgramUnderTest {
         plan: &Plan,
         purpose: Purpose,
         number: u64,
-        stats: &mut Shown,
+        stats: &mut ProgramFacts,
     ) -> Result<Observed, RunError> {
         let folder = self.program.folder.join(format!("run-{number}"));
         let schema = self.program.dialect.words();
-        let run = |quiet_period, stats: &mut Shown| with_words!(schema, W, schema => self.run_as::<W>(schema, plan, (purpose, quiet_period), (folder.clone(), stats)));
+        let run = |quiet_period, stats: &mut ProgramFacts| with_words!(schema, W, schema => self.run_as::<W>(schema, plan, (purpose, quiet_period), (folder.clone(), stats)));
         let observed = run(None, stats)?;
         // Nodes that converge after a silent wait do have timers, which fired before it.
         if purpose == Purpose::Search && has_converged(&observed.judged) {
@@ -282,7 +283,7 @@ impl ProgramUnderTest {
         schema: &'p W::Words,
         plan: &'p Plan,
         folder: &Path,
-        tolerated: &'p Tolerated,
+        tolerated: &'p ProtocolObservations,
     ) -> Result<External<'p, W>, RunError> {
         // The folder may be left over from a killed process, or from a run whose nodes died at startup. Nodes must not
         // find old data.
@@ -303,7 +304,7 @@ impl ProgramUnderTest {
         nodes: &mut External<'_, W>,
         plan: &Plan,
         purpose: Purpose,
-        known: &Shown,
+        known: &ProgramFacts,
     ) {
         let is_probe = known.is_probe;
         nodes.use_machine(&self.machine, plan, is_probe);
@@ -336,7 +337,7 @@ impl ProgramUnderTest {
         schema: &W::Words,
         plan: &Plan,
         (purpose, quiet_period): (Purpose, Option<Nanos>),
-        (folder, stats): (PathBuf, &mut Shown),
+        (folder, stats): (PathBuf, &mut ProgramFacts),
     ) -> Result<Observed, RunError> {
         let mut nodes = self.create_nodes::<W>(schema, plan, &folder, &stats.tolerated)?;
         nodes.quiet_period = quiet_period;
@@ -364,7 +365,7 @@ impl ProgramUnderTest {
         if let Some(behaviours) = &mut stats.behaviours {
             *behaviours = trace.behaviours(plan.nodes, &nodes);
         }
-        let counts = Shown::of_nodes(&nodes, plan, &recorded.run);
+        let counts = ProgramFacts::of_nodes(&nodes, plan, &recorded.run);
         let failure = nodes.failure_on(&self.machine);
         recorded.run.machine_was_busy = failure
             .as_ref()

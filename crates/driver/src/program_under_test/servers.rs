@@ -4,7 +4,7 @@ use sibcheck_campaign::RunError;
 use sibcheck_checkers::history::Status;
 use sibcheck_simulator::{plans::Plan, simulation::FaultKind};
 
-use super::{Observed, ProgramUnderTest, Purpose, Shown};
+use super::{Observed, ProgramFacts, ProgramUnderTest, Purpose};
 use crate::driver::FailureKind;
 
 fn has_served(observed: &Observed) -> bool {
@@ -22,7 +22,7 @@ impl ProgramUnderTest {
         plan: &Plan,
         purpose: Purpose,
         number: u64,
-        stats: &mut Shown,
+        stats: &mut ProgramFacts,
     ) -> Result<Observed, RunError> {
         let observed = self.run_once(plan, purpose, number, stats)?;
         let Some(failure) = observed.node_failure() else {

@@ -9,12 +9,12 @@ use sibcheck_simulator::{
     workloads::{Dialect, Schema as _},
 };
 
-use super::{ProgramUnderTest, Shown};
+use super::{ProgramFacts, ProgramUnderTest};
 use crate::driver::Deviation;
 
 impl ProgramUnderTest {
     /// Reads the statistics of all runs so far.
-    pub(super) fn with_stats<T>(&self, read: impl FnOnce(&Shown) -> T) -> T {
+    pub(super) fn with_stats<T>(&self, read: impl FnOnce(&ProgramFacts) -> T) -> T {
         read(&lock(&self.stats))
     }
 

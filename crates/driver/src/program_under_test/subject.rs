@@ -10,11 +10,11 @@ use sibcheck_simulator::{
     simulation::Nanos,
 };
 
-use super::{ProgramUnderTest, Shown, may_follow_leader};
+use super::{ProgramFacts, ProgramUnderTest, may_follow_leader};
 use crate::driver::{MAX_IDLE_PERIOD, NodeFailure, why_no_virtual_time};
 
 impl Subject for ProgramUnderTest {
-    type Shown = Shown;
+    type Shown = ProgramFacts;
     const IS_DETERMINISTIC: bool = false;
 
     fn name(&self) -> String {
@@ -59,11 +59,11 @@ impl Subject for ProgramUnderTest {
         self.next_run.fetch_add(1, Ordering::Relaxed)
     }
 
-    fn known(&self) -> Shown {
-        self.with_stats(Shown::carry_over)
+    fn known(&self) -> ProgramFacts {
+        self.with_stats(ProgramFacts::carry_over)
     }
 
-    fn learn(&self, run: Shown) {
+    fn learn(&self, run: ProgramFacts) {
         let mut stats = lock(&self.stats);
         stats.merge(run);
     }
@@ -73,8 +73,8 @@ impl Subject for ProgramUnderTest {
         plan: &Plan,
         purpose: Purpose,
         number: u64,
-        known: &Shown,
-    ) -> Result<(Observed, Shown), RunError> {
+        known: &ProgramFacts,
+    ) -> Result<(Observed, ProgramFacts), RunError> {
         let mut stats = known.carry_over();
         stats.is_watched = purpose == Purpose::Search
             && lock(&self.watched)
@@ -100,8 +100,8 @@ impl Subject for ProgramUnderTest {
         &self,
         plan: &Plan,
         number: u64,
-        known: &Shown,
-    ) -> Result<(Observed, Shown, Behaviours), RunError> {
+        known: &ProgramFacts,
+    ) -> Result<(Observed, ProgramFacts, Behaviours), RunError> {
         let mut stats = known.carry_over();
         stats.behaviours = Some(Behaviours::default());
         let observed = self.run_in_any_time(plan, Purpose::Search, number, &mut stats)?;
@@ -130,8 +130,8 @@ impl Subject for ProgramUnderTest {
         plan: &Plan,
         time: Time,
         number: u64,
-        known: &Shown,
-    ) -> Result<Option<(Observed, Shown)>, RunError> {
+        known: &ProgramFacts,
+    ) -> Result<Option<(Observed, ProgramFacts)>, RunError> {
         let mut stats = known.carry_over();
         let observed = self.run_once(plan, Purpose::Search, number, &mut stats)?;
         // Such a run is not repeated in real time, where its waits would take minutes.
@@ -157,7 +157,7 @@ impl Subject for ProgramUnderTest {
             if observed.is_finding() && run_control()?.is_finding() {
                 return Ok(None);
             }
-            stats = Shown {
+            stats = ProgramFacts {
                 cost: stats.cost,
                 ..known.carry_over()
             };
@@ -165,17 +165,17 @@ impl Subject for ProgramUnderTest {
         Ok(Some((observed, stats)))
     }
 
-    fn learn_uncounted(&self, run: Shown) {
+    fn learn_uncounted(&self, run: ProgramFacts) {
         let mut stats = lock(&self.stats);
         stats.merge_action_errors(&run);
         stats.crash_sites.merge_directed(run.crash_sites);
     }
 
-    fn events(run: &Shown) -> u64 {
+    fn events(run: &ProgramFacts) -> u64 {
         run.delivered + run.timers_fired
     }
 
-    fn cost(run: &Shown) -> u64 {
+    fn cost(run: &ProgramFacts) -> u64 {
         run.cost
     }
 
@@ -193,7 +193,7 @@ impl Subject for ProgramUnderTest {
         self.schedule.max_down
     }
 
-    fn was_in_real_time(stats: &Shown) -> bool {
+    fn was_in_real_time(stats: &ProgramFacts) -> bool {
         stats.real_time_because.is_some()
     }
 

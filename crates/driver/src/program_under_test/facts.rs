@@ -1,4 +1,4 @@
-//! What the runs of a program have shown.
+//! The facts that runs have revealed about a program.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use sibcheck_simulator::{
 };
 
 use super::{START_COST, crash_sites::CrashSites};
-use crate::driver::{External, Tolerated};
+use crate::driver::{External, ProtocolObservations};
 
 /// The events that are assumed for each operation and node outside virtual time, where their number depends on the machine.
 const EVENTS_PER_OPERATION: u64 = 3;
@@ -20,8 +20,8 @@ const EVENTS_PER_OPERATION: u64 = 3;
 /// The observations and statistics from runs of a program, apart from their verdicts.
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
-pub struct Shown {
-    pub(super) tolerated: Tolerated,
+pub struct ProgramFacts {
+    pub(super) tolerated: ProtocolObservations,
     /// The number of messages that were delivered to nodes.
     pub(super) delivered: u64,
     /// The number of timers that fired in virtual time.
@@ -41,7 +41,7 @@ pub struct Shown {
     pub(super) leaks: Leaks,
     /// Why plans are run in real time.
     pub(super) real_time_because: Option<String>,
-    /// The behaviours of the latest run, if they were asked for.
+    /// The behaviours of the latest run, if they were requested.
     pub(super) behaviours: Option<Behaviours>,
     pub(super) crash_sites: CrashSites,
     /// The actions that nodes have offered, each with the position of a node.
@@ -54,7 +54,7 @@ pub struct Shown {
     pub(super) is_watched: bool,
 }
 
-impl Shown {
+impl ProgramFacts {
     /// The part that the next runs may rely on.
     pub(super) fn carry_over(&self) -> Self {
         Self {
