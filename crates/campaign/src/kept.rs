@@ -42,7 +42,8 @@ pub fn invariants(checked: &dyn AnyJudged) -> Vec<String> {
 /// The identity of a failing run that needs no guess.
 pub fn identity(observed: &Observed) -> Identity {
     let checked = &*observed.judged.told;
-    let (mut causes, mut labels) = (anomalies(checked), invariants(checked));
+    let mut causes = anomalies(checked);
+let mut labels = invariants(checked);
     if let Some(breach) = &observed.breach {
         let label = breach.label().to_owned();
         let pattern = breach

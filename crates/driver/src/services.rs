@@ -221,7 +221,9 @@ impl Services {
     /// Applies a request at a random replica, after one random replica has gossiped to another.
     fn apply_at_replica(&mut self, key: String, body: &Body) -> Json {
         let mut any = || usize::try_from(self.random.below(REPLICAS)).unwrap_or(0);
-        let (from, to, target) = (any(), any(), any());
+        let from = any();
+let to = any();
+let target = any();
         for (key, (timestamp, value)) in self.replicas[from].clone().0 {
             let stored = self.replicas[to].0.entry(key);
             let stored = stored.or_insert_with(|| (timestamp, value.clone()));

@@ -392,7 +392,8 @@ impl Prober {
         });
         let kind = probe.first().and_then(|body| body.get("type")?.as_str());
         let kind = kind.unwrap_or_default().to_owned();
-        let (mut was_greeted, mut has_hung) = (false, false);
+        let mut was_greeted = false;
+let mut has_hung = false;
         let outcome = self.try_dialect(&dialect, &mut was_greeted, &mut has_hung);
         let is_silent = matches!(outcome, Ok(DialectSupport::NoResponse));
         let log = self
@@ -479,7 +480,8 @@ impl Prober {
         was_greeted: &mut bool,
         has_hung: &mut bool,
     ) -> Result<DialectSupport, ProbeError> {
-        let (timeout, interval) = (self.response_timeout(), self.retry_interval());
+        let timeout = self.response_timeout();
+let interval = self.retry_interval();
         with_words!(dialect.words(), W, schema => {
             let probe = schema.probe();
             self.with_cluster(|cluster| {

@@ -384,7 +384,8 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         key: usize,
         is_read: bool,
     ) -> Result<bool, ProbeError> {
-        let (nodes, first) = (cluster.names().len(), self.target);
+        let nodes = cluster.names().len();
+let first = self.target;
         for attempt in 0..ROUNDS * nodes {
             self.target = (first + attempt) % nodes;
             let steps = self.codec.trial(0, key as u64);

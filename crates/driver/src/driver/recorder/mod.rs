@@ -111,7 +111,8 @@ impl Recorder {
     /// The annotations, each with its position.
     fn annotations(&self, names: &[Actor]) -> Vec<(usize, Annotation)> {
         let mut logs = log_lines::read(&self.logs);
-        let (mut all, mut startup_bytes) = (Vec::new(), 0);
+        let mut all = Vec::new();
+let mut startup_bytes = 0;
         for entry in &self.entries {
             let TimedEvent { position, ns, .. } = *entry;
             let name = &names[entry.node as usize];
@@ -120,7 +121,8 @@ impl Recorder {
                 _ => None,
             };
             let mut add = |kind, text| {
-                let (node, sender) = (name.to_string(), sender.map(Actor::to_string));
+                let node = name.to_string();
+let sender = sender.map(Actor::to_string);
                 all.push((
                     position,
                     Annotation {

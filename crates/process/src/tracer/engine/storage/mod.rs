@@ -421,7 +421,8 @@ fn inodes(names: &NameTable) -> impl Iterator<Item = u64> {
 /// Lists the names in a folder and below. Names removed meanwhile may be missing.
 fn scan(folder: &Path, device: u64) -> io::Result<(NameTable, Times)> {
     crate::node_folder::refuse_link(folder)?;
-    let (mut names, mut times) = (NameTable::new(), Times::new());
+    let mut names = NameTable::new();
+let mut times = Times::new();
     let own_time = fs::metadata(folder).ok().as_ref().and_then(stamp_of);
     times.extend(own_time.map(|time| (PathBuf::new(), time)));
     let mut pending = vec![PathBuf::new()];

@@ -104,7 +104,8 @@ impl Tracer {
                 .filter(|kind| *kind != FallibleOperation::Sync)?;
             self.disk.has_just_filled = false;
             self.advance_to(self.now + FAILED_CALL_TIME);
-            let (call, disk) = (sites::describe(call), &mut self.disk);
+            let call = sites::describe(call);
+let disk = &mut self.disk;
             if disk.refused.len() < MAX_REFUSED && !disk.refused.contains(&call) {
                 disk.report
                     .failures
@@ -118,7 +119,8 @@ impl Tracer {
             planned.nth -= 1;
             return None;
         }
-        let (error, until) = (planned.error, self.now.saturating_add(planned.duration));
+        let error = planned.error;
+let until = self.now.saturating_add(planned.duration);
         let (fault, effect) = match (error, self.operation_of(call)?) {
             (DiskError::Io, FallibleOperation::Write | FallibleOperation::Sync) => {
                 (FileFault::Error(Errno::EIO), "failed with EIO".to_owned())

@@ -146,7 +146,8 @@ impl Sockets {
     pub(super) fn is_local(&mut self, call: &Call, inode: u64) -> bool {
         let query = || {
             let socket = descriptors::duplicate(call.process, call.syscall.int(0))?;
-            let (own, peer) = (getsockname(&socket).ok()?, getpeername(&socket).ok()??);
+            let own = getsockname(&socket).ok()?;
+let peer = getpeername(&socket).ok()??;
             Some(
                 own.address_family() == AddressFamily::UNIX
                     || SocketAddr::try_from(own).ok()?.ip()

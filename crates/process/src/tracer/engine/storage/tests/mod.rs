@@ -344,7 +344,8 @@ fn apply_random_action(disk: &mut Disk, model: &mut FolderModel, random: &mut Ra
     let mut below = |bound| random.below(bound);
     let name = format!("f{}", below(4));
     let other = format!("f{}", below(4));
-    let (action, text) = (below(9), below(1_000).to_string());
+    let action = below(9);
+let text = below(1_000).to_string();
     let Some(&file) = model.names.get(&name) else {
         disk.append(&name, &text);
         model.names.insert(name, model.texts.len());
