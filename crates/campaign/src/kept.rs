@@ -43,7 +43,7 @@ pub fn invariants(checked: &dyn AnyJudged) -> Vec<String> {
 pub fn identity(observed: &Observed) -> Identity {
     let checked = &*observed.judged.told;
     let mut causes = anomalies(checked);
-let mut labels = invariants(checked);
+    let mut labels = invariants(checked);
     if let Some(breach) = &observed.breach {
         let label = breach.label().to_owned();
         let pattern = breach

@@ -222,8 +222,8 @@ impl Services {
     fn apply_at_replica(&mut self, key: String, body: &Body) -> Json {
         let mut any = || usize::try_from(self.random.below(REPLICAS)).unwrap_or(0);
         let from = any();
-let to = any();
-let target = any();
+        let to = any();
+        let target = any();
         for (key, (timestamp, value)) in self.replicas[from].clone().0 {
             let stored = self.replicas[to].0.entry(key);
             let stored = stored.or_insert_with(|| (timestamp, value.clone()));

@@ -295,11 +295,10 @@ impl IdleDetector {
         let processes = self.tracked.iter().map(|tracked| tracked.thread.process);
         let children: BTreeSet<u32> = processes.filter(|process| *process != root).collect();
         let cpu_time = || {
-            let all = children
-                .iter()
-                .copied()
-                .chain([root])
-                .filter(|_| can_wake_each_other);
+            if !can_wake_each_other {
+                return Some(Duration::ZERO);
+            }
+            let all = children.iter().copied().chain([root]);
             all.map(tracer::cpu_time).sum::<Option<Duration>>()
         };
         let before = cpu_time()?;

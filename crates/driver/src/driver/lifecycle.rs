@@ -414,11 +414,15 @@ impl<W: Workload> External<'_, W> {
     /// false where this is not supported.
     pub(super) fn set_crash_point(&mut self, node: u32, at: Option<(u32, Death)>) -> bool {
         let member = &mut self.members[node as usize];
-let nth = at.map(|(nth, _)| nth);
+        let nth = at.map(|(nth, _)| nth);
         if let Some((_, death)) = at {
             member.death = death;
         }
-        member.crash_point = nth.filter(|_| self.fault_rules.in_virtual_time);
+        member.crash_point = if self.fault_rules.in_virtual_time {
+            nth
+        } else {
+            None
+        };
         member
             .process
             .as_mut()

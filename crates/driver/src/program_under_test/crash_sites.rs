@@ -216,7 +216,7 @@ impl CrashSites {
         });
         let site = open.min_by_key(|site| (site.error_tries, Reverse(site.count)))?;
         let SourceRun { run, begun, .. } = &*site.source;
-let point = site.points[site.error_tries % POINTS_PER_SITE];
+        let point = site.points[site.error_tries % POINTS_PER_SITE];
         let plan = run.with_error_at(begun, point, site.error_tries, of_errors);
         site.error_tries += 1;
         let cost = site.source.cost_of(&plan) + START_COST;

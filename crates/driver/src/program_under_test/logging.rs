@@ -27,7 +27,10 @@ impl Logging {
                 (self.print)(&outside::json_text(line));
             }
         }
-        for (node, log) in logs.iter().filter(|_| self.stderr) {
+        if !self.stderr {
+            return;
+        }
+        for (node, log) in logs {
             for line in String::from_utf8_lossy(log).lines() {
                 (self.print)(&format!("{node}: {}", outside::Outside(line)));
             }

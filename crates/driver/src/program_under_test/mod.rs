@@ -264,9 +264,10 @@ impl ProgramUnderTest {
             stats.tolerated.expect_timers();
         }
         // Real servers have not promised to converge within Maelstrom's time.
-        let has_servers = self.schedule.network == NetworkKind::Namespaces;
-        let Some(period) = quiet_reads::period_for_rerun(plan, &observed).filter(|_| !has_servers)
-        else {
+        if self.schedule.network == NetworkKind::Namespaces {
+            return Ok(observed);
+        }
+        let Some(period) = quiet_reads::period_for_rerun(plan, &observed) else {
             return Ok(observed);
         };
         let rerun = run(Some(period), &mut stats.carry_over())?;
@@ -313,7 +314,11 @@ impl ProgramUnderTest {
         } else {
             &self.log_checks.patterns
         });
-        nodes.fault_rules.max_down = self.schedule.max_down.filter(|_| !is_probe);
+        nodes.fault_rules.max_down = if is_probe {
+            None
+        } else {
+            self.schedule.max_down
+        };
         nodes.fault_rules.checks_recovery = self.checks_recovery.load(Ordering::Relaxed);
         nodes.preempts_threads = self.preempts_threads && plan.allows_preemption();
         nodes.usage.free_bytes = if self.is_replay {
@@ -370,8 +375,14 @@ impl ProgramUnderTest {
         recorded.run.machine_was_busy = failure
             .as_ref()
             .is_some_and(|failure| failure.kind() == FailureKind::BusyMachine);
-        let failure = failure.filter(|_| !recorded.run.machine_was_busy);
-        if let Some(failure) = failure.as_ref().filter(|_| stats.is_probe) {
+        let failure = if recorded.run.machine_was_busy {
+            None
+        } else {
+            failure
+        };
+        if stats.is_probe
+            && let Some(failure) = &failure
+        {
             self.probe_deaths
                 .record(failure, nodes.status.last_request());
         }
@@ -380,10 +391,8 @@ impl ProgramUnderTest {
             .as_ref()
             .is_some_and(|breach| self.is_interruption(breach, purpose));
         // The trace needs the names of the history.
-        let names = (
-            recorded.history.clients.clone(),
-            recorded.history.nodes.clone(),
-        );
+        let client_names = recorded.history.clients.clone();
+        let node_names = recorded.history.nodes.clone();
         let checked = check_run::<W>(plan, recorded)?;
         if purpose == Purpose::Search {
             stats
@@ -398,10 +407,17 @@ impl ProgramUnderTest {
         };
         let found =
             checked.told.outcome() == Outcome::Violated || of_machine.is_some() || breach.is_some();
-        let logging = self.logging.filter(|_| purpose == Purpose::Search);
+        let logging = if purpose == Purpose::Search {
+            self.logging
+        } else {
+            None
+        };
         let kept = found || purpose == Purpose::Repeat || logging.is_some() || stats.is_watched;
         let (mut trace, logs) = if kept {
-            (trace.text((&names.0, &names.1), &nodes), nodes.logs())
+            (
+                trace.text((&client_names, &node_names), &nodes),
+                nodes.logs(),
+            )
         } else {
             (String::new(), Vec::new())
         };
@@ -425,7 +441,9 @@ impl ProgramUnderTest {
         if is_interrupted {
             return Err(RunError::Interrupted);
         }
-        if let Some(failure) = of_machine.filter(|_| checked.told.outcome() != Outcome::Violated) {
+        if let Some(failure) = of_machine
+            && checked.told.outcome() != Outcome::Violated
+        {
             return Err(RunError::Machine(failure.to_string()));
         }
         if purpose == Purpose::Search && quiet_period.is_none() || self.log_checks.is_of_replay {

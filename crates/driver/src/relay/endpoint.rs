@@ -102,9 +102,10 @@ impl Endpoint {
 
     /// Ends this socket without telling its peer, if it exists. Returns the segment that removes it from its kernel.
     pub(super) fn forget(&mut self) -> Option<Segment> {
-        let ack = self
-            .expected()
-            .filter(|_| self.state == EndpointState::Live)?;
+        if self.state != EndpointState::Live {
+            return None;
+        }
+        let ack = self.expected()?;
         self.state = EndpointState::Forgotten;
         Some(Segment {
             sequence: wrapped(self.offered),
@@ -143,7 +144,10 @@ impl Endpoint {
             self.initial_sequence.get_or_insert(segment.sequence);
             self.outgoing.enter(StreamPhase::Connecting);
         }
-        let (Some(ack), Some(expected)) = (segment.ack, self.expected()) else {
+        let Some(ack) = segment.ack else {
+            return;
+        };
+        let Some(expected) = self.expected() else {
             return;
         };
         self.outgoing.enter(StreamPhase::Open);
@@ -158,10 +162,8 @@ impl Endpoint {
         // The kernel retransmits and probes by the machine's clock.
         let repeated = expected.wrapping_sub(segment.sequence) as usize;
         self.owes_ack |= repeated > 0 || segment.fin || !segment.data.is_empty();
-        if let Some(data) = segment
-            .data
-            .get(repeated..)
-            .filter(|_| self.outgoing.written.phase == StreamPhase::Open)
+        if let Some(data) = segment.data.get(repeated..)
+            && self.outgoing.written.phase == StreamPhase::Open
         {
             self.outgoing.write(data);
             if segment.fin {

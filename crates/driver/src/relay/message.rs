@@ -63,7 +63,7 @@ impl RelayMessage {
     /// The message that announces all that an end has written, with the data that is new.
     pub(super) fn of_stream(id: EndId, end: &Endpoint, received: StreamPosition) -> Self {
         let stream = &end.outgoing;
-let flow = end.flow;
+        let flow = end.flow;
         let data = stream.read(stream.sent.bytes.max(stream.arrived.bytes)..stream.written.bytes);
         // False if no server has accepted the connection.
         let has_socket = end.initial_sequence.is_some();

@@ -115,7 +115,10 @@ impl Relay {
     /// Takes a packet that a node has sent to a peer.
     pub(crate) fn on_packet(&mut self, node: u32, peer: u32, packet: &[u8]) {
         // Broadcasts and multicasts have no single receiver.
-        match packet::decode(node, peer, packet).filter(|_| (peer as usize) < self.hosts.len()) {
+        if peer as usize >= self.hosts.len() {
+            return;
+        }
+        match packet::decode(node, peer, packet) {
             Some((flow, PacketContent::Tcp(mut segment))) => {
                 // The real kernel closes the sockets of a node that has lost power.
                 let is_off = self.hosts[node as usize].state == HostState::Off;
@@ -153,7 +156,9 @@ impl Relay {
             if other.can_resume() {
                 self.hosts[flow.peer as usize].changed.insert(id.other());
             }
-        } else if let Some(sequence) = segment.ack.filter(|_| !segment.reset) {
+        } else if let Some(sequence) = segment.ack
+            && !segment.reset
+        {
             host.packets
                 .extend(flow.encode(&PacketContent::Tcp(Segment {
                     sequence,

@@ -107,7 +107,7 @@ impl Prober {
     /// `None` if the probe is inconclusive.
     fn react(&mut self, bodies: &[Map<String, Json>]) -> Option<(usize, Reaction)> {
         let timeout = self.response_timeout();
-let mut last = 0;
+        let mut last = 0;
         self.end();
         let result = self.with_cluster(|cluster| {
             let mut response = None;

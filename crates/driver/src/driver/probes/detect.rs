@@ -393,14 +393,14 @@ impl Prober {
         let kind = probe.first().and_then(|body| body.get("type")?.as_str());
         let kind = kind.unwrap_or_default().to_owned();
         let mut was_greeted = false;
-let mut has_hung = false;
+        let mut has_hung = false;
         let outcome = self.try_dialect(&dialect, &mut was_greeted, &mut has_hung);
         let is_silent = matches!(outcome, Ok(DialectSupport::NoResponse));
-        let log = self
-            .cluster
-            .as_mut()
-            .filter(|_| is_silent)
-            .map(ProbeCluster::take_log);
+        let log = if is_silent {
+            self.cluster.as_mut().map(ProbeCluster::take_log)
+        } else {
+            None
+        };
         let is_confirmed = matches!(
             outcome,
             Ok(DialectSupport::Supported | DialectSupport::Unavailable)
@@ -481,7 +481,7 @@ let mut has_hung = false;
         has_hung: &mut bool,
     ) -> Result<DialectSupport, ProbeError> {
         let timeout = self.response_timeout();
-let interval = self.retry_interval();
+        let interval = self.retry_interval();
         with_words!(dialect.words(), W, schema => {
             let probe = schema.probe();
             self.with_cluster(|cluster| {

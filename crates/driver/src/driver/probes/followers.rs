@@ -120,7 +120,10 @@ fn fail_over<W: Workload>(
     heartbeat: Duration,
 ) -> Result<Option<Duration>, ProbeError> {
     let nodes = cluster.names().len();
-    let Some(leader) = cluster.leader().filter(|_| nodes > 1) else {
+    if nodes <= 1 {
+        return Ok(None);
+    }
+    let Some(leader) = cluster.leader() else {
         return Ok(None);
     };
     cluster.isolate(Some(leader));

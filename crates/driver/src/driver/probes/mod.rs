@@ -186,7 +186,11 @@ impl Prober {
         mut probe: impl FnMut(&mut ProbeCluster) -> Result<T, ProbeError>,
     ) -> Result<T, ProbeError> {
         loop {
-            let cpu = self.cpu.filter(|_| self.cluster.is_some());
+            let cpu = if self.cluster.is_some() {
+                self.cpu
+            } else {
+                None
+            };
             let pin = self.simulated.then(|| CpuPin::new(cpu)).flatten();
             self.cpu = pin.as_ref().map(CpuPin::cpu);
             let cluster = match self.cluster.take() {

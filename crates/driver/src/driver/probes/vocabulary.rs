@@ -385,7 +385,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         is_read: bool,
     ) -> Result<bool, ProbeError> {
         let nodes = cluster.names().len();
-let first = self.target;
+        let first = self.target;
         for attempt in 0..ROUNDS * nodes {
             self.target = (first + attempt) % nodes;
             let steps = self.codec.trial(0, key as u64);

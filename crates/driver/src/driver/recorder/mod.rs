@@ -112,7 +112,7 @@ impl Recorder {
     fn annotations(&self, names: &[Actor]) -> Vec<(usize, Annotation)> {
         let mut logs = log_lines::read(&self.logs);
         let mut all = Vec::new();
-let mut startup_bytes = 0;
+        let mut startup_bytes = 0;
         for entry in &self.entries {
             let TimedEvent { position, ns, .. } = *entry;
             let name = &names[entry.node as usize];
@@ -122,7 +122,7 @@ let mut startup_bytes = 0;
             };
             let mut add = |kind, text| {
                 let node = name.to_string();
-let sender = sender.map(Actor::to_string);
+                let sender = sender.map(Actor::to_string);
                 all.push((
                     position,
                     Annotation {

@@ -422,7 +422,7 @@ fn inodes(names: &NameTable) -> impl Iterator<Item = u64> {
 fn scan(folder: &Path, device: u64) -> io::Result<(NameTable, Times)> {
     crate::node_folder::refuse_link(folder)?;
     let mut names = NameTable::new();
-let mut times = Times::new();
+    let mut times = Times::new();
     let own_time = fs::metadata(folder).ok().as_ref().and_then(stamp_of);
     times.extend(own_time.map(|time| (PathBuf::new(), time)));
     let mut pending = vec![PathBuf::new()];

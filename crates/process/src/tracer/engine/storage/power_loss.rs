@@ -67,7 +67,7 @@ impl Storage {
                 &folder,
                 *inode,
                 path,
-                self.tear_seed.filter(|_| keeps_names),
+                if keeps_names { self.tear_seed } else { None },
             )? {
                 reverted.insert(path.clone(), change);
             }

@@ -105,7 +105,7 @@ impl Tracer {
             self.disk.has_just_filled = false;
             self.advance_to(self.now + FAILED_CALL_TIME);
             let call = sites::describe(call);
-let disk = &mut self.disk;
+            let disk = &mut self.disk;
             if disk.refused.len() < MAX_REFUSED && !disk.refused.contains(&call) {
                 disk.report
                     .failures
@@ -120,7 +120,7 @@ let disk = &mut self.disk;
             return None;
         }
         let error = planned.error;
-let until = self.now.saturating_add(planned.duration);
+        let until = self.now.saturating_add(planned.duration);
         let (fault, effect) = match (error, self.operation_of(call)?) {
             (DiskError::Io, FallibleOperation::Write | FallibleOperation::Sync) => {
                 (FileFault::Error(Errno::EIO), "failed with EIO".to_owned())

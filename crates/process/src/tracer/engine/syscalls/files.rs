@@ -97,7 +97,9 @@ pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
     let is_synced = LazyCell::new(|| {
         descriptor.is_some_and(|number| has_sync_flag(call) || is_synchronous(call.tid, number))
     });
-    if let Some(number) = descriptor.filter(|_| change.effect == FileEffect::Data) {
+    if let Some(number) = descriptor
+        && change.effect == FileEffect::Data
+    {
         if tracer.descriptor_at(call, number) != Descriptor::File {
             return Ok(EntryAction::Pass);
         }
@@ -235,10 +237,13 @@ fn prepare(tracer: &Tracer, call: &Call, change: &Change) -> bool {
 
 /// Stamps the file and the folders that a call has changed, and notes a truncation.
 fn record(tracer: &mut Tracer, call: &Call, change: &Change) -> nix::Result<()> {
-    let opened = u32::try_from(call.registers.result())
-        .ok()
-        .filter(|_| change.effect == FileEffect::Open)
-        .map(Operand::Descriptor);
+    let opened = if change.effect == FileEffect::Open {
+        u32::try_from(call.registers.result())
+            .ok()
+            .map(Operand::Descriptor)
+    } else {
+        None
+    };
     if opened.is_some() {
         sync_errors::on_open(tracer, call)?;
     }

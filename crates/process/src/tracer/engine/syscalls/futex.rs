@@ -30,11 +30,12 @@ pub(super) fn futex(tracer: &mut Tracer, call: &Call) -> Decision {
     if !tracer.rules.strict_turns {
         return waits::wake(tracer, call);
     }
-    let Some(futex) =
-        served(tracer, call, 0).filter(|_| !has_flag(call, libc::FUTEX_CLOCK_REALTIME))
-    else {
-        tracer.wakeups.on_output(Channel::Futexes);
-        return Ok(EntryAction::Pass);
+    let futex = match served(tracer, call, 0) {
+        Some(futex) if !has_flag(call, libc::FUTEX_CLOCK_REALTIME) => futex,
+        _ => {
+            tracer.wakeups.on_output(Channel::Futexes);
+            return Ok(EntryAction::Pass);
+        }
     };
     let count = call.syscall.int(2);
     let last = call.syscall.int(5);

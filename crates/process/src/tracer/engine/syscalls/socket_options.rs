@@ -147,7 +147,7 @@ impl Sockets {
         let query = || {
             let socket = descriptors::duplicate(call.process, call.syscall.int(0))?;
             let own = getsockname(&socket).ok()?;
-let peer = getpeername(&socket).ok()??;
+            let peer = getpeername(&socket).ok()??;
             Some(
                 own.address_family() == AddressFamily::UNIX
                     || SocketAddr::try_from(own).ok()?.ip()
@@ -209,7 +209,10 @@ pub(super) fn socket(tracer: &mut Tracer, call: &Call) -> Decision {
             Ok(None)
         }));
     }
-    let Some(port) = port.filter(|_| tracer.rules.fixed_ports) else {
+    if !tracer.rules.fixed_ports {
+        return Ok(EntryAction::Pass);
+    }
+    let Some(port) = port else {
         return Ok(EntryAction::Pass);
     };
     Ok(EntryAction::inspect(call, move |tracer, call| {

@@ -135,10 +135,10 @@ pub(super) fn timer_delete(tracer: &mut Tracer, call: &Call) -> Decision {
 
 fn settime(tracer: &mut Tracer, call: &Call, id: TimerId) -> Decision {
     let [_, flags, new, old, ..] = call.syscall.arguments;
-    let (Some(clock), Some(setting)) = (
-        tracer.timers.clock_id(id),
-        read(call, TimeValue::timespec(new)),
-    ) else {
+    let Some(clock) = tracer.timers.clock_id(id) else {
+        return Ok(EntryAction::Pass);
+    };
+    let Some(setting) = read(call, TimeValue::timespec(new)) else {
         return Ok(EntryAction::Pass);
     };
     let previous = replace(

@@ -345,7 +345,7 @@ fn apply_random_action(disk: &mut Disk, model: &mut FolderModel, random: &mut Ra
     let name = format!("f{}", below(4));
     let other = format!("f{}", below(4));
     let action = below(9);
-let text = below(1_000).to_string();
+    let text = below(1_000).to_string();
     let Some(&file) = model.names.get(&name) else {
         disk.append(&name, &text);
         model.names.insert(name, model.texts.len());
