@@ -53,13 +53,13 @@ pub fn check_run<W: Workload>(
 ) -> Result<CheckedRun, RunError> {
     if let (Some(options), Some(calls)) = (plan.transactions(), W::as_calls(&history)) {
         let history = transactions::from_calls(calls, options.level(), options.is_store_task())
-            .map_err(senseless)?;
+            .map_err(malformed_history_error)?;
         return check_history(plan, history, run);
     }
     check_history(plan, history, run)
 }
 
-fn senseless(error: impl fmt::Display) -> RunError {
+fn malformed_history_error(error: impl fmt::Display) -> RunError {
     RunError::Machine(format!(
         "the recorded history is malformed, which is a bug in sibcheck: {error}"
     ))
@@ -70,7 +70,7 @@ fn check_history<A: Object>(
     history: History<A>,
     run: Run,
 ) -> Result<CheckedRun, RunError> {
-    let verdict = A::judge(&history, plan.promise()).map_err(senseless)?;
+    let verdict = A::judge(&history, plan.promise()).map_err(malformed_history_error)?;
     let verdict = unknown_if_incomplete(verdict, &run);
     let history = Arc::new(history);
     let checked = Arc::new(Judged { history, verdict });
@@ -175,7 +175,11 @@ impl CheckedRun {
     /// Derives shrink hints from this run: when each step ran, the steps in the evidence of a violation of this
     /// invariant, and those steps together with all that their contexts derive from. For `None`, any violation counts.
     /// Returns `None` when there is no such violation.
-    pub fn sighting(&self, plan: &Plan, invariant: Option<Invariant>) -> Option<ShrinkHints> {
+    pub fn violation_hints(
+        &self,
+        plan: &Plan,
+        invariant: Option<Invariant>,
+    ) -> Option<ShrinkHints> {
         let violations = self.told.violations();
         let violation = violations
             .iter()

@@ -112,7 +112,7 @@ impl<'a> Finding<'a> {
             return None;
         }
         Some(match self {
-            Self::Violation(invariant) => observed.judged.sighting(plan, invariant)?,
+            Self::Violation(invariant) => observed.judged.violation_hints(plan, invariant)?,
             Self::Log(_) => observed.judged.shrink_hints(plan, last_steps(observed)),
             Self::Failure(_) | Self::NoRecovery => ShrinkHints {
                 suspects: last_steps(observed),

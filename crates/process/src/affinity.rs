@@ -49,7 +49,7 @@ impl CpuPin {
         // The scheduler knows the load of other programs, so its choice breaks ties.
         let current = sched_getcpu();
         cpus.sort_by_key(|cpu| *cpu != current);
-        let (cpu, seat) = take_seat("sibcheck", &cpus).unzip();
+        let (cpu, seat) = reserve_free_cpu("sibcheck", &cpus).unzip();
         let cpu = cpu.or(cpus.first().copied())?;
         let mut only = CpuSet::new();
         only.set(cpu);
@@ -83,7 +83,7 @@ impl Drop for CpuPin {
 
 /// Takes the lowest free seat of these CPUs, and returns its CPU. `prefix` begins the names of the seats.
 #[cfg(target_os = "linux")]
-fn take_seat(prefix: &str, cpus: &[usize]) -> Option<(usize, UnixDatagram)> {
+fn reserve_free_cpu(prefix: &str, cpus: &[usize]) -> Option<(usize, UnixDatagram)> {
     for seat in 0..SEATS {
         for cpu in cpus {
             let name = SocketAddr::from_abstract_name(format!("{prefix}/cpu-{cpu}/{seat}")).ok()?;
@@ -104,7 +104,7 @@ mod tests {
     #[test]
     fn seats_are_spread_over_the_cpus() {
         let prefix = format!("sibcheck-test-{}", std::process::id());
-        let seats = [(); 5].map(|()| take_seat(&prefix, &[1, 0]).unwrap());
+        let seats = [(); 5].map(|()| reserve_free_cpu(&prefix, &[1, 0]).unwrap());
         assert_eq!(seats.map(|(cpu, _)| cpu), [1, 0, 1, 0, 1]);
     }
 

@@ -28,7 +28,7 @@ impl Contention {
     }
 
     /// Whether the program lost more than half of the time that it was waited for.
-    pub(super) fn lost_most(&self) -> bool {
+    pub(super) fn was_mostly_starved(&self) -> bool {
         self.lost > self.waited / 2
     }
 }
@@ -61,8 +61,8 @@ mod tests {
         assert_eq!(contention.lost(), Duration::ZERO);
         contention.add(Duration::from_secs(10), 10, 2);
         assert_eq!(contention.lost(), Duration::from_secs(8));
-        assert!(contention.lost_most());
+        assert!(contention.was_mostly_starved());
         contention.add(Duration::from_secs(3), 0, 2);
-        assert!(!contention.lost_most());
+        assert!(!contention.was_mostly_starved());
     }
 }

@@ -178,7 +178,7 @@ impl<W: Workload> External<'_, W> {
     }
 
     /// Ends a node that has exited or will not start, if a fault of its disk excuses that. Returns whether it does.
-    pub(super) fn excuse(&mut self, node: u32) -> bool {
+    pub(super) fn excuse_by_disk_fault(&mut self, node: u32) -> bool {
         self.take_disk_error(node);
         let disk = &self.members[node as usize].disk;
         let (event, phrase) = if disk.has_failed {

@@ -187,7 +187,7 @@ impl<W: Workload> External<'_, W> {
             Err(ExternalError::Died { .. }) if self.members[node as usize].is_stopping => {
                 self.kill(node, Death::Kill);
             }
-            Err(error) if failures::is_exit(&error) && self.excuse(node) => {}
+            Err(error) if failures::is_exit(&error) && self.excuse_by_disk_fault(node) => {}
             Err(error) => self.fail_process(&error),
         }
         self.continue_restart(node, out);
@@ -310,7 +310,7 @@ impl<W: Workload> External<'_, W> {
     }
 
     pub(super) fn fail_init_timeout(&mut self, node: u32) {
-        if self.excuse(node) {
+        if self.excuse_by_disk_fault(node) {
             return;
         }
         self.fail_unresponsive(

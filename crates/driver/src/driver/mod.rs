@@ -267,7 +267,7 @@ impl<'p, W: Workload> External<'p, W> {
     }
 
     /// Grants fewer gossip rounds to nodes that do not converge, and no time to exit, for callers that try many plans.
-    pub fn hurry(&mut self) {
+    pub fn shorten_waits(&mut self) {
         self.usage.needs_only_verdict = true;
     }
 
@@ -317,7 +317,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
             && self.failure.is_none()
             && let Err(error) = self.launch(&nodes, first == 0)
             && !self.reap_crashed(node)
-            && !(failures::is_exit(&error) && self.excuse(node))
+            && !(failures::is_exit(&error) && self.excuse_by_disk_fault(node))
         {
             self.fail_process(&error);
         }

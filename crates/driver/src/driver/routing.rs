@@ -272,7 +272,7 @@ impl<W: Workload> External<'_, W> {
     fn handle_init_response(&mut self, node: u32, body: &Body, frame: &Frame) {
         self.check_types(node, body, frame);
         if body.get("type") == Some(&"error".into()) {
-            if self.excuse(node) {
+            if self.excuse_by_disk_fault(node) {
                 return;
             }
             return self.fail_at(

@@ -16,14 +16,17 @@ pub struct Logging {
 impl Logging {
     /// Prints the chosen parts of a run.
     pub(super) fn log(self, trace: &str, logs: &[(String, Vec<u8>)]) {
-        let events: Vec<String> = self
+        let event_fields: Vec<String> = self
             .events
             .iter()
-            .map(|event| format!(r#","event":"{event}""#))
+            .map(|event| format!(r#""event":"{event}""#))
             .collect();
         for line in trace.lines() {
-            let after_time = line.trim_start_matches(|letter| letter != ',');
-            if events.iter().any(|event| after_time.starts_with(event)) {
+            // Each line begins with its time, which is a number, and has its kind of event next.
+            let Some((_time, fields)) = line.split_once(',') else {
+                continue;
+            };
+            if event_fields.iter().any(|field| fields.starts_with(field)) {
                 (self.print)(&outside::json_text(line));
             }
         }

@@ -332,7 +332,7 @@ impl ProgramUnderTest {
         };
         match purpose {
             Purpose::Search if !self.is_replay => nodes.time_limit = self.schedule.time_limit(plan),
-            Purpose::Shrink => nodes.hurry(),
+            Purpose::Shrink => nodes.shorten_waits(),
             Purpose::Search | Purpose::Repeat => {}
         }
     }

@@ -274,7 +274,7 @@ impl Process {
     pub fn was_held_up(&self) -> bool {
         let detector = self.detector.as_ref();
         detector.is_some_and(|detector| detector.total_run_delay() > self.started.elapsed() / 2)
-            || self.contention.lost_most()
+            || self.contention.was_mostly_starved()
     }
 
     /// After [`Idle::Never`]: whether the program was starved of CPU time for so long that the timeout proves nothing.

@@ -130,7 +130,7 @@ pub(super) fn read(folder: &Path, named: &[PathBuf]) -> Vec<WorkingEntry> {
 }
 
 /// The entries that fit a limit together, in their order. Named ones only have to fit [`LARGE`].
-pub(super) fn fitting(
+pub(super) fn entries_within_limit(
     entries: &[WorkingEntry],
     limit: Size,
 ) -> impl Iterator<Item = &WorkingEntry> {

@@ -94,9 +94,11 @@ impl WorkingFiles {
         match stage {
             FolderStage::Empty => Vec::new(),
             FolderStage::Small | FolderStage::Linked => {
-                entries::fitting(self.all_entries(), SMALL).collect()
+                entries::entries_within_limit(self.all_entries(), SMALL).collect()
             }
-            FolderStage::Large => entries::fitting(self.all_entries(), LARGE).collect(),
+            FolderStage::Large => {
+                entries::entries_within_limit(self.all_entries(), LARGE).collect()
+            }
         }
     }
 
