@@ -2,9 +2,9 @@
 const older = [
   "examples/nodes/javascript/{dvv_store,dvv_store_dup_dots,dvv_store_wall_clock,g_set,gossip_store,kafka,lin_kv}.js",
   "crates/reports/src/page/script.js",
-  "tests/nodes/runtimes.js",
-  "tests/pages/{geometry,use}.js",
-  "tests/programs/virtual_time/waits.js",
+  "tests/fixtures/nodes/runtimes.js",
+  "tests/fixtures/pages/{geometry,use}.js",
+  "tests/fixtures/virtual_time/waits.js",
 ];
 
 module.exports = [

@@ -20,7 +20,7 @@ fn can_run_servers() -> bool {
 
 fn journal(class: &str) -> String {
     format!(
-        "--bin 'python3 -SB {ROOT}/tests/nodes/journals.py {class}' --dialect lin-kv --nodes 1 --leave-out all,cas"
+        "--bin 'python3 -SB {ROOT}/tests/fixtures/nodes/journals.py {class}' --dialect lin-kv --nodes 1 --leave-out all,cas"
     )
 }
 
@@ -205,7 +205,7 @@ fn no_recovery_is_conditional_until_it_is_declared_or_declined() {
     let plan = replay.rsplit(' ').next().unwrap();
     for (promise, code) in [(true, 4), (false, 0)] {
         let profile = format!(
-            "version = 1\ncommand = \"python3 -SB {ROOT}/tests/nodes/journals.py ReadOnlyAfterRestart\"\nrecovers = {promise}\n"
+            "version = 1\ncommand = \"python3 -SB {ROOT}/tests/fixtures/nodes/journals.py ReadOnlyAfterRestart\"\nrecovers = {promise}\n"
         );
         fs::write(folder.join("sibcheck.toml"), profile).unwrap();
         run_line(&folder, &format!("replay {plan}")).expect(code, &[]);

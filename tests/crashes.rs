@@ -19,7 +19,11 @@ impl Folder {
         crate::namespaces::cluster().filter(|_| have("python3"))?;
         let folder = empty_folder(&format!("crashes-{name}"));
         for file in ["crashes.py", "over_tcp.py"] {
-            fs::copy(format!("{ROOT}/tests/nodes/{file}"), folder.join(file)).unwrap();
+            fs::copy(
+                format!("{ROOT}/tests/fixtures/nodes/{file}"),
+                folder.join(file),
+            )
+            .unwrap();
         }
         Some(Self(folder))
     }
@@ -127,7 +131,7 @@ fn crashes_in_lockstep_get_a_warning() {
     let Some(folder) = Folder::new("time") else {
         return;
     };
-    let node = format!("--bin 'python3 {ROOT}/tests/nodes/durable_store.py'");
+    let node = format!("--bin 'python3 {ROOT}/tests/fixtures/nodes/durable_store.py'");
     let check = |options| {
         folder.run(&format!(
             "sibcheck check {node} --seed 1 --runs 3 --ops 30 {options}"

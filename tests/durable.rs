@@ -167,8 +167,8 @@ fn what_was_acknowledged_is_there_after_a_kill() {
 #[test]
 fn folders_that_hold_a_value_beyond_the_depth_limit_open() {
     for (store, read) in [("raft", "read"), ("dynamo", "get")] {
-        let saved =
-            Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stored/data-folders/deep-value");
+        let saved = Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("tests/fixtures/stored/data-folders/deep-value");
         let folder = support::empty_folder(&format!("durable-deep-{store}"));
         for (path, bytes) in files(&saved.join(store)) {
             fs::write(folder.join(path.file_name().unwrap()), bytes).unwrap();
@@ -189,7 +189,8 @@ fn folders_that_hold_a_value_beyond_the_depth_limit_open() {
 /// Release b63fba9 wrote this folder, with snapshots and later entries, and gave these responses.
 #[test]
 fn a_folder_with_regions_opens_with_all_its_versions() {
-    let saved = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stored/data-folders/regions");
+    let saved =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/stored/data-folders/regions");
     let folder = support::empty_folder("durable-regions");
     for (path, bytes) in files(&saved) {
         fs::write(folder.join(path.file_name().unwrap()), bytes).unwrap();
@@ -197,7 +198,7 @@ fn a_folder_with_regions_opens_with_all_its_versions() {
     // The second time, the log also has entries of this release.
     for _ in 0..2 {
         let mut node = Node::alone("raft", &folder);
-        for line in include_str!("stored/data-folders/regions.jsonl").lines() {
+        for line in include_str!("fixtures/stored/data-folders/regions.jsonl").lines() {
             let [mut request, expected]: [Json; 2] = serde_json::from_str(line).unwrap();
             request["msg_id"] = 2.into();
             let response = node.ask(&request);

@@ -28,7 +28,7 @@ const MAX_WORDS: usize = 24;
 
 /// A history of Jepsen's bank test, which sibcheck's own format cannot express.
 fn bank(root: &Path) -> (Arc<dyn AnyJudged>, PathBuf) {
-    let path = root.join("tests/pages/overdrawn-bank.edn");
+    let path = root.join("tests/fixtures/pages/overdrawn-bank.edn");
     let imported = import(&fs::read(&path).unwrap()[..], "a test", &Options::default()).unwrap();
     let AnyHistory::Transactions(history) = imported.history else {
         panic!("a bank has transactions");

@@ -15,7 +15,7 @@ const OWNS: &str = r"--log-agree 'owns (?<key>\S+)'";
 const STEP: &str = r"--log-agree 'step (?<key>\d+) is (?<value>.*)'";
 
 fn bin(class: &str) -> String {
-    format!("--bin 'python3 -SB {ROOT}/tests/nodes/loggers.py {class}'")
+    format!("--bin 'python3 -SB {ROOT}/tests/fixtures/nodes/loggers.py {class}'")
 }
 
 fn check(folder: &Path, class: &str, flags: &str) -> Said {
@@ -252,7 +252,7 @@ fn a_rust_test_has_the_same_rules() {
             [
                 "python3",
                 "-SB",
-                &format!("{ROOT}/tests/nodes/loggers.py"),
+                &format!("{ROOT}/tests/fixtures/nodes/loggers.py"),
                 class,
             ],
             "echo".parse::<Dialect>().unwrap(),

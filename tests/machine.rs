@@ -28,7 +28,7 @@ fn folder(name: &str) -> Option<PathBuf> {
     crate::namespaces::cluster().filter(|_| have("python3"))?;
     let folder = empty_folder(&format!("machine-{name}"));
     fs::copy(
-        format!("{ROOT}/tests/nodes/machine.py"),
+        format!("{ROOT}/tests/fixtures/nodes/machine.py"),
         folder.join("node.py"),
     )
     .unwrap();
@@ -71,7 +71,10 @@ fn small_programs_agree_natively_as_nodes_and_as_servers() {
     let Some(folder) = folder("table") else {
         return;
     };
-    let (source, node) = (format!("{ROOT}/tests/nodes/machine.c"), folder.join("node"));
+    let (source, node) = (
+        format!("{ROOT}/tests/fixtures/nodes/machine.c"),
+        folder.join("node"),
+    );
     if !compiled(
         "cc",
         &[
@@ -287,7 +290,9 @@ fn peers_see_a_crash_at_once_and_a_power_loss_when_they_send() {
     let Some(folder) = folder("peers") else {
         return;
     };
-    let text = fs::read_to_string(format!("{ROOT}/tests/stored/plans/revision-1-peers.json"));
+    let text = fs::read_to_string(format!(
+        "{ROOT}/tests/fixtures/stored/plans/revision-1-peers.json"
+    ));
     let mut plan = Plan::read(&text.unwrap()).unwrap();
     plan.setup.machine = Some(Machine::default());
     for (what, ends) in [

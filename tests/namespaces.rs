@@ -19,7 +19,10 @@ use sibcheck_process::{Launch, Namespaces};
 use crate::support::{code, empty_folder, have, python, sibcheck_as_given, stderr, stdout};
 
 const SIBCHECK: &str = env!("CARGO_BIN_EXE_sibcheck");
-const STORE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/tcp_store.py");
+const STORE: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/tests/fixtures/nodes/tcp_store.py"
+);
 
 /// A cluster of three nodes; `None` if this machine allows none.
 pub(crate) fn cluster() -> Option<Namespaces> {

@@ -41,7 +41,7 @@ struct Shown {
 const SHOWN: [Shown; 5] = [
     Shown {
         name: "lost-update-by-a-crash",
-        command: "replay tests/pages/lost-update-by-a-crash.json",
+        command: "replay tests/fixtures/pages/lost-update-by-a-crash.json",
         cause: "n1 acknowledged order-17, lost it in a crash since it had not synced it, and then returned nothing",
         shows: &[
             "1a crash",
@@ -148,12 +148,12 @@ fn hostile(folder: &Path) -> String {
     page(folder, "hostile", "verify hostile.jsonl")
 }
 
-/// The page with a script from `tests/pages`, which the page's own policy would not allow.
+/// The page with a script from `tests/fixtures/pages`, which the page's own policy would not allow.
 pub(crate) fn with_script(page: &str, script: &str) -> String {
     let (before, policy) = page.split_once("script-src ").unwrap();
     let (_, after) = policy.split_once(';').unwrap();
     let (body, end) = after.split_once("</body>").unwrap();
-    let script = fs::read_to_string(root().join("tests/pages").join(script)).unwrap();
+    let script = fs::read_to_string(root().join("tests/fixtures/pages").join(script)).unwrap();
     format!("{before}script-src 'unsafe-inline';{body}<script>{script}</script></body>{end}")
 }
 

@@ -18,7 +18,10 @@ use sibcheck_stores::Store;
 use crate::support::runs::{checked, history_of};
 
 fn saved(name: &str) -> PathBuf {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/plans/version-1");
+    let folder = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/fixtures/plans/version-1"
+    );
     PathBuf::from(folder).join(name)
 }
 
@@ -76,7 +79,7 @@ fn plans_of_version_1_for_programs_run_as_they_did() {
         return;
     }
     for (name, node) in [
-        ("basket", "tests/nodes/basket_store.py"),
+        ("basket", "tests/fixtures/nodes/basket_store.py"),
         ("vc", "examples/nodes/python/vc_store.py"),
     ] {
         let (mut plan, then) = old(name);

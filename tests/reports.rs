@@ -1,4 +1,4 @@
-//! Tests the printed reports. Each file in `tests/reports/` has a command, its input after `<`, and its
+//! Tests the printed reports. Each file in `tests/fixtures/reports/` has a command, its input after `<`, and its
 //! output on a terminal of 80 columns. `env NAME=VALUE` before it sets a variable, such as another number of columns.
 //!
 //! `SIBCHECK_REGENERATE=1 cargo test --test all reports::` updates the output.
@@ -51,7 +51,7 @@ fn printed_with(name: &str, command: &str, input: &str, variables: &[(&str, &str
 
 #[test]
 fn reports_are_printed_as_saved() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/reports");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/reports");
     let mut files: Vec<PathBuf> = fs::read_dir(folder)
         .unwrap()
         .map(|entry| entry.unwrap().path())

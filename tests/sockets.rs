@@ -29,7 +29,7 @@ fn bin(file: &str, arguments: &str) -> String {
 }
 
 fn case(folder: &Path, name: &str, options: &str) -> Said {
-    let node = bin("tests/nodes/socket_cases.py", name);
+    let node = bin("tests/fixtures/nodes/socket_cases.py", name);
     run_line(
         folder,
         &format!(
@@ -111,7 +111,7 @@ fn peers_are_found_on_localhost_and_by_name_in_both_times() {
         );
         case(&folder, "localhost", &options).expect(0, &["--localhost-ports 7001,7002"]);
     }
-    let node = bin("tests/nodes/socket_cases.py", "localhost");
+    let node = bin("tests/fixtures/nodes/socket_cases.py", "localhost");
     run_line(
         &folder,
         &format!("replay {node} virtual/program-seed-1/plan.json"),
@@ -146,7 +146,7 @@ fn a_runtime_that_needs_real_time_is_no_finding() {
         "--time virtual --faults reorder --all-faults-at-once --ops 1",
     )
     .expect(5, &["--time real"]);
-    let node = bin("tests/nodes/socket_cases.py", "untraceable");
+    let node = bin("tests/fixtures/nodes/socket_cases.py", "untraceable");
     run_line(
         &folder,
         &format!("init --network namespaces --nodes 2 --dialect echo {node}"),
@@ -159,7 +159,7 @@ fn a_stale_read_shrinks_and_replays_in_virtual_time() {
     let Some(folder) = folder("stale") else {
         return;
     };
-    let store = bin("tests/nodes/tcp_store.py", "--local-reads");
+    let store = bin("tests/fixtures/nodes/tcp_store.py", "--local-reads");
     let options =
         "--dialect lin-kv --nodes 2 --seed 1 --runs 1 --ops 30 --faults none --shrink-for 10m";
     run_line(&folder, &format!("{VIRTUAL} {store} {options}")).expect(1, &["Stale read"]);
@@ -176,7 +176,7 @@ fn the_shim_of_init_passes_clocks() {
     };
     fs::write(
         folder.join("server.py"),
-        include_str!("nodes/clock_server.py"),
+        include_str!("fixtures/nodes/clock_server.py"),
     )
     .unwrap();
     run_line(&folder, "init --shim store.py").expect(0, &[]);
@@ -210,7 +210,7 @@ fn the_shim_of_init_passes_clocks() {
 fn the_shim_of_init_checks_a_store_with_slow_anti_entropy() {
     let Some(folder) = folder("init") else { return };
     fs::copy(
-        format!("{ROOT}/tests/nodes/gossip_server.py"),
+        format!("{ROOT}/tests/fixtures/nodes/gossip_server.py"),
         folder.join("server.py"),
     )
     .unwrap();
@@ -235,7 +235,7 @@ fn an_upgrade_is_an_action_of_the_shim_for_registers() {
     };
     fs::write(
         folder.join("server.py"),
-        include_str!("nodes/register_server.py"),
+        include_str!("fixtures/nodes/register_server.py"),
     )
     .unwrap();
     run_line(&folder, "init --shim store.py --dialect lin-kv").expect(0, &["--dialect lin-kv"]);

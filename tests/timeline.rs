@@ -18,7 +18,11 @@ const ONE_NODE: &str = "--nodes 1 --faults none --time virtual";
 
 fn project(name: &str) -> Option<PathBuf> {
     let folder = have("python3").then(|| storage_project(&format!("timeline-{name}")))?;
-    fs::write(folder.join("node.py"), include_str!("nodes/timeline.py")).unwrap();
+    fs::write(
+        folder.join("node.py"),
+        include_str!("fixtures/nodes/timeline.py"),
+    )
+    .unwrap();
     Some(folder)
 }
 

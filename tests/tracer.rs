@@ -16,7 +16,10 @@ const CHECK: &str = "sibcheck check --network namespaces --time virtual --dialec
 fn build(name: &str) -> Option<PathBuf> {
     crate::namespaces::cluster()?;
     let folder = empty_folder(&format!("tracer-{name}"));
-    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/wakeups.c");
+    let source = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/fixtures/nodes/wakeups.c"
+    );
     let node = folder.join("node");
     compiled(
         "cc",

@@ -217,7 +217,7 @@ fn leader_schedules_reveal_wrong_commits_of_a_raft_without_no_op_entries() {
             ("stale-acks", 1, "VIOLATED"),
         ];
         of_each(&cases, |(bug, code, verdict)| {
-            let node = format!("python3 {ROOT}/tests/nodes/raft_without_no_op.py {bug}");
+            let node = format!("python3 {ROOT}/tests/fixtures/nodes/raft_without_no_op.py {bug}");
             // About one run in a hundred shows `stale-acks`.
             let options = "--runs 300 --ops 100 --dialect lin-kv --faults partition,pause,reorder";
             fuzz(&format!("no-op-{bug}"), &node, options).expect(*code, &[verdict]);
@@ -228,7 +228,7 @@ fn leader_schedules_reveal_wrong_commits_of_a_raft_without_no_op_entries() {
 #[test]
 fn a_probe_that_times_out_is_reported() {
     if have("python3") {
-        let node = format!("python3 {ROOT}/tests/nodes/slow_after_restart.py");
+        let node = format!("python3 {ROOT}/tests/fixtures/nodes/slow_after_restart.py");
         let options = "--dialect lin-kv --time virtual --period 100ms --leave-out all";
         assert_announces("slow-probe", &node, options, &["a probe timed out"]);
     }

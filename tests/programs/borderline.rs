@@ -83,7 +83,10 @@ fn a_lost_commit_fails_a_check_but_not_a_maelstrom_test() {
         check(node, "--dialect kafka --nodes 1 --runs 4")
             .expect(1, &["the final list_committed_offsets at n0 lacks it"]);
     }
-    let node = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/borderline.py");
+    let node = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/fixtures/nodes/borderline.py"
+    );
     let test = format!(
         "test -w kafka --node-count 1 --rate 30 --time-limit 10 --seed 1 --bin python3 -- -B '{node}' DropsCommits"
     );

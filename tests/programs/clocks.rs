@@ -17,7 +17,7 @@ def hash_of(clock): return hash(frozenset(clock.items()))
 "#;
 
 const HYBRID: &str = include_str!("../../examples/libraries/hybrid_clock.py");
-const STORE: &str = include_str!("../adapters/store.py");
+const STORE: &str = include_str!("../fixtures/adapters/store.py");
 
 /// Checks an adapter with further lines, for each row of lines, exit code and words of the report.
 fn check_each(name: &str, adapter: &str, rows: &[(&str, i32, &str)]) {

@@ -101,7 +101,10 @@ fn commands_of_a_program_can_be_pasted() {
         return;
     }
     let folder = folder("program");
-    let node = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/gossip_store.py");
+    let node = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/fixtures/nodes/gossip_store.py"
+    );
     fs::copy(node, folder.join(format!("{NAME}.py"))).unwrap();
     let name = format!("{NAME}.py");
     let bin = format!("python3 {} --bug lww", shell_words::quote(&name));

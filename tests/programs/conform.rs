@@ -28,9 +28,9 @@ fn file(name: &str, text: &str) -> String {
 
 const VC: &str = "examples/nodes/python/vc_store.py";
 
-/// Runs `conform` on a node of the folder `tests/nodes`.
+/// Runs `conform` on a node of the folder `tests/fixtures/nodes`.
 fn node(node: &str, flags: &[&str]) -> (Option<i32>, String) {
-    conform(&format!("tests/nodes/{node}"), flags)
+    conform(&format!("tests/fixtures/nodes/{node}"), flags)
 }
 
 /// The last line of the report.
@@ -45,7 +45,7 @@ fn correct_stores_conform_whatever_their_habits() {
     }
     let documents = [
         "--dialect",
-        "tests/nodes/document_store.toml",
+        "tests/fixtures/nodes/document_store.toml",
         "--nodes",
         "3",
     ];
@@ -95,7 +95,7 @@ fn wrong_stores_do_not_conform() {
     }
     let documents = [
         "--dialect",
-        "tests/nodes/document_store.toml",
+        "tests/fixtures/nodes/document_store.toml",
         "--nodes",
         "3",
     ];
@@ -201,7 +201,7 @@ fn a_refusal_is_told_as_one() {
     // Writes may be refused if each names the one version that it replaces.
     let (code, report) = node(
         "document_store.py",
-        &["--dialect", "tests/nodes/document_store.toml"],
+        &["--dialect", "tests/fixtures/nodes/document_store.toml"],
     );
     assert_eq!(code, Some(0), "{report}");
     assert!(report.contains("(1 of 2 writes refused)"), "{report}");
@@ -262,9 +262,14 @@ fn what_goes_wrong_has_its_exit_code() {
         (VC, &["no-such-file.txt"], 2, "no-such-file.txt"),
         (VC, &["tests"], 2, "tests: "),
         (VC, &["README.md"], 2, "README.md: line"),
-        ("tests/nodes/wild.py noise", &["--dialect", "kv"], 4, "died"),
         (
-            "tests/nodes/wild.py block-buffered",
+            "tests/fixtures/nodes/wild.py noise",
+            &["--dialect", "kv"],
+            4,
+            "died",
+        ),
+        (
+            "tests/fixtures/nodes/wild.py block-buffered",
             &["--dialect", "vc"],
             4,
             "block-buffered",

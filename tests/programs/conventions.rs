@@ -10,7 +10,10 @@ use sibcheck_simulator::plans::{SeededChoices, Shape, generate};
 
 use crate::support::{Said, empty_folder, have, of_each, search, sibcheck};
 
-const NODE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/conventions.py");
+const NODE: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/tests/fixtures/nodes/conventions.py"
+);
 
 /// Runs a command line in which `NODE` stands for the program with these traits.
 fn run(folder: &Path, line: &str, traits: &str) -> Said {

@@ -35,7 +35,7 @@ fn only_a_node_that_depends_on_its_surroundings_runs_in_lockstep() {
         ("RefusesTracer", "--nodes 1", "lockstep"),
     ] {
         let check = format!(
-            "check --bin 'python3 -SB {ROOT}/tests/nodes/surroundings.py {node}' {options} --dialect lin-kv \
+            "check --bin 'python3 -SB {ROOT}/tests/fixtures/nodes/surroundings.py {node}' {options} --dialect lin-kv \
              --leave-out all,cas --faults none --seed 1 --runs 2 --ops 30"
         );
         run_line(&empty_folder("default-time"), &check).expect(0, &[&format!("--time {time}")]);

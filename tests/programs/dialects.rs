@@ -1,7 +1,7 @@
 //! Tests dialects end to end, with small correct and faulty nodes of each, and with dialects that a file
 //! describes.
 //!
-//! The nodes are Python programs in `tests/nodes/`. Without Python the tests are skipped with a message.
+//! The nodes are Python programs in `tests/fixtures/nodes/`. Without Python the tests are skipped with a message.
 
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a panic fails the test")]
@@ -63,12 +63,12 @@ impl Place {
     }
 }
 
-/// The command of a node in `tests/nodes/`; `None` without Python.
+/// The command of a node in `tests/fixtures/nodes/`; `None` without Python.
 fn node(command: &str) -> Option<String> {
     if !support::have("python3") {
         return None;
     }
-    Some(format!("python3 {ROOT}/tests/nodes/{command}"))
+    Some(format!("python3 {ROOT}/tests/fixtures/nodes/{command}"))
 }
 
 fn file(name: &str) -> String {

@@ -11,7 +11,7 @@ use sibcheck_simulator::plans::Shape;
 
 use crate::support::{Said, empty_folder, have, python, run_line, search, storage_project};
 
-const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes");
+const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/nodes");
 
 fn run(command: &str, node: &str, options: &str) -> Said {
     let folder = empty_folder(&format!("directed-{}", node.replace(' ', "-")));

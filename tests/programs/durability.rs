@@ -14,7 +14,9 @@ fn run(command: &str, class: &str, options: &str) -> Said {
     let folder = empty_folder(&format!("durability-{class}"));
     run_line(
         &folder,
-        &format!("{command} --bin 'python3 -SB {ROOT}/tests/nodes/journals.py {class}' {options}"),
+        &format!(
+            "{command} --bin 'python3 -SB {ROOT}/tests/fixtures/nodes/journals.py {class}' {options}"
+        ),
     )
 }
 

@@ -25,7 +25,7 @@ use serde_json::Value as Json;
 
 use crate::support::{self, CHECK_NODE, SHRINK_FULLY, Said, have, of_each};
 
-const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes");
+const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/nodes");
 
 /// An empty folder of the test's own.
 fn folder(name: &str) -> PathBuf {
@@ -46,7 +46,7 @@ fn run(folder: &Path, arguments: &[&str]) -> Said {
     Said::by(&mut sibcheck(folder, arguments))
 }
 
-/// Checks a node of `tests/nodes` with seed 1.
+/// Checks a node of `tests/fixtures/nodes` with seed 1.
 fn check(folder: &Path, node: &str, flags: &[&str]) -> Said {
     let bin = format!("python3 {NODES}/{node}");
     let check = ["check", "--bin", &bin, "--seed", "1"];

@@ -28,7 +28,7 @@ fn folder(name: &str) -> PathBuf {
 }
 
 fn node(name: &str) -> String {
-    format!("python3 {ROOT}/tests/nodes/{name}")
+    format!("python3 {ROOT}/tests/fixtures/nodes/{name}")
 }
 
 /// Half of all programs die of a request that they do not know.
@@ -277,7 +277,7 @@ fn each_store_is_run_as_often_as_the_command_says() {
 /// A missing program is a usage error in every command.
 #[test]
 fn a_program_that_is_not_there_is_wrong_usage_everywhere() {
-    let plan = format!("{ROOT}/tests/plans/version-1");
+    let plan = format!("{ROOT}/tests/fixtures/plans/version-1");
     for program in ["no-such-program", "./no-such-program", ROOT] {
         for command in [
             &["check", "--bin", program][..],
@@ -412,7 +412,8 @@ fn a_second_init_ok_is_seen() {
     if !have("python3") {
         return;
     }
-    let text = fs::read_to_string(Path::new(ROOT).join("tests/nodes/gossip_store.py")).unwrap();
+    let text =
+        fs::read_to_string(Path::new(ROOT).join("tests/fixtures/nodes/gossip_store.py")).unwrap();
     let once = "send(src, type=\"init_ok\", in_reply_to=mid)";
     let twice = text.replace(once, &format!("{once}; {once}"));
     assert_ne!(text, twice);

@@ -23,7 +23,7 @@ fn project(name: &str) -> Option<PathBuf> {
     let folder = have("python3").then(|| storage_project(&format!("first-runs-{name}")))?;
     fs::write(
         folder.join("node.py"),
-        include_str!("../nodes/first_runs.py"),
+        include_str!("../fixtures/nodes/first_runs.py"),
     )
     .unwrap();
     Some(folder)

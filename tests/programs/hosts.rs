@@ -42,7 +42,7 @@ fn one_store_gets_the_same_results_on_every_host() {
         let mut results = Vec::new();
         for (_, file) in hosts.into_iter().filter(|(tool, _)| have(tool)) {
             let profile = format!("library = '{file}'\nenv.BUG = '{bug}'");
-            let adapter = source(&format!("tests/adapters/{file}"));
+            let adapter = source(&format!("tests/fixtures/adapters/{file}"));
             let folder = project("same", &[(file, &adapter), ("sibcheck.toml", &profile)]);
             let line = "check --seed 1 --runs 60 --jobs 1 --format json";
             let said = run_line(&folder, line).expect(code, &[words]);

@@ -14,7 +14,7 @@ const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const PLAN: &str = "sibcheck-results/program-seed-1/plan.json";
 
 fn bin(way: &str) -> String {
-    format!("--bin 'python3 -SB {ROOT}/tests/nodes/failing_disk.py {way}'")
+    format!("--bin 'python3 -SB {ROOT}/tests/fixtures/nodes/failing_disk.py {way}'")
 }
 
 fn check_in(folder: &Path, way: &str, flags: &str) -> Said {
@@ -104,7 +104,10 @@ fn a_rust_test_names_a_disk_fault() {
         return;
     }
     let check = |way: &str| {
-        let node = python(&format!("{ROOT}/tests/nodes/failing_disk.py"), &[way]);
+        let node = python(
+            &format!("{ROOT}/tests/fixtures/nodes/failing_disk.py"),
+            &[way],
+        );
         Check::new()
             .seed(1)
             .runs(4)
@@ -126,7 +129,7 @@ fn a_pooled_disk_fault_runs_only_where_it_is_named() {
     let fuzz = |way: &str, faults: &str| {
         fs::write(folder.join("way"), way).unwrap();
         let node = format!(
-            "exec python3 -SB {ROOT}/tests/nodes/failing_disk.py $(cat {}/way)",
+            "exec python3 -SB {ROOT}/tests/fixtures/nodes/failing_disk.py $(cat {}/way)",
             folder.display()
         );
         let flags = "--dialect lin-kv --nodes 1 --leave-out all,cas --time virtual --seed 1 --ops 20 --runs 6 --shrink-for 0s";

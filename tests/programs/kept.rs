@@ -27,7 +27,7 @@ const NARROW: &str = r#"{
 fn project(name: &str) -> PathBuf {
     let folder = empty_folder(&format!("kept-{name}"));
     fs::copy(
-        Path::new(ROOT).join("tests/nodes/forwards.py"),
+        Path::new(ROOT).join("tests/fixtures/nodes/forwards.py"),
         folder.join("node.py"),
     )
     .unwrap();
@@ -146,7 +146,7 @@ fn cases_and_profiles_fall_back_without_a_tracer() {
     let without_tracer = |line: &str| {
         let mut command = Command::new("python3");
         command
-            .arg(Path::new(ROOT).join("tests/programs/container.py"))
+            .arg(Path::new(ROOT).join("tests/fixtures/container.py"))
             .args(["--without-ptrace", env!("CARGO_BIN_EXE_sibcheck")]);
         Said::by(
             command

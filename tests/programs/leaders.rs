@@ -121,7 +121,7 @@ fn a_store_without_compare_and_set_is_checked_without_it() {
         return;
     }
     let folder = empty_folder("leaders-without-cas");
-    let owner = std::fs::read_to_string(format!("{ROOT}/tests/nodes/owner.py")).unwrap();
+    let owner = std::fs::read_to_string(format!("{ROOT}/tests/fixtures/nodes/owner.py")).unwrap();
     for (name, refusal) in search::sample(
         2,
         [
@@ -202,7 +202,7 @@ fn the_command_for_details_demands_no_fault_that_was_only_inferred() {
 /// Checks one of the small nodes of others' habits, with default settings but fewer runs.
 fn check(node: &str, arguments: &[&str]) -> Said {
     let folder = empty_folder(&format!("leaders-{node}"));
-    let bin = format!("python3 {ROOT}/tests/nodes/{node}.py");
+    let bin = format!("python3 {ROOT}/tests/fixtures/nodes/{node}.py");
     let check = ["check", "--bin", &bin, "--seed", "1"];
     Said::by(&mut sibcheck(&folder, &[&check[..], arguments].concat()))
 }

@@ -8,10 +8,10 @@ use std::process::Command;
 use crate::support::{Said, empty_folder, have, path};
 
 const GOSSIP: &str =
-    r#"--bin "python3 '$ROOT/tests/nodes/gossip_store.py' --gossip 0.25" --dialect vc"#;
+    r#"--bin "python3 '$ROOT/tests/fixtures/nodes/gossip_store.py' --gossip 0.25" --dialect vc"#;
 const BROADCAST: &str = r#"--bin "python3 '$ROOT/examples/nodes/python/broadcast.py'" --dialect broadcast --limits median=1s"#;
 const ECHO: &str = r#"--bin "python3 '$ROOT/examples/nodes/python/echo.py'" --dialect echo"#;
-const CONTAINER: &str = r#"python3 "$ROOT/tests/programs/container.py""#;
+const CONTAINER: &str = r#"python3 "$ROOT/tests/fixtures/container.py""#;
 
 fn check(test: &str, prefix: &str, options: &str) -> Said {
     let line = format!(
@@ -47,7 +47,7 @@ fn every_format_warns_of_random_addresses() {
         let mut replay = Command::new("python3");
         replay
             .args([
-                "tests/programs/container.py",
+                "tests/fixtures/container.py",
                 env!("CARGO_BIN_EXE_sibcheck"),
                 "replay",
             ])
@@ -94,7 +94,7 @@ fn a_lack_of_descriptors_is_not_blamed_on_the_node() {
 #[test]
 fn each_node_may_use_the_descriptors_of_its_own_limit() {
     if have("python3") {
-        let node = r#"--bin "python3 '$ROOT/tests/nodes/demanding.py' timers 200" --dialect echo --time virtual"#;
+        let node = r#"--bin "python3 '$ROOT/tests/fixtures/nodes/demanding.py' timers 200" --dialect echo --time virtual"#;
         check("machine-soft-limit", "ulimit -Sn 200;", node).expect(0, &[]);
         check("machine-hard-limit", "ulimit -n 200;", node)
             .expect(5, &["sibcheck ran out of file descriptors"]);

@@ -469,7 +469,7 @@ fn json_loses_nothing_by_being_harmless() {
 fn no_dialect_acts() {
     let folder = folder("dialects");
     let good = fs::read_to_string(
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/nodes/document_store.toml"),
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/nodes/document_store.toml"),
     )
     .unwrap();
     let quoted = json!(ACTS).to_string().replace("\\u007f", "\u{7f}");
@@ -585,7 +585,10 @@ fn nothing_that_a_program_says_acts() {
         return;
     }
     let folder = folder("programs");
-    let node = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/hostile.py");
+    let node = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/fixtures/nodes/hostile.py"
+    );
     let (case, file) = (
         "TIMEOUT_MS 300\nIN {\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"type\":\"init\",\"msg_id\":1,\"node_id\":\"n1\",\"node_ids\":[\"n1\"]}}\nIN {\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"type\":\"vc_read\",\"key\":\"x\",\"msg_id\":2}}\nOUT {\"dest\":\"c1\",\"body\":{\"type\":\"vc_read_ok\",\"values\":[1]}}\n",
         "case.txt",

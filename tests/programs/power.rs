@@ -7,7 +7,7 @@ use std::{fs, path::Path};
 
 use crate::support::{Said, compiled, empty_folder, have, of_each, search, sibcheck};
 
-const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes");
+const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/nodes");
 
 /// Checks registers on one node with these kinds of fault and plain keys and values.
 fn check(name: &str, bin: &str, faults: &str, flags: &[&str]) -> Said {

@@ -8,7 +8,7 @@ use crate::support::{Said, compiled, empty_folder, have, run_line, search};
 
 use sibcheck_simulator::plans::Plan;
 
-const RACES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/races");
+const RACES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/nodes/races");
 
 /// Builds the node of a language in a folder, and returns its command line.
 fn node(compiler: &str, folder: &Path) -> Option<String> {

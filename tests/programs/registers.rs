@@ -271,7 +271,7 @@ fn nodes_that_do_not_talk_to_each_other_are_caught() {
         return;
     }
     let folder = empty_folder("registers-apart");
-    let node = bin("tests/nodes/lin_kv.py");
+    let node = bin("tests/fixtures/nodes/lin_kv.py");
     let check = [
         "check",
         "--bin",
@@ -320,7 +320,7 @@ fn a_described_dialect_of_registers_is_spoken() {
     }
     let folder = empty_folder("registers-described");
     let dialect = format!("{ROOT}/examples/dialects/lease.toml");
-    let with = |flags: &str| bin(&format!("tests/nodes/lease_store.py{flags}"));
+    let with = |flags: &str| bin(&format!("tests/fixtures/nodes/lease_store.py{flags}"));
     let check = |node: &str| {
         let check = [
             "check",
@@ -385,7 +385,7 @@ fn a_cas_that_rejects_the_current_value_is_checked() {
     }
     for flag in ["--inverted", "--unseen"] {
         let folder = empty_folder(&format!("registers-cas{flag}"));
-        let node = bin(&format!("tests/nodes/odd_registers.py {flag}"));
+        let node = bin(&format!("tests/fixtures/nodes/odd_registers.py {flag}"));
         let check = ["check", "--bin", &node, "--seed", "1", "--shrink-for", "0s"];
         let (code, told) = said(&folder, &check);
         assert_eq!(code, Some(1), "{told}");
@@ -407,7 +407,7 @@ fn habits_of_languages_are_no_faults() {
         ("--dumb", 3, &["no read was answered", "refused every read"]),
     ] {
         let folder = empty_folder(&format!("registers-habits{flag}"));
-        let node = bin(&format!("tests/nodes/odd_registers.py {flag}"));
+        let node = bin(&format!("tests/fixtures/nodes/odd_registers.py {flag}"));
         let check = [
             "check",
             "--bin",

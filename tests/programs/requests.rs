@@ -122,7 +122,7 @@ fn every_request_has_the_fields_of_its_description() {
 fn a_node_that_follows_the_manual_of_dvv_full_is_detected_and_passes() {
     if have("python3") {
         let check = format!(
-            "check --bin 'python3 -SB {ROOT}/tests/nodes/manual_dvv_full.py' --seed 1 --runs 8 --ops 100"
+            "check --bin 'python3 -SB {ROOT}/tests/fixtures/nodes/manual_dvv_full.py' --seed 1 --runs 8 --ops 100"
         );
         run_line(&empty_folder("requests-manual"), &check).expect(0, &["dialect dvv-full"]);
     }

@@ -47,7 +47,10 @@ fn the_stderr_of_a_silent_node_is_shown() {
 #[test]
 fn a_race_that_needs_preemption_is_found_and_replays() {
     let folder = empty_folder("runtimes-race");
-    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/early_wakeup.c");
+    let source = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/fixtures/nodes/early_wakeup.c"
+    );
     if !compiled(
         "cc",
         &[

@@ -1,4 +1,4 @@
-//! Replays the plans in `plans/`. Each shows the bug of one program, and its correct counterpart passes it.
+//! Replays the plans in `tests/fixtures/plans/known-bugs/`. Each shows the bug of one program, and its correct counterpart passes it.
 //!
 //! The searches that found these plans run in `.ci/long`. The `origin` of a plan has the flags of the command that found it.
 
@@ -85,7 +85,7 @@ fn rafts_in_python() {
     ] {
         assert_tells_apart(plan, &example(buggy), &example(correct), "linearizability");
     }
-    let node = |bug| format!("python3 -B tests/nodes/raft_without_no_op.py {bug}");
+    let node = |bug| format!("python3 -B tests/fixtures/nodes/raft_without_no_op.py {bug}");
     for bug in ["old-terms", "stale-acks"] {
         assert_tells_apart(bug, &node(bug), &node("none"), "linearizability");
     }
@@ -96,7 +96,7 @@ fn replicas_without_contexts() {
     if !have("python3") {
         return;
     }
-    let node = |class| format!("python3 -B tests/nodes/replicas.py {class}");
+    let node = |class| format!("python3 -B tests/fixtures/nodes/replicas.py {class}");
     for (plan, buggy, correct, invariant) in [
         ("keeps-peer-values", "KeepsPeerValues", "State", "dominance"),
         (
@@ -119,7 +119,7 @@ fn replicas_without_contexts() {
 #[test]
 fn gossip() {
     if have("python3") {
-        let node = "python3 -B tests/nodes/gossip_store.py --gossip 0.25";
+        let node = "python3 -B tests/fixtures/nodes/gossip_store.py --gossip 0.25";
         assert_tells_apart(
             "gossip-once",
             &format!("{node} --bug delta"),

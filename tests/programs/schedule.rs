@@ -18,8 +18,8 @@ const IDS: &str = "--dialect unique-ids --nodes 1 --faults none --ops 30 --seed 
 fn project(name: &str) -> Option<PathBuf> {
     let folder = have("python3").then(|| storage_project(&format!("schedule-{name}")))?;
     for (file, text) in [
-        ("ids.py", include_str!("../nodes/races/ids.py")),
-        ("crashes.py", include_str!("../nodes/crashes.py")),
+        ("ids.py", include_str!("../fixtures/nodes/races/ids.py")),
+        ("crashes.py", include_str!("../fixtures/nodes/crashes.py")),
     ] {
         fs::write(folder.join(file), text).unwrap();
     }

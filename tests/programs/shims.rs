@@ -58,7 +58,9 @@ server.serve_forever()
 fn shims_conclude_nothing_from_a_body_that_is_not_json() {
     if have("python3") {
         let mut python = std::process::Command::new("python3");
-        python.arg("-B").arg(root().join("tests/shim_bodies.py"));
+        python
+            .arg("-B")
+            .arg(root().join("tests/fixtures/shim_bodies.py"));
         Said::by(python.env("PATH", support::path())).expect(0, &[]);
     }
 }

@@ -40,7 +40,7 @@ fn project(name: &str) -> Option<PathBuf> {
     }
     let folder = empty_folder(&format!("shortfalls-{name}"));
     fs::copy(
-        format!("{ROOT}/tests/nodes/journal.py"),
+        format!("{ROOT}/tests/fixtures/nodes/journal.py"),
         folder.join("node.py"),
     )
     .unwrap();
@@ -55,7 +55,7 @@ fn keep(folder: &Path, name: &str, plan: &Json) {
 
 /// Runs a script, in which `untraced` starts a command that may not use ptrace.
 fn run(folder: &Path, script: &str) -> Said {
-    let untraced = format!("python3 '{ROOT}/tests/programs/container.py' --without-ptrace");
+    let untraced = format!("python3 '{ROOT}/tests/fixtures/container.py' --without-ptrace");
     Said::by(&mut shell(folder, &script.replace("untraced", &untraced)))
 }
 
@@ -146,7 +146,10 @@ fn a_rust_test_does_not_pass_a_fault_that_was_not_injected() {
     if project("rust").is_none() {
         return;
     }
-    let node = python(&format!("{ROOT}/tests/nodes/journal.py"), &["syncs"]);
+    let node = python(
+        &format!("{ROOT}/tests/fixtures/nodes/journal.py"),
+        &["syncs"],
+    );
     let replay = |plan: &Json| {
         Check::new()
             .replay(plan.to_string())

@@ -9,7 +9,10 @@ use serde_json::Value as Json;
 
 use crate::support::{empty_folder, have, run_line};
 
-const NODE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/stalls.py");
+const NODE: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/tests/fixtures/nodes/stalls.py"
+);
 const REGISTERS: &str = "--dialect lin-kv --nodes 3 --leave-out all,cas --time virtual";
 
 fn check(folder: &Path, class: &str, flags: &str, code: i32) -> Json {

@@ -1,4 +1,4 @@
-//! Files that users have saved still open, and their adapters still work. The tests are in `tests/stored/`.
+//! Files that users have saved still open, and their adapters still work. The tests are in `tests/fixtures/stored/`.
 
 use crate::support::{have, test_stored};
 

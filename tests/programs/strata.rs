@@ -49,7 +49,7 @@ fn a_context_that_is_forgotten_before_its_writes_arrive_is_caught_from_every_see
     }
     let node = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/tests/nodes/forgetful_store.py"
+        "/tests/fixtures/nodes/forgetful_store.py"
     );
     let subject = |name: u64, flags: &[&str]| {
         let argv = support::python(node, flags);
@@ -82,12 +82,16 @@ fn a_delete_of_what_its_client_never_saw_is_caught_from_every_seed_on() {
     if !have("python3") {
         return;
     }
-    let dialect = Dialect::from_toml(include_str!("../nodes/document_store.toml")).unwrap();
+    let dialect =
+        Dialect::from_toml(include_str!("../fixtures/nodes/document_store.toml")).unwrap();
     let shape = Shape {
         program: Some(dialect.clone()),
         ..shape()
     };
-    let node = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/document_store.py");
+    let node = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/fixtures/nodes/document_store.py"
+    );
     let run = |flags: &[&str], seed| {
         let argv = support::python(node, flags);
         let name = format!("strata-documents{}", flags.concat());

@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 
 use crate::support::{self, SHRINK_FULLY, Said, compiled, empty_folder, have, search};
 
-const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes");
+const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/nodes");
 
 /// The command that checks a `vc` program with seed 1 and plain keys and values.
 fn check(folder: &Path, bin: &str, nodes: &str, flags: &[&str]) -> Command {

@@ -23,7 +23,10 @@ const QUICK: &str =
 /// A folder with the store at a path, and a folder `user` with a file.
 fn project(name: &str, store: &str) -> PathBuf {
     let folder = support::empty_folder(&format!("user-files-{name}"));
-    put(&folder.join(store), include_bytes!("../nodes/guest.py"));
+    put(
+        &folder.join(store),
+        include_bytes!("../fixtures/nodes/guest.py"),
+    );
     put(&folder.join("user/notes"), b"the only copy");
     folder
 }

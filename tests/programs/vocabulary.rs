@@ -15,12 +15,15 @@ use sibcheck_simulator::plans::{Kinds, SeededChoices, Shape, generate};
 
 use crate::support::{have, of_each, python, sibcheck};
 
-/// Checks `tests/nodes/picky_store.py`, which gets these flags.
+/// Checks `tests/fixtures/nodes/picky_store.py`, which gets these flags.
 fn check(test: &str, flags: &str, arguments: &[&str]) -> Output {
     let name = format!("vocabulary-{test}");
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name);
     fs::create_dir_all(&folder).unwrap();
-    let node = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/picky_store.py");
+    let node = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/fixtures/nodes/picky_store.py"
+    );
     let bin = format!("python3 '{node}' {flags}");
     let check = [&["check", "--bin", &bin], arguments].concat();
     sibcheck(&folder, &check).output().unwrap()
@@ -235,7 +238,10 @@ fn the_printed_command_draws_the_same_without_finding_out_again() {
 /// The first seed in the range whose run on one node violates its claim.
 fn first_violation(name: &str, flag: &str, seeds: Range<u64>, left_out: Kinds) -> Option<u64> {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name);
-    let node = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/picky_store.py");
+    let node = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/fixtures/nodes/picky_store.py"
+    );
     let argv = python(node, &[flag]);
     let subject = ProgramUnderTest::new(Program::new(argv, Dialect::Vc, folder));
     let shape = Shape {

@@ -254,7 +254,7 @@ fn lost_requests_to_services_show_who_does_things_twice() {
     let folder = empty_folder("workloads-service-loss");
     let root = env!("CARGO_MANIFEST_DIR");
     let check = |flag: &str, faults: &str| {
-        let bin = format!("python3 {root}/tests/nodes/service_counter.py {flag}");
+        let bin = format!("python3 {root}/tests/fixtures/nodes/service_counter.py {flag}");
         let check = [
             "check",
             "--bin",
@@ -318,7 +318,7 @@ fn programs_with_other_words_are_checked_by_a_file() {
         ("line", "./line.toml".to_owned(), "1", "no lost update"),
     ];
     of_each(&all, |(kind, dialect, nodes, invariant)| {
-        let bin = format!("python3 {root}/tests/nodes/other_words.py {kind}");
+        let bin = format!("python3 {root}/tests/fixtures/nodes/other_words.py {kind}");
         let run = |command: &str, bin: &str, more: &[&str]| {
             let run = [
                 command,

@@ -210,7 +210,7 @@ pub(crate) fn sibcheck(folder: &Path, arguments: &[&str]) -> Command {
     command
 }
 
-/// Checks a Python program of `tests/nodes/`, given with its arguments, from seed 1.
+/// Checks a Python program of `tests/fixtures/nodes/`, given with its arguments, from seed 1.
 pub(crate) fn check_test_node(folder: &Path, node: &str, options: &str) -> Said {
     check_test_node_from(1, folder, node, options)
 }
@@ -218,17 +218,17 @@ pub(crate) fn check_test_node(folder: &Path, node: &str, options: &str) -> Said 
 /// As `check_test_node`, from any seed.
 pub(crate) fn check_test_node_from(seed: u64, folder: &Path, node: &str, options: &str) -> Said {
     let seed = seed.to_string();
-    let nodes = shell_words::quote(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes"));
+    let nodes = shell_words::quote(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/nodes"));
     let bin = format!("python3 -B {nodes}/{node}");
     let mut arguments = vec!["check", "--bin", &bin, "--seed", &seed];
     arguments.extend(options.split_whitespace());
     Said::by(&mut sibcheck(folder, &arguments))
 }
 
-/// Replays a plan of `tests/programs/plans/` on a program. Its command line starts at the root of the repository.
+/// Replays a plan of `tests/fixtures/plans/known-bugs/` on a program. Its command line starts at the root of the repository.
 pub(crate) fn replay_saved(plan: &str, bin: &str) -> Said {
     let results = empty_folder(&format!("saved-{plan}"));
-    let plan = format!("tests/programs/plans/{plan}.json");
+    let plan = format!("tests/fixtures/plans/known-bugs/{plan}.json");
     let replay = ["replay", &plan, "--bin", bin, "--results"];
     Said::by(sibcheck(env!("CARGO_MANIFEST_DIR").as_ref(), &replay).arg(results))
 }
@@ -245,7 +245,7 @@ pub(crate) fn storage_project(name: &str) -> PathBuf {
     for file in ["storage.py", "event_loop.py"] {
         fs::copy(
             Path::new(env!("CARGO_MANIFEST_DIR"))
-                .join("tests/nodes")
+                .join("tests/fixtures/nodes")
                 .join(file),
             folder.join(file),
         )
@@ -352,12 +352,16 @@ pub(crate) fn manual() -> Vec<PathBuf> {
     pages
 }
 
-/// Runs a class of the tests in `tests/stored/test_KIND.py`.
+/// Runs a class of the tests in `tests/fixtures/stored/test_KIND.py`.
 pub(crate) fn test_stored(kind: &str, class: &str) {
     if have("python3") {
         let mut python = std::process::Command::new("python3");
         python
-            .args(["-B", &format!("tests/stored/test_{kind}.py"), class])
+            .args([
+                "-B",
+                &format!("tests/fixtures/stored/test_{kind}.py"),
+                class,
+            ])
             .current_dir(env!("CARGO_MANIFEST_DIR"))
             .env("PATH", path())
             .env("SIBCHECK", env!("CARGO_BIN_EXE_sibcheck"));

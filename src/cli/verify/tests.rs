@@ -1,7 +1,7 @@
 //! The `verify` commands that the tests of efc78a7 ran still give their exit codes.
 //!
-//! `tests/stored/verify/README.md` describes the records. `tests/decided-commands.txt` lists those
-//! that were unknown because of a guess, and now have a verdict. `tests/undecided-commands.txt` lists those that may have any.
+//! `tests/fixtures/stored/verify/README.md` describes the records. `tests/fixtures/decided-commands.txt` lists those
+//! that were unknown because of a guess, and now have a verdict. `tests/fixtures/undecided-commands.txt` lists those that may have any.
 
 use std::{collections::BTreeMap, fs, path::Path};
 
@@ -12,13 +12,13 @@ use sibcheck_base::temporary::Temporary;
 use super::{Arguments, Exit, exit_for, verify_path};
 use crate::property_tests::search;
 
-const RECORDS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/stored/verify");
+const RECORDS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/stored/verify");
 
-const UNDECIDED: &str = include_str!("../../../tests/undecided-commands.txt");
+const UNDECIDED: &str = include_str!("../../../tests/fixtures/undecided-commands.txt");
 
 /// The present exit code of each such command, by its place.
 fn decided() -> BTreeMap<&'static str, u8> {
-    let lines = include_str!("../../../tests/decided-commands.txt").lines();
+    let lines = include_str!("../../../tests/fixtures/decided-commands.txt").lines();
     let rows = lines.filter(|line| !line.starts_with('#'));
     rows.map(|row| row.split_once(' ').unwrap())
         .map(|(place, exit)| (place, exit.parse().unwrap()))

@@ -135,7 +135,7 @@ impl Traced {
 }
 
 fn file(name: &str) -> String {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs/virtual_time");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/virtual_time");
     folder.join(name).to_string_lossy().into_owned()
 }
 
@@ -743,7 +743,7 @@ fn unusual_calls_behave_as_on_linux_or_are_reported() {
     let program = program.to_str().unwrap();
     let source = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/tests/programs/virtual_time/linux.c"
+        "/tests/fixtures/virtual_time/linux.c"
     );
     if !compiled("cc", &[source, "-pthread", "-o", program]) {
         return;
