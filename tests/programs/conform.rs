@@ -263,13 +263,13 @@ fn what_goes_wrong_has_its_exit_code() {
         (VC, &["tests"], 2, "tests: "),
         (VC, &["README.md"], 2, "README.md: line"),
         (
-            "tests/fixtures/nodes/wild.py noise",
+            "tests/fixtures/nodes/quirks.py noise",
             &["--dialect", "kv"],
             4,
             "died",
         ),
         (
-            "tests/fixtures/nodes/wild.py block-buffered",
+            "tests/fixtures/nodes/quirks.py block-buffered",
             &["--dialect", "vc"],
             4,
             "block-buffered",

@@ -1,4 +1,4 @@
-//! Tests the habits of real nodes: each habit in `tests/fixtures/nodes/wild.py`, with the real binary.
+//! Tests the habits of real nodes: each habit in `tests/fixtures/nodes/quirks.py`, with the real binary.
 //!
 //! A habit is either harmless, or tolerated and counted (and a failure under `--strict`), or a failure whose
 //! message names the node, the line, what was expected and what to do. None may pass without a message if it
@@ -36,7 +36,10 @@ fn check(habit: &str, flags: &[&str]) -> (Option<i32>, String) {
 }
 
 fn sibcheck(folder: &Path, habit: &str, flags: &[&str]) -> Output {
-    let node = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/nodes/wild.py");
+    let node = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/fixtures/nodes/quirks.py"
+    );
     let bin = format!("python3 {node} {habit}");
     let alone = ["--nodes", "1"];
     let flags = &[
