@@ -1,5 +1,5 @@
 //! The Rust names that the manual, the templates and the examples show. If this file no longer compiles, a change breaks
-//! users' programs. `testing.rs`, `libraries.rs` and `tutorials.rs` implement the traits.
+//! users' programs. `rust_tests/` and `manual/tutorials.rs` implement the traits.
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 #![expect(dead_code, reason = "most of this only has to compile")]

@@ -199,7 +199,7 @@ pub(crate) fn rust_example(name: &str) -> PathBuf {
 }
 
 /// The command that runs `sibcheck` in a folder. Unless a size is given, runs of a program get 100 operations: the
-/// default has much larger ones, and is tested in `programs/schedule.rs`.
+/// default has much larger ones, and is tested in `programs/search/schedule.rs`.
 pub(crate) fn sibcheck(folder: &Path, arguments: &[&str]) -> Command {
     let mut command = sibcheck_as_given(folder, arguments);
     let checks_program = arguments.first() == Some(&"check") && arguments.contains(&"--bin");

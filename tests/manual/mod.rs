@@ -1,0 +1,9 @@
+//! Tests that the README and the manual agree with the program.
+
+pub(crate) mod ci_recipes;
+mod findings;
+mod guide;
+mod links;
+mod outputs_and_tables;
+mod report_reference;
+mod tutorials;

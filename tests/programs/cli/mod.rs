@@ -1,0 +1,10 @@
+//! Tests of the command line: its errors, its files, its formats, and the commands that it prints.
+
+mod commands_after_a_fix;
+mod detection_and_usage;
+mod file_errors;
+mod pasted_commands;
+mod profiles;
+mod report_formats;
+mod terminal_escapes;
+mod user_files;

@@ -1,0 +1,8 @@
+//! Tests of `--library`, which checks clocks and CRDTs through adapters.
+
+pub(crate) mod adapters;
+mod clocks;
+mod crdts;
+pub(crate) mod hosts;
+mod projects;
+mod wall_clocks;

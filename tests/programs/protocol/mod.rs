@@ -1,0 +1,8 @@
+//! Tests of the messages between sibcheck and a node.
+
+mod conform;
+mod dialects;
+mod maelstrom_conventions;
+mod quirks;
+mod requests;
+mod shims;

@@ -1,0 +1,12 @@
+//! Tests of which runs a search makes, and which bugs they find.
+
+mod all_subjects;
+mod black_box;
+mod directed_plans;
+mod first_runs;
+mod races;
+mod rust_api;
+mod schedule;
+mod stalls;
+mod strata;
+mod unusual_values;

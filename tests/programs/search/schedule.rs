@@ -1,0 +1,215 @@
+//! `check` and `fuzz` make one sequence of runs, and time decides only how far they get.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+use serde_json::Value as Json;
+
+use crate::support::{Said, have, shell, storage_project};
+
+const REGISTER: &str = "--dialect lin-kv --nodes 1 --leave-out all,cas --faults none --seed 1";
+const IDS: &str = "--dialect unique-ids --nodes 1 --faults none --ops 30 --seed 1";
+
+fn project(name: &str) -> Option<PathBuf> {
+    let folder = have("python3").then(|| storage_project(&format!("schedule-{name}")))?;
+    for (file, text) in [
+        ("ids.py", include_str!("../../fixtures/nodes/races/ids.py")),
+        (
+            "crashes.py",
+            include_str!("../../fixtures/nodes/crashes.py"),
+        ),
+    ] {
+        fs::write(folder.join(file), text).unwrap();
+    }
+    Some(folder)
+}
+
+#[track_caller]
+fn report(folder: &Path, command: &str, code: i32) -> Json {
+    let command = format!("{command} --shrink-for 0s --format json");
+    serde_json::from_str(
+        &Said::by(&mut shell(folder, &command))
+            .expect(code, &[])
+            .stdout,
+    )
+    .unwrap()
+}
+
+fn runs_of(report: &Json, source: &str) -> u64 {
+    let mut all = report["work"].as_array().unwrap().iter();
+    all.find(|work| work["name"] == source)
+        .map_or(0, |work| work["runs"].as_u64().unwrap())
+}
+
+/// Both printed commands give the same history again.
+#[track_caller]
+fn assert_repeats(folder: &Path, first: &Json) {
+    let history = |report: &Json| {
+        let saved = report["stores"][0]["violation"]["saved_in"]
+            .as_str()
+            .unwrap();
+        fs::read_to_string(folder.join(saved).join("history.jsonl")).unwrap()
+    };
+    let commands = [
+        &first["command"],
+        &first["stores"][0]["violation"]["command"],
+    ];
+    for (command, jobs) in commands.into_iter().zip([1, 5]) {
+        let command = format!("{} --jobs {jobs}", command.as_str().unwrap());
+        assert!(
+            history(&report(folder, &command, 1)) == history(first),
+            "{command}"
+        );
+    }
+}
+
+#[test]
+fn bursts_come_early_and_keep_coming() {
+    let Some(folder) = project("bursts") else {
+        return;
+    };
+    // Two first calls, and then a fifth of the cost of the random runs, which are a little cheaper.
+    for command in ["check", "fuzz --first"] {
+        let search =
+            |mode| format!("sibcheck {command} --bin 'python3 -S ids.py {mode}' {IDS} --runs 20");
+        assert!(runs_of(&report(&folder, &search("racy"), 1), "random runs") <= 4);
+        assert_eq!(runs_of(&report(&folder, &search("locked"), 0), "bursts"), 3);
+    }
+}
+
+#[test]
+fn a_check_gets_scenarios_on_top_of_its_runs() {
+    let Some(folder) = project("scenarios") else {
+        return;
+    };
+    let check = |store| format!("sibcheck check --store {store} --seed 1 --runs 50");
+    assert_repeats(
+        &folder,
+        &report(&folder, &check("faulty:late-heartbeat"), 1),
+    );
+    let passed = report(&folder, &check("raft"), 0);
+    assert_eq!(passed["stores"][0]["runs_asked"], 50);
+    assert_eq!(runs_of(&passed, "random runs"), 50);
+    assert!(runs_of(&passed, "leader schedule") > 10);
+}
+
+#[test]
+fn the_commands_of_an_aimed_crash_repeat_it() {
+    let Some(folder) = project("aimed") else {
+        return;
+    };
+    let command = "sibcheck check --bin 'python3 -S crashes.py journal checkpoint' --dialect g-set --nodes 1 --faults crash --seed 1";
+    let found = report(&folder, command, 1);
+    assert!(runs_of(&found, "crash sites") > 0);
+    assert_repeats(&folder, &found);
+}
+
+#[test]
+fn runs_grow_unless_their_size_is_declared() {
+    let Some(folder) = project("sizes") else {
+        return;
+    };
+    let bin = "--bin 'python3 -S storage.py KeepsTwentyKeys'";
+    report(
+        &folder,
+        &format!("sibcheck check {bin} {REGISTER} --runs 8 --ops 100"),
+        0,
+    );
+    assert_repeats(
+        &folder,
+        &report(
+            &folder,
+            &format!("sibcheck check {bin} {REGISTER} --runs 8"),
+            1,
+        ),
+    );
+    let init = format!("sibcheck init {bin} {}", REGISTER.replace("--seed 1", ""));
+    Said::by(&mut shell(&folder, &init)).expect(0, &[]);
+    assert_repeats(
+        &folder,
+        &report(&folder, "sibcheck check --seed 1 --runs 8", 1),
+    );
+}
+
+#[test]
+fn a_slow_start_changes_no_run() {
+    let Some(folder) = project("slow") else {
+        return;
+    };
+    let [fast, slow] = ["0", "0.3"].map(|delay| {
+        let bin = format!("--bin 'sh -c \"sleep {delay}; exec python3 -S storage.py Memory\"'");
+        let passed = report(
+            &folder,
+            &format!("sibcheck check {bin} {REGISTER} --runs 3 --time lockstep"),
+            0,
+        );
+        ["operations", "situations"].map(|field| passed["stores"][0][field].clone())
+    });
+    assert_eq!(fast, slow);
+}
+
+#[test]
+fn after_the_limit_there_are_only_the_runs_for_a_verdict() {
+    let Some(folder) = project("limit") else {
+        return;
+    };
+    for command in ["check", "fuzz"] {
+        let search = format!("sibcheck {command} --bin 'python3 -S ids.py locked' {IDS} --for 0s");
+        let passed = report(&folder, &search, 0);
+        assert_eq!(
+            ["small runs", "random runs", "bursts"].map(|source| runs_of(&passed, source)),
+            [0, 1, 0]
+        );
+        assert!(
+            passed["stores"][0]["caveats"]
+                .to_string()
+                .contains("no time for: bursts")
+        );
+    }
+    // The first run of this seed does not exercise all of these faults.
+    let command = "sibcheck check --store dynamo --faults crash,loss,pause,partition --ops 10 --seed 1 --for 0s";
+    report(&folder, &format!("{command} --runs 1"), 3);
+    assert!(runs_of(&report(&folder, command, 0), "random runs") <= 16);
+}
+
+#[test]
+fn after_the_limit_no_further_dialect_begins() {
+    let Some(folder) = project("dialects") else {
+        return;
+    };
+    let command = "sibcheck check --bin 'sibcheck node --store raft' --nodes 1 --faults none --seed 1 --for 0s";
+    let passed = report(&folder, command, 0);
+    assert_eq!(passed["stores"].as_array().unwrap().len(), 1);
+    assert!(passed.to_string().contains(": not begun"));
+    Said::by(&mut shell(&folder, command)).expect(0, &["not tested dialect ", ": not begun"]);
+}
+
+#[test]
+fn the_account_has_every_start_of_a_program() {
+    let Some(folder) = project("account") else {
+        return;
+    };
+    let bin = format!(
+        "--bin 'sh -c \"echo >>{0}/starts; exec python3 -S {0}/storage.py Memory\"'",
+        folder.display()
+    );
+    let passed = report(
+        &folder,
+        &format!("sibcheck check {bin} {REGISTER} --runs 2"),
+        0,
+    );
+    let runs = passed["work"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|work| work["runs"].as_u64().unwrap());
+    assert_eq!(
+        runs.sum::<u64>(),
+        fs::metadata(folder.join("starts")).unwrap().len()
+    );
+}

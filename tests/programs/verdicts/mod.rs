@@ -1,0 +1,7 @@
+//! Tests that a verdict says neither more nor less than the runs show.
+
+mod conditional_findings;
+mod default_options;
+mod evidence;
+mod harness_effects;
+mod shortfalls;

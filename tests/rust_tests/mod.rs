@@ -1,0 +1,6 @@
+//! Tests of the API with which users check their Rust types from their own tests.
+
+pub(crate) mod libraries;
+mod process_clocks;
+mod stores;
+mod text_crdts;

@@ -1,0 +1,5 @@
+//! Tests that saved plans and histories keep their verdicts.
+
+mod corpora;
+mod stored;
+mod version_1_plans;

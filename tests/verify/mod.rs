@@ -1,0 +1,16 @@
+//! Tests of `sibcheck verify`, which checks recorded histories.
+
+mod described_files;
+mod field_roles;
+mod formats;
+pub(crate) mod interpretations;
+mod jepsen;
+mod join;
+mod layouts;
+mod map;
+mod model_conventions;
+mod outcomes;
+mod same_verdict;
+mod special_conditions;
+mod unused_fields;
+mod write_results;
