@@ -1,4 +1,4 @@
-//! Planted bugs by name. `examples/shrink_sizes.rs` includes this file.
+//! Planted bugs by name. `benches/in-process/shrink_sizes.rs` includes this file.
 
 use sibcheck_stores::Store;
 

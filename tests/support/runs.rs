@@ -1,4 +1,4 @@
-//! Runs of a subject in this process, without the command line. `examples/shrink_sizes.rs` includes this file.
+//! Runs of a subject in this process, without the command line. `benches/in-process/shrink_sizes.rs` includes this file.
 #![allow(dead_code, reason = "no program needs all of it")]
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 

@@ -11,7 +11,7 @@
     reason = "a bench prints figures of this machine, and ends where something is wrong"
 )]
 
-#[path = "../tests/stores/nodes.rs"]
+#[path = "../../crates/simulator/tests/stores/nodes.rs"]
 mod cluster;
 
 use std::time::{Duration, Instant};

@@ -1,7 +1,7 @@
 //! Measures how well failures of the planted bugs shrink: for each bug, the client operations of
 //! the shrunk plan, the number of plans tried and the seconds taken, over failures from many seeds.
 //!
-//! `cargo run --release --example shrink_sizes -- [SEEDS [NODES [STORE…]]]`
+//! `cargo bench --bench shrink_sizes -- [SEEDS [NODES [STORE…]]]`
 
 #![allow(
     clippy::print_stdout,
@@ -9,9 +9,9 @@
     reason = "its output is a table with times"
 )]
 
-#[path = "../tests/support/bugs.rs"]
+#[path = "../../tests/support/bugs.rs"]
 mod bugs;
-#[path = "../tests/support/runs.rs"]
+#[path = "../../tests/support/runs.rs"]
 mod runs;
 
 use std::{env, time::Instant};
@@ -33,7 +33,8 @@ fn percentile<T: Copy>(sorted: &[T], percent: usize) -> T {
 }
 
 fn main() {
-    let mut arguments = env::args().skip(1);
+    // Cargo adds `--bench`.
+    let mut arguments = env::args().skip(1).filter(|word| word != "--bench");
     let seeds: u64 = arguments
         .next()
         .and_then(|seeds| seeds.parse().ok())

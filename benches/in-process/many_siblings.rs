@@ -1,5 +1,5 @@
 //! How long an answer with many siblings takes to judge, on one core:
-//! `cargo run --release -p sibcheck-checkers --example many_siblings -- SIBLINGS dots|clocks`.
+//! `cargo bench --bench many_siblings -- [SIBLINGS dots|clocks]`.
 //!
 //! One write comes first; so many clients write with the context of a read of it, each not knowing of
 //! the others; two final reads return all that they wrote. With clocks each client has an entry of its
@@ -18,7 +18,12 @@ use sibcheck_checkers::{
 
 #[expect(clippy::disallowed_methods, reason = "speed figures read the clock")]
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let words: Vec<String> = std::env::args().skip(1).collect();
+    let mut words: Vec<String> = std::env::args().skip(1).collect();
+    // Cargo adds this flag.
+    words.retain(|word| word != "--bench");
+    if words.is_empty() {
+        words = ["1000", "dots"].map(str::to_owned).to_vec();
+    }
     let [siblings, versions] = &words[..] else {
         return Err("expected: SIBLINGS dots|clocks".into());
     };

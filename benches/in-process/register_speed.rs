@@ -1,5 +1,4 @@
-//! What judging registers costs one core: `cargo run --release -p sibcheck-checkers --example
-//! register_speed`.
+//! What judging registers costs one core: `cargo bench --bench register_speed`.
 //!
 //! Time is that of the processor (from `/proc`, else of the wall), so that a busy machine matters
 //! less. Peak memory is that of `/usr/bin/time -v` on a run with a single row, which its number

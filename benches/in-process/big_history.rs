@@ -1,5 +1,5 @@
 //! How long big histories take, on one core:
-//! `cargo run --release -p sibcheck-checkers --example judge_big -- OPERATIONS KEYS NODES dots|clocks [CLAIM]`.
+//! `cargo bench --bench big_history -- [OPERATIONS KEYS NODES dots|clocks [CLAIM]]`.
 //!
 //! The history is generated, written, read, and judged as it was read, all in memory: by `CLAIM`, or
 //! else by the claim that it says it keeps. Seconds are those that were spent on the core, where the
@@ -18,7 +18,12 @@ use sibcheck_checkers::{
 use sibcheck_oracles::siblings::generate::{Shape, SiblingHistory, Versions};
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let words: Vec<String> = std::env::args().skip(1).collect();
+    let mut words: Vec<String> = std::env::args().skip(1).collect();
+    // Cargo adds this flag.
+    words.retain(|word| word != "--bench");
+    if words.is_empty() {
+        words = ["100000", "100", "3", "dots"].map(str::to_owned).to_vec();
+    }
     let ([operations, keys, nodes, versions], claim) = (match &words[..] {
         [shape @ .., claim] if words.len() == 5 => (shape, Some(claim)),
         shape => (shape, None),

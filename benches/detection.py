@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures what `fuzz` says of each correct store and planted bug, and prints a Markdown table.
 
-    python3 examples/detection.py target/release/sibcheck [SEEDS [CHECK_SEEDS [STORE...]]]
+    python3 benches/detection.py target/release/sibcheck [SEEDS [CHECK_SEEDS [STORE...]]]
 
 Each store is served as a program, and searched for a minute on one core: once with only its number of nodes, and once with
 the profile of its correct store. That is the one of `init`, with the store's claim and, where it survives them, replaced disks

@@ -1,4 +1,4 @@
-//! How long a verdict takes: `cargo run --release -p sibcheck-checkers --example judge_speed`.
+//! How long a verdict takes: `cargo bench --bench sibling_speed`.
 //!
 //! A cluster of a few nodes serves clients in turn; keys are written with the context of the
 //! client's last read, blindly, or in the course of a long partition. Every history is correct.
