@@ -94,7 +94,7 @@ impl From<Saved> for CaseFile {
     }
 }
 
-/// Why a file cannot be judged.
+/// Why a file cannot be checked.
 #[derive(Debug, thiserror::Error)]
 pub enum CorpusError {
     /// The file or folder cannot be read.
@@ -223,7 +223,7 @@ pub(crate) struct PlanRunner<'a> {
 }
 
 impl Saved {
-    /// Judges the file; a plan that was made for a program is run on `program`.
+    /// Checks the file; a plan that was made for a program is run on `program`.
     ///
     /// # Errors
     ///
@@ -231,20 +231,20 @@ impl Saved {
     /// fails.
     pub fn judge(&self, program: Option<&Program>) -> Result<Judged, CorpusError> {
         let program = &|_: &mut _| program.cloned();
-        let judged = self.judge_on(&mut PlanRunner {
+        let result = self.check_with(&mut PlanRunner {
             program,
             purpose: Purpose::Search,
             run: None,
             log_counts: Vec::new(),
         })?;
         Ok(Judged {
-            trace: annotation::events(&judged.trace).collect(),
-            ..judged
+            trace: annotation::events(&result.trace).collect(),
+            ..result
         })
     }
 
     /// Like [`Saved::judge`], with a program that depends on the plan.
-    pub(crate) fn judge_on(&self, runner: &mut PlanRunner<'_>) -> Result<Judged, CorpusError> {
+    pub(crate) fn check_with(&self, runner: &mut PlanRunner<'_>) -> Result<Judged, CorpusError> {
         match self.kind {
             Kind::Plan => {
                 let text = self.text(files::Kind::Plan)?;
@@ -252,16 +252,16 @@ impl Saved {
                     return Err(self.malformed(&"it is a script for a library; add --library FILE"));
                 }
                 if !text.contains("\"sibcheck_plan\"") && is_history(&self.path) {
-                    return self.judge_history();
+                    return self.check_history();
                 }
-                self.judge_plan(&text, runner)
+                self.check_plan(&text, runner)
             }
-            Kind::History => self.judge_history(),
-            Kind::Conformance => self.judge_case(&self.text(files::Kind::Case)?),
+            Kind::History => self.check_history(),
+            Kind::Conformance => self.check_conformance_case(&self.text(files::Kind::Case)?),
             Kind::Fuzz(target) => {
                 let bytes = files::read(&self.path, files::Kind::FuzzInput);
                 let bytes = bytes.map_err(|error| self.unreadable(error))?;
-                Ok(judge_input(target, &bytes))
+                Ok(check_fuzz_input(target, &bytes))
             }
         }
     }
@@ -290,7 +290,7 @@ impl Saved {
         crate::text_file::read_text(&self.path, kind).map_err(|error| self.unreadable(error))
     }
 
-    fn judge_plan(&self, text: &str, runner: &mut PlanRunner<'_>) -> Result<Judged, CorpusError> {
+    fn check_plan(&self, text: &str, runner: &mut PlanRunner<'_>) -> Result<Judged, CorpusError> {
         let mut plan = Plan::read(text).map_err(|error| self.malformed(&error))?;
         let observed = self.run(&mut plan, runner)?;
         runner.run = Some((plan.clone(), observed.clone()));
@@ -300,14 +300,14 @@ impl Saved {
             .assumes
             .first()
             .filter(|_| observed.is_finding() && plan.expect.is_none());
-        let (told, trace) = (Arc::clone(&observed.judged.told), observed.trace.clone());
+        let (checked, trace) = (Arc::clone(&observed.judged.told), observed.trace.clone());
         if let Some(guarantee) = assumed {
             return Ok(Judged {
                 found: format!("fails only under {guarantee}, which no profile declares"),
                 outcome: Outcome::Unknown,
                 as_expected: false,
                 trace,
-                ..compare(None, &told)
+                ..compare(None, &checked)
             });
         }
         // A violation counts for more than a later failure of the node.
@@ -320,14 +320,14 @@ impl Saved {
         if !is_violation && let Some(shortfall) = observed.judged.run.shortfalls.first() {
             return Ok(plain(Outcome::Unknown, not_tested(shortfall)));
         }
-        let judged = match &plan.expect {
+        let result = match &plan.expect {
             Some(expect) if observed.log_violation().is_none() => {
                 let invariants: Vec<_> = expect.invariants.iter().map(|name| name.0).collect();
-                compare(Some((expect.verdict, &invariants)), &told)
+                compare(Some((expect.verdict, &invariants)), &checked)
             }
             _ => of_run(&observed),
         };
-        let judged = Judged { trace, ..judged };
+        let result = Judged { trace, ..result };
         let expects_valid = plan
             .expect
             .as_ref()
@@ -355,18 +355,18 @@ impl Saved {
                     found: format!("no violation; {violated} was tested"),
                     outcome: Outcome::Valid,
                     as_expected: true,
-                    ..judged
+                    ..result
                 }
             }
             Some(InvariantName(violated))
-                if judged.outcome == Outcome::Valid && !observed.judged.has_exercised(violated) =>
+                if result.outcome == Outcome::Valid && !observed.judged.has_exercised(violated) =>
             {
                 Judged {
-                    found: format!("{}, but this run could not check {violated}", judged.found),
-                    ..judged
+                    found: format!("{}, but this run could not check {violated}", result.found),
+                    ..result
                 }
             }
-            _ => judged,
+            _ => result,
         })
     }
 
@@ -402,30 +402,30 @@ impl Saved {
         })
     }
 
-    fn judge_history(&self) -> Result<Judged, CorpusError> {
+    fn check_history(&self) -> Result<Judged, CorpusError> {
         let file = HistoryFile::new(&self.path).map_err(|error| self.unreadable(error))?;
         let options = verify::Options {
             allows_any_claim: true,
             ..verify::Options::default()
         };
-        let judgement = verify::verify(&file, &options).map_err(|error| match error {
+        let verification = verify::verify(&file, &options).map_err(|error| match error {
             verify::Error::Io(error) => self.unreadable(error),
             other => self.malformed(&other),
         })?;
-        if let Some(fault) = judgement.source.and_then(|source| source.fault) {
-            return Err(self.malformed(&fault));
+        if let Some(error) = verification.source.and_then(|source| source.fault) {
+            return Err(self.malformed(&error));
         }
-        let verify::Found::Judged(judged) = judgement.found else {
+        let verify::Found::Judged(checked) = verification.found else {
             unreachable!("one claim was checked");
         };
-        let judged: Arc<dyn AnyJudged> = judged.into();
-        let expect = judged.header().expect.as_ref();
+        let checked: Arc<dyn AnyJudged> = checked.into();
+        let expect = checked.header().expect.as_ref();
         let expected = expect.map(|expect| (expect.outcome, expect.invariants.as_slice()));
-        Ok(compare(expected, &judged))
+        Ok(compare(expected, &checked))
     }
 
     /// Runs a conformance case against the store that it names, through the text protocol of a served node.
-    fn judge_case(&self, text: &str) -> Result<Judged, CorpusError> {
+    fn check_conformance_case(&self, text: &str) -> Result<Judged, CorpusError> {
         let case = Case::parse(text).map_err(|error| self.malformed(&error))?;
         let Some(store) = case.store else {
             return Ok(Judged {
@@ -490,9 +490,9 @@ pub(crate) fn of_run(observed: &Observed) -> Judged {
 /// The result of a history, whose file may expect a verdict.
 pub(crate) fn compare(
     expected: Option<(Outcome, &[Invariant])>,
-    judged: &Arc<dyn AnyJudged>,
+    checked: &Arc<dyn AnyJudged>,
 ) -> Judged {
-    let violations = judged.violations();
+    let violations = checked.violations();
     let violated: Vec<_> = violations
         .iter()
         .map(|violation| violation.invariant)
@@ -501,11 +501,11 @@ pub(crate) fn compare(
     let anomalies = violations.iter().map(|violation| violation.anomaly);
     Judged {
         expected: expected.map(|_| describe(outcome, invariants.iter().map(|each| (*each).into()))),
-        found: describe(judged.outcome(), anomalies),
-        outcome: judged.outcome(),
-        as_expected: judged.outcome() == outcome
+        found: describe(checked.outcome(), anomalies),
+        outcome: checked.outcome(),
+        as_expected: checked.outcome() == outcome
             && invariants.iter().all(|name| violated.contains(name)),
-        evidence: Some(Arc::clone(judged)),
+        evidence: Some(Arc::clone(checked)),
         trace: String::new(),
     }
 }
@@ -522,7 +522,7 @@ fn describe(outcome: Outcome, anomalies: impl Iterator<Item = Anomaly>) -> Strin
 }
 
 /// Runs a fuzz target, which panics if a law is broken.
-fn judge_input(target: &str, bytes: &[u8]) -> Judged {
+fn check_fuzz_input(target: &str, bytes: &[u8]) -> Judged {
     let run = TARGETS.iter().find(|(name, _)| *name == target);
     let held =
         run.is_some_and(|(_, run)| panic::catch_unwind(AssertUnwindSafe(|| run(bytes))).is_ok());

@@ -1,4 +1,4 @@
-//! `sibcheck replay`: judges saved cases.
+//! `sibcheck replay`: checks saved cases.
 
 use std::{
     ops::ControlFlow,
@@ -349,7 +349,7 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
             workers[0].observer = &uninterrupted;
         }
     }
-    unfinished.extend(judge_all(cases, &mut workers, &terminal, &mut replayed));
+    unfinished.extend(check_all(cases, &mut workers, &terminal, &mut replayed));
     drop(task);
     let interrupted = terminal.interrupt().signal().map(Exit::Interrupted);
     if let (Some(exit), Some(first)) = (interrupted, unfinished.first()) {
@@ -396,21 +396,21 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
 }
 
 /// Adds the verdicts on cases to `replayed`, and returns the paths of those that an interrupt has left without one.
-fn judge_all(
+fn check_all(
     cases: Vec<Case<'_>>,
     workers: &mut [Worker<'_>],
     terminal: &Terminal,
     replayed: &mut Replayed,
 ) -> Vec<PathBuf> {
-    let judge = |worker: &mut Worker<'_>, case: &Case<'_>| {
+    let check = |worker: &mut Worker<'_>, case: &Case<'_>| {
         let interrupt = worker.observer.interrupt();
         if interrupt.is_raised() {
             return None;
         }
-        let (verdict, finding) = worker.judge(case);
+        let (verdict, finding) = worker.check(case);
         let is_violation = verdict
             .as_ref()
-            .is_ok_and(|judged| judged.outcome == Outcome::Violated && !judged.as_expected);
+            .is_ok_and(|result| result.outcome == Outcome::Violated && !result.as_expected);
         if is_violation {
             terminal.remember(format!("{} has failed", outside::path(&case.saved.path)));
         }
@@ -418,7 +418,7 @@ fn judge_all(
         (is_violation || !interrupt.is_raised()).then_some((verdict, finding))
     };
     // One bad file must not hide the verdicts of the others.
-    let verdicts = pool::map(cases.iter(), workers, judge, |_| ControlFlow::Continue(()));
+    let verdicts = pool::map(cases.iter(), workers, check, |_| ControlFlow::Continue(()));
     let mut unfinished = Vec::new();
     for (Case { saved, .. }, verdict) in cases.into_iter().zip(verdicts) {
         match verdict {

@@ -155,9 +155,9 @@ impl RunFolder {
         Level::weakest(&levels).first().copied()
     }
 
-    /// Says which file was judged, and how the verdict compares with `results.edn`.
-    pub(super) fn remarks(&self, judged: &Path, judgement: &Judgement) -> Vec<Remark> {
-        let name = judged.file_name().unwrap_or_default().to_string_lossy();
+    /// Says which file was checked, and how the verdict compares with `results.edn`.
+    pub(super) fn remarks(&self, file: &Path, verification: &Judgement) -> Vec<Remark> {
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
         let mut remarks = vec![Remark::new("history_file", "file", name.into_owned())];
         let Some(results) = &self.results else {
             return remarks;
@@ -171,14 +171,14 @@ impl RunFolder {
             names if names.is_empty() => names,
             names => format!(", for the workload; but the test did not pass {names}"),
         };
-        remarks.push(if theirs == judgement.found.outcome() {
+        remarks.push(if theirs == verification.found.outcome() {
             Remark::new(
                 "results_agree",
                 "agrees",
                 format!("results.edn says {word}, too{others}"),
             )
         } else {
-            let why = why_differs(judgement, theirs, results);
+            let why = why_differs(verification, theirs, results);
             Remark::new(
                 "results_differ",
                 "differs",
@@ -190,18 +190,18 @@ impl RunFolder {
 }
 
 /// The likely reason why Jepsen came to another outcome.
-fn why_differs(judgement: &Judgement, theirs: Outcome, results: &Json) -> String {
-    let remark = |kind| judgement.source.as_ref()?.remark(kind);
+fn why_differs(verification: &Judgement, theirs: Outcome, results: &Json) -> String {
+    let remark = |kind| verification.source.as_ref()?.remark(kind);
     let has_nulls = remark(Remark::NULLS).is_some();
     let initial = remark(Remark::INITIAL).and_then(|remark| remark.values.first());
     let initial = initial.filter(|value| !value.is_null()).map(shown::value);
     let failed = failed_checkers(results).map(|name| Outside(name).to_string());
     let failed: Vec<String> = failed.collect();
-    match (&judgement.found, judgement.found.outcome(), initial) {
+    match (&verification.found, verification.found.outcome(), initial) {
         (_, Outcome::Unknown, _) => "the history shows too little for a verdict, as listed above".to_owned(),
         (_, Outcome::Violated, _) if has_nulls => "Knossos lets a read of nil match any value; for that, use --null unknown".to_owned(),
-        (Found::Judged(judged), Outcome::Violated, _) => {
-            let violations = judged.violations();
+        (Found::Judged(checked), Outcome::Violated, _) => {
+            let violations = checked.violations();
             let first = violations.first().map(|violation| violation.anomaly.to_string());
             let first = first.unwrap_or_default();
             format!("its checker does not test \"{first}\", or knows less about the operations of the proof above")

@@ -1,4 +1,4 @@
-//! Runs a simulated cluster from bytes and judges it: a correct store must never violate its claim.
+//! Runs a simulated cluster from bytes and checks it: a correct store must never violate its claim.
 
 use std::sync::LazyLock;
 
@@ -73,11 +73,11 @@ pub(super) fn run_among(stores: &[Store], data: &[u8]) {
         let observed = StoreUnderTest::from(store)
             .run(&plan, Purpose::Shrink)
             .expect("its history makes sense");
-        let judged = observed.judged.told;
-        let first = judged.violations().first().map(Violated::sentence);
+        let checked = observed.judged.told;
+        let first = checked.violations().first().map(Violated::sentence);
         assert!(first.is_none(), "{store}: {}", first.unwrap_or_default());
         let mut text = Vec::new();
-        judged.write_history(&mut text).expect("memory takes it");
+        checked.write_history(&mut text).expect("memory takes it");
         text
     };
     assert!(

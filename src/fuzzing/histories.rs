@@ -1,4 +1,4 @@
-//! Imports and judges untrusted histories, of registers and of siblings.
+//! Imports and checks untrusted histories, of registers and of siblings.
 //!
 //! No input may make an importer or a checker panic or hang. For small histories of registers, the checker
 //! and the search alone must agree with a brute-force test of all orders, independent of the order of the
@@ -36,16 +36,16 @@ const MOST_OPERATIONS: usize = 7;
 pub fn run(data: &[u8]) {
     if let Ok(import) = import(data, "bytes of a fuzzer", &Options::default()) {
         match &import.history {
-            AnyHistory::Registers(history) => judge_registers(history),
-            AnyHistory::Siblings(history) => judge_siblings(history),
+            AnyHistory::Registers(history) => check_registers(history),
+            AnyHistory::Siblings(history) => check_siblings(history),
             AnyHistory::Calls(_) | AnyHistory::Transactions(_) => {}
         }
     }
     if let Ok(history) = read_history(data) {
-        judge_siblings(&history);
+        check_siblings(&history);
     }
     if let Ok(history) = decode(&mut Unstructured::new(data)) {
-        judge_registers(&history);
+        check_registers(&history);
     }
 }
 
@@ -164,7 +164,7 @@ fn make_sense(operation: &mut Operation, names: &mut Interner) {
     operation.completed = completed.map(|completed| completed.max(operation.invoked));
 }
 
-fn judge_siblings(history: &sibcheck_checkers::History) {
+fn check_siblings(history: &sibcheck_checkers::History) {
     for claim in Claim::OF_SIBLINGS {
         if let Ok(verdict) = judge(history, claim) {
             let told = verdict.to_json(history).to_string();
@@ -173,7 +173,7 @@ fn judge_siblings(history: &sibcheck_checkers::History) {
     }
 }
 
-fn judge_registers(history: &History) {
+fn check_registers(history: &History) {
     let verdict = match registers::judge(history, BUDGET) {
         Ok(verdict) => verdict,
         Err(fault) => panic!("an importer made a history that makes no sense: {fault}"),

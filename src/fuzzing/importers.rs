@@ -78,8 +78,8 @@ pub fn run(data: &[u8]) {
     }
 }
 
-/// Imports and judges a file, and checks that all messages are harmless. Returns `None` if nothing could be
-/// judged.
+/// Imports and checks a file, and checks that all messages are harmless. Returns `None` if nothing could be
+/// checked.
 fn outcome(file: &[u8], options: &Options) -> Option<Outcome> {
     let Imported {
         history,

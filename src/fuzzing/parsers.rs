@@ -72,7 +72,7 @@ pub fn run(data: &[u8]) {
             options.filter = (other == 4).then_some(&Identity);
             options.joined = (other == 5).then_some(&copy);
             let verified = harmless(verify(&bytes, &options));
-            let source = verified.and_then(|judgement| judgement.source);
+            let source = verified.and_then(|verification| verification.source);
             for remark in source.iter().flat_map(|source| &source.remarks) {
                 assert_harmless_line(&remark.text);
             }

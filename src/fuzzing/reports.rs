@@ -88,9 +88,9 @@ fn files(data: &[u8]) {
     match read_recorded(data) {
         Ok(AnyHistory::Siblings(history)) => report(&history),
         Ok(AnyHistory::Registers(history)) => {
-            if let Some(found) = judge_registers(history) {
+            if let Some(found) = check_registers(history) {
                 let source = None;
-                reported(Judgement { found, source });
+                check_reports(Judgement { found, source });
             }
         }
         Ok(AnyHistory::Calls(_) | AnyHistory::Transactions(_)) => {}
@@ -99,7 +99,7 @@ fn files(data: &[u8]) {
     match import(data, "bytes of a fuzzer", &Options::default()) {
         Ok(import) => {
             let found = match import.history {
-                AnyHistory::Registers(history) => judge_registers(history),
+                AnyHistory::Registers(history) => check_registers(history),
                 AnyHistory::Siblings(history) => {
                     report(&history);
                     let verdict = judge(&history, Claim::Eventual).ok();
@@ -114,7 +114,7 @@ fn files(data: &[u8]) {
                 fault: import.fault,
             });
             if let Some(found) = found {
-                reported(Judgement { found, source });
+                check_reports(Judgement { found, source });
             }
         }
         Err(error) => assert_harmless_line(&error.to_string()),
@@ -137,7 +137,7 @@ fn files(data: &[u8]) {
     }
 }
 
-fn judge_registers(history: registers::History) -> Option<Found> {
+fn check_registers(history: registers::History) -> Option<Found> {
     let verdict = registers::judge(&history, BUDGET).ok()?;
     let history = Arc::new(history);
     Some(Found::Judged(Box::new(Judged { history, verdict })))
@@ -157,12 +157,12 @@ fn report(history: &History) {
                         assert_harmless_line(&moment.line());
                     }
                 }
-                let judged = Judged {
+                let checked = Judged {
                     history: Arc::new(history.clone()),
                     verdict,
                 };
-                reported(Judgement {
-                    found: Found::Judged(Box::new(judged)),
+                check_reports(Judgement {
+                    found: Found::Judged(Box::new(checked)),
                     source: None,
                 });
             }
@@ -174,7 +174,7 @@ fn report(history: &History) {
             history: Arc::new(history.clone()),
             strongest: strongest.into(),
         };
-        reported(Judgement {
+        check_reports(Judgement {
             found,
             source: None,
         });
@@ -182,15 +182,15 @@ fn report(history: &History) {
 }
 
 /// Checks that the reports in all formats are harmless, and that the JSON report loses nothing.
-fn reported(judgement: Judgement) {
-    let told = json_report::judgement(&judgement);
+fn check_reports(verification: Judgement) {
+    let told = json_report::judgement(&verification);
     let text = json_report::line(&told);
     let again = serde_json::from_str::<Json>(&text).ok();
     assert!(again.as_ref() == Some(&told), "{text} is not {told}");
     let verified = Verified {
         file: "bytes of a fuzzer".into(),
         alone: true,
-        judgement: Ok(judgement),
+        judgement: Ok(verification),
     };
     let page = Page {
         width: 60,

@@ -57,23 +57,23 @@ impl Evidence<'_> {
         (plan, observed): &(Plan, Observed),
         as_expected: bool,
     ) -> ReplayedRun {
-        let (mut run, judged) = (ReplayedRun::default(), &*observed.judged.told);
+        let (mut run, checked) = (ReplayedRun::default(), &*observed.judged.told);
         if self.is_verbose {
-            run.timeline = timeline::text(judged, &observed.trace);
+            run.timeline = timeline::text(checked, &observed.trace);
         }
         if self.is_single || observed.is_finding() && !as_expected {
             run.notes
                 .extend(observed.log_violation().map(ToString::to_string));
             if observed.breakdown().is_some() {
                 run.notes
-                    .push(timeline::last_steps(judged, LAST_OPERATIONS, STEP_COLUMNS));
+                    .push(timeline::last_steps(checked, LAST_OPERATIONS, STEP_COLUMNS));
             }
             let failure = observed
                 .breach
                 .as_ref()
                 .map(ToString::to_string)
                 .unwrap_or_default();
-            let notes = timeline::notes(judged, &observed.trace).into_iter();
+            let notes = timeline::notes(checked, &observed.trace).into_iter();
             run.notes
                 .extend(notes.filter(|note| !traceback::is_quoted_in(note, &failure)));
             match self.save(path, plan, observed) {
@@ -90,7 +90,7 @@ impl Evidence<'_> {
                 kind: Kind::History,
             };
             if let Some(saved) = saved.judge(None).ok().and_then(|saved| saved.evidence) {
-                run.notes.push(first_difference(&*saved, judged));
+                run.notes.push(first_difference(&*saved, checked));
             }
         }
         run
@@ -131,8 +131,8 @@ fn first_difference(saved: &dyn AnyJudged, replayed: &dyn AnyJudged) -> String {
         (None, Some(pair)) => ("differs from the saved one only in its times, first", pair),
         (None, None) => return "the history has the same operations as the saved one".to_owned(),
     };
-    let line = |judged: &dyn AnyJudged, operation: Option<&Operation>| {
-        let step = operation.and_then(|operation| judged.told(&[operation.id]).pop());
+    let line = |checked: &dyn AnyJudged, operation: Option<&Operation>| {
+        let step = operation.and_then(|operation| checked.told(&[operation.id]).pop());
         step.map_or_else(|| "no such operation".to_owned(), |step| step.text)
     };
     let number = old.or(new).map_or(0, |operation| operation.id.at());
@@ -152,24 +152,24 @@ struct Operation {
 }
 
 /// The operations of a history, by their client and their position among those of that client.
-fn operations(judged: &dyn AnyJudged) -> BTreeMap<(&str, usize), Operation> {
+fn operations(checked: &dyn AnyJudged) -> BTreeMap<(&str, usize), Operation> {
     let mut file = Vec::new();
     // Writing to a vector cannot fail.
-    let _ = judged.write_history(&mut file);
+    let _ = checked.write_history(&mut file);
     let lines = serde_json::Deserializer::from_slice(&file)
         .into_iter::<Json>()
         .map_while(Result::ok);
     let (mut operations, mut counts) = (BTreeMap::new(), BTreeMap::new());
     for (id, mut content) in
-        OpId::all(judged.operations()).zip(lines.filter(|line| line.get("op").is_some()))
+        OpId::all(checked.operations()).zip(lines.filter(|line| line.get("op").is_some()))
     {
         for (parent, field) in IGNORED_FIELDS {
             if let Some(Json::Object(fields)) = content.pointer_mut(parent) {
                 fields.remove(field);
             }
         }
-        let operation = judged.operation(id);
-        let client = judged.clients()[operation.client as usize].as_str();
+        let operation = checked.operation(id);
+        let client = checked.clients()[operation.client as usize].as_str();
         let count: &mut usize = counts.entry(client).or_default();
         operations.insert(
             (client, *count),
@@ -227,8 +227,8 @@ mod tests {
             ),
             (reads(1, false, &[]), "the same operations"),
         ] {
-            let said = first_difference(&saved, &replayed);
-            assert!(said.contains(expected), "{said}");
+            let difference = first_difference(&saved, &replayed);
+            assert!(difference.contains(expected), "{difference}");
         }
     }
 }

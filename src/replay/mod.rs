@@ -1,4 +1,4 @@
-//! Judges one saved case after the other, on a thread of the pool.
+//! Checks one saved case after the other, on a thread of the pool.
 
 pub(crate) mod evidence;
 pub(crate) mod reliability;
@@ -78,7 +78,7 @@ impl<'a> Case<'a> {
 /// The verdict on a case, and the finding of a script that has failed.
 type Verdict = (Result<Judged, Failure>, Option<Finding>);
 
-/// What one thread needs to judge cases.
+/// What one thread needs to check cases.
 pub(crate) struct Worker<'a> {
     number: u16,
     /// Held by each run of a program, and exclusively by one in real time.
@@ -159,8 +159,8 @@ impl<'a> Worker<'a> {
         Ok(())
     }
 
-    /// Judges a case. A known bug is expected to fail, unless its file was named.
-    pub(crate) fn judge(&mut self, case: &Case<'_>) -> Verdict {
+    /// Checks a case. A known bug is expected to fail, unless its file was named.
+    pub(crate) fn check(&mut self, case: &Case<'_>) -> Verdict {
         let _task = self
             .observer
             .begin_task(&format!("replaying {}", outside::path(&case.saved.path)));
@@ -180,16 +180,16 @@ impl<'a> Worker<'a> {
         };
         self.labels.clear();
         let verdict = match case.library().map(|library| self.runner(library)) {
-            Some(Ok(runner)) => runner.judge(&case.saved.path),
+            Some(Ok(runner)) => runner.check(&case.saved.path),
             Some(Err(failure)) => (Err(failure), None),
             None => {
                 let as_kept = kept
                     .as_ref()
                     .filter(|_| case.source.is_kept && case.saved.kind == Kind::Plan);
                 let verdict = as_kept
-                    .and_then(|kept| self.judge_kept(kept, &case.source.programs).transpose());
+                    .and_then(|kept| self.check_kept(kept, &case.source.programs).transpose());
                 (
-                    verdict.unwrap_or_else(|| self.judge_with_variations(case)),
+                    verdict.unwrap_or_else(|| self.check_with_variations(case)),
                     None,
                 )
             }
@@ -201,7 +201,7 @@ impl<'a> Worker<'a> {
         if let Some(run) = self.run.take() {
             let (path, as_expected) = (
                 &case.saved.path,
-                verdict.0.as_ref().is_ok_and(|judged| judged.as_expected),
+                verdict.0.as_ref().is_ok_and(|result| result.as_expected),
             );
             self.runs
                 .insert(path.clone(), self.evidence.record(path, &run, as_expected));
@@ -218,8 +218,8 @@ impl<'a> Worker<'a> {
         }
     }
 
-    /// Runs a kept plan with its original and its neighbours. Returns `None` for a case that is judged as a plain file.
-    fn judge_kept(
+    /// Runs a kept plan with its original and its neighbours. Returns `None` for a case that is checked as a plain file.
+    fn check_kept(
         &mut self,
         case: &KeptCase,
         programs: &Programs,
@@ -281,7 +281,7 @@ impl<'a> Worker<'a> {
         });
         let (which, observed) = (which.unwrap_or_default(), first.observed);
         self.labels = kept::identity(&observed).labels;
-        let judged = of_run(&observed);
+        let result = of_run(&observed);
         if let Some(breach) = observed.breakdown() {
             return Err(Failure {
                 exit: Exit::Node,
@@ -289,34 +289,34 @@ impl<'a> Worker<'a> {
             });
         }
         Ok(Judged {
-            found: judged.found + &which,
+            found: result.found + &which,
             trace: observed.trace,
-            ..judged
+            ..result
         })
     }
 
-    /// Judges a file. A plan that passes is also run as a kept case is, if it is that of a race, since any edit may move the
+    /// Checks a file. A plan that passes is also run as a kept case is, if it is that of a race, since any edit may move the
     /// preemption, or if it was saved under other rules.
-    fn judge_with_variations(&mut self, case: &Case<'_>) -> Result<Judged, Failure> {
-        let judged = self.judge_file(case)?;
+    fn check_with_variations(&mut self, case: &Case<'_>) -> Result<Judged, Failure> {
+        let result = self.check_file(case)?;
         let is_fragile = |(plan, _): &mut (Plan, Observed)| {
             plan.setup.had_other_rules || plan.setup.preempts_threads && plan.violated.is_some()
         };
-        let has_passed = judged.outcome == Outcome::Valid;
+        let has_passed = result.outcome == Outcome::Valid;
         let Some(run) = self.run.take_if(|run| has_passed && is_fragile(run)) else {
-            return Ok(judged);
+            return Ok(result);
         };
         let kept = KeptCase {
             path: case.saved.path.clone(),
             known: None,
         };
-        let varied = self.judge_kept(&kept, &case.source.programs)?;
+        let varied = self.check_kept(&kept, &case.source.programs)?;
         let failed = varied.filter(|varied| varied.outcome == Outcome::Violated);
         self.run = failed.is_none().then_some(run);
-        Ok(failed.unwrap_or(judged))
+        Ok(failed.unwrap_or(result))
     }
 
-    fn judge_file(&mut self, case: &Case<'_>) -> Result<Judged, Failure> {
+    fn check_file(&mut self, case: &Case<'_>) -> Result<Judged, Failure> {
         // A plan of a folder with its own program may have been replaced by one in the results.
         let programs = &case.source.programs;
         let replayer = programs
@@ -341,7 +341,7 @@ impl<'a> Worker<'a> {
             run: None,
             log_counts: Vec::new(),
         };
-        let verdict = case.saved.judge_on(&mut runner);
+        let verdict = case.saved.check_with(&mut runner);
         let log_counts = runner.log_counts;
         self.run = runner.run;
         self.labels = match (&self.run, &verdict) {
@@ -358,7 +358,7 @@ impl<'a> Worker<'a> {
         self.has_traced |= time.get() == Some(Time::Virtual);
         let has_passed = verdict
             .as_ref()
-            .is_ok_and(|judged| judged.outcome == Outcome::Valid);
+            .is_ok_and(|result| result.outcome == Outcome::Valid);
         self.has_passed_in_real_time |= has_passed && time.get() == Some(Time::Real);
         // Of many plans, few are meant to match a given pattern.
         for count in log_counts
@@ -376,29 +376,29 @@ impl<'a> Worker<'a> {
 
 /// Compares the verdict on a known bug with its mark.
 fn expect_failure(case: &KeptCase, verdict: Verdict, labels: &[String]) -> Verdict {
-    let result = match &verdict {
+    let kept = match &verdict {
         (_, Some(finding)) => case.failed(&[finding.label()], finding.is_violation()),
         (Err(failure), _) if failure.exit == Exit::Node => {
             case.failed(&[labels, &[kept::NODE_FAILURE.to_owned()]].concat(), false)
         }
-        (Ok(judged), _) if judged.outcome == Outcome::Violated && !labels.is_empty() => {
+        (Ok(result), _) if result.outcome == Outcome::Violated && !labels.is_empty() => {
             case.failed(labels, true)
         }
-        (Ok(judged), _) if judged.outcome == Outcome::Valid => case.passed(),
+        (Ok(result), _) if result.outcome == Outcome::Valid => case.passed(),
         _ => return verdict,
     };
-    if !matches!(result.state, KeptState::Known | KeptState::Fixed) {
+    if !matches!(kept.state, KeptState::Known | KeptState::Fixed) {
         return verdict;
     }
-    let judged = Judged {
+    let result = Judged {
         expected: Some("a failure".to_owned()),
-        found: result.detail,
-        outcome: verdict.0.map_or(Outcome::Violated, |judged| judged.outcome),
-        as_expected: result.state == KeptState::Known,
+        found: kept.detail,
+        outcome: verdict.0.map_or(Outcome::Violated, |result| result.outcome),
+        as_expected: kept.state == KeptState::Known,
         evidence: None,
         trace: String::new(),
     };
-    (Ok(judged), None)
+    (Ok(result), None)
 }
 
 /// Shrinks a plan further if it fails on the program, and returns the path of the smallest plan. Anything else is left to

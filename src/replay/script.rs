@@ -59,7 +59,7 @@ impl ScriptRunner {
     }
 
     /// The verdict on a saved script, and its finding if it has failed.
-    pub(crate) fn judge(&mut self, path: &Path) -> (Result<Judged, Failure>, Option<Finding>) {
+    pub(crate) fn check(&mut self, path: &Path) -> (Result<Judged, Failure>, Option<Finding>) {
         let (outcome, found, finding) = match read_script(path)
             .and_then(|script| self.replay(&script))
         {

@@ -132,14 +132,14 @@ fn files_of(SavedRun { plan, observed }: &SavedRun<'_>) -> io::Result<Vec<File>>
 /// The files of a plan and its run.
 pub(crate) fn files_of_run(plan: &Plan, observed: &Observed) -> io::Result<Vec<File>> {
     let Observed {
-        judged,
+        judged: run,
         trace,
         logs,
         breach,
     } = observed;
     let mut history = Vec::new();
-    judged.told.write_history(&mut history)?;
-    let mut verdict = json::verdict_of_run(judged, breach.as_ref());
+    run.told.write_history(&mut history)?;
+    let mut verdict = json::verdict_of_run(run, breach.as_ref());
     if let Some(breach) = breach.as_ref().filter(|breach| breach.is_breakdown()) {
         verdict["node_failure"] = breach.to_string().into();
     }
@@ -154,7 +154,7 @@ pub(crate) fn files_of_run(plan: &Plan, observed: &Observed) -> io::Result<Vec<F
         ),
         (
             TIMELINE_FILE.to_owned(),
-            timeline::text(&*judged.told, trace).into_bytes(),
+            timeline::text(&*run.told, trace).into_bytes(),
         ),
         (VERDICT_FILE.to_owned(), verdict),
         (PAGE_FILE.to_owned(), page::of_run(observed).into_bytes()),

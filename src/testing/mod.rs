@@ -249,7 +249,7 @@ impl Check {
         })
     }
 
-    /// Judges a recorded history: the text of a file that `sibcheck verify` reads.
+    /// Checks a recorded history: the text of a file that `sibcheck verify` reads.
     ///
     /// # Errors
     ///
@@ -264,15 +264,15 @@ impl Check {
             allows_any_claim: true,
             ..verify::Options::default()
         };
-        let judgement = verify::verify(&text, &options).map_err(Problem::unknown)?;
-        let verify::Found::Judged(judged) = judgement.found else {
+        let verification = verify::verify(&text, &options).map_err(Problem::unknown)?;
+        let verify::Found::Judged(checked) = verification.found else {
             unreachable!("one claim was checked");
         };
-        let fault = judgement.source.and_then(|source| source.fault);
-        match (judged.outcome(), fault) {
+        let fault = verification.source.and_then(|source| source.fault);
+        match (checked.outcome(), fault) {
             (Outcome::Valid, None) => Ok(()),
             (Outcome::Valid, Some(fault)) => Err(Problem::unknown(fault)),
-            (outcome, _) => Err(Problem::new(outcome, verdict(&*judged))),
+            (outcome, _) => Err(Problem::new(outcome, verdict(&*checked))),
         }
     }
 
@@ -361,8 +361,8 @@ impl Check {
 }
 
 /// The verdict with its proof, without colours.
-fn verdict(judged: &dyn AnyJudged) -> String {
-    uncoloured(&reports::verdict(judged, WIDTH))
+fn verdict(checked: &dyn AnyJudged) -> String {
+    uncoloured(&reports::verdict(checked, WIDTH))
 }
 
 /// The text of a saved plan.

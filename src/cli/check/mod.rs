@@ -1,4 +1,4 @@
-//! `sibcheck check`: generates plans, runs them, judges the histories and reports.
+//! `sibcheck check`: generates plans, runs them, checks the histories and reports.
 
 pub(super) mod flags;
 pub(super) mod help;

@@ -1,4 +1,4 @@
-//! `sibcheck verify`: judges recorded histories.
+//! `sibcheck verify`: checks recorded histories.
 
 mod arguments;
 mod conversions;
@@ -50,7 +50,7 @@ pub(super) fn verify(arguments: &Arguments) -> Result<Exit, Failure> {
     })
 }
 
-/// Judges one file after another. If one cannot be read, the others are still judged.
+/// Checks one file after another. If one cannot be read, the others are still checked.
 fn verify_all(arguments: &Arguments, filter: Option<&dyn import::Filter>) -> Result<Exit, Failure> {
     let mut options = arguments.options();
     options.filter = filter;
@@ -84,13 +84,13 @@ fn verify_all(arguments: &Arguments, filter: Option<&dyn import::Filter>) -> Res
         reporter.add(ReportContent::Verify(&verified))?;
         exit = exit.and(exit_for(&verified.judgement));
         match verified.judgement {
-            Ok(judgement) => {
-                if let Some(fault) = judgement.source.and_then(|source| source.fault) {
+            Ok(verification) => {
+                if let Some(fault) = verification.source.and_then(|source| source.fault) {
                     let name = name_of(file, &options);
                     output::complain(&format!("{name}: {fault}; what came before was checked"));
                 }
                 // Freeing millions of operations takes a tenth of the time, and nobody has to wait for it.
-                let _ = thread::Builder::new().spawn(move || drop(judgement.found));
+                let _ = thread::Builder::new().spawn(move || drop(verification.found));
             }
             Err(failure) => output::complain(&failure.message),
         }
@@ -101,18 +101,18 @@ fn verify_all(arguments: &Arguments, filter: Option<&dyn import::Filter>) -> Res
 
 /// The exit code for one file.
 fn exit_for(result: &Result<Judgement, Failure>) -> Exit {
-    let judgement = match result {
-        Ok(judgement) => judgement,
+    let verification = match result {
+        Ok(verification) => verification,
         Err(failure) => return failure.exit,
     };
-    let exit = Exit::from(judgement.found.outcome());
-    match &judgement.source {
+    let exit = Exit::from(verification.found.outcome());
+    match &verification.source {
         Some(source) if source.fault.is_some() => exit.and(Exit::Usage),
         _ => exit,
     }
 }
 
-/// Judges a file, or the history in a result folder by the workload and claim of its run.
+/// Checks a file, or the history in a result folder by the workload and claim of its run.
 fn verify_path(mut options: Options<'_>, path: &Path) -> Result<Judgement, Failure> {
     if !path.is_dir() {
         return Ok(verify_complete(&options, path)?.1);
@@ -125,39 +125,39 @@ fn verify_path(mut options: Options<'_>, path: &Path) -> Result<Judgement, Failu
     if folder.object == Some(import::Described::Registers) {
         options.import.initial.get_or_insert_default();
     }
-    let (judged, mut judgement) = verify_complete(&options, &folder.history)?;
-    let remarks = folder.remarks(&judged, &judgement);
-    if let Some(source) = &mut judgement.source {
+    let (file, mut verification) = verify_complete(&options, &folder.history)?;
+    let remarks = folder.remarks(&file, &verification);
+    if let Some(source) = &mut verification.source {
         source.remarks.extend(remarks);
     }
-    Ok(judgement)
+    Ok(verification)
 }
 
-/// Judges a file. Some versions of Maelstrom leave the results of the final polls out of `history.edn`; if that leaves
-/// the verdict open, `history.txt` is judged. Also returns the file that was judged.
+/// Checks a file. Some versions of Maelstrom leave the results of the final polls out of `history.edn`; if that leaves
+/// the verdict open, `history.txt` is checked. Also returns the file that was checked.
 fn verify_complete(options: &Options<'_>, file: &Path) -> Result<(PathBuf, Judgement), Failure> {
-    let judgement = verify_file(options, file)?;
-    let gap = judgement
+    let verification = verify_file(options, file)?;
+    let gap = verification
         .source
         .as_ref()
         .and_then(|source| source.remark(Remark::UNRECORDED_POLLS));
     let Some((gap, text)) = gap
         .zip(text_beside(file))
-        .filter(|_| judgement.found.outcome() == Outcome::Unknown)
+        .filter(|_| verification.found.outcome() == Outcome::Unknown)
     else {
-        return Ok((file.to_owned(), judgement));
+        return Ok((file.to_owned(), verification));
     };
     let why = format!(
         "{}, so the history.txt in the same folder was checked",
         gap.text
     );
-    let mut judgement = verify_file(options, &text)?;
-    if let Some(source) = &mut judgement.source {
+    let mut verification = verify_file(options, &text)?;
+    if let Some(source) = &mut verification.source {
         source
             .remarks
             .insert(0, Remark::new("other_file", "instead", why));
     }
-    Ok((text, judgement))
+    Ok((text, verification))
 }
 
 fn verify_file(options: &Options<'_>, file: &Path) -> Result<Judgement, Failure> {
