@@ -127,8 +127,11 @@ fn check_demands(
         let hopeless = observed.fails_whatever_is_asked();
         if observed.judged.run.machine_was_busy {
             report.machine_was_busy = true;
-            let told = &observed.judged.told;
-            let why = told.unknown().first().map(|unknown| told.why(unknown));
+            let checked = &observed.judged.told;
+            let why = checked
+                .unknown()
+                .first()
+                .map(|unknown| checked.why(unknown));
             let result = CaseResult::Failed(why.unwrap_or_default());
             report.cases.push(Conformed { name, result });
             break;

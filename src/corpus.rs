@@ -545,7 +545,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn place_and_name_tell_the_kind() {
+    fn place_and_name_decide_the_kind() {
         let kind = |path: &str| kind(Path::new(path));
         assert_eq!(kind("corpora/plans/a.json"), Some(Kind::Plan));
         assert_eq!(kind("a.jsonl"), Some(Kind::History));

@@ -46,14 +46,14 @@ mod tests {
             let arguments = shell_words::split(line).unwrap();
             hint(&arguments, word)
         };
-        let told = hint("sibcheck check --bin python3 x.py --seed 1", "x.py").unwrap();
-        assert!(told.ends_with("--bin 'python3 x.py'"), "{told}");
-        let told = hint("sibcheck conform --bin=node x.js y", "y").unwrap();
-        assert!(told.ends_with("--bin 'node x.js y'"), "{told}");
+        let text = hint("sibcheck check --bin python3 x.py --seed 1", "x.py").unwrap();
+        assert!(text.ends_with("--bin 'python3 x.py'"), "{text}");
+        let text = hint("sibcheck conform --bin=node x.js y", "y").unwrap();
+        assert!(text.ends_with("--bin 'node x.js y'"), "{text}");
         assert_eq!(hint("sibcheck check --bin x --seed 1 y", "y"), None);
         assert_eq!(hint("sibcheck check x --bin", "x"), None);
-        let told = hint("sibcheck check ./node -v --seed 1", "./node").unwrap();
-        assert!(told.ends_with("--bin './node -v'"), "{told}");
+        let text = hint("sibcheck check ./node -v --seed 1", "./node").unwrap();
+        assert!(text.ends_with("--bin './node -v'"), "{text}");
         assert_eq!(hint("sibcheck verify x y", "y"), None);
     }
 }

@@ -240,10 +240,10 @@ impl Prompt {
                 Ok(answer.ends)
             }
             Err(wrong) => {
-                let told = format!("error: {}", Outside(wrong));
-                let told = wrapped(&told, "  ", "      ", output::width());
+                let message = format!("error: {}", Outside(wrong));
+                let message = wrapped(&message, "  ", "      ", output::width());
                 let error = output::bold_red("error");
-                output::print(&(told.replacen("error", &error, 1) + "\n"))?;
+                output::print(&(message.replacen("error", &error, 1) + "\n"))?;
                 if !self.is_typed {
                     self.exit = self.exit.and(Exit::Usage);
                 }

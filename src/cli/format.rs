@@ -38,7 +38,7 @@ enum Diagram {
     Never,
 }
 
-/// Accepts a path that a file can be written to. A check may take long, and must not end in vain.
+/// Accepts a path that a file can be written to. A long check must not fail only when it writes its report.
 pub(super) fn file(path: &str) -> Result<PathBuf, String> {
     let path = PathBuf::from(path);
     let folder = path
@@ -154,7 +154,7 @@ fn given<'w>(words: &'w [String], option: &str) -> Option<&'w str> {
 
 /// Reports a failure in the format named by `--format` on a command line that could not be parsed,
 /// if there is one.
-pub(super) fn tell_failure(words: &[String], failure: &Failure) {
+pub(super) fn report_failure(words: &[String], failure: &Failure) {
     let output = given(words, "--output").map(file);
     if let (Some(format), Ok(output)) = (
         given(words, "--format").and_then(Format::named),

@@ -79,7 +79,7 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
             Err(Failure {
                 exit: Exit::Machine,
                 message,
-            }) => output::tell(&format!(
+            }) => output::note(&format!(
                 "{}\ntrying real time",
                 outside::OutsideLines(&message)
             )),
@@ -120,7 +120,7 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
     let mut probes = program::probes(&profile, folder.path(), Policy::FUZZ, &terminal)?;
     let (mut names, mut prepared) = (Vec::new(), Vec::new());
     for dialect in program::dialects(&mut probes, &profile, &terminal)? {
-        output::tell(&format!("probing the dialect {}", Outside(&dialect.name)));
+        output::note(&format!("probing the dialect {}", Outside(&dialect.name)));
         prepared.push(program::probing(
             &mut probes,
             &dialect,
@@ -165,7 +165,7 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
     } else {
         flag("profile", &path.to_string_lossy())
     };
-    output::tell(&format!(
+    output::note(&format!(
         "\nwrote {file}; review its claim, its faults and any TODO, then run: sibcheck check{}",
         Outside(selection)
     ));
@@ -198,7 +198,7 @@ fn write_adapter(path: &Path, model: Model, overwrites: bool) -> Result<Exit, Fa
         )));
     }
     output::write_file(path, &text)?;
-    output::tell(&format!(
+    output::note(&format!(
         "wrote {file} for --model {model}\nfill it in, then run: sibcheck check{}",
         Outside(library_flag(path))
     ));

@@ -295,7 +295,7 @@ fn keep_plan(
         Ok(Some(reliability)) => report(reliability),
         Ok(None) => Ok(()),
         Err(failure) => {
-            output::tell(&format!(
+            output::note(&format!(
                 "warning: the case was not replayed: {}",
                 failure.message
             ));
@@ -311,9 +311,9 @@ fn report(Reliability { plan, others }: Reliability) -> Result<(), Failure> {
         plan.failed, plan.runs, others.failed, others.runs
     ))?;
     if plan.failed + others.failed == 0 {
-        output::tell(DOES_NOT_FAIL);
+        output::note(DOES_NOT_FAIL);
     } else if others.failed + u32::from(plan.failed == plan.runs) < MIN_FAILURES.min(others.runs) {
-        output::tell(
+        output::note(
             "warning: this case seldom fails, so it may miss the bug after a change; keep the findings of other seeds, too",
         );
     }
@@ -367,8 +367,8 @@ fn keep_script(
     }
     match label {
         Ok(Some(label)) => output::advise(&format!("it fails with {}\n", Outside(label)))?,
-        Ok(None) => output::tell(DOES_NOT_FAIL),
-        Err(failure) => output::tell(&format!(
+        Ok(None) => output::note(DOES_NOT_FAIL),
+        Err(failure) => output::note(&format!(
             "warning: the case was not replayed: {}",
             failure.message
         )),
@@ -425,9 +425,9 @@ fn write(
     }
     let was_known = KeptCase::at(path.clone()).is_ok_and(|kept| kept.known.is_some());
     if was_known && case.known.is_none() {
-        output::tell("this case is no longer marked as a known bug");
+        output::note("this case is no longer marked as a known bug");
     } else if path.exists() && was_known == case.known.is_some() {
-        output::tell(
+        output::note(
             "warning: this failure was kept before; if you meant another one, give the folder that its report names",
         );
     }

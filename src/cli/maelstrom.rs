@@ -416,7 +416,7 @@ impl Arguments {
         (self.log_stderr || !events.is_empty()).then_some(Logging {
             stderr: self.log_stderr,
             events,
-            print: output::tell,
+            print: output::note,
         })
     }
 }
@@ -430,7 +430,7 @@ pub(super) fn test(arguments: &Arguments) -> Result<Exit, Failure> {
     if arguments.format.is_text_on_stdout() {
         output::print(&(line + "\n"))?;
     } else {
-        output::tell(&line);
+        output::note(&line);
     }
     let command =
         flags::Arguments::augment_args(Command::new("sibcheck check").no_binary_name(true));

@@ -65,7 +65,7 @@ use sibcheck_reports::ReportContent;
 
 use crate::{job::flag, results};
 use command_line::CommandLine;
-use format::{GivenFormat, tell_failure};
+use format::{GivenFormat, report_failure};
 
 pub use sibcheck_reports::exit::{Exit, Failure};
 
@@ -181,7 +181,7 @@ fn become_a_node(words: &[OsString]) {
     }
     let parent = words.next().and_then(|word| word.to_str()?.parse().ok());
     let error = exec_guarded(parent.unwrap_or(0), &words.collect::<Vec<_>>());
-    output::tell(&format!("sibcheck: failed to start the node: {error}"));
+    output::note(&format!("sibcheck: failed to start the node: {error}"));
     // The exit code with which a shell says that a program was found but could not be executed.
     std::process::exit(126);
 }
@@ -207,7 +207,7 @@ fn report_unparsed(error: &clap::Error, words: &[OsString]) -> Exit {
     }
     // The escaped command line is valid, so only a control character was wrong.
     let message = Outside(error.render()).to_string();
-    tell_failure(&words, &Failure::usage(message.as_str()));
+    report_failure(&words, &Failure::usage(message.as_str()));
     output::complain(&message);
     Exit::Usage
 }
@@ -267,7 +267,7 @@ pub fn main() -> Exit {
     })
 }
 
-/// Prints the help text that was asked for, or reports what is wrong with the command line.
+/// Prints the help text that was requested, or reports what is wrong with the command line.
 fn refuse(mut error: clap::Error, words: &[String]) -> Exit {
     // For a conflict with a group, clap lists a flag that was given and then all others.
     if let Some(ContextValue::Strings(flags)) = error.get(ContextKind::PriorArg)
@@ -289,7 +289,7 @@ fn refuse(mut error: clap::Error, words: &[String]) -> Exit {
         error.remove(ContextKind::SuggestedArg);
     }
     let hint = hint.map_or_else(String::new, |hint| format!("\nhint: {hint}"));
-    tell_failure(words, &Failure::usage(error.render().to_string() + &hint));
-    output::tell((error.render().ansi().to_string() + &hint).trim_end());
+    report_failure(words, &Failure::usage(error.render().to_string() + &hint));
+    output::note((error.render().ansi().to_string() + &hint).trim_end());
     Exit::Usage
 }

@@ -54,12 +54,12 @@ pub(super) fn save(path: &Path, report: &str) -> Result<(), Failure> {
     let name = outside::path(path);
     files::write(path, |out| out.write_all(text.as_bytes()))
         .map_err(|error| Failure::machine(format!("failed to write {name}: {error}")))?;
-    tell(&format!("report written to {name}"));
+    note(&format!("report written to {name}"));
     Ok(())
 }
 
 /// Writes a line to stderr immediately. Errors are ignored, since a closed stderr must not end a campaign.
-pub(super) fn tell(line: &str) {
+pub(super) fn note(line: &str) {
     let line = without_runner_commands(&harmless(line));
     let _ = BARS.suspend(|| writeln!(anstream::stderr(), "{line}"));
     *LAST_OUTPUT.lock().unwrap_or_else(PoisonError::into_inner) = Stopwatch::start();
@@ -85,7 +85,7 @@ pub(super) fn silence() -> Duration {
 
 /// Writes an error message to stderr.
 pub(super) fn complain(what: &str) {
-    tell(&format!(
+    note(&format!(
         "{}: {}",
         bold_red("error"),
         OutsideLines(as_started(what))

@@ -131,14 +131,14 @@ fn report_forever() {
         {
             // Ever more rarely, since the user may prefer to wait.
             next_hint = watch.elapsed() * 4;
-            output::tell(SPINNING_HINT);
+            output::note(SPINNING_HINT);
         }
         if output::shows_bars() {
             draw();
         } else if output::silence() >= MAX_SILENCE
             && let Some(task) = TASKS.all().pop()
         {
-            output::tell(&format!(
+            output::note(&format!(
                 "{}s: {}",
                 watch.elapsed().as_secs(),
                 describe(&task)

@@ -225,9 +225,9 @@ mod tests {
             assert!(matches!(read(&mut input), Ok(Line::Of(line)) if line == expected));
         }
         assert!(matches!(read(&mut input), Ok(Line::End)));
-        let told = |result: Result<Line, Failure>| result.err().unwrap().message;
+        let message_of = |result: Result<Line, Failure>| result.err().unwrap().message;
         let wrong = read(&mut &b"\xff\n"[..]).unwrap();
         assert!(matches!(wrong, Line::Wrong(what) if what.contains("not UTF-8")));
-        assert!(told(read(&mut io::BufReader::new(io::repeat(b'x')))).contains("more than"));
+        assert!(message_of(read(&mut io::BufReader::new(io::repeat(b'x')))).contains("more than"));
     }
 }

@@ -200,7 +200,7 @@ impl Arguments {
                 let kept = selected.chunks(1).map(|one| (one[0].plans(), one));
                 let (kept, absent): (Vec<_>, Vec<_>) = kept.partition(|(plans, _)| plans.exists());
                 for (plans, _) in absent {
-                    output::tell(&format!("no kept plans in {}", outside::path(&plans)));
+                    output::note(&format!("no kept plans in {}", outside::path(&plans)));
                 }
                 kept
             }
@@ -263,7 +263,7 @@ fn find_cases<'s>(
     for source in sources {
         match find(&source.path) {
             Ok(found) => cases.extend(found.into_iter().map(|saved| Case { saved, source })),
-            // The first part tells it for all.
+            // The first shard reports it for all.
             Err(_) if arguments.shard.number() > 1 => {}
             Err(error) => replayed
                 .unreadable
@@ -391,7 +391,7 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
     for (_, failure) in &replayed.unreadable {
         output::complain(&failure.message);
     }
-    tell_folders(&replayed);
+    note_folders(&replayed);
     Ok(replayed.exit().and(interrupted.unwrap_or(Exit::Holds)))
 }
 
@@ -436,11 +436,11 @@ fn check_all(
 }
 
 /// Says on stderr where the runs were saved. That differs from one replay to the next, which the report should not.
-fn tell_folders(replayed: &Replayed) {
+fn note_folders(replayed: &Replayed) {
     for (plan, run) in &replayed.runs {
         if let Some(folder) = &run.saved {
             let (plan, folder) = (outside::path(plan), outside::path(folder));
-            output::tell(&format!(
+            output::note(&format!(
                 "saved the run of {plan}; see {folder}/{TIMELINE_FILE}"
             ));
         }

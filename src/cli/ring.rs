@@ -83,18 +83,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shares_and_owners_are_told() {
-        let told = shares_and_owners(&Arguments {
+    fn shares_and_owners_are_listed() {
+        let text = shares_and_owners(&Arguments {
             nodes: 3,
             tokens: 64,
             owners: 16,
             key: vec!["a\u{1b}b".to_owned()],
         });
-        assert!(told.contains("3 owners"), "{told}");
-        assert!(told.contains("a\\u001bb at "), "{told}");
+        assert!(text.contains("3 owners"), "{text}");
+        assert!(text.contains("a\\u001bb at "), "{text}");
         for node in ["n1", "n2", "n3"] {
-            let last = told.lines().last().unwrap();
-            assert!(last.contains(node), "{told}");
+            let last = text.lines().last().unwrap();
+            assert!(last.contains(node), "{text}");
         }
     }
 }

@@ -91,7 +91,7 @@ impl Selection {
             (None, _) => Vec::new(),
         };
         match profiles.first().and_then(|profile| profile.file.as_ref()) {
-            Some(file) => output::tell(&format!("using the profile {}", outside::path(file))),
+            Some(file) => output::note(&format!("using the profile {}", outside::path(file))),
             None => profiles.push(Profile {
                 libraries: given.library.iter().cloned().collect(),
                 ..Profile::default()
@@ -176,7 +176,7 @@ impl Selection {
             .flat_map(|path| path.canonicalize())
             .any(|path| folder.starts_with(path))
         {
-            output::tell(&format!(
+            output::note(&format!(
                 "ignoring {FILE_NAME} in a replayed folder; {remedy}"
             ));
             return Ok(None);
@@ -190,12 +190,12 @@ impl Selection {
         Ok(Some(path))
     }
 
-    /// Reads the entry of a file that names a library. Unless the file was asked for, there need be none.
+    /// Reads the entry of a file that names a library. Unless the file was requested, there need be none.
     fn read_library(&self, path: &Path, library: &Path) -> Result<Vec<Profile>, Failure> {
         let is_optional = self.profile.is_none() && self.program_name.is_none();
         let profiles = match self.read(path) {
             Err(failure) if is_optional => {
-                output::tell(&format!("warning: ignoring {}", failure.message));
+                output::note(&format!("warning: ignoring {}", failure.message));
                 Vec::new()
             }
             profiles => profiles?,

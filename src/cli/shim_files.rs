@@ -31,7 +31,7 @@ pub(super) fn write(path: &Path, wanted: Option<&str>, overwrites: bool) -> Resu
             (vec![(path, REGISTER_SHIM)], name.into())
         } else {
             if let Some(name) = wanted {
-                output::tell(&format!(
+                output::note(&format!(
                     "there is no template for the dialect {}, so this one is for siblings",
                     Outside(name)
                 ));
@@ -55,11 +55,11 @@ pub(super) fn write(path: &Path, wanted: Option<&str>, overwrites: bool) -> Resu
     }
     for (file, text) in files {
         output::write_file(file, text)?;
-        output::tell(&format!("wrote {}", outside::path(file)));
+        output::note(&format!("wrote {}", outside::path(file)));
     }
     let command = shell_words::join(["python3", &path.to_string_lossy()]);
     let flags = flag("bin", &command) + &flag("dialect", &dialect_name);
-    output::tell(&format!(
+    output::note(&format!(
         "adapt the shim to your store, then run: sibcheck init --network namespaces{}",
         Outside(flags)
     ));

@@ -91,11 +91,11 @@ pub(super) fn listen(results: &Path) -> Result<Listening, Failure> {
         }
         // This comes first, since interrupted runs remove their folders.
         if let Some(line) = unready::save_logs(&results) {
-            output::tell(&format!("\n{line}"));
+            output::note(&format!("\n{line}"));
         }
         here.interrupt.raise(signal);
         let name = signal.name();
-        output::tell(&format!(
+        output::note(&format!(
             "\n{name}: stopping to report the results so far; repeat to exit immediately"
         ));
     })?;
@@ -106,10 +106,10 @@ impl Listening {
     fn end_at_once(&self, signal: EndSignal) -> ! {
         let found = self.found.lock().unwrap_or_else(PoisonError::into_inner);
         let exit = if let Some(found) = &*found {
-            output::tell(&format!("\nexited immediately; {found}"));
+            output::note(&format!("\nexited immediately; {found}"));
             Exit::Violation
         } else {
-            output::tell("\nexited immediately, without a report");
+            output::note("\nexited immediately, without a report");
             Exit::Interrupted(signal)
         };
         std::process::exit(exit.code().into());

@@ -17,7 +17,7 @@ pub(super) struct Status {
     last_new: Duration,
     behaviours: usize,
     /// The figures of the last line.
-    shown: Option<(u64, usize)>,
+    last_figures: Option<(u64, usize)>,
 }
 
 impl Status {
@@ -27,7 +27,7 @@ impl Status {
             last_line: Duration::ZERO,
             last_new: Duration::ZERO,
             behaviours: 0,
-            shown: None,
+            last_figures: None,
         }
     }
 
@@ -50,7 +50,7 @@ impl Status {
     pub(super) fn print(&mut self, targets: &[Progress]) {
         let runs = targets.iter().map(|target| target.runs).sum();
         let findings = targets.iter().map(|target| target.findings).sum();
-        if self.shown.replace((runs, findings)) == self.shown {
+        if self.last_figures.replace((runs, findings)) == self.last_figures {
             return;
         }
         let running: Duration = targets.iter().map(|target| target.elapsed).sum();
@@ -64,7 +64,7 @@ impl Status {
                 now.saturating_sub(self.last_new).as_secs()
             ),
         };
-        output::tell(&format!(
+        output::note(&format!(
             "{}s: runs {runs} ({rate:.1}/s){behaviours}, findings {findings}",
             now.as_secs()
         ));

@@ -66,12 +66,12 @@ impl Observer for Terminal {
     }
 
     fn note(&self, line: &str) {
-        output::tell(line);
+        output::note(line);
     }
 
     fn announce(&self, line: &str) {
         if !self.is_brief {
-            output::tell(line);
+            output::note(line);
         }
     }
 
@@ -109,7 +109,7 @@ impl Observer for Terminal {
         let (mut is_announced, is_brief) = (self.is_brief, self.is_brief);
         Box::new(move |tries, smallest| {
             if !std::mem::replace(&mut is_announced, true) {
-                output::tell("shrinking; Ctrl-C keeps the smallest so far");
+                output::note("shrinking; Ctrl-C keeps the smallest so far");
             }
             let operations = count(smallest as u64, "operation");
             let hint = if is_brief {

@@ -57,7 +57,7 @@ struct Among {
     disk: Disk<Place, Record<Value>>,
     lost_disks: u64,
     /// The requests without an answer yet, each with its key if it is a write.
-    asked: BTreeMap<RequestId, Option<Key>>,
+    pending: BTreeMap<RequestId, Option<Key>>,
     requests: RequestId,
     dots: BTreeSet<(Key, Dot)>,
 }
@@ -85,7 +85,7 @@ impl Among {
             node: Dynamo::build(store, setting(0)),
             disk: Disk::default(),
             lost_disks: 0,
-            asked: BTreeMap::new(),
+            pending: BTreeMap::new(),
             requests: 0,
             dots: BTreeSet::new(),
         };
@@ -95,7 +95,7 @@ impl Among {
 
     fn start(&mut self) {
         self.node = Dynamo::build(self.store, setting(self.lost_disks));
-        self.asked.clear();
+        self.pending.clear();
         let mut effects = Vec::new();
         let found = self.disk.recover();
         let found: Vec<_> = found
@@ -129,7 +129,7 @@ impl Among {
                 self.requests += 1;
                 let key = key(bytes)?;
                 let quorum = Option::<u8>::arbitrary(bytes)?.map(|quorum| quorum % 5);
-                let (asked, request) = if bool::arbitrary(bytes)? {
+                let (written_key, request) = if bool::arbitrary(bytes)? {
                     (None, SiblingRequest::Get { key, quorum })
                 } else {
                     let put = SiblingRequest::Put {
@@ -141,7 +141,7 @@ impl Among {
                     };
                     (Some(key), put)
                 };
-                self.asked.insert(self.requests, asked);
+                self.pending.insert(self.requests, written_key);
                 let id = self.requests;
                 self.node.request(id, request, &mut || 0, &mut effects);
             }
@@ -181,14 +181,15 @@ impl Among {
                     assert!((1..NODES).contains(&to), "a message goes to {to}");
                 }
                 Effect::Reply(id, answer) => {
-                    let asked = self.asked.remove(&id).expect("nothing is answered twice");
-                    if let (Some(key), SiblingAnswer::Written { stamp, .. }) = (asked, answer) {
+                    let written_key = self.pending.remove(&id).expect("nothing is answered twice");
+                    if let (Some(key), SiblingAnswer::Written { stamp, .. }) = (written_key, answer)
+                    {
                         let dot = stamp.dot().clone();
                         // Another node can claim any dot for a write that was forwarded to it, so only the
                         // node's own dots are checked.
                         if dot.actor().as_str().starts_with("n1") {
-                            let told = format!("{dot:?} of {key:?} was given out twice");
-                            assert!(self.dots.insert((key, dot)), "{told}");
+                            let message = format!("{dot:?} of {key:?} was given out twice");
+                            assert!(self.dots.insert((key, dot)), "{message}");
                         }
                     }
                 }

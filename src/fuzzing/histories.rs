@@ -167,8 +167,8 @@ fn make_sense(operation: &mut Operation, names: &mut Interner) {
 fn check_siblings(history: &sibcheck_checkers::History) {
     for claim in Claim::OF_SIBLINGS {
         if let Ok(verdict) = judge(history, claim) {
-            let told = verdict.to_json(history).to_string();
-            assert!(!told.is_empty(), "a verdict has a report");
+            let report = verdict.to_json(history).to_string();
+            assert!(!report.is_empty(), "a verdict has a report");
         }
     }
 }

@@ -228,7 +228,7 @@ fn has_words(history: &registers::History) -> bool {
 /// Converts the events of the plain format into one of Jepsen's.
 fn jepsen(form: Form, lines: &[u8]) -> Vec<u8> {
     let events = serde_json::Deserializer::from_slice(lines).into_iter::<Json>();
-    let mut asked = BTreeMap::new();
+    let mut invocations = BTreeMap::new();
     let mut processes: Vec<String> = Vec::new();
     let mut text = String::new();
     // The first line is a header.
@@ -245,9 +245,9 @@ fn jepsen(form: Form, lines: &[u8]) -> Vec<u8> {
                 "cas" => json!([event["expected"], event["value"]]),
                 _ => event["value"].clone(),
             };
-            asked.insert(process, (function, value));
+            invocations.insert(process, (function, value));
         }
-        let Some((function, value)) = asked.get(&process) else {
+        let Some((function, value)) = invocations.get(&process) else {
             continue;
         };
         let returned = event.get("value").filter(|_| event.get("f").is_none());

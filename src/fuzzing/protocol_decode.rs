@@ -110,16 +110,16 @@ fn serves(store: Store, data: &[u8]) {
         ("dvv_update", "dvv_get")
     };
     let mut server = Server::of_store(store, Duration::from_secs(1));
-    let ask = |server: &mut Server, body: Json| {
+    let request = |server: &mut Server, body: Json| {
         let message = json!({"src": "keeper", "dest": "n1", "body": body});
         server.line(message.to_string().as_bytes());
         server.take_output()
     };
-    ask(
+    request(
         &mut server,
         json!({"type": "init", "msg_id": 1, "node_id": "n1", "node_ids": ["n1", "n2"]}),
     );
-    ask(
+    request(
         &mut server,
         json!({"type": write, "msg_id": 2, "key": KEPT_KEY, "value": "kept"}),
     );
@@ -133,7 +133,7 @@ fn serves(store: Store, data: &[u8]) {
         }
         server.take_complaints();
     }
-    let answer = ask(
+    let answer = request(
         &mut server,
         json!({"type": read, "msg_id": 3, "key": KEPT_KEY}),
     )

@@ -183,10 +183,10 @@ fn report(history: &History) {
 
 /// Checks that the reports in all formats are harmless, and that the JSON report loses nothing.
 fn check_reports(verification: Judgement) {
-    let told = json_report::judgement(&verification);
-    let text = json_report::line(&told);
+    let report = json_report::judgement(&verification);
+    let text = json_report::line(&report);
     let again = serde_json::from_str::<Json>(&text).ok();
-    assert!(again.as_ref() == Some(&told), "{text} is not {told}");
+    assert!(again.as_ref() == Some(&report), "{text} is not {report}");
     let verified = Verified {
         file: "bytes of a fuzzer".into(),
         alone: true,
@@ -325,9 +325,10 @@ fn events(bytes: &mut Unstructured<'_>) -> arbitrary::Result<String> {
             1 => json!({"value": value, "clock": names.clock(bytes)?}),
             _ => json!(value),
         };
-        let asked = json!({"type": "invoke", "client": client, "key": key, "f": f, "value": value, "expected": other});
-        let answered = json!({"type": kind, "client": client, "key": key, "f": f, "value": value});
-        lines.extend([asked.to_string(), answered.to_string()]);
+        let invocation = json!({"type": "invoke", "client": client, "key": key, "f": f, "value": value, "expected": other});
+        let completion =
+            json!({"type": kind, "client": client, "key": key, "f": f, "value": value});
+        lines.extend([invocation.to_string(), completion.to_string()]);
     }
     Ok(lines.join("\n") + "\n")
 }

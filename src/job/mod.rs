@@ -1,4 +1,4 @@
-//! What a search is asked to do, as typed values. A job is printed as the command that asks for it.
+//! The requested search, as typed values. A job is printed as the command that requests it.
 
 #[cfg(feature = "programs")]
 mod command;
@@ -35,7 +35,7 @@ pub(crate) fn unwritable(results: &Path, error: &io::Error) -> Failure {
     ))
 }
 
-/// All that was asked for. Each field has the meaning of the flag of its name.
+/// All that was requested. Each field has the meaning of the flag of its name.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[expect(
     clippy::struct_excessive_bools,
@@ -120,7 +120,7 @@ impl Job {
         self.duration.is_some() || !self.runs.is_empty()
     }
 
-    /// The runs that were asked for. Planned runs without a limit have this default.
+    /// The runs that were requested. Planned runs without a limit have this default.
     pub(crate) fn runs_or(&self, default: Option<u64>) -> Vec<u64> {
         match default {
             Some(runs) if self.policy().plans_runs && !self.has_limit() => vec![runs],

@@ -191,7 +191,7 @@ pub(super) fn add_figures(
         .inferred_faults
         .extend(prepared.settings.inferred_faults());
     if details.has_inferred_cluster() && declared.faults.is_none() && declared.survives.is_none() {
-        // Nobody has asked for the faults that come with the cluster.
+        // Nobody has requested the faults that come with the cluster.
         let usual = FaultName::ALL
             .into_iter()
             .filter(|fault| fault.is_harmless());

@@ -24,8 +24,8 @@ pub(super) struct InProcessSearch<'a, S: Subject> {
     shape: &'a Shape,
     /// The number of runs, unless only time limits them.
     runs: Option<u64>,
-    /// The faults that were asked for by name.
-    pub(super) asked: &'a [FaultName],
+    /// The faults that were requested by name.
+    pub(super) requested_faults: &'a [FaultName],
     /// The rows of what its plans do not have.
     pub(super) excluded: Vec<Row>,
     /// Whether a flag declares that it recovers.
@@ -50,7 +50,7 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
             subject,
             shape,
             runs,
-            asked: &[],
+            requested_faults: &[],
             excluded: Vec::new(),
             declares_recovery: false,
             for_kept: |subject, _| subject,
@@ -113,7 +113,7 @@ impl<'a, S: Subject + Clone + 'a> SubjectSearch for InProcessSearch<'a, S> {
         if has_result(&engine) {
             let job = self.session.job;
             for mut checked in take_results(&mut engine, |_, _| {}) {
-                checked.asked = self.asked.to_vec();
+                checked.asked = self.requested_faults.to_vec();
                 checked.basis.excluded.clone_from(&self.excluded);
                 checked.basis.declares_recovery = self.declares_recovery;
                 if checked.store.is_none() {

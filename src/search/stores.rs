@@ -62,7 +62,7 @@ pub(super) fn search<'a>(
         checks_recovery: session.job.options.recovers != Some(false),
     };
     let mut search = InProcessSearch::new(session, store, shape, runs, PLANS_FOLDER.as_ref());
-    search.asked = session.job.options.named_faults();
+    search.requested_faults = session.job.options.named_faults();
     search.declares_recovery = session.job.options.recovers == Some(true);
     search.excluded = Scope::of_store(&session.job.options, shape).exclusions();
     search.for_kept = |tested, plan| StoreUnderTest {

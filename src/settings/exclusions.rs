@@ -149,7 +149,7 @@ impl<'a> Scope<'a> {
         }
     }
 
-    /// Whether no node of a program offers actions, and nobody has asked for them.
+    /// Whether no node of a program offers actions, and nobody has requested them.
     fn lacks_actions(&self) -> bool {
         let offers_none =
             |(prepared, _): (&Prepared, _)| prepared.subject.offered_actions().is_empty();

@@ -163,7 +163,7 @@ pub(super) struct Case<'a> {
     pub(super) options: &'a Options,
     pub(super) dialect: &'a Dialect,
     pub(super) shape: &'a Shape,
-    /// Returns whether the program passes an experiment. It is asked only for those that a rule depends on.
+    /// Returns whether the program passes an experiment. It is called only for those that a rule depends on.
     pub(super) experiment: &'a mut dyn FnMut(Experiment) -> bool,
 }
 

@@ -88,13 +88,13 @@ fn sample(dialect: &Dialect) -> Option<&'static Sample> {
 }
 
 fn write_message(out: &mut String, kind: &str, fields: &[Field]) -> fmt::Result {
-    let mut shown = format!("`{kind}`");
+    let mut first_cell = format!("`{kind}`");
     for (name, form, meaning) in fields {
-        writeln!(out, "| {shown} | `{name}` | {form} | {meaning} |")?;
-        shown.clear();
+        writeln!(out, "| {first_cell} | `{name}` | {form} | {meaning} |")?;
+        first_cell.clear();
     }
     if fields.is_empty() {
-        writeln!(out, "| {shown} | | | no field is checked |")?;
+        writeln!(out, "| {first_cell} | | | no field is checked |")?;
     }
     Ok(())
 }
@@ -112,10 +112,10 @@ fn exchange(case: &str) -> Vec<(char, &str)> {
     let mut all = Vec::new();
     for request in lines("IN ") {
         all.push(('→', request));
-        let asked = id(request, "src", "msg_id");
+        let request_id = id(request, "src", "msg_id");
         all.extend(
             lines("OUT ")
-                .filter(|answer| id(answer, "dest", "in_reply_to") == asked)
+                .filter(|answer| id(answer, "dest", "in_reply_to") == request_id)
                 .map(|answer| ('←', answer)),
         );
     }
@@ -130,8 +130,8 @@ mod tests {
     #[test]
     fn every_exchange_has_the_fields_of_its_dialect() {
         for dialect in Dialect::all() {
-            let told = messages_of(dialect);
-            for pair in told.chunks(2) {
+            let messages = messages_of(dialect);
+            for pair in messages.chunks(2) {
                 assert_eq!(pair[1].0, format!("{}_ok", pair[0].0));
             }
             let sample = sample(dialect).unwrap();
@@ -140,7 +140,7 @@ mod tests {
                 let message: Json = serde_json::from_str(line).unwrap();
                 let body = message["body"].as_object().unwrap();
                 let kind = body["type"].as_str().unwrap();
-                let Some((_, fields)) = told.iter().find(|(told, _)| told == kind) else {
+                let Some((_, fields)) = messages.iter().find(|(name, _)| name == kind) else {
                     continue;
                 };
                 met += 1;

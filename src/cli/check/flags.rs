@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn the_flags_of_a_shape_ask_for_it() {
+    fn the_flags_of_a_shape_parse_to_that_shape() {
         let dynamo = "dynamo".parse().unwrap();
         for line in [
             "",
@@ -283,9 +283,9 @@ mod tests {
             "--for-time 2s --rate 20",
         ] {
             for store in [Store::DOTTED, dynamo] {
-                let asked = shape(&parse(line), store).unwrap();
-                let again = shape(&parse(&asked.flags()), store).unwrap();
-                assert_eq!(asked, again, "{line:?} became {:?}", asked.flags());
+                let requested = shape(&parse(line), store).unwrap();
+                let again = shape(&parse(&requested.flags()), store).unwrap();
+                assert_eq!(requested, again, "{line:?} became {:?}", requested.flags());
             }
         }
         let flags = |line: &str, store| shape(&parse(line), store).unwrap().flags();
@@ -304,13 +304,13 @@ mod tests {
     }
 
     #[test]
-    fn the_flags_of_several_stores_ask_for_each_of_them() {
+    fn the_flags_of_several_stores_parse_to_the_shape_of_each() {
         let stores = [Store::DOTTED, "dynamo".parse().unwrap()];
         let shapes = |line: &str| stores.map(|store| shape(&parse(line), store).unwrap());
         for line in ["", "--nodes 3 --ops 200", "--keys 3 --claim eventual"] {
-            let asked = shapes(line);
-            let flags = Shape::flags_of_all(&asked);
-            assert_eq!(shapes(&flags), asked, "{line:?} became {flags:?}");
+            let requested = shapes(line);
+            let flags = Shape::flags_of_all(&requested);
+            assert_eq!(shapes(&flags), requested, "{line:?} became {flags:?}");
         }
     }
 }

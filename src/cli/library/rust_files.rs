@@ -57,7 +57,7 @@ pub(in crate::cli) fn write(test: &Path, model: Model, overwrites: bool) -> Resu
     create(test, &adapter)?;
     create(&target, &rust_template::fuzz_target(&name))?;
     create(&fuzz, &fuzz_manifest)?;
-    output::tell(&format!(
+    output::note(&format!(
         "\nfill in {}, then run:\n\n{}",
         outside::path(test),
         commands(root, &name, &dependency)
@@ -69,7 +69,7 @@ fn create(path: &Path, text: &str) -> Result<(), Failure> {
     // If this fails, writing does too, and says why.
     let _ = fs::create_dir_all(path.with_file_name(""));
     output::write_file(path, text)?;
-    output::tell(&format!("wrote {}", outside::path(path)));
+    output::note(&format!("wrote {}", outside::path(path)));
     Ok(())
 }
 

@@ -62,7 +62,7 @@ pub(super) fn merge(
             _ => continue,
         };
         if let Some(job) = job {
-            output::tell(&format!(
+            output::note(&format!(
                 "warning: shard {} was {state}; see {}",
                 job.shard,
                 outside::path(path)
@@ -103,7 +103,7 @@ pub(super) fn merge(
                 outside::path(first.report)
             )
         });
-        output::tell(
+        output::note(
             &Outside(format!(
                 "{} ({} found): {place}",
                 anomalies.join(", "),

@@ -37,16 +37,16 @@ pub(super) struct Arguments {
 
 pub(super) fn merge(arguments: &Arguments) -> Result<Exit, Failure> {
     let read = |path: &PathBuf| {
-        let told = outside::path(path);
+        let name = outside::path(path);
         let text = crate::text_file::read_text(path, Kind::Report).map_err(|error| {
             Failure::reading(
                 &error,
-                format!("failed to read {told}: {error}; give the report file of each shard"),
+                format!("failed to read {name}: {error}; give the report file of each shard"),
             )
         })?;
         let json: Json = serde_json::from_str(&text).map_err(|error| {
             Failure::usage(format!(
-                "{told} is not a JSON report: {error}; run each shard with --format json"
+                "{name} is not a JSON report: {error}; run each shard with --format json"
             ))
         })?;
         Ok((path.clone(), json))
