@@ -185,8 +185,8 @@ fn run_case(
         folder: program.folder.join(format!("case-{number}")),
         ..program.clone()
     };
-    let patience = Duration::from_millis(case.timeout_ms);
-    match converse(&program, &case.input, case.expected.len(), patience) {
+    let timeout = Duration::from_millis(case.timeout_ms);
+    match converse(&program, &case.input, case.expected.len(), timeout) {
         Ok(lines) => Ok(CaseResult::Lines(case.difference(&lines))),
         Err(failure) if failure.is_of_machine() => Err(Failure::machine(failure.to_string())),
         Err(failure) => {

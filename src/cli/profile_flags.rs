@@ -96,8 +96,8 @@ pub(super) struct ProfileFlags {
     agrees_first: Option<bool>,
 
     /// How long to wait for a silent program, in real milliseconds [default: 500]
-    #[arg(long = "response-timeout-ms", value_name = "MS", group = "program", value_parser = clap::value_parser!(u32).range(1..=600_000))]
-    patience_ms: Option<u32>,
+    #[arg(long, value_name = "MS", group = "program", value_parser = clap::value_parser!(u32).range(1..=600_000))]
+    response_timeout_ms: Option<u32>,
 
     #[command(flatten)]
     network: NetworkFlags,
@@ -156,8 +156,8 @@ pub(super) struct NetworkFlags {
 
     /// How long a node may take to respond to init, as in 30s. Without namespaces, a virtual clock allows at least 60s
     /// [default: 10s, or 60s in namespaces]
-    #[arg(long = "startup-timeout", value_name = "TIME", value_parser = values::duration)]
-    pub(super) start_patience: Option<Duration>,
+    #[arg(long, value_name = "TIME", value_parser = values::duration)]
+    pub(super) startup_timeout: Option<Duration>,
 
     /// The date at which runs in virtual time begin, in UTC, as in 2030-01-31 or 2030-01-31T12:00:00Z, or now [default:
     /// 2023-11-14T22:13:20Z, or that of a saved plan]
@@ -193,7 +193,7 @@ impl NetworkFlags {
         Ok(Options {
             network: self.network,
             localhost_ports: self.localhost_ports.clone(),
-            start_patience: self.start_patience,
+            startup_timeout: self.startup_timeout,
             date: self.date,
             max_down: self.max_down.and_then(NonZeroU32::new),
             log_never: self.log_never.clone(),
@@ -225,7 +225,7 @@ impl ProfileFlags {
             period: self.period,
             recovery: self.recovery,
             agrees_first: self.agrees_first,
-            patience_ms: self.patience_ms,
+            response_timeout_ms: self.response_timeout_ms,
             ops: self.ops,
             clients: self.clients,
             keys: self.keys,

@@ -54,7 +54,7 @@ fn flags_of(options: &Options) -> Flags {
     let faults = faults
         .or_else(|| (!added.is_empty()).then(|| format!("+{}", fault_names(added).join(","))));
     Flags::default()
-        .switch("all-faults-at-once", options.no_ladder)
+        .switch("all-faults-at-once", options.all_faults_at_once)
         .value("ops", options.ops)
         .value("nodes", options.nodes)
         .value("clients", options.clients)
@@ -90,8 +90,8 @@ fn flags_of(options: &Options) -> Flags {
         .boolean("replace-disks", options.replace_disks)
         .boolean("recovers", options.recovers)
         .log_patterns(options.log_patterns())
-        .value("response-timeout-ms", options.patience_ms)
-        .time("startup-timeout", options.start_patience)
+        .value("response-timeout-ms", options.response_timeout_ms)
+        .time("startup-timeout", options.startup_timeout)
 }
 
 impl Display for Selector {

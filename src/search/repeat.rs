@@ -154,7 +154,7 @@ pub(super) fn of_dialect(
                 single_run(with_size(Some(bounds)))
             }
             Some(bounds) => single_run(Options {
-                no_ladder: true,
+                all_faults_at_once: true,
                 ..of_program(prepared, bounds)
             }),
         };
@@ -244,7 +244,7 @@ fn with_capabilities(
         ops: size.map(|size| size.operations),
         faults,
         added_faults,
-        no_ladder: declared.no_ladder,
+        all_faults_at_once: declared.all_faults_at_once,
         ..of_program(prepared, &shape)
     };
     if excuses_faults && prepared.details.has_inferred_cluster() {

@@ -167,7 +167,7 @@ fn bounds(
             .ops
             .unwrap_or(store.map_or(Shape::OPERATIONS, Store::operations)),
         groups: options.groups.unwrap_or(1),
-        bursts: options.bursts && options.no_ladder,
+        bursts: options.bursts && options.all_faults_at_once,
         left_out: options.leave_out.unwrap_or_default(),
         conditions: options.conditions,
     };

@@ -78,8 +78,8 @@ pub(crate) struct Options {
     pub(crate) log_never: Option<Vec<LogPattern>>,
     pub(crate) log_agree: Option<Vec<LogPattern>>,
     pub(crate) log_sometimes: Option<Vec<LogPattern>>,
-    pub(crate) patience_ms: Option<u32>,
-    pub(crate) start_patience: Option<Duration>,
+    pub(crate) response_timeout_ms: Option<u32>,
+    pub(crate) startup_timeout: Option<Duration>,
     // The rest describes a check rather than a program, so a profile does not have it.
     pub(crate) faults: Option<WantedFaults>,
     /// The faults that are injected besides those that would be chosen.
@@ -87,7 +87,7 @@ pub(crate) struct Options {
     pub(crate) conditions: Conditions,
     pub(crate) schedule: Schedule,
     pub(crate) bursts: bool,
-    pub(crate) no_ladder: bool,
+    pub(crate) all_faults_at_once: bool,
 }
 
 impl Options {
@@ -100,7 +100,7 @@ impl Options {
         }
         merged!(
             nodes node_names network time period recovery agrees_first ops clients keys groups leave_out date only_env max_down
-            max_txn_length claim faults replica_monotonic survives replace_disks recovers strict patience_ms start_patience localhost_ports
+            max_txn_length claim faults replica_monotonic survives replace_disks recovers strict response_timeout_ms startup_timeout localhost_ports
             log_never log_agree log_sometimes
         )
     }
@@ -199,9 +199,9 @@ impl Options {
     /// Applies the node names, the strictness and the timeouts to a program.
     pub(crate) fn configure(&self, program: &mut Program) {
         let usual = Duration::from_secs(if self.has_namespaces() { 60 } else { 10 });
-        program.start_patience = self.start_patience.unwrap_or(usual);
+        program.start_patience = self.startup_timeout.unwrap_or(usual);
         program.strict = self.strict.unwrap_or_default();
-        if let Some(millis) = self.patience_ms {
+        if let Some(millis) = self.response_timeout_ms {
             program.patience = Duration::from_millis(millis.into());
             program.timer_patience = program.patience * 25;
         }

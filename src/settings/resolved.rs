@@ -81,7 +81,7 @@ impl Settings {
             checks_recovery,
             inferred,
 
-            has_levels: !options.no_ladder && !policy.mixes_faults,
+            has_levels: !options.all_faults_at_once && !policy.mixes_faults,
             bursts: options.bursts,
         })
     }

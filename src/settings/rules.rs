@@ -186,7 +186,7 @@ impl Case<'_> {
     fn is_open(&self, guarantee: Guarantee) -> bool {
         let Self { options, shape, .. } = *self;
         let has_open_faults =
-            options.faults.is_none() && options.survives.is_none() && !options.no_ladder;
+            options.faults.is_none() && options.survives.is_none() && !options.all_faults_at_once;
         let is_virtual = shape.time == Time::Virtual;
         match guarantee {
             Survives(fault) => {

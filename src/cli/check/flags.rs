@@ -111,8 +111,8 @@ pub(in crate::cli) struct Arguments {
     bursts: bool,
 
     /// Inject all faults in every run of a program, instead of adding them level by level
-    #[arg(long = "all-faults-at-once", group = "program")]
-    no_ladder: bool,
+    #[arg(long, group = "program")]
+    all_faults_at_once: bool,
 
     /// Show all statistics, every violation, and proofs in full
     #[arg(long)]
@@ -135,7 +135,7 @@ impl Arguments {
                 mixes_contexts: self.mix_contexts,
             },
             bursts: self.bursts,
-            no_ladder: self.no_ladder,
+            all_faults_at_once: self.all_faults_at_once,
             ..self.declared.options()?
         };
         // Shards may name them in any order.
