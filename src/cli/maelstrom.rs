@@ -228,13 +228,13 @@ impl FromStr for Concurrency {
 }
 
 /// A parser of numbers within bounds.
-fn between(least: f64, most: f64) -> impl Fn(&str) -> Result<f64, String> + Clone {
+fn between(min: f64, max: f64) -> impl Fn(&str) -> Result<f64, String> + Clone {
     move |given| {
         let number = given
             .parse()
             .ok()
-            .filter(|number| (least..=most).contains(number));
-        number.ok_or_else(|| format!("expected a number from {least} to {most}"))
+            .filter(|number| (min..=max).contains(number));
+        number.ok_or_else(|| format!("expected a number from {min} to {max}"))
     }
 }
 
@@ -318,8 +318,7 @@ impl Arguments {
             ),
             (
                 "limits",
-                self.availability
-                    .map(|least| format!("availability={least}")),
+                self.availability.map(|min| format!("availability={min}")),
             ),
             ("leave-out", text(&"all")),
             ("runs", text(&self.test_count)),
@@ -469,11 +468,11 @@ fn figures(tally: &Tally) -> String {
         tally.availability()
     );
     if let Some(latencies) = tally.stable_latencies() {
-        let [least, median, p95, p99, most] = latencies.map(|latency| latency.as_millis());
+        let [min, median, p95, p99, max] = latencies.map(|latency| latency.as_millis());
         // Writing to a string cannot fail.
         let _ = writeln!(
             text,
-            "stable-latencies  {{0 {least}, 0.5 {median}, 0.95 {p95}, 0.99 {p99}, 1 {most}}} ms"
+            "stable-latencies  {{0 {min}, 0.5 {median}, 0.95 {p95}, 0.99 {p99}, 1 {max}}} ms"
         );
     }
     text

@@ -133,7 +133,7 @@ pub(super) fn bold_red(text: impl Display) -> String {
 
 /// The width to wrap text at: the terminal's, or what `COLUMNS` says where there is none.
 pub(super) fn width() -> usize {
-    columns().unwrap_or(WIDEST).clamp(NARROWEST, WIDEST)
+    columns().unwrap_or(MAX_WIDTH).clamp(MIN_WIDTH, MAX_WIDTH)
 }
 
 /// The room for diagrams, if standard output is a terminal.
@@ -146,7 +146,7 @@ pub(super) fn canvas_anywhere() -> Canvas {
     let locale = ["LC_ALL", "LC_CTYPE", "LANG"].map(|name| std::env::var(name).unwrap_or_default());
     let locale = locale.into_iter().find(|value| !value.is_empty());
     Canvas {
-        columns: columns().unwrap_or(WIDEST),
+        columns: columns().unwrap_or(MAX_WIDTH),
         ascii: locale.is_none_or(|locale| !is_unicode(&locale)),
     }
 }
@@ -167,7 +167,7 @@ fn columns() -> Option<usize> {
 }
 
 /// Text in wider columns would be hard to read.
-const WIDEST: usize = 100;
+const MAX_WIDTH: usize = 100;
 
 /// Writes a file whole or not at all.
 pub(super) fn write_file(path: &Path, text: &str) -> Result<(), Failure> {
@@ -177,7 +177,7 @@ pub(super) fn write_file(path: &Path, text: &str) -> Result<(), Failure> {
 }
 
 /// Text in narrower columns would be unreadable.
-const NARROWEST: usize = 40;
+const MIN_WIDTH: usize = 40;
 
 #[cfg(test)]
 mod tests {

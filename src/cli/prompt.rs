@@ -14,7 +14,7 @@ use super::{Failure, output};
 
 /// The longest line that is read. It leaves room for the longest value that a plan can have, written in
 /// escapes.
-const LONGEST: u64 = 8 << 20;
+const MAX_LINE_BYTES: u64 = 8 << 20;
 
 /// Where lines come from.
 pub(super) enum Lines {
@@ -90,15 +90,15 @@ fn read(input: &mut impl BufRead) -> Result<Line, Failure> {
     let mut bytes = Vec::new();
     let length = input
         .by_ref()
-        .take(LONGEST)
+        .take(MAX_LINE_BYTES)
         .read_until(b'\n', &mut bytes)
         .map_err(|error| Failure::reading(&error, format!("failed to read a command: {error}")))?;
     if length == 0 {
         return Ok(Line::End);
     }
-    if length as u64 == LONGEST {
+    if length as u64 == MAX_LINE_BYTES {
         return Err(Failure::usage(format!(
-            "a line of standard input has more than the {LONGEST} bytes that a command may have"
+            "a line of standard input has more than the {MAX_LINE_BYTES} bytes that a command may have"
         )));
     }
     Ok(match String::from_utf8(bytes) {

@@ -12,7 +12,7 @@ use sibcheck_simulator::{
 use sibcheck_stores::Store;
 
 /// The most operations of one run. That is enough for every situation, and keeps runs short.
-const MOST_OPERATIONS: u64 = 60;
+const MAX_OPERATIONS: u64 = 60;
 
 /// Configurations that have no row in the registry.
 const VARIANTS: [&str; 6] = [
@@ -48,7 +48,7 @@ fn decode_among(stores: &[Store], data: &[u8]) -> (Store, Plan) {
         ..Shape::with_nodes(store, down_from(5))
     };
     (shape.clients, shape.keys, shape.operations) =
-        (down_from(6), down_from(3), down_from(MOST_OPERATIONS));
+        (down_from(6), down_from(3), down_from(MAX_OPERATIONS));
     shape.claim = shape.usual_claim();
     (
         store,

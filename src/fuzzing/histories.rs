@@ -26,7 +26,7 @@ pub(super) const BUDGET: Budget = Budget {
 };
 
 /// The most operations for which all orders are tried.
-const MOST_OPERATIONS: usize = 7;
+const MAX_OPERATIONS: usize = 7;
 
 /// Uses the bytes as a file, and also as choices that generate a small history.
 ///
@@ -55,7 +55,7 @@ pub(super) fn decode(bytes: &mut Unstructured<'_>) -> arbitrary::Result<History>
     let text = bool::arbitrary(bytes)?;
     let initial = names.value(&if text { json!("") } else { json!(null) });
     let mut operations = Vec::new();
-    for number in 0..bytes.int_in_range(1..=MOST_OPERATIONS)? {
+    for number in 0..bytes.int_in_range(1..=MAX_OPERATIONS)? {
         let mut value = |names: &mut Interner| {
             let choice = bytes.int_in_range(0..=5_u8)?;
             Ok(names.value(&match (choice, text) {
@@ -178,7 +178,7 @@ fn check_registers(history: &History) {
         Ok(verdict) => verdict,
         Err(fault) => panic!("an importer made a history that makes no sense: {fault}"),
     };
-    let small = history.operations.len() <= MOST_OPERATIONS;
+    let small = history.operations.len() <= MAX_OPERATIONS;
     if small {
         let linearizable = brute_force::linearizable(history);
         assert!(
