@@ -97,8 +97,8 @@ pub(super) fn demo(arguments: &Arguments) -> Result<Exit, Failure> {
     show(arguments, play, play_script)
 }
 
-fn usage(wrong: &dyn std::fmt::Display) -> Failure {
-    Failure::usage(wrong.to_string())
+fn usage(error: &dyn std::fmt::Display) -> Failure {
+    Failure::usage(error.to_string())
 }
 
 /// Plays scenes of transactions, or takes their commands.
@@ -158,7 +158,7 @@ fn show<N: Playable>(
     if arguments.interactive {
         return converse(Session::new(play));
     }
-    let (text, outcome) = script(play, output::width()).map_err(|wrong| usage(&wrong))?;
+    let (text, outcome) = script(play, output::width()).map_err(|error| usage(&error))?;
     output::print(&text)?;
     Ok(outcome.into())
 }
@@ -183,7 +183,7 @@ fn converse<N: Playable>(mut session: Session<N>) -> Result<Exit, Failure> {
             return prompt.run_console(Console::correct(nodes));
         }
         let answer = session.answer(&line, output::width());
-        if prompt.show(answer.map_err(|wrong| wrong.to_string()))? {
+        if prompt.show(answer.map_err(|error| error.to_string()))? {
             break;
         }
     }
@@ -239,8 +239,8 @@ impl Prompt {
                     .map_or(self.exit, |outcome| self.exit.and(outcome.into()));
                 Ok(answer.ends)
             }
-            Err(wrong) => {
-                let message = format!("error: {}", Outside(wrong));
+            Err(error) => {
+                let message = format!("error: {}", Outside(error));
                 let message = wrapped(&message, "  ", "      ", output::width());
                 let error = output::bold_red("error");
                 output::print(&(message.replacen("error", &error, 1) + "\n"))?;

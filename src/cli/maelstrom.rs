@@ -337,16 +337,17 @@ impl Arguments {
 
     /// The strongest of the consistency models.
     fn level(&self) -> Result<Level, Failure> {
-        let wrong = |problem: String| Failure::usage(format!("--consistency-models: {problem}"));
+        let usage_error =
+            |problem: String| Failure::usage(format!("--consistency-models: {problem}"));
         let levels = self
             .consistency_models
             .split(',')
             .map(|name| name.trim().parse::<Level>());
         let levels: Vec<Level> = levels
             .collect::<Result<_, _>>()
-            .map_err(|error| wrong(error.to_string()))?;
+            .map_err(|error| usage_error(error.to_string()))?;
         match Level::strongest(&levels)[..] {
-            [one, other, ..] => Err(wrong(format!(
+            [one, other, ..] => Err(usage_error(format!(
                 "neither {one} nor {other} implies the other; run a test for each"
             ))),
             [level] => Ok(level),

@@ -176,7 +176,7 @@ fn check_siblings(history: &sibcheck_checkers::History) {
 fn check_registers(history: &History) {
     let verdict = match registers::judge(history, BUDGET) {
         Ok(verdict) => verdict,
-        Err(fault) => panic!("an importer made a history that makes no sense: {fault}"),
+        Err(error) => panic!("an importer made a history that makes no sense: {error}"),
     };
     let small = history.operations.len() <= MAX_OPERATIONS;
     if small {

@@ -96,8 +96,8 @@ fn outcome(file: &[u8], options: &Options) -> Option<Outcome> {
     for remark in remarks {
         assert_harmless_line(&remark.text);
     }
-    if let Some(fault) = fault {
-        assert_harmless_line(&fault.to_string());
+    if let Some(error) = fault {
+        assert_harmless_line(&error.to_string());
     }
     match history {
         AnyHistory::Registers(history) => {

@@ -166,7 +166,7 @@ fn report(history: &History) {
                     source: None,
                 });
             }
-            Err(fault) => assert_harmless_line(&fault.to_string()),
+            Err(error) => assert_harmless_line(&error.to_string()),
         }
     }
     if let Ok(strongest) = strongest(history) {

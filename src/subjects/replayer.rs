@@ -115,7 +115,7 @@ impl Programs {
         path: &Path,
         make: impl Fn(&str) -> Result<Replayer, Failure>,
     ) -> Result<Self, Failure> {
-        let wrong = |what: &dyn std::fmt::Display| {
+        let usage_error = |what: &dyn std::fmt::Display| {
             Failure::usage(format!(
                 "{}: {what}\nit should have a line for each folder of plans, as in \"python\" = \"python3 node.py\"",
                 outside::path(path)
@@ -125,13 +125,13 @@ impl Programs {
             Failure::reading(&error, format!("{}: {error}", outside::path(path)))
         })?;
         let commands: BTreeMap<PathBuf, String> =
-            toml::from_str(&text).map_err(|error| wrong(&error))?;
+            toml::from_str(&text).map_err(|error| usage_error(&error))?;
         let beside = path.parent().unwrap_or(Path::new(""));
         let mut programs = BTreeMap::new();
         for (folder, command) in commands {
             let known = beside.join(&folder).canonicalize();
             let known = known.map_err(|error| {
-                wrong(&format_args!(
+                usage_error(&format_args!(
                     "the folder {}: {error}",
                     outside::path(&folder)
                 ))

@@ -242,7 +242,7 @@ impl Check {
         // The built-in store survives these, but a user's nodes need not.
         shape
             .faults
-            .retain(|fault| *fault != FaultName::Clock && !fault.loses_disks());
+            .retain(|error| *error != FaultName::Clock && !error.loses_disks());
         let shape = self.within(shape);
         self.search(USUAL_RUNS, |kept| {
             AnySubject::Nodes(subject, shape.into(), kept)
@@ -268,10 +268,10 @@ impl Check {
         let verify::Found::Judged(checked) = verification.found else {
             unreachable!("one claim was checked");
         };
-        let fault = verification.source.and_then(|source| source.fault);
-        match (checked.outcome(), fault) {
+        let error = verification.source.and_then(|source| source.fault);
+        match (checked.outcome(), error) {
             (Outcome::Valid, None) => Ok(()),
-            (Outcome::Valid, Some(fault)) => Err(Problem::unknown(fault)),
+            (Outcome::Valid, Some(error)) => Err(Problem::unknown(error)),
             (outcome, _) => Err(Problem::new(outcome, verdict(&*checked))),
         }
     }

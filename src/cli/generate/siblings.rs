@@ -82,7 +82,7 @@ pub(super) fn generate(arguments: &Arguments) -> Result<Exit, Failure> {
         seed: arguments.seed,
         broken: arguments.broken,
     };
-    let history = SiblingHistory::new(shape).map_err(|fault| Failure::usage(fault.to_string()))?;
+    let history = SiblingHistory::new(shape).map_err(|error| Failure::usage(error.to_string()))?;
     let (written, name) = match &arguments.output {
         None => (
             write(history, shape, io::stdout().lock()),

@@ -85,9 +85,9 @@ fn verify_all(arguments: &Arguments, filter: Option<&dyn import::Filter>) -> Res
         exit = exit.and(exit_for(&verified.judgement));
         match verified.judgement {
             Ok(verification) => {
-                if let Some(fault) = verification.source.and_then(|source| source.fault) {
+                if let Some(error) = verification.source.and_then(|source| source.fault) {
                     let name = name_of(file, &options);
-                    output::complain(&format!("{name}: {fault}; what came before was checked"));
+                    output::complain(&format!("{name}: {error}; what came before was checked"));
                 }
                 // Freeing millions of operations takes a tenth of the time, and nobody has to wait for it.
                 let _ = thread::Builder::new().spawn(move || drop(verification.found));
