@@ -22,20 +22,20 @@ use sibcheck_simulator::{
 use crate::{
     observer::Observer,
     settings::{Probes, Profile},
-    subjects::program::{self, Selected},
+    subjects::program::{self, SelectedProgram},
     workloads::samples_of,
 };
 
 /// Runs these named cases on each program, or else the fixed cases of its dialects.
 pub(crate) fn run(
-    programs: Vec<Selected>,
+    programs: Vec<SelectedProgram>,
     cases: &[(String, Case)],
     observer: &dyn Observer,
 ) -> Result<Report, Failure> {
     let interrupt = observer.interrupt();
     let folder = Temporary::new("conform").map_err(|error| Failure::machine(error.to_string()))?;
     let mut report = Report::default();
-    for Selected { mut profile, .. } in programs {
+    for SelectedProgram { mut profile, .. } in programs {
         let first = report.cases.len();
         // The cases have their own operations, and no faults.
         let flags = &mut profile.overrides;

@@ -81,15 +81,15 @@ const FOR_PEOPLE: [&str; 12] = [
 
 /// A file of the corpus.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Saved {
+pub struct SavedCase {
     /// Where it is.
     pub path: PathBuf,
     /// What it is.
     pub kind: Kind,
 }
 
-impl From<Saved> for CaseFile {
-    fn from(Saved { path, kind }: Saved) -> Self {
+impl From<SavedCase> for CaseFile {
+    fn from(SavedCase { path, kind }: SavedCase) -> Self {
         Self { path, kind }
     }
 }
@@ -136,7 +136,7 @@ pub enum CorpusError {
 /// # Errors
 ///
 /// When something cannot be read, or the kind of a file is unknown.
-pub fn find(path: &Path) -> Result<Vec<Saved>, CorpusError> {
+pub fn find(path: &Path) -> Result<Vec<SavedCase>, CorpusError> {
     let io_error = |error| CorpusError::Io {
         path: path.to_owned(),
         error,
@@ -150,7 +150,7 @@ pub fn find(path: &Path) -> Result<Vec<Saved>, CorpusError> {
                    fuzz/artifacts/TARGET/"
                 .to_owned(),
         })?;
-        return Ok(vec![Saved {
+        return Ok(vec![SavedCase {
             path: path.to_owned(),
             kind,
         }]);
@@ -222,7 +222,7 @@ pub(crate) struct PlanRunner<'a> {
     pub(crate) log_counts: Vec<PatternCount>,
 }
 
-impl Saved {
+impl SavedCase {
     /// Checks the file; a plan that was made for a program is run on `program`.
     ///
     /// # Errors
@@ -243,7 +243,7 @@ impl Saved {
         })
     }
 
-    /// Like [`Saved::judge`], with a program that depends on the plan.
+    /// Like [`SavedCase::judge`], with a program that depends on the plan.
     pub(crate) fn check_with(&self, runner: &mut PlanRunner<'_>) -> Result<Judged, CorpusError> {
         match self.kind {
             Kind::Plan => {

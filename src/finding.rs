@@ -13,7 +13,7 @@ use crate::observer::{Observer, SavedRun, SavedRuns};
 
 /// What becomes of findings.
 #[derive(Clone, Copy)]
-pub(crate) struct Handling<'a> {
+pub(crate) struct FindingHandler<'a> {
     pub(crate) observer: &'a dyn Observer,
     /// The time for shrinking, if not the usual one.
     pub(crate) shrink_for: Option<Duration>,
@@ -27,7 +27,7 @@ pub(crate) struct PlanFinding {
     pub(crate) kept: Option<String>,
 }
 
-impl Handling<'_> {
+impl FindingHandler<'_> {
     /// Announces a failure that `needs` some assumptions, shrinks it with up to `jobs` threads, and saves it. `kept` says which
     /// plan of a kept case it is.
     pub(crate) fn follow_up<S: Subject>(

@@ -37,7 +37,7 @@ use crate::{
     subjects::{
         kept::{PLAN_FILE, original_of, read_kept, read_plan},
         library::{SelectedLibrary, read_script},
-        program::Selected,
+        program::SelectedProgram,
     },
 };
 
@@ -264,7 +264,7 @@ fn keep_plan(
         .transpose()?;
     let violated = plan.violated.map(|violated| violated.0.name());
     let violated = violated.or(plan.setup.violated_pattern.as_ref().map(anomaly_of));
-    let folder = program.map_or_else(|| PLANS_FOLDER.into(), Selected::plans);
+    let folder = program.map_or_else(|| PLANS_FOLDER.into(), SelectedProgram::plans);
     let has_node_failure = !verdict_of(path)["node_failure"].is_null();
     let label = violated
         .or(has_node_failure.then_some(NODE_FAILURE))

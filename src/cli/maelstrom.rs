@@ -146,7 +146,7 @@ pub(super) struct Arguments {
     log_net_recv: bool,
 
     #[command(flatten)]
-    ignored: Ignored,
+    ignored: IgnoredFlags,
 
     /// The seed of the first test [default: a fresh one]
     #[arg(long)]
@@ -174,7 +174,7 @@ pub(super) struct Arguments {
     clippy::struct_excessive_bools,
     reason = "each is a flag of the command line"
 )]
-struct Ignored {
+struct IgnoredFlags {
     #[arg(long, hide = true)]
     username: Option<String>,
     #[arg(long, hide = true)]

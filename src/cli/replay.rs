@@ -27,14 +27,14 @@ use super::{
 };
 use crate::{
     corpus::{TIMELINE_FILE, find},
-    finding::Handling,
+    finding::FindingHandler,
     job::RESULTS_FOLDER,
     observer::Observer,
     profile::PLANS_FOLDER,
     replay::{Case, Source, Worker, evidence::Evidence, to_failure},
     settings::{Options, Profile, TimeMode},
     subjects::{
-        program::{Selected, has_fallen_back},
+        program::{SelectedProgram, has_fallen_back},
         replayer::{Programs, Replayer},
     },
 };
@@ -135,7 +135,7 @@ impl Arguments {
     /// The programs for the plans of each folder: those of `--programs`, or else the selected ones.
     fn replayers(
         &self,
-        selected: &[Selected],
+        selected: &[SelectedProgram],
         overrides: &Options,
         folder: &Path,
     ) -> Result<Programs, Failure> {
@@ -153,7 +153,7 @@ impl Arguments {
         if let Some(file) = &self.programs {
             return Programs::read(file, listed);
         }
-        let entry = |program: &Selected| {
+        let entry = |program: &SelectedProgram| {
             let plans = if selected.len() == 1 {
                 "/".into()
             } else {
@@ -195,8 +195,8 @@ impl Arguments {
                 "--node-names"
             }));
         }
-        let sources: Vec<(PathBuf, &[Selected])> = match (&self.paths[..], &selected[..]) {
-            ([], [Selected { has_file: true, .. }, ..]) => {
+        let sources: Vec<(PathBuf, &[SelectedProgram])> = match (&self.paths[..], &selected[..]) {
+            ([], [SelectedProgram { has_file: true, .. }, ..]) => {
                 let kept = selected.chunks(1).map(|one| (one[0].plans(), one));
                 let (kept, absent): (Vec<_>, Vec<_>) = kept.partition(|(plans, _)| plans.exists());
                 for (plans, _) in absent {
@@ -220,7 +220,7 @@ impl Arguments {
         let source = |(path, own): (PathBuf, _)| {
             let folders = selected
                 .iter()
-                .map(Selected::plans)
+                .map(SelectedProgram::plans)
                 .chain([PLANS_FOLDER.into()]);
             let whole = path.canonicalize().unwrap_or_default();
             let is_kept = path.is_dir()
@@ -332,7 +332,7 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
     let mut cases: Vec<_> = (0..).zip(cases).filter_map(here).collect();
     let mut unfinished = Vec::new();
     if arguments.shrink {
-        let handling = Handling {
+        let handler = FindingHandler {
             observer: &terminal,
             shrink_for: arguments.shrink_for.map(Into::into),
         };
@@ -340,7 +340,7 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
             if terminal.interrupt().is_raised() {
                 unfinished.push(case.saved.path);
             } else {
-                workers[0].shrink(&mut case, handling)?;
+                workers[0].shrink(&mut case, handler)?;
                 cases.push(case);
             }
         }

@@ -13,7 +13,7 @@ use crate::{
     job::{Selector, flag},
     profile::{self, FILE_NAME, values},
     settings::{NamedDialect, Options, Profile},
-    subjects::{library::SelectedLibrary, program::Selected},
+    subjects::{library::SelectedLibrary, program::SelectedProgram},
 };
 
 /// The flags that select programs.
@@ -45,7 +45,7 @@ pub(super) struct Selection {
 /// The user's subjects of a command.
 #[derive(Debug, Default)]
 pub(super) struct Subjects {
-    pub(super) programs: Vec<Selected>,
+    pub(super) programs: Vec<SelectedProgram>,
     pub(super) libraries: Vec<SelectedLibrary>,
     /// The seed that their profile gives a check.
     pub(super) seed: Option<u64>,
@@ -129,7 +129,7 @@ impl Selection {
             }
             if profile.command.is_some() {
                 (profile.overrides, profile.only_dialect) = (overrides.clone(), dialect.cloned());
-                subjects.programs.push(Selected {
+                subjects.programs.push(SelectedProgram {
                     profile,
                     has_file,
                     selector: of_program,

@@ -28,13 +28,13 @@ const COPY_DELAY: Duration = Duration::from_millis(10);
 /// The signal handler. The first signal raises the interrupt, so that findings so far are reported. The
 /// second ends this process immediately, with a last message.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Listening {
+pub(super) struct SignalHandler {
     /// Raised by the first signal.
     pub(super) interrupt: Interrupt,
     found: Arc<Mutex<Option<String>>>,
 }
 
-impl Listening {
+impl SignalHandler {
     /// Remembers a violation that was found. Should a second signal end the process, it prints this text and
     /// exits with 1.
     pub(super) fn found(&self, what: String) {
@@ -74,9 +74,9 @@ fn on_signals(mut handle: impl FnMut(i32) + Send + 'static) -> Result<(), Failur
 /// # Errors
 ///
 /// When the handler cannot be installed.
-pub(super) fn listen(results: &Path) -> Result<Listening, Failure> {
-    let listening = Listening::default();
-    let (here, results) = (listening.clone(), results.to_owned());
+pub(super) fn listen(results: &Path) -> Result<SignalHandler, Failure> {
+    let signal_handler = SignalHandler::default();
+    let (here, results) = (signal_handler.clone(), results.to_owned());
     let mut since_first: Option<Stopwatch> = None;
     on_signals(move |number| {
         let signal = if number == SIGTERM {
@@ -99,10 +99,10 @@ pub(super) fn listen(results: &Path) -> Result<Listening, Failure> {
             "\n{name}: stopping to report the results so far; repeat to exit immediately"
         ));
     })?;
-    Ok(listening)
+    Ok(signal_handler)
 }
 
-impl Listening {
+impl SignalHandler {
     fn end_at_once(&self, signal: EndSignal) -> ! {
         let found = self.found.lock().unwrap_or_else(PoisonError::into_inner);
         let exit = if let Some(found) = &*found {

@@ -16,7 +16,7 @@ use sibcheck_reports::words::count;
 use super::{
     Failure, output,
     progress::{self, RunCounter, Task},
-    signals::{Listening, listen},
+    signals::{SignalHandler, listen},
     status::Status,
 };
 use crate::{
@@ -28,7 +28,7 @@ use crate::{
 #[derive(Default)]
 pub(super) struct Terminal {
     results: PathBuf,
-    listening: Listening,
+    signal_handler: SignalHandler,
     /// What is printed of the runs of programs.
     pub(super) logging: Option<Logging>,
     /// Whether a bar shows the progress in place of lines.
@@ -49,20 +49,20 @@ impl Terminal {
     /// One whose interrupt is raised by Ctrl-C and SIGTERM.
     pub(super) fn listen(results: impl AsRef<Path>) -> Result<Self, Failure> {
         Ok(Self {
-            listening: listen(results.as_ref())?,
+            signal_handler: listen(results.as_ref())?,
             ..Self::new(results.as_ref())
         })
     }
 
     /// Remembers a line on a violation, which is printed if a second signal ends this process.
     pub(super) fn remember(&self, line: String) {
-        self.listening.found(line);
+        self.signal_handler.found(line);
     }
 }
 
 impl Observer for Terminal {
     fn interrupt(&self) -> Interrupt {
-        self.listening.interrupt.clone()
+        self.signal_handler.interrupt.clone()
     }
 
     fn note(&self, line: &str) {
@@ -124,7 +124,7 @@ impl Observer for Terminal {
     fn on_violation(&self, subject: &str, details: &str) {
         let line = format!("{subject}: {} {details}", output::bold_red("VIOLATED"));
         self.announce(&line);
-        self.listening.found(line);
+        self.signal_handler.found(line);
     }
 
     fn save(&self, runs: &SavedRuns<'_>) -> Result<PathBuf, String> {

@@ -42,7 +42,7 @@ pub fn run(data: &[u8]) {
         "dynamo:2-2-1-background",
     ];
     let store = bytes.choose(&stores).copied().unwrap_or("dynamo");
-    let mut node = Among::new(store.parse().expect("it is one"));
+    let mut node = NodeHarness::new(store.parse().expect("it is one"));
     while !bytes.is_empty() {
         if node.step(&mut bytes).is_err() {
             return;
@@ -51,7 +51,7 @@ pub fn run(data: &[u8]) {
 }
 
 /// The node under test, and what the checks need to remember.
-struct Among {
+struct NodeHarness {
     store: Store,
     node: Dynamo<Value>,
     disk: Disk<Place, Record<Value>>,
@@ -78,9 +78,9 @@ fn setting(disk: u64) -> Setting {
     }
 }
 
-impl Among {
+impl NodeHarness {
     fn new(store: Store) -> Self {
-        let mut among = Self {
+        let mut harness = Self {
             store,
             node: Dynamo::build(store, setting(0)),
             disk: Disk::default(),
@@ -89,8 +89,8 @@ impl Among {
             requests: 0,
             dots: BTreeSet::new(),
         };
-        among.start();
-        among
+        harness.start();
+        harness
     }
 
     fn start(&mut self) {

@@ -13,13 +13,15 @@ use super::{
     PLANS_FOLDER, VERSION,
     keys::{KEYS, Key, list, quoted},
 };
-use crate::settings::{Claimed, Fact, Options, Prepared, Rule, TimeMode, Topic, promise_alike};
+use crate::settings::{
+    Claimed, Fact, Options, PreparedProgram, Rule, TimeMode, Topic, promise_alike,
+};
 
 /// The width of comments.
 const WIDTH: usize = 80;
 
 /// The text of a profile for a program that was prepared in each of its dialects, of which there is at least one.
-pub(crate) fn template(command: &str, dialects: &[String], prepared: &[Prepared]) -> String {
+pub(crate) fn template(command: &str, dialects: &[String], prepared: &[PreparedProgram]) -> String {
     let options: Vec<Options> = prepared
         .iter()
         .map(|one| declarations(one, prepared))
@@ -89,7 +91,7 @@ pub(crate) fn template(command: &str, dialects: &[String], prepared: &[Prepared]
 }
 
 /// Whether a dialect needs a value of its own for a key.
-fn is_exception(key: &Key, differs: bool, own: &Prepared, first: &Prepared) -> bool {
+fn is_exception(key: &Key, differs: bool, own: &PreparedProgram, first: &PreparedProgram) -> bool {
     let is_alike = promise_alike(own.subject.dialect(), first.subject.dialect());
     match key.name {
         // Such a dialect has its default claim, unless one would be inferred.
@@ -103,7 +105,7 @@ fn is_exception(key: &Key, differs: bool, own: &Prepared, first: &Prepared) -> b
 }
 
 /// The options that declare all that is certain in one dialect.
-fn declarations(one: &Prepared, all: &[Prepared]) -> Options {
+fn declarations(one: &PreparedProgram, all: &[PreparedProgram]) -> Options {
     let certain = one.settings.certain();
     let mut options = one.facts.options.clone();
     let declared = &one.details.declared;
@@ -143,7 +145,7 @@ fn comment(text: &str) -> String {
 }
 
 /// The comments before a key, if it begins a section.
-fn heading(key: &str, prepared: &[Prepared]) -> Vec<String> {
+fn heading(key: &str, prepared: &[PreparedProgram]) -> Vec<String> {
     let first = &prepared[0];
     let capability = |title: &str, topic| match &first.facts.topics[&topic] {
         Fact::Declared => format!("{title}."),

@@ -14,7 +14,7 @@ use sibcheck_reports::{ReplayedRun, cases::Kind, timeline};
 use sibcheck_simulator::plans::Plan;
 
 use crate::{
-    corpus::Saved,
+    corpus::SavedCase,
     results::{HISTORY_FILE, files_of_run, write_folder},
     subjects::kept::PLAN_FILE,
 };
@@ -85,7 +85,7 @@ impl Evidence<'_> {
             }
         }
         if !observed.is_finding() && path.ends_with(PLAN_FILE) {
-            let saved = Saved {
+            let saved = SavedCase {
                 path: path.with_file_name(HISTORY_FILE),
                 kind: Kind::History,
             };

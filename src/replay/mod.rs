@@ -32,8 +32,8 @@ use sibcheck_simulator::{
 };
 
 use crate::{
-    corpus::{CorpusError, PlanRunner, Saved, of_run, plain},
-    finding::Handling,
+    corpus::{CorpusError, PlanRunner, SavedCase, of_run, plain},
+    finding::FindingHandler,
     observer::{Observer, SavedRuns},
     subjects::{
         kept::{PLAN_FILE, read_kept, read_plan},
@@ -58,7 +58,7 @@ pub(crate) struct Source {
 
 /// A case of a source.
 pub(crate) struct Case<'a> {
-    pub(crate) saved: Saved,
+    pub(crate) saved: SavedCase,
     pub(crate) source: &'a Source,
 }
 
@@ -143,13 +143,13 @@ impl<'a> Worker<'a> {
     pub(crate) fn shrink(
         &mut self,
         case: &mut Case<'_>,
-        handling: Handling<'_>,
+        handler: FindingHandler<'_>,
     ) -> Result<(), Failure> {
         let (path, results) = (&case.saved.path, self.evidence.results);
         let smaller = match (case.library(), case.source.programs.of(path)) {
-            (Some(library), _) => self.runner(library)?.shrink(path, results, handling),
+            (Some(library), _) => self.runner(library)?.shrink(path, results, handler),
             (_, Some(replayer)) if case.saved.kind == Kind::Plan && !case.is_in_folder() => {
-                shrink(path, replayer, handling).transpose()?
+                shrink(path, replayer, handler).transpose()?
             }
             _ => None,
         };
@@ -406,12 +406,12 @@ fn expect_failure(case: &KeptCase, verdict: Verdict, labels: &[String]) -> Verdi
 fn shrink(
     path: &Path,
     replayer: &Replayer,
-    handling: Handling<'_>,
+    handler: FindingHandler<'_>,
 ) -> Option<Result<PathBuf, Failure>> {
     let (_, mut plan) = read_plan(path)
         .ok()
         .filter(|(_, plan)| plan.program.is_some())?;
-    let program = replayer.adapt(&mut plan, handling.observer);
+    let program = replayer.adapt(&mut plan, handler.observer);
     let subject = ProgramUnderTest::for_replay(program, &plan)
         .ok()?
         .annotated();
@@ -427,9 +427,9 @@ fn shrink(
         plan,
         observed,
     };
-    let proof = handling.follow_up(&subject, 1, &failure, needs, None).proof;
+    let proof = handler.follow_up(&subject, 1, &failure, needs, None).proof;
     let (before, after) = (proof.original, proof.shrunk.plan.operations());
-    handling.observer.note(&if after < before {
+    handler.observer.note(&if after < before {
         format!("shrunk from {before} to {after} operations")
     } else {
         format!("no plan with fewer than {before} operations has failed")

@@ -8,13 +8,13 @@ use sibcheck_simulator::nodes::StoreUnderTest;
 
 use crate::{
     observer::Observer,
-    subjects::{program::Selected, replayer::Replayer},
+    subjects::{program::SelectedProgram, replayer::Replayer},
 };
 
 /// Replays a plan on its store or on the program. The command in a plan's origin is never started.
 pub(crate) fn measure(
     mut kept: KeptPlan,
-    program: Option<&Selected>,
+    program: Option<&SelectedProgram>,
     observer: &dyn Observer,
 ) -> Result<Reliability, Failure> {
     let _task = observer.begin_task("replaying the case, to see how reliably it fails");

@@ -12,7 +12,7 @@ use sibcheck_reports::{
 
 use crate::{
     corpus::{SCRIPT_FILE, plain},
-    finding::Handling,
+    finding::FindingHandler,
     observer::Observer,
     results::script::SavedFinding,
     subjects::library::{SelectedLibrary, read_script, start, to_failure},
@@ -88,13 +88,13 @@ impl ScriptRunner {
         &mut self,
         path: &Path,
         results: &Path,
-        handling: Handling<'_>,
+        handler: FindingHandler<'_>,
     ) -> Option<PathBuf> {
         let finding = self.failure(&read_script(path).ok()?).ok()??;
         let watch = Stopwatch::start();
         let finding = finding.shrunk(&mut self.host, &|| {
-            watch.elapsed() >= handling.shrink_for.unwrap_or(Finding::SHRINK_TIME)
-                || handling.observer.interrupt().is_raised()
+            watch.elapsed() >= handler.shrink_for.unwrap_or(Finding::SHRINK_TIME)
+                || handler.observer.interrupt().is_raised()
         });
         let saved = SavedFinding::save(
             results,
@@ -102,7 +102,7 @@ impl ScriptRunner {
             0,
             finding,
             &mut self.host,
-            handling.observer,
+            handler.observer,
         )
         .finish();
         Some(saved.folder?.join(SCRIPT_FILE))

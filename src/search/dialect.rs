@@ -14,23 +14,23 @@ use super::{
     Results, Session,
     figures::add_figures,
     kept::{KeptPlans, declared},
-    plans::{Plans, Tested, has_result, take_results},
+    plans::{NamedSubject, Plans, has_result, take_results},
     repeat,
 };
 use crate::{
     finding::PlanFinding,
     job::Job,
     profile::{list, values::fault_names},
-    settings::{NamedDialect, Prepared, Rule, Scope, Settings},
-    subjects::{program::Selected, replayer::Replayer},
+    settings::{NamedDialect, PreparedProgram, Rule, Scope, Settings},
+    subjects::{program::SelectedProgram, replayer::Replayer},
 };
 
 /// A dialect that has been probed, with its runs.
 pub(super) struct DialectSearch<'a> {
     session: Session<'a>,
-    program: &'a Selected,
+    program: &'a SelectedProgram,
     pub(super) dialect: NamedDialect,
-    prepared: Prepared,
+    prepared: PreparedProgram,
     engine: Engine<Plans<'a, ProgramUnderTest>>,
     /// The guesses that it no longer tries.
     withdrawn: Vec<Guarantee>,
@@ -44,12 +44,12 @@ impl<'a> DialectSearch<'a> {
     pub(super) fn begin(
         session: Session<'a>,
         rule: &StopRule,
-        program: &'a Selected,
-        (dialect, prepared): (NamedDialect, Prepared),
+        program: &'a SelectedProgram,
+        (dialect, prepared): (NamedDialect, PreparedProgram),
         seed: u64,
         cases: Vec<KeptCase>,
     ) -> Result<Self, Failure> {
-        let Prepared {
+        let PreparedProgram {
             subject,
             settings,
             request,
@@ -57,13 +57,13 @@ impl<'a> DialectSearch<'a> {
         } = &prepared;
         let mut kept = kept_plans(session, program, &prepared);
         kept.cases = cases;
-        let tested = Tested {
+        let under_test = NamedSubject {
             subject: Rc::clone(subject),
             name: subject.dialect().name().to_owned(),
             command_line: program.profile.command_line().to_owned(),
         };
         let campaign = CampaignState::new(settings.shape.clone(), settings.levels(), seed);
-        let mut engine = Plans::begin(session, rule, tested, campaign, request.clone(), kept)?;
+        let mut engine = Plans::begin(session, rule, under_test, campaign, request.clone(), kept)?;
         engine.target.assumptions = settings.assumptions();
         Ok(Self {
             session,
@@ -167,8 +167,8 @@ impl<'a> DialectSearch<'a> {
 /// How the kept plans of a dialect are run, without any case yet.
 fn kept_plans<'a>(
     Session { job, observer }: Session<'a>,
-    program: &'a Selected,
-    prepared: &Prepared,
+    program: &'a SelectedProgram,
+    prepared: &PreparedProgram,
 ) -> KeptPlans<'a, ProgramUnderTest> {
     let Settings {
         mut shape, faults, ..

@@ -7,8 +7,8 @@ use sibcheck_reports::{Checked, NO_VIRTUAL_TIME, Oddity, ProgramFigures, RowStat
 use sibcheck_simulator::{facts, plans::Time, simulation::FaultName, workloads::Dialect};
 
 use crate::{
-    settings::{Fact, NamedDialect, Prepared, Probes, Topic},
-    subjects::program::{Selected, has_fallen_back, omitted_faults},
+    settings::{Fact, NamedDialect, PreparedProgram, Probes, Topic},
+    subjects::program::{SelectedProgram, has_fallen_back, omitted_faults},
 };
 
 /// Adds the dialects of a program that have no result to its last one. `begun` names those that have had runs.
@@ -76,9 +76,9 @@ pub(super) fn list_other_dialects(
 
 /// A sentence on the claim quorum, if a probe saw it broken and no run has demanded it.
 fn broken_claim(
-    Prepared {
+    PreparedProgram {
         facts, settings, ..
-    }: &Prepared,
+    }: &PreparedProgram,
     campaign: &CampaignState,
 ) -> Option<String> {
     let has_stale_read =
@@ -93,12 +93,12 @@ fn broken_claim(
 /// Adds what the faults have done to a program's files, and what its actions have done.
 fn add_effects_of_faults(
     checked: &mut Checked,
-    Prepared {
+    PreparedProgram {
         subject,
         settings,
         details,
         ..
-    }: &Prepared,
+    }: &PreparedProgram,
 ) {
     let basis = &mut checked.basis;
     basis.declared_internal_faults = details.declared.named_internal_faults();
@@ -129,12 +129,12 @@ fn add_effects_of_faults(
 /// Adds what the probes and the runs have shown of a program to a result.
 pub(super) fn add_figures(
     checked: &mut Checked,
-    program: &Selected,
-    prepared: &Prepared,
+    program: &SelectedProgram,
+    prepared: &PreparedProgram,
     search: &Search,
 ) {
     let campaign = search.campaign();
-    let Prepared {
+    let PreparedProgram {
         subject,
         details,
         facts,

@@ -13,7 +13,7 @@ use sibcheck_simulator::{
 use super::{
     Results, Session, SubjectSearch,
     kept::{KeptPlans, cases_in, declared},
-    plans::{Plans, Tested, has_result, take_results},
+    plans::{NamedSubject, Plans, has_result, take_results},
 };
 use crate::job::Job;
 
@@ -61,7 +61,7 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
 
     fn begin(&self, rule: &StopRule) -> Result<Engine<Plans<'a, S>>, Failure> {
         let (job, shape, subject) = (self.session.job, self.shape, self.subject.clone());
-        let tested = Tested {
+        let under_test = NamedSubject {
             subject: Rc::new(subject.clone()),
             name: subject.name(),
             command_line: String::new(),
@@ -86,7 +86,7 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
         let mut request = Request::default();
         request.policy = job.policy();
         request.runs.extend(self.runs);
-        Plans::begin(self.session, rule, tested, campaign, request, kept)
+        Plans::begin(self.session, rule, under_test, campaign, request, kept)
     }
 }
 

@@ -22,11 +22,11 @@ use crate::{
 pub(super) struct LibrarySearch<'a> {
     session: Session<'a>,
     library: &'a SelectedLibrary,
-    running: Option<Running<'a>>,
+    running: Option<ScriptSearch<'a>>,
 }
 
 /// The scripts of a library whose adapter is loaded.
-struct Running<'a> {
+struct ScriptSearch<'a> {
     engine: Engine<Scripts<Host, Files<'a>>>,
     /// The number of scripts of all shards, if it is limited.
     planned: Option<u64>,
@@ -44,7 +44,7 @@ impl<'a> LibrarySearch<'a> {
     }
 
     /// Loads the adapter, and announces the search.
-    fn begin(&self, rule: &StopRule) -> Result<Running<'a>, Failure> {
+    fn begin(&self, rule: &StopRule) -> Result<ScriptSearch<'a>, Failure> {
         let (session @ Session { job, observer }, mut library) =
             (self.session, self.library.clone());
         let planned = match job.runs_or(library.runs.or(Some(Search::DEFAULT_SCRIPTS)))[..] {
@@ -72,7 +72,7 @@ impl<'a> LibrarySearch<'a> {
         let search = Search::new(job.first_seed(0), share.unwrap_or(0..u64::MAX));
         let mut scripts = Scripts::new(hosts, search, Files { session, library }, rule.clone());
         scripts.shrink_for = job.shrink_for;
-        Ok(Running {
+        Ok(ScriptSearch {
             engine: Engine::new(scripts, rule.clone(), kept),
             planned,
             on_run: observer.begin_runs(&name, total),
@@ -91,7 +91,7 @@ impl SubjectSearch for LibrarySearch<'_> {
     }
 
     fn advance(&mut self, rule: &StopRule, _: usize) -> Result<(), Failure> {
-        let Running { engine, on_run, .. } = match &mut self.running {
+        let ScriptSearch { engine, on_run, .. } = match &mut self.running {
             Some(running) => running,
             None => self.running.insert(self.begin(rule)?),
         };
@@ -100,7 +100,7 @@ impl SubjectSearch for LibrarySearch<'_> {
     }
 
     fn end_phase(&mut self, Results { report, repeats }: &mut Results) -> bool {
-        let Some(Running {
+        let Some(ScriptSearch {
             mut engine,
             planned,
             account,

@@ -16,13 +16,13 @@ use sibcheck_simulator::plans::{Guarantee, Shape};
 
 use super::{Session, kept::KeptPlans, pool_folder::PoolFolder};
 use crate::{
-    finding::{Handling, PlanFinding},
+    finding::{FindingHandler, PlanFinding},
     job::Job,
     observer::SavedRuns,
 };
 
 /// A store, or one dialect of a program.
-pub(super) struct Tested<S> {
+pub(super) struct NamedSubject<S> {
     pub(super) subject: Rc<S>,
     /// The name of the store or dialect.
     pub(super) name: String,
@@ -41,7 +41,7 @@ pub(super) struct PlanFailure<S> {
 /// The kept and the new plans of a subject.
 pub(super) struct Plans<'a, S> {
     session: Session<'a>,
-    tested: Tested<S>,
+    under_test: NamedSubject<S>,
     /// Which plans are run.
     pub(super) search: Search,
     /// What they demand although it was not declared.
@@ -59,7 +59,7 @@ impl<'a, S: Subject> Plans<'a, S> {
     pub(super) fn begin(
         session: Session<'a>,
         rule: &StopRule,
-        tested: Tested<S>,
+        under_test: NamedSubject<S>,
         campaign: CampaignState,
         mut request: Request,
         mut kept: KeptPlans<'a, S>,
@@ -79,14 +79,14 @@ impl<'a, S: Subject> Plans<'a, S> {
         let cases = std::mem::take(&mut kept.cases);
         let mut plans = Self {
             search: Search::new(
-                &*tested.subject,
+                &*under_test.subject,
                 campaign,
                 request,
                 rule.clone(),
                 job.threads(),
             ),
             session,
-            tested,
+            under_test,
             assumptions: Assumptions::default(),
             refuted: Vec::new(),
             kept,
@@ -106,9 +106,9 @@ impl<'a, S: Subject> Plans<'a, S> {
 
     /// The subject's name in progress lines.
     fn title(&self) -> String {
-        let Tested {
+        let NamedSubject {
             name, command_line, ..
-        } = &self.tested;
+        } = &self.under_test;
         match command_line.as_str() {
             "" => name.clone(),
             command => format!("{} (dialect {})", Outside(command), Outside(name)),
@@ -118,11 +118,11 @@ impl<'a, S: Subject> Plans<'a, S> {
     /// Opens the plan pool for these bounds, and asks for the first run if that is to be saved.
     pub(super) fn open_files(&mut self, shape: &Shape) -> Result<(), Failure> {
         let Session { job, observer } = self.session;
-        let Tested {
+        let NamedSubject {
             subject,
             name,
             command_line,
-        } = &self.tested;
+        } = &self.under_test;
         if job.save_first {
             subject.watch(self.search.first_plan(&**subject));
         }
@@ -148,7 +148,7 @@ impl<'a, S: Subject> Plans<'a, S> {
             return Ok(());
         };
         added.into_iter().try_for_each(|plan| {
-            let mut plan = self.tested.subject.with_setup(plan);
+            let mut plan = self.under_test.subject.with_setup(plan);
             plan.setup.assumes = self.assumptions.used_by(&plan);
             folder.add(&plan)
         })
@@ -166,7 +166,7 @@ impl<'a, S: Subject> Plans<'a, S> {
     fn summary(&self, elapsed: Duration) -> Checked {
         let CampaignState { shape, tally, .. } = self.search.campaign();
         Checked {
-            store: self.tested.subject.built_in(),
+            store: self.under_test.subject.built_in(),
             shape: shape.clone(),
             runs: self.search.planned_runs(),
             tally: tally.clone(),
@@ -195,7 +195,7 @@ impl<'a, S: Subject> Plans<'a, S> {
         if checked.proof.is_some() || search.error.is_some() || search.request().policy.is_small {
             return;
         }
-        let left_out = search.left_out(&*self.tested.subject);
+        let left_out = search.left_out(&*self.under_test.subject);
         if !left_out.is_empty() {
             checked
                 .basis
@@ -210,7 +210,7 @@ impl<'a, S: Subject> Plans<'a, S> {
 
     /// Saves the first run of the lowest fault level.
     fn save_first(&self) -> Result<PathBuf, String> {
-        let (search, subject) = (&self.search, &*self.tested.subject);
+        let (search, subject) = (&self.search, &*self.under_test.subject);
         let (first, observed) = search
             .first_run(subject)
             .map_err(|error| error.to_string())?;
@@ -331,7 +331,7 @@ impl<S: Subject> Target for Plans<'_, S> {
         let mut on_run =
             observer.begin_runs(&self.title(), has_total.then(|| self.search.planned_runs()));
         on_run(self.search.counted_runs(), self.search.other_runs());
-        let failures = self.search.advance(&*self.tested.subject, on_run);
+        let failures = self.search.advance(&*self.under_test.subject, on_run);
         for why in self.search.pool().skipped.drain(..) {
             observer.note(&why);
         }
@@ -363,7 +363,7 @@ impl<S: Subject> Target for Plans<'_, S> {
     fn identify(&mut self, PlanFailure { first, needs, kept }: &mut Self::Failure) -> Identity {
         if kept.is_none() {
             *needs = self.assumptions.needed_by(
-                &*self.tested.subject,
+                &*self.under_test.subject,
                 &mut first.plan,
                 &mut first.observed,
             );
@@ -381,7 +381,7 @@ impl<S: Subject> Target for Plans<'_, S> {
         identity: &mut Identity,
     ) -> PlanFinding {
         let Session { job, observer } = self.session;
-        let handling = Handling {
+        let handler = FindingHandler {
             observer,
             shrink_for: job.shrink_for,
         };
@@ -389,8 +389,8 @@ impl<S: Subject> Target for Plans<'_, S> {
         if which.is_some() {
             self.search.count_failure(&first);
         }
-        let subject = own_subject.as_ref().unwrap_or(&self.tested.subject);
-        let finding = handling.follow_up(subject, self.search.jobs, &first, needs, which);
+        let subject = own_subject.as_ref().unwrap_or(&self.under_test.subject);
+        let finding = handler.follow_up(subject, self.search.jobs, &first, needs, which);
         let (proof, guesses) = (&finding.proof, &finding.needs.guarantees);
         self.search
             .rule

@@ -15,8 +15,8 @@ use super::{
 };
 use crate::{
     job::unwritable,
-    settings::{NamedDialect, Prepared, Probes},
-    subjects::program::{self, Selected},
+    settings::{NamedDialect, PreparedProgram, Probes},
+    subjects::program::{self, SelectedProgram},
 };
 
 /// What is left to do for a program. Only small runs and the main runs are phases with targets.
@@ -28,7 +28,7 @@ enum Step {
     /// Probes what the small runs of a dialect need.
     PrepareSmallRuns(NamedDialect),
     /// Makes the small runs of one size, from this seed.
-    SmallRuns(Box<(NamedDialect, Prepared)>, u64),
+    SmallRuns(Box<(NamedDialect, PreparedProgram)>, u64),
     /// Makes the main runs of these dialects.
     MainRuns(Vec<NamedDialect>),
 }
@@ -36,7 +36,7 @@ enum Step {
 /// A program, and what its dialects share.
 pub(super) struct ProgramSearch<'a> {
     session: Session<'a>,
-    program: &'a Selected,
+    program: &'a SelectedProgram,
     /// Whether the job has no other subject.
     is_alone: bool,
     probes: Probes,
@@ -62,7 +62,7 @@ impl<'a> ProgramSearch<'a> {
     /// Looks a program up.
     pub(super) fn new(
         session: Session<'a>,
-        program: &'a Selected,
+        program: &'a SelectedProgram,
         is_alone: bool,
     ) -> Result<Self, Failure> {
         let Session { job, observer } = session;
@@ -206,7 +206,7 @@ impl<'a> ProgramSearch<'a> {
     }
 
     /// Says in which dialect an open search goes on, and what was inferred that has not been printed yet.
-    fn announce(&mut self, prepared: &Prepared) {
+    fn announce(&mut self, prepared: &PreparedProgram) {
         let (observer, name) = (self.session.observer, &self.program.profile.name);
         let of = name
             .as_ref()

@@ -13,8 +13,8 @@ use sibcheck_simulator::{
 use crate::{
     job::{Job, Selector},
     profile,
-    settings::{NamedDialect, Options, Period, Prepared},
-    subjects::{AnySubject, program::Selected},
+    settings::{NamedDialect, Options, Period, PreparedProgram},
+    subjects::{AnySubject, program::SelectedProgram},
 };
 
 /// Adds the job to its report, and the command that repeats all runs. `repeats` has the jobs for single targets.
@@ -95,9 +95,9 @@ fn of_stores(job: &Job, subjects: &[AnySubject], repeats: &[Job]) -> Job {
 /// Returns the job that repeats the search in a dialect, and gives its finding a command.
 pub(super) fn of_dialect(
     job: &Job,
-    program: &Selected,
+    program: &SelectedProgram,
     dialect: &NamedDialect,
-    prepared: &Prepared,
+    prepared: &PreparedProgram,
     search: &Search,
     checked: &mut Checked,
 ) -> Job {
@@ -167,7 +167,7 @@ pub(super) fn of_dialect(
 }
 
 /// The options that were given beside a profile, for runs of one size if that is given.
-fn over_profile(given: &Options, prepared: &Prepared, size: Option<&Shape>) -> Options {
+fn over_profile(given: &Options, prepared: &PreparedProgram, size: Option<&Shape>) -> Options {
     let (is_small, declared) = (prepared.request.policy.is_small, &prepared.details.declared);
     let mut options = Options {
         date: declared.date,
@@ -196,7 +196,7 @@ fn over_profile(given: &Options, prepared: &Prepared, size: Option<&Shape>) -> O
 
 /// The options that give all capabilities, so that no probe is needed. `shape` has the bounds after the runs.
 fn with_capabilities(
-    prepared: &Prepared,
+    prepared: &PreparedProgram,
     shape: &Shape,
     size: Option<&Shape>,
     excuses_faults: bool,
@@ -257,7 +257,7 @@ fn with_capabilities(
 }
 
 /// The options that give a program these bounds. Defaults are left out, unless an inference could change them.
-fn of_program(prepared: &Prepared, bounds: &Shape) -> Options {
+fn of_program(prepared: &PreparedProgram, bounds: &Shape) -> Options {
     let (settings, declared) = (&prepared.settings, &prepared.details.declared);
     let mut options = Options {
         node_names: Some(prepared.details.program.names.clone())

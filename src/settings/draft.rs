@@ -45,7 +45,7 @@ pub(crate) struct Draft {
 }
 
 /// A program that is ready to be checked in one dialect.
-pub(crate) struct Prepared {
+pub(crate) struct PreparedProgram {
     pub(crate) subject: Rc<ProgramUnderTest>,
     pub(crate) settings: Settings,
     pub(crate) facts: Facts,

@@ -13,7 +13,7 @@ use sibcheck_simulator::{
 };
 
 use super::{
-    Fact, Options, Prepared, Topic,
+    Fact, Options, PreparedProgram, Topic,
     validation::{has_membership, validate_fault},
 };
 
@@ -27,7 +27,7 @@ pub(crate) struct Scope<'a> {
     faults: Vec<FaultName>,
     checks_recovery: bool,
     /// For a program, what its probes have found and the guesses that findings have refuted.
-    program: Option<(&'a Prepared, &'a [Guarantee])>,
+    program: Option<(&'a PreparedProgram, &'a [Guarantee])>,
 }
 
 impl<'a> Scope<'a> {
@@ -43,7 +43,7 @@ impl<'a> Scope<'a> {
     }
 
     /// That of a program in one dialect, without some of its guesses.
-    pub(crate) fn of_program(prepared: &'a Prepared, refuted: &'a [Guarantee]) -> Self {
+    pub(crate) fn of_program(prepared: &'a PreparedProgram, refuted: &'a [Guarantee]) -> Self {
         let settings = prepared.settings.without(refuted);
         let disks = FaultName::ALL
             .into_iter()
@@ -152,7 +152,7 @@ impl<'a> Scope<'a> {
     /// Whether no node of a program offers actions, and nobody has requested them.
     fn lacks_actions(&self) -> bool {
         let offers_none =
-            |(prepared, _): (&Prepared, _)| prepared.subject.offered_actions().is_empty();
+            |(prepared, _): (&PreparedProgram, _)| prepared.subject.offered_actions().is_empty();
         self.program.is_some_and(offers_none)
             && !self
                 .options

@@ -17,7 +17,7 @@ mod rules;
 mod validation;
 
 pub(crate) use bounds::store_bounds;
-pub(crate) use draft::Prepared;
+pub(crate) use draft::PreparedProgram;
 pub(crate) use exclusions::Scope;
 pub(crate) use facts::{Fact, Topic};
 pub(crate) use options::{

@@ -27,7 +27,7 @@ use sibcheck_simulator::{
 use super::{
     Claimed, SettingsError,
     bounds::program_bounds,
-    draft::{Draft, Prepared},
+    draft::{Draft, PreparedProgram},
     facts::{Fact, Facts, Topic},
     options::{NamedDialect, Options, Profile},
     resolved::Settings,
@@ -301,7 +301,7 @@ impl Probes {
         &mut self,
         named: &NamedDialect,
         has_runs: bool,
-    ) -> Result<Vec<Prepared>, SettingsError> {
+    ) -> Result<Vec<PreparedProgram>, SettingsError> {
         let is_given = has_runs && self.profile.options(Some(&named.dialect)).has_size();
         if is_given || self.drafts.len() >= DIALECTS_WITH_SMALL_RUNS {
             return Ok(Vec::new());
@@ -318,7 +318,7 @@ impl Probes {
         &mut self,
         named: &NamedDialect,
         logging: Option<Logging>,
-    ) -> Result<Prepared, SettingsError> {
+    ) -> Result<PreparedProgram, SettingsError> {
         let dialect = &named.dialect;
         let mut draft = self.draft(dialect)?;
         draft
@@ -344,7 +344,7 @@ impl Probes {
         named: &NamedDialect,
         logging: Option<Logging>,
         policy: Policy,
-    ) -> Result<Prepared, SettingsError> {
+    ) -> Result<PreparedProgram, SettingsError> {
         let dialect = &named.dialect;
         let mut subject = draft.subject(self.profile.command_line(), named, logging);
         subject.probe_deaths = self.deaths.clone();
@@ -389,7 +389,7 @@ impl Probes {
         if policy.varies_size && draft.has_free_size() {
             request.sizes = Sizes::of(&subject, &settings.shape);
         }
-        Ok(Prepared {
+        Ok(PreparedProgram {
             subject: subject.into(),
             settings,
             facts,

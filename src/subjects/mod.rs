@@ -23,7 +23,7 @@ pub(crate) enum AnySubject {
     #[cfg(feature = "command-line")]
     Store(Store, Box<Shape>),
     #[cfg(feature = "programs")]
-    Program(Box<program::Selected>),
+    Program(Box<program::SelectedProgram>),
     #[cfg(feature = "command-line")]
     Library(Box<library::SelectedLibrary>),
 }

@@ -21,7 +21,7 @@ use crate::{
     job::Selector,
     observer::Observer,
     profile::{PLANS_FOLDER, in_own_words},
-    settings::{NamedDialect, Options, Prepared, Probes, Profile, SettingsError},
+    settings::{NamedDialect, Options, PreparedProgram, Probes, Profile, SettingsError},
 };
 
 /// Whether anything has had to do without virtual time.
@@ -35,7 +35,7 @@ const FLAG: &str = "--bin";
 
 /// A program with all that is declared about it.
 #[derive(Debug)]
-pub(crate) struct Selected {
+pub(crate) struct SelectedProgram {
     pub(crate) profile: Profile,
     /// Whether a file declares it.
     pub(crate) has_file: bool,
@@ -43,7 +43,7 @@ pub(crate) struct Selected {
     pub(crate) selector: Selector,
 }
 
-impl Selected {
+impl SelectedProgram {
     /// The folder of its kept plans.
     pub(crate) fn plans(&self) -> PathBuf {
         self.profile
@@ -285,9 +285,9 @@ pub(crate) fn probing<T>(
 
 /// Refuses a program that fails on its first request, of which the probes have learned nothing.
 pub(crate) fn require_start(
-    Prepared {
+    PreparedProgram {
         subject, settings, ..
-    }: &Prepared,
+    }: &PreparedProgram,
     observer: &dyn Observer,
 ) -> Result<(), SettingsError> {
     let _task = observer.begin_task("trying a first request");

@@ -71,7 +71,7 @@ use crate::{
     observer::SavedRun,
     subjects::{AnySubject, cluster::Cluster},
 };
-use replica::Gossiping;
+use replica::GossipNode;
 
 /// The usual number of runs of nodes in this process.
 const USUAL_RUNS: u64 = 500;
@@ -203,7 +203,7 @@ impl Check {
     ///
     /// When a write is lost or another part of the claim is violated, or when too little happened to tell.
     pub fn replicas<R: Replica>(&self) -> Result<Tally, Problem> {
-        self.siblings::<Gossiping<R>>()
+        self.siblings::<GossipNode<R>>()
     }
 
     /// Checks a cluster of nodes that keep siblings and exchange messages of their own.

@@ -13,7 +13,7 @@ use super::{Check, Dialect, Outcome, Problem, ProblemKind, Tally};
 use crate::{
     job::Selector,
     settings::{Claimed, Options, Profile},
-    subjects::{AnySubject, program::Selected},
+    subjects::{AnySubject, program::SelectedProgram},
 };
 
 /// The usual number of runs of a program under each kind of fault.
@@ -113,7 +113,7 @@ impl Check {
         };
         self.search(USUAL_RUNS_OF_PROGRAMS, |kept| {
             profile.plans = Some(kept);
-            AnySubject::Program(Box::new(Selected {
+            AnySubject::Program(Box::new(SelectedProgram {
                 profile,
                 has_file: false,
                 selector: Selector::default(),

@@ -44,7 +44,7 @@ pub trait Replica: Clone {
 
 /// A replica as a node of a cluster.
 #[derive(Debug)]
-pub(super) struct Gossiping<R> {
+pub(super) struct GossipNode<R> {
     replica: R,
     setting: Setting,
 }
@@ -80,7 +80,7 @@ impl<R> fmt::Debug for State<R> {
 /// The only timer of a node.
 const GOSSIP: u32 = 0;
 
-impl<R: Replica> Gossiping<R> {
+impl<R: Replica> GossipNode<R> {
     fn write(&mut self, key: &Key, value: TaggedValue, context: Context) -> Answer {
         let context = match context {
             // A client that has read nothing.
@@ -95,7 +95,7 @@ impl<R: Replica> Gossiping<R> {
     }
 }
 
-impl<R: Replica> StoreNode for Gossiping<R> {
+impl<R: Replica> StoreNode for GossipNode<R> {
     type Request = ReplicaRequest;
     type Answer = Answer;
     type Message = State<R>;
@@ -157,7 +157,7 @@ impl<R: Replica> StoreNode for Gossiping<R> {
 #[derive(Debug)]
 pub(super) struct Recorder(RecordedValues);
 
-impl<R: Replica> Serves<Siblings> for Gossiping<R> {
+impl<R: Replica> Serves<Siblings> for GossipNode<R> {
     type Recorder = Recorder;
 
     fn recorder(plan: &Plan) -> Recorder {

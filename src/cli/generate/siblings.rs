@@ -45,7 +45,7 @@ pub(super) struct Arguments {
 
     /// What the store reports
     #[arg(long, value_enum, default_value = "dots")]
-    versions: Reported,
+    versions: StampKind,
 
     /// Let clients change to another node now and then
     #[arg(long)]
@@ -61,7 +61,7 @@ pub(super) struct Arguments {
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum Reported {
+enum StampKind {
     /// Dotted version vectors with an entry for each node
     Dots,
     /// Vector clocks with an entry for each client
@@ -75,8 +75,8 @@ pub(super) fn generate(arguments: &Arguments) -> Result<Exit, Failure> {
         clients: arguments.clients,
         nodes: arguments.nodes,
         versions: match arguments.versions {
-            Reported::Dots => Versions::Dots,
-            Reported::Clocks => Versions::Clocks,
+            StampKind::Dots => Versions::Dots,
+            StampKind::Clocks => Versions::Clocks,
         },
         roaming: arguments.roaming,
         seed: arguments.seed,

@@ -111,7 +111,7 @@ pub(in crate::cli) struct Arguments {
     /// Whether reads of siblings return tombstones; only for plain JSON lines [default: what the header
     /// says, or hidden]
     #[arg(long, value_enum)]
-    pub(super) tombstones: Option<Deleted>,
+    pub(super) tombstones: Option<TombstoneMode>,
 
     /// The initial value of registers, as JSON or a bare string; not for sibcheck's own formats [default: absent, or 0 or an empty value if that
     /// is read before any write]
@@ -201,7 +201,7 @@ pub(super) enum YesOrNo {
 
 /// What reads show of what was deleted.
 #[derive(Clone, Copy, Debug, ValueEnum)]
-pub(super) enum Deleted {
+pub(super) enum TombstoneMode {
     /// Reads return tombstones
     Shown,
     /// Reads leave them out
@@ -237,9 +237,9 @@ impl Arguments {
         options.outcomes.clone_from(&self.outcomes);
         options.import.keyed = is_yes(self.keyed);
         options.import.tombstones = self.tombstones.map(|tombstones| match tombstones {
-            Deleted::Shown => Tombstones::Shown,
-            Deleted::Hidden => Tombstones::Hidden,
-            Deleted::Reaped => Tombstones::Reaped,
+            TombstoneMode::Shown => Tombstones::Shown,
+            TombstoneMode::Hidden => Tombstones::Hidden,
+            TombstoneMode::Reaped => Tombstones::Reaped,
         });
         options.import.initial = self.initial.as_deref().map(value);
         options.import.null_is_unknown = matches!(self.null, Null::Unknown);
