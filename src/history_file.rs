@@ -37,9 +37,9 @@ impl Pipe {
 }
 
 /// Reads a pipe from its start.
-struct Replay<'p>(&'p RefCell<Pipe>, usize);
+struct PipeReader<'p>(&'p RefCell<Pipe>, usize);
 
-impl Read for Replay<'_> {
+impl Read for PipeReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let pipe = &mut *self.0.borrow_mut();
         let count = if self.1 < pipe.length {
@@ -82,7 +82,7 @@ impl verify::Input for HistoryFile {
 
     fn open(&self) -> io::Result<Box<dyn Read + '_>> {
         Ok(match &self.pipe {
-            Some(pipe) => Box::new(Replay(pipe, 0)),
+            Some(pipe) => Box::new(PipeReader(pipe, 0)),
             None => Box::new(File::open(&self.path)?),
         })
     }

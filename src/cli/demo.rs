@@ -18,7 +18,7 @@ use sibcheck_stores::Store;
 
 use super::{
     Exit, Failure, output,
-    prompt::{AnySchema, Line, Lines},
+    prompt::{Completions, InputLine, LineReader},
 };
 
 fn console_commands() -> Vec<&'static str> {
@@ -147,13 +147,13 @@ fn show_transactions(arguments: &Arguments) -> Result<Exit, Failure> {
 }
 
 /// Plays a script on a cluster and returns its text and the verdict.
-type Script<N> = fn(SteppedCluster<N>, usize) -> Result<(String, Outcome), Wrong>;
+type ScriptPlayer<N> = fn(SteppedCluster<N>, usize) -> Result<(String, Outcome), Wrong>;
 
 /// Takes commands for a cluster, or plays its script.
 fn show<N: Playable>(
     arguments: &Arguments,
     play: SteppedCluster<N>,
-    script: Script<N>,
+    script: ScriptPlayer<N>,
 ) -> Result<Exit, Failure> {
     if arguments.interactive {
         return converse(Session::new(play));
@@ -178,7 +178,7 @@ fn converse<N: Playable>(mut session: Session<N>) -> Result<Exit, Failure> {
         output::print("transactions switches to the commands of transactions and regions\n")?;
     }
     let mut prompt = Prompt::open()?;
-    while let Some(line) = prompt.next(session.client(), || AnySchema::of(session.play()))? {
+    while let Some(line) = prompt.next(session.client(), || Completions::of(session.play()))? {
         if has_transactions && line.trim() == "transactions" {
             return prompt.run_console(Console::correct(nodes));
         }
@@ -192,7 +192,7 @@ fn converse<N: Playable>(mut session: Session<N>) -> Result<Exit, Failure> {
 
 /// Reads commands and shows their answers.
 struct Prompt {
-    lines: Lines,
+    lines: LineReader,
     is_typed: bool,
     exit: Exit,
 }
@@ -201,7 +201,7 @@ impl Prompt {
     fn open() -> Result<Self, Failure> {
         let is_typed = io::stdin().is_terminal() && io::stdout().is_terminal();
         Ok(Self {
-            lines: Lines::open(is_typed)?,
+            lines: LineReader::open(is_typed)?,
             is_typed,
             exit: Exit::Holds,
         })
@@ -211,20 +211,20 @@ impl Prompt {
     fn next(
         &mut self,
         name: impl Display,
-        words: impl Fn() -> AnySchema,
+        words: impl Fn() -> Completions,
     ) -> Result<Option<String>, Failure> {
         let prompt = format!("{}> ", Outside(name));
         loop {
             match self.lines.next(&prompt, &words)? {
-                Line::Of(line) => {
+                InputLine::Text(line) => {
                     if !self.is_typed {
                         output::print(&format!("{prompt}{}\n", Outside(&line)))?;
                     }
                     return Ok(Some(line));
                 }
-                Line::Wrong(what) => _ = self.show(Err(what))?,
-                Line::Dropped => {}
-                Line::End => return Ok(None),
+                InputLine::Invalid(what) => _ = self.show(Err(what))?,
+                InputLine::Cancelled => {}
+                InputLine::End => return Ok(None),
             }
         }
     }
@@ -256,7 +256,7 @@ impl Prompt {
         output::print(
             "transactions and regions, on a cluster of their own; help lists the commands\n",
         )?;
-        while let Some(line) = self.next("", || AnySchema::of_commands(console_commands()))? {
+        while let Some(line) = self.next("", || Completions::of_commands(console_commands()))? {
             if self.show(console.answer(&line, output::width()))? {
                 break;
             }

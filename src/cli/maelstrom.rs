@@ -51,7 +51,7 @@ Examples:
 pub(super) struct Arguments {
     /// The workload
     #[arg(short, long, value_name = "NAME", default_value = "lin-kv")]
-    workload: Workload,
+    workload: MaelstromWorkload,
 
     /// The program that runs a node
     #[arg(long, value_name = "FILE")]
@@ -192,7 +192,7 @@ struct IgnoredFlags {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Workload {
+enum MaelstromWorkload {
     Echo,
     UniqueIds,
     Broadcast,
@@ -253,7 +253,7 @@ impl Arguments {
         let dialect = workload.get_name();
         let has_transactions = matches!(
             self.workload,
-            Workload::TxnListAppend | Workload::TxnRwRegister
+            MaelstromWorkload::TxnListAppend | MaelstromWorkload::TxnRwRegister
         );
         let level = has_transactions.then(|| self.level()).transpose()?;
         let (nodes, names) = self.cluster()?;
@@ -265,11 +265,11 @@ impl Arguments {
             )));
         }
         let keys = match self.workload {
-            Workload::Kafka | Workload::TxnListAppend | Workload::TxnRwRegister => {
-                Some(self.key_count.unwrap_or(DEFAULT_KEYS))
-            }
+            MaelstromWorkload::Kafka
+            | MaelstromWorkload::TxnListAppend
+            | MaelstromWorkload::TxnRwRegister => Some(self.key_count.unwrap_or(DEFAULT_KEYS)),
             // Two clients of each node share a key.
-            Workload::LinKv => Some((clients / (2 * nodes)).max(1)),
+            MaelstromWorkload::LinKv => Some((clients / (2 * nodes)).max(1)),
             _ => None,
         };
         let partitions = !self.nemesis.is_empty() && nodes > 1;

@@ -44,9 +44,9 @@ pub(super) fn expect_end(left: Duration) {
 
 /// Some work of a command, which lasts until this is dropped. Progress lines describe the newest task.
 #[must_use]
-pub(super) struct Task(Arc<Mutex<String>>);
+pub(super) struct ProgressTask(Arc<Mutex<String>>);
 
-impl Drop for Task {
+impl Drop for ProgressTask {
     fn drop(&mut self) {
         let mut bar = lock(&BAR);
         // The description is let go under the lock, so that no bar is drawn for it again.
@@ -57,7 +57,7 @@ impl Drop for Task {
     }
 }
 
-impl Task {
+impl ProgressTask {
     pub(super) fn begin(description: impl Into<String>) -> Self {
         static REPORTER: Once = Once::new();
         REPORTER.call_once(|| {
@@ -151,7 +151,7 @@ fn report_forever() {
 pub(super) struct RunCounter {
     name: String,
     total: Option<u64>,
-    task: Task,
+    task: ProgressTask,
     /// The number of finished runs at the first update, and its time.
     first: Option<(u64, Stopwatch)>,
 }
@@ -159,7 +159,7 @@ pub(super) struct RunCounter {
 impl RunCounter {
     pub(super) fn new(name: String, total: Option<u64>) -> Self {
         Self {
-            task: Task::begin(name.clone()),
+            task: ProgressTask::begin(name.clone()),
             name,
             total,
             first: None,

@@ -17,26 +17,26 @@ use super::{Failure, output};
 const MAX_LINE_BYTES: u64 = 8 << 20;
 
 /// Where lines come from.
-pub(super) enum Lines {
+pub(super) enum LineReader {
     /// A person at a terminal.
-    Typed(Box<Editor<AnySchema, MemHistory>>),
+    Typed(Box<Editor<Completions, MemHistory>>),
     /// A file or a pipe.
     Read(StdinLock<'static>),
 }
 
 /// The result of reading a line.
-pub(super) enum Line {
+pub(super) enum InputLine {
     /// A line.
-    Of(String),
+    Text(String),
     /// A line that is no text, and why.
-    Wrong(String),
+    Invalid(String),
     /// The user cancelled the line with Ctrl-C.
-    Dropped,
+    Cancelled,
     /// The input has ended.
     End,
 }
 
-impl Lines {
+impl LineReader {
     /// Opens standard input, as a prompt if `typed`.
     ///
     /// # Errors
@@ -48,7 +48,7 @@ impl Lines {
         }
         let config = Config::builder().auto_add_history(true).build();
         let mut editor = Editor::with_history(config, MemHistory::new()).map_err(refused)?;
-        editor.set_helper(Some(AnySchema::default()));
+        editor.set_helper(Some(Completions::default()));
         Ok(Self::Typed(Box::new(editor)))
     }
 
@@ -60,8 +60,8 @@ impl Lines {
     pub(super) fn next(
         &mut self,
         prompt: &str,
-        words: impl FnOnce() -> AnySchema,
-    ) -> Result<Line, Failure> {
+        words: impl FnOnce() -> Completions,
+    ) -> Result<InputLine, Failure> {
         let editor = match self {
             Self::Read(input) => return read(input),
             Self::Typed(editor) => editor,
@@ -70,12 +70,12 @@ impl Lines {
             *offered = words();
         }
         match editor.readline(prompt) {
-            Ok(line) => Ok(Line::Of(line)),
+            Ok(line) => Ok(InputLine::Text(line)),
             Err(ReadlineError::Interrupted) => {
                 output::print("(quit or Ctrl-D ends it)\n")?;
-                Ok(Line::Dropped)
+                Ok(InputLine::Cancelled)
             }
-            Err(ReadlineError::Eof) => Ok(Line::End),
+            Err(ReadlineError::Eof) => Ok(InputLine::End),
             Err(error) => Err(refused(error)),
         }
     }
@@ -86,7 +86,7 @@ fn refused(error: impl std::fmt::Display) -> Failure {
 }
 
 /// Reads a line of bounded length from a file or pipe.
-fn read(input: &mut impl BufRead) -> Result<Line, Failure> {
+fn read(input: &mut impl BufRead) -> Result<InputLine, Failure> {
     let mut bytes = Vec::new();
     let length = input
         .by_ref()
@@ -94,7 +94,7 @@ fn read(input: &mut impl BufRead) -> Result<Line, Failure> {
         .read_until(b'\n', &mut bytes)
         .map_err(|error| Failure::reading(&error, format!("failed to read a command: {error}")))?;
     if length == 0 {
-        return Ok(Line::End);
+        return Ok(InputLine::End);
     }
     if length as u64 == MAX_LINE_BYTES {
         return Err(Failure::usage(format!(
@@ -102,20 +102,20 @@ fn read(input: &mut impl BufRead) -> Result<Line, Failure> {
         )));
     }
     Ok(match String::from_utf8(bytes) {
-        Ok(text) => Line::Of(text.trim_end_matches(['\n', '\r']).to_owned()),
-        Err(error) => Line::Wrong(format!("the line is not UTF-8: {}", error.utf8_error())),
+        Ok(text) => InputLine::Text(text.trim_end_matches(['\n', '\r']).to_owned()),
+        Err(error) => InputLine::Invalid(format!("the line is not UTF-8: {}", error.utf8_error())),
     })
 }
 
 /// The words that are offered as completions.
 #[derive(Default)]
-pub(super) struct AnySchema {
+pub(super) struct Completions {
     /// The first words of a line.
     commands: Vec<&'static str>,
     others: Vec<String>,
 }
 
-impl AnySchema {
+impl Completions {
     /// These commands alone.
     pub(super) const fn of_commands(commands: Vec<&'static str>) -> Self {
         Self {
@@ -164,7 +164,7 @@ impl AnySchema {
     }
 }
 
-impl Completer for AnySchema {
+impl Completer for Completions {
     type Candidate = String;
 
     fn complete(
@@ -177,13 +177,13 @@ impl Completer for AnySchema {
     }
 }
 
-impl Hinter for AnySchema {
+impl Hinter for Completions {
     type Hint = String;
 }
 
-impl Highlighter for AnySchema {}
-impl Validator for AnySchema {}
-impl Helper for AnySchema {}
+impl Highlighter for Completions {}
+impl Validator for Completions {}
+impl Helper for Completions {}
 
 #[cfg(test)]
 mod tests {
@@ -197,7 +197,7 @@ mod tests {
         for line in ["put cart x as carol", "put 'a b' x", "put \u{1b}c x"] {
             session.answer(line, 80).unwrap();
         }
-        let words = AnySchema::of(session.play());
+        let words = Completions::of(session.play());
         let complete = |typed| words.complete(typed);
         assert_eq!(
             complete("re"),
@@ -222,12 +222,12 @@ mod tests {
     fn lines_are_read_within_bounds() {
         let mut input = &b"put k v\r\nget k"[..];
         for expected in ["put k v", "get k"] {
-            assert!(matches!(read(&mut input), Ok(Line::Of(line)) if line == expected));
+            assert!(matches!(read(&mut input), Ok(InputLine::Text(line)) if line == expected));
         }
-        assert!(matches!(read(&mut input), Ok(Line::End)));
-        let message_of = |result: Result<Line, Failure>| result.err().unwrap().message;
-        let wrong = read(&mut &b"\xff\n"[..]).unwrap();
-        assert!(matches!(wrong, Line::Wrong(what) if what.contains("not UTF-8")));
+        assert!(matches!(read(&mut input), Ok(InputLine::End)));
+        let message_of = |result: Result<InputLine, Failure>| result.err().unwrap().message;
+        let invalid = read(&mut &b"\xff\n"[..]).unwrap();
+        assert!(matches!(invalid, InputLine::Invalid(what) if what.contains("not UTF-8")));
         assert!(message_of(read(&mut io::BufReader::new(io::repeat(b'x')))).contains("more than"));
     }
 }

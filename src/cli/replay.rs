@@ -21,7 +21,7 @@ use super::{
     library::LibraryFlags,
     output,
     profile_flags::NetworkFlags,
-    progress::Task,
+    progress::ProgressTask,
     selection::{Selection, Subjects},
     terminal::Terminal,
 };
@@ -31,7 +31,7 @@ use crate::{
     job::RESULTS_FOLDER,
     observer::Observer,
     profile::PLANS_FOLDER,
-    replay::{Case, Source, Worker, evidence::Evidence, to_failure},
+    replay::{CaseSource, ReplayCase, Worker, evidence::RunRecorder, to_failure},
     settings::{Options, Profile, TimeMode},
     subjects::{
         program::{SelectedProgram, has_fallen_back},
@@ -124,8 +124,8 @@ pub(super) struct Arguments {
 }
 
 impl Arguments {
-    fn evidence(&self) -> Evidence<'_> {
-        Evidence {
+    fn recorder(&self) -> RunRecorder<'_> {
+        RunRecorder {
             results: &self.results,
             is_single: matches!(&self.paths[..], [path] if path.is_file()),
             is_verbose: self.verbose,
@@ -169,7 +169,7 @@ impl Arguments {
     }
 
     /// The paths to replay, each with the subjects for its cases. Nodes get folders in `folder`.
-    fn sources(&self, folder: &Path, line: &CommandLine) -> Result<Vec<Source>, Failure> {
+    fn sources(&self, folder: &Path, line: &CommandLine) -> Result<Vec<CaseSource>, Failure> {
         let overrides = Options {
             node_names: self.node_names.clone(),
             time: self.time,
@@ -227,7 +227,7 @@ impl Arguments {
                 && folders
                     .flat_map(|folder| folder.canonicalize())
                     .any(|folder| whole.starts_with(folder));
-            Ok(Source {
+            Ok(CaseSource {
                 is_kept,
                 path,
                 programs: self.replayers(own, &overrides, folder)?,
@@ -242,7 +242,7 @@ impl Arguments {
         let kept = libraries
             .into_iter()
             .filter(|library| self.paths.is_empty() && library.scripts_folder().exists());
-        sources.extend(kept.map(|library| Source {
+        sources.extend(kept.map(|library| CaseSource {
             path: library.scripts_folder(),
             programs: Programs::default(),
             library: Some(library),
@@ -256,13 +256,13 @@ impl Arguments {
 /// The selected cases of the sources. Those that cannot be read are added to `replayed`.
 fn find_cases<'s>(
     arguments: &Arguments,
-    sources: &'s [Source],
+    sources: &'s [CaseSource],
     replayed: &mut Replayed,
-) -> Result<Vec<Case<'s>>, Failure> {
+) -> Result<Vec<ReplayCase<'s>>, Failure> {
     let mut cases = Vec::new();
     for source in sources {
         match find(&source.path) {
-            Ok(found) => cases.extend(found.into_iter().map(|saved| Case { saved, source })),
+            Ok(found) => cases.extend(found.into_iter().map(|saved| ReplayCase { saved, source })),
             // The first shard reports it for all.
             Err(_) if arguments.shard.number() > 1 => {}
             Err(error) => replayed
@@ -271,7 +271,7 @@ fn find_cases<'s>(
         }
     }
     cases.retain(|case| !(case.source.is_kept && KeptCase::is_original(&case.saved.path)));
-    if let Ok(replays) = arguments.evidence().folder().canonicalize() {
+    if let Ok(replays) = arguments.recorder().folder().canonicalize() {
         // Otherwise each replay of a results folder would add cases to it.
         let is_replay = |path: &Path| {
             path.canonicalize()
@@ -280,7 +280,7 @@ fn find_cases<'s>(
         cases.retain(|case| is_replay(&case.source.path) || !is_replay(&case.saved.path));
     }
     if let Some(only) = &arguments.only {
-        cases.retain(|Case { saved, .. }| {
+        cases.retain(|ReplayCase { saved, .. }| {
             saved.path == *only || saved.path.file_stem() == Some(only.as_os_str())
         });
         if cases.is_empty() && replayed.unreadable.is_empty() {
@@ -294,7 +294,7 @@ fn find_cases<'s>(
 }
 
 pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, Failure> {
-    let task = Task::begin("replaying");
+    let task = ProgressTask::begin("replaying");
     let folder = Temporary::new("replay").map_err(|error| Failure::machine(error.to_string()))?;
     let machine = RwLock::new(());
     let sources = arguments.sources(folder.path(), line)?;
@@ -302,7 +302,7 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
     let terminal = Terminal::listen(&arguments.results)?;
     let uninterrupted = Terminal::new(&arguments.results);
     let mut workers: Vec<_> = (0..arguments.jobs.unwrap_or(1))
-        .map(|number| Worker::new(number, &machine, arguments.evidence(), &terminal, threads))
+        .map(|number| Worker::new(number, &machine, arguments.recorder(), &terminal, threads))
         .collect();
     // An adapter that cannot be loaded is one error, not one for each script.
     for source in sources.iter().filter(|source| source.has_only_scripts) {
@@ -397,12 +397,12 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
 
 /// Adds the verdicts on cases to `replayed`, and returns the paths of those that an interrupt has left without one.
 fn check_all(
-    cases: Vec<Case<'_>>,
+    cases: Vec<ReplayCase<'_>>,
     workers: &mut [Worker<'_>],
     terminal: &Terminal,
     replayed: &mut Replayed,
 ) -> Vec<PathBuf> {
-    let check = |worker: &mut Worker<'_>, case: &Case<'_>| {
+    let check = |worker: &mut Worker<'_>, case: &ReplayCase<'_>| {
         let interrupt = worker.observer.interrupt();
         if interrupt.is_raised() {
             return None;
@@ -420,7 +420,7 @@ fn check_all(
     // One bad file must not hide the verdicts of the others.
     let verdicts = pool::map(cases.iter(), workers, check, |_| ControlFlow::Continue(()));
     let mut unfinished = Vec::new();
-    for (Case { saved, .. }, verdict) in cases.into_iter().zip(verdicts) {
+    for (ReplayCase { saved, .. }, verdict) in cases.into_iter().zip(verdicts) {
         match verdict {
             Some((Ok(verdict), finding)) => {
                 replayed

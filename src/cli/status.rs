@@ -11,7 +11,7 @@ use super::output;
 const FIRST_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Prints the figures of a search now and then.
-pub(super) struct Status {
+pub(super) struct StatusLine {
     started: Stopwatch,
     last_line: Duration,
     last_new: Duration,
@@ -20,7 +20,7 @@ pub(super) struct Status {
     last_figures: Option<(u64, usize)>,
 }
 
-impl Status {
+impl StatusLine {
     pub(super) const fn new(started: Stopwatch) -> Self {
         Self {
             started,

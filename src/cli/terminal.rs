@@ -15,9 +15,9 @@ use sibcheck_reports::words::count;
 
 use super::{
     Failure, output,
-    progress::{self, RunCounter, Task},
+    progress::{self, ProgressTask, RunCounter},
     signals::{SignalHandler, listen},
-    status::Status,
+    status::StatusLine,
 };
 use crate::{
     observer::{Observer, SavedRuns},
@@ -34,7 +34,7 @@ pub(super) struct Terminal {
     /// Whether a bar shows the progress in place of lines.
     pub(super) is_brief: bool,
     /// The status line of `fuzz`.
-    pub(super) status: Option<Mutex<Status>>,
+    pub(super) status: Option<Mutex<StatusLine>>,
 }
 
 impl Terminal {
@@ -84,7 +84,7 @@ impl Observer for Terminal {
     }
 
     fn begin_task(&self, description: &str) -> Box<dyn Any> {
-        Box::new(Task::begin(description))
+        Box::new(ProgressTask::begin(description))
     }
 
     fn begin_runs(&self, name: &str, total: Option<u64>) -> OnRun {
@@ -105,7 +105,7 @@ impl Observer for Terminal {
     }
 
     fn begin_shrinking(&self) -> Box<dyn FnMut(u64, usize)> {
-        let task = Task::begin("repeating the failing run");
+        let task = ProgressTask::begin("repeating the failing run");
         let (mut is_announced, is_brief) = (self.is_brief, self.is_brief);
         Box::new(move |tries, smallest| {
             if !std::mem::replace(&mut is_announced, true) {

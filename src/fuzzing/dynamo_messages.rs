@@ -19,9 +19,9 @@ use sibcheck_stores::{
 
 /// A value; 0 is a tombstone.
 #[derive(Clone, Copy, Debug, PartialEq, Arbitrary, Serialize)]
-struct Value(u8);
+struct ByteValue(u8);
 
-impl MaybeTombstone for Value {
+impl MaybeTombstone for ByteValue {
     fn is_tombstone(&self) -> bool {
         self.0 == 0
     }
@@ -53,8 +53,8 @@ pub fn run(data: &[u8]) {
 /// The node under test, and what the checks need to remember.
 struct NodeHarness {
     store: Store,
-    node: Dynamo<Value>,
-    disk: Disk<Place, Record<Value>>,
+    node: Dynamo<ByteValue>,
+    disk: Disk<Place, Record<ByteValue>>,
     lost_disks: u64,
     /// The requests without an answer yet, each with its key if it is a write.
     pending: BTreeMap<RequestId, Option<Key>>,
@@ -136,7 +136,7 @@ impl NodeHarness {
                         client: "c".into(),
                         key: key.clone(),
                         parents: vec![clock(bytes)?],
-                        value: Value::arbitrary(bytes)?,
+                        value: ByteValue::arbitrary(bytes)?,
                         quorum,
                     };
                     (Some(key), put)
@@ -163,7 +163,7 @@ impl NodeHarness {
         Ok(())
     }
 
-    fn carry_out(&mut self, effects: EffectsOf<Dynamo<Value>>) {
+    fn carry_out(&mut self, effects: EffectsOf<Dynamo<ByteValue>>) {
         for effect in effects {
             match effect {
                 Effect::Persist(place, record) => {
@@ -224,13 +224,13 @@ fn clock(bytes: &mut Unstructured<'_>) -> Result<VectorClock> {
     Ok(clock)
 }
 
-fn set(bytes: &mut Unstructured<'_>) -> Result<DvvSet<Value>> {
+fn set(bytes: &mut Unstructured<'_>) -> Result<DvvSet<ByteValue>> {
     let mut set = DvvSet::empty();
     for _ in 0..bytes.int_in_range(0..=3)? {
         let row = (
             actor(bytes)?,
             counter(bytes)?,
-            <Vec<Value>>::arbitrary(bytes)?,
+            <Vec<ByteValue>>::arbitrary(bytes)?,
         );
         if let Ok(row) = DvvSet::from_rows([row]) {
             set = set.sync(&row);
@@ -305,7 +305,7 @@ fn dots(bytes: &mut Unstructured<'_>) -> Result<Dots> {
 }
 
 /// A key with its siblings.
-fn stored(bytes: &mut Unstructured<'_>) -> Result<(Key, DvvSet<Value>)> {
+fn stored(bytes: &mut Unstructured<'_>) -> Result<(Key, DvvSet<ByteValue>)> {
     Ok((key(bytes)?, set(bytes)?))
 }
 
@@ -314,11 +314,11 @@ fn tombstone(bytes: &mut Unstructured<'_>) -> Result<(Key, u64, VectorClock)> {
     Ok((key(bytes)?, u64::arbitrary(bytes)?, clock(bytes)?))
 }
 
-fn write(bytes: &mut Unstructured<'_>) -> Result<Write<Value>> {
+fn write(bytes: &mut Unstructured<'_>) -> Result<Write<ByteValue>> {
     Ok(Write {
         key: key(bytes)?,
         context: clock(bytes)?,
-        value: Value::arbitrary(bytes)?,
+        value: ByteValue::arbitrary(bytes)?,
         quorum: Option::arbitrary(bytes)?,
     })
 }
@@ -331,7 +331,7 @@ fn change(bytes: &mut Unstructured<'_>) -> Result<Change> {
     })
 }
 
-fn body(bytes: &mut Unstructured<'_>) -> Result<Body<Value>> {
+fn body(bytes: &mut Unstructured<'_>) -> Result<Body<ByteValue>> {
     Ok(match bytes.int_in_range(0..=16u8)? {
         0 => Body::Store {
             op: op(bytes)?,

@@ -21,7 +21,7 @@ use super::{histories, reports::assert_harmless_line};
 
 /// The format in which events are written.
 #[derive(Arbitrary, Clone, Copy, Debug, PartialEq, Eq)]
-enum Form {
+enum FileFormat {
     Lines,
     Array,
     Pretty,
@@ -33,7 +33,7 @@ enum Form {
     Log,
 }
 
-impl Form {
+impl FileFormat {
     /// Whether it is one of Jepsen's formats, which cannot express everything that the plain one can.
     const fn is_jepsen(self) -> bool {
         matches!(self, Self::EdnLines | Self::EdnVector | Self::Log)
@@ -42,8 +42,8 @@ impl Form {
 
 /// How a file is written and damaged.
 #[derive(Arbitrary, Clone, Copy, Debug)]
-struct Harm {
-    form: Form,
+struct Damage {
+    form: FileFormat,
     cut: u16,
     at: u16,
     byte: u8,
@@ -71,10 +71,10 @@ pub fn run(data: &[u8]) {
         }
     }
     let mut bytes = Unstructured::new(data);
-    if let Ok(harm) = Harm::arbitrary(&mut bytes)
+    if let Ok(damage) = Damage::arbitrary(&mut bytes)
         && let Ok(history) = histories::decode(&mut bytes)
     {
-        harmed(harm, &history);
+        check_damaged(damage, &history);
     }
 }
 
@@ -144,22 +144,22 @@ fn written(history: &registers::History) -> Vec<u8> {
     lines
 }
 
-fn harmed(harm: Harm, history: &registers::History) {
+fn check_damaged(damage: Damage, history: &registers::History) {
     let mut lines = written(history);
     let options = &Options {
         // Values that are pairs by chance must not be read as a key and a value.
-        keyed: harm.form.is_jepsen().then_some(false),
+        keyed: damage.form.is_jepsen().then_some(false),
         ..Options::default()
     };
-    let file = if harm.form.is_jepsen() {
-        if !has_words(history) {
+    let file = if damage.form.is_jepsen() {
+        if !fits_jepsen(history) {
             return;
         }
-        jepsen(harm.form, &lines)
+        jepsen(damage.form, &lines)
     } else {
-        plain(harm.form, lines.clone())
+        plain(damage.form, lines.clone())
     };
-    if harm.form.is_jepsen() {
+    if damage.form.is_jepsen() {
         lines = with_first_value_of(&file, options, history);
     }
     let whole = outcome(&file, options);
@@ -168,38 +168,38 @@ fn harmed(harm: Harm, history: &registers::History) {
     assert!(
         whole == right || unknown(whole) || unknown(right),
         "{right:?} became {whole:?} as {:?}: {history:?}",
-        harm.form
+        damage.form
     );
-    let end = usize::from(harm.cut) % (file.len() + 1);
+    let end = usize::from(damage.cut) % (file.len() + 1);
     let cut = outcome(&file[..end], options);
     assert!(
         whole != Some(Outcome::Valid) || cut != Some(Outcome::Violated),
         "a valid history is violated when it ends after {end} bytes as {:?}: {history:?}",
-        harm.form
+        damage.form
     );
     let mut damaged = file;
-    if let Some(byte) = damaged.get_mut(usize::from(harm.at)) {
-        *byte = harm.byte;
+    if let Some(byte) = damaged.get_mut(usize::from(damage.at)) {
+        *byte = damage.byte;
     }
     let _ = outcome(&damaged, options);
 }
 
 /// Converts plain lines into another of the plain formats.
-fn plain(form: Form, lines: Vec<u8>) -> Vec<u8> {
+fn plain(form: FileFormat, lines: Vec<u8>) -> Vec<u8> {
     let values = || -> Vec<Json> {
         let values = serde_json::Deserializer::from_slice(&lines).into_iter();
         values.collect::<Result<_, _>>().unwrap_or_default()
     };
     let text = || String::from_utf8_lossy(&lines).into_owned();
     match form {
-        Form::Array => Json::from(values()).to_string().into_bytes(),
-        Form::Pretty => format!("{:#}", Json::from(values())).into_bytes(),
-        Form::ByteOrderMark => format!("\u{feff}{}", text()).into_bytes(),
-        Form::LittleEndian => {
+        FileFormat::Array => Json::from(values()).to_string().into_bytes(),
+        FileFormat::Pretty => format!("{:#}", Json::from(values())).into_bytes(),
+        FileFormat::ByteOrderMark => format!("\u{feff}{}", text()).into_bytes(),
+        FileFormat::LittleEndian => {
             let units = format!("\u{feff}{}", text());
             units.encode_utf16().flat_map(u16::to_le_bytes).collect()
         }
-        Form::BigEndian => {
+        FileFormat::BigEndian => {
             let units = format!("\u{feff}{}", text());
             units.encode_utf16().flat_map(u16::to_be_bytes).collect()
         }
@@ -209,9 +209,9 @@ fn plain(form: Form, lines: Vec<u8>) -> Vec<u8> {
 
 /// Whether Jepsen's formats can express a history: one register that is empty at first, simple values, and no
 /// appends or refused compare-and-sets. The latter would be failed operations there, which prove nothing.
-fn has_words(history: &registers::History) -> bool {
+fn fits_jepsen(history: &registers::History) -> bool {
     let simple = |value: &Json| value.is_null() || value.is_u64() || value.is_string();
-    let has_words = |operation: &registers::history::Operation| {
+    let fits_jepsen = |operation: &registers::history::Operation| {
         let refused = matches!(
             operation.action,
             Action::CompareAndSet { swapped: false, .. }
@@ -222,11 +222,11 @@ fn has_words(history: &registers::History) -> bool {
     !history.operations.is_empty()
         && history.value(history.tables.initial).is_null()
         && history.tables.values.iter().all(simple)
-        && history.operations.iter().all(has_words)
+        && history.operations.iter().all(fits_jepsen)
 }
 
 /// Converts the events of the plain format into one of Jepsen's.
-fn jepsen(form: Form, lines: &[u8]) -> Vec<u8> {
+fn jepsen(form: FileFormat, lines: &[u8]) -> Vec<u8> {
     let events = serde_json::Deserializer::from_slice(lines).into_iter::<Json>();
     let mut invocations = BTreeMap::new();
     let mut processes: Vec<String> = Vec::new();
@@ -255,7 +255,7 @@ fn jepsen(form: Form, lines: &[u8]) -> Vec<u8> {
         let kind = event["type"].as_str().unwrap_or_default();
         // Writing to a string cannot fail.
         let _ = match form {
-            Form::Log => writeln!(text, "{process}\t:{kind}\t:{function}\t{value}"),
+            FileFormat::Log => writeln!(text, "{process}\t:{kind}\t:{function}\t{value}"),
             _ => writeln!(
                 text,
                 "{{:process {process}, :type :{kind}, :f :{function}, :value {value}}}"
@@ -263,7 +263,7 @@ fn jepsen(form: Form, lines: &[u8]) -> Vec<u8> {
         };
     }
     match form {
-        Form::EdnVector => format!("[{text}]").into_bytes(),
+        FileFormat::EdnVector => format!("[{text}]").into_bytes(),
         _ => text.into_bytes(),
     }
 }
@@ -287,7 +287,7 @@ mod tests {
         #![proptest_config(crate::property_tests::drawing(250))]
 
         #[test]
-        fn no_form_and_no_harm_changes_a_verdict(data in proptest::collection::vec(any::<u8>(), 0..120)) {
+        fn no_format_and_no_damage_changes_a_verdict(data in proptest::collection::vec(any::<u8>(), 0..120)) {
             super::run(&data);
         }
     }

@@ -25,10 +25,10 @@ pub mod transactions;
 pub use sibcheck_clocks::laws as clock_merge;
 
 /// A fuzz target: panics when a law is broken.
-pub type Target = fn(&[u8]);
+pub type FuzzTarget = fn(&[u8]);
 
 /// Every target by the name it has under `fuzz/fuzz_targets/` and `corpora/fuzz/`.
-pub const TARGETS: [(&str, Target); 12] = [
+pub const TARGETS: [(&str, FuzzTarget); 12] = [
     ("clock_merge", clock_merge::run),
     ("cluster_plan", cluster_plan::run),
     ("dynamo_messages", dynamo_messages::run),

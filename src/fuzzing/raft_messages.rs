@@ -26,7 +26,7 @@ const MAX_IN_FLIGHT: usize = 64;
 /// When a node breaks one of the laws above.
 pub fn run(data: &[u8]) {
     let mut bytes = Unstructured::new(data);
-    let mut cluster = Cluster::default();
+    let mut cluster = RegionCluster::default();
     for node in 0..NODES {
         cluster.disks.push(Disk::default());
         cluster.nodes.push(create(node.into()));
@@ -48,7 +48,7 @@ fn create(position: u32) -> RegionNode {
 }
 
 #[derive(Default)]
-struct Cluster {
+struct RegionCluster {
     nodes: Vec<RegionNode>,
     disks: Vec<Disk<GroupPlace, GroupRecord>>,
     /// The timers that are set, by node and number.
@@ -59,7 +59,7 @@ struct Cluster {
     requests: RequestId,
 }
 
-impl Cluster {
+impl RegionCluster {
     fn step(&mut self, bytes: &mut Unstructured<'_>) -> Result<()> {
         let node = u32::from(bytes.int_in_range(0..=NODES - 1)?);
         match bytes.int_in_range(0..=15_u8)? {

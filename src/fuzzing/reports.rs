@@ -225,9 +225,9 @@ fn text(bytes: &mut Unstructured<'_>) -> arbitrary::Result<String> {
 }
 
 /// The names that a history uses.
-struct Names([String; 3]);
+struct HostileNames([String; 3]);
 
-impl Names {
+impl HostileNames {
     fn draw(bytes: &mut Unstructured<'_>) -> arbitrary::Result<Self> {
         Ok(Self([text(bytes)?, text(bytes)?, "c".to_owned()]))
     }
@@ -250,7 +250,7 @@ impl Names {
 
 /// A history of siblings in the project's own format, often with violations.
 fn siblings(bytes: &mut Unstructured<'_>) -> arbitrary::Result<String> {
-    let names = Names::draw(bytes)?;
+    let names = HostileNames::draw(bytes)?;
     let count = bytes.int_in_range(2..=6_u64)?;
     let header = json!({
         "sibcheck_history": 2,
@@ -309,7 +309,7 @@ fn siblings(bytes: &mut Unstructured<'_>) -> arbitrary::Result<String> {
 
 /// Events of registers or of siblings, in the plain format.
 fn events(bytes: &mut Unstructured<'_>) -> arbitrary::Result<String> {
-    let names = Names::draw(bytes)?;
+    let names = HostileNames::draw(bytes)?;
     let mut lines = Vec::new();
     for _ in 0..bytes.int_in_range(2..=6)? {
         let (client, key, f) = (

@@ -55,7 +55,7 @@ pub(crate) struct ProfileError {
 /// Looks a dialect up by its name, or by its path from a folder.
 type LoadDialect = fn(&str, &Path) -> Result<NamedDialect, String>;
 
-type Entry<'a, 'i> = (&'a Spanned<DeString<'i>>, &'a Spanned<DeValue<'i>>);
+type TomlEntry<'a, 'i> = (&'a Spanned<DeString<'i>>, &'a Spanned<DeValue<'i>>);
 
 struct Reader<'a> {
     source: &'a str,
@@ -144,7 +144,7 @@ pub(crate) fn parse(
 }
 
 /// The entries of a table in the order of the file.
-fn entries<'a, 'i>(table: &'a DeTable<'i>) -> Vec<Entry<'a, 'i>> {
+fn entries<'a, 'i>(table: &'a DeTable<'i>) -> Vec<TomlEntry<'a, 'i>> {
     let mut entries: Vec<_> = table.iter().collect();
     entries.sort_by_key(|(key, _)| key.span().start);
     entries
@@ -167,7 +167,7 @@ impl Reader<'_> {
 
     fn value<T>(
         &self,
-        (key, value): Entry<'_, '_>,
+        (key, value): TomlEntry<'_, '_>,
         read: impl FnOnce(&DeValue<'_>) -> Result<T, String>,
     ) -> Result<T, ProfileError> {
         read(value.get_ref())
@@ -197,7 +197,7 @@ impl Reader<'_> {
                 .filter(|table| table.len() <= MAX_ENTRIES);
             table.ok_or_else(|| self.error(value.span().start, what()))
         };
-        let named = |(name, value): Entry<'a, 'i>| {
+        let named = |(name, value): TomlEntry<'a, 'i>| {
             let what = || {
                 let name = name.get_ref();
                 format!(
@@ -320,7 +320,7 @@ fn variables(value: &DeValue<'_>) -> Result<Vec<(String, String)>, String> {
     let table = value
         .as_table()
         .ok_or("expected a table, as in env = { NAME = \"value\" }")?;
-    let variable = |(name, value): Entry<'_, '_>| {
+    let variable = |(name, value): TomlEntry<'_, '_>| {
         let name = name.get_ref().to_string();
         if name.is_empty() || name.starts_with('-') || name.contains(['=', '\0']) {
             return Err(format!("{name:?} is not the name of a variable"));

@@ -31,7 +31,7 @@ const IGNORED_FIELDS: [(&str, &str); 6] = [
 
 /// What becomes of the runs of plans.
 #[derive(Clone, Copy)]
-pub(crate) struct Evidence<'a> {
+pub(crate) struct RunRecorder<'a> {
     /// The results folder.
     pub(crate) results: &'a Path,
     /// Whether one file was named, whose run is saved even if it passes.
@@ -44,7 +44,7 @@ pub(crate) struct Evidence<'a> {
 const LAST_OPERATIONS: usize = 4;
 const STEP_COLUMNS: usize = 100;
 
-impl Evidence<'_> {
+impl RunRecorder<'_> {
     /// The folder for the runs.
     pub(crate) fn folder(self) -> PathBuf {
         self.results.join("replays")
@@ -114,7 +114,7 @@ impl Evidence<'_> {
 /// Says where a run first differs from the saved one. Clients are compared one by one, since a change may shift their times.
 fn first_difference(saved: &dyn AnyJudged, replayed: &dyn AnyJudged) -> String {
     let (old, new) = (operations(saved), operations(replayed));
-    let differing = |same: fn(&Operation, &Operation) -> bool| {
+    let differing = |same: fn(&SavedOperation, &SavedOperation) -> bool| {
         let pairs = old
             .keys()
             .chain(new.keys())
@@ -131,7 +131,7 @@ fn first_difference(saved: &dyn AnyJudged, replayed: &dyn AnyJudged) -> String {
         (None, Some(pair)) => ("differs from the saved one only in its times, first", pair),
         (None, None) => return "the history has the same operations as the saved one".to_owned(),
     };
-    let line = |checked: &dyn AnyJudged, operation: Option<&Operation>| {
+    let line = |checked: &dyn AnyJudged, operation: Option<&SavedOperation>| {
         let step = operation.and_then(|operation| checked.told(&[operation.id]).pop());
         step.map_or_else(|| "no such operation".to_owned(), |step| step.text)
     };
@@ -144,7 +144,7 @@ fn first_difference(saved: &dyn AnyJudged, replayed: &dyn AnyJudged) -> String {
 }
 
 /// An operation as its history's file has it.
-struct Operation {
+struct SavedOperation {
     id: OpId,
     times: (u64, Option<u64>),
     /// Its line without the [`IGNORED_FIELDS`].
@@ -152,7 +152,7 @@ struct Operation {
 }
 
 /// The operations of a history, by their client and their position among those of that client.
-fn operations(checked: &dyn AnyJudged) -> BTreeMap<(&str, usize), Operation> {
+fn operations(checked: &dyn AnyJudged) -> BTreeMap<(&str, usize), SavedOperation> {
     let mut file = Vec::new();
     // Writing to a vector cannot fail.
     let _ = checked.write_history(&mut file);
@@ -173,7 +173,7 @@ fn operations(checked: &dyn AnyJudged) -> BTreeMap<(&str, usize), Operation> {
         let count: &mut usize = counts.entry(client).or_default();
         operations.insert(
             (client, *count),
-            Operation {
+            SavedOperation {
                 id,
                 times: (operation.invoked, operation.completed),
                 content,

@@ -41,11 +41,11 @@ use crate::{
         replayer::{Programs, Replayer},
     },
 };
-use evidence::Evidence;
+use evidence::RunRecorder;
 use script::ScriptRunner;
 
 /// A file or folder to replay, with the subjects of its cases.
-pub(crate) struct Source {
+pub(crate) struct CaseSource {
     pub(crate) path: PathBuf,
     pub(crate) programs: Programs,
     /// The library for its scripts.
@@ -57,12 +57,12 @@ pub(crate) struct Source {
 }
 
 /// A case of a source.
-pub(crate) struct Case<'a> {
+pub(crate) struct ReplayCase<'a> {
     pub(crate) saved: SavedCase,
-    pub(crate) source: &'a Source,
+    pub(crate) source: &'a CaseSource,
 }
 
-impl<'a> Case<'a> {
+impl<'a> ReplayCase<'a> {
     /// The library that runs it, if it is a script.
     fn library(&self) -> Option<&'a SelectedLibrary> {
         let library = self.source.library.as_ref()?;
@@ -76,14 +76,14 @@ impl<'a> Case<'a> {
 }
 
 /// The verdict on a case, and the finding of a script that has failed.
-type Verdict = (Result<Judged, Failure>, Option<Finding>);
+type ReplayResult = (Result<Judged, Failure>, Option<Finding>);
 
 /// What one thread needs to check cases.
 pub(crate) struct Worker<'a> {
     number: u16,
     /// Held by each run of a program, and exclusively by one in real time.
     machine: &'a RwLock<()>,
-    evidence: Evidence<'a>,
+    recorder: RunRecorder<'a>,
     /// Its interrupt ends the runs of programs.
     pub(crate) observer: &'a dyn Observer,
     /// The run of the current case, if it is a plan.
@@ -108,14 +108,14 @@ impl<'a> Worker<'a> {
     pub(crate) const fn new(
         number: u16,
         machine: &'a RwLock<()>,
-        evidence: Evidence<'a>,
+        recorder: RunRecorder<'a>,
         observer: &'a dyn Observer,
         threads: usize,
     ) -> Self {
         Self {
             number,
             machine,
-            evidence,
+            recorder,
             observer,
             run: None,
             labels: Vec::new(),
@@ -142,10 +142,10 @@ impl<'a> Worker<'a> {
     /// Replaces a failing script, or a failing plan that was named, by a smaller one.
     pub(crate) fn shrink(
         &mut self,
-        case: &mut Case<'_>,
+        case: &mut ReplayCase<'_>,
         handler: FindingHandler<'_>,
     ) -> Result<(), Failure> {
-        let (path, results) = (&case.saved.path, self.evidence.results);
+        let (path, results) = (&case.saved.path, self.recorder.results);
         let smaller = match (case.library(), case.source.programs.of(path)) {
             (Some(library), _) => self.runner(library)?.shrink(path, results, handler),
             (_, Some(replayer)) if case.saved.kind == Kind::Plan && !case.is_in_folder() => {
@@ -160,7 +160,7 @@ impl<'a> Worker<'a> {
     }
 
     /// Checks a case. A known bug is expected to fail, unless its file was named.
-    pub(crate) fn check(&mut self, case: &Case<'_>) -> Verdict {
+    pub(crate) fn check(&mut self, case: &ReplayCase<'_>) -> ReplayResult {
         let _task = self
             .observer
             .begin_task(&format!("replaying {}", outside::path(&case.saved.path)));
@@ -204,7 +204,7 @@ impl<'a> Worker<'a> {
                 verdict.0.as_ref().is_ok_and(|result| result.as_expected),
             );
             self.runs
-                .insert(path.clone(), self.evidence.record(path, &run, as_expected));
+                .insert(path.clone(), self.recorder.record(path, &run, as_expected));
         }
         verdict
     }
@@ -297,7 +297,7 @@ impl<'a> Worker<'a> {
 
     /// Checks a file. A plan that passes is also run as a kept case is, if it is that of a race, since any edit may move the
     /// preemption, or if it was saved under other rules.
-    fn check_with_variations(&mut self, case: &Case<'_>) -> Result<Judged, Failure> {
+    fn check_with_variations(&mut self, case: &ReplayCase<'_>) -> Result<Judged, Failure> {
         let result = self.check_file(case)?;
         let is_fragile = |(plan, _): &mut (Plan, Observed)| {
             plan.setup.had_other_rules || plan.setup.preempts_threads && plan.violated.is_some()
@@ -316,7 +316,7 @@ impl<'a> Worker<'a> {
         Ok(failed.unwrap_or(result))
     }
 
-    fn check_file(&mut self, case: &Case<'_>) -> Result<Judged, Failure> {
+    fn check_file(&mut self, case: &ReplayCase<'_>) -> Result<Judged, Failure> {
         // A plan of a folder with its own program may have been replaced by one in the results.
         let programs = &case.source.programs;
         let replayer = programs
@@ -330,7 +330,7 @@ impl<'a> Worker<'a> {
             machine.set(Some(self.reserve_machine(plan.time)));
             Some(program)
         };
-        let needs_trace = self.evidence.is_single || self.evidence.is_verbose;
+        let needs_trace = self.recorder.is_single || self.recorder.is_verbose;
         let mut runner = PlanRunner {
             program,
             purpose: if needs_trace {
@@ -363,7 +363,7 @@ impl<'a> Worker<'a> {
         // Of many plans, few are meant to match a given pattern.
         for count in log_counts
             .iter()
-            .filter(|_| has_passed && self.evidence.is_single)
+            .filter(|_| has_passed && self.recorder.is_single)
         {
             if let Some(why) = count.why_untested() {
                 self.observer
@@ -375,7 +375,7 @@ impl<'a> Worker<'a> {
 }
 
 /// Compares the verdict on a known bug with its mark.
-fn expect_failure(case: &KeptCase, verdict: Verdict, labels: &[String]) -> Verdict {
+fn expect_failure(case: &KeptCase, verdict: ReplayResult, labels: &[String]) -> ReplayResult {
     let kept = match &verdict {
         (_, Some(finding)) => case.failed(&[finding.label()], finding.is_violation()),
         (Err(failure), _) if failure.exit == Exit::Node => {

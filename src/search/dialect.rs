@@ -11,7 +11,7 @@ use sibcheck_reports::{Checked, Condition, Setting, exit::Failure};
 use sibcheck_simulator::{plans::Guarantee, workloads::Dialect};
 
 use super::{
-    Results, Session,
+    Results, SearchContext,
     figures::add_figures,
     kept::{KeptPlans, declared},
     plans::{NamedSubject, Plans, has_result, take_results},
@@ -21,13 +21,13 @@ use crate::{
     finding::PlanFinding,
     job::Job,
     profile::{list, values::fault_names},
-    settings::{NamedDialect, PreparedProgram, Rule, Scope, Settings},
+    settings::{NamedDialect, PlanScope, PreparedProgram, Rule, Settings},
     subjects::{program::SelectedProgram, replayer::Replayer},
 };
 
 /// A dialect that has been probed, with its runs.
 pub(super) struct DialectSearch<'a> {
-    session: Session<'a>,
+    context: SearchContext<'a>,
     program: &'a SelectedProgram,
     pub(super) dialect: NamedDialect,
     prepared: PreparedProgram,
@@ -42,7 +42,7 @@ pub(super) struct DialectSearch<'a> {
 impl<'a> DialectSearch<'a> {
     /// Begins the runs from this seed, after those of these kept cases that are its own.
     pub(super) fn begin(
-        session: Session<'a>,
+        context: SearchContext<'a>,
         rule: &StopRule,
         program: &'a SelectedProgram,
         (dialect, prepared): (NamedDialect, PreparedProgram),
@@ -55,7 +55,7 @@ impl<'a> DialectSearch<'a> {
             request,
             ..
         } = &prepared;
-        let mut kept = kept_plans(session, program, &prepared);
+        let mut kept = kept_plans(context, program, &prepared);
         kept.cases = cases;
         let under_test = NamedSubject {
             subject: Rc::clone(subject),
@@ -63,10 +63,10 @@ impl<'a> DialectSearch<'a> {
             command_line: program.profile.command_line().to_owned(),
         };
         let campaign = CampaignState::new(settings.shape.clone(), settings.levels(), seed);
-        let mut engine = Plans::begin(session, rule, under_test, campaign, request.clone(), kept)?;
+        let mut engine = Plans::begin(context, rule, under_test, campaign, request.clone(), kept)?;
         engine.target.assumptions = settings.assumptions();
         Ok(Self {
-            session,
+            context,
             program,
             dialect,
             prepared,
@@ -91,7 +91,7 @@ impl<'a> DialectSearch<'a> {
         self.engine.advance()?;
         self.engine.target.save_pool()?;
         // A check reports the error with its result.
-        if !self.session.job.policy().ends_at_failure {
+        if !self.context.job.policy().ends_at_failure {
             self.engine.target.take_error()?;
         }
         self.withdraw(refuted)
@@ -99,7 +99,7 @@ impl<'a> DialectSearch<'a> {
 
     /// Narrows the search if further guesses were refuted. A check has a result for the runs until then.
     fn withdraw(&mut self, shared: &mut Vec<Guarantee>) -> Result<(), Failure> {
-        let (job, plans) = (self.session.job, &mut self.engine.target);
+        let (job, plans) = (self.context.job, &mut self.engine.target);
         // All shards of a check have to list the same dialects, with the same bounds.
         if job.share() == Shard::WHOLE {
             shared.append(&mut plans.refuted);
@@ -130,13 +130,13 @@ impl<'a> DialectSearch<'a> {
     }
 
     fn take_results(&mut self) {
-        let (job, program, prepared) = (self.session.job, self.program, &self.prepared);
+        let (job, program, prepared) = (self.context.job, self.program, &self.prepared);
         for mut checked in take_results(&mut self.engine, |checked, finding| {
             add_inferences(checked, finding, &prepared.settings);
         }) {
             let search = &self.engine.target.search;
             add_figures(&mut checked, program, prepared, search);
-            checked.basis.excluded = Scope::of_program(prepared, &self.withdrawn).exclusions();
+            checked.basis.excluded = PlanScope::of_program(prepared, &self.withdrawn).exclusions();
             let repeat =
                 repeat::of_dialect(job, program, &self.dialect, prepared, search, &mut checked);
             self.repeat.get_or_insert(repeat);
@@ -166,7 +166,7 @@ impl<'a> DialectSearch<'a> {
 
 /// How the kept plans of a dialect are run, without any case yet.
 fn kept_plans<'a>(
-    Session { job, observer }: Session<'a>,
+    SearchContext { job, observer }: SearchContext<'a>,
     program: &'a SelectedProgram,
     prepared: &PreparedProgram,
 ) -> KeptPlans<'a, ProgramUnderTest> {

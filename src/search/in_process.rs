@@ -11,7 +11,7 @@ use sibcheck_simulator::{
 };
 
 use super::{
-    Results, Session, SubjectSearch,
+    Results, SearchContext, SubjectSearch,
     kept::{KeptPlans, cases_in, declared},
     plans::{NamedSubject, Plans, has_result, take_results},
 };
@@ -19,7 +19,7 @@ use crate::job::Job;
 
 /// A built-in store, or the nodes of a Rust test.
 pub(super) struct InProcessSearch<'a, S: Subject> {
-    session: Session<'a>,
+    context: SearchContext<'a>,
     subject: S,
     shape: &'a Shape,
     /// The number of runs, unless only time limits them.
@@ -39,14 +39,14 @@ pub(super) struct InProcessSearch<'a, S: Subject> {
 
 impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
     pub(super) const fn new(
-        session: Session<'a>,
+        context: SearchContext<'a>,
         subject: S,
         shape: &'a Shape,
         runs: Option<u64>,
         kept_folder: &'a Path,
     ) -> Self {
         Self {
-            session,
+            context,
             subject,
             shape,
             runs,
@@ -60,7 +60,7 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
     }
 
     fn begin(&self, rule: &StopRule) -> Result<Engine<Plans<'a, S>>, Failure> {
-        let (job, shape, subject) = (self.session.job, self.shape, self.subject.clone());
+        let (job, shape, subject) = (self.context.job, self.shape, self.subject.clone());
         let under_test = NamedSubject {
             subject: Rc::new(subject.clone()),
             name: subject.name(),
@@ -86,7 +86,7 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
         let mut request = Request::default();
         request.policy = job.policy();
         request.runs.extend(self.runs);
-        Plans::begin(self.session, rule, under_test, campaign, request, kept)
+        Plans::begin(self.context, rule, under_test, campaign, request, kept)
     }
 }
 
@@ -111,7 +111,7 @@ impl<'a, S: Subject + Clone + 'a> SubjectSearch for InProcessSearch<'a, S> {
         };
         results.report.kept.append(&mut engine.kept);
         if has_result(&engine) {
-            let job = self.session.job;
+            let job = self.context.job;
             for mut checked in take_results(&mut engine, |_, _| {}) {
                 checked.asked = self.requested_faults.to_vec();
                 checked.basis.excluded.clone_from(&self.excluded);

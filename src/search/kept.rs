@@ -12,7 +12,7 @@ use sibcheck_engine::{KeptCase, Mode, Replay};
 use sibcheck_reports::exit::Failure;
 use sibcheck_simulator::plans::Shape;
 
-use super::Session;
+use super::SearchContext;
 use crate::{job::Job, subjects::kept::read_kept};
 
 /// The cases in a folder that the job's shard runs first. Later shards need only the known bugs, to excuse their exceptions.
@@ -105,7 +105,7 @@ impl<S: Subject> KeptPlans<'_, S> {
         &self,
         case: &KeptCase,
         shape: &Shape,
-        Session { job, observer }: Session<'_>,
+        SearchContext { job, observer }: SearchContext<'_>,
     ) -> Result<Replay<(KeptFailure, S)>, Failure> {
         let kept = read_kept(case).map_err(|failure| Failure {
             message: failure.message + "\ncorrect or remove this kept plan, or add " + no_kept(job),

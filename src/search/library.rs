@@ -11,7 +11,7 @@ use sibcheck_libraries::{
 };
 use sibcheck_reports::{CheckedLibrary, exit::Failure, words::count};
 
-use super::{Results, Session, SubjectSearch, kept::cases_in};
+use super::{Results, SearchContext, SubjectSearch, kept::cases_in};
 use crate::{
     job::Job,
     results::script::SavedFinding,
@@ -20,14 +20,14 @@ use crate::{
 
 /// A library, and its scripts once they have begun.
 pub(super) struct LibrarySearch<'a> {
-    session: Session<'a>,
+    context: SearchContext<'a>,
     library: &'a SelectedLibrary,
     running: Option<ScriptSearch<'a>>,
 }
 
 /// The scripts of a library whose adapter is loaded.
 struct ScriptSearch<'a> {
-    engine: Engine<Scripts<Host, Files<'a>>>,
+    engine: Engine<Scripts<Host, ScriptFiles<'a>>>,
     /// The number of scripts of all shards, if it is limited.
     planned: Option<u64>,
     on_run: OnRun,
@@ -35,9 +35,9 @@ struct ScriptSearch<'a> {
 }
 
 impl<'a> LibrarySearch<'a> {
-    pub(super) const fn new(session: Session<'a>, library: &'a SelectedLibrary) -> Self {
+    pub(super) const fn new(context: SearchContext<'a>, library: &'a SelectedLibrary) -> Self {
         Self {
-            session,
+            context,
             library,
             running: None,
         }
@@ -45,8 +45,8 @@ impl<'a> LibrarySearch<'a> {
 
     /// Loads the adapter, and announces the search.
     fn begin(&self, rule: &StopRule) -> Result<ScriptSearch<'a>, Failure> {
-        let (session @ Session { job, observer }, mut library) =
-            (self.session, self.library.clone());
+        let (context @ SearchContext { job, observer }, mut library) =
+            (self.context, self.library.clone());
         let planned = match job.runs_or(library.runs.or(Some(Search::DEFAULT_SCRIPTS)))[..] {
             [] => None,
             [scripts] => Some(scripts),
@@ -70,7 +70,12 @@ impl<'a> LibrarySearch<'a> {
             observer.announce(&format!("checking {name}: {work}"));
         }
         let search = Search::new(job.first_seed(0), share.unwrap_or(0..u64::MAX));
-        let mut scripts = Scripts::new(hosts, search, Files { session, library }, rule.clone());
+        let mut scripts = Scripts::new(
+            hosts,
+            search,
+            ScriptFiles { context, library },
+            rule.clone(),
+        );
         scripts.shrink_for = job.shrink_for;
         Ok(ScriptSearch {
             engine: Engine::new(scripts, rule.clone(), kept),
@@ -111,7 +116,7 @@ impl SubjectSearch for LibrarySearch<'_> {
         };
         let Progress { runs, elapsed, .. } = engine.progress();
         account.add("scripts", runs, elapsed);
-        let (job, search) = (self.session.job, &engine.target.search);
+        let (job, search) = (self.context.job, &engine.target.search);
         let progress = search.progress();
         report.kept.append(&mut engine.kept);
         report.libraries.push(CheckedLibrary {
@@ -140,12 +145,12 @@ impl SubjectSearch for LibrarySearch<'_> {
 }
 
 /// Reads the kept scripts of a library, and announces and saves its findings.
-struct Files<'a> {
-    session: Session<'a>,
+struct ScriptFiles<'a> {
+    context: SearchContext<'a>,
     library: SelectedLibrary,
 }
 
-impl Frontend<Host> for Files<'_> {
+impl Frontend<Host> for ScriptFiles<'_> {
     type Finding = SavedFinding;
     type Error = Failure;
 
@@ -162,14 +167,14 @@ impl Frontend<Host> for Files<'_> {
 
     fn on_failure(&self, finding: &Finding, kept: Option<&Path>, scripts: u64) {
         let cause = Outside(finding.cause());
-        self.session.observer.announce(&match kept {
+        self.context.observer.announce(&match kept {
             Some(path) => format!("found in {}: {cause}", outside::path(path)),
             None => format!("found in script {scripts}: {cause}; shrinking"),
         });
     }
 
     fn finding(&self, finding: Finding, kept: Option<&Path>, host: &mut Host) -> SavedFinding {
-        let Session { job, observer } = self.session;
+        let SearchContext { job, observer } = self.context;
         SavedFinding::save(
             job.results(),
             &self.library,
@@ -182,6 +187,6 @@ impl Frontend<Host> for Files<'_> {
     }
 
     fn add_variant(&self, saved: &mut SavedFinding, script: Script) {
-        saved.add_variant(script, self.session.observer);
+        saved.add_variant(script, self.context.observer);
     }
 }

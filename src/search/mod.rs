@@ -31,7 +31,7 @@ use in_process::InProcessSearch;
 
 /// What all targets of a search share.
 #[derive(Clone, Copy)]
-struct Session<'a> {
+struct SearchContext<'a> {
     job: &'a Job,
     observer: &'a dyn Observer,
 }
@@ -67,7 +67,7 @@ pub(crate) fn search(
     observer: &dyn Observer,
 ) -> Result<Report, Failure> {
     let _task = observer.begin_task("checking");
-    let (session, policy) = (Session { job, observer }, job.policy());
+    let (context, policy) = (SearchContext { job, observer }, job.policy());
     let mut rule = StopRule::until_finding(observer.interrupt());
     rule.duration = job.duration;
     observer.expect_end(job.duration.unwrap_or_default());
@@ -79,7 +79,7 @@ pub(crate) fn search(
     for (position, subject) in subjects.iter().enumerate() {
         searches.push(match subject {
             AnySubject::Nodes(cluster, shape, kept_folder) => Box::new(InProcessSearch::new(
-                session,
+                context,
                 cluster.clone(),
                 shape,
                 job.runs.first().copied(),
@@ -87,16 +87,16 @@ pub(crate) fn search(
             )),
             #[cfg(feature = "command-line")]
             AnySubject::Store(store, shape) => {
-                Box::new(stores::search(session, *store, shape, position))
+                Box::new(stores::search(context, *store, shape, position))
             }
             #[cfg(feature = "programs")]
             AnySubject::Program(program) => Box::new(program::ProgramSearch::new(
-                session,
+                context,
                 program,
                 subjects.len() == 1,
             )?),
             #[cfg(feature = "command-line")]
-            AnySubject::Library(library) => Box::new(library::LibrarySearch::new(session, library)),
+            AnySubject::Library(library) => Box::new(library::LibrarySearch::new(context, library)),
         });
     }
     let mut results = Results::default();
@@ -107,7 +107,7 @@ pub(crate) fn search(
     };
     let groups = subjects.len().div_ceil(group_size);
     for (at, group) in searches.chunks_mut(group_size).enumerate() {
-        if let Err(failure) = run(session, &rule.next_of(groups - at), group, &mut results) {
+        if let Err(failure) = run(context, &rule.next_of(groups - at), group, &mut results) {
             // A finding outranks the error in the report and in the exit code.
             if !matches!(results.report.exit(), Exit::Violation | Exit::Node) {
                 return Err(failure);
@@ -140,7 +140,7 @@ pub(crate) fn search(
 
 /// Runs the phases of subjects that share their time. What was found before an error is added to the results.
 fn run(
-    Session { job, observer }: Session<'_>,
+    SearchContext { job, observer }: SearchContext<'_>,
     rule: &StopRule,
     subjects: &mut [Box<dyn SubjectSearch + '_>],
     results: &mut Results,

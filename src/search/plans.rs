@@ -14,7 +14,7 @@ use sibcheck_engine::{
 use sibcheck_reports::{Basis, Checked, exit::Failure, words::count};
 use sibcheck_simulator::plans::{Guarantee, Shape};
 
-use super::{Session, kept::KeptPlans, pool_folder::PoolFolder};
+use super::{SearchContext, kept::KeptPlans, pool_folder::PoolFolder};
 use crate::{
     finding::{FindingHandler, PlanFinding},
     job::Job,
@@ -40,7 +40,7 @@ pub(super) struct PlanFailure<S> {
 
 /// The kept and the new plans of a subject.
 pub(super) struct Plans<'a, S> {
-    session: Session<'a>,
+    context: SearchContext<'a>,
     under_test: NamedSubject<S>,
     /// Which plans are run.
     pub(super) search: Search,
@@ -57,14 +57,14 @@ pub(super) struct Plans<'a, S> {
 impl<'a, S: Subject> Plans<'a, S> {
     /// Announces the search, and returns its engine. The job completes the request.
     pub(super) fn begin(
-        session: Session<'a>,
+        context: SearchContext<'a>,
         rule: &StopRule,
         under_test: NamedSubject<S>,
         campaign: CampaignState,
         mut request: Request,
         mut kept: KeptPlans<'a, S>,
     ) -> Result<Engine<Self>, Failure> {
-        let job = session.job;
+        let job = context.job;
         request.shard = job.share();
         request.mutates = job.mutate;
         if let Some(rounds) = request.runs.iter().max() {
@@ -85,7 +85,7 @@ impl<'a, S: Subject> Plans<'a, S> {
                 rule.clone(),
                 job.threads(),
             ),
-            session,
+            context,
             under_test,
             assumptions: Assumptions::default(),
             refuted: Vec::new(),
@@ -94,7 +94,7 @@ impl<'a, S: Subject> Plans<'a, S> {
             has_node_failure: false,
         };
         if job.policy().plans_runs {
-            session.observer.announce(&format!(
+            context.observer.announce(&format!(
                 "checking {}: {}",
                 plans.title(),
                 announcement(&plans.search)
@@ -117,7 +117,7 @@ impl<'a, S: Subject> Plans<'a, S> {
 
     /// Opens the plan pool for these bounds, and asks for the first run if that is to be saved.
     pub(super) fn open_files(&mut self, shape: &Shape) -> Result<(), Failure> {
-        let Session { job, observer } = self.session;
+        let SearchContext { job, observer } = self.context;
         let NamedSubject {
             subject,
             name,
@@ -175,9 +175,9 @@ impl<'a, S: Subject> Plans<'a, S> {
             program: None,
             proof: None,
             asked: Vec::new(),
-            limits: self.session.job.limits.unwrap_or_default(),
+            limits: self.context.job.limits.unwrap_or_default(),
             basis: Basis {
-                inferred_faults: if self.session.job.has_optional_faults {
+                inferred_faults: if self.context.job.has_optional_faults {
                     shape.faults.clone()
                 } else {
                     Vec::new()
@@ -204,7 +204,7 @@ impl<'a, S: Subject> Plans<'a, S> {
         }
         if !search.rule.interrupt.is_raised() {
             checked.basis.was_ended_by_time = search.progress().default_time.is_some();
-            checked.saved_first = self.session.job.save_first.then(|| self.save_first());
+            checked.saved_first = self.context.job.save_first.then(|| self.save_first());
         }
     }
 
@@ -218,7 +218,7 @@ impl<'a, S: Subject> Plans<'a, S> {
             .campaign()
             .seed
             .wrapping_add(search.request().rounds().start);
-        self.session
+        self.context
             .observer
             .save(&SavedRuns::single(subject, seed, &first, &observed))
     }
@@ -261,7 +261,7 @@ pub(super) fn take_results<S: Subject>(
             }
             checked.shape.claim = plan.claim;
             plans
-                .session
+                .context
                 .observer
                 .note(&format!("the failure is that of {which}"));
             proof
@@ -306,12 +306,12 @@ impl<S: Subject> Target for Plans<'_, S> {
     fn replay(&mut self, case: &KeptCase) -> Result<Replay<Self::Failure>, Failure> {
         let path = outside::path(&case.path);
         let _task = self
-            .session
+            .context
             .observer
             .begin_task(&format!("replaying {path}"));
         Ok(self
             .kept
-            .replay(case, &self.search.campaign().shape, self.session)?
+            .replay(case, &self.search.campaign().shape, self.context)?
             .map(|(failure, subject)| {
                 let variant = failure
                     .variant
@@ -326,7 +326,7 @@ impl<S: Subject> Target for Plans<'_, S> {
 
     /// Runs the queued rounds, however long that takes: to stop by the clock would change the order of runs.
     fn run(&mut self, _: ShouldStop<'_>) -> Result<Vec<Self::Failure>, Failure> {
-        let Session { job, observer } = self.session;
+        let SearchContext { job, observer } = self.context;
         let has_total = job.policy().plans_runs && !self.search.request().runs.is_empty();
         let mut on_run =
             observer.begin_runs(&self.title(), has_total.then(|| self.search.planned_runs()));
@@ -380,7 +380,7 @@ impl<S: Subject> Target for Plans<'_, S> {
         PlanFailure { first, needs, kept }: Self::Failure,
         identity: &mut Identity,
     ) -> PlanFinding {
-        let Session { job, observer } = self.session;
+        let SearchContext { job, observer } = self.context;
         let handler = FindingHandler {
             observer,
             shrink_for: job.shrink_for,

@@ -8,7 +8,7 @@ use sibcheck_reports::{Checked, exit::Failure};
 use sibcheck_simulator::plans::Guarantee;
 
 use super::{
-    Results, Session, SubjectSearch,
+    Results, SearchContext, SubjectSearch,
     dialect::{DialectSearch, inference},
     figures::list_other_dialects,
     kept::{cases_in, not_taken},
@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// What is left to do for a program. Only small runs and the main runs are phases with targets.
-enum Step {
+enum ProgramStep {
     /// Decides whether there are small runs, and detects the first dialect for them.
     Start,
     /// Detects all dialects, which may each get small runs.
@@ -35,7 +35,7 @@ enum Step {
 
 /// A program, and what its dialects share.
 pub(super) struct ProgramSearch<'a> {
-    session: Session<'a>,
+    context: SearchContext<'a>,
     program: &'a SelectedProgram,
     /// Whether the job has no other subject.
     is_alone: bool,
@@ -43,7 +43,7 @@ pub(super) struct ProgramSearch<'a> {
     /// The cases in its folder.
     kept: Vec<KeptCase>,
     /// The remaining steps, the next one last.
-    steps: Vec<Step>,
+    steps: Vec<ProgramStep>,
     /// The dialects of the main runs, once these have begun.
     dialects: Vec<NamedDialect>,
     /// The targets of the current phase. Each is probed just before its first run.
@@ -61,11 +61,11 @@ pub(super) struct ProgramSearch<'a> {
 impl<'a> ProgramSearch<'a> {
     /// Looks a program up.
     pub(super) fn new(
-        session: Session<'a>,
+        context: SearchContext<'a>,
         program: &'a SelectedProgram,
         is_alone: bool,
     ) -> Result<Self, Failure> {
-        let Session { job, observer } = session;
+        let SearchContext { job, observer } = context;
         let folder = match program.profile.program {
             Some(_) => None,
             None => Some(
@@ -75,12 +75,12 @@ impl<'a> ProgramSearch<'a> {
         };
         let path = folder.as_ref().map_or(job.results(), Temporary::path);
         Ok(Self {
-            session,
+            context,
             program,
             is_alone,
             probes: program::probes(&program.profile, path, job.policy(), observer)?,
             kept: Vec::new(),
-            steps: vec![Step::Start],
+            steps: vec![ProgramStep::Start],
             dialects: Vec::new(),
             targets: Vec::new(),
             begun: Vec::new(),
@@ -104,22 +104,22 @@ impl<'a> ProgramSearch<'a> {
     }
 
     /// Takes a step, which adds further steps or the targets of a phase.
-    fn take_step(&mut self, step: Step, rule: &StopRule) -> Result<(), Failure> {
-        let (Session { job, observer }, profile) = (self.session, &self.program.profile);
+    fn take_step(&mut self, step: ProgramStep, rule: &StopRule) -> Result<(), Failure> {
+        let (SearchContext { job, observer }, profile) = (self.context, &self.program.profile);
         let is_over = rule.is_over() && !rule.interrupt.is_raised();
         match step {
-            Step::Start => {
+            ProgramStep::Start => {
                 self.kept = cases_in(&self.program.plans(), job)?;
                 // Kept plans are likelier to fail, and shards need runs of one size.
                 let has_small_runs =
                     self.kept.is_empty() && job.policy().begins_small && job.shard == Shard::WHOLE;
-                self.steps.push(Step::Detect { has_small_runs });
+                self.steps.push(ProgramStep::Detect { has_small_runs });
                 if has_small_runs {
                     let first = self.probe(rule, |probes| program::first_dialect(probes, observer));
-                    self.steps.extend(first.map(Step::PrepareSmallRuns));
+                    self.steps.extend(first.map(ProgramStep::PrepareSmallRuns));
                 }
             }
-            Step::Detect { has_small_runs } => {
+            ProgramStep::Detect { has_small_runs } => {
                 let dialects =
                     self.probe(rule, |probes| program::dialects(probes, profile, observer))?;
                 for evidence in &self.probes.extensions {
@@ -127,13 +127,19 @@ impl<'a> ProgramSearch<'a> {
                         "inferred {evidence}; use --dialect to choose the dialect yourself"
                     ));
                 }
-                self.steps.push(Step::MainRuns(dialects.clone()));
+                self.steps.push(ProgramStep::MainRuns(dialects.clone()));
                 if has_small_runs {
-                    self.steps
-                        .extend(dialects.into_iter().rev().map(Step::PrepareSmallRuns));
+                    self.steps.extend(
+                        dialects
+                            .into_iter()
+                            .rev()
+                            .map(ProgramStep::PrepareSmallRuns),
+                    );
                 }
             }
-            Step::PrepareSmallRuns(dialect) if !is_over && !self.begun.contains(&dialect.name) => {
+            ProgramStep::PrepareSmallRuns(dialect)
+                if !is_over && !self.begun.contains(&dialect.name) =>
+            {
                 let has_runs = !job.runs_or(profile.runs).is_empty();
                 let sizes = self.probe(rule, |probes| {
                     program::probing(probes, &dialect, observer, |probes| {
@@ -145,15 +151,15 @@ impl<'a> ProgramSearch<'a> {
                     let levels = prepared.settings.levels().len();
                     self.steps.insert(
                         position,
-                        Step::SmallRuns(Box::new((dialect.clone(), prepared)), seed),
+                        ProgramStep::SmallRuns(Box::new((dialect.clone(), prepared)), seed),
                     );
                     seed = seed.wrapping_add(levels as u64);
                 }
             }
-            Step::SmallRuns(probed, seed) if !is_over => {
+            ProgramStep::SmallRuns(probed, seed) if !is_over => {
                 self.begun.push(probed.0.name.clone());
                 let target = DialectSearch::begin(
-                    self.session,
+                    self.context,
                     rule,
                     self.program,
                     *probed,
@@ -162,8 +168,8 @@ impl<'a> ProgramSearch<'a> {
                 )?;
                 self.targets.push(Some(target));
             }
-            Step::PrepareSmallRuns(_) | Step::SmallRuns(..) => {}
-            Step::MainRuns(dialects) => {
+            ProgramStep::PrepareSmallRuns(_) | ProgramStep::SmallRuns(..) => {}
+            ProgramStep::MainRuns(dialects) => {
                 self.targets.resize_with(dialects.len(), || None);
                 self.dialects = dialects;
             }
@@ -173,7 +179,7 @@ impl<'a> ProgramSearch<'a> {
 
     /// Probes the dialect at this position, and begins its main runs.
     fn begin_dialect(&mut self, rule: &StopRule, at: usize) -> Result<DialectSearch<'a>, Failure> {
-        let (Session { job, observer }, profile) = (self.session, &self.program.profile);
+        let (SearchContext { job, observer }, profile) = (self.context, &self.program.profile);
         let dialect = self.dialects[at].clone();
         let prepared = self.probe(rule, |probes| {
             program::probing(probes, &dialect, observer, |probes| {
@@ -191,7 +197,7 @@ impl<'a> ProgramSearch<'a> {
         prepared.request.runs = job.runs_or(profile.runs);
         self.begun.push(dialect.name.clone());
         DialectSearch::begin(
-            self.session,
+            self.context,
             rule,
             self.program,
             (dialect, prepared),
@@ -207,7 +213,7 @@ impl<'a> ProgramSearch<'a> {
 
     /// Says in which dialect an open search goes on, and what was inferred that has not been printed yet.
     fn announce(&mut self, prepared: &PreparedProgram) {
-        let (observer, name) = (self.session.observer, &self.program.profile.name);
+        let (observer, name) = (self.context.observer, &self.program.profile.name);
         let of = name
             .as_ref()
             .map_or_else(String::new, |name| format!(" of {name}"));
@@ -224,7 +230,7 @@ impl<'a> ProgramSearch<'a> {
 
     /// Adds the results of some dialects, and names those that have none.
     fn report(&self, mut targets: Vec<DialectSearch<'_>>, results: &mut Results) {
-        let (job, spoken) = (self.session.job, &self.probes.spoken);
+        let (job, spoken) = (self.context.job, &self.probes.spoken);
         let mut own = Results::default();
         if job.policy().plans_runs {
             // Results come in the order of the dialects, but one that ends the check comes last.
@@ -279,7 +285,7 @@ impl<'a> ProgramSearch<'a> {
 
 impl SubjectSearch for ProgramSearch<'_> {
     fn begin_phase(&mut self, rule: &StopRule, earlier: &Results) -> Result<(), Failure> {
-        if matches!(self.steps[..], [Step::Start])
+        if matches!(self.steps[..], [ProgramStep::Start])
             && rule.interrupt.is_raised()
             && !earlier.repeats.is_empty()
         {
@@ -302,7 +308,7 @@ impl SubjectSearch for ProgramSearch<'_> {
 
     fn advance(&mut self, rule: &StopRule, at: usize) -> Result<(), Failure> {
         if self.targets[at].is_none() {
-            if is_required(self.session.job.policy(), at) {
+            if is_required(self.context.job.policy(), at) {
                 self.targets[at] = Some(self.begin_dialect(rule, at)?);
             } else {
                 let target =
@@ -321,7 +327,7 @@ impl SubjectSearch for ProgramSearch<'_> {
         let has_finding = targets
             .iter()
             .any(|target| target.progress().has_certain_finding);
-        if !self.steps.is_empty() && !has_finding && !self.session.observer.interrupt().is_raised()
+        if !self.steps.is_empty() && !has_finding && !self.context.observer.interrupt().is_raised()
         {
             return true;
         }

@@ -6,14 +6,14 @@ use sibcheck_simulator::{nodes::StoreUnderTest, plans::Shape};
 use sibcheck_stores::Store;
 
 use super::{
-    Session,
+    SearchContext,
     in_process::InProcessSearch,
     kept::{cases_in, not_taken},
 };
 use crate::{
     job::Job,
     profile::PLANS_FOLDER,
-    settings::{Scope, store_bounds},
+    settings::{PlanScope, store_bounds},
     subjects::AnySubject,
 };
 
@@ -49,22 +49,22 @@ pub(crate) fn select(job: &Job) -> Result<Vec<AnySubject>, Failure> {
 
 /// The search in the store at this position.
 pub(super) fn search<'a>(
-    session: Session<'a>,
+    context: SearchContext<'a>,
     store: Store,
     shape: &'a Shape,
     position: usize,
 ) -> InProcessSearch<'a, StoreUnderTest> {
-    let runs = session.job.runs_or(Some(store_runs(shape)));
+    let runs = context.job.runs_or(Some(store_runs(shape)));
     // The last number applies to all stores that follow.
     let runs = runs.get(position).or(runs.last()).copied();
     let store = StoreUnderTest {
         store,
-        checks_recovery: session.job.options.recovers != Some(false),
+        checks_recovery: context.job.options.recovers != Some(false),
     };
-    let mut search = InProcessSearch::new(session, store, shape, runs, PLANS_FOLDER.as_ref());
-    search.requested_faults = session.job.options.named_faults();
-    search.declares_recovery = session.job.options.recovers == Some(true);
-    search.excluded = Scope::of_store(&session.job.options, shape).exclusions();
+    let mut search = InProcessSearch::new(context, store, shape, runs, PLANS_FOLDER.as_ref());
+    search.requested_faults = context.job.options.named_faults();
+    search.declares_recovery = context.job.options.recovers == Some(true);
+    search.excluded = PlanScope::of_store(&context.job.options, shape).exclusions();
     search.for_kept = |tested, plan| StoreUnderTest {
         checks_recovery: tested.checks_recovery && plan.setup.checks_recovery,
         ..tested

@@ -21,7 +21,7 @@ use super::{
 type Reason = (RowState, String);
 
 /// A subject, and what its plans have.
-pub(crate) struct Scope<'a> {
+pub(crate) struct PlanScope<'a> {
     options: &'a Options,
     shape: &'a Shape,
     faults: Vec<FaultName>,
@@ -30,7 +30,7 @@ pub(crate) struct Scope<'a> {
     program: Option<(&'a PreparedProgram, &'a [Guarantee])>,
 }
 
-impl<'a> Scope<'a> {
+impl<'a> PlanScope<'a> {
     /// That of a built-in store.
     pub(crate) fn of_store(options: &'a Options, shape: &'a Shape) -> Self {
         Self {

@@ -18,7 +18,7 @@ mod validation;
 
 pub(crate) use bounds::store_bounds;
 pub(crate) use draft::PreparedProgram;
-pub(crate) use exclusions::Scope;
+pub(crate) use exclusions::PlanScope;
 pub(crate) use facts::{Fact, Topic};
 pub(crate) use options::{
     NamedDialect, Options, Period, Profile, StartDate, TimeMode, promise_alike,

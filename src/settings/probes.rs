@@ -31,7 +31,7 @@ use super::{
     facts::{Fact, Facts, Topic},
     options::{NamedDialect, Options, Profile},
     resolved::Settings,
-    rules::Case,
+    rules::RuleInput,
     validation::validate_names,
 };
 
@@ -582,7 +582,7 @@ impl Probes {
             };
             passes(experiment, may_run)
         };
-        Case {
+        RuleInput {
             options,
             dialect: subject.dialect(),
             shape,

@@ -16,7 +16,7 @@ use super::{
     SettingsError,
     bounds::{can_recover, program_bounds},
     facts::Facts,
-    rules::{Case, Rule},
+    rules::{Rule, RuleInput},
 };
 
 /// All that decides the plans of a campaign, apart from its seed and the subject's schedule.
@@ -46,7 +46,7 @@ impl Settings {
         let options = &facts.options;
         let mut shape = program_bounds(options, Some(dialect))?;
         let experiment = &mut |experiment| facts.experiments.get(&experiment) == Some(&Ok(true));
-        let inferred = Case {
+        let inferred = RuleInput {
             options,
             dialect,
             shape: &shape,

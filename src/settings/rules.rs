@@ -35,7 +35,7 @@ pub(crate) struct Rule {
     pub(crate) evidence: &'static str,
     /// The lowest level of inference that has it.
     level: Inference,
-    applies: fn(&mut Case<'_>) -> bool,
+    applies: fn(&mut RuleInput<'_>) -> bool,
 }
 
 /// The evidence that a store means to be durable, whether or not it is.
@@ -47,77 +47,77 @@ const RULES: &[Rule] = &[
     Rule {
         guarantee: Survives(Crash), is_guess: false, level: Neutral,
         evidence: "writes survived a kill of all nodes right after their acknowledgement",
-        applies: |case| case.is_durable(),
+        applies: |input| input.is_durable(),
     },
     Rule {
         guarantee: Survives(Crash), is_guess: true, level: Cheap,
         evidence: "a write survived a clean restart of all nodes, but some writes did not survive a kill",
-        applies: |case| case.is_persistent(),
+        applies: |input| input.is_persistent(),
     },
     Rule {
         guarantee: Survives(Crash), is_guess: true, level: Cheap,
         evidence: SYNCS,
-        applies: |case| case.passes(Experiment::SyncsFiles),
+        applies: |input| input.passes(Experiment::SyncsFiles),
     },
     Rule {
         guarantee: Survives(Stop), is_guess: false, level: Cheap,
         evidence: "writes survived a clean restart right after their acknowledgement, but did not survive a kill",
-        applies: |case| !case.is_durable() && case.is_persistent() && case.passes(Experiment::Restart),
+        applies: |input| !input.is_durable() && input.is_persistent() && input.passes(Experiment::Restart),
     },
     Rule {
         guarantee: Survives(PowerLoss), is_guess: false, level: Full,
         evidence: "writes survived a power loss of all nodes right after their acknowledgement",
-        applies: |case| case.is_durable() && case.passes(Experiment::PowerLoss),
+        applies: |input| input.is_durable() && input.passes(Experiment::PowerLoss),
     },
     Rule {
         guarantee: Survives(PowerLoss), is_guess: false, level: Cheap,
         evidence: "a file or folder was synced before each write was acknowledged, and writes survived a power loss",
-        applies: |case| case.is_durable() && case.passes(Experiment::PowerLoss) && case.passes(Experiment::SyncsFiles),
+        applies: |input| input.is_durable() && input.passes(Experiment::PowerLoss) && input.passes(Experiment::SyncsFiles),
     },
     Rule {
         guarantee: Survives(PowerLoss), is_guess: true, level: Cheap,
         evidence: SYNCS,
-        applies: |case| case.passes(Experiment::SyncsFiles),
+        applies: |input| input.passes(Experiment::SyncsFiles),
     },
     Rule {
         guarantee: Survives(PowerLoss), is_guess: true, level: Full,
         evidence: "the nodes follow a leader and persist their state, and consensus is safe only if that state is synced",
-        applies: |case| case.shape.has_leader() && !case.options.has_namespaces() && case.is_persistent(),
+        applies: |input| input.shape.has_leader() && !input.options.has_namespaces() && input.is_persistent(),
     },
     Rule {
         guarantee: Survives(PowerLoss), is_guess: true, level: Full,
         evidence: "a write survived a power loss long after its acknowledgement",
-        applies: |case| case.is_persistent() && case.passes(Experiment::LatePowerLoss),
+        applies: |input| input.is_persistent() && input.passes(Experiment::LatePowerLoss),
     },
     Rule {
         guarantee: Survives(ClientLoss), is_guess: false, level: Neutral,
         evidence: "nodes deduplicate retried writes",
-        applies: |case| case.dialect.retries_writes(),
+        applies: |input| input.dialect.retries_writes(),
     },
     Rule {
         guarantee: Survives(Duplicate), is_guess: false, level: Neutral,
         evidence: "nodes deduplicate retried writes",
-        applies: |case| case.dialect.retries_writes(),
+        applies: |input| input.dialect.retries_writes(),
     },
     Rule {
         guarantee: Survives(Clock), is_guess: false, level: Cheap,
         evidence: "the store keeps siblings, and a node read its clock during a write",
-        applies: |case| case.is(Siblings) && case.passes(Experiment::ReadsClock),
+        applies: |input| input.is(Siblings) && input.passes(Experiment::ReadsClock),
     },
     Rule {
         guarantee: Survives(Leave), is_guess: false, level: Cheap,
         evidence: "a node accepted the request to join",
-        applies: |case| case.passes(Experiment::Join),
+        applies: |input| input.passes(Experiment::Join),
     },
     Rule {
         guarantee: Survives(Duplicate), is_guess: false, level: Full,
         evidence: "real networks lose and duplicate messages, and this dialect is not a Maelstrom workload",
-        applies: |case| !case.dialect.is_maelstrom_workload(),
+        applies: |input| !input.dialect.is_maelstrom_workload(),
     },
     Rule {
         guarantee: Survives(Loss), is_guess: false, level: Full,
         evidence: "real networks lose and duplicate messages, and this dialect is not a Maelstrom workload",
-        applies: |case| !case.dialect.is_maelstrom_workload(),
+        applies: |input| !input.dialect.is_maelstrom_workload(),
     },
     Rule {
         guarantee: Survives(Pause), is_guess: false, level: Full,
@@ -127,39 +127,39 @@ const RULES: &[Rule] = &[
     Rule {
         guarantee: Survives(Pause), is_guess: false, level: Cheap,
         evidence: "any process can be paused, and pauses can choose the leader of these registers",
-        applies: |case| case.is(Registers) && case.shape.has_leader() && case.shape.nodes > 2
-            && case.shape.time == Time::Virtual && !case.options.has_namespaces(),
+        applies: |input| input.is(Registers) && input.shape.has_leader() && input.shape.nodes > 2
+            && input.shape.time == Time::Virtual && !input.options.has_namespaces(),
     },
     Rule {
         guarantee: ReplacedDisks, is_guess: true, level: Full,
         evidence: "the store persists siblings, and new nodes can join",
-        applies: |case| case.is(Siblings) && case.is_persistent() && case.passes(Experiment::Join),
+        applies: |input| input.is(Siblings) && input.is_persistent() && input.passes(Experiment::Join),
     },
     Rule {
         guarantee: ReplacedDisks, is_guess: true, level: Full,
         evidence: "the nodes follow a leader, new nodes can join, and a write survived the loss of each disk in turn",
-        applies: |case| case.shape.has_leader() && case.shape.nodes > 2 && case.is_persistent()
-            && case.passes(Experiment::Join) && case.passes(Experiment::DiskLosses),
+        applies: |input| input.shape.has_leader() && input.shape.nodes > 2 && input.is_persistent()
+            && input.passes(Experiment::Join) && input.passes(Experiment::DiskLosses),
     },
     Rule {
         guarantee: Quorum, is_guess: true, level: Cheap,
         evidence: "reads saw all acknowledged writes, both without faults and in a partition",
-        applies: |case| case.passes(Experiment::Quorum) && case.passes(Experiment::QuorumInPartition),
+        applies: |input| input.passes(Experiment::Quorum) && input.passes(Experiment::QuorumInPartition),
     },
     Rule {
         guarantee: Quorum, is_guess: true, level: Full,
         evidence: "reads saw all acknowledged writes without faults, though not in a partition",
-        applies: |case| case.passes(Experiment::Quorum),
+        applies: |input| input.passes(Experiment::Quorum),
     },
     Rule {
         guarantee: Recovery, is_guess: true, level: Cheap,
         evidence: "a store that has served before a fault is expected to serve after it",
-        applies: |case| case.options.schedule.steady_for.is_none(),
+        applies: |input| input.options.schedule.steady_for.is_none(),
     },
 ];
 
 /// A program in one dialect, to which the rules are applied.
-pub(super) struct Case<'a> {
+pub(super) struct RuleInput<'a> {
     pub(super) options: &'a Options,
     pub(super) dialect: &'a Dialect,
     pub(super) shape: &'a Shape,
@@ -167,7 +167,7 @@ pub(super) struct Case<'a> {
     pub(super) experiment: &'a mut dyn FnMut(Experiment) -> bool,
 }
 
-impl Case<'_> {
+impl RuleInput<'_> {
     /// The rules that apply.
     pub(super) fn infer(mut self, level: Inference) -> Vec<&'static Rule> {
         let mut inferred: Vec<&Rule> = Vec::new();

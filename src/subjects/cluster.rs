@@ -13,14 +13,14 @@ use sibcheck_engine::rust_test::SEED;
 
 /// The nodes of a Rust test.
 #[derive(Clone, Debug)]
-pub(crate) struct Cluster {
+pub(crate) struct TestCluster {
     /// A built-in store of the same kind, from which plans get their usual size and faults.
     like: Store,
     test: String,
     run: fn(Store, &Plan, Purpose) -> Result<Observed, RunError>,
 }
 
-impl Cluster {
+impl TestCluster {
     /// Nodes of this type, which serve the clients of a workload in the test with this name.
     pub(crate) fn new<W: Workload, N: Serves<W>>(like: Store, test: String) -> Self {
         Self {
@@ -44,7 +44,7 @@ fn run<W: Workload, N: Serves<W>>(
     })
 }
 
-impl Subject for Cluster {
+impl Subject for TestCluster {
     type Shown = ();
     const IS_DETERMINISTIC: bool = true;
 

@@ -18,7 +18,7 @@ use sibcheck_stores::Store;
 #[derive(Debug)]
 pub(crate) enum AnySubject {
     /// The nodes of a Rust test, with the bounds of their plans and the folder of their kept ones.
-    Nodes(cluster::Cluster, Box<Shape>, PathBuf),
+    Nodes(cluster::TestCluster, Box<Shape>, PathBuf),
     /// A built-in store, with the bounds of its plans.
     #[cfg(feature = "command-line")]
     Store(Store, Box<Shape>),

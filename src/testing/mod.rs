@@ -69,7 +69,7 @@ use sibcheck_stores::Store;
 
 use crate::{
     observer::SavedRun,
-    subjects::{AnySubject, cluster::Cluster},
+    subjects::{AnySubject, cluster::TestCluster},
 };
 use replica::GossipNode;
 
@@ -225,7 +225,7 @@ impl Check {
     }
 
     fn cluster<W: Workload, N: Serves<W>>(&self, like: Store) -> Result<Tally, Problem> {
-        let subject = Cluster::new::<W, N>(like, test_name().unwrap_or_default());
+        let subject = TestCluster::new::<W, N>(like, test_name().unwrap_or_default());
         let mut shape = Shape::with_nodes(like, self.nodes.unwrap_or(Shape::NODES));
         if self.isolation.is_some() {
             return Err(Problem::unknown(NO_TRANSACTIONS));

@@ -20,13 +20,13 @@ use crate::{
 const SHRINKING: Duration = Duration::from_secs(10);
 
 /// Saves the finding of a test, and describes it.
-struct Test<'a> {
+struct TestObserver<'a> {
     check: &'a Check,
 
     problem: Mutex<Option<Problem>>,
 }
 
-impl Observer for Test<'_> {
+impl Observer for TestObserver<'_> {
     fn save(&self, runs: &SavedRuns<'_>) -> Result<PathBuf, String> {
         if let Some(SavedRun { plan, observed }) = &runs.smallest {
             let mut problem = self
@@ -68,14 +68,14 @@ impl Check {
             has_optional_faults: self.faults.is_none(),
             ..Job::default()
         };
-        let test = Test {
+        let observer = TestObserver {
             check: self,
 
             problem: Mutex::default(),
         };
         let subjects = [subject(kept_folder.unwrap_or_default())];
-        let mut report = search(&job, &subjects, &test).map_err(Problem::unknown)?;
-        if let Some(problem) = lock(&test.problem).take() {
+        let mut report = search(&job, &subjects, &observer).map_err(Problem::unknown)?;
+        if let Some(problem) = lock(&observer.problem).take() {
             return Err(Problem {
                 text: list(&report.kept) + &problem.text,
                 ..problem

@@ -58,7 +58,7 @@ pub(super) struct ReplicaRequest {
 
 /// The answer of a replica.
 #[derive(Clone, Debug)]
-pub(super) enum Answer {
+pub(super) enum ReplicaAnswer {
     /// The value was written.
     Written,
     /// The context was none that the replica gives out.
@@ -69,9 +69,9 @@ pub(super) enum Answer {
 
 /// The state of a replica on its way to another one.
 #[derive(Clone)]
-pub(super) struct State<R>(Arc<R>);
+pub(super) struct GossipState<R>(Arc<R>);
 
-impl<R> fmt::Debug for State<R> {
+impl<R> fmt::Debug for GossipState<R> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str("state")
     }
@@ -81,24 +81,24 @@ impl<R> fmt::Debug for State<R> {
 const GOSSIP: u32 = 0;
 
 impl<R: Replica> GossipNode<R> {
-    fn write(&mut self, key: &Key, value: TaggedValue, context: Context) -> Answer {
+    fn write(&mut self, key: &Key, value: TaggedValue, context: Context) -> ReplicaAnswer {
         let context = match context {
             // A client that has read nothing.
             Context::Clocks(_) => None,
             Context::Opaque(context) => match serde_json::from_value(context) {
                 Ok(context) => Some(context),
-                Err(_) => return Answer::Refused,
+                Err(_) => return ReplicaAnswer::Refused,
             },
         };
         self.replica.write(key.as_str(), value, context);
-        Answer::Written
+        ReplicaAnswer::Written
     }
 }
 
 impl<R: Replica> StoreNode for GossipNode<R> {
     type Request = ReplicaRequest;
-    type Answer = Answer;
-    type Message = State<R>;
+    type Answer = ReplicaAnswer;
+    type Message = GossipState<R>;
     type Place = ();
     type Record = R;
 
@@ -128,25 +128,25 @@ impl<R: Replica> StoreNode for GossipNode<R> {
             Ask::Read => {
                 let (values, context) = self.replica.read(key.as_str());
                 match serde_json::to_value(context) {
-                    Ok(context) => Answer::Values(values, context),
-                    Err(_) => Answer::Refused,
+                    Ok(context) => ReplicaAnswer::Values(values, context),
+                    Err(_) => ReplicaAnswer::Refused,
                 }
             }
             Ask::Write { value, context, .. } => self.write(&key, value, context),
         };
-        if matches!(answer, Answer::Written) {
+        if matches!(answer, ReplicaAnswer::Written) {
             effects.push(Effect::Persist((), self.replica.clone()));
             effects.push(Effect::Sync);
         }
         effects.push(Effect::Reply(id, answer));
     }
 
-    fn message(&mut self, _: u32, message: &State<R>, _: &mut EffectsOf<Self>) {
+    fn message(&mut self, _: u32, message: &GossipState<R>, _: &mut EffectsOf<Self>) {
         self.replica.merge(&message.0);
     }
 
     fn timer(&mut self, _: u32, effects: &mut EffectsOf<Self>) {
-        let state = State(Arc::new(self.replica.clone()));
+        let state = GossipState(Arc::new(self.replica.clone()));
         let peers = self.setting.peers().into_iter();
         effects.extend(peers.map(|peer| Effect::Send(peer, state.clone())));
         effects.push(Effect::SetTimer(self.setting.anti_entropy, GOSSIP));
@@ -178,14 +178,14 @@ impl<R: Replica> Serves<Siblings> for GossipNode<R> {
         }
     }
 
-    fn answered(Recorder(values): &mut Recorder, answer: Answer) -> Reply {
+    fn answered(Recorder(values): &mut Recorder, answer: ReplicaAnswer) -> Reply {
         match answer {
-            Answer::Refused => Reply::Refused,
-            Answer::Written => Reply::Written {
+            ReplicaAnswer::Refused => Reply::Refused,
+            ReplicaAnswer::Written => Reply::Written {
                 version: None,
                 context: None,
             },
-            Answer::Values(siblings, context) => Reply::Siblings {
+            ReplicaAnswer::Values(siblings, context) => Reply::Siblings {
                 read: Read {
                     siblings: siblings
                         .into_iter()

@@ -14,7 +14,7 @@ use sibcheck_simulator::{
 use super::samples::{Sample, samples_of};
 
 /// The type of a message, and its fields.
-type Message = (String, Vec<Field>);
+type MessageSchema = (String, Vec<Field>);
 
 /// The messages of every built-in dialect, their fields and one exchange each, as Markdown. Requests that an earlier dialect
 /// has in the same form refer to it.
@@ -46,7 +46,7 @@ pub fn messages(dialect: &Dialect) -> String {
 }
 
 /// Each request of a dialect, followed by its response.
-fn messages_of(dialect: &Dialect) -> Vec<Message> {
+fn messages_of(dialect: &Dialect) -> Vec<MessageSchema> {
     with_words!(dialect.words(), W, words => words.messages())
 }
 

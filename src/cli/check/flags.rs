@@ -204,14 +204,14 @@ mod tests {
     use super::*;
 
     #[derive(Parser)]
-    struct Line {
+    struct CheckParser {
         #[command(flatten)]
         arguments: Arguments,
     }
 
     fn parse(line: &str) -> Arguments {
         let words = ["check"].into_iter().chain(line.split_whitespace());
-        Line::try_parse_from(words).unwrap().arguments
+        CheckParser::try_parse_from(words).unwrap().arguments
     }
 
     const DOTTED: Store = Store::DOTTED;

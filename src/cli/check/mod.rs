@@ -14,7 +14,7 @@ use sibcheck_reports::{Report, ReportContent, page};
 
 use super::{
     Exit, Failure, command_line::CommandLine, format::GivenFormat, output, selection::Subjects,
-    status::Status, terminal::Terminal,
+    status::StatusLine, terminal::Terminal,
 };
 use crate::{
     corpus::PAGE_FILE,
@@ -61,7 +61,7 @@ pub(super) fn run(
     terminal.logging = logging;
     // The findings of an open search are shown when they occur.
     terminal.is_brief = output::shows_bars() && !arguments.verbose && job.mode != Mode::Fuzz;
-    terminal.status = (job.mode == Mode::Fuzz).then(|| Status::new(Stopwatch::start()).into());
+    terminal.status = (job.mode == Mode::Fuzz).then(|| StatusLine::new(Stopwatch::start()).into());
     let subjects = if own.is_empty() {
         stores::select(&job)?
     } else {

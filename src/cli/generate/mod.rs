@@ -12,11 +12,11 @@ use super::{Exit, Failure};
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
     #[command(subcommand)]
-    kind: Kind,
+    kind: HistoryKind,
 }
 
 #[derive(Debug, Subcommand)]
-enum Kind {
+enum HistoryKind {
     Register(register::Arguments),
     Siblings(siblings::Arguments),
     ListAppend(transactions::Arguments),
@@ -24,8 +24,8 @@ enum Kind {
 
 pub(super) fn generate(arguments: &Arguments) -> Result<Exit, Failure> {
     match &arguments.kind {
-        Kind::Register(arguments) => register::generate(arguments),
-        Kind::Siblings(arguments) => siblings::generate(arguments),
-        Kind::ListAppend(arguments) => transactions::generate(arguments),
+        HistoryKind::Register(arguments) => register::generate(arguments),
+        HistoryKind::Siblings(arguments) => siblings::generate(arguments),
+        HistoryKind::ListAppend(arguments) => transactions::generate(arguments),
     }
 }

@@ -54,7 +54,7 @@ pub(super) struct Arguments {
 
     /// The output format
     #[arg(long, value_enum, default_value = "events")]
-    form: Form,
+    form: OutputFormat,
 
     /// Where to write it [default: standard output]
     #[arg(short, long, value_name = "FILE")]
@@ -62,7 +62,7 @@ pub(super) struct Arguments {
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum Form {
+enum OutputFormat {
     /// Plain JSON lines: one for each invocation and one for each completion
     Events,
     /// A sibcheck history: a line for each operation, with its times
@@ -93,8 +93,8 @@ pub(super) fn generate(arguments: &Arguments) -> Result<Exit, Failure> {
         if shape.broken { " --broken" } else { "" }
     );
     save(arguments.output.as_ref(), |writer| match arguments.form {
-        Form::Events => import::write_registers(&history, writer),
-        Form::History => format::write_registers(&history, writer),
+        OutputFormat::Events => import::write_registers(&history, writer),
+        OutputFormat::History => format::write_registers(&history, writer),
     })
 }
 

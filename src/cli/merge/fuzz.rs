@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// A finding of one shard.
-struct Finding<'r> {
+struct ShardFinding<'r> {
     /// The file of the shard's report.
     report: &'r Path,
     /// What was searched, and whether this is a violation, a failure or conditional.
@@ -127,12 +127,12 @@ pub(super) fn merge(
 }
 
 /// The findings of all shards. Each group begins with its smallest, with which the others share an anomaly.
-fn groups(reports: &[(PathBuf, Json)]) -> Vec<Vec<Finding<'_>>> {
+fn groups(reports: &[(PathBuf, Json)]) -> Vec<Vec<ShardFinding<'_>>> {
     let mut all = Vec::new();
     for (path, report) in reports {
         for library in json::libraries(report) {
             all.extend(items(&library["findings"]).map(|details| {
-                Finding {
+                ShardFinding {
                     report: path,
                     subject: json!({"library": library["library"]}),
                     anomalies: details["cause"]
@@ -154,7 +154,7 @@ fn groups(reports: &[(PathBuf, Json)]) -> Vec<Vec<Finding<'_>>> {
                 let names = items(&details["verdict"]["violations"])
                     .filter_map(|each| each["anomaly"].as_str().or(each["invariant"].as_str()));
                 let names = names.chain(details["verdict"]["log_violation"]["pattern"].as_str());
-                all.push(Finding {
+                all.push(ShardFinding {
                     report: path,
                     subject: json!({"store": store["store"], "program": program["command_line"], "dialect": program["dialect"], "kind": kind}),
                     anomalies: names.chain(details["node_failure"].as_str().map(|_| "node failure")).collect(),
@@ -165,9 +165,9 @@ fn groups(reports: &[(PathBuf, Json)]) -> Vec<Vec<Finding<'_>>> {
         }
     }
     all.order_by_key(|finding| (finding.size, finding.report));
-    let mut groups: Vec<Vec<Finding<'_>>> = Vec::new();
+    let mut groups: Vec<Vec<ShardFinding<'_>>> = Vec::new();
     for finding in all {
-        let is_same = |first: &Finding<'_>| {
+        let is_same = |first: &ShardFinding<'_>| {
             first.subject == finding.subject && !first.anomalies.is_disjoint(&finding.anomalies)
         };
         match groups.iter_mut().find(|group| is_same(&group[0])) {
@@ -178,7 +178,7 @@ fn groups(reports: &[(PathBuf, Json)]) -> Vec<Vec<Finding<'_>>> {
     groups
 }
 
-impl Finding<'_> {
+impl ShardFinding<'_> {
     /// Its folder, and one in `results` that holds no other finding.
     fn folders(&self, results: &Path) -> Option<(PathBuf, PathBuf)> {
         let from = locate(self.report, self.details["saved_in"].as_str()?.as_ref())?;

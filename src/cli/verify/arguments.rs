@@ -53,7 +53,7 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, value_name = "NAME|FILE", conflicts_with_all = ["strongest", "replica_monotonic", "object", "tombstones", "initial", "preloaded", "null", "expects_absent", "revisions"], help = format!(
         "The sequential model for linearizability: your own in a .py or .mjs file, or {} [default: detected]", BuiltIn::NAMES.join(", ")
     ))]
-    pub(super) model: Option<Choice>,
+    pub(super) model: Option<ModelChoice>,
 
     /// A jq filter that turns each value, row or line of the file into events or records: see docs/guide/histories.md
     #[arg(long, value_name = "FILTER|@FILE")]
@@ -157,12 +157,12 @@ pub(in crate::cli) struct Arguments {
 
 /// A sequential model.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Choice {
+pub(super) enum ModelChoice {
     BuiltIn(BuiltIn),
     File(PathBuf),
 }
 
-impl FromStr for Choice {
+impl FromStr for ModelChoice {
     type Err = String;
 
     fn from_str(name: &str) -> Result<Self, String> {
@@ -228,7 +228,7 @@ impl Arguments {
             replica_monotonic: self.replica_monotonic,
             ..Options::default()
         };
-        if let Some(Choice::BuiltIn(model)) = self.model {
+        if let Some(ModelChoice::BuiltIn(model)) = self.model {
             options.model = Some(model);
         }
         options.conventions.clone_from(&self.conventions);

@@ -38,19 +38,19 @@ const MEMBERSHIP: &str = "def IN(items): . as $own | [items] | any(. == $own);";
 
 /// A compiled filter.
 pub(super) struct Filter {
-    compiled: jaq_core::Filter<Types>,
+    compiled: jaq_core::Filter<FilterTypes>,
     shortcuts: Vec<Shortcut>,
 }
 
-struct Types;
+struct FilterTypes;
 
-impl DataT for Types {
+impl DataT for FilterTypes {
     type V<'a> = Val;
-    type Data<'a> = &'a Run<'a>;
+    type Data<'a> = &'a FilterData<'a>;
 }
 
 /// What a running filter can reach.
-struct Run<'a> {
+struct FilterData<'a> {
     filter: &'a Filter,
     inputs: Inputs<'a, Val>,
     stack_start: usize,
@@ -64,9 +64,9 @@ fn stack_position() -> usize {
     (&raw const local).addr()
 }
 
-impl<'a> HasLut<'a, Types> for &'a Run<'a> {
+impl<'a> HasLut<'a, FilterTypes> for &'a FilterData<'a> {
     /// The interpreter calls this for each term that it evaluates.
-    fn lut(&self) -> &'a Lut<Types> {
+    fn lut(&self) -> &'a Lut<FilterTypes> {
         if stack_position().abs_diff(self.stack_start) > STACK_BYTES / 4 {
             panic::resume_unwind(Box::new(TooDeep));
         }
@@ -74,7 +74,7 @@ impl<'a> HasLut<'a, Types> for &'a Run<'a> {
     }
 }
 
-impl<'a> HasInputs<'a, Val> for &'a Run<'a> {
+impl<'a> HasInputs<'a, Val> for &'a FilterData<'a> {
     fn inputs(&self) -> Inputs<'a, Val> {
         self.inputs
     }
@@ -133,7 +133,7 @@ impl Filter {
             .load(&arena, file)
             .map_err(|_| syntax_error(code))?;
 
-        let mut own = jaq_std::input::funs::<Types>().into_vec();
+        let mut own = jaq_std::input::funs::<FilterTypes>().into_vec();
         own.push((shortcuts::CALL, native::v(1), run_shortcut));
         own.push(("tonumber", native::v(0), |(_, input)| {
             native::bome(to_number(&input))
@@ -144,7 +144,7 @@ impl Filter {
         let functions = jaq_core::funs()
             .chain(jaq_std::funs())
             .chain(jaq_json::funs().filter(|(name, ..)| *name != "fromjson"));
-        let functions = functions.chain(own.into_iter().map(native::run::<Types>));
+        let functions = functions.chain(own.into_iter().map(native::run::<FilterTypes>));
         let compiled = Compiler::default()
             .with_funs(functions)
             .compile(modules)
@@ -164,7 +164,7 @@ impl Filter {
 
     fn run_on<'a>(
         &self,
-        run: &'a Run<'a>,
+        run: &'a FilterData<'a>,
         take: &mut dyn FnMut(&str) -> ControlFlow<()>,
     ) -> Result<(), String> {
         let mut text = Vec::new();
@@ -172,7 +172,7 @@ impl Filter {
             for output in self
                 .compiled
                 .id
-                .run((Ctx::<Types>::new(run, Vars::new([])), input?))
+                .run((Ctx::<FilterTypes>::new(run, Vars::new([])), input?))
             {
                 let output = output.map_err(|exception| {
                     exception
@@ -212,7 +212,7 @@ fn write_json(text: &mut Vec<u8>, value: &Val) -> io::Result<()> {
     Ok(())
 }
 
-fn run_shortcut((mut context, input): Cv<'_, Types>) -> ValXs<'_, Val> {
+fn run_shortcut((mut context, input): Cv<'_, FilterTypes>) -> ValXs<'_, Val> {
     let number = context.pop_var().as_isize().unwrap_or_default();
     native::bome(context.data().filter.shortcuts[number.unsigned_abs()].evaluate(&input))
 }
@@ -246,7 +246,7 @@ impl import::Filter for Filter {
     ) -> Result<(), String> {
         let parse = |json: String| parse_single(json.as_bytes()).map_err(|error| error.to_string());
         let inputs = RcIter::new(inputs.map(parse));
-        let run = Run {
+        let run = FilterData {
             filter: self,
             inputs: &inputs,
             stack_start: stack_position(),

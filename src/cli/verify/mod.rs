@@ -22,7 +22,7 @@ use sibcheck_importers::{
 use sibcheck_reports::{Judgement, ReportContent, Verified};
 
 pub(super) use arguments::Arguments;
-use arguments::Choice;
+use arguments::ModelChoice;
 use filter::Filter;
 use user_model::ModelFile;
 
@@ -55,7 +55,7 @@ fn verify_all(arguments: &Arguments, filter: Option<&dyn import::Filter>) -> Res
     let mut options = arguments.options();
     options.filter = filter;
     let own_model;
-    if let Some(Choice::File(path)) = &arguments.model {
+    if let Some(ModelChoice::File(path)) = &arguments.model {
         own_model = ModelFile(adapter(path.clone(), arguments.call_timeout));
         options.own_model = Some(&own_model);
     }

@@ -26,26 +26,26 @@ fn decided() -> BTreeMap<&'static str, u8> {
 }
 
 #[derive(Deserialize)]
-struct Record {
+struct TestRecord {
     test: String,
-    commands: Vec<Command>,
-    files: BTreeMap<String, Content>,
+    commands: Vec<RecordedCommand>,
+    files: BTreeMap<String, FileContent>,
 }
 
 #[derive(Deserialize)]
-struct Command {
+struct RecordedCommand {
     exit: u8,
     arguments: Vec<String>,
 }
 
 #[derive(Deserialize)]
 #[serde(untagged)]
-enum Content {
+enum FileContent {
     Text(String),
     Stored { copy: String },
 }
 
-fn write_files(files: &BTreeMap<String, Content>, folder: &Path) {
+fn write_files(files: &BTreeMap<String, FileContent>, folder: &Path) {
     for (name, content) in files {
         let path = folder.join(name);
         if name.ends_with('/') {
@@ -53,8 +53,8 @@ fn write_files(files: &BTreeMap<String, Content>, folder: &Path) {
             continue;
         }
         let bytes = match content {
-            Content::Text(text) => text.clone().into_bytes(),
-            Content::Stored { copy } => fs::read(Path::new(RECORDS).join(copy)).unwrap(),
+            FileContent::Text(text) => text.clone().into_bytes(),
+            FileContent::Stored { copy } => fs::read(Path::new(RECORDS).join(copy)).unwrap(),
         };
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, bytes).unwrap();
@@ -86,12 +86,12 @@ fn assert_exit_codes(file: &str, step: usize) {
     let decided = decided();
     let mut changed = Vec::new();
     for (number, line) in search::sample(step, (1..).zip(records.lines())) {
-        let record: Record = serde_json::from_str(line).unwrap();
+        let record: TestRecord = serde_json::from_str(line).unwrap();
         let folder = Temporary::new("test").unwrap();
         write_files(&record.files, folder.path());
         for (
             position,
-            Command {
+            RecordedCommand {
                 mut exit,
                 arguments,
             },
