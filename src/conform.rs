@@ -124,7 +124,7 @@ fn check_demands(
             Err(RunError::Interrupted) => return Ok(()),
         };
         let name = demand.what.to_owned();
-        let hopeless = observed.fails_whatever_is_asked();
+        let always_fails = observed.fails_whatever_is_asked();
         if observed.judged.run.machine_was_busy {
             report.machine_was_busy = true;
             let checked = &observed.judged.told;
@@ -147,7 +147,7 @@ fn check_demands(
         };
         let result = CaseResult::Failed(breach.without_place().to_string());
         report.cases.push(Conformed { name, result });
-        if hopeless {
+        if always_fails {
             break;
         }
     }

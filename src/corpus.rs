@@ -64,7 +64,7 @@ pub(crate) const ADAPTER_FILE: &str = "adapter.txt";
 pub(crate) const TIMELINE_FILE: &str = "timeline.txt";
 pub(crate) const TRAFFIC_FILE: &str = "traffic.pcap";
 /// Files in the corpus that are not cases.
-const FOR_PEOPLE: [&str; 12] = [
+const NOT_CASES: [&str; 12] = [
     ADAPTER_FILE,
     TIMELINE_FILE,
     TRAFFIC_FILE,
@@ -162,7 +162,7 @@ pub fn find(path: &Path) -> Result<Vec<SavedCase>, CorpusError> {
         let is_extra = [LOG_EXTENSION, KNOWN_EXTENSION]
             .iter()
             .any(|extra| entry.extension() == Some(extra.as_ref()));
-        if !FOR_PEOPLE.contains(&&*name) && !name.starts_with('.') && !is_extra {
+        if !NOT_CASES.contains(&&*name) && !name.starts_with('.') && !is_extra {
             inside.push(entry);
         }
     }
@@ -318,14 +318,14 @@ impl SavedCase {
             });
         }
         if !is_violation && let Some(shortfall) = observed.judged.run.shortfalls.first() {
-            return Ok(plain(Outcome::Unknown, not_tested(shortfall)));
+            return Ok(plain_result(Outcome::Unknown, not_tested(shortfall)));
         }
         let result = match &plan.expect {
             Some(expect) if observed.log_violation().is_none() => {
                 let invariants: Vec<_> = expect.invariants.iter().map(|name| name.0).collect();
                 compare(Some((expect.verdict, &invariants)), &checked)
             }
-            _ => of_run(&observed),
+            _ => result_of_run(&observed),
         };
         let result = Judged { trace, ..result };
         let expects_valid = plan
@@ -339,12 +339,12 @@ impl SavedCase {
             .filter(|_| !is_violation)
         {
             return Ok(if observed.judged.has_retested(&plan) {
-                plain(
+                plain_result(
                     Outcome::Valid,
                     format!("no violation; {pattern} was tested"),
                 )
             } else {
-                plain(Outcome::Unknown, UNTESTED_PATTERN.to_owned())
+                plain_result(Outcome::Unknown, UNTESTED_PATTERN.to_owned())
             });
         }
         Ok(match plan.violated {
@@ -465,7 +465,7 @@ impl SavedCase {
 }
 
 /// The result of a case that has to be valid, without evidence.
-pub(crate) fn plain(outcome: Outcome, found: String) -> Judged {
+pub(crate) fn plain_result(outcome: Outcome, found: String) -> Judged {
     Judged {
         expected: None,
         found,
@@ -477,9 +477,9 @@ pub(crate) fn plain(outcome: Outcome, found: String) -> Judged {
 }
 
 /// The result of a run that has to be valid.
-pub(crate) fn of_run(observed: &Observed) -> Judged {
+pub(crate) fn result_of_run(observed: &Observed) -> Judged {
     match observed.log_violation() {
-        Some(violation) if !observed.judged.violates(None) => plain(
+        Some(violation) if !observed.judged.violates(None) => plain_result(
             Outcome::Violated,
             format!("violated: {}", anomaly_of(&violation.pattern)),
         ),

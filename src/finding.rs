@@ -11,7 +11,7 @@ use sibcheck_simulator::{facts::Fact, plans::Shrunk};
 
 use crate::observer::{Observer, SavedRun, SavedRuns};
 
-/// What becomes of findings.
+/// Announces, shrinks and saves findings.
 #[derive(Clone, Copy)]
 pub(crate) struct FindingHandler<'a> {
     pub(crate) observer: &'a dyn Observer,

@@ -11,7 +11,7 @@ use sibcheck_base::outside;
 use sibcheck_importers::verify;
 
 /// The most bytes of a pipe that are kept for a second reading.
-const MAX_KEPT: usize = 1 << 30;
+const MAX_KEPT_BYTES: usize = 1 << 30;
 
 pub(crate) struct HistoryFile {
     path: PathBuf,
@@ -37,13 +37,16 @@ impl Pipe {
 }
 
 /// Reads a pipe from its start.
-struct PipeReader<'p>(&'p RefCell<Pipe>, usize);
+struct PipeReader<'p> {
+    pipe: &'p RefCell<Pipe>,
+    position: usize,
+}
 
 impl Read for PipeReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let pipe = &mut *self.0.borrow_mut();
-        let count = if self.1 < pipe.length {
-            let kept = pipe.kept.get(self.1..pipe.length);
+        let pipe = &mut *self.pipe.borrow_mut();
+        let count = if self.position < pipe.length {
+            let kept = pipe.kept.get(self.position..pipe.length);
             kept.ok_or_else(|| {
                 io::Error::other("a pipe of over 1 GiB cannot be read again; give a file")
             })?
@@ -51,12 +54,12 @@ impl Read for PipeReader<'_> {
         } else {
             let count = pipe.source.read(buffer)?;
             pipe.length += count;
-            if pipe.length <= MAX_KEPT {
+            if pipe.length <= MAX_KEPT_BYTES {
                 pipe.kept.extend_from_slice(&buffer[..count]);
             }
             count
         };
-        self.1 += count;
+        self.position += count;
         Ok(count)
     }
 }
@@ -82,7 +85,7 @@ impl verify::Input for HistoryFile {
 
     fn open(&self) -> io::Result<Box<dyn Read + '_>> {
         Ok(match &self.pipe {
-            Some(pipe) => Box::new(PipeReader(pipe, 0)),
+            Some(pipe) => Box::new(PipeReader { pipe, position: 0 }),
             None => Box::new(File::open(&self.path)?),
         })
     }

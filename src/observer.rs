@@ -1,4 +1,4 @@
-//! What shows a search or a replay to its user, and saves its files. It decides nothing.
+//! The observer shows a search or a replay to its user, and saves its files. It decides nothing.
 
 use std::{any::Any, path::PathBuf, time::Duration};
 

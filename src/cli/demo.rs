@@ -156,7 +156,7 @@ fn show<N: Playable>(
     script: ScriptPlayer<N>,
 ) -> Result<Exit, Failure> {
     if arguments.interactive {
-        return converse(Session::new(play));
+        return run_session(Session::new(play));
     }
     let (text, outcome) = script(play, output::width()).map_err(|error| usage(&error))?;
     output::print(&text)?;
@@ -164,7 +164,7 @@ fn show<N: Playable>(
 }
 
 /// Answers commands until the input ends or `quit`.
-fn converse<N: Playable>(mut session: Session<N>) -> Result<Exit, Failure> {
+fn run_session<N: Playable>(mut session: Session<N>) -> Result<Exit, Failure> {
     let (store, nodes) = (session.play().store(), session.play().nodes());
     let has_transactions = store.has_registers();
     let names = match nodes {

@@ -27,7 +27,7 @@ pub(super) fn dialects(arguments: &Arguments) -> Result<Exit, Failure> {
     let dialects = match arguments.names.as_slice() {
         [] if stdout().is_terminal() => {
             let names: Vec<_> = Dialect::all().iter().map(Dialect::name).collect();
-            output::advise(&format!(
+            output::print_with_commands(&format!(
                 "{}\n\nfor the messages of one: sibcheck dialects NAME\n",
                 names.join("\n")
             ))?;

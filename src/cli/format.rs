@@ -135,7 +135,7 @@ impl Reporter<'_> {
             return Ok(());
         }
         if self.is_for_people {
-            output::advise(text)
+            output::print_with_commands(text)
         } else {
             output::print(text)
         }

@@ -159,7 +159,7 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
     let text = template(&shell_words::join(words), &names, &prepared);
     refuse_existing()?;
     output::write_file(path, &text)?;
-    output::advise(&text)?;
+    output::print_with_commands(&text)?;
     let selection = if path == Path::new(FILE_NAME) {
         String::new()
     } else {

@@ -306,7 +306,7 @@ fn keep_plan(
 
 /// Prints how often a case has failed, and warns if that is seldom.
 fn report(Reliability { plan, others }: Reliability) -> Result<(), Failure> {
-    output::advise(&format!(
+    output::print_with_commands(&format!(
         "it fails in {} of {} replays of its plan, and in {} of {} similar plans\n",
         plan.failed, plan.runs, others.failed, others.runs
     ))?;
@@ -361,12 +361,14 @@ fn keep_script(
         &library.selector.to_string(),
     )?;
     if let Some(repeats) = script.repeats() {
-        output::advise(&format!(
+        output::print_with_commands(&format!(
             "it fails only sometimes, so a replay runs it up to {repeats} times\n"
         ))?;
     }
     match label {
-        Ok(Some(label)) => output::advise(&format!("it fails with {}\n", Outside(label)))?,
+        Ok(Some(label)) => {
+            output::print_with_commands(&format!("it fails with {}\n", Outside(label)))?
+        }
         Ok(None) => output::note(DOES_NOT_FAIL),
         Err(failure) => output::note(&format!(
             "warning: the case was not replayed: {}",
@@ -438,7 +440,7 @@ fn write(
     } else {
         ""
     };
-    output::advise(&format!(
+    output::print_with_commands(&format!(
         "kept {target}{known}\nrun all kept {all} with: sibcheck replay{}\n",
         Outside(selection)
     ))

@@ -208,7 +208,7 @@ fn report_unparsed(error: &clap::Error, words: &[OsString]) -> Exit {
     // The escaped command line is valid, so only a control character was wrong.
     let message = Outside(error.render()).to_string();
     report_failure(&words, &Failure::usage(message.as_str()));
-    output::complain(&message);
+    output::print_error(&message);
     Exit::Usage
 }
 
@@ -217,10 +217,10 @@ pub fn main() -> Exit {
     let words: Vec<OsString> = std::env::args_os().collect();
     become_a_node(&words);
     reaper::run_as_init(&words);
-    signals::end_without_memory();
+    signals::exit_on_out_of_memory();
     invocation::FIRST_WORD.get_or_init(|| words.first().cloned().unwrap_or_default());
     if let Err(failure) = inputs::protect(&words) {
-        output::complain(&failure.message);
+        output::print_error(&failure.message);
         return failure.exit;
     }
     let (arguments, line) = match parse(&words) {
@@ -262,7 +262,7 @@ pub fn main() -> Exit {
             // If stdout is closed, the failure is still written to stderr.
             let _ = format.print(false, ReportContent::Failure(&failure));
         }
-        output::complain(&failure.message);
+        output::print_error(&failure.message);
         failure.exit
     })
 }

@@ -32,7 +32,7 @@ pub(super) fn print(report: &str) -> Result<(), Failure> {
     let mut stdout = anstream::stdout().lock();
     let write = || {
         stdout
-            .write_all(harmless(report).as_bytes())
+            .write_all(escape_controls(report).as_bytes())
             .and_then(|()| stdout.flush())
     };
     match BARS.suspend(write) {
@@ -44,13 +44,13 @@ pub(super) fn print(report: &str) -> Result<(), Failure> {
 }
 
 /// Prints a text for people, with commands that they can paste.
-pub(super) fn advise(text: &str) -> Result<(), Failure> {
+pub(super) fn print_with_commands(text: &str) -> Result<(), Failure> {
     print(&without_runner_commands(&as_started(text)))
 }
 
 /// Writes a whole report into a file, without colours, and says so on stderr.
 pub(super) fn save(path: &Path, report: &str) -> Result<(), Failure> {
-    let text = anstream::adapter::strip_str(&harmless(report)).to_string();
+    let text = anstream::adapter::strip_str(&escape_controls(report)).to_string();
     let name = outside::path(path);
     files::write(path, |out| out.write_all(text.as_bytes()))
         .map_err(|error| Failure::machine(format!("failed to write {name}: {error}")))?;
@@ -60,7 +60,7 @@ pub(super) fn save(path: &Path, report: &str) -> Result<(), Failure> {
 
 /// Writes a line to stderr immediately. Errors are ignored, since a closed stderr must not end a campaign.
 pub(super) fn note(line: &str) {
-    let line = without_runner_commands(&harmless(line));
+    let line = without_runner_commands(&escape_controls(line));
     let _ = BARS.suspend(|| writeln!(anstream::stderr(), "{line}"));
     *LAST_OUTPUT.lock().unwrap_or_else(PoisonError::into_inner) = Stopwatch::start();
 }
@@ -84,7 +84,7 @@ pub(super) fn silence() -> Duration {
 }
 
 /// Writes an error message to stderr.
-pub(super) fn complain(what: &str) {
+pub(super) fn print_error(what: &str) {
     note(&format!(
         "{}: {}",
         bold_red("error"),
@@ -94,22 +94,22 @@ pub(super) fn complain(what: &str) {
 
 /// Escapes every control character except line feeds and colour sequences. Text from outside should be
 /// escaped already, including its line feeds and colours; this is the last safeguard.
-fn harmless(text: &str) -> String {
-    let mut harmless = String::with_capacity(text.len());
+fn escape_controls(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
     let mut rest = text;
     while let Some(at) = rest.find('\u{1b}') {
         let (before, from) = rest.split_at(at);
         let style = readable::color_length(from.as_bytes());
         // Writing to a string cannot fail.
-        let _ = write!(harmless, "{}", OutsideLines(before));
+        let _ = write!(escaped, "{}", OutsideLines(before));
         let _ = match style {
-            0 => write!(harmless, "{}", Outside('\u{1b}')),
-            length => write!(harmless, "{}", &from[..length]),
+            0 => write!(escaped, "{}", Outside('\u{1b}')),
+            length => write!(escaped, "{}", &from[..length]),
         };
         rest = &from[style.max(1)..];
     }
-    let _ = write!(harmless, "{}", OutsideLines(rest));
-    harmless
+    let _ = write!(escaped, "{}", OutsideLines(rest));
+    escaped
 }
 
 /// Escapes what a GitHub runner takes for a command: `::` after any indentation, and `##[` anywhere.
@@ -220,7 +220,7 @@ mod tests {
                 "\\u009b2J\\u202e\\r\\u0007".to_owned(),
             ),
         ] {
-            assert_eq!(harmless(&text), printed);
+            assert_eq!(escape_controls(&text), printed);
         }
     }
 }

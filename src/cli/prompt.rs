@@ -47,7 +47,8 @@ impl LineReader {
             return Ok(Self::Read(io::stdin().lock()));
         }
         let config = Config::builder().auto_add_history(true).build();
-        let mut editor = Editor::with_history(config, MemHistory::new()).map_err(refused)?;
+        let mut editor =
+            Editor::with_history(config, MemHistory::new()).map_err(terminal_failure)?;
         editor.set_helper(Some(Completions::default()));
         Ok(Self::Typed(Box::new(editor)))
     }
@@ -76,12 +77,12 @@ impl LineReader {
                 Ok(InputLine::Cancelled)
             }
             Err(ReadlineError::Eof) => Ok(InputLine::End),
-            Err(error) => Err(refused(error)),
+            Err(error) => Err(terminal_failure(error)),
         }
     }
 }
 
-fn refused(error: impl std::fmt::Display) -> Failure {
+fn terminal_failure(error: impl std::fmt::Display) -> Failure {
     Failure::machine(format!("failed to read from the terminal: {error}"))
 }
 

@@ -389,7 +389,7 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
         .format
         .print(arguments.verbose, ReportContent::Replay(&replayed))?;
     for (_, failure) in &replayed.unreadable {
-        output::complain(&failure.message);
+        output::print_error(&failure.message);
     }
     note_folders(&replayed);
     Ok(replayed.exit().and(interrupted.unwrap_or(Exit::Holds)))

@@ -37,7 +37,7 @@ pub(super) struct SignalHandler {
 impl SignalHandler {
     /// Remembers a violation that was found. Should a second signal end the process, it prints this text and
     /// exits with 1.
-    pub(super) fn found(&self, what: String) {
+    pub(super) fn remember_violation(&self, what: String) {
         let mut found = self.found.lock().unwrap_or_else(PoisonError::into_inner);
         *found = Some(what);
     }
@@ -45,7 +45,7 @@ impl SignalHandler {
 
 /// Lets this process end with the exit code for a failure of the machine when the system refuses it memory. Rust then
 /// says so on standard error, and aborts the process, which would otherwise look like a crash.
-pub(super) fn end_without_memory() {
+pub(super) fn exit_on_out_of_memory() {
     let always = Arc::new(AtomicBool::new(true));
     // Without the handler it would only look like a crash.
     let _ = flag::register_conditional_shutdown(SIGABRT, Exit::Machine.code().into(), always);
@@ -86,7 +86,7 @@ pub(super) fn listen(results: &Path) -> Result<SignalHandler, Failure> {
         };
         match since_first {
             Some(watch) if number == SIGTERM && watch.elapsed() < DUPLICATE_WINDOW => return,
-            Some(_) => here.end_at_once(signal),
+            Some(_) => here.exit_immediately(signal),
             None => since_first = Some(Stopwatch::start()),
         }
         // This comes first, since interrupted runs remove their folders.
@@ -103,7 +103,7 @@ pub(super) fn listen(results: &Path) -> Result<SignalHandler, Failure> {
 }
 
 impl SignalHandler {
-    fn end_at_once(&self, signal: EndSignal) -> ! {
+    fn exit_immediately(&self, signal: EndSignal) -> ! {
         let found = self.found.lock().unwrap_or_else(PoisonError::into_inner);
         let exit = if let Some(found) = &*found {
             output::note(&format!("\nexited immediately; {found}"));

@@ -56,7 +56,7 @@ impl Terminal {
 
     /// Remembers a line on a violation, which is printed if a second signal ends this process.
     pub(super) fn remember(&self, line: String) {
-        self.signal_handler.found(line);
+        self.signal_handler.remember_violation(line);
     }
 }
 
@@ -80,7 +80,7 @@ impl Observer for Terminal {
     }
 
     fn error(&self, message: &str) {
-        output::complain(message);
+        output::print_error(message);
     }
 
     fn begin_task(&self, description: &str) -> Box<dyn Any> {
@@ -124,7 +124,7 @@ impl Observer for Terminal {
     fn on_violation(&self, subject: &str, details: &str) {
         let line = format!("{subject}: {} {details}", output::bold_red("VIOLATED"));
         self.announce(&line);
-        self.signal_handler.found(line);
+        self.signal_handler.remember_violation(line);
     }
 
     fn save(&self, runs: &SavedRuns<'_>) -> Result<PathBuf, String> {

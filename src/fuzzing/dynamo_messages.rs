@@ -102,7 +102,7 @@ impl NodeHarness {
             .map(|(place, record)| (place.clone(), record.clone()))
             .collect();
         self.node.start(&mut found.into_iter(), &mut effects);
-        self.carry_out(effects);
+        self.apply(effects);
     }
 
     fn step(&mut self, bytes: &mut Unstructured<'_>) -> Result<()> {
@@ -159,11 +159,11 @@ impl NodeHarness {
                 self.node.message(from, &message, &mut effects);
             }
         }
-        self.carry_out(effects);
+        self.apply(effects);
         Ok(())
     }
 
-    fn carry_out(&mut self, effects: EffectsOf<Dynamo<ByteValue>>) {
+    fn apply(&mut self, effects: EffectsOf<Dynamo<ByteValue>>) {
         for effect in effects {
             match effect {
                 Effect::Persist(place, record) => {

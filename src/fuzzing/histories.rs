@@ -131,7 +131,7 @@ fn change(
             operation.action = Action::Append(names.value(&json!(text)));
         }
     }
-    make_sense(operation, names);
+    repair(operation, names);
     Ok(())
 }
 
@@ -151,7 +151,7 @@ fn odd_value(bytes: &mut Unstructured<'_>, names: &mut Interner) -> arbitrary::R
 }
 
 /// Repairs an operation that no valid history can have.
-fn make_sense(operation: &mut Operation, names: &mut Interner) {
+fn repair(operation: &mut Operation, names: &mut Interner) {
     match &mut operation.action {
         Action::CompareAndSet { swapped, .. } => *swapped |= operation.status != Status::Ok,
         Action::Read(None) if operation.status == Status::Ok => {

@@ -55,13 +55,13 @@ pub fn run(data: &[u8]) {
     };
     let text = || String::from_utf8_lossy(bytes);
     match parser % 32 {
-        1 => drop(harmless(Plan::read(&text()))),
+        1 => drop(ok_or_check_message(Plan::read(&text()))),
         2 => {
-            if let Some(script) = harmless(Script::read(&text())) {
+            if let Some(script) = ok_or_check_message(Script::read(&text())) {
                 assert_eq!(Script::read(&script.to_json()).ok(), Some(script));
             }
         }
-        3 => drop(harmless(crate::profile::parse(
+        3 => drop(ok_or_check_message(crate::profile::parse(
             &text(),
             Path::new(""),
             |_, _| Err("no files".to_owned()),
@@ -71,7 +71,7 @@ pub fn run(data: &[u8]) {
             let copy: [&dyn Input; 1] = [&bytes];
             options.filter = (other == 4).then_some(&Identity);
             options.joined = (other == 5).then_some(&copy);
-            let verified = harmless(verify(&bytes, &options));
+            let verified = ok_or_check_message(verify(&bytes, &options));
             let source = verified.and_then(|verification| verification.source);
             for remark in source.iter().flat_map(|source| &source.remarks) {
                 assert_harmless_line(&remark.text);
@@ -113,7 +113,7 @@ fn options(parser: u8, flags: u8) -> Options<'static> {
     options
 }
 
-fn harmless<T>(result: Result<T, impl Display>) -> Option<T> {
+fn ok_or_check_message<T>(result: Result<T, impl Display>) -> Option<T> {
     result
         .map_err(|error| error.to_string().lines().for_each(assert_harmless_line))
         .ok()

@@ -52,13 +52,13 @@ pub(crate) fn template(command: &str, dialects: &[String], prepared: &[PreparedP
         let is_virtual = options
             .iter()
             .any(|options| options.time() == Some(Time::Virtual));
-        let is_said = |value: &&String| {
+        let is_written = |value: &&String| {
             (*value != "false" || key.name == "recovers") && (is_virtual || *value != "\"none\"")
         };
         lines.extend(
             shared
                 .iter()
-                .filter(is_said)
+                .filter(is_written)
                 .map(|value| format!("{} = {value}", key.name)),
         );
         for (at, own) in options.iter().enumerate().skip(1) {

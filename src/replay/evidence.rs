@@ -29,7 +29,7 @@ const IGNORED_FIELDS: [(&str, &str); 6] = [
     ("/write", "sources"),
 ];
 
-/// What becomes of the runs of plans.
+/// Saves the runs of replayed plans, and makes the notes on them.
 #[derive(Clone, Copy)]
 pub(crate) struct RunRecorder<'a> {
     /// The results folder.

@@ -32,7 +32,7 @@ use sibcheck_simulator::{
 };
 
 use crate::{
-    corpus::{CorpusError, PlanRunner, SavedCase, of_run, plain},
+    corpus::{CorpusError, PlanRunner, SavedCase, plain_result, result_of_run},
     finding::FindingHandler,
     observer::{Observer, SavedRuns},
     subjects::{
@@ -261,11 +261,13 @@ impl<'a> Worker<'a> {
         let KeptFailure { first, variant } = match replay {
             Replay::Failed(failure) => failure,
             Replay::Passed | Replay::Foreign => {
-                return Ok(plain(Outcome::Valid, "valid".to_owned()));
+                return Ok(plain_result(Outcome::Valid, "valid".to_owned()));
             }
-            Replay::Stale(why) => return Ok(plain(Outcome::Unknown, format!("stale: {why}"))),
+            Replay::Stale(why) => {
+                return Ok(plain_result(Outcome::Unknown, format!("stale: {why}")));
+            }
             Replay::Untested(why) | Replay::Inconclusive(why) => {
-                return Ok(plain(Outcome::Unknown, why));
+                return Ok(plain_result(Outcome::Unknown, why));
             }
         };
         // A variation is a new finding, and is saved as one.
@@ -281,7 +283,7 @@ impl<'a> Worker<'a> {
         });
         let (which, observed) = (which.unwrap_or_default(), first.observed);
         self.labels = kept::identity(&observed).labels;
-        let result = of_run(&observed);
+        let result = result_of_run(&observed);
         if let Some(breach) = observed.breakdown() {
             return Err(Failure {
                 exit: Exit::Node,

@@ -11,7 +11,7 @@ use sibcheck_reports::{
 };
 
 use crate::{
-    corpus::{SCRIPT_FILE, plain},
+    corpus::{SCRIPT_FILE, plain_result},
     finding::FindingHandler,
     observer::Observer,
     results::script::SavedFinding,
@@ -80,7 +80,7 @@ impl ScriptRunner {
                 );
             }
         };
-        (Ok(plain(outcome, found)), finding)
+        (Ok(plain_result(outcome, found)), finding)
     }
 
     /// Shrinks a script if it fails, saves it as a finding with its page and test, and returns the new script's path.

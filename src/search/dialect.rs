@@ -112,21 +112,21 @@ impl<'a> DialectSearch<'a> {
         if job.policy().plans_runs && !self.engine.groups.is_empty() {
             self.take_results();
         }
-        let (rest, plans) = (
+        let (narrowed, plans) = (
             self.prepared.settings.without(&refuted),
             &mut self.engine.target,
         );
         self.withdrawn = refuted;
         self.prepared
             .subject
-            .set_recovery_check(rest.checks_recovery);
+            .set_recovery_check(narrowed.checks_recovery);
         plans.search.narrow(
             &*self.prepared.subject,
-            &rest.shape,
-            rest.levels(),
-            rest.replaces_disks,
+            &narrowed.shape,
+            narrowed.levels(),
+            narrowed.replaces_disks,
         );
-        plans.open_files(&rest.shape)
+        plans.open_files(&narrowed.shape)
     }
 
     fn take_results(&mut self) {

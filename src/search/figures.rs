@@ -18,7 +18,7 @@ pub(super) fn list_other_dialects(
     begun: &[String],
     were_selected: impl Fn(&NamedDialect) -> bool,
 ) {
-    let mut dialects: Vec<_> = probes.spoken.iter().collect();
+    let mut dialects: Vec<_> = probes.supported_dialects.iter().collect();
     for figures in results.iter().flat_map(|checked| &checked.program) {
         // The dialect of a result also has options, such as its isolation level.
         dialects.retain(|named| named.dialect.name() != figures.dialect.name());
@@ -38,7 +38,7 @@ pub(super) fn list_other_dialects(
         )
     };
     let rows = &mut basis.other_dialects;
-    if probes.spoken.is_empty() {
+    if probes.supported_dialects.is_empty() {
         rows.push(RowState::NotTested.row(
             "other dialects",
             "the check ended before it looked for them",

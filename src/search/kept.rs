@@ -77,7 +77,7 @@ fn no_kept(job: &Job) -> &'static str {
 }
 
 /// Whether a case that was kept for a violation in another dialect has only made a node fail, before it served any request.
-fn is_unspoken(kept: &KeptPlan, failure: &KeptFailure, shape: &Shape) -> bool {
+fn is_of_unsupported_dialect(kept: &KeptPlan, failure: &KeptFailure, shape: &Shape) -> bool {
     let (plan, observed) = (&kept.plan, &failure.first.observed);
     let mut operations = observed.judged.operations();
     plan.program != shape.program
@@ -135,7 +135,8 @@ impl<S: Subject> KeptPlans<'_, S> {
                 Ok(Replay::Inconclusive(format!("stale: {why}")))
             }
             Ok(Replay::Failed(failure))
-                if may_be_of_another_program && is_unspoken(&kept, &failure, shape) =>
+                if may_be_of_another_program
+                    && is_of_unsupported_dialect(&kept, &failure, shape) =>
             {
                 let why = "not run, since the program does not speak its dialect";
                 Ok(Replay::Inconclusive(why.to_owned()))

@@ -230,7 +230,7 @@ impl<'a> ProgramSearch<'a> {
 
     /// Adds the results of some dialects, and names those that have none.
     fn report(&self, mut targets: Vec<DialectSearch<'_>>, results: &mut Results) {
-        let (job, spoken) = (self.context.job, &self.probes.spoken);
+        let (job, supported_dialects) = (self.context.job, &self.probes.supported_dialects);
         let mut own = Results::default();
         if job.policy().plans_runs {
             // Results come in the order of the dialects, but one that ends the check comes last.
@@ -238,7 +238,7 @@ impl<'a> ProgramSearch<'a> {
                 let is_last = job.shard == Shard::WHOLE && target.progress().has_certain_finding;
                 (
                     is_last,
-                    spoken
+                    supported_dialects
                         .iter()
                         .position(|named| named.name == target.dialect.name),
                 )

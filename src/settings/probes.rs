@@ -54,7 +54,7 @@ pub(crate) struct Probes {
     /// Whether any of them has had to kill a node after the end of its input.
     ignores_eof: Arc<AtomicBool>,
     /// The dialects that it speaks, once they are known.
-    pub(crate) spoken: Vec<NamedDialect>,
+    pub(crate) supported_dialects: Vec<NamedDialect>,
     /// The evidence for the extensions among them.
     pub(crate) extensions: Vec<String>,
     dialects_fact: Fact,
@@ -100,7 +100,7 @@ impl Probes {
             log_checks: LogChecks::default(),
             ignores_eof: Arc::default(),
             program,
-            spoken: profile
+            supported_dialects: profile
                 .only_dialect
                 .clone()
                 .map_or_else(|| profile.dialects.clone(), |only| vec![only]),
@@ -121,7 +121,10 @@ impl Probes {
     pub(crate) fn first_dialect(&mut self) -> Option<NamedDialect> {
         let options = self.profile.options(None);
         // A claim selects among all dialects.
-        if !self.spoken.is_empty() || options.claim.is_some() || options.has_namespaces() {
+        if !self.supported_dialects.is_empty()
+            || options.claim.is_some()
+            || options.has_namespaces()
+        {
             return None;
         }
         let dialect = self.prober.first_with_shared_state()?;
@@ -169,10 +172,15 @@ impl Probes {
             Fact::Unknown,
         );
         self.program.names = prober.names().clone();
-        self.spoken = found.into_iter().map(NamedDialect::from).collect();
+        self.supported_dialects = found.into_iter().map(NamedDialect::from).collect();
         // A file's claim is meant for the first dialect that it fits.
         let fits = |named: &&NamedDialect| program_bounds(options, Some(&named.dialect)).is_ok();
-        self.profile.dialects = self.spoken.iter().filter(fits).cloned().collect();
+        self.profile.dialects = self
+            .supported_dialects
+            .iter()
+            .filter(fits)
+            .cloned()
+            .collect();
         Ok(())
     }
 
@@ -189,7 +197,7 @@ impl Probes {
     /// The dialects to which the options apply, at least one. An overriding claim is meant for those that promise what the
     /// first of them does. They are detected unless the profile has them.
     pub(crate) fn dialects(&mut self) -> Result<Vec<NamedDialect>, SettingsError> {
-        if self.spoken.is_empty() {
+        if self.supported_dialects.is_empty() {
             self.detect(&self.profile.options(None))?;
         }
         let bounds = |named: &NamedDialect| {
@@ -206,7 +214,7 @@ impl Probes {
                 overrides: Options::default(),
                 ..self.profile.clone()
             };
-            for NamedDialect { dialect, .. } in &self.spoken {
+            for NamedDialect { dialect, .. } in &self.supported_dialects {
                 program_bounds(&file.options(Some(dialect)), Some(dialect)).map_err(|error| {
                     SettingsError::Usage(format!(
                         "the profile does not fit its dialect {dialect}: {error}"
@@ -214,11 +222,11 @@ impl Probes {
                 })?;
             }
         }
-        let mut fitting = self.spoken.clone();
+        let mut fitting = self.supported_dialects.clone();
         fitting.retain(|named| bounds(named).is_ok());
         let Some(first) = fitting.first().map(promise) else {
             return self
-                .spoken
+                .supported_dialects
                 .iter()
                 .map(bounds)
                 .collect::<Result<Vec<_>, _>>()

@@ -141,24 +141,24 @@ impl Settings {
 
     /// The same settings without those of these guarantees that were guessed.
     pub(crate) fn without(&self, refuted: &[Guarantee]) -> Self {
-        let mut rest = self.clone();
+        let mut narrowed = self.clone();
         // A power loss is a crash, too.
         let implied = refuted
             .contains(&Guarantee::Survives(FaultName::Crash))
             .then_some(Guarantee::Survives(FaultName::PowerLoss));
-        for rule in rest.inferred.extract_if(.., |rule| {
+        for rule in narrowed.inferred.extract_if(.., |rule| {
             rule.is_guess && (refuted.contains(&rule.guarantee) || implied == Some(rule.guarantee))
         }) {
             match rule.guarantee {
-                Guarantee::Quorum => rest.shape.claim = rest.shape.usual_claim(),
-                Guarantee::ReplacedDisks => rest.replaces_disks = false,
-                Guarantee::Recovery => rest.checks_recovery = false,
+                Guarantee::Quorum => narrowed.shape.claim = narrowed.shape.usual_claim(),
+                Guarantee::ReplacedDisks => narrowed.replaces_disks = false,
+                Guarantee::Recovery => narrowed.checks_recovery = false,
                 Guarantee::Survives(fault) => {
-                    rest.faults.retain(|other| *other != fault);
-                    rest.shape.faults.retain(|other| *other != fault);
+                    narrowed.faults.retain(|other| *other != fault);
+                    narrowed.shape.faults.retain(|other| *other != fault);
                 }
             }
         }
-        rest
+        narrowed
     }
 }

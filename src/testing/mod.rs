@@ -243,7 +243,7 @@ impl Check {
         shape
             .faults
             .retain(|error| *error != FaultName::Clock && !error.loses_disks());
-        let shape = self.within(shape);
+        let shape = self.apply_bounds(shape);
         self.search(USUAL_RUNS, |kept| {
             AnySubject::Nodes(subject, shape.into(), kept)
         })
@@ -285,7 +285,7 @@ impl Check {
         })
     }
 
-    fn within(&self, mut shape: Shape) -> Shape {
+    fn apply_bounds(&self, mut shape: Shape) -> Shape {
         if let Some(faults) = &self.faults {
             shape.faults.clone_from(faults);
         }

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// How long a violation is shrunk at most.
-const SHRINKING: Duration = Duration::from_secs(10);
+const SHRINK_TIME: Duration = Duration::from_secs(10);
 
 /// Saves the finding of a test, and describes it.
 struct TestObserver<'a> {
@@ -63,7 +63,7 @@ impl Check {
             mode: Mode::RustTest,
             seed: seed.unwrap_or(1),
             runs: vec![runs.unwrap_or(usual_runs)],
-            shrink_for: self.shrink_for.or(Some(SHRINKING)),
+            shrink_for: self.shrink_for.or(Some(SHRINK_TIME)),
             no_kept: self.folders.no_kept || kept_folder.is_none(),
             has_optional_faults: self.faults.is_none(),
             ..Job::default()

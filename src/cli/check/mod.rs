@@ -105,7 +105,7 @@ fn complete_pages(report: &Report) {
         let path = folder.join(PAGE_FILE);
         if let Err(error) = files::write(&path, |out| out.write_all(text.as_bytes())) {
             let path = outside::path(&path);
-            output::complain(&format!("failed to write {path}: {error}"));
+            output::print_error(&format!("failed to write {path}: {error}"));
         }
     }
 }

@@ -43,7 +43,7 @@ pub(super) fn merge(
 ) -> (String, Exit) {
     let mut exit = Exit::Holds;
     if !missing.is_empty() {
-        output::complain(&format!(
+        output::print_error(&format!(
             "these shards gave no result: {}; run them again",
             missing.join(", ")
         ));
@@ -71,7 +71,7 @@ pub(super) fn merge(
     }
     let mut copy = |from: &Path, to: PathBuf| {
         let copied = copy_folder(from, &to, 1).inspect_err(|error| {
-            output::complain(&format!(
+            output::print_error(&format!(
                 "failed to copy {} to {}: {error}; name another folder with --results",
                 outside::path(from),
                 outside::path(&to)

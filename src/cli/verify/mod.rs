@@ -87,12 +87,12 @@ fn verify_all(arguments: &Arguments, filter: Option<&dyn import::Filter>) -> Res
             Ok(verification) => {
                 if let Some(error) = verification.source.and_then(|source| source.fault) {
                     let name = name_of(file, &options);
-                    output::complain(&format!("{name}: {error}; what came before was checked"));
+                    output::print_error(&format!("{name}: {error}; what came before was checked"));
                 }
                 // Freeing millions of operations takes a tenth of the time, and nobody has to wait for it.
                 let _ = thread::Builder::new().spawn(move || drop(verification.found));
             }
-            Err(failure) => output::complain(&failure.message),
+            Err(failure) => output::print_error(&failure.message),
         }
     }
     reporter.end()?;
