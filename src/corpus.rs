@@ -295,13 +295,12 @@ impl SavedCase {
         let observed = self.run(&mut plan, runner)?;
         runner.run = Some((plan.clone(), observed.clone()));
         let is_violation = observed.is_violation();
-        let assumed = plan
-            .setup
-            .assumes
-            .first()
-            .filter(|_| observed.is_finding() && plan.expect.is_none());
-        let (checked, trace) = (Arc::clone(&observed.judged.told), observed.trace.clone());
-        if let Some(guarantee) = assumed {
+        let checked = Arc::clone(&observed.judged.told);
+        let trace = observed.trace.clone();
+        if observed.is_finding()
+            && plan.expect.is_none()
+            && let Some(guarantee) = plan.setup.assumes.first()
+        {
             return Ok(Judged {
                 found: format!("fails only under {guarantee}, which no profile declares"),
                 outcome: Outcome::Unknown,
@@ -332,12 +331,7 @@ impl SavedCase {
             .expect
             .as_ref()
             .is_none_or(|expect| expect.verdict == Outcome::Valid);
-        if let Some(pattern) = plan
-            .setup
-            .violated_pattern
-            .as_ref()
-            .filter(|_| !is_violation)
-        {
+        if !is_violation && let Some(pattern) = &plan.setup.violated_pattern {
             return Ok(if observed.judged.has_retested(&plan) {
                 plain_result(
                     Outcome::Valid,
@@ -439,7 +433,8 @@ impl SavedCase {
         };
         let mut input = case.input.join("\n");
         input.push('\n');
-        let (mut output, mut log) = (Vec::new(), Vec::new());
+        let mut output = Vec::new();
+        let mut log = Vec::new();
         let server = Server::of_store(store, Duration::from_secs(1));
         serve(server, io::Cursor::new(input), &mut output, &mut log)
             .map_err(|error| self.malformed(&error))?;

@@ -165,7 +165,8 @@ fn show<N: Playable>(
 
 /// Answers commands until the input ends or `quit`.
 fn run_session<N: Playable>(mut session: Session<N>) -> Result<Exit, Failure> {
-    let (store, nodes) = (session.play().store(), session.play().nodes());
+    let store = session.play().store();
+    let nodes = session.play().nodes();
     let has_transactions = store.has_registers();
     let names = match nodes {
         1 => "the node n1".to_owned(),

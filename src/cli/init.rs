@@ -92,7 +92,8 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
 /// Probes the program with these declarations, and writes its profile.
 fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Failure> {
     let command = arguments.bin.clone().unwrap_or_default();
-    let (path, file) = (&arguments.profile, outside::path(&arguments.profile));
+    let path = &arguments.profile;
+    let file = outside::path(path);
     let refuse_existing = || match path.symlink_metadata() {
         Ok(_) if !arguments.force => Err(Failure::usage(format!(
             "{file} exists; edit it, add --force to overwrite it, or name another with --profile"
@@ -118,7 +119,8 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
     let terminal = Terminal::listen(RESULTS_FOLDER)?;
 
     let mut probes = program::probes(&profile, folder.path(), Policy::FUZZ, &terminal)?;
-    let (mut names, mut prepared) = (Vec::new(), Vec::new());
+    let mut names = Vec::new();
+    let mut prepared = Vec::new();
     for dialect in program::dialects(&mut probes, &profile, &terminal)? {
         output::note(&format!("probing the dialect {}", Outside(&dialect.name)));
         prepared.push(program::probing(

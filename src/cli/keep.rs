@@ -327,7 +327,8 @@ fn keep_script(
     library: &SelectedLibrary,
     terminal: &Terminal,
 ) -> Result<(), Failure> {
-    let (mut script, source) = (read_script(path)?, outside::path(path));
+    let mut script = read_script(path)?;
+    let source = outside::path(path);
     let target = path_in(
         &library.scripts_folder(),
         arguments.name.clone(),

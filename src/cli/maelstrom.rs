@@ -302,11 +302,12 @@ impl Arguments {
             ),
             (
                 "latency-dist",
-                text(&self.latency_dist).filter(|_| has_latency && !self.latency_dist.is_usual()),
+                (has_latency && !self.latency_dist.is_usual())
+                    .then(|| self.latency_dist.to_string()),
             ),
             (
                 "topology",
-                text(&self.topology).filter(|_| !self.topology.is_usual()),
+                (!self.topology.is_usual()).then(|| self.topology.to_string()),
             ),
             (
                 "faults",

@@ -114,8 +114,11 @@ fn describe(task: &Mutex<String>) -> String {
 
 /// Shows the newest task: all the time in a terminal, and elsewhere after each silence.
 fn report_forever() {
-    let (watch, mut next_hint) = (*BEGAN, Duration::ZERO);
-    let (mut steps, mut first_step, mut last_step) = (0, watch, watch);
+    let watch = *BEGAN;
+    let mut next_hint = Duration::ZERO;
+    let mut steps = 0;
+    let mut first_step = watch;
+    let mut last_step = watch;
     loop {
         thread::sleep(POLL_INTERVAL);
         if last_step.elapsed() > MAX_LOOP_GAP {

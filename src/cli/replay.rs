@@ -231,7 +231,10 @@ impl Arguments {
                 is_kept,
                 path,
                 programs: self.replayers(own, &overrides, folder)?,
-                library: libraries.first().filter(|_| libraries.len() == 1).cloned(),
+                library: match &libraries[..] {
+                    [only] => Some(only.clone()),
+                    _ => None,
+                },
                 has_only_scripts: self.library.library.is_some(),
             })
         };
@@ -439,7 +442,8 @@ fn check_all(
 fn note_folders(replayed: &Replayed) {
     for (plan, run) in &replayed.runs {
         if let Some(folder) = &run.saved {
-            let (plan, folder) = (outside::path(plan), outside::path(folder));
+            let plan = outside::path(plan);
+            let folder = outside::path(folder);
             output::note(&format!(
                 "saved the run of {plan}; see {folder}/{TIMELINE_FILE}"
             ));

@@ -153,10 +153,8 @@ impl Selection {
         if self.profile.is_some() || self.no_profile {
             return Ok(self.profile.clone());
         }
-        let (here, has_subject) = (
-            Path::new(FILE_NAME),
-            self.bin.is_some() || given.library.is_some(),
-        );
+        let here = Path::new(FILE_NAME);
+        let has_subject = self.bin.is_some() || given.library.is_some();
         let Some(path) = profile::find().filter(|path| path == here || !has_subject) else {
             return Ok(
                 (self.program_name.is_some() || self.require_profile).then(|| here.to_owned())

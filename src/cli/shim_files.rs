@@ -16,7 +16,8 @@ const REGISTERS: &str = "lin-kv";
 
 /// Writes the shim for registers if their dialect is `wanted`, or else that for siblings, to `path`, and next to it the files that it needs.
 pub(super) fn write(path: &Path, wanted: Option<&str>, overwrites: bool) -> Result<(), Failure> {
-    let (dialect, module) = (path.with_extension("toml"), path.with_file_name("shim.py"));
+    let dialect = path.with_extension("toml");
+    let module = path.with_file_name("shim.py");
     if path.extension() != Some("py".as_ref())
         || path == module
         || dialect.ends_with(crate::profile::FILE_NAME)

@@ -76,7 +76,8 @@ fn on_signals(mut handle: impl FnMut(i32) + Send + 'static) -> Result<(), Failur
 /// When the handler cannot be installed.
 pub(super) fn listen(results: &Path) -> Result<SignalHandler, Failure> {
     let signal_handler = SignalHandler::default();
-    let (here, results) = (signal_handler.clone(), results.to_owned());
+    let here = signal_handler.clone();
+    let results = results.to_owned();
     let mut since_first: Option<Stopwatch> = None;
     on_signals(move |number| {
         let signal = if number == SIGTERM {

@@ -106,7 +106,8 @@ impl Observer for Terminal {
 
     fn begin_shrinking(&self) -> Box<dyn FnMut(u64, usize)> {
         let task = ProgressTask::begin("repeating the failing run");
-        let (mut is_announced, is_brief) = (self.is_brief, self.is_brief);
+        let mut is_announced = self.is_brief;
+        let is_brief = self.is_brief;
         Box::new(move |tries, smallest| {
             if !std::mem::replace(&mut is_announced, true) {
                 output::note("shrinking; Ctrl-C keeps the smallest so far");

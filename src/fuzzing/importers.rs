@@ -250,7 +250,11 @@ fn jepsen(form: FileFormat, lines: &[u8]) -> Vec<u8> {
         let Some((function, value)) = invocations.get(&process) else {
             continue;
         };
-        let returned = event.get("value").filter(|_| event.get("f").is_none());
+        let returned = if event.get("f").is_none() {
+            event.get("value")
+        } else {
+            None
+        };
         let value = edn(returned.unwrap_or(value));
         let kind = event["type"].as_str().unwrap_or_default();
         // Writing to a string cannot fail.

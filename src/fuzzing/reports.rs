@@ -259,7 +259,8 @@ fn siblings(bytes: &mut Unstructured<'_>) -> arbitrary::Result<String> {
         "operations": count,
         "faults": 1,
     });
-    let (node, other) = (names.any(bytes)?, names.any(bytes)?);
+    let node = names.any(bytes)?;
+    let other = names.any(bytes)?;
     let fault = json!({
         "fault": 0, "kind": "partition", "links": [[node, other]], "began_ns": 0, "ended_ns": 90,
         "affected": 1, "messages": [{"ns": 1, "from": node, "to": other}],
@@ -312,14 +313,13 @@ fn events(bytes: &mut Unstructured<'_>) -> arbitrary::Result<String> {
     let names = HostileNames::draw(bytes)?;
     let mut lines = Vec::new();
     for _ in 0..bytes.int_in_range(2..=6)? {
-        let (client, key, f) = (
-            names.any(bytes)?,
-            names.any(bytes)?,
-            *bytes.choose(&["read", "write", "cas", "append", "?"])?,
-        );
+        let client = names.any(bytes)?;
+        let key = names.any(bytes)?;
+        let f = *bytes.choose(&["read", "write", "cas", "append", "?"])?;
         let f = if f == "?" { names.any(bytes)? } else { f };
         let kind = *bytes.choose(&["ok", "ok", "fail", "info"])?;
-        let (value, other) = (names.any(bytes)?, names.any(bytes)?);
+        let value = names.any(bytes)?;
+        let other = names.any(bytes)?;
         let value = match bytes.int_in_range(0..=3)? {
             0 => json!([key, value]),
             1 => json!({"value": value, "clock": names.clock(bytes)?}),

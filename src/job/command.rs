@@ -42,8 +42,10 @@ fn text_of(path: Option<&PathBuf>) -> Option<impl Display> {
 
 /// The flags of options.
 fn flags_of(options: &Options) -> Flags {
-    let (conditions, schedule) = (options.conditions, options.schedule);
-    let (topology, distribution) = (conditions.topology, conditions.distribution);
+    let conditions = options.conditions;
+    let schedule = options.schedule;
+    let topology = conditions.topology;
+    let distribution = conditions.distribution;
     let period = |period: Period| period.to_string().replace(' ', "");
     let faults = options.faults.as_ref().and_then(|faults| match faults {
         WantedFaults::Usual => None,

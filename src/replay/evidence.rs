@@ -57,7 +57,8 @@ impl RunRecorder<'_> {
         (plan, observed): &(Plan, Observed),
         as_expected: bool,
     ) -> ReplayedRun {
-        let (mut run, checked) = (ReplayedRun::default(), &*observed.judged.told);
+        let mut run = ReplayedRun::default();
+        let checked = &*observed.judged.told;
         if self.is_verbose {
             run.timeline = timeline::text(checked, &observed.trace);
         }
@@ -113,7 +114,8 @@ impl RunRecorder<'_> {
 
 /// Says where a run first differs from the saved one. Clients are compared one by one, since a change may shift their times.
 fn first_difference(saved: &dyn AnyJudged, replayed: &dyn AnyJudged) -> String {
-    let (old, new) = (operations(saved), operations(replayed));
+    let old = operations(saved);
+    let new = operations(replayed);
     let differing = |same: fn(&SavedOperation, &SavedOperation) -> bool| {
         let pairs = old
             .keys()
@@ -159,7 +161,8 @@ fn operations(checked: &dyn AnyJudged) -> BTreeMap<(&str, usize), SavedOperation
     let lines = serde_json::Deserializer::from_slice(&file)
         .into_iter::<Json>()
         .map_while(Result::ok);
-    let (mut operations, mut counts) = (BTreeMap::new(), BTreeMap::new());
+    let mut operations = BTreeMap::new();
+    let mut counts = BTreeMap::new();
     for (id, mut content) in
         OpId::all(checked.operations()).zip(lines.filter(|line| line.get("op").is_some()))
     {

@@ -145,7 +145,8 @@ impl<'a> Worker<'a> {
         case: &mut ReplayCase<'_>,
         handler: FindingHandler<'_>,
     ) -> Result<(), Failure> {
-        let (path, results) = (&case.saved.path, self.recorder.results);
+        let path = &case.saved.path;
+        let results = self.recorder.results;
         let smaller = match (case.library(), case.source.programs.of(path)) {
             (Some(library), _) => self.runner(library)?.shrink(path, results, handler),
             (_, Some(replayer)) if case.saved.kind == Kind::Plan && !case.is_in_folder() => {
@@ -183,11 +184,14 @@ impl<'a> Worker<'a> {
             Some(Ok(runner)) => runner.check(&case.saved.path),
             Some(Err(failure)) => (Err(failure), None),
             None => {
-                let as_kept = kept
-                    .as_ref()
-                    .filter(|_| case.source.is_kept && case.saved.kind == Kind::Plan);
-                let verdict = as_kept
-                    .and_then(|kept| self.check_kept(kept, &case.source.programs).transpose());
+                let verdict = if case.source.is_kept
+                    && case.saved.kind == Kind::Plan
+                    && let Some(kept) = &kept
+                {
+                    self.check_kept(kept, &case.source.programs).transpose()
+                } else {
+                    None
+                };
                 (
                     verdict.unwrap_or_else(|| self.check_with_variations(case)),
                     None,
@@ -199,10 +203,8 @@ impl<'a> Worker<'a> {
             _ => verdict,
         };
         if let Some(run) = self.run.take() {
-            let (path, as_expected) = (
-                &case.saved.path,
-                verdict.0.as_ref().is_ok_and(|result| result.as_expected),
-            );
+            let path = &case.saved.path;
+            let as_expected = verdict.0.as_ref().is_ok_and(|result| result.as_expected);
             self.runs
                 .insert(path.clone(), self.recorder.record(path, &run, as_expected));
         }
@@ -274,14 +276,18 @@ impl<'a> Worker<'a> {
         self.run = variant
             .is_none()
             .then(|| (kept.plan.clone(), first.observed.clone()));
-        let which = variant.filter(|_| case.known.is_none()).map(|variant| {
+        let which = if case.known.is_none()
+            && let Some(variant) = variant
+        {
             let runs = SavedRuns::single(subject, first.seed, &first.plan, &first.observed);
             match self.observer.save(&runs) {
                 Ok(folder) => format!("; in {variant}, saved in {}", outside::path(&folder)),
                 Err(why) => format!("; in {variant}; {why}"),
             }
-        });
-        let (which, observed) = (which.unwrap_or_default(), first.observed);
+        } else {
+            String::new()
+        };
+        let observed = first.observed;
         self.labels = kept::identity(&observed).labels;
         let result = result_of_run(&observed);
         if let Some(breach) = observed.breakdown() {
@@ -324,7 +330,8 @@ impl<'a> Worker<'a> {
         let replayer = programs
             .of(&case.saved.path)
             .or_else(|| programs.of(&case.source.path));
-        let (time, machine) = (Cell::new(None), Cell::new(None));
+        let time = Cell::new(None);
+        let machine = Cell::new(None);
         let program = &|plan: &mut Plan| {
             let mut program = replayer?.adapt(plan, self.observer);
             program.folder.push(self.number.to_string());
@@ -363,13 +370,12 @@ impl<'a> Worker<'a> {
             .is_ok_and(|result| result.outcome == Outcome::Valid);
         self.has_passed_in_real_time |= has_passed && time.get() == Some(Time::Real);
         // Of many plans, few are meant to match a given pattern.
-        for count in log_counts
-            .iter()
-            .filter(|_| has_passed && self.recorder.is_single)
-        {
-            if let Some(why) = count.why_untested() {
-                self.observer
-                    .note(&format!("warning: {} was not tested: {why}", count.pattern));
+        if has_passed && self.recorder.is_single {
+            for count in &log_counts {
+                if let Some(why) = count.why_untested() {
+                    self.observer
+                        .note(&format!("warning: {} was not tested: {why}", count.pattern));
+                }
             }
         }
         verdict.map_err(to_failure)
@@ -430,7 +436,8 @@ fn shrink(
         observed,
     };
     let proof = handler.follow_up(&subject, 1, &failure, needs, None).proof;
-    let (before, after) = (proof.original, proof.shrunk.plan.operations());
+    let before = proof.original;
+    let after = proof.shrunk.plan.operations();
     handler.observer.note(&if after < before {
         format!("shrunk from {before} to {after} operations")
     } else {

@@ -99,7 +99,8 @@ impl<'a> DialectSearch<'a> {
 
     /// Narrows the search if further guesses were refuted. A check has a result for the runs until then.
     fn withdraw(&mut self, shared: &mut Vec<Guarantee>) -> Result<(), Failure> {
-        let (job, plans) = (self.context.job, &mut self.engine.target);
+        let job = self.context.job;
+        let plans = &mut self.engine.target;
         // All shards of a check have to list the same dialects, with the same bounds.
         if job.share() == Shard::WHOLE {
             shared.append(&mut plans.refuted);
@@ -112,10 +113,8 @@ impl<'a> DialectSearch<'a> {
         if job.policy().plans_runs && !self.engine.groups.is_empty() {
             self.take_results();
         }
-        let (narrowed, plans) = (
-            self.prepared.settings.without(&refuted),
-            &mut self.engine.target,
-        );
+        let narrowed = self.prepared.settings.without(&refuted);
+        let plans = &mut self.engine.target;
         self.withdrawn = refuted;
         self.prepared
             .subject
@@ -130,7 +129,9 @@ impl<'a> DialectSearch<'a> {
     }
 
     fn take_results(&mut self) {
-        let (job, program, prepared) = (self.context.job, self.program, &self.prepared);
+        let job = self.context.job;
+        let program = self.program;
+        let prepared = &self.prepared;
         for mut checked in take_results(&mut self.engine, |checked, finding| {
             add_inferences(checked, finding, &prepared.settings);
         }) {

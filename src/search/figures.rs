@@ -140,7 +140,8 @@ pub(super) fn add_figures(
         facts,
         ..
     } = prepared;
-    let (declared, nodes) = (&details.declared, campaign.shape.nodes);
+    let declared = &details.declared;
+    let nodes = campaign.shape.nodes;
     let nodes_because = match (&facts.topics[&Topic::Nodes], declared.claim) {
         _ if prepared.request.policy.is_small && nodes == 1 => None,
         (Fact::Observed(evidence), _) => Some(evidence.clone()),

@@ -60,7 +60,9 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
     }
 
     fn begin(&self, rule: &StopRule) -> Result<Engine<Plans<'a, S>>, Failure> {
-        let (job, shape, subject) = (self.context.job, self.shape, self.subject.clone());
+        let job = self.context.job;
+        let shape = self.shape;
+        let subject = self.subject.clone();
         let under_test = NamedSubject {
             subject: Rc::new(subject.clone()),
             name: subject.name(),

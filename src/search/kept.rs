@@ -78,7 +78,8 @@ fn no_kept(job: &Job) -> &'static str {
 
 /// Whether a case that was kept for a violation in another dialect has only made a node fail, before it served any request.
 fn is_of_unsupported_dialect(kept: &KeptPlan, failure: &KeptFailure, shape: &Shape) -> bool {
-    let (plan, observed) = (&kept.plan, &failure.first.observed);
+    let plan = &kept.plan;
+    let observed = &failure.first.observed;
     let mut operations = observed.judged.operations();
     plan.program != shape.program
         && (plan.violated.is_some() || plan.setup.violated_pattern.is_some())

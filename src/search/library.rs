@@ -45,8 +45,8 @@ impl<'a> LibrarySearch<'a> {
 
     /// Loads the adapter, and announces the search.
     fn begin(&self, rule: &StopRule) -> Result<ScriptSearch<'a>, Failure> {
-        let (context @ SearchContext { job, observer }, mut library) =
-            (self.context, self.library.clone());
+        let context @ SearchContext { job, observer } = self.context;
+        let mut library = self.library.clone();
         let planned = match job.runs_or(library.runs.or(Some(Search::DEFAULT_SCRIPTS)))[..] {
             [] => None,
             [scripts] => Some(scripts),
@@ -116,7 +116,8 @@ impl SubjectSearch for LibrarySearch<'_> {
         };
         let Progress { runs, elapsed, .. } = engine.progress();
         account.add("scripts", runs, elapsed);
-        let (job, search) = (self.context.job, &engine.target.search);
+        let job = self.context.job;
+        let search = &engine.target.search;
         let progress = search.progress();
         report.kept.append(&mut engine.kept);
         report.libraries.push(CheckedLibrary {

@@ -67,7 +67,8 @@ pub(crate) fn search(
     observer: &dyn Observer,
 ) -> Result<Report, Failure> {
     let _task = observer.begin_task("checking");
-    let (context, policy) = (SearchContext { job, observer }, job.policy());
+    let context = SearchContext { job, observer };
+    let policy = job.policy();
     let mut rule = StopRule::until_finding(observer.interrupt());
     rule.duration = job.duration;
     observer.expect_end(job.duration.unwrap_or_default());
@@ -132,7 +133,11 @@ pub(crate) fn search(
         seed: job.seed,
         threads: job.threads(),
         // Ctrl-C is the normal end of a search without a limit.
-        interrupted: rule.interrupt.signal().filter(|_| rule.has_limit),
+        interrupted: if rule.has_limit {
+            rule.interrupt.signal()
+        } else {
+            None
+        },
         shard: job.share(),
         ..report
     })

@@ -210,7 +210,8 @@ impl<'a, S: Subject> Plans<'a, S> {
 
     /// Saves the first run of the lowest fault level.
     fn save_first(&self) -> Result<PathBuf, String> {
-        let (search, subject) = (&self.search, &*self.under_test.subject);
+        let search = &self.search;
+        let subject = &*self.under_test.subject;
         let (first, observed) = search
             .first_run(subject)
             .map_err(|error| error.to_string())?;
@@ -234,13 +235,15 @@ pub(super) fn take_results<S: Subject>(
     engine: &mut Engine<Plans<'_, S>>,
     explain: impl Fn(&mut Checked, &mut PlanFinding),
 ) -> Vec<Checked> {
-    let (elapsed, plans) = (engine.progress().elapsed, &engine.target);
+    let elapsed = engine.progress().elapsed;
+    let plans = &engine.target;
     if engine.groups.is_empty() {
         return vec![plans.summary(elapsed)];
     }
     let mut results = Vec::new();
     for group in engine.groups.drain(..) {
-        let (mut checked, mut finding) = (plans.summary(elapsed), group.finding);
+        let mut checked = plans.summary(elapsed);
+        let mut finding = group.finding;
         if group.runs > 1 {
             finding
                 .proof
@@ -391,7 +394,8 @@ impl<S: Subject> Target for Plans<'_, S> {
         }
         let subject = own_subject.as_ref().unwrap_or(&self.under_test.subject);
         let finding = handler.follow_up(subject, self.search.jobs, &first, needs, which);
-        let (proof, guesses) = (&finding.proof, &finding.needs.guarantees);
+        let proof = &finding.proof;
+        let guesses = &finding.needs.guarantees;
         self.search
             .rule
             .account

@@ -105,7 +105,8 @@ impl<'a> ProgramSearch<'a> {
 
     /// Takes a step, which adds further steps or the targets of a phase.
     fn take_step(&mut self, step: ProgramStep, rule: &StopRule) -> Result<(), Failure> {
-        let (SearchContext { job, observer }, profile) = (self.context, &self.program.profile);
+        let SearchContext { job, observer } = self.context;
+        let profile = &self.program.profile;
         let is_over = rule.is_over() && !rule.interrupt.is_raised();
         match step {
             ProgramStep::Start => {
@@ -146,7 +147,8 @@ impl<'a> ProgramSearch<'a> {
                         probes.prepare_small(&dialect, has_runs)
                     })
                 });
-                let (position, mut seed) = (self.steps.len(), job.seed);
+                let position = self.steps.len();
+                let mut seed = job.seed;
                 for prepared in sizes.map_err(program::refusal(profile))? {
                     let levels = prepared.settings.levels().len();
                     self.steps.insert(
@@ -179,7 +181,8 @@ impl<'a> ProgramSearch<'a> {
 
     /// Probes the dialect at this position, and begins its main runs.
     fn begin_dialect(&mut self, rule: &StopRule, at: usize) -> Result<DialectSearch<'a>, Failure> {
-        let (SearchContext { job, observer }, profile) = (self.context, &self.program.profile);
+        let SearchContext { job, observer } = self.context;
+        let profile = &self.program.profile;
         let dialect = self.dialects[at].clone();
         let prepared = self.probe(rule, |probes| {
             program::probing(probes, &dialect, observer, |probes| {
@@ -213,7 +216,8 @@ impl<'a> ProgramSearch<'a> {
 
     /// Says in which dialect an open search goes on, and what was inferred that has not been printed yet.
     fn announce(&mut self, prepared: &PreparedProgram) {
-        let (observer, name) = (self.context.observer, &self.program.profile.name);
+        let observer = self.context.observer;
+        let name = &self.program.profile.name;
         let of = name
             .as_ref()
             .map_or_else(String::new, |name| format!(" of {name}"));
@@ -230,7 +234,8 @@ impl<'a> ProgramSearch<'a> {
 
     /// Adds the results of some dialects, and names those that have none.
     fn report(&self, mut targets: Vec<DialectSearch<'_>>, results: &mut Results) {
-        let (job, supported_dialects) = (self.context.job, &self.probes.supported_dialects);
+        let job = self.context.job;
+        let supported_dialects = &self.probes.supported_dialects;
         let mut own = Results::default();
         if job.policy().plans_runs {
             // Results come in the order of the dialects, but one that ends the check comes last.

@@ -123,7 +123,8 @@ pub(super) fn of_dialect(
     {
         base.seed = proof.seed;
     }
-    let (shape, excuses_faults) = (&search.campaign().shape, checked.excuses_faults());
+    let shape = &search.campaign().shape;
+    let excuses_faults = checked.excuses_faults();
     let with_size = |size: Option<&Shape>| {
         if program.has_file {
             over_profile(&job.options, prepared, size)
@@ -168,7 +169,8 @@ pub(super) fn of_dialect(
 
 /// The options that were given beside a profile, for runs of one size if that is given.
 fn over_profile(given: &Options, prepared: &PreparedProgram, size: Option<&Shape>) -> Options {
-    let (is_small, declared) = (prepared.request.policy.is_small, &prepared.details.declared);
+    let is_small = prepared.request.policy.is_small;
+    let declared = &prepared.details.declared;
     let mut options = Options {
         date: declared.date,
         ..given.clone()
@@ -201,7 +203,8 @@ fn with_capabilities(
     size: Option<&Shape>,
     excuses_faults: bool,
 ) -> Options {
-    let (settings, declared) = (&prepared.settings, &prepared.details.declared);
+    let settings = &prepared.settings;
+    let declared = &prepared.details.declared;
     let shape = Shape {
         bursts: declared.bursts,
         claim: settings.certain().shape.claim,
@@ -258,7 +261,8 @@ fn with_capabilities(
 
 /// The options that give a program these bounds. Defaults are left out, unless an inference could change them.
 fn of_program(prepared: &PreparedProgram, bounds: &Shape) -> Options {
-    let (settings, declared) = (&prepared.settings, &prepared.details.declared);
+    let settings = &prepared.settings;
+    let declared = &prepared.details.declared;
     let mut options = Options {
         node_names: Some(prepared.details.program.names.clone())
             .filter(|names| *names != NodeNames::default()),

@@ -144,7 +144,8 @@ impl Probes {
             self.prober.speak(self.program.dialect.clone());
         }
         // For real servers, each further dialect would take a new cluster.
-        let (prober, is_cheap) = (&mut self.prober, !options.has_namespaces());
+        let prober = &mut self.prober;
+        let is_cheap = !options.has_namespaces();
         let found = prober.dialects(
             is_cheap && self.policy.inference > Inference::Nothing,
             is_cheap && options.node_names.is_none(),
@@ -559,7 +560,8 @@ impl Probes {
 
     /// Runs the experiments that the rules ask for.
     fn run_experiments(&mut self, subject: &ProgramUnderTest, facts: &mut Facts, shape: &Shape) {
-        let (options, results) = (&facts.options, &mut facts.experiments);
+        let options = &facts.options;
+        let results = &mut facts.experiments;
         let is_affordable = self.policy.inference >= Inference::Cheap
             && subject.real_time_because().is_none()
             && shape.time != Time::Real;

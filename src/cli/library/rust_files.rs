@@ -31,10 +31,8 @@ pub(in crate::cli) fn write(test: &Path, model: Model, overwrites: bool) -> Resu
     let package = of_package("name").and_then(toml::Value::as_str).ok_or_else(|| {
         Failure::usage("this Cargo.toml has no package; name a test of a member, as in MEMBER/tests/clock.rs")
     })?;
-    let (fuzz, target) = (
-        root.join("fuzz/Cargo.toml"),
-        root.join(format!("fuzz/fuzz_targets/{name}.rs")),
-    );
+    let fuzz = root.join("fuzz/Cargo.toml");
+    let target = root.join(format!("fuzz/fuzz_targets/{name}.rs"));
     if let Some(path) = [test, &target]
         .iter()
         .find(|path| !overwrites && path.symlink_metadata().is_ok())

@@ -150,7 +150,8 @@ fn groups(reports: &[(PathBuf, Json)]) -> Vec<Vec<ShardFinding<'_>>> {
                 .into_iter()
                 .filter(|kind| !store[kind].is_null())
             {
-                let (details, program) = (&store[kind], &store["program"]);
+                let details = &store[kind];
+                let program = &store["program"];
                 let names = items(&details["verdict"]["violations"])
                     .filter_map(|each| each["anomaly"].as_str().or(each["invariant"].as_str()));
                 let names = names.chain(details["verdict"]["log_violation"]["pattern"].as_str());

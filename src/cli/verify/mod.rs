@@ -141,10 +141,10 @@ fn verify_complete(options: &Options<'_>, file: &Path) -> Result<(PathBuf, Judge
         .source
         .as_ref()
         .and_then(|source| source.remark(Remark::UNRECORDED_POLLS));
-    let Some((gap, text)) = gap
-        .zip(text_beside(file))
-        .filter(|_| verification.found.outcome() == Outcome::Unknown)
-    else {
+    if verification.found.outcome() != Outcome::Unknown {
+        return Ok((file.to_owned(), verification));
+    }
+    let Some((gap, text)) = gap.zip(text_beside(file)) else {
         return Ok((file.to_owned(), verification));
     };
     let why = format!(
