@@ -243,8 +243,8 @@ impl Prompt {
             Err(error) => {
                 let message = format!("error: {}", Outside(error));
                 let message = wrapped(&message, "  ", "      ", output::width());
-                let error = output::bold_red("error");
-                output::print(&(message.replacen("error", &error, 1) + "\n"))?;
+                let label = output::bold_red("error");
+                output::print(&(message.replacen("error", &label, 1) + "\n"))?;
                 if !self.is_typed {
                     self.exit = self.exit.and(Exit::Usage);
                 }

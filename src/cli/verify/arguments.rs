@@ -203,7 +203,8 @@ pub(super) enum YesOrNo {
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(super) enum TombstoneMode {
     /// Reads return tombstones
-    Shown,
+    #[value(name = "shown")]
+    Returned,
     /// Reads leave them out
     Hidden,
     /// Reads return them until the store removes them
@@ -237,7 +238,7 @@ impl Arguments {
         options.outcomes.clone_from(&self.outcomes);
         options.import.keyed = is_yes(self.keyed);
         options.import.tombstones = self.tombstones.map(|tombstones| match tombstones {
-            TombstoneMode::Shown => Tombstones::Shown,
+            TombstoneMode::Returned => Tombstones::Shown,
             TombstoneMode::Hidden => Tombstones::Hidden,
             TombstoneMode::Reaped => Tombstones::Reaped,
         });
