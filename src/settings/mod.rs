@@ -4,11 +4,12 @@
 //! flags, sibcheck.toml ──▶ Profile ──▶ Probes ──▶ Facts ──▶ Settings ──▶ plans
 //! ```
 //!
-//! Only [`Probes`] starts a program. Every other step is a pure function of the one before.
+//! Only [`Probes`] and its experiments start a program. Every other step is a pure function of the one before.
 
 mod bounds;
 mod draft;
 mod exclusions;
+mod experiments;
 mod facts;
 mod options;
 mod probes;

@@ -14,24 +14,23 @@ use sibcheck_checkers::Claim;
 use sibcheck_driver::{
     driver::{Inconclusive, NodeNames, ProbeDeaths, Prober, Program, Undetected, Vocabulary},
     program_under_test::{
-        Experiment, LogChecks, Logging, ProgramUnderTest, may_follow_leader, settle_real_time,
-        settle_time,
+        Experiment, LogChecks, Logging, may_follow_leader, settle_real_time, settle_time,
     },
 };
 use sibcheck_engine::{Inference, Policy};
 use sibcheck_simulator::{
     plans::{Shape, Time},
-    workloads::{Dialect, WorkloadName},
+    workloads::Dialect,
 };
 
 use super::{
     Claimed, SettingsError,
     bounds::program_bounds,
     draft::{Draft, PreparedProgram},
+    experiments::run_experiments,
     facts::{Fact, Facts, Topic},
     options::{NamedDialect, Options, Profile},
     resolved::Settings,
-    rules::RuleInput,
     validation::validate_names,
 };
 
@@ -380,7 +379,13 @@ impl Probes {
             facts.experiments.remove(&Experiment::SyncsFiles);
         }
         if !policy.is_small {
-            self.run_experiments(&subject, &mut facts, &draft.shape);
+            run_experiments(
+                &subject,
+                &draft.shape,
+                self.policy.inference,
+                &mut facts,
+                &mut self.storage,
+            );
         }
         let settings = Settings::new(&facts, dialect, policy)?;
         subject.set_recovery_check(settings.checks_recovery);
@@ -556,52 +561,5 @@ impl Probes {
             None => "no timer sent a message".to_owned(),
         };
         Ok((is_virtual || requested.is_none()).then_some(evidence))
-    }
-
-    /// Runs the experiments that the rules ask for.
-    fn run_experiments(&mut self, subject: &ProgramUnderTest, facts: &mut Facts, shape: &Shape) {
-        let options = &facts.options;
-        let results = &mut facts.experiments;
-        let is_affordable = self.policy.inference >= Inference::Cheap
-            && subject.real_time_because().is_none()
-            && shape.time != Time::Real;
-        let is_store = shape.workload() != WorkloadName::Calls;
-        let suits_servers = |experiment: Experiment| {
-            let is_needed =
-                experiment != Experiment::PowerLoss || self.policy.inference == Inference::Full;
-            is_needed && experiment.suits_servers(shape.time)
-        };
-        let mut passes = |experiment: Experiment, may_run: bool| {
-            if may_run && (!options.has_namespaces() || suits_servers(experiment)) {
-                results
-                    .entry(experiment)
-                    .or_insert_with(|| experiment.run(subject, shape));
-            }
-            results.get(&experiment) == Some(&Ok(true))
-        };
-        let experiment = &mut |experiment: Experiment| {
-            let may_run = if is_store {
-                is_affordable || experiment == Experiment::Kill
-            } else {
-                // Many of these programs survive a restart only because a service has their state.
-                experiment.is_about_storage()
-                    && passes(
-                        Experiment::SyncsFiles,
-                        is_affordable && subject.dialect().has_shared_state(),
-                    )
-            };
-            passes(experiment, may_run)
-        };
-        RuleInput {
-            options,
-            dialect: subject.dialect(),
-            shape,
-            experiment,
-        }
-        .infer(self.policy.inference);
-        self.storage
-            .extend(results.iter().filter(|(experiment, _)| {
-                experiment.is_about_storage() && (is_store || shape.has_leader())
-            }));
     }
 }
