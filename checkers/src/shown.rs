@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_looks_alike_is_told_apart() {
+    fn texts_that_look_alike_are_displayed_differently() {
         assert_eq!(value(&Json::from("caf\u{e9}")), "\"caf\u{e9}\"");
         assert_eq!(value(&Json::from("cafe\u{301}")), "\"cafe\\u0301\"");
         assert_eq!(value(&Json::from("文字 हिन्दी 🙂")), "\"文字 हिन्दी 🙂\"");

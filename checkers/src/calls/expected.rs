@@ -7,7 +7,7 @@ use crate::{history::OpId, shown};
 pub(super) fn expected(history: &History, finding: &Finding) -> Vec<(OpId, String)> {
     let asked = |op: OpId| shown::value(&history.operations[op.at()].action.asked);
     let returned = |op: OpId| shown::value(&history.operations[op.at()].action.answered);
-    let (op, told) = match *finding {
+    let (op, expectation) = match *finding {
         Finding::Altered { op } => (op, format!("be {}", asked(op))),
         Finding::GivenTwice { ops: [_, second] } => (second, "be another id".to_owned()),
         Finding::FromNowhere {
@@ -39,11 +39,11 @@ pub(super) fn expected(history: &History, finding: &Finding) -> Vec<(OpId, Strin
             ops: [first, second],
             offset,
         } => {
-            let told = format!(
+            let expectation = format!(
                 "have at offset {offset} what {} has",
                 shown_by(history, first)
             );
-            (second, told)
+            (second, expectation)
         }
         Finding::WentBack { poll, offset } => (poll, format!("not go back to offset {offset}")),
         Finding::Skipped { poll, offset, .. } => (poll, format!("have offset {offset}")),
@@ -52,7 +52,7 @@ pub(super) fn expected(history: &History, finding: &Finding) -> Vec<(OpId, Strin
             (later, format!("get an offset above {}", returned(earlier)))
         }
     };
-    vec![(op, told)]
+    vec![(op, expectation)]
 }
 
 /// The operation that showed something: `the poll of c1`.

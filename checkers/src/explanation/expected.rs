@@ -1,12 +1,12 @@
 //! What answers about siblings should have been, in a few words beside each.
 
-use super::{Teller, counted};
+use super::{Describer, counted};
 use crate::{
     history::OpId,
     verdict::{Difference, Finding},
 };
 
-impl Teller<'_> {
+impl Describer<'_> {
     /// What the answers that prove a finding should have been, by operation: what follows "it should".
     pub(super) fn expected(&self, finding: &Finding) -> Vec<(OpId, String)> {
         if let Finding::Diverged { reads, difference } = finding {
@@ -75,11 +75,11 @@ impl Teller<'_> {
             _ => return None,
         };
         let write = self.value(write);
-        let told = match ignored {
+        let expectation = match ignored {
             Some(other) => format!("have {write}, not {}", self.value(other)),
             None => format!("have {write}"),
         };
-        Some((read, told))
+        Some((read, expectation))
     }
 
     /// The same for reads whose siblings are wrong in another way.
@@ -128,8 +128,8 @@ impl Teller<'_> {
         Some(match *finding {
             Finding::ReadsCross { reads, writes } => {
                 let (lacks, other) = (self.value(writes[1]), self.value(writes[0]));
-                let told = format!("have {lacks}, or {} {other}", self.read(reads[1]));
-                (reads[0], told)
+                let expectation = format!("have {lacks}, or {} {other}", self.read(reads[1]));
+                (reads[0], expectation)
             }
             Finding::RegisterSplit { read } => (read, "have one value".to_owned()),
             Finding::RegisterWentBack {
@@ -172,8 +172,8 @@ impl Teller<'_> {
                 (read, format!("have {} with {version}", self.value(write)))
             }
             Finding::OrderedAnswer { read, .. } => {
-                let told = "have clocks of which none is above another";
-                (read, told.to_owned())
+                let expectation = "have clocks of which none is above another";
+                (read, expectation.to_owned())
             }
             Finding::ContextOmitsDot { read, sibling } => {
                 let value = self.sibling(read, sibling);

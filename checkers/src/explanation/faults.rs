@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Teller, time, timeline::Within};
+use super::{Describer, time, timeline::Within};
 use crate::history::{AffectedMessage, Fault, FaultKind, NAMELESS, Name, Party};
 use crate::object::Object;
 
 /// The largest number of messages of a fault that are listed.
 const NAMED: usize = 3;
 
-impl<A: Object> Teller<'_, A> {
+impl<A: Object> Describer<'_, A> {
     /// What a fault did during a span of time.
     pub(super) fn fault(&self, within: &Within<'_>) -> String {
         let fault = within.fault;
@@ -85,23 +85,23 @@ impl<A: Object> Teller<'_, A> {
     /// `at 14 ms a message from n1 to n2 was lost`
     fn messages(&self, what: &str, within: &Within<'_>) -> String {
         let (number, known) = (within.messages().0, within.nearest(NAMED));
-        let told = known.iter();
-        let told: Vec<String> = told
+        let clauses: Vec<String> = known
+            .iter()
             .map(|message| format!("at {} {} {what}", time(message.at), self.message(message)))
             .collect();
-        match number.saturating_sub(told.len() as u64) {
-            0 => told.join(", "),
-            _ if told.is_empty() => {
+        match number.saturating_sub(clauses.len() as u64) {
+            0 => clauses.join(", "),
+            _ if clauses.is_empty() => {
                 format!("a message {what}, up to {number} times; the timeline shows which")
             }
-            more => format!("{} and {more} more", told.join(", ")),
+            more => format!("{} and {more} more", clauses.join(", ")),
         }
     }
 
     fn message(&self, message: &AffectedMessage) -> String {
         let name = |party: Party| match party {
-            Party::Client(client) => self.0.clients.get(client as usize),
-            Party::Node(node) => self.0.nodes.get(node as usize),
+            Party::Client(client) => self.history.clients.get(client as usize),
+            Party::Node(node) => self.history.nodes.get(node as usize),
         };
         let name = |party| name(party).unwrap_or(&NAMELESS);
         let (from, to) = (name(message.from), name(message.to));
@@ -114,7 +114,7 @@ impl<A: Object> Teller<'_, A> {
     }
 
     fn node(&self, node: u32) -> &Name {
-        self.0.nodes.get(node as usize).unwrap_or(&NAMELESS)
+        self.history.nodes.get(node as usize).unwrap_or(&NAMELESS)
     }
 
     /// Which nodes did not receive messages from which: groups that were cut off from each other,
@@ -133,14 +133,14 @@ impl<A: Object> Teller<'_, A> {
         let mutual = |&(from, to): &(u32, u32)| cut.contains(&(to, from));
         let both = groups(cut.iter().copied().filter(mutual));
         let one_way = groups(cut.iter().copied().filter(|link| !mutual(link)));
-        let mut told = Vec::new();
+        let mut clauses = Vec::new();
         for group in both.iter().chain(&one_way) {
             let (deaf, unheard) = group;
             let other_way = both
                 .iter()
                 .any(|(ones, others)| ones == unheard && others == deaf);
             if !other_way {
-                told.push(format!(
+                clauses.push(format!(
                     "{} could not receive from {}",
                     names(deaf),
                     names(unheard)
@@ -149,17 +149,17 @@ impl<A: Object> Teller<'_, A> {
                 // The same cut was already described from the other side.
             } else if deaf.len() == 1 && unheard.len() == 1 {
                 let (one, other) = (names(deaf), names(unheard));
-                told.push(format!("{one} was cut off from {other}"));
+                clauses.push(format!("{one} was cut off from {other}"));
             } else {
                 let were = if deaf.len() == 1 { "was" } else { "were" };
-                told.push(format!(
+                clauses.push(format!(
                     "{} {were} cut off from {}",
                     names(deaf),
                     names(unheard)
                 ));
             }
         }
-        told.join("; ")
+        clauses.join("; ")
     }
 }
 
@@ -194,11 +194,11 @@ fn clock(jump_ns: i64, drift_ppm: i32) -> String {
         ppm if ppm < 0 => Some(format!("ran {percent} % too slow")),
         _ => Some(format!("ran {percent} % too fast")),
     };
-    let told: Vec<String> = [jump, drift].into_iter().flatten().collect();
-    if told.is_empty() {
+    let clauses: Vec<String> = [jump, drift].into_iter().flatten().collect();
+    if clauses.is_empty() {
         return "was right".to_owned();
     }
-    told.join(" and ")
+    clauses.join(" and ")
 }
 
 /// How a node crashed, and what it forgot, where that is known.

@@ -77,8 +77,8 @@ impl<A: Object> Verdict<A> {
 
 /// The given operations as reports list them, in the given order.
 pub fn told_operations<A: Object>(history: &History<A>, operations: &[OpId]) -> Vec<Step> {
-    let teller = Teller(history, &[]);
-    operations.iter().map(|op| teller.step(*op)).collect()
+    let describer = Describer::new(history);
+    operations.iter().map(|op| describer.step(*op)).collect()
 }
 
 impl<A: Object> Violation<A> {
@@ -110,7 +110,9 @@ impl<A: Object> Violation<A> {
     /// Long answers and long evidence are cut off, and the JSON says how much is missing.
     pub fn to_json(&self, history: &History<A>) -> Json {
         let evidence = self.evidence.iter().take(MOST_STEPS);
-        let evidence: Vec<Step> = evidence.map(|op| Teller(history, &[]).step(*op)).collect();
+        let evidence: Vec<Step> = evidence
+            .map(|op| Describer::new(history).step(*op))
+            .collect();
         let explanation = self.explanation(history);
         let mut json = json!({
             "invariant": self.invariant,
@@ -134,19 +136,30 @@ impl<A: Object> Violation<A> {
 }
 
 /// Describes operations with the names of a history, and as part of the given evidence, if any.
-struct Teller<'h, A: Object = Action>(&'h History<A>, &'h [OpId]);
+struct Describer<'h, A: Object = Action> {
+    history: &'h History<A>,
+    evidence: &'h [OpId],
+}
 
-impl<A: Object> Teller<'_, A> {
+impl<'h, A: Object> Describer<'h, A> {
+    const fn new(history: &'h History<A>) -> Self {
+        Self::with_evidence(history, &[])
+    }
+
+    const fn with_evidence(history: &'h History<A>, evidence: &'h [OpId]) -> Self {
+        Self { history, evidence }
+    }
+
     fn step(&self, id: OpId) -> Step {
-        let op = &self.0.operations[id.at()];
+        let op = &self.history.operations[id.at()];
         Step {
             op: id,
-            client: self.0.client_name(op.client).clone(),
-            node: self.0.nodes.get(op.node as usize).cloned(),
-            clock: A::clock(self.0),
+            client: self.history.client_name(op.client).clone(),
+            node: self.history.nodes.get(op.node as usize).cloned(),
+            clock: A::clock(self.history),
             invoked: op.invoked,
             completed: op.completed,
-            text: self.line(id, &A::step(self.0, id, &|_| None)),
+            text: self.line(id, &A::step(self.history, id, &|_| None)),
         }
     }
 
@@ -157,8 +170,8 @@ impl<A: Object> Teller<'_, A> {
 
     /// The time at which an operation was invoked: `2 ms`, or `7` for a position.
     fn when(&self, id: OpId) -> String {
-        let invoked = self.0.operations[id.at()].invoked;
-        if self.0.header.clock == Clock::Positions {
+        let invoked = self.history.operations[id.at()].invoked;
+        if self.history.header.clock == Clock::Positions {
             invoked.to_string()
         } else {
             time(invoked)
@@ -167,14 +180,17 @@ impl<A: Object> Teller<'_, A> {
 
     /// The node of an operation, if the history names it.
     fn named_node(&self, id: OpId) -> Option<&Name> {
-        let node = self.0.nodes.get(self.0.operations[id.at()].node as usize);
+        let node = self
+            .history
+            .nodes
+            .get(self.history.operations[id.at()].node as usize);
         node.filter(|node| **node != NAMELESS)
     }
 
     /// `c1 at n2`
     fn who(&self, id: OpId) -> String {
-        let op = &self.0.operations[id.at()];
-        let client = shown::client(self.0.client_name(op.client));
+        let op = &self.history.operations[id.at()];
+        let client = shown::client(self.history.client_name(op.client));
         match self.named_node(id) {
             Some(node) => format!("{client} at {node}"),
             None => client,
@@ -182,7 +198,7 @@ impl<A: Object> Teller<'_, A> {
     }
 }
 
-impl Teller<'_> {
+impl Describer<'_> {
     /// The request of an operation and its answer.
     fn asked_and_answered(&self, id: OpId, number: Numbers<'_>) -> [String; 2] {
         let op = self.op(id);
@@ -227,7 +243,7 @@ impl Teller<'_> {
     /// The sources of a write's context, and its content.
     fn carried(&self, write: &Write, number: Numbers<'_>) -> Option<String> {
         let nothing = write.sources.is_empty() && write.context.is_none();
-        if nothing && self.0.header.model == ObjectModel::Replica {
+        if nothing && self.history.header.model == ObjectModel::Replica {
             return None;
         }
         let sources = write.sources.iter().map(|source| match number(*source) {
@@ -268,7 +284,7 @@ impl Teller<'_> {
     }
 
     fn op(&self, id: OpId) -> &Operation {
-        &self.0.operations[id.at()]
+        &self.history.operations[id.at()]
     }
 
     fn answered(&self, id: OpId) -> Option<&Read> {
@@ -279,7 +295,7 @@ impl Teller<'_> {
     }
 
     fn key(&self, id: OpId) -> Cow<'_, str> {
-        shown::key(self.0.keys[self.op(id).key as usize].as_str())
+        shown::key(self.history.keys[self.op(id).key as usize].as_str())
     }
 
     /// `the final read by c1 at n2`. Other reads are identified by the time that their step begins
@@ -293,7 +309,7 @@ impl Teller<'_> {
     }
 
     fn client(&self, id: OpId) -> String {
-        shown::client(&self.0.clients[self.op(id).client as usize])
+        shown::client(&self.history.clients[self.op(id).client as usize])
     }
 
     fn is_delete(&self, id: OpId) -> bool {
@@ -326,7 +342,7 @@ impl Teller<'_> {
 
     /// The writes of this value to the key of `op` in the evidence.
     fn writes_of(&self, op: OpId, value: &Data) -> impl Iterator<Item = OpId> {
-        self.1.iter().copied().filter(move |id| {
+        self.evidence.iter().copied().filter(move |id| {
             self.op(*id).key == self.op(op).key &&
             matches!(&self.op(*id).action, Action::Write(write) if !write.tombstone && write.value.data == *value)
         })
@@ -367,7 +383,7 @@ impl Teller<'_> {
 
     /// The version of a write, from the first operation that reported it.
     fn version(&self, write: OpId) -> String {
-        let reads = self.0.numbered().map(|(id, _)| id);
+        let reads = self.history.numbered().map(|(id, _)| id);
         let mut reports = std::iter::once(write).chain(reads);
         shown_version(reports.find_map(|op| self.reported(op, write)))
     }
@@ -417,12 +433,12 @@ impl Teller<'_> {
 }
 
 /// A list of `number` items, cut off after the first few, with the number of the others.
-fn elided(number: usize, tell: impl Fn(usize) -> String) -> String {
-    let told: Vec<String> = (0..number.min(SIBLINGS)).map(tell).collect();
-    let told = told.join(", ");
+fn elided(number: usize, describe_item: impl Fn(usize) -> String) -> String {
+    let items: Vec<String> = (0..number.min(SIBLINGS)).map(describe_item).collect();
+    let list = items.join(", ");
     match number.saturating_sub(SIBLINGS) {
-        0 => told,
-        more => format!("{told}, … and {} more", grouped(more)),
+        0 => list,
+        more => format!("{list}, … and {} more", grouped(more)),
     }
 }
 

@@ -1,15 +1,15 @@
 //! Explains what was observed of replicas.
 
-use super::Teller;
+use super::Describer;
 use crate::{
     history::{Name, OpId},
     siblings::semantics::{Semantics, declaration, first_read_of_siblings},
 };
 
-impl Teller<'_> {
+impl Describer<'_> {
     /// The node to which an operation was sent.
     pub(super) fn node_of(&self, op: OpId) -> &Name {
-        &self.0.nodes[self.op(op).node as usize]
+        &self.history.nodes[self.op(op).node as usize]
     }
 
     /// Why the replica that accepted `write` did not hold `other`, if an observation shows that.
@@ -31,10 +31,12 @@ impl Teller<'_> {
 
     /// Why a store without contexts has to keep siblings, if it has not declared that.
     pub(super) fn why_siblings_are_required(&self) -> Option<String> {
-        if Semantics::of(self.0) != Semantics::MultiValue || declaration(self.0).is_some() {
+        if Semantics::of(self.history) != Semantics::MultiValue
+            || declaration(self.history).is_some()
+        {
             return None;
         }
-        let read = self.read(first_read_of_siblings(self.0)?);
+        let read = self.read(first_read_of_siblings(self.history)?);
         Some(format!(
             "The store keeps siblings, since {read} returned several"
         ))

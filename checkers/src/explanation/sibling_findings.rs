@@ -1,6 +1,6 @@
 //! Explains the findings of the sibling checker.
 
-use super::{Explanation, Teller, counted, kinds};
+use super::{Describer, Explanation, counted, kinds};
 use crate::{
     history::OpId,
     object_model::ObjectModel,
@@ -8,7 +8,7 @@ use crate::{
     verdict::{Difference, Finding, ThinAir},
 };
 
-impl Teller<'_> {
+impl Describer<'_> {
     /// Explains a finding about this key.
     #[expect(clippy::too_many_lines, reason = "an arm for each finding")]
     pub(super) fn explain(&self, finding: &Finding, key: &str) -> Explanation {
@@ -39,7 +39,7 @@ impl Teller<'_> {
                         "{} returned {old} for key {key} together with {new}, which supersedes it",
                         reader(read)
                     ))
-                    .with(match self.0.header.model {
+                    .with(match self.history.header.model {
                         ObjectModel::Context => {
                             format!("The context of {} covers {old}", self.described_write(by))
                         }
@@ -135,14 +135,14 @@ impl Teller<'_> {
                 kinds::FALSE_CONCURRENCY
                     .explain(format!("{new} supersedes {old} on key {key}, but its version does not dominate that of {old}"))
                     .with(format!("{new} has {}, and {old} has {}", self.version(upper), self.version(lower)))
-                    .with(match self.0.header.model {
+                    .with(match self.history.header.model {
                         ObjectModel::Context => format!("{new} was written with the context of {}, which covers {old}", self.source(through)),
                         ObjectModel::Replica => format!("{new} was written directly after {}, which returned {old}", self.source(through)),
                     })
             }
             Finding::FalseDominance { lower, upper } => {
                 let (old, new) = (value(lower), value(upper));
-                let why = match self.0.header.model {
+                let why = match self.history.header.model {
                     ObjectModel::Context => format!(
                         "Nothing that {} had seen by then covers {old}",
                         self.client(upper)
@@ -418,7 +418,7 @@ impl Teller<'_> {
 
     /// Describes the write in the evidence of a garbage read, if there is one.
     fn mangled_write(&self, read: OpId, sibling: usize) -> Option<String> {
-        let write = *self.1.iter().find(|op| self.op(**op).is_write())?;
+        let write = *self.evidence.iter().find(|op| self.op(**op).is_write())?;
         let returned = self
             .answered(read)?
             .siblings

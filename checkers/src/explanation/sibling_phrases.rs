@@ -1,12 +1,12 @@
 //! Phrases about reads and writes that the explanations of sibling findings share.
 
-use super::Teller;
+use super::Describer;
 use crate::{
     history::{Action, OpId, Status},
     object_model::ObjectModel,
 };
 
-impl Teller<'_> {
+impl Describer<'_> {
     /// `the final read at n2` or `c1's read at n2`
     pub(super) fn reader(&self, read: OpId) -> String {
         match self.named_node(read) {
@@ -45,7 +45,7 @@ impl Teller<'_> {
     pub(super) fn not_superseded(&self, read: OpId, write: OpId, ignored: Option<OpId>) -> String {
         let (missing, result) = (self.value(write), self.result(read));
         let response = self.answered(read).filter(|read| !read.siblings.is_empty());
-        match (ignored, response, self.0.header.model) {
+        match (ignored, response, self.history.header.model) {
             (Some(sibling), ..) => format!(
                 "The read returned {}, which {missing} supersedes",
                 self.value(sibling)
@@ -58,7 +58,7 @@ impl Teller<'_> {
             }
             (None, Some(response), ObjectModel::Replica) => {
                 let returned = self
-                    .0
+                    .history
                     .numbered()
                     .filter(|(id, _)| self.returned_as(read, response, *id).is_some());
                 let reasons = returned.map(|(sibling, op)| {

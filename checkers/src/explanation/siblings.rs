@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use super::{Explanation, Teller};
+use super::{Describer, Explanation};
 use crate::history::Clock;
 use crate::{
     claim::Promise,
@@ -43,7 +43,7 @@ impl Object for Action {
 
     fn explain(history: &History, violation: &Violation) -> Explanation {
         let key = shown::key(history.key_name(violation.key).as_str());
-        Teller(history, &violation.evidence).explain(&violation.finding, &key)
+        Describer::with_evidence(history, &violation.evidence).explain(&violation.finding, &key)
     }
 
     fn harm(verdict: &Verdict) -> Option<usize> {
@@ -52,8 +52,8 @@ impl Object for Action {
 
     fn told(history: &History, op: OpId) -> String {
         match history.operations[op.at()].action {
-            Self::Write(_) => Teller(history, &[]).described_write(op),
-            Self::Read(_) => Teller(history, &[]).read(op),
+            Self::Write(_) => Describer::new(history).described_write(op),
+            Self::Read(_) => Describer::new(history).read(op),
         }
     }
 
@@ -62,11 +62,11 @@ impl Object for Action {
     }
 
     fn exchange(history: &History, op: OpId, numbers: Numbers<'_>) -> [String; 2] {
-        Teller(history, &[]).asked_and_answered(op, numbers)
+        Describer::new(history).asked_and_answered(op, numbers)
     }
 
     fn expected(history: &History, violation: &Violation) -> Vec<(OpId, String)> {
-        Teller(history, &violation.evidence).expected(&violation.finding)
+        Describer::with_evidence(history, &violation.evidence).expected(&violation.finding)
     }
 
     fn links(history: &History, violation: &Violation) -> Vec<Link> {

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
 
-use super::Teller;
+use super::Describer;
 use crate::{
     format::fault_as_json,
     history::{AffectedMessage, Fault, FaultKind, History, OpId, Party, TimeNs},
@@ -77,7 +77,7 @@ impl<A: Object> Violation<A> {
             moments.push(Moment {
                 label: A::label(self, *op)
                     .unwrap_or_else(|| number(&shown, *op).unwrap_or(0).to_string()),
-                text: Teller(history, &[]).line(*op, &step) + A::part(self, history, *op),
+                text: Describer::new(history).line(*op, &step) + A::part(self, history, *op),
                 what: What::Operation(*op),
             });
         }
@@ -97,7 +97,7 @@ impl<A: Object> Violation<A> {
     /// The timeline as JSON. Faults have the same form as in history files.
     pub(super) fn timeline_as_json(&self, history: &History<A>) -> Json {
         let moments = self.timeline(history).moments.into_iter();
-        let told = moments.map(|moment| match moment.what {
+        let entries = moments.map(|moment| match moment.what {
             What::Operation(op) => json!({"label": moment.label, "op": op, "text": moment.text}),
             What::Fault(at) => json!({
                 "label": moment.label,
@@ -106,7 +106,7 @@ impl<A: Object> Violation<A> {
             }),
             What::LeftOut(number) => json!({"left_out": number, "text": moment.text}),
         });
-        told.collect()
+        entries.collect()
     }
 
     /// The evidence and all direct and indirect sources of its contexts, in the order of
@@ -161,7 +161,7 @@ pub(crate) fn last_moments<A: Object>(history: &History<A>, most: usize) -> Vec<
     let shown: Vec<OpId> = OpId::all(history.operations.len()).skip(skipped).collect();
     let moment = |(number, op): (usize, &OpId)| Moment {
         label: number.to_string(),
-        text: Teller(history, &[]).step(*op).text,
+        text: Describer::new(history).step(*op).text,
         what: What::Operation(*op),
     };
     let mut moments = (skipped + 1..).zip(&shown).map(moment).collect();
@@ -218,7 +218,11 @@ fn add_faults<A: Object>(
                 end,
                 nodes: &nodes,
             };
-            Some((within.shows_at()?, at, Teller(history, &[]).fault(&within)))
+            Some((
+                within.shows_at()?,
+                at,
+                Describer::new(history).fault(&within),
+            ))
         })
         .collect();
     faults.order_by_key(|(time, at, _)| (*time, *at));

@@ -97,7 +97,7 @@ pub fn write_calls(history: &History, writer: &mut dyn Write) -> io::Result<()> 
             last,
         } = operation.action.clone();
         let name = |of: &[Name], at: u32| of.get(at as usize).cloned().ok_or_else(nameless);
-        let told = OperationLine {
+        let operation_line = OperationLine {
             op,
             client: name(&history.clients, operation.client)?,
             node: name(&history.nodes, operation.node)?,
@@ -110,7 +110,7 @@ pub fn write_calls(history: &History, writer: &mut dyn Write) -> io::Result<()> 
             answered,
             last,
         };
-        line(writer, &told)?;
+        line(writer, &operation_line)?;
     }
     writer.flush()
 }

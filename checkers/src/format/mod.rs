@@ -110,7 +110,7 @@ pub(crate) fn fault_as_json<A: Actions>(history: &History<A>, fault: usize) -> J
     let line = history
         .faults
         .get(fault)
-        .and_then(|told| faults::FaultLine::of(names, fault as u64, told));
+        .and_then(|record| faults::FaultLine::of(names, fault as u64, record));
     serde_json::to_value(line).unwrap_or_default()
 }
 

@@ -507,31 +507,34 @@ mod tests {
     }
 
     #[test]
-    fn faults_in_files_are_told_with_their_line() {
+    fn errors_in_files_name_their_line() {
         let good = text(&history());
-        let fault = |old: &str, new: &str| {
+        let error = |old: &str, new: &str| {
             let bad = good.replacen(old, new, 1);
             assert_ne!(bad, good, "{old}");
             read_back(&bad).unwrap_err()
         };
-        let told = fault("\"op\":3", "\"op\":7");
+        let message = error("\"op\":3", "\"op\":7");
         assert!(
-            told.starts_with("line 6") && told.contains("operation 3"),
-            "{told}"
+            message.starts_with("line 6") && message.contains("operation 3"),
+            "{message}"
         );
-        let told = fault("\"linearizable\"", "\"causal\"");
-        assert!(told.contains("claims are convergent, eventual"), "{told}");
-        let told = fault("\"node\":\"n1\",\"key\"", "\"key\"");
-        assert!(told.contains("the node of every operation"), "{told}");
-        let told = fault("\"operations\":5", "\"operations\":6");
-        assert!(told.contains("announces 6"), "{told}");
-        let told = fault("{\"value\":3}", "{\"vaule\":3}");
+        let message = error("\"linearizable\"", "\"causal\"");
         assert!(
-            told.starts_with("line 4") && told.contains("vaule"),
-            "{told}"
+            message.contains("claims are convergent, eventual"),
+            "{message}"
         );
-        let told = fault("\"object\":\"register\"", "\"object\":\"queue\"");
-        assert!(told.contains("queue"), "{told}");
+        let message = error("\"node\":\"n1\",\"key\"", "\"key\"");
+        assert!(message.contains("the node of every operation"), "{message}");
+        let message = error("\"operations\":5", "\"operations\":6");
+        assert!(message.contains("announces 6"), "{message}");
+        let message = error("{\"value\":3}", "{\"vaule\":3}");
+        assert!(
+            message.starts_with("line 4") && message.contains("vaule"),
+            "{message}"
+        );
+        let message = error("\"object\":\"register\"", "\"object\":\"queue\"");
+        assert!(message.contains("queue"), "{message}");
         let cut = &good[..good.len() - 20];
         assert!(read_back(cut).unwrap_err().contains("cut off"));
     }

@@ -10,7 +10,7 @@ use crate::{relations::precedes, shown};
 pub(super) fn expected(history: &History, violation: &Violation) -> Vec<(OpId, String)> {
     let not = |op: OpId| format!("not find {}", history.observed(op));
     let value = |id| shown::value(history.value(id));
-    let (op, told) = match violation.finding.what {
+    let (op, expectation) = match violation.finding.what {
         Finding::NeverWritten { op, value: id, .. } => (op, format!("not find {}", value(id))),
         Finding::BeforeItsWrite { op, .. } | Finding::Circle { op } => {
             (op, format!("{} yet", not(op)))
@@ -33,8 +33,8 @@ pub(super) fn expected(history: &History, violation: &Violation) -> Vec<(OpId, S
         Finding::CameBack { after, between, .. } => {
             let later =
                 left_by(history, between[1]).map(|left| format!("find {left} or a later value"));
-            let told = later.unwrap_or_else(|| format!("{} any more", not(after)));
-            (after, told)
+            let expectation = later.unwrap_or_else(|| format!("{} any more", not(after)));
+            (after, expectation)
         }
         Finding::NoOrder { op } => {
             let left = match violation.evidence[..] {
@@ -43,12 +43,12 @@ pub(super) fn expected(history: &History, violation: &Violation) -> Vec<(OpId, S
                 }
                 _ => None,
             };
-            let told = left.map(|left| format!("find {left}"));
+            let expectation = left.map(|left| format!("find {left}"));
             let no_order = || "fit into an order with the others".to_owned();
-            (op, told.unwrap_or_else(no_order))
+            (op, expectation.unwrap_or_else(no_order))
         }
     };
-    vec![(op, told)]
+    vec![(op, expectation)]
 }
 
 /// The value that a register held when this operation had taken effect, where that is known.

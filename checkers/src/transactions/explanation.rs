@@ -36,7 +36,7 @@ fn key(history: &History, key: u32) -> String {
 }
 
 /// A micro-operation in the past tense: `read x = [1 2]`, `appended 3 to x`.
-fn did(history: &History, step: Step) -> String {
+fn describe_step(history: &History, step: Step) -> String {
     let tables = &history.tables;
     let (name, is_list) = (key(history, step.key), tables.is_list[step.key as usize]);
     match step.effect {
@@ -72,7 +72,7 @@ pub(super) fn transaction(history: &History, op: OpId) -> [String; 2] {
     let mut parts: Vec<_> = known
         .iter()
         .take(MAX_STEPS)
-        .map(|step| did(history, **step))
+        .map(|step| describe_step(history, **step))
         .collect();
     if known.len() > MAX_STEPS {
         parts.push(format!("and {} more", known.len() - MAX_STEPS));
@@ -140,7 +140,7 @@ pub(super) fn explain(history: &History, violation: &Violation<Transaction>) -> 
     let read = steps(history, op)
         .get(step as usize)
         .map_or(String::new(), |step| {
-            format!("{this} {}", did(history, *step))
+            format!("{this} {}", describe_step(history, *step))
         });
     let that = other.map_or(String::new(), |other| name(violation, other));
     let value = version.map_or(String::new(), |version| history.tables.shown(version));
@@ -163,7 +163,7 @@ pub(super) fn explain(history: &History, violation: &Violation<Transaction>) -> 
                     .iter()
                     .find(|step| step.key == violation.key)
             });
-            let theirs = theirs.map_or(String::new(), |step| did(history, *step));
+            let theirs = theirs.map_or(String::new(), |step| describe_step(history, *step));
             (
                 kinds::DIVERGENCE,
                 format!("after all faults had healed, {read}, but {that} {theirs}"),
@@ -334,15 +334,15 @@ pub(super) fn cycle(history: &History, violation: &Violation<Transaction>) -> St
                 .filter(|step| Some(step.key) == edge.key)
         };
         let is_write = |step: &Step| matches!(step.effect, Effect::Write(_));
-        let told = |op: OpId, step: Option<Step>| {
+        let describe = |op: OpId, step: Option<Step>| {
             format!(
                 "{} {}",
                 name(op),
-                step.map_or(String::new(), |step| did(history, step))
+                step.map_or(String::new(), |step| describe_step(history, step))
             )
         };
-        let first_write = |op| told(op, on_key(op).find(is_write));
-        let last_write = |op| told(op, on_key(op).rfind(is_write));
+        let first_write = |op| describe(op, on_key(op).find(is_write));
+        let last_write = |op| describe(op, on_key(op).rfind(is_write));
         // The read of `op` that returned a write of `writer`, or else its first one.
         let read = |op, writer: Option<OpId>| {
             let returns_it = |step: &Step| {
@@ -356,7 +356,7 @@ pub(super) fn cycle(history: &History, violation: &Violation<Transaction>) -> St
                     })
                 })
             };
-            told(op, on_key(op).find(returns_it))
+            describe(op, on_key(op).find(returns_it))
         };
         let (from, to) = (name(edge.from), name(edge.to));
         let why = match edge.dependency {
