@@ -126,15 +126,15 @@ fn check_lists(history: &History, committed: &Commits<'_>, tested: &mut Tested) 
         if action.call != Call::ListCommittedOffsets {
             continue;
         }
-        let answered = fields(&action.answered);
-        let answered = answered.map(|(key, offset)| (key, offset.as_u64().unwrap_or(0)));
+        let returned = fields(&action.answered);
+        let returned = returned.map(|(key, offset)| (key, offset.as_u64().unwrap_or(0)));
         // A log that is left out has no committed offset. Maelstrom's clients then begin anew.
-        let asked = items(&action.asked).iter().filter_map(Json::as_str);
-        let asked = asked.filter(|_| tested.has_regular_reads());
-        let left_out = asked.filter(|asked| field(&action.answered, asked).is_none());
+        let requested = items(&action.asked).iter().filter_map(Json::as_str);
+        let requested = requested.filter(|_| tested.has_regular_reads());
+        let left_out = requested.filter(|key| field(&action.answered, key).is_none());
         let left_out = left_out.filter(|key| listed.contains_key(&(operation.node, *key)));
         let left_out: Vec<_> = left_out.map(|key| (key, 0)).collect();
-        for (key, offset) in answered.chain(left_out) {
+        for (key, offset) in returned.chain(left_out) {
             let commits = || sources(committed, key, offset);
             // Some programs have all offsets at 0 from the start.
             let nowhere = offset > 0 && commits().all(|commits| commits.by(completed) == 0);

@@ -12,12 +12,12 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
             continue;
         }
         let altered = action.asked != action.answered && {
-            let [asked, answered] = [&action.asked, &action.answered].map(|data| {
+            let [request, response] = [&action.asked, &action.answered].map(|data| {
                 let mut json = data.to_json();
                 make_numbers_exact(&mut json);
                 json
             });
-            asked != answered
+            request != response
         };
         let broken = altered.then(|| (vec![op], Finding::Altered { op }));
         tested.test(Invariant::NoThinAir, broken);

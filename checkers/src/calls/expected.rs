@@ -5,22 +5,24 @@ use crate::{history::OpId, shown};
 
 /// What the answers that prove a finding should have been, by operation: what follows "it should".
 pub(super) fn expected(history: &History, finding: &Finding) -> Vec<(OpId, String)> {
-    let asked = |op: OpId| shown::value(&history.operations[op.at()].action.asked);
+    let requested = |op: OpId| shown::value(&history.operations[op.at()].action.asked);
     let returned = |op: OpId| shown::value(&history.operations[op.at()].action.answered);
     let (op, expectation) = match *finding {
-        Finding::Altered { op } => (op, format!("be {}", asked(op))),
+        Finding::Altered { op } => (op, format!("be {}", requested(op))),
         Finding::GivenTwice { ops: [_, second] } => (second, "be another id".to_owned()),
         Finding::FromNowhere {
             op, ref element, ..
         } => (op, format!("not have {}", shown::value(element))),
         Finding::Repeated { op, write, sent } => {
             let times = if sent == 1 { "once" } else { "less often" };
-            (op, format!("have {} {times}", asked(write)))
+            (op, format!("have {} {times}", requested(write)))
         }
-        Finding::TakenAgain { op, write, .. } => (op, format!("not get {} again", asked(write))),
-        Finding::CountedTwice { read, write } => (read, format!("have {} once", asked(write))),
-        Finding::Missing { read, write, .. } => (read, format!("have {}", asked(write))),
-        Finding::Vanished { read, write, .. } => (read, format!("still have {}", asked(write))),
+        Finding::TakenAgain { op, write, .. } => {
+            (op, format!("not get {} again", requested(write)))
+        }
+        Finding::CountedTwice { read, write } => (read, format!("have {} once", requested(write))),
+        Finding::Missing { read, write, .. } => (read, format!("have {}", requested(write))),
+        Finding::Vanished { read, write, .. } => (read, format!("still have {}", requested(write))),
         Finding::WrongSum {
             read,
             possible: [ref least, ref most],

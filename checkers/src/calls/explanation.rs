@@ -95,10 +95,10 @@ impl Object for Action {
         op: OpId,
         numbers: Numbers<'_>,
     ) -> String {
-        let [asked, returned] = Self::exchange(history, op, numbers);
+        let [request, response] = Self::exchange(history, op, numbers);
         let excerpt = super::excerpt::response(history, &violation.finding, op);
-        let returned = excerpt.map_or(returned, |excerpt| format!("ok {excerpt}"));
-        format_step(history, op, [asked, returned])
+        let response = excerpt.map_or(response, |excerpt| format!("ok {excerpt}"));
+        format_step(history, op, [request, response])
     }
 
     fn expected(history: &History, violation: &Violation) -> Vec<(OpId, String)> {
@@ -117,12 +117,12 @@ impl Object for Action {
             let value = shown::value(data);
             format!(" {value}")
         };
-        let asked = if asked.is_null() && *call != Call::Echo {
+        let request_text = if asked.is_null() && *call != Call::Echo {
             call.to_string()
         } else {
             format!("{call}{}", value(asked))
         };
-        let returned = match operation.status {
+        let response_text = match operation.status {
             Status::Ok if answered.is_null() && *call == Call::Dequeue => "nothing".to_owned(),
             Status::Ok if answered.is_null() && call.is_write() => "ok".to_owned(),
             Status::Ok => format!("ok{}", value(answered)),
@@ -130,8 +130,8 @@ impl Object for Action {
             Status::Info => "unknown".to_owned(),
         };
         [
-            final_prefix(&operation.action).to_owned() + &asked,
-            returned,
+            final_prefix(&operation.action).to_owned() + &request_text,
+            response_text,
         ]
     }
 
@@ -196,10 +196,10 @@ impl Object for Action {
 }
 
 /// A request and its response, with the time of the latter.
-fn format_step(history: &History, op: OpId, [asked, returned]: [String; 2]) -> String {
+fn format_step(history: &History, op: OpId, [request, response]: [String; 2]) -> String {
     let completed = history.operations[op.at()].completed;
     let done = completed.map_or(String::new(), |completed| {
         format!(" {}", moment(history.header.clock, completed))
     });
-    format!("{asked} → {returned}{done}")
+    format!("{request} → {response}{done}")
 }

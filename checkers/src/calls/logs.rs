@@ -131,9 +131,9 @@ impl Gathered {
         for (op, operation) in history.numbered() {
             match (operation.action.call, operation.acknowledged()) {
                 (Call::Send, _) => {
-                    let asked = operation.action.asked.text();
+                    let request = operation.action.asked.text();
                     let [key, text] = ["key", "msg"].map(|wanted| {
-                        let field = Raw(&asked).fields().find(|(name, _)| name == wanted);
+                        let field = Raw(&request).fields().find(|(name, _)| name == wanted);
                         field.map_or(Raw::NULL, |(_, value)| value)
                     });
                     all.logs
@@ -148,11 +148,11 @@ impl Gathered {
     }
 
     fn poll(&mut self, (op, operation): (OpId, &Operation), completed: u64) {
-        let (asked, answered) = (
+        let (request, response) = (
             operation.action.asked.text(),
             operation.action.answered.text(),
         );
-        let mut asked: BTreeMap<_, _> = Raw(&asked).fields().collect();
+        let mut request: BTreeMap<_, _> = Raw(&request).fields().collect();
         let final_at = operation.action.last.then_some(operation.node);
         if let Some(node) = final_at {
             let polls = self.finals.entry(node).or_insert(FinalPolls {
@@ -161,17 +161,17 @@ impl Gathered {
                 of_all: false,
             });
             polls.last = op;
-            polls.of_all |= asked.is_empty();
+            polls.of_all |= request.is_empty();
         }
-        for (key, list) in Raw(&answered).fields() {
-            let poll = (asked.remove(&key).and_then(Raw::as_u64), final_at);
+        for (key, list) in Raw(&response).fields() {
+            let poll = (request.remove(&key).and_then(Raw::as_u64), final_at);
             let returned = list.items().filter_map(message);
             self.logs
                 .log(&key)
                 .poll((op, completed), poll, returned, &mut self.messages);
         }
         // In the end, what was asked for and not answered counts, too.
-        for (key, from) in asked.into_iter().filter(|_| final_at.is_some()) {
+        for (key, from) in request.into_iter().filter(|_| final_at.is_some()) {
             let poll = (from.as_u64(), final_at);
             self.logs.log(&key).poll(
                 (op, completed),

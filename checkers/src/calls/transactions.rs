@@ -11,8 +11,8 @@ pub(crate) fn key_name(key: &Json) -> String {
 }
 
 /// Whether this is a list of operations on keys.
-pub(super) fn is_transaction(asked: &Data) -> bool {
-    let operations = items(asked);
+pub(super) fn is_transaction(request: &Data) -> bool {
+    let operations = items(request);
     let known = |operation: &Json| {
         matches!(operation["op"].as_str(), Some("get" | "put" | "delete"))
             && !operation["key"].is_null()
@@ -23,12 +23,12 @@ pub(super) fn is_transaction(asked: &Data) -> bool {
 /// What the gets of a transaction returned, in their order; `None` where that cannot be told. The answer has an entry for
 /// each operation, or for each get, or a field for each key. An entry is the value, or an object that has it.
 pub(crate) fn returned<'a>(
-    asked: &[Json],
-    answered: &'a Data,
+    request: &[Json],
+    response: &'a Data,
     is_written: impl Fn(&Json) -> bool,
 ) -> Vec<Option<&'a Json>> {
     let gets = || {
-        let gets = asked.iter().enumerate();
+        let gets = request.iter().enumerate();
         gets.filter(|(_, operation)| operation["op"] == "get")
     };
     let value = |entry: &'a Json| match entry {
@@ -37,8 +37,8 @@ pub(crate) fn returned<'a>(
         Json::Array(_) => None,
         value => Some(value),
     };
-    match answered.content() {
-        Content::Other(Json::Array(results)) if results.len() == asked.len() => {
+    match response.content() {
+        Content::Other(Json::Array(results)) if results.len() == request.len() => {
             gets().map(|(at, _)| value(&results[at])).collect()
         }
         Content::Other(Json::Array(results)) if results.len() == gets().count() => {
@@ -47,7 +47,7 @@ pub(crate) fn returned<'a>(
         Content::Other(Json::Object(fields)) => {
             let field = |get: &Json| {
                 // If the transaction has the key twice, it is open which moment the field shows.
-                let same = asked.iter().filter(|other| other["key"] == get["key"]);
+                let same = request.iter().filter(|other| other["key"] == get["key"]);
                 let field = fields
                     .get(&key_name(&get["key"]))
                     .filter(|_| same.count() == 1);
@@ -60,22 +60,22 @@ pub(crate) fn returned<'a>(
 }
 
 /// Whether an answer can be one to a transaction.
-pub(super) fn is_answer(asked: &Data, answered: &Data) -> bool {
-    let asked = items(asked);
-    let gets = asked.iter();
+pub(super) fn is_answer(request: &Data, response: &Data) -> bool {
+    let request = items(request);
+    let gets = request.iter();
     let gets = gets.filter(|operation| operation["op"] == "get");
-    match (gets.count(), answered.content()) {
+    match (gets.count(), response.content()) {
         (0, _) | (_, Content::Other(Json::Object(_))) => true,
         (gets, Content::Other(Json::Array(results))) => {
-            [gets, asked.len()].contains(&results.len())
+            [gets, request.len()].contains(&results.len())
         }
         _ => false,
     }
 }
 
 /// Whether an answer has a result for each `get` of a transaction on values that are neither lists nor objects.
-pub fn has_results(asked: &Json, answered: &Json) -> bool {
-    let (asked, answered) = (Data::from(asked.clone()), Data::from(answered.clone()));
-    let results = returned(items(&asked), &answered, |_| false);
-    answered.to_json().is_object() || results.iter().all(Option::is_some)
+pub fn has_results(request: &Json, response: &Json) -> bool {
+    let (request, response) = (Data::from(request.clone()), Data::from(response.clone()));
+    let results = returned(items(&request), &response, |_| false);
+    response.to_json().is_object() || results.iter().all(Option::is_some)
 }

@@ -200,9 +200,9 @@ impl<'h, A: Object> Describer<'h, A> {
 
 impl Describer<'_> {
     /// The request of an operation and its answer.
-    fn asked_and_answered(&self, id: OpId, number: Numbers<'_>) -> [String; 2] {
+    fn request_and_response(&self, id: OpId, number: Numbers<'_>) -> [String; 2] {
         let op = self.op(id);
-        let asked = match &op.action {
+        let request = match &op.action {
             Action::Write(write) => {
                 let what = if write.tombstone {
                     "delete".to_owned()
@@ -217,7 +217,7 @@ impl Describer<'_> {
             Action::Read(read) if read.last => "final read".to_owned(),
             Action::Read(_) => "read".to_owned(),
         };
-        let answered = match (&op.action, op.status) {
+        let response = match (&op.action, op.status) {
             (_, Status::Fail) => "failed".to_owned(),
             (_, Status::Info) => "unknown outcome".to_owned(),
             (Action::Write(write), Status::Ok) => match &write.version {
@@ -237,7 +237,7 @@ impl Describer<'_> {
                 }
             }
         };
-        [asked, answered]
+        [request, response]
     }
 
     /// The sources of a write's context, and its content.

@@ -62,7 +62,7 @@ impl Object for Action {
     }
 
     fn exchange(history: &History, op: OpId, numbers: Numbers<'_>) -> [String; 2] {
-        Describer::new(history).asked_and_answered(op, numbers)
+        Describer::new(history).request_and_response(op, numbers)
     }
 
     fn expected(history: &History, violation: &Violation) -> Vec<(OpId, String)> {

@@ -59,10 +59,10 @@ struct OperationLine {
     /// Only where there are several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     key: Option<Name>,
-    #[serde(default, skip_serializing_if = "Data::is_null")]
-    asked: Data,
-    #[serde(default, skip_serializing_if = "Data::is_null")]
-    answered: Data,
+    #[serde(default, rename = "asked", skip_serializing_if = "Data::is_null")]
+    request: Data,
+    #[serde(default, rename = "answered", skip_serializing_if = "Data::is_null")]
+    response: Data,
     #[serde(default, rename = "final", skip_serializing_if = "std::ops::Not::not")]
     last: bool,
 }
@@ -106,8 +106,8 @@ pub fn write_calls(history: &History, writer: &mut dyn Write) -> io::Result<()> 
             status: operation.status,
             call: ByName(call),
             key: is_keyed(history).then(|| history.key_name(operation.key).clone()),
-            asked,
-            answered,
+            request: asked,
+            response: answered,
             last,
         };
         line(writer, &operation_line)?;
@@ -161,8 +161,8 @@ impl Lined for Action {
             status: read.status,
             action: Self {
                 call: read.call.0,
-                asked: pack(read.asked),
-                answered: pack(read.answered),
+                asked: pack(read.request),
+                answered: pack(read.response),
                 last: read.last,
             },
         })

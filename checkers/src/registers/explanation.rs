@@ -80,19 +80,19 @@ impl Object for Action {
     }
 
     fn step(history: &History, op: OpId, _numbers: Numbers<'_>) -> String {
-        let [asked, answered] = Self::exchange(history, op, &|_| None);
+        let [request, response] = Self::exchange(history, op, &|_| None);
         let operation = &history.operations[op.at()];
         let done = operation.completed.map_or(String::new(), |completed| {
             format!(" {}", moment(history.header.clock, completed))
         });
         match operation.status {
-            Status::Info => format!("{asked} → {answered}"),
-            Status::Ok | Status::Fail => format!("{asked} → {answered}{done}"),
+            Status::Info => format!("{request} → {response}"),
+            Status::Ok | Status::Fail => format!("{request} → {response}{done}"),
         }
     }
 
     fn exchange(history: &History, op: OpId, _numbers: Numbers<'_>) -> [String; 2] {
-        history.asked_and_answered(op)
+        history.request_and_response(op)
     }
 
     fn expected(history: &History, violation: &Violation) -> Vec<(OpId, String)> {
@@ -229,10 +229,10 @@ impl History {
     }
 
     /// `read`, `ok 3`
-    fn asked_and_answered(&self, op: OpId) -> [String; 2] {
+    fn request_and_response(&self, op: OpId) -> [String; 2] {
         let operation = &self.operations[op.at()];
         let value = |id| shown::value(self.value(id));
-        let asked = match operation.action {
+        let request = match operation.action {
             Action::Read(_) => "read".to_owned(),
             Action::Write(written) if self.value(written).is_null() => "delete".to_owned(),
             Action::Write(written) => format!("write {}", value(written)),
@@ -241,7 +241,7 @@ impl History {
             }
             Action::Append(added) => format!("append {}", value(added)),
         };
-        let answered = match (operation.status, operation.action) {
+        let response = match (operation.status, operation.action) {
             (Status::Ok, Action::Read(Some(returned))) if self.value(returned).is_null() => {
                 "ok, no value".to_owned()
             }
@@ -251,6 +251,6 @@ impl History {
             (Status::Fail, _) => "failed".to_owned(),
             (Status::Info, _) => "unknown".to_owned(),
         };
-        [asked, answered]
+        [request, response]
     }
 }

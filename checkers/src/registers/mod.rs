@@ -268,8 +268,8 @@ impl Judged {
     /// The initial result for these operations, before any checker has run.
     fn of(ops: &[Counted]) -> Self {
         let observes = |operation: &&Counted| {
-            let asks = !matches!(operation.action, Action::Write(_) | Action::Append(_));
-            operation.answered && asks
+            let reads_state = !matches!(operation.action, Action::Write(_) | Action::Append(_));
+            operation.answered && reads_state
         };
         let mut judged = Self::default();
         judged.figures.operations = ops.len() as u64;

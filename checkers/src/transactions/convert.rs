@@ -96,8 +96,8 @@ pub fn from_calls(
             last,
             ..
         } = &operation.action;
-        let asked = asked.to_json();
-        let steps = asked.as_array().map_or(&[][..], Vec::as_slice);
+        let micro_ops = asked.to_json();
+        let steps = micro_ops.as_array().map_or(&[][..], Vec::as_slice);
         let is_mismatched = field(answered, MISMATCHED).is_some();
         if has_details {
             let results = answered.to_json();
