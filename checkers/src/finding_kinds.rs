@@ -74,12 +74,12 @@ impl FindingKind {
 impl Explanation {
     /// Names the causes for which these faults are evidence.
     pub(crate) fn name_causes(&mut self, faults: &[Fault]) {
-        let is_shown = |evidence: &Evidence| faults.iter().any(|fault| evidence.is_given_by(fault));
+        let is_given = |evidence: &Evidence| faults.iter().any(|fault| evidence.is_given_by(fault));
         let causes = self
             .kind
             .causes
             .iter()
-            .filter(|(_, evidence)| evidence.iter().any(is_shown));
+            .filter(|(_, evidence)| evidence.iter().any(is_given));
         self.usual_cause = match &causes.map(|(cause, _)| *cause).collect::<Vec<_>>()[..] {
             [] => String::new(),
             [only] => format!("{only}."),

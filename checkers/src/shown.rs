@@ -103,7 +103,7 @@ mod tests {
         assert_eq!(value(&Json::from("文字 हिन्दी 🙂")), "\"文字 हिन्दी 🙂\"");
         assert_eq!(value(&Json::from("a\u{202e}b")), "\"a\\u202eb\"");
         assert_eq!(value(&Json::from("a\tb \u{7f}")), "\"a\\tb \\u007f\"");
-        for (text, shown) in [
+        for (text, expected) in [
             ("k1", "k1"),
             ("a/b", "a/b"),
             ("K\u{e4}se", "K\u{e4}se"),
@@ -112,7 +112,7 @@ mod tests {
             ("\u{212b}", "\"\\u212b\""),
             ("say \"no\"", "\"say \\\"no\\\"\""),
         ] {
-            assert_eq!(key(text), shown);
+            assert_eq!(key(text), expected);
         }
     }
 
@@ -120,12 +120,12 @@ mod tests {
     fn what_is_long_is_cut_in_the_middle_and_measured() {
         let long = |end: &str| value(&Json::from(format!("{}{end}", "x".repeat(5_000))));
         assert_ne!(long("1"), long("2"));
-        let shown = format!(
+        let expected = format!(
             "\"{}…{}1\" (5003 characters)",
             "x".repeat(29),
             "x".repeat(28)
         );
-        assert_eq!(long("1"), shown);
+        assert_eq!(long("1"), expected);
         assert_eq!(
             value(&Json::from("y".repeat(58))),
             format!("\"{}\"", "y".repeat(58))

@@ -217,14 +217,14 @@ fn check_monotonic(
     tested: &mut Tested,
 ) {
     let only_grows = history.tables.model == Model::GCounter;
-    let mut shown: BTreeMap<u32, Shown> = BTreeMap::new();
+    let mut by_node: BTreeMap<u32, ReturnedSums> = BTreeMap::new();
     for &(op, read, sum) in reads {
         let end = read.completed.unwrap_or(u64::MAX);
         let possible = bounds.of_some(end);
-        let shown = shown.entry(read.node).or_default();
-        let greater = shown.before(read.invoked).filter(|_| only_grows);
+        let returned = by_node.entry(read.node).or_default();
+        let greater = returned.before(read.invoked).filter(|_| only_grows);
         let greater = greater.filter(|(greatest, _)| *greatest > sum);
-        shown.under_way.push(Reverse((end, sum, op)));
+        returned.under_way.push(Reverse((end, sum, op)));
         let is_out = is_out(sum, possible);
         let broken = u64::from(is_out || greater.is_some());
         tested.test_many(Invariant::ReplicaMonotonicity, (1, broken), || {
@@ -238,14 +238,14 @@ fn check_monotonic(
 
 /// What a node has returned.
 #[derive(Default)]
-struct Shown {
+struct ReturnedSums {
     /// The reads that had not ended when the last one began, by their ends.
     under_way: BinaryHeap<Reverse<(u64, Sum, OpId)>>,
     /// The greatest sum that the others returned.
     greatest: Option<(Sum, OpId)>,
 }
 
-impl Shown {
+impl ReturnedSums {
     /// The greatest sum that was returned before a moment. Moments must not run backwards.
     fn before(&mut self, moment: u64) -> Option<(Sum, OpId)> {
         while let Some(Reverse((ended, sum, op))) = self.under_way.peek().copied()
@@ -261,7 +261,7 @@ impl Shown {
 }
 
 /// With more numbers than this, the proof has only the one that was lost or counted twice.
-const MOST_SHOWN: usize = 6;
+const MAX_ADDS_IN_PROOF: usize = 6;
 
 /// The proof of a wrong sum: if a single number explains it, that one was lost or counted twice.
 fn wrong_sum(
@@ -277,8 +277,8 @@ fn wrong_sum(
     if bounds[0] == bounds[1] {
         let off = sum - bounds[0];
         // The sum can be checked by hand if there are few numbers.
-        let shown = |write| {
-            if adds.len() <= MOST_SHOWN {
+        let evidence = |write| {
+            if adds.len() <= MAX_ADDS_IN_PROOF {
                 all()
             } else {
                 vec![write, read]
@@ -292,7 +292,7 @@ fn wrong_sum(
         if let Some(write) = is(-off) {
             let seen_by = None;
             return (
-                shown(write),
+                evidence(write),
                 Finding::Missing {
                     read,
                     write,
@@ -301,7 +301,7 @@ fn wrong_sum(
             );
         }
         if let Some(write) = is(off) {
-            return (shown(write), Finding::CountedTwice { read, write });
+            return (evidence(write), Finding::CountedTwice { read, write });
         }
     }
     (all(), Finding::sum(read, bounds))

@@ -81,14 +81,14 @@ fn named(history: &History, finding: &Finding) -> (Option<u64>, Option<Json>) {
 
 /// A list with only the elements at these positions and their predecessors, or else its last one.
 fn around(list: &[Json], named: &[usize]) -> String {
-    let is_shown = |at: usize| {
+    let is_included = |at: usize| {
         named.contains(&at) || named.contains(&(at + 1)) || named.is_empty() && at + 1 == list.len()
     };
     let mut parts = Vec::new();
     for (at, element) in list.iter().enumerate() {
-        if is_shown(at) {
+        if is_included(at) {
             parts.push(shown::value(element));
-        } else if at == 0 || is_shown(at - 1) {
+        } else if at == 0 || is_included(at - 1) {
             parts.push("…".to_owned());
         }
     }

@@ -43,7 +43,7 @@ pub(super) fn expected(history: &History, finding: &Finding) -> Vec<(OpId, Strin
         } => {
             let expectation = format!(
                 "have at offset {offset} what {} has",
-                shown_by(history, first)
+                describe_observer(history, first)
             );
             (second, expectation)
         }
@@ -58,7 +58,7 @@ pub(super) fn expected(history: &History, finding: &Finding) -> Vec<(OpId, Strin
 }
 
 /// The operation that showed something: `the poll of c1`.
-fn shown_by(history: &History, op: OpId) -> String {
+fn describe_observer(history: &History, op: OpId) -> String {
     let operation = &history.operations[op.at()];
     let client = history.client_name(operation.client);
     format!("the {} of {client}", operation.action.call)

@@ -107,7 +107,8 @@ pub enum Finding {
         /// The offset that it left out.
         offset: u64,
         /// The operation that shows that there is a message.
-        shown_by: OpId,
+        #[serde(rename = "shown_by")]
+        observed_by: OpId,
     },
     /// An offset was returned as committed that nobody had committed.
     NotCommitted {
@@ -150,7 +151,9 @@ impl Finding {
             Self::CountedTwice { read, write } => vec![read, write],
             Self::Shrank { earlier, read } => vec![earlier, read],
             Self::WentBack { poll, .. } => vec![poll],
-            Self::Skipped { poll, shown_by, .. } => vec![poll, shown_by],
+            Self::Skipped {
+                poll, observed_by, ..
+            } => vec![poll, observed_by],
             Self::OutOfOrder { earlier, later } => vec![earlier, later],
         }
     }

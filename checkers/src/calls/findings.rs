@@ -133,7 +133,7 @@ impl Explainer<'_> {
             Finding::Skipped {
                 poll,
                 offset,
-                shown_by,
+                observed_by,
             } => kinds::SKIPPED_MESSAGE
                 .explain(format!(
                     "{} returned later messages but not the one at offset {offset}",
@@ -141,7 +141,7 @@ impl Explainer<'_> {
                 ))
                 .with(format!(
                     "That message exists, as {} shows",
-                    describe(self.0, shown_by)
+                    describe(self.0, observed_by)
                 )),
             Finding::NotCommitted { op, offset } => kinds::UNCOMMITTED_OFFSET.explain(format!(
                 "{} returned offset {offset}, which nobody had committed",

@@ -20,8 +20,8 @@ pub(super) struct Messages {
     numbers: Identities,
     /// By their numbers.
     all: Vec<Origin>,
-    /// How many messages operations have shown so far.
-    shown: u64,
+    /// How many messages operations have observed so far.
+    observed: u64,
 }
 
 /// Where a message first appeared.
@@ -42,10 +42,10 @@ pub(super) struct Log {
     /// The places of those that first appeared in another log, by their numbers.
     strangers: HashMap<u32, u32, FxBuildHasher>,
     /// Operations that showed something, in the order of their invocation.
-    shown: Vec<Shown>,
+    observations: Vec<LogObservation>,
     /// What they showed: offsets, each with the place of its message.
     items: Vec<(u64, u32)>,
-    /// The positions in `shown` of each node's final polls.
+    /// The positions in `observations` of each node's final polls.
     finals: BTreeMap<u32, Vec<usize>>,
     /// What is known in the end, in the order of offsets.
     offsets: Vec<Offset>,
@@ -65,7 +65,7 @@ struct Message {
 }
 
 /// What an operation shows of a log.
-struct Shown {
+struct LogObservation {
     op: OpId,
     completed: TimeNs,
     /// The positions of its items.
@@ -127,7 +127,7 @@ struct Offset {
     message: usize,
     /// When it was first known, and by which operation.
     known: TimeNs,
-    shown_by: OpId,
+    observed_by: OpId,
 }
 
 /// A violation, with its proof.
@@ -172,7 +172,7 @@ impl Log {
             number,
             messages: Vec::new(),
             strangers: HashMap::default(),
-            shown: Vec::new(),
+            observations: Vec::new(),
             items: Vec::new(),
             finals: BTreeMap::new(),
             offsets: Vec::new(),
@@ -220,7 +220,7 @@ impl Log {
         if let Some(completed) = operation.acknowledged() {
             self.items
                 .push((operation.action.answered.as_u64().unwrap_or(0), place));
-            self.show((op, completed), None, all);
+            self.observe((op, completed), None, all);
         }
     }
 
@@ -233,21 +233,24 @@ impl Log {
         all: &mut Messages,
     ) {
         if let Some(node) = final_at {
-            self.finals.entry(node).or_default().push(self.shown.len());
+            self.finals
+                .entry(node)
+                .or_default()
+                .push(self.observations.len());
         }
         for (offset, text) in returned {
             let place = self.place(text, all);
             self.items.push((offset, place));
         }
-        self.show((op, completed), Some(Poll { from }), all);
+        self.observe((op, completed), Some(Poll { from }), all);
     }
 
     /// Notes the operation that showed the items since the last one.
-    fn show(&mut self, (op, completed): (OpId, TimeNs), poll: Option<Poll>, all: &mut Messages) {
-        let items = self.shown.last().map_or(0, |last| last.items.end)..self.items.len();
-        let before = all.shown;
-        all.shown += items.len() as u64;
-        self.shown.push(Shown {
+    fn observe(&mut self, (op, completed): (OpId, TimeNs), poll: Option<Poll>, all: &mut Messages) {
+        let items = self.observations.last().map_or(0, |last| last.items.end)..self.items.len();
+        let before = all.observed;
+        all.observed += items.len() as u64;
+        self.observations.push(LogObservation {
             op,
             completed,
             items,
@@ -280,11 +283,17 @@ impl Log {
     /// Checks where the messages come from that polls returned.
     fn origins(&self, all: &Messages) -> Tests {
         let mut tests = Tests::default();
-        for shown in self.shown.iter().filter(|shown| shown.poll.is_some()) {
-            for (place, (_, message)) in (shown.before..).zip(&self.items[shown.items.clone()]) {
+        for observation in self
+            .observations
+            .iter()
+            .filter(|observation| observation.poll.is_some())
+        {
+            for (place, (_, message)) in
+                (observation.before..).zip(&self.items[observation.items.clone()])
+            {
                 let Message { number, sent, .. } = &self.messages[*message as usize];
-                tests.test(place, sent.by(shown.completed) == 0, || {
-                    let (op, sent) = (shown.op, sent.all.first().copied());
+                tests.test(place, sent.by(observation.completed) == 0, || {
+                    let (op, sent) = (observation.op, sent.all.first().copied());
                     let element = all.all[*number as usize].value.clone();
                     let evidence = sent.into_iter().chain([op]).collect();
                     (evidence, Finding::FromNowhere { op, element, sent })
@@ -298,9 +307,9 @@ impl Log {
     /// out.
     fn settle(&mut self, all: &Messages) -> Tests {
         let mut tests = Tests::default();
-        let shown = self.shown.iter().enumerate();
-        let items = shown.flat_map(|(at, shown)| {
-            let items = (shown.before..).zip(&self.items[shown.items.clone()]);
+        let observations = self.observations.iter().enumerate();
+        let items = observations.flat_map(|(at, observation)| {
+            let items = (observation.before..).zip(&self.items[observation.items.clone()]);
             items.map(move |(place, (offset, message))| (*offset, place, *message as usize, at))
         });
         let items = items
@@ -309,19 +318,19 @@ impl Log {
         // Places grow, so those with the same offset stay in order.
         items.sort_by_key(|(offset, ..)| *offset);
         for (offset, place, message, at) in items {
-            let Shown { op, completed, .. } = self.shown[at];
+            let LogObservation { op, completed, .. } = self.observations[at];
             let offsets = &mut self.messages[message].offsets;
             if offsets.last().is_none_or(|(last, _)| *last != offset) {
                 offsets.push((offset, op));
             }
             let known = self.offsets.last_mut();
             if let Some(known) = known.filter(|known| known.at == offset) {
-                let ops = [known.shown_by, op];
+                let ops = [known.observed_by, op];
                 tests.test(place, known.message != message, || {
                     (ops.to_vec(), Finding::TwoMessages { ops, offset })
                 });
                 if completed < known.known {
-                    (known.known, known.shown_by) = (completed, op);
+                    (known.known, known.observed_by) = (completed, op);
                 }
                 continue;
             }
@@ -330,7 +339,7 @@ impl Log {
                 at: offset,
                 message,
                 known: completed,
-                shown_by: op,
+                observed_by: op,
             });
         }
         self.times = self.offsets.iter().map(|offset| offset.known).collect();
@@ -347,13 +356,15 @@ impl Log {
     /// Polls begin where they were asked to, and skip nothing.
     fn polls(&self) -> Tests {
         let mut tests = Tests::default();
-        for shown in &self.shown {
-            let Some(poll) = &shown.poll else { continue };
-            let (op, items) = (shown.op, &self.items[shown.items.clone()]);
+        for observation in &self.observations {
+            let Some(poll) = &observation.poll else {
+                continue;
+            };
+            let (op, items) = (observation.op, &self.items[observation.items.clone()]);
             // Other tools do not always record where a poll was to begin.
             let first = items.first().map(|(offset, _)| *offset);
             let mut next = poll.from.or(first).unwrap_or(0);
-            for (place, (offset, _)) in (shown.before..).zip(items) {
+            for (place, (offset, _)) in (observation.before..).zip(items) {
                 let offset = *offset;
                 let skipped = (next < offset).then(|| self.next(next)).flatten();
                 let skipped = skipped.filter(|skipped| skipped.at < offset);
@@ -371,9 +382,9 @@ impl Log {
                             let finding = Finding::Skipped {
                                 poll: op,
                                 offset: skipped.at,
-                                shown_by: skipped.shown_by,
+                                observed_by: skipped.observed_by,
                             };
-                            (vec![skipped.shown_by, op], finding)
+                            (vec![skipped.observed_by, op], finding)
                         }
                     },
                 );
@@ -393,15 +404,15 @@ impl Log {
             let possible = sent.possible();
             let is_broken = offsets.len() > possible.max(1);
             tests.test(self.number.into(), is_broken, || {
-                let mut shown: Vec<OpId> = offsets.iter().map(|(_, op)| *op).collect();
-                shown.sort_unstable();
-                let (op, write) = (shown[shown.len() - 1], sent.all.first().copied());
+                let mut observers: Vec<OpId> = offsets.iter().map(|(_, op)| *op).collect();
+                observers.sort_unstable();
+                let (op, write) = (observers[observers.len() - 1], sent.all.first().copied());
                 let finding = Finding::Repeated {
                     op,
                     write: write.unwrap_or(op),
                     sent: possible,
                 };
-                (sent.all.iter().copied().chain(shown).collect(), finding)
+                (sent.all.iter().copied().chain(observers).collect(), finding)
             });
         }
         tests
@@ -410,17 +421,21 @@ impl Log {
     /// Compares each message with the previous one that its client sent through the same node.
     fn order_of_senders(&self, history: &History) -> Tests {
         let (mut tests, mut previous) = (Tests::default(), BTreeMap::new());
-        for shown in self.shown.iter().filter(|shown| shown.poll.is_none()) {
+        for observation in self
+            .observations
+            .iter()
+            .filter(|observation| observation.poll.is_none())
+        {
             let (later, offset) = (
-                &history.operations[shown.op.at()],
-                self.items[shown.items.start].0,
+                &history.operations[observation.op.at()],
+                self.items[observation.items.start].0,
             );
-            let before = previous.insert((later.client, later.node), (shown, offset));
+            let before = previous.insert((later.client, later.node), (observation, offset));
             if let Some((earlier, greatest)) =
                 before.filter(|(earlier, _)| earlier.completed < later.invoked)
             {
-                let (earlier, later) = (earlier.op, shown.op);
-                tests.test(shown.before, greatest > offset, || {
+                let (earlier, later) = (earlier.op, observation.op);
+                tests.test(observation.before, greatest > offset, || {
                     (vec![earlier, later], Finding::OutOfOrder { earlier, later })
                 });
             }
@@ -430,13 +445,17 @@ impl Log {
 
     /// Compares each message with the one of the largest offset that was acknowledged before it was sent.
     fn order(&self, history: &History) -> Tests {
-        let sends = self.shown.iter().filter(|shown| shown.poll.is_none());
-        let sends = sends.map(|shown| (shown, self.items[shown.items.start].0));
-        let begun = sends.clone().map(|(shown, offset)| {
-            let invoked = history.operations[shown.op.at()].invoked;
-            (invoked, shown.op, offset)
+        let sends = self
+            .observations
+            .iter()
+            .filter(|observation| observation.poll.is_none());
+        let sends = sends.map(|observation| (observation, self.items[observation.items.start].0));
+        let begun = sends.clone().map(|(observation, offset)| {
+            let invoked = history.operations[observation.op.at()].invoked;
+            (invoked, observation.op, offset)
         });
-        let done = sends.map(|(shown, offset)| (shown.completed, offset, shown.op));
+        let done =
+            sends.map(|(observation, offset)| (observation.completed, offset, observation.op));
         let (mut begun, mut done): (Vec<_>, Vec<_>) = (begun.collect(), done.collect());
         begun.order();
         done.order();
@@ -465,11 +484,13 @@ impl Log {
                 .extend(polls.of_all.then_some((0, u64::MAX)));
             return coverage;
         };
-        for shown in of_node.iter().map(|at| &self.shown[*at]) {
-            let offsets = self.items[shown.items.clone()].iter().map(|(at, _)| *at);
+        for observation in of_node.iter().map(|at| &self.observations[*at]) {
+            let offsets = self.items[observation.items.clone()]
+                .iter()
+                .map(|(at, _)| *at);
             // A poll may end anywhere, but one that returns nothing says that there is nothing.
             let end = offsets.clone().max().unwrap_or(u64::MAX);
-            let from = shown.poll.as_ref().and_then(|poll| poll.from);
+            let from = observation.poll.as_ref().and_then(|poll| poll.from);
             let from = from.or_else(|| offsets.clone().min()).unwrap_or(0);
             coverage.covered.push((from, end));
             coverage.returned.extend(offsets);
@@ -519,8 +540,12 @@ impl Log {
             returned: Vec::new(),
         };
         all.join();
-        let sends = self.shown.iter().filter(|shown| shown.poll.is_none());
-        let mut sends = sends.map(|shown| (shown.op, self.items[shown.items.start].0));
+        let sends = self
+            .observations
+            .iter()
+            .filter(|observation| observation.poll.is_none());
+        let mut sends =
+            sends.map(|observation| (observation.op, self.items[observation.items.start].0));
         let unread = sends.find(|(_, offset)| !all.covers(*offset));
         unread.map(|(op, _)| op)
     }
@@ -533,7 +558,7 @@ impl Log {
         history: &History,
     ) -> Option<Proof> {
         let of_log = self.finals.get(&node).and_then(|finals| finals.last());
-        let read = of_log.map_or(polls.last, |last| self.shown[*last].op);
+        let read = of_log.map_or(polls.last, |last| self.observations[*last].op);
         let due = |known: &&Offset| known.known < polls.began && coverage.covers(known.at);
         let mut due = self.offsets.iter().filter(due);
         let missing = due.find(|known| coverage.returned.binary_search(&known.at).is_err())?;
@@ -543,13 +568,13 @@ impl Log {
             operation.action.answered.as_u64() == Some(missing.at)
         };
         let write = sent.iter().find(of_offset).or(sent.first());
-        let write = write.copied().unwrap_or(missing.shown_by);
-        let seen_by = (missing.shown_by != write).then_some(missing.shown_by);
+        let write = write.copied().unwrap_or(missing.observed_by);
+        let seen_by = (missing.observed_by != write).then_some(missing.observed_by);
         let finding = Finding::Missing {
             read,
             write,
             seen_by,
         };
-        Some((vec![write, missing.shown_by, read], finding))
+        Some((vec![write, missing.observed_by, read], finding))
     }
 }

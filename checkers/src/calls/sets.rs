@@ -35,7 +35,7 @@ struct Element {
     /// The first moment at which it was acknowledged, and that request.
     acknowledged: Option<(u64, OpId)>,
     /// The first moment at which a read had returned it, and that read.
-    shown: Option<(u64, OpId)>,
+    first_returned: Option<(u64, OpId)>,
     /// The last read that returned it, by its position, and how often.
     returned: (usize, usize),
     /// When the last read began that lacked it.
@@ -45,7 +45,10 @@ struct Element {
 impl Element {
     /// When it was first known, and by whom.
     fn known(&self) -> Option<(u64, OpId)> {
-        self.acknowledged.into_iter().chain(self.shown).min()
+        self.acknowledged
+            .into_iter()
+            .chain(self.first_returned)
+            .min()
     }
 }
 
@@ -127,7 +130,7 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
     let mut elements = sent(history, &mut names);
     let reads = answered(history, &names, &mut elements, tested);
     let demands = Demand::all(&elements);
-    let mut shown_at: BTreeMap<u32, Shown> = BTreeMap::new();
+    let mut by_node: BTreeMap<u32, ReturnedElements> = BTreeMap::new();
     let measures = reads.len().saturating_mul(elements.len()) <= MOST_MEASURED;
     for (position, read) in reads.iter().enumerate() {
         let returned = count(&mut elements, (position, read), tested);
@@ -139,10 +142,10 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
             demand.check(read, (position, &returned), &elements, tested);
         }
         if tested.promise.replica_monotonic {
-            let shown = shown_at.entry(read.operation.node).or_default();
-            shown.advance(began, &reads);
-            shown.check(read.op, (position, &returned), &elements, tested);
-            shown.under_way.push(Reverse((read.completed, position)));
+            let of_node = by_node.entry(read.operation.node).or_default();
+            of_node.advance(began, &reads);
+            of_node.check(read.op, (position, &returned), &elements, tested);
+            of_node.under_way.push(Reverse((read.completed, position)));
         }
     }
     if measures {
@@ -163,14 +166,14 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
 
 /// What a node has returned.
 #[derive(Default)]
-struct Shown {
+struct ReturnedElements {
     /// The reads that had not ended when the last one began, by their ends and positions.
     under_way: BinaryHeap<Reverse<(u64, usize)>>,
     /// What the others returned, each with the first that did.
     by_now: HashMap<u32, OpId, FxBuildHasher>,
 }
 
-impl Shown {
+impl ReturnedElements {
     /// Adds what reads returned that had ended before this moment.
     fn advance(&mut self, moment: u64, reads: &[Read<'_>]) {
         while let Some(Reverse((ended, position))) = self.under_way.peek().copied()
@@ -183,9 +186,7 @@ impl Shown {
             }
         }
     }
-}
 
-impl Shown {
     /// Compares what a read returned with what its node had returned before it began.
     fn check(
         &self,
@@ -268,9 +269,9 @@ fn answered<'h>(
             known.extend(element);
         }
         for element in &known {
-            let shown = &mut elements[*element as usize].shown;
-            if shown.is_none_or(|(first, _)| completed < first) {
-                *shown = Some((completed, op));
+            let first_returned = &mut elements[*element as usize].first_returned;
+            if first_returned.is_none_or(|(first, _)| completed < first) {
+                *first_returned = Some((completed, op));
             }
         }
         reads.push(Read {
@@ -295,7 +296,7 @@ fn sent(history: &History, names: &mut Identities) -> Vec<Element> {
             elements.push(Element {
                 sent: Tries::default(),
                 acknowledged: None,
-                shown: None,
+                first_returned: None,
                 returned: (usize::MAX, 0),
                 lacked: 0,
             });

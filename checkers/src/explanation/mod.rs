@@ -221,18 +221,18 @@ impl Describer<'_> {
             (_, Status::Fail) => "failed".to_owned(),
             (_, Status::Info) => "unknown outcome".to_owned(),
             (Action::Write(write), Status::Ok) => match &write.version {
-                Some(version) => format!("ok {}", Shown(version)),
+                Some(version) => format!("ok {}", Notation(version)),
                 None => "ok".to_owned(),
             },
             (Action::Read(read), Status::Ok) => {
                 let siblings = elided(read.siblings.len(), |at| {
                     let version = read.siblings[at].version.as_ref();
                     let version =
-                        version.map_or(String::new(), |version| format!(" {}", Shown(version)));
+                        version.map_or(String::new(), |version| format!(" {}", Notation(version)));
                     format!("{}{version}", self.sibling(id, at))
                 });
                 match &read.context {
-                    Some(context) => format!("ok [{siblings}] with context {}", Shown(context)),
+                    Some(context) => format!("ok [{siblings}] with context {}", Notation(context)),
                     None => format!("ok [{siblings}]"),
                 }
             }
@@ -254,7 +254,7 @@ impl Describer<'_> {
         let context = write
             .context
             .as_ref()
-            .map_or(String::new(), |c| format!(" {}", Shown(c)));
+            .map_or(String::new(), |c| format!(" {}", Notation(c)));
         Some(match sources.as_slice() {
             [] if write
                 .context
@@ -378,19 +378,19 @@ impl Describer<'_> {
 
     fn sibling_version(&self, read: OpId, at: usize) -> String {
         let sibling = self.answered(read).and_then(|read| read.siblings.get(at));
-        shown_version(sibling.and_then(|sibling| sibling.version.as_ref()))
+        describe_version(sibling.and_then(|sibling| sibling.version.as_ref()))
     }
 
     /// The version of a write, from the first operation that reported it.
     fn version(&self, write: OpId) -> String {
         let reads = self.history.numbered().map(|(id, _)| id);
         let mut reports = std::iter::once(write).chain(reads);
-        shown_version(reports.find_map(|op| self.reported(op, write)))
+        describe_version(reports.find_map(|op| self.reported(op, write)))
     }
 
     /// The version of a write that an operation reported.
     fn version_in(&self, op: OpId, write: OpId) -> String {
-        shown_version(self.reported(op, write))
+        describe_version(self.reported(op, write))
     }
 
     fn reported(&self, op: OpId, write: OpId) -> Option<&Version> {
@@ -421,7 +421,7 @@ impl Describer<'_> {
             Action::Read(read) => read.context.as_ref(),
         };
         context.map_or("no context".to_owned(), |context| {
-            Shown(context).to_string()
+            Notation(context).to_string()
         })
     }
 
@@ -456,18 +456,18 @@ fn counted(siblings: usize) -> String {
     format!("{siblings} sibling{}", if siblings == 1 { "" } else { "s" })
 }
 
-fn shown_version(version: Option<&Version>) -> String {
+fn describe_version(version: Option<&Version>) -> String {
     match version {
-        Some(version @ Version::Clock(_)) => format!("the clock {}", Shown(version)),
-        Some(version @ Version::Dotted { .. }) => format!("the {}", Shown(version)),
+        Some(version @ Version::Clock(_)) => format!("the clock {}", Notation(version)),
+        Some(version @ Version::Dotted { .. }) => format!("the {}", Notation(version)),
         None => "an unreported clock".to_owned(),
     }
 }
 
 /// Displays a version or context in the usual notation.
-struct Shown<'a, T>(&'a T);
+struct Notation<'a, T>(&'a T);
 
-impl Display for Shown<'_, ReportedClock> {
+impl Display for Notation<'_, ReportedClock> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("{")?;
         let entries = self.0.entries();
@@ -482,10 +482,10 @@ impl Display for Shown<'_, ReportedClock> {
     }
 }
 
-impl Display for Shown<'_, Version> {
+impl Display for Notation<'_, Version> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {
-            Version::Clock(clock) => Shown(clock).fmt(f),
+            Version::Clock(clock) => Notation(clock).fmt(f),
             Version::Dotted {
                 actor,
                 counter,
@@ -496,7 +496,7 @@ impl Display for Shown<'_, Version> {
                 counter,
                 past: Some(past),
             } => {
-                write!(f, "dot ({actor}, {counter}) over {}", Shown(past))
+                write!(f, "dot ({actor}, {counter}) over {}", Notation(past))
             }
         }
     }

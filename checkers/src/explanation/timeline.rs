@@ -66,31 +66,32 @@ impl Moment {
 impl<A: Object> Violation<A> {
     /// The proof in order of time. O(operations shown² × siblings + faults).
     pub fn timeline(&self, history: &History<A>) -> Timeline {
-        let all = self.matters(history);
-        let shown = self.shown(&all);
+        let all = self.relevant_operations(history);
+        let listed = self.listed_operations(&all);
         let mut moments = Vec::new();
         let mut next = 0;
-        for (place, op) in all.iter().enumerate().filter(|(_, op)| shown.contains(op)) {
+        for (place, op) in all.iter().enumerate().filter(|(_, op)| listed.contains(op)) {
             moments.extend(left_out(place - next, "operation"));
             next = place + 1;
-            let step = A::step_of_proof(history, self, *op, &|source| number(&shown, source));
+            let step = A::step_of_proof(history, self, *op, &|source| number(&listed, source));
             moments.push(Moment {
                 label: A::label(self, *op)
-                    .unwrap_or_else(|| number(&shown, *op).unwrap_or(0).to_string()),
+                    .unwrap_or_else(|| number(&listed, *op).unwrap_or(0).to_string()),
                 text: Describer::new(history).line(*op, &step) + A::part(self, history, *op),
                 what: What::Operation(*op),
             });
         }
         moments.extend(left_out(all.len() - next, "operation"));
-        let operations = shown.iter().map(|op| &history.operations[op.at()]);
+        let operations = listed.iter().map(|op| &history.operations[op.at()]);
         let begin = operations.clone().map(|op| op.invoked).min();
         let end = operations
             .map(|op| op.completed.unwrap_or(op.invoked))
             .max();
         if let Some(span) = begin.zip(end) {
-            add_faults(history, (&shown, 0), span, &mut moments);
+            add_faults(history, (&listed, 0), span, &mut moments);
         }
-        let links = A::proof(history, self).unwrap_or_else(|| self.links_in_words(history, &shown));
+        let links =
+            A::proof(history, self).unwrap_or_else(|| self.describe_links(history, &listed));
         Timeline { moments, links }
     }
 
@@ -111,7 +112,7 @@ impl<A: Object> Violation<A> {
 
     /// The evidence and all direct and indirect sources of its contexts, in the order of
     /// invocation. O(relevant operations · log).
-    fn matters(&self, history: &History<A>) -> Vec<OpId> {
+    fn relevant_operations(&self, history: &History<A>) -> Vec<OpId> {
         let mut found: BTreeSet<OpId> = self.evidence.iter().copied().collect();
         let mut open = self.evidence.clone();
         while let Some(op) = open.pop() {
@@ -122,7 +123,7 @@ impl<A: Object> Violation<A> {
     }
 
     /// The relevant operations that are listed, in order.
-    fn shown(&self, all: &[OpId]) -> Vec<OpId> {
+    fn listed_operations(&self, all: &[OpId]) -> Vec<OpId> {
         if all.len() <= MOST_OPERATIONS {
             all.to_vec()
         } else {
@@ -132,9 +133,9 @@ impl<A: Object> Violation<A> {
 
     /// The links of the proof in words. Context links are left out, since their operations show
     /// them already.
-    fn links_in_words(&self, history: &History<A>, shown: &[OpId]) -> String {
+    fn describe_links(&self, history: &History<A>, listed: &[OpId]) -> String {
         let links = self.links(history).into_iter().filter_map(|link| {
-            let (from, to) = (number(shown, link.from)?, number(shown, link.to)?);
+            let (from, to) = (number(listed, link.from)?, number(listed, link.to)?);
             (link.relation != Relation::Context).then(|| link.relation.told(from, to))
         });
         links.collect::<Vec<_>>().join("; ")
@@ -142,8 +143,8 @@ impl<A: Object> Violation<A> {
 }
 
 /// The number, from 1, of an operation among those that are listed.
-fn number(shown: &[OpId], op: OpId) -> Option<usize> {
-    shown.binary_search(&op).ok().map(|place| place + 1)
+fn number(listed: &[OpId], op: OpId) -> Option<usize> {
+    listed.binary_search(&op).ok().map(|place| place + 1)
 }
 
 fn left_out(number: usize, what: &str) -> Option<Moment> {
@@ -158,14 +159,14 @@ fn left_out(number: usize, what: &str) -> Option<Moment> {
 /// The last operations of a history, and the faults among and after them, or else the last one.
 pub(crate) fn last_moments<A: Object>(history: &History<A>, most: usize) -> Vec<Moment> {
     let skipped = history.operations.len().saturating_sub(most);
-    let shown: Vec<OpId> = OpId::all(history.operations.len()).skip(skipped).collect();
+    let listed: Vec<OpId> = OpId::all(history.operations.len()).skip(skipped).collect();
     let moment = |(number, op): (usize, &OpId)| Moment {
         label: number.to_string(),
         text: Describer::new(history).step(*op).text,
         what: What::Operation(*op),
     };
-    let mut moments = (skipped + 1..).zip(&shown).map(moment).collect();
-    let first = shown.first().filter(|_| skipped > 0);
+    let mut moments = (skipped + 1..).zip(&listed).map(moment).collect();
+    let first = listed.first().filter(|_| skipped > 0);
     let first = first.map_or(0, |op| history.operations[op.at()].invoked);
     // A cluster that has not recovered may fail long after its last fault.
     let faults = history.faults.iter().filter(|fault| is_step(fault));
@@ -175,7 +176,7 @@ pub(crate) fn last_moments<A: Object>(history: &History<A>, most: usize) -> Vec<
         .map_or(first, |last| last.min(first));
     add_faults(
         history,
-        (&shown, skipped),
+        (&listed, skipped),
         (begin, TimeNs::MAX),
         &mut moments,
     );
@@ -197,14 +198,14 @@ fn is_relevant_restart(fault: &Fault) -> bool {
 }
 
 /// Inserts the faults that affected something in a span of time, or may have, each after the operation that it followed. The
-/// numbers of the `shown` operations follow those of `skipped` ones.
+/// numbers of the `listed` operations follow those of `skipped` ones.
 fn add_faults<A: Object>(
     history: &History<A>,
-    (shown, skipped): (&[OpId], usize),
+    (listed, skipped): (&[OpId], usize),
     (begin, end): (TimeNs, TimeNs),
     moments: &mut Vec<Moment>,
 ) {
-    let nodes: BTreeSet<u32> = shown
+    let nodes: BTreeSet<u32> = listed
         .iter()
         .map(|op| history.operations[op.at()].node)
         .collect();
@@ -242,7 +243,7 @@ fn add_faults<A: Object>(
             .rposition(earlier)
             .map_or(0, |before| before + 1);
         let number =
-            skipped + shown.partition_point(|op| history.operations[op.at()].invoked <= time);
+            skipped + listed.partition_point(|op| history.operations[op.at()].invoked <= time);
         let same = |moment: &&Moment| {
             let of_fault = matches!(moment.what, What::Fault(_));
             of_fault && moment.label.trim_end_matches(char::is_alphabetic) == number.to_string()

@@ -102,11 +102,11 @@ impl Explainer<'_> {
                 read,
                 write,
                 by,
-                shown_by,
+                observed_by,
             } => {
                 let old = self.observed(read);
                 let is_swap = matches!(self.op(by).action, Action::CompareAndSet { .. });
-                let how = match (write, shown_by) {
+                let how = match (write, observed_by) {
                     (Some(_), Some(_)) => Some("returned"),
                     (Some(_), None) if !is_swap => Some("acknowledged"),
                     _ => None,

@@ -42,13 +42,13 @@ impl LongestOrder {
             },
             PATIENCE,
         );
-        let (mut left, mut shown) = (found.order.len(), Vec::new());
+        let (mut left, mut tail) = (found.order.len(), Vec::new());
         register.replay(&found, |op, value| {
             left -= 1;
-            shown.extend((left < last).then(|| (op, value.map(shown::value).unwrap_or_default())));
+            tail.extend((left < last).then(|| (op, value.map(shown::value).unwrap_or_default())));
         });
         Self {
-            last: shown,
+            last: tail,
             length: found.order.len(),
             rejected: found.pending.iter().map(|at| register.ops[*at]).collect(),
             is_longest: matches!(found.end, End::Found | End::Exhausted),

@@ -79,7 +79,7 @@ pub(super) struct Register<'h> {
     pub(super) applied: Vec<bool>,
     /// For each operation with an unknown outcome, and for each append, an operation that observed
     /// its result.
-    pub(super) shown_by: Vec<Option<Local>>,
+    pub(super) observers: Vec<Option<Local>>,
 }
 
 impl Register<'_> {
@@ -136,8 +136,8 @@ impl Register<'_> {
 
     /// Records the first observer of a state, and returns it.
     pub(super) fn note(&mut self, state: Local, observer: Local) -> Local {
-        self.shown_by.resize(self.ops.len(), None);
-        *self.shown_by[state.at()].get_or_insert(observer)
+        self.observers.resize(self.ops.len(), None);
+        *self.observers[state.at()].get_or_insert(observer)
     }
 
     /// The evidence for these operations. An operation with an unknown outcome needs a proof that
@@ -167,7 +167,7 @@ impl Register<'_> {
                 if covered.contains(&local) || !unknown && !appended {
                     break;
                 }
-                next = self.shown_by.get(local.at()).copied().flatten();
+                next = self.observers.get(local.at()).copied().flatten();
             }
         }
         evidence.sort_unstable();

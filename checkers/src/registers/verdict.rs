@@ -130,7 +130,8 @@ pub enum Finding {
         /// The acknowledged write that replaced it.
         by: OpId,
         /// The read that shows that the node held the value, unless the node had acknowledged it or `by` expected it.
-        shown_by: Option<OpId>,
+        #[serde(rename = "shown_by")]
+        observed_by: Option<OpId>,
     },
     /// A read returned a value that had been replaced for longer than its client accepts.
     TooOld {

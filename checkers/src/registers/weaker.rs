@@ -179,7 +179,7 @@ struct Key<'h> {
     /// In the order of their invocation.
     reads: Vec<Read<'h>>,
     /// The read of each value at each node that was answered first.
-    shown: BTreeMap<(ValueId, u32), (Time, OpId)>,
+    first_reads: BTreeMap<(ValueId, u32), (Time, OpId)>,
     /// The compare-and-set from each value to another one that was acknowledged first.
     swapped: BTreeMap<ValueId, (Time, OpId)>,
     tested: Tested,
@@ -201,10 +201,10 @@ impl<'h> Key<'h> {
             }
         });
         let reads: Vec<Read<'h>> = reads.collect();
-        let mut shown: BTreeMap<(ValueId, u32), (Time, OpId)> = BTreeMap::new();
+        let mut first_reads: BTreeMap<(ValueId, u32), (Time, OpId)> = BTreeMap::new();
         for read in &reads {
             let answered = (read.operation.effective_by(), read.op);
-            let first = shown
+            let first = first_reads
                 .entry((read.value, read.operation.node))
                 .or_insert(answered);
             *first = answered.min(*first);
@@ -232,7 +232,7 @@ impl<'h> Key<'h> {
             replaced: Replaced::of(history, &ops),
             ops,
             reads,
-            shown,
+            first_reads,
             swapped,
             tested,
         }
@@ -352,7 +352,7 @@ impl<'h> Key<'h> {
         }
         let value = after.value;
         let seen = || {
-            let nodes = self.shown.range((value, 0)..=(value, u32::MAX));
+            let nodes = self.first_reads.range((value, 0)..=(value, u32::MAX));
             let mut first = nodes.map(|(_, (answered, _))| *answered);
             self.replaced.only_write(value).is_some()
                 && first.any(|answered| answered < before.operation.invoked)
@@ -392,7 +392,7 @@ impl<'h> Key<'h> {
                     None => first.map(|(at, by)| Loss {
                         at,
                         by,
-                        shown_by: None,
+                        observed_by: None,
                     }),
                     Some(write) => *known
                         .entry(write)
@@ -408,13 +408,15 @@ impl<'h> Key<'h> {
                 }
             }
             let broken = latest.filter(|_| is_lost).map(|(origin, loss)| {
-                let Loss { by, shown_by, .. } = loss;
-                let evidence = [origin.write, Some(by), shown_by, Some(read.op)];
+                let Loss {
+                    by, observed_by, ..
+                } = loss;
+                let evidence = [origin.write, Some(by), observed_by, Some(read.op)];
                 let finding = Finding::LostUpdate {
                     read: read.op,
                     write: origin.write,
                     by,
-                    shown_by,
+                    observed_by,
                 };
                 (evidence.into_iter().flatten().collect(), finding)
             });
@@ -435,24 +437,28 @@ impl<'h> Key<'h> {
         let own = (!self.history.nodes.is_empty() && operation.status == Status::Ok)
             .then_some((operation.node, acknowledged));
         // Where several writes have one value, a read does not tell which of them its node holds.
-        let shown = self.shown.range((value, 0)..=(value, u32::MAX));
-        let shown = shown
+        let first_reads = self.first_reads.range((value, 0)..=(value, u32::MAX));
+        let first_reads = first_reads
             .filter(|_| alone && !self.history.nodes.is_empty())
             .map(|((_, node), (answered, read))| (*node, (*answered, Some(*read))));
-        let later = own.into_iter().chain(shown);
-        let later = later.filter_map(|(node, (held, shown_by))| {
+        let later = own.into_iter().chain(first_reads);
+        let later = later.filter_map(|(node, (held, observed_by))| {
             let (at, by) = by_node.get(&node)?.after(Some(held))?;
-            Some(Loss { at, by, shown_by })
+            Some(Loss {
+                at,
+                by,
+                observed_by,
+            })
         });
         let swap = self.swapped.get(&value).filter(|_| alone);
         let swap = swap.map(|&(at, by)| Loss {
             at,
             by,
-            shown_by: None,
+            observed_by: None,
         });
         later
             .chain(swap)
-            .min_by_key(|loss| (loss.at, loss.by, loss.shown_by))
+            .min_by_key(|loss| (loss.at, loss.by, loss.observed_by))
     }
 
     fn is_fresh(&mut self) {
@@ -526,5 +532,5 @@ struct Loss {
     at: Time,
     by: OpId,
     /// The read that shows that the node of `by` held the value.
-    shown_by: Option<OpId>,
+    observed_by: Option<OpId>,
 }

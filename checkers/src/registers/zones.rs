@@ -68,7 +68,7 @@ pub(super) fn check(history: &History, ops: &[Counted]) -> Result<(), Obstacle> 
         ops,
         observes: vec![None; ops.len()],
         applied: Vec::with_capacity(ops.len()),
-        shown_by: Vec::new(),
+        observers: Vec::new(),
     };
     let answered = ops.iter().map(|operation| operation.answered);
     register.applied.extend(answered);

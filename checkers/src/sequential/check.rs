@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// The most operations of the valid order, and the most refused ones, in a proof.
-const MAX_SHOWN: usize = 8;
+const MAX_IN_PROOF: usize = 8;
 
 /// An operation that timed out has mostly taken effect soon or never. The first searches allow so many operations for that.
 const WINDOWS: [usize; 2] = [100, 1_000];
@@ -144,7 +144,7 @@ impl<M: Model> Partition<'_, M> {
                 self.classes.push(at);
                 number(self.classes.len() - 1)
             });
-            let shown = || {
+            let deadline_of_model = || {
                 self.model
                     .deadline(&call.0)
                     .filter(|time| *time >= operation.invoked)
@@ -153,7 +153,7 @@ impl<M: Model> Partition<'_, M> {
                 .1
                 .as_ref()
                 .and(operation.completed)
-                .or_else(shown)
+                .or_else(deadline_of_model)
                 .unwrap_or(NEVER);
             items.push(Item {
                 invoked: operation.invoked,
@@ -266,9 +266,9 @@ impl<M: Model> Partition<'_, M> {
                     .is_none()
                     .then(|| (self.ops[*at].0, "it has no next state".to_owned())),
             });
-        let refused: Vec<_> = refused.take(MAX_SHOWN).collect();
+        let refused: Vec<_> = refused.take(MAX_IN_PROOF).collect();
         let mut describe = |state: u32| self.model.describe(&self.states[state as usize]);
-        let last = found.order.iter().rev().take(MAX_SHOWN).rev();
+        let last = found.order.iter().rev().take(MAX_IN_PROOF).rev();
         let order: Vec<_> = last
             .map(|(at, state)| (self.ops[*at].0, describe(*state)))
             .collect();

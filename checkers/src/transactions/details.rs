@@ -25,7 +25,7 @@ impl Region {
     }
 
     /// `region 2 ["g", "m")`, safe to print.
-    fn shown(&self) -> String {
+    fn describe(&self) -> String {
         let bound = |key: &String| shown::value(&Json::from(key.as_str()));
         let range = self
             .range
@@ -99,17 +99,17 @@ impl Details {
     }
 
     /// In words, safe to print.
-    pub(super) fn shown(&self) -> impl Iterator<Item = String> {
+    pub(super) fn describe(&self) -> impl Iterator<Item = String> {
         let versions: Vec<_> = self.versions.iter().flatten().map(u64::to_string).collect();
         let list = |regions: &Vec<Region>| {
             regions
                 .iter()
-                .map(Region::shown)
+                .map(Region::describe)
                 .collect::<Vec<_>>()
                 .join(", ")
         };
         let parts = [
-            self.interface.map(|interface| interface.shown().to_owned()),
+            self.interface.map(|interface| interface.label().to_owned()),
             self.max_staleness_ms
                 .map(|most| format!("at most {most} ms stale")),
             (!versions.is_empty()).then(|| format!("versions read: {}", versions.join(" "))),
@@ -117,7 +117,7 @@ impl Details {
                 .map(|timestamp| format!("at timestamp {timestamp}")),
             self.region
                 .as_ref()
-                .map(|region| format!("in {}", region.shown())),
+                .map(|region| format!("in {}", region.describe())),
             self.regions
                 .as_ref()
                 .map(|regions| format!("listed {}", list(regions))),

@@ -41,16 +41,16 @@ fn describe_step(history: &History, step: Step) -> String {
     let (name, is_list) = (key(history, step.key), tables.is_list[step.key as usize]);
     match step.effect {
         Effect::Write(version) if is_list => {
-            format!("appended {} to {name}", tables.shown(version))
+            format!("appended {} to {name}", tables.version_text(version))
         }
         Effect::Write(version) if tables.is_delete(version) => format!("deleted {name}"),
-        Effect::Write(version) => format!("wrote {name} = {}", tables.shown(version)),
+        Effect::Write(version) => format!("wrote {name} = {}", tables.version_text(version)),
         Effect::Read { start, end } => {
             let versions = tables.observed(start, end);
             let cut = versions.len().saturating_sub(MAX_ELEMENTS);
             let values: Vec<_> = versions[cut..]
                 .iter()
-                .map(|version| tables.shown(*version))
+                .map(|version| tables.version_text(*version))
                 .collect();
             match (is_list, values.join(" ")) {
                 (true, values) => format!(
@@ -78,7 +78,7 @@ pub(super) fn transaction(history: &History, op: OpId) -> [String; 2] {
         parts.push(format!("and {} more", known.len() - MAX_STEPS));
     }
     if let Some(details) = history.tables.details.get(&op.0) {
-        parts.extend(details.shown());
+        parts.extend(details.describe());
     }
     let has_no_result = parts.is_empty() && status != Status::Ok;
     if has_no_result {
@@ -143,7 +143,9 @@ pub(super) fn explain(history: &History, violation: &Violation<Transaction>) -> 
             format!("{this} {}", describe_step(history, *step))
         });
     let that = other.map_or(String::new(), |other| name(violation, other));
-    let value = version.map_or(String::new(), |version| history.tables.shown(version));
+    let value = version.map_or(String::new(), |version| {
+        history.tables.version_text(version)
+    });
     let (finding, summary) = match kind {
         Local::MismatchedResponse => (
             kinds::MISMATCHED_RESPONSE,

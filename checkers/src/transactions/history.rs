@@ -151,7 +151,7 @@ impl Tables {
     }
 
     /// The value of a version, safe to print.
-    pub(super) fn shown(&self, version: u32) -> String {
+    pub(super) fn version_text(&self, version: u32) -> String {
         match self.values[version as usize] {
             Scalar::Integer(integer) => integer.to_string(),
             Scalar::Other(_) => shown::value(&self.json(version)),

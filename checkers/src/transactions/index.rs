@@ -202,7 +202,10 @@ impl<'h> Index<'h> {
                     tables.is_delete(version) && operation.status != Status::Fail;
                 let origin = &mut self.origins[version as usize];
                 if origin.transaction != NONE {
-                    let (key, value) = (keys[micro.key as usize].clone(), tables.shown(version));
+                    let (key, value) = (
+                        keys[micro.key as usize].clone(),
+                        tables.version_text(version),
+                    );
                     return Err(RepeatedWrite { key, value });
                 }
                 let previous = std::mem::replace(

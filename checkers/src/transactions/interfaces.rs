@@ -38,7 +38,7 @@ pub enum Interface {
 }
 
 impl Interface {
-    pub(super) const fn shown(self) -> &'static str {
+    pub(super) const fn label(self) -> &'static str {
         match self {
             Self::Register => "as a plain request",
             Self::Region => "as a region request",

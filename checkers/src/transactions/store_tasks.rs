@@ -183,12 +183,12 @@ fn check_timestamps(index: &mut Index<'_>) {
                 writer,
                 version,
             );
-        } else if let Some((_, &(shown_by, missed))) = latest {
+        } else if let Some((_, &(observed_by, missed))) = latest {
             note(
                 &mut index.locals,
                 Local::StaleVersion,
                 (at, 0, key),
-                shown_by,
+                observed_by,
                 missed,
             );
         }
