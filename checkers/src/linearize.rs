@@ -51,7 +51,7 @@ impl Default for Budget {
 pub(crate) const NEVER: TimeNs = TimeNs::MAX;
 
 /// The usual number of futile extensions before an optional operation is tried.
-pub(crate) const PATIENCE: u64 = 64;
+pub(crate) const MAX_STALLED_STEPS: u64 = 64;
 
 /// The steps without progress after which a search with a window gives up.
 const MAX_STUCK: u64 = 10_000_000;
@@ -186,15 +186,15 @@ struct Search<'a> {
     spent: Budget,
 }
 
-/// Searches from a state. See [`PATIENCE`].
+/// Searches from a state. See [`MAX_STALLED_STEPS`].
 pub(crate) fn linearize(
     machine: &mut dyn Transitions,
     state: u32,
     items: &[Item],
     budget: Budget,
-    patience: u64,
+    max_stalled: u64,
 ) -> Linearization {
-    linearize_within(machine, state, items, budget, patience, None)
+    linearize_within(machine, state, items, budget, max_stalled, None)
 }
 
 /// Does the same, perhaps with a window.
@@ -203,7 +203,7 @@ pub(crate) fn linearize_within(
     state: u32,
     items: &[Item],
     budget: Budget,
-    patience: u64,
+    max_stalled: u64,
     window: Option<usize>,
 ) -> Linearization {
     let mut positions: Vec<usize> = (0..items.len()).collect();
@@ -215,7 +215,7 @@ pub(crate) fn linearize_within(
         placed: u32::MAX,
         ..Configuration::default()
     });
-    let end = search.run(budget, patience);
+    let end = search.run(budget, max_stalled);
     let pending = slice(
         &search.pending,
         search.configurations[search.best.1 as usize].pending,
@@ -272,13 +272,13 @@ impl<'a> Search<'a> {
         }
     }
 
-    fn run(&mut self, budget: Budget, patience: u64) -> End {
+    fn run(&mut self, budget: Budget, max_stalled: u64) -> End {
         while (self.best.0 as usize) < self.invocations.len() {
             self.stalled += 1;
             let [required, optional] = &self.queues;
             let is_optional = required.is_empty()
                 || !optional.is_empty()
-                    && self.stalled > patience
+                    && self.stalled > max_stalled
                     && self.stalled.is_multiple_of(2);
             let queue = &mut self.queues[usize::from(is_optional)];
             let Some((urgent, Reverse((stage, at)))) = queue.pop() else {

@@ -457,7 +457,7 @@ pub enum Reason {
     /// The clients of the key do not wait for answers, so an apparent conflict may be none, and the
     /// key has too many operations to search for a linearization.
     TooManyOperations,
-    /// So many transactions were under way at once, or have an unknown outcome, that too many orders are possible.
+    /// So many transactions were in flight at once, or have an unknown outcome, that too many orders are possible.
     TooManyOrders,
     /// Nothing in the history could have broken a promised invariant.
     NotExercised {

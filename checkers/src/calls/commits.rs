@@ -156,7 +156,7 @@ fn check_lists(history: &History, committed: &Commits<'_>, tested: &mut Tested) 
 #[derive(Default)]
 struct Listed {
     /// The requests that had not ended when the last one began: their end, beginning, offset and number.
-    under_way: BinaryHeap<Reverse<(u64, u64, u64, OpId)>>,
+    in_flight: BinaryHeap<Reverse<(u64, u64, u64, OpId)>>,
     /// The others by their beginning, without those that another one exceeds which began later. So the offsets fall.
     ended: BTreeMap<u64, (u64, OpId)>,
 }
@@ -165,7 +165,7 @@ impl Listed {
     /// Adds the offset of a request, if that succeeded.
     fn push(&mut self, op: OpId, operation: &Operation, offset: u64) {
         if let Some(completed) = operation.acknowledged() {
-            self.under_way
+            self.in_flight
                 .push(Reverse((completed, operation.invoked, offset, op)));
         }
     }
@@ -173,10 +173,10 @@ impl Listed {
     /// The greatest offset that was returned before a moment to a request that began after another moment, if one is
     /// given. The first moment must not run backwards. O(log requests), spread over all calls.
     fn greatest(&mut self, before: u64, after: Option<u64>) -> Option<(u64, OpId)> {
-        while let Some(Reverse((ended, began, offset, op))) = self.under_way.peek().copied()
+        while let Some(Reverse((ended, began, offset, op))) = self.in_flight.peek().copied()
             && ended < before
         {
-            self.under_way.pop();
+            self.in_flight.pop();
             let mut later = self.ended.range(began..);
             if later.next().is_some_and(|(_, (other, _))| *other >= offset) {
                 continue;

@@ -224,7 +224,7 @@ fn check_monotonic(
         let returned = by_node.entry(read.node).or_default();
         let greater = returned.before(read.invoked).filter(|_| only_grows);
         let greater = greater.filter(|(greatest, _)| *greatest > sum);
-        returned.under_way.push(Reverse((end, sum, op)));
+        returned.in_flight.push(Reverse((end, sum, op)));
         let is_out = is_out(sum, possible);
         let broken = u64::from(is_out || greater.is_some());
         tested.test_many(Invariant::ReplicaMonotonicity, (1, broken), || {
@@ -240,7 +240,7 @@ fn check_monotonic(
 #[derive(Default)]
 struct ReturnedSums {
     /// The reads that had not ended when the last one began, by their ends.
-    under_way: BinaryHeap<Reverse<(u64, Sum, OpId)>>,
+    in_flight: BinaryHeap<Reverse<(u64, Sum, OpId)>>,
     /// The greatest sum that the others returned.
     greatest: Option<(Sum, OpId)>,
 }
@@ -248,10 +248,10 @@ struct ReturnedSums {
 impl ReturnedSums {
     /// The greatest sum that was returned before a moment. Moments must not run backwards.
     fn before(&mut self, moment: u64) -> Option<(Sum, OpId)> {
-        while let Some(Reverse((ended, sum, op))) = self.under_way.peek().copied()
+        while let Some(Reverse((ended, sum, op))) = self.in_flight.peek().copied()
             && ended < moment
         {
-            self.under_way.pop();
+            self.in_flight.pop();
             if self.greatest.is_none_or(|(greatest, _)| greatest < sum) {
                 self.greatest = Some((sum, op));
             }

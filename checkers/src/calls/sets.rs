@@ -145,7 +145,7 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
             let of_node = by_node.entry(read.operation.node).or_default();
             of_node.advance(began, &reads);
             of_node.check(read.op, (position, &returned), &elements, tested);
-            of_node.under_way.push(Reverse((read.completed, position)));
+            of_node.in_flight.push(Reverse((read.completed, position)));
         }
     }
     if measures {
@@ -168,7 +168,7 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
 #[derive(Default)]
 struct ReturnedElements {
     /// The reads that had not ended when the last one began, by their ends and positions.
-    under_way: BinaryHeap<Reverse<(u64, usize)>>,
+    in_flight: BinaryHeap<Reverse<(u64, usize)>>,
     /// What the others returned, each with the first that did.
     by_now: HashMap<u32, OpId, FxBuildHasher>,
 }
@@ -176,10 +176,10 @@ struct ReturnedElements {
 impl ReturnedElements {
     /// Adds what reads returned that had ended before this moment.
     fn advance(&mut self, moment: u64, reads: &[Read<'_>]) {
-        while let Some(Reverse((ended, position))) = self.under_way.peek().copied()
+        while let Some(Reverse((ended, position))) = self.in_flight.peek().copied()
             && ended < moment
         {
-            self.under_way.pop();
+            self.in_flight.pop();
             let read = &reads[position];
             for element in &read.elements {
                 self.by_now.entry(*element).or_insert(read.op);

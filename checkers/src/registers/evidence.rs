@@ -192,12 +192,12 @@ impl<'h> Shrinking<'h> {
         };
         for &op in &part.operations {
             let operation = self.operation(op);
-            let under_way = operation.invoked < moment;
-            if operation.effective_by() < moment || under_way && observes_only(operation) {
+            let in_flight = operation.invoked < moment;
+            if operation.effective_by() < moment || in_flight && observes_only(operation) {
                 continue;
             }
             late.operations.push(op);
-            if under_way || part.optional.binary_search(&op).is_ok() {
+            if in_flight || part.optional.binary_search(&op).is_ok() {
                 late.optional.push(op);
             }
         }

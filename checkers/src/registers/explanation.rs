@@ -157,7 +157,7 @@ fn links(history: &History, violation: &Violation) -> Vec<Link> {
         let relation = precedes(history, from, to)?;
         Some(Link { from, to, relation })
     };
-    let saw = |from: OpId, to: OpId| Link {
+    let visibility = |from: OpId, to: OpId| Link {
         from,
         to,
         relation: Relation::Visibility,
@@ -165,7 +165,7 @@ fn links(history: &History, violation: &Violation) -> Vec<Link> {
     let mut links: Vec<Link> = match &violation.finding.what {
         Finding::BeforeItsWrite { op, write } => in_time(*op, *write)
             .into_iter()
-            .chain([saw(*write, *op)])
+            .chain([visibility(*write, *op)])
             .collect(),
         Finding::Stale { op, gone_by }
         | Finding::TooOld { op, gone_by, .. }

@@ -6,7 +6,7 @@ use super::{
     witness::Register,
 };
 use crate::{
-    linearize::{Budget, End, PATIENCE},
+    linearize::{Budget, End, MAX_STALLED_STEPS},
     shown,
 };
 
@@ -40,7 +40,7 @@ impl LongestOrder {
                 steps,
                 ..Budget::default()
             },
-            PATIENCE,
+            MAX_STALLED_STEPS,
         );
         let (mut left, mut tail) = (found.order.len(), Vec::new());
         register.replay(&found, |op, value| {

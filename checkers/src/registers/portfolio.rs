@@ -14,7 +14,7 @@ use super::{
     verdict::Start,
     witness::Register,
 };
-use crate::linearize::{Budget, End, PATIENCE};
+use crate::linearize::{Budget, End, MAX_STALLED_STEPS};
 
 /// The steps of each method in the first round: this many, and some for each operation.
 const FIRST_STEPS: u64 = 20_000;
@@ -28,10 +28,10 @@ pub(super) fn decide(
     budget: Budget,
 ) -> (Searched, Part, u64) {
     let mut register = Register::new(history, ops);
-    let (mut spent, mut turn, mut patience) = (
+    let (mut spent, mut turn, mut max_stalled) = (
         0,
         FIRST_STEPS + STEPS_PER_OPERATION * ops.len() as u64,
-        PATIENCE,
+        MAX_STALLED_STEPS,
     );
     let share = |steps: u64, spent| Budget {
         steps: steps.min(budget.steps.saturating_sub(spent)),
@@ -47,7 +47,7 @@ pub(super) fn decide(
     }
     while spent < budget.steps && (may_find || may_exhaust) {
         if may_find {
-            let found = register.search(share(turn, spent), patience);
+            let found = register.search(share(turn, spent), max_stalled);
             spent += found.steps;
             if register.is_witness(&found) {
                 return (Searched::Found, whole, spent);
@@ -77,7 +77,7 @@ pub(super) fn decide(
                 _ => may_exhaust = searched == Searched::Steps,
             }
         }
-        (turn, patience) = (turn.saturating_mul(4), patience.saturating_mul(4));
+        (turn, max_stalled) = (turn.saturating_mul(4), max_stalled.saturating_mul(4));
     }
     (
         if may_find || may_exhaust {

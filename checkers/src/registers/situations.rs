@@ -19,7 +19,7 @@ pub const REFUSED: &str = "compare-and-sets that were refused";
 /// Reads at a different node than the last write before them.
 pub const ELSEWHERE: &str = "reads at another node than the last write before them";
 
-/// How often each situation arose. O(operations · (log operations + those under way at once)).
+/// How often each situation arose. O(operations · (log operations + those in flight at once)).
 pub(super) fn of(history: &History) -> Vec<(&'static str, u64)> {
     let null = |value| history.value(value).is_null();
     let count = |arose: &dyn Fn(&Operation) -> bool| {

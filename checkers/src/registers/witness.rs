@@ -73,12 +73,12 @@ impl<'h> Register<'h> {
         }
     }
 
-    pub(super) fn search(&mut self, budget: Budget, patience: u64) -> Linearization {
+    pub(super) fn search(&mut self, budget: Budget, max_stalled: u64) -> Linearization {
         let (initial, items) = (
             self.states.state(self.history.tables.initial),
             self.items.clone(),
         );
-        linearize(self, initial, &items, budget, patience)
+        linearize(self, initial, &items, budget, max_stalled)
     }
 
     /// Whether an order is a linearization by the definition.

@@ -15,8 +15,8 @@ use crate::{
     index::number,
     interned::NameTable,
     linearize::{
-        Budget, End, Item, Linearization, NEVER, PATIENCE, Successors, Transitions, linearize,
-        linearize_within,
+        Budget, End, Item, Linearization, MAX_STALLED_STEPS, NEVER, Successors, Transitions,
+        linearize, linearize_within,
     },
     verdict::{Exercised, Reason, Unknown, Verdict, Violation},
 };
@@ -171,15 +171,22 @@ impl<M: Model> Partition<'_, M> {
         } else {
             budget.steps / 2
         };
-        let mut found = found
-            .unwrap_or_else(|| linearize(self, 0, &items, Budget { steps, ..budget }, PATIENCE));
+        let mut found = found.unwrap_or_else(|| {
+            linearize(
+                self,
+                0,
+                &items,
+                Budget { steps, ..budget },
+                MAX_STALLED_STEPS,
+            )
+        });
         if found.end != End::Found && !undeclared.is_empty() {
             for at in undeclared {
                 items[at].is_eager = false;
             }
             let spent = found.steps;
             budget.steps = budget.steps.saturating_sub(spent);
-            found = linearize(self, 0, &items, budget, PATIENCE);
+            found = linearize(self, 0, &items, budget, MAX_STALLED_STEPS);
             found.steps += spent;
         }
         found.steps += early_steps;
@@ -237,7 +244,7 @@ impl<M: Model> Partition<'_, M> {
                     steps: (budget.steps / 2).saturating_sub(spent),
                     ..budget
                 },
-                PATIENCE,
+                MAX_STALLED_STEPS,
                 Some(window),
             );
             if found.end == End::Found {

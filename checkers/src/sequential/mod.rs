@@ -209,7 +209,8 @@ impl ModelError {
     pub fn new(operation: &Operation<Exchange>, problem: impl Into<String>) -> Self {
         let line = operation.action.line.map(|line| format!("line {line}: "));
         Self {
-            operation: line.unwrap_or_default() + &object::in_words(operation).join(" → "),
+            operation: line.unwrap_or_default()
+                + &object::request_and_response(operation).join(" → "),
             problem: problem.into(),
         }
     }

@@ -70,7 +70,7 @@ fn on_one_line(value: Raw<'_>) -> String {
 }
 
 /// The request and the response of an operation: `put 7 version=1`, `ok`.
-pub(super) fn in_words(operation: &Operation<Exchange>) -> [String; 2] {
+pub(super) fn request_and_response(operation: &Operation<Exchange>) -> [String; 2] {
     let Exchange {
         request,
         response,
@@ -183,7 +183,7 @@ impl Object for Exchange {
     }
 
     fn told(history: &History, op: OpId) -> String {
-        in_words(&history.operations[op.at()]).join(" → ")
+        request_and_response(&history.operations[op.at()]).join(" → ")
     }
 
     fn step(history: &History, op: OpId, _: Numbers<'_>) -> String {
@@ -194,7 +194,7 @@ impl Object for Exchange {
     }
 
     fn exchange(history: &History, op: OpId, _: Numbers<'_>) -> [String; 2] {
-        in_words(&history.operations[op.at()])
+        request_and_response(&history.operations[op.at()])
     }
 
     fn links(_: &History, _: &Violation<Self>) -> Vec<Link> {

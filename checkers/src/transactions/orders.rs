@@ -1,7 +1,7 @@
 //! Searches an order of transactions that explains what they returned.
 //!
 //! It goes event by event, as in `registers/search.rs`: all *configurations* are kept that some order up to this moment
-//! leads to, each with the transactions under way that it has and with the values of all keys. A transaction takes effect as
+//! leads to, each with the transactions in flight that it has and with the values of all keys. A transaction takes effect as
 //! late as possible, but one that only reads as early as possible, since it stands in nobody's way. One whose outcome is
 //! unknown counts only if something was returned that it may have left. Values that no transaction returned are all alike.
 
@@ -47,8 +47,8 @@ impl Transaction {
         steps
     }
 
-    /// What it saw of others, by key: the results of gets before it wrote the key itself.
-    pub(super) fn saw(&self) -> Vec<(usize, u32)> {
+    /// Its external reads, by key: the results of gets before it wrote the key itself.
+    pub(super) fn external_reads(&self) -> Vec<(usize, u32)> {
         let steps = self.by_key(|step| !matches!(step, Step::Read { value: None, .. }));
         let firsts = steps.chunk_by(|a, b| a.key() == b.key());
         let firsts = firsts.filter_map(|of_key| match *of_key[0] {
@@ -58,8 +58,8 @@ impl Transaction {
         firsts.collect()
     }
 
-    /// What it leaves behind, by key.
-    pub(super) fn leaves(&self) -> Vec<(usize, u32)> {
+    /// The last value that it writes to each key.
+    pub(super) fn final_writes(&self) -> Vec<(usize, u32)> {
         let steps = self.by_key(|step| matches!(step, Step::Write { .. }));
         let lasts = steps.chunk_by(|a, b| a.key() == b.key());
         let lasts = lasts.filter_map(|of_key| match **of_key.last()? {
@@ -70,7 +70,7 @@ impl Transaction {
     }
 
     /// Forgets what it returned, as if nobody had waited for the answer.
-    pub(super) fn forget_answers(&mut self) {
+    pub(super) fn forget_responses(&mut self) {
         for step in &mut self.steps {
             if let Step::Read { value, .. } = step {
                 *value = None;
@@ -83,7 +83,7 @@ impl Transaction {
         self.steps.iter().all(reads)
     }
 
-    /// Carries it out on the values of all keys. False if it returned something else.
+    /// Applies it to the values of all keys. False if it returned something else.
     pub(super) fn fits(&self, state: &mut [u32]) -> bool {
         self.steps.iter().all(|step| match *step {
             Step::Read { key, value } => value.is_none_or(|value| state[key] == value),
@@ -95,7 +95,7 @@ impl Transaction {
     }
 }
 
-/// The most transactions that may be under way at one moment, those with an unknown outcome included.
+/// The most transactions that may be in flight at one moment, those with an unknown outcome included.
 const MOST_OPEN: u32 = u128::BITS;
 
 /// The most memory for the configurations of one event, in words of 4 bytes.
@@ -186,7 +186,7 @@ fn search_part(transactions: &[Transaction], keys: usize) -> Ordered {
         let mut one = one.clone();
         if one.acknowledged > stuck.acknowledged {
             one.acknowledged = None;
-            one.forget_answers();
+            one.forget_responses();
         }
         one
     });
@@ -200,7 +200,7 @@ fn least(mut kept: Vec<Transaction>, stuck: OpId, keys: usize) -> Vec<Transactio
     kept = reduced(kept, keys, &mut work, |chosen| {
         let others = chosen.into_iter().map(|mut one| {
             if one.op != stuck {
-                one.forget_answers();
+                one.forget_responses();
             }
             one
         });
@@ -246,10 +246,16 @@ fn reduced(
 /// Whether some transactions have among them all that may have left what they saw. Then an order of all would also be one
 /// of these.
 fn is_closed(some: &[Transaction], all: &[Transaction]) -> bool {
-    let saw: BTreeSet<(usize, u32)> = some.iter().flat_map(Transaction::saw).collect();
+    let external_reads: BTreeSet<(usize, u32)> =
+        some.iter().flat_map(Transaction::external_reads).collect();
     let chosen: BTreeSet<OpId> = some.iter().map(|one| one.op).collect();
     let mut others = all.iter().filter(|one| !chosen.contains(&one.op));
-    !others.any(|other| other.leaves().into_iter().any(|left| saw.contains(&left)))
+    !others.any(|other| {
+        other
+            .final_writes()
+            .into_iter()
+            .any(|left| external_reads.contains(&left))
+    })
 }
 
 /// What one search comes to.
@@ -263,13 +269,13 @@ enum Tried {
 /// What some order up to a moment leads to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Configuration {
-    /// The transactions under way that have taken effect: a bit for each, by its place.
+    /// The transactions in flight that have taken effect: a bit for each, by its place.
     done: u128,
     /// The value of each key.
     state: Vec<u32>,
 }
 
-/// The transactions under way, by their place among the bits of a configuration.
+/// The transactions in flight, by their place among the bits of a configuration.
 type Open = BTreeMap<u32, Transaction>;
 
 impl Configuration {
@@ -312,8 +318,8 @@ fn order(transactions: &[Transaction], keys: usize, work: &mut usize) -> Tried {
     });
     let read: BTreeSet<(usize, u32)> = read.collect();
     let matters = |transaction: &Transaction| {
-        let mut leaves = transaction.leaves().into_iter();
-        transaction.acknowledged.is_some() || leaves.any(|left| read.contains(&left))
+        let mut final_writes = transaction.final_writes().into_iter();
+        transaction.acknowledged.is_some() || final_writes.any(|left| read.contains(&left))
     };
     let events = events(transactions, matters);
     let mut open = Open::new();

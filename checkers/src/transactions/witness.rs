@@ -1,20 +1,20 @@
 //! Guesses an order of transactions, which is quick and nearly always right for a correct store.
 //!
 //! Transactions take effect when they are answered, with two exceptions: one that only reads does so as soon as what it
-//! returned is there, and one that is still under way as soon as another one has returned what it writes. Where the guess is
+//! returned is there, and one that is still in flight as soon as another one has returned what it writes. Where the guess is
 //! wrong, `orders.rs` searches.
 
 use super::orders::{Step, Transaction, events};
 
-/// The values of all keys in the guessed order, and what is under way.
+/// The values of all keys in the guessed order, and what is in flight.
 struct Guess<'t> {
     transactions: &'t [Transaction],
     state: Vec<u32>,
-    /// The transactions under way that have not taken effect yet.
+    /// The transactions in flight that have not taken effect yet.
     open: Vec<usize>,
 }
 
-/// Whether the guessed order explains everything. O(transactions · those under way at a time).
+/// Whether the guessed order explains everything. O(transactions · those in flight at a time).
 pub(super) fn explains(transactions: &[Transaction], keys: usize) -> bool {
     let mut guess = Guess {
         transactions,
@@ -24,7 +24,7 @@ pub(super) fn explains(transactions: &[Transaction], keys: usize) -> bool {
     let events = events(transactions, |_| true);
     events.into_iter().all(|(_, ends, at)| {
         if ends {
-            guess.carry_out(at)
+            guess.apply(at)
         } else {
             let is_over = transactions[at].only_reads() && guess.fits(at);
             if !is_over {
@@ -57,7 +57,7 @@ impl Guess<'_> {
         true
     }
 
-    /// Lets one of those under way take effect if it can, and then those that only read and fit.
+    /// Lets one of those in flight take effect if it can, and then those that only read and fit.
     fn take(&mut self, at: usize) -> bool {
         if !self.fits(at) {
             return false;
@@ -74,18 +74,22 @@ impl Guess<'_> {
         true
     }
 
-    /// Lets a transaction take effect that is answered now, after those under way whose values it returned.
-    fn carry_out(&mut self, at: usize) -> bool {
+    /// Lets a transaction take effect that is answered now, after those in flight whose values it returned.
+    fn apply(&mut self, at: usize) -> bool {
         while self.open.contains(&at) {
             if self.take(at) {
                 return true;
             }
-            let saw = self.transactions[at].saw();
+            let external_reads = self.transactions[at].external_reads();
             let is_missing =
-                |left: &(usize, u32)| saw.contains(left) && self.state[left.0] != left.1;
+                |left: &(usize, u32)| external_reads.contains(left) && self.state[left.0] != left.1;
             let mut others = self.open.iter().copied().filter(|other| *other != at);
-            let source =
-                others.find(|other| self.transactions[*other].leaves().iter().any(is_missing));
+            let source = others.find(|other| {
+                self.transactions[*other]
+                    .final_writes()
+                    .iter()
+                    .any(is_missing)
+            });
             if !source.is_some_and(|source| self.take(source)) {
                 return false;
             }
