@@ -8,10 +8,10 @@
 use std::io::{self, BufRead, ErrorKind, Read};
 
 /// The longest line, in bytes.
-pub(crate) const LONGEST_LINE: u64 = 256 << 20;
+pub(crate) const MAX_LINE_BYTES: u64 = 256 << 20;
 
 /// The largest file that is held in memory as a whole, in bytes.
-pub(crate) const LONGEST_WHOLE: u64 = 1 << 30;
+pub(crate) const MAX_FILE_BYTES: u64 = 1 << 30;
 
 /// Appends the next line to `text`, with its line feed. Returns its length, or 0 at the end of the
 /// input. O(its length).
@@ -20,15 +20,15 @@ pub(crate) const LONGEST_WHOLE: u64 = 1 << 30;
 ///
 /// When reading fails or the line is too long.
 pub(crate) fn read_line(reader: &mut impl BufRead, text: &mut Vec<u8>) -> io::Result<usize> {
-    let read = reader.take(LONGEST_LINE + 1).read_until(b'\n', text)?;
+    let read = reader.take(MAX_LINE_BYTES + 1).read_until(b'\n', text)?;
     check_line(read)?;
     Ok(read)
 }
 
 fn check_line(bytes: usize) -> io::Result<()> {
-    if bytes as u64 > LONGEST_LINE {
+    if bytes as u64 > MAX_LINE_BYTES {
         return Err(too_long(&format!(
-            "a line is longer than {LONGEST_LINE} bytes, which is the limit: end lines with line feeds"
+            "a line is longer than {MAX_LINE_BYTES} bytes, which is the limit: end lines with line feeds"
         )));
     }
     Ok(())
@@ -64,7 +64,7 @@ impl<R: Read> Read for Lines<R> {
 ///
 /// When reading fails or `text` gets too long.
 pub fn read_whole(reader: &mut impl Read, text: &mut Vec<u8>) -> io::Result<()> {
-    reader.take(LONGEST_WHOLE + 1).read_to_end(text)?;
+    reader.take(MAX_FILE_BYTES + 1).read_to_end(text)?;
     check_whole(text.len())
 }
 
@@ -74,9 +74,9 @@ pub fn read_whole(reader: &mut impl Read, text: &mut Vec<u8>) -> io::Result<()> 
 ///
 /// When it is too long.
 pub fn check_whole(bytes: usize) -> io::Result<()> {
-    if bytes as u64 > LONGEST_WHOLE {
+    if bytes as u64 > MAX_FILE_BYTES {
         return Err(too_long(&format!(
-            "a file that is loaded at once is limited to {LONGEST_WHOLE} bytes: split it by key, or write it as plain JSON lines, which are read one by one"
+            "a file that is loaded at once is limited to {MAX_FILE_BYTES} bytes: split it by key, or write it as plain JSON lines, which are read one by one"
         )));
     }
     Ok(())
@@ -95,7 +95,7 @@ mod tests {
     #[test]
     fn a_line_without_an_end_is_refused() {
         let error = io::copy(&mut Lines::new(repeat(b'x')), &mut io::sink()).unwrap_err();
-        assert!(error.to_string().contains(&LONGEST_LINE.to_string()));
+        assert!(error.to_string().contains(&MAX_LINE_BYTES.to_string()));
     }
 
     #[test]

@@ -70,15 +70,15 @@ pub struct Link {
 
 /// The largest number of operations whose links are listed. Of more evidence, only the first and
 /// last operations are used.
-pub(crate) const MOST_OPERATIONS: usize = 30;
+pub(crate) const MAX_OPERATIONS: usize = 30;
 
 impl<A: Judgeable> Violation<A> {
     /// The evidence that is listed one by one: all of it, or only the first and last operations if
     /// there are too many.
     pub(crate) fn listed_evidence(&self) -> Vec<OpId> {
-        let few = MOST_OPERATIONS / 2;
+        let few = MAX_OPERATIONS / 2;
         match self.evidence.len() {
-            0..=MOST_OPERATIONS => self.evidence.clone(),
+            0..=MAX_OPERATIONS => self.evidence.clone(),
             many => [&self.evidence[..few], &self.evidence[many - few..]].concat(),
         }
     }

@@ -12,7 +12,7 @@ use serde_json::Value as Json;
 use crate::outside::{acts, write_units};
 
 /// The longest text that is shown in full, in characters.
-const LONGEST: usize = 60;
+const MAX_LENGTH: usize = 60;
 
 /// A value as JSON text. O(length).
 pub fn value(value: &impl Display) -> String {
@@ -21,7 +21,7 @@ pub fn value(value: &impl Display) -> String {
 
 /// Whether a text is too long to be shown in full.
 pub(crate) fn is_long(text: &str) -> bool {
-    text.chars().nth(LONGEST).is_some()
+    text.chars().nth(MAX_LENGTH).is_some()
 }
 
 /// A key: unchanged if it is a short word, else as JSON text. O(length).
@@ -30,7 +30,11 @@ pub fn key(key: &str) -> Cow<'_, str> {
         let graphic = letter.is_ascii_graphic() || letter.is_alphanumeric();
         graphic && letter != '"' && letter != ','
     };
-    if !key.is_empty() && key.len() <= LONGEST && key.chars().all(of_words) && escaped(key) == key {
+    if !key.is_empty()
+        && key.len() <= MAX_LENGTH
+        && key.chars().all(of_words)
+        && escaped(key) == key
+    {
         return key.into();
     }
     value(&Json::from(key)).into()
@@ -50,14 +54,14 @@ pub(crate) fn client(name: &impl Display) -> String {
 const UNITS: [char; 3] = ['\u{212a}', '\u{2126}', '\u{212b}'];
 
 /// The shortest text that is taken for the beginning of another one, in bytes. Short ones are so by chance.
-const SHORTEST_BEGINNING: usize = 32;
+const MIN_PREFIX_BYTES: usize = 32;
 
 /// Whether a text is only the beginning of another one, so that a store may have cut it off.
 pub(crate) fn is_beginning(part: &Json, whole: &Json) -> bool {
     let (Some(part), Some(whole)) = (part.as_str(), whole.as_str()) else {
         return false;
     };
-    (SHORTEST_BEGINNING..whole.len()).contains(&part.len()) && whole.starts_with(part)
+    (MIN_PREFIX_BYTES..whole.len()).contains(&part.len()) && whole.starts_with(part)
 }
 
 fn escaped(text: &str) -> String {
@@ -84,11 +88,11 @@ fn escaped(text: &str) -> String {
 
 fn cut(text: &str) -> String {
     let length = text.chars().count();
-    if length <= LONGEST {
+    if length <= MAX_LENGTH {
         return text.to_owned();
     }
-    let beginning: String = text.chars().take(LONGEST / 2).collect();
-    let end: String = text.chars().skip(length - LONGEST / 2).collect();
+    let beginning: String = text.chars().take(MAX_LENGTH / 2).collect();
+    let end: String = text.chars().skip(length - MAX_LENGTH / 2).collect();
     format!("{beginning}…{end} ({length} characters)")
 }
 

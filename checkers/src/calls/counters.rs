@@ -9,7 +9,7 @@
 //! - *Monotonic replicas* (if promised): a read returns the sum of some of the numbers that were added by its end, and a
 //!   counter to which nothing negative is added never shrinks at a node.
 //!
-//! Between two possible sums, every value counts as possible if there are more than [`MOST_SUMS`]. O(operations · log
+//! Between two possible sums, every value counts as possible if there are more than [`MAX_SUMS`]. O(operations · log
 //! operations + operations with unknown outcome · sums).
 
 use std::{
@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// The most possible sums that are told apart.
-const MOST_SUMS: usize = 4_096;
+const MAX_SUMS: usize = 4_096;
 
 /// A sum of many 64-bit numbers.
 type Sum = i128;
@@ -42,7 +42,7 @@ impl Sums {
         for other in others.iter().filter(|other| **other != 0) {
             let more: Vec<Sum> = sums.iter().map(|sum| sum + other).collect();
             sums.extend(more);
-            if sums.len() > MOST_SUMS {
+            if sums.len() > MAX_SUMS {
                 let part =
                     |wanted: fn(&Sum) -> bool| others.iter().copied().filter(wanted).sum::<Sum>();
                 return Self::Between(

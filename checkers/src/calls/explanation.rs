@@ -142,7 +142,7 @@ impl Object for Action {
             let relation = precedes(history, from, to)?;
             Some(Link { from, to, relation })
         });
-        links.take(crate::relations::MOST_OPERATIONS).collect()
+        links.take(crate::relations::MAX_OPERATIONS).collect()
     }
 
     fn why_nothing_was_tested(_history: &History) -> &'static str {

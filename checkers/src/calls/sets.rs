@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// In histories with more reads times elements than this, delays are not measured.
-const MOST_MEASURED: usize = 100_000_000;
+const MAX_MEASURED_PAIRS: usize = 100_000_000;
 
 /// What was sent, and who knew of it first.
 struct Element {
@@ -131,7 +131,7 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
     let reads = answered(history, &names, &mut elements, tested);
     let demands = Demand::all(&elements);
     let mut by_node: BTreeMap<u32, ReturnedElements> = BTreeMap::new();
-    let measures = reads.len().saturating_mul(elements.len()) <= MOST_MEASURED;
+    let measures = reads.len().saturating_mul(elements.len()) <= MAX_MEASURED_PAIRS;
     for (position, read) in reads.iter().enumerate() {
         let returned = count(&mut elements, (position, read), tested);
         if measures {

@@ -43,7 +43,7 @@ const SIBLINGS: usize = 10;
 const ENTRIES: usize = 20;
 
 /// The largest number of operations of the evidence that the JSON lists.
-const MOST_STEPS: usize = 1_000;
+const MAX_JSON_STEPS: usize = 1_000;
 
 impl<A: Object> Verdict<A> {
     /// The verdict as JSON with names; it has the same content as the sentences.
@@ -109,7 +109,7 @@ impl<A: Object> Violation<A> {
     ///
     /// Long answers and long evidence are cut off, and the JSON says how much is missing.
     pub fn to_json(&self, history: &History<A>) -> Json {
-        let evidence = self.evidence.iter().take(MOST_STEPS);
+        let evidence = self.evidence.iter().take(MAX_JSON_STEPS);
         let evidence: Vec<Step> = evidence
             .map(|op| Describer::new(history).step(*op))
             .collect();

@@ -13,13 +13,13 @@ use crate::{
     format::fault_as_json,
     history::{AffectedMessage, Fault, FaultKind, History, OpId, Party, TimeNs},
     object::Object,
-    relations::{MOST_OPERATIONS, Relation},
+    relations::{MAX_OPERATIONS, Relation},
     sorting::Order,
     verdict::Violation,
 };
 
 /// The largest number of faults that are listed.
-const MOST_FAULTS: usize = 12;
+const MAX_FAULTS: usize = 12;
 
 /// A proof in order of time.
 #[derive(Clone, Debug)]
@@ -124,7 +124,7 @@ impl<A: Object> Violation<A> {
 
     /// The relevant operations that are listed, in order.
     fn listed_operations(&self, all: &[OpId]) -> Vec<OpId> {
-        if all.len() <= MOST_OPERATIONS {
+        if all.len() <= MAX_OPERATIONS {
             all.to_vec()
         } else {
             self.listed_evidence()
@@ -230,8 +230,8 @@ fn add_faults<A: Object>(
     // Faults that overlap may have had the same effects.
     let mut seen = BTreeSet::new();
     faults.retain(|(_, _, text)| seen.insert(text.clone()));
-    let more = faults.len().saturating_sub(MOST_FAULTS);
-    faults.truncate(MOST_FAULTS);
+    let more = faults.len().saturating_sub(MAX_FAULTS);
+    faults.truncate(MAX_FAULTS);
     for (time, at, text) in faults {
         let earlier = |moment: &Moment| match moment.what {
             What::Operation(op) => history.operations[op.at()].invoked <= time,

@@ -22,7 +22,7 @@ use super::{
 };
 
 /// The largest part that is reduced operation by operation, since each attempt is a search.
-const MOST_SHRUNK: usize = 400;
+const MAX_OPERATIONS_TO_SHRINK: usize = 400;
 
 /// The budget of one search on a part. It is small, since short evidence is only a convenience.
 const EACH: Budget = Budget {
@@ -35,7 +35,7 @@ const ALL_STEPS: u64 = 50_000_000;
 
 /// The most text in a part with appends for which an unknown initial value is tried: every prefix
 /// of every string that was read is then a possible initial value.
-const MOST_TEXT: usize = 20_000;
+const MAX_TEXT_LENGTH: usize = 20_000;
 
 struct Shrinking<'h> {
     history: &'h History,
@@ -106,7 +106,7 @@ pub(super) fn smaller(history: &History, part: &Part) -> Option<(Part, OpId)> {
         whole: false,
         end: Time::MAX,
     };
-    if part.operations.len() > MOST_SHRUNK || !short_texts(history, part) {
+    if part.operations.len() > MAX_OPERATIONS_TO_SHRINK || !short_texts(history, part) {
         return None;
     }
     let stuck = shrinking.violates(part)?;
@@ -136,7 +136,7 @@ fn short_texts(history: &History, part: &Part) -> bool {
         | Action::CompareAndSet { .. }
         | Action::Append(_) => 0,
     });
-    read.sum::<usize>() < MOST_TEXT
+    read.sum::<usize>() < MAX_TEXT_LENGTH
 }
 
 impl<'h> Shrinking<'h> {
@@ -215,7 +215,7 @@ impl<'h> Shrinking<'h> {
 
     /// Leaves out operations until no more can be left out.
     fn leave_out(&mut self, part: &mut Part, stuck: &mut OpId) {
-        if part.operations.len() > MOST_SHRUNK {
+        if part.operations.len() > MAX_OPERATIONS_TO_SHRINK {
             return;
         }
         loop {

@@ -96,13 +96,13 @@ impl Transaction {
 }
 
 /// The most transactions that may be in flight at one moment, those with an unknown outcome included.
-const MOST_OPEN: u32 = u128::BITS;
+const MAX_IN_FLIGHT: u32 = u128::BITS;
 
 /// The most memory for the configurations of one event, in words of 4 bytes.
-const MOST_WORDS: usize = 16 << 20;
+const MAX_WORDS: usize = 16 << 20;
 
 /// The most work of one search, in words that are written. It takes some seconds.
-const MOST_WORK: usize = 256 << 20;
+const MAX_WORK: usize = 256 << 20;
 
 /// Stands for every value that no transaction returned.
 const UNSEEN: u32 = u32::MAX;
@@ -172,7 +172,7 @@ fn parts(transactions: &[Transaction], keys: usize) -> Vec<(Vec<Transaction>, us
 }
 
 fn search_part(transactions: &[Transaction], keys: usize) -> Ordered {
-    let mut work = MOST_WORK;
+    let mut work = MAX_WORK;
     let stuck = match order(transactions, keys, &mut work) {
         Tried::Found => return Ordered::Found,
         Tried::TooMany => return Ordered::TooMany,
@@ -196,7 +196,7 @@ fn search_part(transactions: &[Transaction], keys: usize) -> Ordered {
 
 /// Forgets answers, and leaves out transactions, as long as the others have no order either. The one that got stuck stays.
 fn least(mut kept: Vec<Transaction>, stuck: OpId, keys: usize) -> Vec<Transaction> {
-    let mut work = MOST_WORK / 8;
+    let mut work = MAX_WORK / 8;
     kept = reduced(kept, keys, &mut work, |chosen| {
         let others = chosen.into_iter().map(|mut one| {
             if one.op != stuck {
@@ -206,7 +206,7 @@ fn least(mut kept: Vec<Transaction>, stuck: OpId, keys: usize) -> Vec<Transactio
         });
         others.collect()
     });
-    let mut work = MOST_WORK / 8;
+    let mut work = MAX_WORK / 8;
     reduced(kept, keys, &mut work, |mut chosen| {
         chosen.retain(|one| one.op == stuck);
         chosen
@@ -330,7 +330,7 @@ fn order(transactions: &[Transaction], keys: usize, work: &mut usize) -> Tried {
     }]);
     for (_, ends, at) in events {
         if !ends {
-            let Some(place) = (0..MOST_OPEN).find(|place| !open.contains_key(place)) else {
+            let Some(place) = (0..MAX_IN_FLIGHT).find(|place| !open.contains_key(place)) else {
                 return Tried::TooMany;
             };
             let mut transaction = transactions[at].clone();
@@ -377,7 +377,7 @@ fn after(
         // The bits take four words, and the rest some more.
         let words = configuration.state.len() + 16;
         *work = work.saturating_sub(words * open.len());
-        if *work == 0 || known.len() * words > MOST_WORDS {
+        if *work == 0 || known.len() * words > MAX_WORDS {
             return None;
         }
         if configuration.done >> place & 1 == 1 {
