@@ -53,8 +53,8 @@ impl<A: Object> ByClaim<A> {
         unknown.filter(|verdict| !settled(verdict.claim)).collect()
     }
 
-    /// The overall outcome, for scripts: `Valid` if any claim holds, else `Violated` if the one by which such histories
-    /// are usually judged is.
+    /// The overall outcome, for scripts: `Valid` if any claim holds, else `Violated` if the one against which such histories
+    /// are usually checked is.
     pub fn outcome(&self) -> Outcome {
         let of_usual = |verdict: &&Verdict<A>| verdict.claim == A::USUAL_CLAIM;
         // Some objects can have one claim only.

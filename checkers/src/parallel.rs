@@ -1,6 +1,6 @@
 //! Work on all cores, where there is enough of it.
 //!
-//! Histories with few operations are judged on the calling thread, since campaigns judge many small histories on all
+//! Histories with few operations are checked on the calling thread, since campaigns check many small histories on all
 //! cores at once. Results do not depend on the number of threads, nor on the feature `parallel`.
 //!
 //! Tasks reach rayon as `dyn` closures, so that it is compiled once and not for each caller.

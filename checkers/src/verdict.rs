@@ -18,7 +18,7 @@ pub use crate::{
     names::UnknownName,
 };
 
-/// Actions whose histories can be judged.
+/// Actions whose histories can be checked.
 pub trait Judgeable: Actions {
     /// A finding: what is wrong, as data.
     type Finding: Clone + Debug + PartialEq + Serialize + Send + Sync;
@@ -442,7 +442,7 @@ pub struct Unknown {
 pub enum Reason {
     /// There is no violation, but also no key with two writes and an answered read after them.
     NothingTested,
-    /// A write was acknowledged, but no final read that could be judged followed on its key.
+    /// A write was acknowledged, but no final read that could be checked followed on its key.
     NoFinalRead {
         /// The first such write of the key.
         write: OpId,

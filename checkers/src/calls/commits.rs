@@ -28,7 +28,7 @@ use crate::{claim::Claim, history::OpId, verdict::Invariant};
 /// The requests to commit, by log and offset.
 type Commits<'h> = HashMap<(&'h str, u64), Tries, FxBuildHasher>;
 
-pub(super) fn judge(history: &History, tested: &mut Tested) {
+pub(super) fn check(history: &History, tested: &mut Tested) {
     let committed = committed(history);
     check_lists(history, &committed, tested);
     check_final_lists(history, &committed, tested);

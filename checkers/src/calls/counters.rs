@@ -144,7 +144,7 @@ fn is_out(sum: Sum, [least, most]: [Sum; 2]) -> bool {
     !(least..=most).contains(&sum)
 }
 
-pub(super) fn judge(history: &History, tested: &mut Tested) {
+pub(super) fn check(history: &History, tested: &mut Tested) {
     let numbered = |call: Call, of: fn(&Operation) -> &Data| {
         let operations = history.numbered();
         let operations = operations.filter(move |(_, operation)| operation.action.call == call);

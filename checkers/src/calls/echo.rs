@@ -5,7 +5,7 @@
 use super::{Call, Finding, History, Tested};
 use crate::{history::Status, numbers::make_numbers_exact, verdict::Invariant};
 
-pub(super) fn judge(history: &History, tested: &mut Tested) {
+pub(super) fn check(history: &History, tested: &mut Tested) {
     for (op, operation) in history.numbered() {
         let action = &operation.action;
         if operation.status != Status::Ok || action.call != Call::Echo {

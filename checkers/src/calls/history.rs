@@ -46,7 +46,7 @@ impl Model {
         self.into()
     }
 
-    /// The claims that it can be judged by, the weakest first.
+    /// The claims that it can be checked against, the weakest first.
     pub const fn claims(self) -> &'static [Claim] {
         match self {
             Self::Transactions => &[Claim::Linearizable],

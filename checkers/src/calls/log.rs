@@ -260,7 +260,7 @@ impl Log {
     }
 
     /// Tests everything but the final polls. `regular`: also the order of what was sent.
-    pub(super) fn judge(
+    pub(super) fn check(
         &mut self,
         history: &History,
         all: &Messages,

@@ -72,7 +72,7 @@ fn message(pair: Raw<'_>) -> Option<(u64, Raw<'_>)> {
     Some((offset.as_u64()?, message))
 }
 
-pub(super) fn judge(history: &History, tested: &mut Tested) {
+pub(super) fn check(history: &History, tested: &mut Tested) {
     let operations = history.operations.len();
     let Gathered {
         mut logs,
@@ -81,7 +81,7 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
     } = Gathered::of(history);
     let regular = tested.has_regular_reads();
     let by_log = map_each(operations, &mut logs.all, |log| {
-        let tests = log.judge(history, &messages, regular);
+        let tests = log.check(history, &messages, regular);
         let coverage = finals
             .iter()
             .map(|(node, polls)| log.coverage(*node, *polls));
@@ -111,7 +111,7 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
             logs.find_map(|log| log.missing(&log.coverage(*node, *polls), (*node, *polls), history))
         });
     }
-    commits::judge(history, tested);
+    commits::check(history, tested);
     if let Some(write) = unread {
         tested.lacks_final_read(write);
     }

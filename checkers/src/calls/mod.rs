@@ -23,7 +23,7 @@
 //!
 //! Transactions are only recorded in this form: [`crate::transactions`] checks them.
 //!
-//! A history may have several sets, counters or queues, each with a key of its own. They are judged one by one.
+//! A history may have several sets, counters or queues, each with a key of its own. They are checked one by one.
 //!
 //! Each file beside this one says what must hold for one kind of object. The claim [`Eventual`](Claim::Eventual)
 //! demands what Maelstrom's checkers do, and also that a set returns nothing repeated or made up, and that committed
@@ -92,12 +92,12 @@ pub struct Figures {
 /// What must hold for an object.
 fn rules(model: Model) -> fn(&History, &mut Tested) {
     match model {
-        Model::Echo => echo::judge,
-        Model::UniqueIds => unique_ids::judge,
-        Model::Broadcast | Model::GSet => sets::judge,
-        Model::GCounter | Model::PnCounter => counters::judge,
-        Model::Kafka => logs::judge,
-        Model::Queue => queues::judge,
+        Model::Echo => echo::check,
+        Model::UniqueIds => unique_ids::check,
+        Model::Broadcast | Model::GSet => sets::check,
+        Model::GCounter | Model::PnCounter => counters::check,
+        Model::Kafka => logs::check,
+        Model::Queue => queues::check,
         // They have a checker of their own, for which they are converted.
         Model::Transactions => |_, _| {},
     }
@@ -145,7 +145,7 @@ fn by_key(history: &History) -> Vec<(History, Vec<OpId>)> {
     parts
 }
 
-/// Judges by every claim that the object can have.
+/// Checks against every claim that the object can have.
 ///
 /// # Errors
 ///

@@ -26,7 +26,7 @@ struct Element {
     taken: Vec<OpId>,
 }
 
-pub(super) fn judge(history: &History, tested: &mut Tested) {
+pub(super) fn check(history: &History, tested: &mut Tested) {
     let mut names = Identities::default();
     let mut elements: Vec<Element> = Vec::new();
     for (op, operation) in history.numbered() {

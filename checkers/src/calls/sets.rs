@@ -125,7 +125,7 @@ impl Demand {
     }
 }
 
-pub(super) fn judge(history: &History, tested: &mut Tested) {
+pub(super) fn check(history: &History, tested: &mut Tested) {
     let mut names = Identities::default();
     let mut elements = sent(history, &mut names);
     let reads = answered(history, &names, &mut elements, tested);

@@ -6,7 +6,7 @@ use crate::{
     verdict::Invariant,
 };
 
-pub(super) fn judge(history: &History, tested: &mut Tested) {
+pub(super) fn check(history: &History, tested: &mut Tested) {
     let mut ids = Identities::default();
     let mut given: Vec<OpId> = Vec::new();
     for (op, operation) in history.numbered() {

@@ -1,4 +1,4 @@
-//! Siblings as an object: how they are judged and how their findings are described.
+//! Siblings as an object: how they are checked and how their findings are described.
 
 use std::io::{self, Write};
 

@@ -65,7 +65,7 @@ pub(super) struct HeaderLine {
     expect: Option<ExpectLine>,
 }
 
-/// Accepts only the claims that registers are judged by.
+/// Accepts only the claims that registers are checked against.
 fn of_registers<'de, D: Deserializer<'de>>(source: D) -> Result<Option<ByName<Claim>>, D::Error> {
     let claim = Option::<ByName<Claim>>::deserialize(source)?;
     match claim {

@@ -1,6 +1,6 @@
-//! A recorded history: what clients asked of a store, when, and what they were told.
+//! A recorded history: the requests that clients sent to a store, when, and the responses.
 //!
-//! A [`History`] is plain data. It holds no judgement and no clock arithmetic: reported clocks are
+//! A [`History`] is plain data. It holds no verdict and no clock arithmetic: reported clocks are
 //! carried as they were reported ([`ReportedClock`]), and causality is recomputed from provenance
 //! (which answer each context came from), so that a store's own `merge` can never vouch for itself.
 

@@ -1,4 +1,4 @@
-//! Registers as an object: how they are judged and how their findings are described.
+//! Registers as an object: how they are checked and how their findings are described.
 
 use std::io::{self, Write};
 
@@ -59,7 +59,7 @@ impl Object for Action {
     fn keeps(history: &History, verdict: &Verdict) -> Vec<Claim> {
         let violated = verdict.outcome == Outcome::Violated;
         let weaker = if violated && verdict.claim != Claim::Convergent {
-            super::judge_weaker_claims(history)
+            super::check_weaker_claims(history)
         } else {
             return Vec::new();
         };

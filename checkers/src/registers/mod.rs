@@ -10,7 +10,7 @@
 //! another was invoked comes first. In this order every read returns the current value, every
 //! compare-and-set that took effect found the value that it expected, and every refused one found
 //! another value (Herlihy & Wing 1990). Failed operations took no effect, and reads with an unknown
-//! outcome say nothing. Linearizability is local, so each key is judged by itself.
+//! outcome say nothing. Linearizability is local, so each key is checked by itself.
 //!
 //! ```text
 //! c1  write 1 ─ ok
@@ -81,7 +81,7 @@ pub const CLAIMS: [Claim; 6] = [
     Claim::Linearizable,
 ];
 
-/// Judges every key of a history of registers, several keys in parallel.
+/// Checks every key of a history of registers, several keys in parallel.
 ///
 /// The same history and budget give the same verdict, whatever the number of threads. The budget
 /// applies to the search on one key; each thread runs at most one search at a time.
@@ -90,10 +90,10 @@ pub const CLAIMS: [Claim; 6] = [
 ///
 /// When the history contradicts itself.
 pub fn judge(history: &History, budget: Budget) -> Result<Verdict, HistoryFault> {
-    judge_by(judge_key, history, budget)
+    check_each_key(check_key, history, budget)
 }
 
-/// Judges by one of [`CLAIMS`]. Any other claim is taken for the strongest of them that it implies.
+/// Checks against one of [`CLAIMS`]. Any other claim is taken for the strongest of them that it implies.
 ///
 /// # Errors
 ///
@@ -110,7 +110,7 @@ pub fn judge_claim(
     Ok(weaker_verdict(history, &Examined::of(history), claim))
 }
 
-/// Judges by each of [`CLAIMS`], except for those that the history says nothing about.
+/// Checks against each of [`CLAIMS`], except for those that the history says nothing about.
 ///
 /// # Errors
 ///
@@ -125,8 +125,8 @@ pub fn judge_all_claims(
     Ok(ByClaim::new(verdicts))
 }
 
-/// Judges a valid history by the claims below linearizability.
-fn judge_weaker_claims(history: &History) -> ByClaim<Action> {
+/// Checks a valid history against the claims below linearizability.
+fn check_weaker_claims(history: &History) -> ByClaim<Action> {
     ByClaim::new(weaker_verdicts(history))
 }
 
@@ -148,22 +148,22 @@ fn weaker_verdict(history: &History, examined: &Examined<'_>, claim: Claim) -> V
     verdict
 }
 
-/// Judges by the search alone, even where zones could decide, so that both checkers can be tested.
+/// Checks by the search alone, even where zones could decide, so that both checkers can be tested.
 ///
 /// # Errors
 ///
 /// When the history contradicts itself.
 pub fn judge_by_search(history: &History, budget: Budget) -> Result<Verdict, HistoryFault> {
     let search = |history: &History, key: u32, ops: &[Counted], budget: Budget| {
-        let mut judged = Judged::of(ops);
-        judged.search(history, key, ops, budget);
-        judged
+        let mut of_key = KeyVerdict::of(ops);
+        of_key.search(history, key, ops, budget);
+        of_key
     };
-    judge_by(search, history, budget)
+    check_each_key(search, history, budget)
 }
 
-fn judge_by(
-    one: impl Fn(&History, u32, &[Counted], Budget) -> Judged + Sync,
+fn check_each_key(
+    one: impl Fn(&History, u32, &[Counted], Budget) -> KeyVerdict + Sync,
     history: &History,
     budget: Budget,
 ) -> Result<Verdict, HistoryFault> {
@@ -171,13 +171,13 @@ fn judge_by(
     let keys = ByKey::of(history);
     // A search goes through the operations again and again, so it pays to divide even a few hundred.
     let visits = history.operations.len().saturating_pow(2);
-    let judged = map_each(visits, 0..number(history.keys.len()), |key| {
+    let of_keys = map_each(visits, 0..number(history.keys.len()), |key| {
         one(history, key, keys.operations(key), budget)
     });
     let mut figures = Figures::default();
     let mut violations = Vec::new();
     let mut unknown = Vec::new();
-    for one in judged {
+    for one in of_keys {
         figures.operations += one.figures.operations;
         figures.observations += one.figures.observations;
         figures.keys_by_zones += one.figures.keys_by_zones;
@@ -244,37 +244,38 @@ fn name_failed_writes(history: &History, violations: &mut [Violation]) {
     }
 }
 
+/// The result of checking one key.
 #[derive(Default)]
-struct Judged {
+struct KeyVerdict {
     figures: Figures,
     violation: Option<Violation>,
     unknown: Option<Unknown>,
 }
 
-fn judge_key(history: &History, key: u32, ops: &[Counted], budget: Budget) -> Judged {
-    let mut judged = Judged::of(ops);
+fn check_key(history: &History, key: u32, ops: &[Counted], budget: Budget) -> KeyVerdict {
+    let mut of_key = KeyVerdict::of(ops);
     match zones::check(history, ops) {
-        Ok(()) => judged.figures.keys_by_zones = 1,
+        Ok(()) => of_key.figures.keys_by_zones = 1,
         Err(Obstacle::Proof(proof)) => {
-            judged.figures.keys_by_zones = 1;
-            judged.violation = Some(explain(history, key, *proof));
+            of_key.figures.keys_by_zones = 1;
+            of_key.violation = Some(explain(history, key, *proof));
         }
-        Err(Obstacle::NotUnique) => judged.search(history, key, ops, budget),
+        Err(Obstacle::NotUnique) => of_key.search(history, key, ops, budget),
     }
-    judged
+    of_key
 }
 
-impl Judged {
+impl KeyVerdict {
     /// The initial result for these operations, before any checker has run.
     fn of(ops: &[Counted]) -> Self {
         let observes = |operation: &&Counted| {
             let reads_state = !matches!(operation.action, Action::Write(_) | Action::Append(_));
             operation.answered && reads_state
         };
-        let mut judged = Self::default();
-        judged.figures.operations = ops.len() as u64;
-        judged.figures.observations = ops.iter().filter(observes).count() as u64;
-        judged
+        let mut of_key = Self::default();
+        of_key.figures.operations = ops.len() as u64;
+        of_key.figures.observations = ops.iter().filter(observes).count() as u64;
+        of_key
     }
 
     fn search(&mut self, history: &History, key: u32, ops: &[Counted], budget: Budget) {
