@@ -12,18 +12,18 @@ pub struct FindingKind {
     /// The bugs that usually cause it, in one sentence; empty if they are not known.
     pub usual_cause: &'static str,
     /// The clauses of that sentence, each with its evidence, if a run can show any.
-    causes: &'static [(&'static str, &'static [Evidence])],
+    causes: &'static [(&'static str, &'static [Precondition])],
 }
 
 /// What a run has to show before a cause is named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Evidence {
+enum Precondition {
     Restart,
     LostMessage,
     RepeatedMessage,
 }
 
-impl Evidence {
+impl Precondition {
     /// Whether a fault has had this effect.
     fn is_given_by(self, fault: &Fault) -> bool {
         use FaultKind::{Crash, Duplicate, Loss, Partition, PowerLoss, ServiceLoss, Stop};
@@ -74,7 +74,8 @@ impl FindingKind {
 impl Explanation {
     /// Names the causes for which these faults are evidence.
     pub(crate) fn name_causes(&mut self, faults: &[Fault]) {
-        let is_given = |evidence: &Evidence| faults.iter().any(|fault| evidence.is_given_by(fault));
+        let is_given =
+            |evidence: &Precondition| faults.iter().any(|fault| evidence.is_given_by(fault));
         let causes = self
             .kind
             .causes
@@ -123,7 +124,7 @@ macro_rules! kinds {
         $(pub(crate) const $constant: FindingKind = FindingKind {
             name: $name,
             usual_cause: sentence!($($cause),+),
-            causes: &[$(($cause, &[$(Evidence::$need)?])),+],
+            causes: &[$(($cause, &[$(Precondition::$need)?])),+],
         };)*
 
         impl FindingKind {

@@ -96,7 +96,7 @@ pub(crate) trait Transitions {
 
 /// Why a search ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum End {
+pub(crate) enum SearchEnd {
     Found,
     Exhausted,
     Steps,
@@ -105,7 +105,7 @@ pub(crate) enum End {
 
 /// The longest order that a search has found. Length counts only operations that are not optional.
 pub(crate) struct Linearization {
-    pub(crate) end: End,
+    pub(crate) end: SearchEnd,
     /// The positions of its items, each with the state after it.
     pub(crate) order: Vec<(usize, u32)>,
     /// The items that real time allows next, the most urgent first, without optional ones.
@@ -138,9 +138,9 @@ struct Configuration {
     state: u32,
     /// The number of required operations that have been invoked.
     invoked: u32,
-    /// The start and the end of its ranks in `Search::pending`.
+    /// The start and the end of its ranks in `LinearizationSearch::pending`.
     pending: (u32, u32),
-    /// The start and the end of its bit set in `Search::used`.
+    /// The start and the end of its bit set in `LinearizationSearch::used`.
     used: (u32, u32),
 }
 
@@ -150,7 +150,7 @@ fn slice<T>(arena: &[T], (start, end): (u32, u32)) -> &[T] {
 
 /// Which operations extend a configuration. The stages come in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Stage {
+enum ExtensionStage {
     /// The one with the earliest deadline.
     Urgent,
     /// Those after which that one is possible.
@@ -159,9 +159,9 @@ enum Stage {
 }
 
 /// Work to do: the rank of the urgent operation, a stage, and a configuration.
-type Queue = BinaryHeap<(u32, Reverse<(Stage, u32)>)>;
+type Queue = BinaryHeap<(u32, Reverse<(ExtensionStage, u32)>)>;
 
-struct Search<'a> {
+struct LinearizationSearch<'a> {
     machine: &'a mut dyn Transitions,
     /// The operations by rank, the optional ones last.
     items: Vec<Item>,
@@ -208,7 +208,8 @@ pub(crate) fn linearize_within(
 ) -> Linearization {
     let mut positions: Vec<usize> = (0..items.len()).collect();
     positions.sort_by_key(|at| (items[*at].deadline, items[*at].invoked));
-    let mut search = Search::new(machine, positions.iter().map(|at| items[*at]).collect());
+    let mut search =
+        LinearizationSearch::new(machine, positions.iter().map(|at| items[*at]).collect());
     search.window = window;
     search.add(Configuration {
         state,
@@ -240,7 +241,7 @@ pub(crate) fn linearize_within(
     }
 }
 
-impl<'a> Search<'a> {
+impl<'a> LinearizationSearch<'a> {
     fn new(machine: &'a mut dyn Transitions, items: Vec<Item>) -> Self {
         let required = number(items.partition_point(|item| item.deadline != NEVER));
         let mut invocations: Vec<u32> = (0..required).collect();
@@ -272,7 +273,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    fn run(&mut self, budget: Budget, max_stalled: u64) -> End {
+    fn run(&mut self, budget: Budget, max_stalled: u64) -> SearchEnd {
         while (self.best.0 as usize) < self.invocations.len() {
             self.stalled += 1;
             let [required, optional] = &self.queues;
@@ -282,22 +283,24 @@ impl<'a> Search<'a> {
                     && self.stalled.is_multiple_of(2);
             let queue = &mut self.queues[usize::from(is_optional)];
             let Some((urgent, Reverse((stage, at)))) = queue.pop() else {
-                return End::Exhausted;
+                return SearchEnd::Exhausted;
             };
             match stage {
-                Stage::Urgent => {
+                ExtensionStage::Urgent => {
                     for queue in &mut self.queues[..=usize::from(!self.optional.is_empty())] {
-                        queue.push((urgent, Reverse((Stage::Enabling, at))));
+                        queue.push((urgent, Reverse((ExtensionStage::Enabling, at))));
                     }
                 }
-                Stage::Enabling => queue.push((urgent, Reverse((Stage::Rest, at)))),
-                Stage::Rest => {}
+                ExtensionStage::Enabling => {
+                    queue.push((urgent, Reverse((ExtensionStage::Rest, at))))
+                }
+                ExtensionStage::Rest => {}
             }
             let from = self.configurations[at as usize];
             for placed in self.candidates(&from, stage, is_optional) {
                 for state in self.step(from.state, placed) {
-                    let is_due = stage == Stage::Urgent
-                        || self.step(state, urgent).is_empty() == (stage == Stage::Rest);
+                    let is_due = stage == ExtensionStage::Urgent
+                        || self.step(state, urgent).is_empty() == (stage == ExtensionStage::Rest);
                     if is_due && (!is_optional || state != from.state) {
                         self.add(Configuration {
                             parent: at,
@@ -309,15 +312,15 @@ impl<'a> Search<'a> {
                 }
                 // The arenas are indexed by 32 bits.
                 if self.spent.bytes > budget.bytes.min(8 << 30) {
-                    return End::Memory;
+                    return SearchEnd::Memory;
                 } else if self.spent.steps > budget.steps
                     || self.window.is_some() && self.spent.steps > self.grown_at + MAX_STUCK
                 {
-                    return End::Steps;
+                    return SearchEnd::Steps;
                 }
             }
         }
-        End::Found
+        SearchEnd::Found
     }
 
     fn step(&mut self, state: u32, rank: u32) -> Successors {
@@ -340,13 +343,13 @@ impl<'a> Search<'a> {
     fn candidates(
         &mut self,
         from: &Configuration,
-        stage: Stage,
+        stage: ExtensionStage,
         is_optional: bool,
     ) -> SmallVec<[u32; 32]> {
         let (pending, item) = (slice(&self.pending, from.pending), |rank: u32| {
             self.items[rank as usize]
         });
-        if stage == Stage::Urgent {
+        if stage == ExtensionStage::Urgent {
             return SmallVec::from_slice(&pending[..1]);
         }
         if !is_optional {
@@ -432,7 +435,7 @@ impl<'a> Search<'a> {
             self.pending
                 .get(start)
                 .filter(|_| !is_dead_end)
-                .map(|urgent| (*urgent, Reverse((Stage::Urgent, at)))),
+                .map(|urgent| (*urgent, Reverse((ExtensionStage::Urgent, at)))),
         );
         if length > self.best.0 {
             (self.best, self.stalled) = ((length, at), 0);

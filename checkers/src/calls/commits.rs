@@ -22,26 +22,26 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 use serde_json::Value as Json;
 
-use super::{Call, Finding, History, Operation, Tested, field, fields, items, tries::Tries};
+use super::{Call, Finding, History, Operation, TestResults, field, fields, items, tries::Tries};
 use crate::{claim::Claim, history::OpId, verdict::Invariant};
 
 /// The requests to commit, by log and offset.
 type Commits<'h> = HashMap<(&'h str, u64), Tries, FxBuildHasher>;
 
-pub(super) fn check(history: &History, tested: &mut Tested) {
+pub(super) fn check(history: &History, results: &mut TestResults) {
     let committed = committed(history);
-    check_lists(history, &committed, tested);
-    check_final_lists(history, &committed, tested);
+    check_lists(history, &committed, results);
+    check_final_lists(history, &committed, results);
 }
 
 /// Turns the final lists into ordinary ones, as Maelstrom has them. Returns whether they showed a lost commit.
 pub fn excuse_lost_commits(history: &mut History) -> bool {
-    let mut tested = Tested::new(Claim::Eventual.into());
-    check_final_lists(history, &committed(history), &mut tested);
+    let mut results = TestResults::new(Claim::Eventual.into());
+    check_final_lists(history, &committed(history), &mut results);
     for operation in &mut history.operations {
         operation.action.last &= operation.action.call != Call::ListCommittedOffsets;
     }
-    !tested.found.is_empty()
+    !results.found.is_empty()
 }
 
 /// The commits that explain a listed offset: a node may list the committed one, or the next one to read.
@@ -55,9 +55,9 @@ fn sources<'c>(
 }
 
 /// The final lists lack no acknowledged commit.
-fn check_final_lists(history: &History, committed: &Commits<'_>, tested: &mut Tested) {
-    let is_per_node = !tested.has_regular_reads();
-    let mut acknowledged: BTreeMap<(Option<u32>, &str), Listed> = BTreeMap::new();
+fn check_final_lists(history: &History, committed: &Commits<'_>, results: &mut TestResults) {
+    let is_per_node = !results.has_regular_reads();
+    let mut acknowledged: BTreeMap<(Option<u32>, &str), CommittedOffsets> = BTreeMap::new();
     for (op, operation) in history.numbered() {
         let action = &operation.action;
         let node = is_per_node.then_some(operation.node);
@@ -84,7 +84,7 @@ fn check_final_lists(history: &History, committed: &Commits<'_>, tested: &mut Te
                 continue;
             };
             if operation.acknowledged().is_none() {
-                tested.lacks_final_read(write);
+                results.lacks_final_read(write);
                 continue;
             }
             let finding = Finding::Missing {
@@ -92,7 +92,7 @@ fn check_final_lists(history: &History, committed: &Commits<'_>, tested: &mut Te
                 write,
                 seen_by: None,
             };
-            tested.test(
+            results.test(
                 Invariant::CommittedOffsets,
                 (listed < required).then(|| (vec![write, op], finding)),
             );
@@ -116,8 +116,8 @@ fn committed(history: &History) -> Commits<'_> {
 
 /// Only committed offsets are returned, and they do not go back at a node: once it has returned an offset, it returns a
 /// smaller one only if somebody has committed that since.
-fn check_lists(history: &History, committed: &Commits<'_>, tested: &mut Tested) {
-    let mut listed: BTreeMap<(u32, &str), Listed> = BTreeMap::new();
+fn check_lists(history: &History, committed: &Commits<'_>, results: &mut TestResults) {
+    let mut listed: BTreeMap<(u32, &str), CommittedOffsets> = BTreeMap::new();
     for (op, operation) in history.numbered() {
         let action = &operation.action;
         let Some(completed) = operation.acknowledged() else {
@@ -130,7 +130,7 @@ fn check_lists(history: &History, committed: &Commits<'_>, tested: &mut Tested) 
         let returned = returned.map(|(key, offset)| (key, offset.as_u64().unwrap_or(0)));
         // A log that is left out has no committed offset. Maelstrom's clients then begin anew.
         let requested = items(&action.asked).iter().filter_map(Json::as_str);
-        let requested = requested.filter(|_| tested.has_regular_reads());
+        let requested = requested.filter(|_| results.has_regular_reads());
         let left_out = requested.filter(|key| field(&action.answered, key).is_none());
         let left_out = left_out.filter(|key| listed.contains_key(&(operation.node, *key)));
         let left_out: Vec<_> = left_out.map(|key| (key, 0)).collect();
@@ -147,21 +147,21 @@ fn check_lists(history: &History, committed: &Commits<'_>, tested: &mut Tested) 
                 broken = broken.or(Some((vec![earlier, op], finding)));
             }
             listed.push(op, operation, offset);
-            tested.test(Invariant::CommittedOffsets, broken);
+            results.test(Invariant::CommittedOffsets, broken);
         }
     }
 }
 
 /// The committed offsets of a log that a node has returned or acknowledged.
 #[derive(Default)]
-struct Listed {
+struct CommittedOffsets {
     /// The requests that had not ended when the last one began: their end, beginning, offset and number.
     in_flight: BinaryHeap<Reverse<(u64, u64, u64, OpId)>>,
     /// The others by their beginning, without those that another one exceeds which began later. So the offsets fall.
     ended: BTreeMap<u64, (u64, OpId)>,
 }
 
-impl Listed {
+impl CommittedOffsets {
     /// Adds the offset of a request, if that succeeded.
     fn push(&mut self, op: OpId, operation: &Operation, offset: u64) {
         if let Some(completed) = operation.acknowledged() {

@@ -17,7 +17,7 @@ use std::{
     collections::{BTreeMap, BTreeSet, BinaryHeap},
 };
 
-use super::{Call, Finding, History, Model, Operation, Tested, whole};
+use super::{Call, Finding, History, Model, Operation, TestResults, whole};
 use crate::{
     history::{Data, OpId, Status},
     verdict::Invariant,
@@ -70,9 +70,9 @@ impl Sums {
 }
 
 /// Numbers by a moment, with the sums of all up to each.
-struct Running(Vec<(u64, Sum)>);
+struct PrefixSums(Vec<(u64, Sum)>);
 
-impl Running {
+impl PrefixSums {
     fn of(numbers: impl Iterator<Item = (u64, Sum)>) -> Self {
         let mut all: Vec<(u64, Sum)> = numbers.collect();
         all.sort_unstable();
@@ -93,24 +93,24 @@ impl Running {
 }
 
 /// A request of a history, with its number or the one in its answer.
-type Numbered<'h> = (OpId, &'h Operation, Sum);
+type OperationWithNumber<'h> = (OpId, &'h Operation, Sum);
 
 /// What the sum can have been at any time.
 struct Bounds<'h> {
-    adds: &'h [Numbered<'h>],
+    adds: &'h [OperationWithNumber<'h>],
     /// By when numbers had been asked to be added, those below and above zero.
-    begun: [Running; 2],
+    begun: [PrefixSums; 2],
     /// By when that had been acknowledged.
-    done: [Running; 2],
+    done: [PrefixSums; 2],
 }
 
 impl<'h> Bounds<'h> {
-    fn of(adds: &'h [Numbered<'h>]) -> Self {
+    fn of(adds: &'h [OperationWithNumber<'h>]) -> Self {
         let running = |sign: Sum, moment: fn(&Operation) -> Option<u64>| {
             let of_sign = adds
                 .iter()
                 .filter(move |(.., number)| number.signum() == sign);
-            Running::of(of_sign.filter_map(|(_, add, number)| Some((moment(add)?, *number))))
+            PrefixSums::of(of_sign.filter_map(|(_, add, number)| Some((moment(add)?, *number))))
         };
         Self {
             adds,
@@ -144,7 +144,7 @@ fn is_out(sum: Sum, [least, most]: [Sum; 2]) -> bool {
     !(least..=most).contains(&sum)
 }
 
-pub(super) fn check(history: &History, tested: &mut Tested) {
+pub(super) fn check(history: &History, results: &mut TestResults) {
     let numbered = |call: Call, of: fn(&Operation) -> &Data| {
         let operations = history.numbered();
         let operations = operations.filter(move |(_, operation)| operation.action.call == call);
@@ -154,11 +154,11 @@ pub(super) fn check(history: &History, tested: &mut Tested) {
         })
     };
     let adds = numbered(Call::Add, |add| &add.action.asked);
-    let adds: Vec<Numbered<'_>> = adds
+    let adds: Vec<OperationWithNumber<'_>> = adds
         .filter(|(_, add, _)| add.status != Status::Fail)
         .collect();
     let reads = numbered(Call::Read, |read| &read.action.answered);
-    let reads: Vec<Numbered<'_>> = reads
+    let reads: Vec<OperationWithNumber<'_>> = reads
         .filter(|(_, read, _)| read.status == Status::Ok)
         .collect();
 
@@ -176,45 +176,45 @@ pub(super) fn check(history: &History, tested: &mut Tested) {
     if let Some((write, ..)) = acknowledged.clone().next()
         && finals.peek().is_none()
     {
-        tested.lacks_final_read(*write);
+        results.lacks_final_read(*write);
     }
     for &(op, _, sum) in finals {
         let proof = || Some(wrong_sum((op, sum), &sums, &adds));
-        tested.test_many(Invariant::ExactSum, (1, u64::from(!sums.has(sum))), proof);
+        results.test_many(Invariant::ExactSum, (1, u64::from(!sums.has(sum))), proof);
     }
     let bounds = Bounds::of(&adds);
-    let is_exact = !tested.found.contains_key(&(Invariant::ExactSum, 0));
+    let is_exact = !results.found.contains_key(&(Invariant::ExactSum, 0));
     for &(op, read, sum) in reads
         .iter()
         .filter(|(_, read, _)| is_exact && !read.action.last)
     {
         let possible = bounds.of_some(read.completed.unwrap_or(u64::MAX));
         let proof = || Some(bounds.proof(op, possible));
-        tested.test_many(
+        results.test_many(
             Invariant::NoThinAir,
             (1, is_out(sum, possible).into()),
             proof,
         );
     }
-    if tested.has_regular_reads() {
+    if results.has_regular_reads() {
         for &(op, read, sum) in &reads {
             let possible = bounds.with_all(read.invoked, read.completed.unwrap_or(u64::MAX));
             let broken = u64::from(is_out(sum, possible));
             let proof = || Some(bounds.proof(op, possible));
-            tested.test_many(Invariant::RegularReads, (1, broken), proof);
+            results.test_many(Invariant::RegularReads, (1, broken), proof);
         }
     }
-    if tested.promise.replica_monotonic {
-        check_monotonic(history, &reads, &bounds, tested);
+    if results.promise.replica_monotonic {
+        check_monotonic(history, &reads, &bounds, results);
     }
 }
 
 /// A replica shows only what was added by then, and never less than before if nothing negative is added.
 fn check_monotonic(
     history: &History,
-    reads: &[Numbered<'_>],
+    reads: &[OperationWithNumber<'_>],
     bounds: &Bounds<'_>,
-    tested: &mut Tested,
+    results: &mut TestResults,
 ) {
     let only_grows = history.tables.model == Model::GCounter;
     let mut by_node: BTreeMap<u32, ReturnedSums> = BTreeMap::new();
@@ -227,7 +227,7 @@ fn check_monotonic(
         returned.in_flight.push(Reverse((end, sum, op)));
         let is_out = is_out(sum, possible);
         let broken = u64::from(is_out || greater.is_some());
-        tested.test_many(Invariant::ReplicaMonotonicity, (1, broken), || {
+        results.test_many(Invariant::ReplicaMonotonicity, (1, broken), || {
             let Some((_, earlier)) = greater.filter(|_| !is_out) else {
                 return Some(bounds.proof(op, possible));
             };

@@ -19,13 +19,13 @@ use crate::{
 pub(super) struct Messages {
     numbers: Identities,
     /// By their numbers.
-    all: Vec<Origin>,
+    all: Vec<FirstAppearance>,
     /// How many messages operations have observed so far.
     observed: u64,
 }
 
 /// Where a message first appeared.
-struct Origin {
+struct FirstAppearance {
     log: u32,
     /// Its place among the messages of that log.
     place: u32,
@@ -38,7 +38,7 @@ struct Origin {
 pub(super) struct Log {
     number: u32,
     /// Every message, in the order in which they first appeared.
-    messages: Vec<Message>,
+    messages: Vec<LogMessage>,
     /// The places of those that first appeared in another log, by their numbers.
     strangers: HashMap<u32, u32, FxBuildHasher>,
     /// Operations that showed something, in the order of their invocation.
@@ -55,7 +55,7 @@ pub(super) struct Log {
 
 /// What is known of a message.
 #[derive(Default)]
-struct Message {
+struct LogMessage {
     /// Its number among those of all logs.
     number: u32,
     /// The requests to send it.
@@ -135,14 +135,14 @@ type Proof = (Vec<OpId>, Finding);
 
 /// Tests of one invariant.
 #[derive(Default)]
-pub(super) struct Tests {
+pub(super) struct InvariantTests {
     /// How many there were, and how many failed.
     pub(super) counts: (u64, u64),
     /// The first failure, with its place in the history.
     first: Option<(u64, Proof)>,
 }
 
-impl Tests {
+impl InvariantTests {
     fn test(&mut self, place: u64, is_broken: bool, proof: impl FnOnce() -> Proof) {
         self.counts.0 += 1;
         if is_broken {
@@ -188,7 +188,7 @@ impl Log {
             Some(origin) if origin.log == self.number => origin.place,
             Some(_) => *self.strangers.entry(number).or_insert(next),
             None => {
-                all.all.push(Origin {
+                all.all.push(FirstAppearance {
                     log: self.number,
                     place: next,
                     is_sent: false,
@@ -198,9 +198,9 @@ impl Log {
             }
         };
         if place == next {
-            self.messages.push(Message {
+            self.messages.push(LogMessage {
                 number,
-                ..Message::default()
+                ..LogMessage::default()
             });
         }
         place
@@ -265,7 +265,7 @@ impl Log {
         history: &History,
         all: &Messages,
         regular: bool,
-    ) -> Vec<(Invariant, Tests)> {
+    ) -> Vec<(Invariant, InvariantTests)> {
         let stable = self.settle(all);
         let mut tests = vec![
             (Invariant::NoThinAir, self.origins(all)),
@@ -281,8 +281,8 @@ impl Log {
     }
 
     /// Checks where the messages come from that polls returned.
-    fn origins(&self, all: &Messages) -> Tests {
-        let mut tests = Tests::default();
+    fn origins(&self, all: &Messages) -> InvariantTests {
+        let mut tests = InvariantTests::default();
         for observation in self
             .observations
             .iter()
@@ -291,7 +291,7 @@ impl Log {
             for (place, (_, message)) in
                 (observation.before..).zip(&self.items[observation.items.clone()])
             {
-                let Message { number, sent, .. } = &self.messages[*message as usize];
+                let LogMessage { number, sent, .. } = &self.messages[*message as usize];
                 tests.test(place, sent.by(observation.completed) == 0, || {
                     let (op, sent) = (observation.op, sent.all.first().copied());
                     let element = all.all[*number as usize].value.clone();
@@ -305,8 +305,8 @@ impl Log {
 
     /// Finds the message at each offset. Another one at the same offset is a violation. What nobody has ever sent is left
     /// out.
-    fn settle(&mut self, all: &Messages) -> Tests {
-        let mut tests = Tests::default();
+    fn settle(&mut self, all: &Messages) -> InvariantTests {
+        let mut tests = InvariantTests::default();
         let observations = self.observations.iter().enumerate();
         let items = observations.flat_map(|(at, observation)| {
             let items = (observation.before..).zip(&self.items[observation.items.clone()]);
@@ -354,8 +354,8 @@ impl Log {
     }
 
     /// Polls begin where they were asked to, and skip nothing.
-    fn polls(&self) -> Tests {
-        let mut tests = Tests::default();
+    fn polls(&self) -> InvariantTests {
+        let mut tests = InvariantTests::default();
         for observation in &self.observations {
             let Some(poll) = &observation.poll else {
                 continue;
@@ -395,9 +395,9 @@ impl Log {
     }
 
     /// No message is at more offsets than it was sent.
-    fn repeated(&self) -> Tests {
-        let mut tests = Tests::default();
-        for Message { sent, offsets, .. } in &self.messages {
+    fn repeated(&self) -> InvariantTests {
+        let mut tests = InvariantTests::default();
+        for LogMessage { sent, offsets, .. } in &self.messages {
             if offsets.is_empty() {
                 continue;
             }
@@ -419,8 +419,8 @@ impl Log {
     }
 
     /// Compares each message with the previous one that its client sent through the same node.
-    fn order_of_senders(&self, history: &History) -> Tests {
-        let (mut tests, mut previous) = (Tests::default(), BTreeMap::new());
+    fn order_of_senders(&self, history: &History) -> InvariantTests {
+        let (mut tests, mut previous) = (InvariantTests::default(), BTreeMap::new());
         for observation in self
             .observations
             .iter()
@@ -444,7 +444,7 @@ impl Log {
     }
 
     /// Compares each message with the one of the largest offset that was acknowledged before it was sent.
-    fn order(&self, history: &History) -> Tests {
+    fn order(&self, history: &History) -> InvariantTests {
         let sends = self
             .observations
             .iter()
@@ -461,7 +461,7 @@ impl Log {
         done.order();
         let mut done = done.into_iter().peekable();
         let mut greatest: Option<(u64, OpId)> = None;
-        let mut tests = Tests::default();
+        let mut tests = InvariantTests::default();
         for (invoked, later, offset) in begun {
             while let Some((_, offset, op)) = done.next_if(|(at, ..)| *at < invoked) {
                 greatest = greatest.max(Some((offset, op)));

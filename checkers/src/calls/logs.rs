@@ -22,8 +22,8 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::{
-    Call, History, Operation, Tested, commits,
-    log::{Coverage, FinalPolls, Log, Messages, Tests},
+    Call, History, Operation, TestResults, commits,
+    log::{Coverage, FinalPolls, InvariantTests, Log, Messages},
 };
 use crate::{
     history::{Data, OpId},
@@ -72,14 +72,14 @@ fn message(pair: Raw<'_>) -> Option<(u64, Raw<'_>)> {
     Some((offset.as_u64()?, message))
 }
 
-pub(super) fn check(history: &History, tested: &mut Tested) {
+pub(super) fn check(history: &History, results: &mut TestResults) {
     let operations = history.operations.len();
-    let Gathered {
+    let LogObservations {
         mut logs,
         messages,
         finals,
-    } = Gathered::of(history);
-    let regular = tested.has_regular_reads();
+    } = LogObservations::of(history);
+    let regular = results.has_regular_reads();
     let by_log = map_each(operations, &mut logs.all, |log| {
         let tests = log.check(history, &messages, regular);
         let coverage = finals
@@ -92,7 +92,7 @@ pub(super) fn check(history: &History, tested: &mut Tested) {
         (tests, lacking, log.unread(coverage))
     });
     let unread = by_log.iter().find_map(|(.., unread)| *unread);
-    let mut by_invariant: BTreeMap<Invariant, Tests> = BTreeMap::new();
+    let mut by_invariant: BTreeMap<Invariant, InvariantTests> = BTreeMap::new();
     let mut lacking = vec![(0, 0); finals.len()];
     for (tests, of_log, _) in by_log {
         for (invariant, tests) in tests {
@@ -103,29 +103,29 @@ pub(super) fn check(history: &History, tested: &mut Tested) {
         }
     }
     for (invariant, tests) in by_invariant {
-        tested.test_many(invariant, tests.counts, || tests.proof());
+        results.test_many(invariant, tests.counts, || tests.proof());
     }
     for ((node, polls), counts) in finals.iter().zip(lacking) {
         let mut logs = logs.all.iter();
-        tested.test_many(Invariant::NoLostUpdate, counts, || {
+        results.test_many(Invariant::NoLostUpdate, counts, || {
             logs.find_map(|log| log.missing(&log.coverage(*node, *polls), (*node, *polls), history))
         });
     }
-    commits::check(history, tested);
+    commits::check(history, results);
     if let Some(write) = unread {
-        tested.lacks_final_read(write);
+        results.lacks_final_read(write);
     }
 }
 
 /// What the operations of a history say of each log.
 #[derive(Default)]
-struct Gathered {
+struct LogObservations {
     logs: Logs,
     messages: Messages,
     finals: BTreeMap<u32, FinalPolls>,
 }
 
-impl Gathered {
+impl LogObservations {
     fn of(history: &History) -> Self {
         let mut all = Self::default();
         for (op, operation) in history.numbered() {

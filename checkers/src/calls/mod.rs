@@ -90,7 +90,7 @@ pub struct Figures {
 }
 
 /// What must hold for an object.
-fn rules(model: Model) -> fn(&History, &mut Tested) {
+fn rules(model: Model) -> fn(&History, &mut TestResults) {
     match model {
         Model::Echo => echo::check,
         Model::UniqueIds => unique_ids::check,
@@ -111,21 +111,21 @@ fn rules(model: Model) -> fn(&History, &mut Tested) {
 pub fn judge(history: &History, promise: Promise) -> Result<Verdict, HistoryFault> {
     validation::check(history)?;
     let rules = rules(history.tables.model);
-    let mut tested = Tested::new(promise);
+    let mut results = TestResults::new(promise);
     if !is_keyed(history) {
-        rules(history, &mut tested);
-        return Ok(tested.verdict());
+        rules(history, &mut results);
+        return Ok(results.verdict());
     }
     let of_keys = by_key(history);
     let of_keys = map_each(history.operations.len(), of_keys, |(part, ops)| {
-        let mut tested = Tested::new(promise);
-        rules(&part, &mut tested);
-        (tested, ops)
+        let mut results = TestResults::new(promise);
+        rules(&part, &mut results);
+        (results, ops)
     });
     for (key, (of_key, ops)) in (0..).zip(of_keys) {
-        tested.add(key, of_key, &ops);
+        results.add(key, of_key, &ops);
     }
-    Ok(tested.verdict())
+    Ok(results.verdict())
 }
 
 /// The operations on each key as a history of its own, with their numbers in the whole.
@@ -157,7 +157,7 @@ pub fn judge_all_claims(history: &History) -> Result<ByClaim<Action>, HistoryFau
 }
 
 /// What was tested, and what was found.
-struct Tested {
+struct TestResults {
     promise: Promise,
     /// The violations by invariant and key.
     found: BTreeMap<(Invariant, u32), Violation>,
@@ -166,7 +166,7 @@ struct Tested {
     figures: Figures,
 }
 
-impl Tested {
+impl TestResults {
     fn new(promise: Promise) -> Self {
         Self {
             promise,
@@ -250,8 +250,8 @@ impl Tested {
     }
 
     fn verdict(mut self) -> Verdict {
-        let tested = self.exercised.iter().any(|(_, count)| count > 0);
-        if !tested {
+        let is_exercised = self.exercised.iter().any(|(_, count)| count > 0);
+        if !is_exercised {
             let (key, reason) = (None, Reason::NothingTested);
             self.unknown.insert(0, Unknown { key, reason });
         }

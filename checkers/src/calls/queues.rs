@@ -8,7 +8,7 @@
 //!
 //! In which order elements come out is not tested. O(operations · log operations).
 
-use super::{Call, Finding, History, Tested, identities::Identities, tries::Tries};
+use super::{Call, Finding, History, TestResults, identities::Identities, tries::Tries};
 use crate::{
     history::{OpId, Status},
     sorting::Order,
@@ -26,7 +26,7 @@ struct Element {
     taken: Vec<OpId>,
 }
 
-pub(super) fn check(history: &History, tested: &mut Tested) {
+pub(super) fn check(history: &History, results: &mut TestResults) {
     let mut names = Identities::default();
     let mut elements: Vec<Element> = Vec::new();
     for (op, operation) in history.numbered() {
@@ -67,26 +67,26 @@ pub(super) fn check(history: &History, tested: &mut Tested) {
             let evidence = sent.into_iter().chain([op]).collect();
             (evidence, Finding::FromNowhere { op, element, sent })
         });
-        tested.test(Invariant::NoThinAir, broken);
+        results.test(Invariant::NoThinAir, broken);
         if let Some(element) = element {
             elements[element as usize].taken.push(op);
         }
     }
-    if tested.has_regular_reads() {
+    if results.has_regular_reads() {
         for element in &elements {
-            element.check_repeated(tested);
+            element.check_repeated(results);
         }
     }
     let acknowledged = || elements.iter().flat_map(|element| &element.acknowledged);
     match (empty, acknowledged().min()) {
-        (Some(empty), _) => check_lost(&elements, empty, &unknown, tested),
-        (None, Some((_, write))) => tested.lacks_final_read(*write),
+        (Some(empty), _) => check_lost(&elements, empty, &unknown, results),
+        (None, Some((_, write))) => results.lacks_final_read(*write),
         (None, None) => {}
     }
 }
 
 impl Element {
-    fn check_repeated(&self, tested: &mut Tested) {
+    fn check_repeated(&self, results: &mut TestResults) {
         let sent = self.put.possible();
         // What nobody had put in is another violation.
         let repeated = self.taken.get(sent.max(1)).map(|op| {
@@ -101,7 +101,7 @@ impl Element {
             (evidence.collect(), finding)
         });
         if !self.taken.is_empty() {
-            tested.test(Invariant::NoRepeatedElement, repeated);
+            results.test(Invariant::NoRepeatedElement, repeated);
         }
     }
 }
@@ -111,7 +111,7 @@ fn check_lost(
     elements: &[Element],
     (began, read): (u64, OpId),
     unknown: &[OpId],
-    tested: &mut Tested,
+    results: &mut TestResults,
 ) {
     let (mut due, mut missing) = (0, Vec::new());
     for element in elements {
@@ -125,7 +125,7 @@ fn check_lost(
     }
     missing.order();
     let lost = missing.len().saturating_sub(unknown.len());
-    tested.test_many(Invariant::NoLostUpdate, (due, lost as u64), || {
+    results.test_many(Invariant::NoLostUpdate, (due, lost as u64), || {
         // As many as may have been taken, and one more.
         let evidence = missing.iter().take(unknown.len() + 1).chain(unknown);
         let evidence = evidence.copied().chain([read]).collect();

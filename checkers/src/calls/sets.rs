@@ -18,7 +18,7 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::{
-    Call, Finding, History, Operation, Tested, identities::Identities, items, tries::Tries,
+    Call, Finding, History, Operation, TestResults, identities::Identities, items, tries::Tries,
 };
 use crate::{
     history::{OpId, Status},
@@ -53,7 +53,7 @@ impl Element {
 }
 
 /// An answered read.
-struct Read<'h> {
+struct SetRead<'h> {
     op: OpId,
     operation: &'h Operation,
     completed: u64,
@@ -97,15 +97,15 @@ impl Demand {
     /// Compares what a read returned with what it had to.
     fn check(
         &self,
-        read: &Read<'_>,
+        read: &SetRead<'_>,
         (position, returned): (usize, &[u32]),
         elements: &[Element],
-        tested: &mut Tested,
+        results: &mut TestResults,
     ) {
         let applies = if self.of_final {
             read.operation.action.last
         } else {
-            tested.has_regular_reads()
+            results.has_regular_reads()
         };
         if !applies {
             return;
@@ -116,7 +116,7 @@ impl Demand {
         let there = returned.iter();
         let there = there.filter(|element| is_due(&elements[**element as usize]).is_some());
         let missing = all - there.count();
-        tested.test_many(self.invariant, (all as u64, missing as u64), || {
+        results.test_many(self.invariant, (all as u64, missing as u64), || {
             elements.iter().find_map(|element| {
                 let due = is_due(element).filter(|_| element.returned.0 != position);
                 Some(is_missing(element, due?.1, read.op))
@@ -125,26 +125,26 @@ impl Demand {
     }
 }
 
-pub(super) fn check(history: &History, tested: &mut Tested) {
+pub(super) fn check(history: &History, results: &mut TestResults) {
     let mut names = Identities::default();
     let mut elements = sent(history, &mut names);
-    let reads = answered(history, &names, &mut elements, tested);
+    let reads = answered(history, &names, &mut elements, results);
     let demands = Demand::all(&elements);
     let mut by_node: BTreeMap<u32, ReturnedElements> = BTreeMap::new();
     let measures = reads.len().saturating_mul(elements.len()) <= MAX_MEASURED_PAIRS;
     for (position, read) in reads.iter().enumerate() {
-        let returned = count(&mut elements, (position, read), tested);
+        let returned = count(&mut elements, (position, read), results);
         if measures {
             note_lacking(&mut elements, (position, read));
         }
         let began = read.operation.invoked;
         for demand in &demands {
-            demand.check(read, (position, &returned), &elements, tested);
+            demand.check(read, (position, &returned), &elements, results);
         }
-        if tested.promise.replica_monotonic {
+        if results.promise.replica_monotonic {
             let of_node = by_node.entry(read.operation.node).or_default();
             of_node.advance(began, &reads);
-            of_node.check(read.op, (position, &returned), &elements, tested);
+            of_node.check(read.op, (position, &returned), &elements, results);
             of_node.in_flight.push(Reverse((read.completed, position)));
         }
     }
@@ -153,14 +153,14 @@ pub(super) fn check(history: &History, tested: &mut Tested) {
             let (at, _) = element.known()?;
             Some(element.lacked.saturating_sub(at))
         });
-        tested.figures.delays = known.collect();
+        results.figures.delays = known.collect();
     }
-    let is_final = |read: &Read<'_>| read.operation.action.last;
+    let is_final = |read: &SetRead<'_>| read.operation.action.last;
     let mut acknowledged = elements.iter().filter_map(|element| element.acknowledged);
     if let Some((_, write)) = acknowledged.next()
         && !reads.iter().any(is_final)
     {
-        tested.lacks_final_read(write);
+        results.lacks_final_read(write);
     }
 }
 
@@ -175,7 +175,7 @@ struct ReturnedElements {
 
 impl ReturnedElements {
     /// Adds what reads returned that had ended before this moment.
-    fn advance(&mut self, moment: u64, reads: &[Read<'_>]) {
+    fn advance(&mut self, moment: u64, reads: &[SetRead<'_>]) {
         while let Some(Reverse((ended, position))) = self.in_flight.peek().copied()
             && ended < moment
         {
@@ -193,13 +193,13 @@ impl ReturnedElements {
         read: OpId,
         (position, returned): (usize, &[u32]),
         elements: &[Element],
-        tested: &mut Tested,
+        results: &mut TestResults,
     ) {
         let there = returned.iter();
         let there = there.filter(|element| self.by_now.contains_key(*element));
         let all = self.by_now.len();
         let counts = (all as u64, (all - there.count()) as u64);
-        tested.test_many(Invariant::ReplicaMonotonicity, counts, || {
+        results.test_many(Invariant::ReplicaMonotonicity, counts, || {
             let lacks =
                 |(element, _): &(&u32, &OpId)| elements[**element as usize].returned.0 != position;
             let (element, earlier) = self.by_now.iter().filter(lacks).min()?;
@@ -229,7 +229,7 @@ fn is_missing(element: &Element, known_by: OpId, read: OpId) -> (Vec<OpId>, Find
 }
 
 /// Notes which elements a read lacks, for the delays.
-fn note_lacking(elements: &mut [Element], (position, read): (usize, &Read<'_>)) {
+fn note_lacking(elements: &mut [Element], (position, read): (usize, &SetRead<'_>)) {
     let began = read.operation.invoked;
     for element in elements {
         if element.returned.0 != position {
@@ -243,8 +243,8 @@ fn answered<'h>(
     history: &'h History,
     names: &Identities,
     elements: &mut [Element],
-    tested: &mut Tested,
-) -> Vec<Read<'h>> {
+    results: &mut TestResults,
+) -> Vec<SetRead<'h>> {
     let mut reads = Vec::new();
     for (op, operation) in history.numbered() {
         let Some(completed) = operation.acknowledged() else {
@@ -265,7 +265,7 @@ fn answered<'h>(
                 let element = json.clone().into();
                 (evidence, Finding::FromNowhere { op, element, sent })
             });
-            tested.test(Invariant::NoThinAir, broken);
+            results.test(Invariant::NoThinAir, broken);
             known.extend(element);
         }
         for element in &known {
@@ -274,7 +274,7 @@ fn answered<'h>(
                 *first_returned = Some((completed, op));
             }
         }
-        reads.push(Read {
+        reads.push(SetRead {
             op,
             operation,
             completed,
@@ -313,8 +313,8 @@ fn sent(history: &History, names: &mut Identities) -> Vec<Element> {
 /// elements.
 fn count(
     elements: &mut [Element],
-    (position, read): (usize, &Read<'_>),
-    tested: &mut Tested,
+    (position, read): (usize, &SetRead<'_>),
+    results: &mut TestResults,
 ) -> Vec<u32> {
     let mut different = Vec::with_capacity(read.elements.len());
     for number in &read.elements {
@@ -333,7 +333,7 @@ fn count(
             let evidence = element.sent.all.iter().copied().take(sent.max(1));
             (evidence.chain([op]).collect(), finding)
         });
-        tested.test(Invariant::NoRepeatedElement, broken);
+        results.test(Invariant::NoRepeatedElement, broken);
     }
     different
 }

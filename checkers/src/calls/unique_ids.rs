@@ -1,12 +1,12 @@
 //! Ids: none is given out twice, at any node, before and after restarts.
 
-use super::{Call, Finding, History, Tested, identities::Identities};
+use super::{Call, Finding, History, TestResults, identities::Identities};
 use crate::{
     history::{OpId, Status},
     verdict::Invariant,
 };
 
-pub(super) fn check(history: &History, tested: &mut Tested) {
+pub(super) fn check(history: &History, results: &mut TestResults) {
     let mut ids = Identities::default();
     let mut given: Vec<OpId> = Vec::new();
     for (op, operation) in history.numbered() {
@@ -20,6 +20,6 @@ pub(super) fn check(history: &History, tested: &mut Tested) {
             given.push(op);
         }
         let broken = first.map(|first| (vec![first, op], Finding::GivenTwice { ops: [first, op] }));
-        tested.test(Invariant::UniqueIds, broken);
+        results.test(Invariant::UniqueIds, broken);
     }
 }

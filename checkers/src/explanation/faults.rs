@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Describer, time, timeline::Within};
+use super::{Describer, time, timeline::FaultInSpan};
 use crate::history::{AffectedMessage, Fault, FaultKind, NAMELESS, Name, Party};
 use crate::object::Object;
 
@@ -11,7 +11,7 @@ const NAMED: usize = 3;
 
 impl<A: Object> Describer<'_, A> {
     /// What a fault did during a span of time.
-    pub(super) fn fault(&self, within: &Within<'_>) -> String {
+    pub(super) fn fault(&self, within: &FaultInSpan<'_>) -> String {
         let fault = within.fault;
         let (messages, _) = within.messages();
         let many = counted(messages, "message");
@@ -83,7 +83,7 @@ impl<A: Object> Describer<'_, A> {
     }
 
     /// `at 14 ms a message from n1 to n2 was lost`
-    fn messages(&self, what: &str, within: &Within<'_>) -> String {
+    fn messages(&self, what: &str, within: &FaultInSpan<'_>) -> String {
         let (number, known) = (within.messages().0, within.nearest(NAMED));
         let clauses: Vec<String> = known
             .iter()

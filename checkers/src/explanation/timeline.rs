@@ -213,7 +213,7 @@ fn add_faults<A: Object>(
         .zip(&history.faults)
         .filter(|(_, fault)| is_step(fault))
         .filter_map(|(at, fault)| {
-            let within = Within {
+            let within = FaultInSpan {
                 fault,
                 begin,
                 end,
@@ -261,7 +261,7 @@ fn add_faults<A: Object>(
 }
 
 /// A fault, restricted to a span of time.
-pub(super) struct Within<'h> {
+pub(super) struct FaultInSpan<'h> {
     pub(super) fault: &'h Fault,
     begin: TimeNs,
     end: TimeNs,
@@ -269,7 +269,7 @@ pub(super) struct Within<'h> {
     nodes: &'h BTreeSet<u32>,
 }
 
-impl Within<'_> {
+impl FaultInSpan<'_> {
     /// The number of messages that it affected during the span, or may have, and those of them that are known.
     pub(super) fn messages(&self) -> (u64, &[AffectedMessage]) {
         let first = self.fault.first.as_slice();

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     FormatError, Names, VERSION_OF_CALLS,
     lines::{ByName, ExpectLine},
-    operations::{Lined, Operations},
+    operations::{LineFormat, Operations},
     reader::read_faults,
     text::{Line, Lines},
     writer::{line, write_faults},
@@ -137,8 +137,8 @@ pub(super) fn read(
     }))
 }
 
-impl Lined for Action {
-    type Kept = ();
+impl LineFormat for Action {
+    type ParserState = ();
 
     fn operation(
         line: &Line<'_>,

@@ -26,7 +26,7 @@ use crate::{
 #[serde(deny_unknown_fields)]
 pub(super) struct FaultLine {
     fault: u64,
-    kind: Kind,
+    kind: FaultKindName,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     node: Option<Name>,
     /// Directed links, each from a sender to a receiver.
@@ -48,7 +48,7 @@ pub(super) struct FaultLine {
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-enum Kind {
+enum FaultKindName {
     Reorder,
     Loss,
     ClientLoss,
@@ -86,38 +86,38 @@ impl FaultLine {
     pub(super) fn of(names: Names<'_>, number: u64, fault: &Fault) -> Option<Self> {
         let node = |node: u32| names.nodes.get(node as usize).cloned();
         let (mut at, mut links, mut jump, mut drift) = (None, Vec::new(), None, None);
-        let mut at_node = |hit: u32, kind: Kind| {
+        let mut at_node = |hit: u32, kind: FaultKindName| {
             at = Some(node(hit)?);
             Some(kind)
         };
         let kind = match &fault.kind {
-            FaultKind::Reorder => Kind::Reorder,
-            FaultKind::Loss => Kind::Loss,
-            FaultKind::ClientLoss => Kind::ClientLoss,
-            FaultKind::ServiceLoss => Kind::ServiceLoss,
-            FaultKind::Duplicate => Kind::Duplicate,
+            FaultKind::Reorder => FaultKindName::Reorder,
+            FaultKind::Loss => FaultKindName::Loss,
+            FaultKind::ClientLoss => FaultKindName::ClientLoss,
+            FaultKind::ServiceLoss => FaultKindName::ServiceLoss,
+            FaultKind::Duplicate => FaultKindName::Duplicate,
             FaultKind::Partition(cut) => {
                 let pairs = cut.iter().map(|&(from, to)| Some((node(from)?, node(to)?)));
                 links = pairs.collect::<Option<Vec<_>>>()?;
-                Kind::Partition
+                FaultKindName::Partition
             }
-            FaultKind::Crash(hit) => at_node(*hit, Kind::Crash)?,
-            FaultKind::PowerLoss(hit) => at_node(*hit, Kind::PowerLoss)?,
-            FaultKind::DiskLoss(hit) => at_node(*hit, Kind::DiskLoss)?,
-            FaultKind::OldDisk(hit) => at_node(*hit, Kind::OldDisk)?,
-            FaultKind::Stop(hit) => at_node(*hit, Kind::Stop)?,
-            FaultKind::Pause(hit) => at_node(*hit, Kind::Pause)?,
-            FaultKind::Leave(hit) => at_node(*hit, Kind::Leave)?,
-            FaultKind::DiskError(hit) => at_node(*hit, Kind::DiskError)?,
-            FaultKind::Corruption(hit) => at_node(*hit, Kind::Corruption)?,
-            FaultKind::Action(hit) => at_node(*hit, Kind::Action)?,
+            FaultKind::Crash(hit) => at_node(*hit, FaultKindName::Crash)?,
+            FaultKind::PowerLoss(hit) => at_node(*hit, FaultKindName::PowerLoss)?,
+            FaultKind::DiskLoss(hit) => at_node(*hit, FaultKindName::DiskLoss)?,
+            FaultKind::OldDisk(hit) => at_node(*hit, FaultKindName::OldDisk)?,
+            FaultKind::Stop(hit) => at_node(*hit, FaultKindName::Stop)?,
+            FaultKind::Pause(hit) => at_node(*hit, FaultKindName::Pause)?,
+            FaultKind::Leave(hit) => at_node(*hit, FaultKindName::Leave)?,
+            FaultKind::DiskError(hit) => at_node(*hit, FaultKindName::DiskError)?,
+            FaultKind::Corruption(hit) => at_node(*hit, FaultKindName::Corruption)?,
+            FaultKind::Action(hit) => at_node(*hit, FaultKindName::Action)?,
             FaultKind::Clock {
                 node: wrong,
                 jump_ns,
                 drift_ppm,
             } => {
                 (jump, drift) = (Some(*jump_ns), Some(*drift_ppm));
-                at_node(*wrong, Kind::Clock)?
+                at_node(*wrong, FaultKindName::Clock)?
             }
         };
         let messages = fault
@@ -148,33 +148,36 @@ impl FaultLine {
     pub(super) fn problem(&self) -> Option<Problem> {
         let on_a_node = matches!(
             self.kind,
-            Kind::Crash
-                | Kind::PowerLoss
-                | Kind::DiskLoss
-                | Kind::OldDisk
-                | Kind::Stop
-                | Kind::Pause
-                | Kind::Leave
-                | Kind::Clock
-                | Kind::DiskError
-                | Kind::Corruption
-                | Kind::Action
+            FaultKindName::Crash
+                | FaultKindName::PowerLoss
+                | FaultKindName::DiskLoss
+                | FaultKindName::OldDisk
+                | FaultKindName::Stop
+                | FaultKindName::Pause
+                | FaultKindName::Leave
+                | FaultKindName::Clock
+                | FaultKindName::DiskError
+                | FaultKindName::Corruption
+                | FaultKindName::Action
         );
-        let on_links = matches!(self.kind, Kind::Partition);
+        let on_links = matches!(self.kind, FaultKindName::Partition);
         if on_a_node != self.node.is_some() || on_links == self.links.is_empty() {
             return Some((
                 "a crash, power-loss, disk-loss, old-disk, stop, pause, leave, clock, disk-error, corruption or action names its \"node\", a partition its \"links\", and no other fault has these fields",
                 "name the target of the fault",
             ));
         }
-        let on_a_clock = matches!(self.kind, Kind::Clock);
+        let on_a_clock = matches!(self.kind, FaultKindName::Clock);
         if on_a_clock != self.jump_ns.is_some() || on_a_clock != self.drift_ppm.is_some() {
             return Some((
                 "a wrong clock has its \"jump_ns\" and \"drift_ppm\", and no other fault has them",
                 "give both, 0 where there is none",
             ));
         }
-        let loses = matches!(self.kind, Kind::Crash | Kind::PowerLoss | Kind::OldDisk);
+        let loses = matches!(
+            self.kind,
+            FaultKindName::Crash | FaultKindName::PowerLoss | FaultKindName::OldDisk
+        );
         if self.unsynced.is_some() && !loses {
             return Some((
                 "only a crash, a power-loss or an old-disk loses what was \"unsynced\"",
@@ -202,29 +205,29 @@ impl FaultLine {
             .node
             .map_or(0, |node| names.nodes.number(node.as_str()));
         let kind = match self.kind {
-            Kind::Reorder => FaultKind::Reorder,
-            Kind::Loss => FaultKind::Loss,
-            Kind::ClientLoss => FaultKind::ClientLoss,
-            Kind::ServiceLoss => FaultKind::ServiceLoss,
-            Kind::Duplicate => FaultKind::Duplicate,
-            Kind::Partition => {
+            FaultKindName::Reorder => FaultKind::Reorder,
+            FaultKindName::Loss => FaultKind::Loss,
+            FaultKindName::ClientLoss => FaultKind::ClientLoss,
+            FaultKindName::ServiceLoss => FaultKind::ServiceLoss,
+            FaultKindName::Duplicate => FaultKind::Duplicate,
+            FaultKindName::Partition => {
                 let nodes = &mut names.nodes;
                 let mut link = |(from, to): &(Name, Name)| {
                     (nodes.number(from.as_str()), nodes.number(to.as_str()))
                 };
                 FaultKind::Partition(self.links.iter().map(&mut link).collect())
             }
-            Kind::Crash => FaultKind::Crash(node),
-            Kind::PowerLoss => FaultKind::PowerLoss(node),
-            Kind::DiskLoss => FaultKind::DiskLoss(node),
-            Kind::OldDisk => FaultKind::OldDisk(node),
-            Kind::Stop => FaultKind::Stop(node),
-            Kind::Pause => FaultKind::Pause(node),
-            Kind::Leave => FaultKind::Leave(node),
-            Kind::DiskError => FaultKind::DiskError(node),
-            Kind::Corruption => FaultKind::Corruption(node),
-            Kind::Action => FaultKind::Action(node),
-            Kind::Clock => FaultKind::Clock {
+            FaultKindName::Crash => FaultKind::Crash(node),
+            FaultKindName::PowerLoss => FaultKind::PowerLoss(node),
+            FaultKindName::DiskLoss => FaultKind::DiskLoss(node),
+            FaultKindName::OldDisk => FaultKind::OldDisk(node),
+            FaultKindName::Stop => FaultKind::Stop(node),
+            FaultKindName::Pause => FaultKind::Pause(node),
+            FaultKindName::Leave => FaultKind::Leave(node),
+            FaultKindName::DiskError => FaultKind::DiskError(node),
+            FaultKindName::Corruption => FaultKind::Corruption(node),
+            FaultKindName::Action => FaultKind::Action(node),
+            FaultKindName::Clock => FaultKind::Clock {
                 node,
                 jump_ns: self.jump_ns.unwrap_or_default(),
                 drift_ppm: self.drift_ppm.unwrap_or_default(),
@@ -245,7 +248,7 @@ impl FaultLine {
 }
 
 /// The two ends of a message, by name.
-enum Ends<'l> {
+enum MessageEnds<'l> {
     Nodes(&'l Name, &'l Name),
     Request(&'l Name, &'l Name),
     Answer(&'l Name, &'l Name),
@@ -269,11 +272,11 @@ impl MessageLine {
         })
     }
 
-    fn ends(&self) -> Option<Ends<'_>> {
+    fn ends(&self) -> Option<MessageEnds<'_>> {
         match (&self.client, &self.from, &self.to) {
-            (None, Some(from), Some(to)) => Some(Ends::Nodes(from, to)),
-            (Some(client), None, Some(to)) => Some(Ends::Request(client, to)),
-            (Some(client), Some(from), None) => Some(Ends::Answer(from, client)),
+            (None, Some(from), Some(to)) => Some(MessageEnds::Nodes(from, to)),
+            (Some(client), None, Some(to)) => Some(MessageEnds::Request(client, to)),
+            (Some(client), Some(from), None) => Some(MessageEnds::Answer(from, client)),
             _ => None,
         }
     }
@@ -281,15 +284,15 @@ impl MessageLine {
     fn message(&self, names: &mut Interned) -> Option<AffectedMessage> {
         let Interned { clients, nodes, .. } = names;
         let (from, to) = match self.ends()? {
-            Ends::Nodes(from, to) => (
+            MessageEnds::Nodes(from, to) => (
                 Party::Node(nodes.number(from.as_str())),
                 Party::Node(nodes.number(to.as_str())),
             ),
-            Ends::Request(client, to) => (
+            MessageEnds::Request(client, to) => (
                 Party::Client(clients.number(client.as_str())),
                 Party::Node(nodes.number(to.as_str())),
             ),
-            Ends::Answer(from, client) => (
+            MessageEnds::Answer(from, client) => (
                 Party::Node(nodes.number(from.as_str())),
                 Party::Client(clients.number(client.as_str())),
             ),

@@ -20,40 +20,44 @@ use crate::{
 };
 
 /// An object each of whose operations is a line.
-pub(super) trait Lined: Actions {
+pub(super) trait LineFormat: Actions {
     /// What is kept from line to line, besides names.
-    type Kept: Default + Send;
+    type ParserState: Default + Send;
 
     /// Parses the line of the operation number `expected`.
     fn operation(
         line: &Line<'_>,
         expected: u64,
         names: &mut Interned,
-        kept: &mut Self::Kept,
+        state: &mut Self::ParserState,
     ) -> Result<Operation<Self>, FormatError>;
 
     /// Joins what was kept of the next piece, and changes its operations accordingly. Returns false, and changes
     /// nothing, if the piece contradicts what came before.
-    fn join(kept: &mut Self::Kept, next: Self::Kept, operations: &mut [Operation<Self>]) -> bool;
+    fn join(
+        state: &mut Self::ParserState,
+        next: Self::ParserState,
+        operations: &mut [Operation<Self>],
+    ) -> bool;
 }
 
 /// The operations of some lines.
-pub(super) struct Operations<A: Lined> {
+pub(super) struct Operations<A: LineFormat> {
     /// The number of the first one.
     first: u64,
     pub(super) list: Vec<Operation<A>>,
     pub(super) names: Interned,
-    pub(super) kept: A::Kept,
+    pub(super) state: A::ParserState,
 }
 
-impl<A: Lined> Operations<A> {
+impl<A: LineFormat> Operations<A> {
     /// No operations yet.
-    pub(super) fn after(first: u64, names: Interned, kept: A::Kept) -> Self {
+    pub(super) fn after(first: u64, names: Interned, state: A::ParserState) -> Self {
         Self {
             first,
             list: Vec::new(),
             names,
-            kept,
+            state,
         }
     }
 
@@ -62,7 +66,7 @@ impl<A: Lined> Operations<A> {
         self,
         header: Header,
         faults: Vec<FaultLine>,
-        tables: impl FnOnce(A::Kept) -> A::Tables,
+        tables: impl FnOnce(A::ParserState) -> A::Tables,
     ) -> History<A> {
         let mut names = self.names;
         let faults = faults.into_iter().map(|line| line.fault(&mut names));
@@ -73,7 +77,7 @@ impl<A: Lined> Operations<A> {
             nodes: names.nodes.names,
             keys: names.keys.names,
             operations: self.list,
-            tables: tables(self.kept),
+            tables: tables(self.state),
         }
     }
 
@@ -106,11 +110,11 @@ impl<A: Lined> Operations<A> {
     /// The operations of a piece, unless it contains an error.
     fn of(piece: &Piece) -> Option<Self> {
         #[derive(Deserialize)]
-        struct Numbered {
+        struct OperationNumber {
             op: u64,
         }
-        let first: Numbered = Line::all(piece).next()?.parse().ok()?;
-        let mut operations = Self::after(first.op, Interned::default(), A::Kept::default());
+        let first: OperationNumber = Line::all(piece).next()?.parse().ok()?;
+        let mut operations = Self::after(first.op, Interned::default(), A::ParserState::default());
         operations.read(piece).ok()?;
         Some(operations)
     }
@@ -118,7 +122,7 @@ impl<A: Lined> Operations<A> {
     fn read(&mut self, piece: &Piece) -> Result<(), FormatError> {
         for line in Line::all(piece) {
             let expected = self.first + self.list.len() as u64;
-            let operation = A::operation(&line, expected, &mut self.names, &mut self.kept)?;
+            let operation = A::operation(&line, expected, &mut self.names, &mut self.state)?;
             self.list.push(operation);
         }
         Ok(())
@@ -126,7 +130,7 @@ impl<A: Lined> Operations<A> {
 
     fn join(&mut self, mut next: Self) -> bool {
         let expected = self.first + self.list.len() as u64;
-        if next.first != expected || !A::join(&mut self.kept, next.kept, &mut next.list) {
+        if next.first != expected || !A::join(&mut self.state, next.state, &mut next.list) {
             return false;
         }
         let clients = self.names.clients.join(&next.names.clients);
@@ -169,8 +173,8 @@ mod tests {
     }
 
     /// The operations and their error, read in pieces and line by line.
-    fn read<A: Lined>(text: &str) -> [(Operations<A>, Option<String>); 2] {
-        let none = || Operations::after(0, Interned::default(), A::Kept::default());
+    fn read<A: LineFormat>(text: &str) -> [(Operations<A>, Option<String>); 2] {
+        let none = || Operations::after(0, Interned::default(), A::ParserState::default());
         let (mut pieces, mut lines) = (none(), none());
         let whole = Piece {
             is_last: false,
@@ -184,14 +188,14 @@ mod tests {
             .map(|(read, error)| (read, error.map(|error| error.to_string())))
     }
 
-    fn assert_equal<A: Lined>(text: &str) -> [A::Kept; 2] {
+    fn assert_equal<A: LineFormat>(text: &str) -> [A::ParserState; 2] {
         let [(pieces, in_pieces), (lines, by_line)] = read::<A>(text);
         assert_eq!(in_pieces, by_line);
         assert!(pieces.list == lines.list, "the operations differ");
         assert_eq!(pieces.names.clients.names, lines.names.clients.names);
         assert_eq!(pieces.names.nodes.names, lines.names.nodes.names);
         assert_eq!(pieces.names.keys.names, lines.names.keys.names);
-        [pieces.kept, lines.kept]
+        [pieces.state, lines.state]
     }
 
     #[test]
@@ -215,7 +219,8 @@ mod tests {
             ] {
                 assert_equal::<Action>(&siblings.replacen(&old, &new, 1));
                 let values = assert_equal::<OfRegisters>(&registers.replacen(&old, &new, 1));
-                let [pieces, lines] = values.map(super::super::registers::Kept::into_values);
+                let [pieces, lines] =
+                    values.map(super::super::registers::RegisterParserState::into_values);
                 assert!(pieces == lines, "the values differ");
             }
         }

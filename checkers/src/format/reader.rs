@@ -8,8 +8,8 @@ use super::{
     FormatError, VERSION_OF_REGISTERS, VERSIONS,
     faults::FaultLine,
     lines::HeaderLine,
-    operations::{Lined, Operations},
-    plain::{self, Kept},
+    operations::{LineFormat, Operations},
+    plain::{self, SiblingParserState},
     text::{Line, Lines},
 };
 use crate::{
@@ -57,7 +57,7 @@ pub struct HistoryReader<R> {
     found: u64,
     faults: Vec<FaultLine>,
     names: Interned,
-    kept: Kept,
+    state: SiblingParserState,
 }
 
 impl<R: BufRead> HistoryReader<R> {
@@ -84,7 +84,7 @@ impl<R: BufRead> HistoryReader<R> {
             found: 0,
             faults,
             names: Interned::default(),
-            kept: Kept::default(),
+            state: SiblingParserState::default(),
         })
     }
 
@@ -93,7 +93,7 @@ impl<R: BufRead> HistoryReader<R> {
         let mut operations = Operations::after(
             self.found,
             std::mem::take(&mut self.names),
-            std::mem::take(&mut self.kept),
+            std::mem::take(&mut self.state),
         );
         let fault = operations.read_all(self.lines, self.announced).err();
         let history = operations.into_history(self.header, self.faults, |_| ());
@@ -145,26 +145,26 @@ impl<R: BufRead> HistoryReader<R> {
             }
             return Ok(None);
         };
-        let operation = Action::operation(&line, expected, &mut self.names, &mut self.kept)?;
+        let operation = Action::operation(&line, expected, &mut self.names, &mut self.state)?;
         self.found += 1;
         Ok(Some(operation))
     }
 }
 
-impl Lined for Action {
-    type Kept = Kept;
+impl LineFormat for Action {
+    type ParserState = SiblingParserState;
 
     fn operation(
         line: &Line<'_>,
         expected: u64,
         names: &mut Interned,
-        kept: &mut Kept,
+        state: &mut SiblingParserState,
     ) -> Result<Operation, FormatError> {
-        let plain = plain::operation(line.text, expected, names, kept);
+        let plain = plain::operation(line.text, expected, names, state);
         plain.map_or_else(|| line.operation(expected, names), Ok)
     }
 
-    fn join(_: &mut Kept, _: Kept, _: &mut [Operation]) -> bool {
+    fn join(_: &mut SiblingParserState, _: SiblingParserState, _: &mut [Operation]) -> bool {
         true
     }
 }

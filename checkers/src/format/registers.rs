@@ -27,7 +27,7 @@ use serde_json::Value as Json;
 use super::{
     FormatError, Names, OBJECT_OF_REGISTERS, VERSION_OF_REGISTERS,
     lines::{ByName, ExpectLine},
-    operations::{Lined, Operations},
+    operations::{LineFormat, Operations},
     plain::{Fields, Plain, once},
     reader::read_faults,
     text::{Line, Lines},
@@ -235,9 +235,9 @@ pub(super) fn read(
     mut lines: Lines<impl BufRead>,
 ) -> Result<History, FormatError> {
     let faults = read_faults(&mut lines, header.faults)?;
-    let mut kept = Kept::default();
-    let initial = equal(&mut kept.values, header.initial);
-    let mut operations = Operations::<Action>::after(0, Interned::default(), kept);
+    let mut state = RegisterParserState::default();
+    let initial = equal(&mut state.values, header.initial);
+    let mut operations = Operations::<Action>::after(0, Interned::default(), state);
     operations.read_all(lines, header.operations)?;
     let meta = Header {
         origin: header.origin,
@@ -245,17 +245,17 @@ pub(super) fn read(
         expect: header.expect.map(ExpectLine::expectation),
         ..Header::default()
     };
-    Ok(operations.into_history(meta, faults, |kept| Tables {
-        values: kept.values.into_values(),
+    Ok(operations.into_history(meta, faults, |state| Tables {
+        values: state.values.into_values(),
         initial,
-        final_reads: kept.final_reads,
-        most_stale: kept.most_stale,
+        final_reads: state.final_reads,
+        most_stale: state.most_stale,
     }))
 }
 
 /// What is kept from line to line.
 #[derive(Default)]
-pub(super) struct Kept {
+pub(super) struct RegisterParserState {
     values: Interner,
     /// Whether operations name their node; `None` before the first one.
     placed: Option<bool>,
@@ -264,28 +264,28 @@ pub(super) struct Kept {
 }
 
 #[cfg(test)]
-impl Kept {
+impl RegisterParserState {
     /// The values, indexed by their numbers.
     pub(super) fn into_values(self) -> Vec<Json> {
         self.values.into_values()
     }
 }
 
-impl Lined for Action {
-    type Kept = Kept;
+impl LineFormat for Action {
+    type ParserState = RegisterParserState;
 
     fn operation(
         line: &Line<'_>,
         expected: u64,
         names: &mut Interned,
-        kept: &mut Kept,
+        state: &mut RegisterParserState,
     ) -> Result<Operation, FormatError> {
-        if let Some(operation) = plain(line.text, expected, names, kept) {
+        if let Some(operation) = plain(line.text, expected, names, state) {
             return Ok(operation);
         }
         let read: OperationLine = line.parse()?;
         line.expect_number(expected, read.op)?;
-        if *kept.placed.get_or_insert(read.node.is_some()) != read.node.is_some() {
+        if *state.placed.get_or_insert(read.node.is_some()) != read.node.is_some() {
             return Err(line.malformed(
                 "expected the node of every operation, or of none".to_owned(),
                 "say which node each was sent to",
@@ -297,9 +297,9 @@ impl Lined for Action {
             ..
         }) = &read.action
         {
-            kept.final_reads.extend(last.then_some(read.op));
+            state.final_reads.extend(last.then_some(read.op));
             let most = most_stale_ns.map(|most| (read.op, most));
-            kept.most_stale.extend(most);
+            state.most_stale.extend(most);
         }
         let node = read.node.as_ref();
         Ok(Operation {
@@ -309,20 +309,24 @@ impl Lined for Action {
             invoked: read.invoked_ns,
             completed: read.completed_ns,
             status: read.status,
-            action: action(read.action, &mut kept.values),
+            action: action(read.action, &mut state.values),
         })
     }
 
-    fn join(kept: &mut Kept, next: Kept, operations: &mut [Operation]) -> bool {
-        let placed = kept.placed.or(next.placed);
+    fn join(
+        state: &mut RegisterParserState,
+        next: RegisterParserState,
+        operations: &mut [Operation],
+    ) -> bool {
+        let placed = state.placed.or(next.placed);
         if placed != next.placed {
             return false;
         }
-        kept.placed = placed;
-        kept.final_reads.extend(next.final_reads);
-        kept.most_stale.extend(next.most_stale);
+        state.placed = placed;
+        state.final_reads.extend(next.final_reads);
+        state.most_stale.extend(next.most_stale);
         let values = next.values.into_values().into_iter();
-        let numbers: Vec<ValueId> = values.map(|value| kept.values.value(&value)).collect();
+        let numbers: Vec<ValueId> = values.map(|value| state.values.value(&value)).collect();
         let number = |value: &mut ValueId| *value = numbers[*value as usize];
         for operation in operations {
             match &mut operation.action {
@@ -339,8 +343,13 @@ impl Lined for Action {
 }
 
 /// Parses a line in the form in which it is usually written, as [`plain::operation`](super::plain::operation) does.
-fn plain(text: &[u8], expected: u64, names: &mut Interned, kept: &mut Kept) -> Option<Operation> {
-    let values = &mut kept.values;
+fn plain(
+    text: &[u8],
+    expected: u64,
+    names: &mut Interned,
+    state: &mut RegisterParserState,
+) -> Option<Operation> {
+    let values = &mut state.values;
     let fields = Fields::of(text, expected, |text, _| {
         let (mut value, mut from, mut to, mut swapped) = (None, None, None, None);
         let mut given = |text: &mut Plain<'_>| {
@@ -372,7 +381,7 @@ fn plain(text: &[u8], expected: u64, names: &mut Interned, kept: &mut Kept) -> O
         }
     })?;
     let names_node = fields.node.is_some();
-    let all = *kept.placed.get_or_insert(names_node) == names_node;
+    let all = *state.placed.get_or_insert(names_node) == names_node;
     all.then(|| fields.operation(names))
 }
 

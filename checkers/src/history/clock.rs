@@ -18,13 +18,13 @@ pub struct ReportedClock(Arc<Vector>);
 
 #[derive(Default)]
 struct Vector {
-    names: Names,
+    names: SortedNames,
     /// One for each name.
     counters: SmallVec<[u64; 3]>,
 }
 
 /// Sorted names. The inner box makes the outer pointer a thin one.
-type Names = Arc<Box<[Name]>>;
+type SortedNames = Arc<Box<[Name]>>;
 
 impl ReportedClock {
     /// Builds a clock from entries in any order. Zeros are dropped, since they mean the same as no
@@ -50,7 +50,7 @@ impl ReportedClock {
         fits.then(|| Self::new(Arc::clone(&self.0.names), counters))
     }
 
-    fn new(names: Names, counters: &[u64]) -> Self {
+    fn new(names: SortedNames, counters: &[u64]) -> Self {
         // Too slow for every build. `debug_assert!` would not run in tests, whose profile turns it off.
         if cfg!(any(test, debug_assertions)) {
             assert!(names.windows(2).all(|pair| pair[0] < pair[1]));
@@ -163,9 +163,9 @@ impl<'c> IntoIterator for &Entries<'c> {
 pub struct ClockPool {
     /// Recent clocks, each at the index given by a hash of its counters.
     recent: Box<[ReportedClock]>,
-    lists: HashTable<Names>,
+    lists: HashTable<SortedNames>,
     /// The list of names of the latest new clock.
-    latest: Names,
+    latest: SortedNames,
 }
 
 impl ClockPool {
@@ -174,7 +174,7 @@ impl ClockPool {
         Self {
             recent: vec![ReportedClock::default(); many.max(1)].into(),
             lists: HashTable::new(),
-            latest: Names::default(),
+            latest: SortedNames::default(),
         }
     }
 
@@ -201,7 +201,8 @@ impl ClockPool {
         }
         if !is(&self.latest) {
             let wanted = hash(names.clone());
-            let rehash = |list: &Names| hash(list.iter().map(|name| name.as_str().as_bytes()));
+            let rehash =
+                |list: &SortedNames| hash(list.iter().map(|name| name.as_str().as_bytes()));
             let list = match self.lists.entry(wanted, |list| is(list), rehash) {
                 Entry::Occupied(known) => known.into_mut(),
                 Entry::Vacant(free) => free.insert(Arc::new(sorted(names)?)).into_mut(),

@@ -14,14 +14,16 @@ use crate::raw_json::Raw;
 
 /// Any JSON value. Numbers and short texts are stored inline.
 #[derive(Clone, Debug, Default)]
-pub struct Data(Held);
+pub struct Data(Representation);
 
 /// Equality of JSON.
 impl PartialEq for Data {
     #[inline]
     fn eq(&self, other: &Self) -> bool {
         match (&self.0, &other.0) {
-            (Held::Packed(_), _) | (_, Held::Packed(_)) => self.to_json() == other.to_json(),
+            (Representation::Packed(_), _) | (_, Representation::Packed(_)) => {
+                self.to_json() == other.to_json()
+            }
             (one, other) => one == other,
         }
     }
@@ -29,7 +31,7 @@ impl PartialEq for Data {
 
 /// Unless it is packed, equal JSON has the same representation.
 #[derive(Clone, Debug, Default, PartialEq)]
-enum Held {
+enum Representation {
     #[default]
     Null,
     /// A non-negative whole number.
@@ -43,11 +45,11 @@ enum Held {
     /// Anything else. It is shared, so that a value that is read often is stored once.
     Other(Arc<Json>),
     /// An array or an object as text, which takes much less memory than a tree.
-    Packed(Arc<Packed>),
+    Packed(Arc<PackedJson>),
 }
 
 #[derive(Debug, PartialEq)]
-struct Packed {
+struct PackedJson {
     text: CompactString,
     /// The tree, once somebody has asked for it.
     tree: OnceLock<Box<Json>>,
@@ -71,17 +73,17 @@ pub(crate) enum Content<'d> {
 
 impl Data {
     /// The value of a tombstone.
-    pub const NULL: Self = Self(Held::Null);
+    pub const NULL: Self = Self(Representation::Null);
 
     /// True for null.
     pub const fn is_null(&self) -> bool {
-        matches!(self.0, Held::Null)
+        matches!(self.0, Representation::Null)
     }
 
     /// The value as a non-negative whole number, if it is one.
     pub const fn as_u64(&self) -> Option<u64> {
         match self.0 {
-            Held::Natural(number) => Some(number),
+            Representation::Natural(number) => Some(number),
             _ => None,
         }
     }
@@ -89,26 +91,26 @@ impl Data {
     /// The value as a JSON value.
     pub fn to_json(&self) -> Json {
         match &self.0 {
-            Held::Null => Json::Null,
-            Held::Natural(number) => Json::from(*number),
-            Held::Negative(number) => Json::from(*number),
-            Held::Fraction(number) => Json::from(*number),
-            Held::Short(length, bytes) => Json::from(text(*length, bytes)),
-            Held::Other(json) => (**json).clone(),
-            Held::Packed(packed) => Raw(&packed.text).to_json(),
+            Representation::Null => Json::Null,
+            Representation::Natural(number) => Json::from(*number),
+            Representation::Negative(number) => Json::from(*number),
+            Representation::Fraction(number) => Json::from(*number),
+            Representation::Short(length, bytes) => Json::from(text(*length, bytes)),
+            Representation::Other(json) => (**json).clone(),
+            Representation::Packed(packed) => Raw(&packed.text).to_json(),
         }
     }
 
     /// The array or object with this JSON text, which is kept as it is.
     pub fn packed(text: &str) -> Self {
         let (text, tree) = (text.into(), OnceLock::new());
-        Self(Held::Packed(Arc::new(Packed { text, tree })))
+        Self(Representation::Packed(Arc::new(PackedJson { text, tree })))
     }
 
     /// The same value, packed if it is an object.
     pub(crate) fn pack(self) -> Self {
         match &self.0 {
-            Held::Other(json) if json.is_object() => Self::packed(&json.to_string()),
+            Representation::Other(json) if json.is_object() => Self::packed(&json.to_string()),
             _ => self,
         }
     }
@@ -116,25 +118,25 @@ impl Data {
     /// The JSON text.
     pub(crate) fn text(&self) -> Cow<'_, str> {
         match &self.0 {
-            Held::Null => Raw::NULL.0.into(),
-            Held::Packed(packed) => packed.text.as_str().into(),
-            Held::Other(json) => json.to_string().into(),
+            Representation::Null => Raw::NULL.0.into(),
+            Representation::Packed(packed) => packed.text.as_str().into(),
+            Representation::Other(json) => json.to_string().into(),
             _ => self.to_string().into(),
         }
     }
 
     pub(crate) fn content(&self) -> Content<'_> {
         match &self.0 {
-            Held::Null => Content::Null,
-            Held::Natural(number) => Content::Whole(*number),
-            Held::Negative(number) => Content::Whole(number.cast_unsigned()),
-            Held::Fraction(number) => Content::Fraction(*number),
-            Held::Short(length, bytes) => Content::Text(&bytes[..usize::from(*length)]),
-            Held::Other(json) => match &**json {
+            Representation::Null => Content::Null,
+            Representation::Natural(number) => Content::Whole(*number),
+            Representation::Negative(number) => Content::Whole(number.cast_unsigned()),
+            Representation::Fraction(number) => Content::Fraction(*number),
+            Representation::Short(length, bytes) => Content::Text(&bytes[..usize::from(*length)]),
+            Representation::Other(json) => match &**json {
                 Json::String(text) => Content::Text(text.as_bytes()),
                 json => Content::Other(json),
             },
-            Held::Packed(packed) => {
+            Representation::Packed(packed) => {
                 Content::Other(packed.tree.get_or_init(|| self.to_json().into()))
             }
         }
@@ -149,13 +151,13 @@ fn text(length: u8, bytes: &[u8; SHORT]) -> &str {
 impl From<Json> for Data {
     fn from(json: Json) -> Self {
         Self(match json {
-            Json::Null => Held::Null,
+            Json::Null => Representation::Null,
             Json::Number(number) => return number.into(),
             Json::String(text) => match short(&text) {
                 Some(short) => short,
-                None => Held::Other(Arc::new(Json::String(text))),
+                None => Representation::Other(Arc::new(Json::String(text))),
             },
-            other => Held::Other(Arc::new(other)),
+            other => Representation::Other(Arc::new(other)),
         })
     }
 }
@@ -163,23 +165,23 @@ impl From<Json> for Data {
 impl From<Number> for Data {
     fn from(number: Number) -> Self {
         Self(match (number.as_u64(), number.as_i64(), number.as_f64()) {
-            (Some(number), ..) => Held::Natural(number),
-            (None, Some(number), _) => Held::Negative(number),
-            (None, None, Some(number)) => Held::Fraction(number),
-            (None, None, None) => Held::Other(Arc::new(Json::Number(number))),
+            (Some(number), ..) => Representation::Natural(number),
+            (None, Some(number), _) => Representation::Negative(number),
+            (None, None, Some(number)) => Representation::Fraction(number),
+            (None, None, None) => Representation::Other(Arc::new(Json::Number(number))),
         })
     }
 }
 
 impl From<&str> for Data {
     fn from(text: &str) -> Self {
-        Self(short(text).unwrap_or_else(|| Held::Other(Arc::new(Json::from(text)))))
+        Self(short(text).unwrap_or_else(|| Representation::Other(Arc::new(Json::from(text)))))
     }
 }
 
 impl From<u64> for Data {
     fn from(number: u64) -> Self {
-        Self(Held::Natural(number))
+        Self(Representation::Natural(number))
     }
 }
 
@@ -195,12 +197,12 @@ impl From<Option<u64>> for Data {
     }
 }
 
-fn short(text: &str) -> Option<Held> {
+fn short(text: &str) -> Option<Representation> {
     let mut bytes = [0; SHORT];
     bytes
         .get_mut(..text.len())?
         .copy_from_slice(text.as_bytes());
-    Some(Held::Short(u8::try_from(text.len()).ok()?, bytes))
+    Some(Representation::Short(u8::try_from(text.len()).ok()?, bytes))
 }
 
 /// The JSON text.
@@ -213,13 +215,13 @@ impl fmt::Display for Data {
 impl Serialize for Data {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match &self.0 {
-            Held::Null => serializer.serialize_unit(),
-            Held::Natural(number) => serializer.serialize_u64(*number),
-            Held::Negative(number) => serializer.serialize_i64(*number),
-            Held::Fraction(number) => serializer.serialize_f64(*number),
-            Held::Short(length, bytes) => serializer.serialize_str(text(*length, bytes)),
-            Held::Other(json) => json.serialize(serializer),
-            Held::Packed(_) => self.to_json().serialize(serializer),
+            Representation::Null => serializer.serialize_unit(),
+            Representation::Natural(number) => serializer.serialize_u64(*number),
+            Representation::Negative(number) => serializer.serialize_i64(*number),
+            Representation::Fraction(number) => serializer.serialize_f64(*number),
+            Representation::Short(length, bytes) => serializer.serialize_str(text(*length, bytes)),
+            Representation::Other(json) => json.serialize(serializer),
+            Representation::Packed(_) => self.to_json().serialize(serializer),
         }
     }
 }

@@ -1,11 +1,11 @@
 //! The operations of a history that count, grouped by key.
 
-use super::{history::History, observed::Counted};
+use super::{history::History, observed::RelevantOperation};
 
 /// The operations that count, grouped by key.
 pub(super) struct ByKey {
     starts: Vec<usize>,
-    operations: Vec<Counted>,
+    operations: Vec<RelevantOperation>,
 }
 
 impl ByKey {
@@ -26,16 +26,16 @@ impl ByKey {
             let operations = Vec::new();
             return Self { starts, operations };
         };
-        let mut operations = vec![Counted::of(first); starts[starts.len() - 1]];
+        let mut operations = vec![RelevantOperation::of(first); starts[starts.len() - 1]];
         for (op, operation) in counting() {
             let place = &mut next[operation.key as usize];
-            operations[*place] = Counted::of((op, operation));
+            operations[*place] = RelevantOperation::of((op, operation));
             *place += 1;
         }
         Self { starts, operations }
     }
 
-    pub(super) fn operations(&self, key: u32) -> &[Counted] {
+    pub(super) fn operations(&self, key: u32) -> &[RelevantOperation] {
         &self.operations[self.starts[key as usize]..self.starts[key as usize + 1]]
     }
 }

@@ -17,7 +17,7 @@ use crate::sorting::Order;
 use super::{
     Budget,
     history::{Action, History, OpId, Operation, Time, ValueId},
-    search::{Part, Searched, search},
+    search::{SearchResult, Subhistory, search},
     verdict::Start,
 };
 
@@ -37,7 +37,7 @@ const ALL_STEPS: u64 = 50_000_000;
 /// of every string that was read is then a possible initial value.
 const MAX_TEXT_LENGTH: usize = 20_000;
 
-struct Shrinking<'h> {
+struct Shrinker<'h> {
     history: &'h History,
     steps_left: u64,
     whole: bool,
@@ -47,8 +47,12 @@ struct Shrinking<'h> {
 
 /// Reduces `part`, which has no valid order. Returns the smallest part found that still has none,
 /// and the operation at which this shows.
-pub(super) fn smallest(history: &History, mut part: Part, mut stuck: OpId) -> (Part, OpId) {
-    let mut shrinking = Shrinking {
+pub(super) fn smallest(
+    history: &History,
+    mut part: Subhistory,
+    mut stuck: OpId,
+) -> (Subhistory, OpId) {
+    let mut shrinking = Shrinker {
         history,
         steps_left: ALL_STEPS,
         whole: !short_texts(history, &part),
@@ -73,13 +77,13 @@ pub(super) fn smallest(history: &History, mut part: Part, mut stuck: OpId) -> (P
 /// Looks for a violation among the operations just before one completes. Also returns the number of steps.
 pub(super) fn refute_near(
     history: &History,
-    whole: &Part,
+    whole: &Subhistory,
     mut stuck: OpId,
     steps: u64,
-) -> (Option<(Part, OpId)>, u64) {
+) -> (Option<(Subhistory, OpId)>, u64) {
     let (mut part, mut shrinking) = (
         whole.clone(),
-        Shrinking {
+        Shrinker {
             history,
             steps_left: steps,
             end: history.operations[stuck.at()].effective_by(),
@@ -99,8 +103,8 @@ pub(super) fn refute_near(
 }
 
 /// Reduces a part that is already a proof; `None` if nothing can be left out.
-pub(super) fn smaller(history: &History, part: &Part) -> Option<(Part, OpId)> {
-    let mut shrinking = Shrinking {
+pub(super) fn smaller(history: &History, part: &Subhistory) -> Option<(Subhistory, OpId)> {
+    let mut shrinking = Shrinker {
         history,
         steps_left: ALL_STEPS,
         whole: false,
@@ -122,7 +126,7 @@ pub(super) fn smaller(history: &History, part: &Part) -> Option<(Part, OpId)> {
         })
 }
 
-fn short_texts(history: &History, part: &Part) -> bool {
+fn short_texts(history: &History, part: &Subhistory) -> bool {
     let action = |op: &OpId| history.operations[op.at()].action;
     let actions = || part.operations.iter().map(action);
     if !actions().any(|action| matches!(action, Action::Append(_))) {
@@ -139,13 +143,13 @@ fn short_texts(history: &History, part: &Part) -> bool {
     read.sum::<usize>() < MAX_TEXT_LENGTH
 }
 
-impl<'h> Shrinking<'h> {
+impl<'h> Shrinker<'h> {
     fn operation(&self, op: OpId) -> &'h Operation {
         &self.history.operations[op.at()]
     }
 
     /// The operation at which the part proves a violation; `None` if it does not.
-    fn violates(&mut self, part: &Part) -> Option<OpId> {
+    fn violates(&mut self, part: &Subhistory) -> Option<OpId> {
         let budget = Budget {
             steps: EACH.steps.min(self.steps_left),
             ..EACH
@@ -157,13 +161,13 @@ impl<'h> Shrinking<'h> {
             .steps_left
             .saturating_sub(steps + part.operations.len() as u64);
         match searched {
-            Searched::Stuck(op) if self.operation(op).effective_by() <= self.end => Some(op),
+            SearchResult::Stuck(op) if self.operation(op).effective_by() <= self.end => Some(op),
             _ => None,
         }
     }
 
     /// Keeps only the latest operations, if they suffice.
-    fn drop_earlier(&mut self, part: &mut Part, stuck: &mut OpId) {
+    fn drop_earlier(&mut self, part: &mut Subhistory, stuck: &mut OpId) {
         let mut invocations: Vec<Time> = part
             .operations
             .iter()
@@ -183,8 +187,8 @@ impl<'h> Shrinking<'h> {
     }
 
     /// The part without the operations that had completed before `moment`.
-    fn later_than(&self, part: &Part, moment: Time) -> Part {
-        let mut late = Part {
+    fn later_than(&self, part: &Subhistory, moment: Time) -> Subhistory {
+        let mut late = Subhistory {
             operations: Vec::new(),
             optional: Vec::new(),
             waived: Vec::new(),
@@ -205,8 +209,8 @@ impl<'h> Shrinking<'h> {
     }
 
     /// The part with an unknown initial value, if it still proves a violation.
-    fn free(&mut self, part: &Part) -> Option<(Part, OpId)> {
-        let free = Part {
+    fn free(&mut self, part: &Subhistory) -> Option<(Subhistory, OpId)> {
+        let free = Subhistory {
             start: Start::Anything,
             ..part.clone()
         };
@@ -214,7 +218,7 @@ impl<'h> Shrinking<'h> {
     }
 
     /// Leaves out operations until no more can be left out.
-    fn leave_out(&mut self, part: &mut Part, stuck: &mut OpId) {
+    fn leave_out(&mut self, part: &mut Subhistory, stuck: &mut OpId) {
         if part.operations.len() > MAX_OPERATIONS_TO_SHRINK {
             return;
         }
@@ -241,7 +245,7 @@ impl<'h> Shrinking<'h> {
         }
     }
 
-    fn try_without(&mut self, part: &mut Part, stuck: &mut OpId, group: &[OpId]) {
+    fn try_without(&mut self, part: &mut Subhistory, stuck: &mut OpId, group: &[OpId]) {
         if self.steps_left == 0 {
             return;
         }
@@ -272,7 +276,7 @@ fn names(operation: &Operation) -> Vec<ValueId> {
 }
 
 /// The part without these operations; `None` if leaving them out is not sound.
-pub(super) fn without(history: &History, part: &Part, group: &[OpId]) -> Option<Part> {
+pub(super) fn without(history: &History, part: &Subhistory, group: &[OpId]) -> Option<Subhistory> {
     let operation = |op: &OpId| &history.operations[op.at()];
     let rest: Vec<OpId> = part
         .operations
@@ -312,7 +316,7 @@ pub(super) fn without(history: &History, part: &Part, group: &[OpId]) -> Option<
     }));
     waived.sort_unstable();
     waived.dedup();
-    sound.then(|| Part {
+    sound.then(|| Subhistory {
         waived,
         optional: part
             .optional

@@ -2,11 +2,11 @@
 
 use super::{
     history::{History, OpId},
-    observed::Counted,
+    observed::RelevantOperation,
     witness::Register,
 };
 use crate::{
-    linearize::{Budget, End, MAX_STALLED_STEPS},
+    linearize::{Budget, MAX_STALLED_STEPS, SearchEnd},
     shown,
 };
 
@@ -33,7 +33,10 @@ impl LongestOrder {
         let of_key = history
             .numbered()
             .filter(|(_, op)| op.key == key && op.counts());
-        let mut register = Register::new(history, &of_key.map(Counted::of).collect::<Vec<_>>());
+        let mut register = Register::new(
+            history,
+            &of_key.map(RelevantOperation::of).collect::<Vec<_>>(),
+        );
         let steps = BASE_STEPS + STEPS_PER_OPERATION * register.ops.len() as u64;
         let found = register.search(
             Budget {
@@ -51,7 +54,7 @@ impl LongestOrder {
             last: tail,
             length: found.order.len(),
             rejected: found.pending.iter().map(|at| register.ops[*at]).collect(),
-            is_longest: matches!(found.end, End::Found | End::Exhausted),
+            is_longest: matches!(found.end, SearchEnd::Found | SearchEnd::Exhausted),
         }
     }
 }

@@ -66,10 +66,10 @@ use crate::{
 };
 use by_key::ByKey;
 use history::{Action, OpId, Status, ValueId};
-use observed::{Counted, Obstacle, Proof};
-use search::{Part, Searched};
+use observed::{Obstacle, Proof, RelevantOperation};
+use search::{SearchResult, Subhistory};
 use verdict::{Contradiction, Figures, Finding, Reason, Start, Unknown};
-use weaker::Examined;
+use weaker::WeakerChecks;
 
 /// The claims that a store of registers can make. Each comes after all claims that it implies.
 pub const CLAIMS: [Claim; 6] = [
@@ -107,7 +107,7 @@ pub fn judge_claim(
         return judge(history, budget);
     }
     history.validate()?;
-    Ok(weaker_verdict(history, &Examined::of(history), claim))
+    Ok(weaker_verdict(history, &WeakerChecks::of(history), claim))
 }
 
 /// Checks against each of [`CLAIMS`], except for those that the history says nothing about.
@@ -131,7 +131,7 @@ fn check_weaker_claims(history: &History) -> ByClaim<Action> {
 }
 
 fn weaker_verdicts(history: &History) -> Vec<Verdict> {
-    let examined = Examined::of(history);
+    let examined = WeakerChecks::of(history);
     let weaker = CLAIMS.into_iter().filter(|claim| match claim {
         Claim::Linearizable => false,
         Claim::BoundedStaleness => !history.tables.most_stale.is_empty(),
@@ -142,7 +142,7 @@ fn weaker_verdicts(history: &History) -> Vec<Verdict> {
         .collect()
 }
 
-fn weaker_verdict(history: &History, examined: &Examined<'_>, claim: Claim) -> Verdict {
+fn weaker_verdict(history: &History, examined: &WeakerChecks<'_>, claim: Claim) -> Verdict {
     let mut verdict = examined.verdict(claim);
     name_failed_writes(history, &mut verdict.violations);
     verdict
@@ -154,7 +154,7 @@ fn weaker_verdict(history: &History, examined: &Examined<'_>, claim: Claim) -> V
 ///
 /// When the history contradicts itself.
 pub fn judge_by_search(history: &History, budget: Budget) -> Result<Verdict, HistoryFault> {
-    let search = |history: &History, key: u32, ops: &[Counted], budget: Budget| {
+    let search = |history: &History, key: u32, ops: &[RelevantOperation], budget: Budget| {
         let mut of_key = KeyVerdict::of(ops);
         of_key.search(history, key, ops, budget);
         of_key
@@ -163,7 +163,7 @@ pub fn judge_by_search(history: &History, budget: Budget) -> Result<Verdict, His
 }
 
 fn check_each_key(
-    one: impl Fn(&History, u32, &[Counted], Budget) -> KeyVerdict + Sync,
+    one: impl Fn(&History, u32, &[RelevantOperation], Budget) -> KeyVerdict + Sync,
     history: &History,
     budget: Budget,
 ) -> Result<Verdict, HistoryFault> {
@@ -252,7 +252,7 @@ struct KeyVerdict {
     unknown: Option<Unknown>,
 }
 
-fn check_key(history: &History, key: u32, ops: &[Counted], budget: Budget) -> KeyVerdict {
+fn check_key(history: &History, key: u32, ops: &[RelevantOperation], budget: Budget) -> KeyVerdict {
     let mut of_key = KeyVerdict::of(ops);
     match zones::check(history, ops) {
         Ok(()) => of_key.figures.keys_by_zones = 1,
@@ -267,8 +267,8 @@ fn check_key(history: &History, key: u32, ops: &[Counted], budget: Budget) -> Ke
 
 impl KeyVerdict {
     /// The initial result for these operations, before any checker has run.
-    fn of(ops: &[Counted]) -> Self {
-        let observes = |operation: &&Counted| {
+    fn of(ops: &[RelevantOperation]) -> Self {
+        let observes = |operation: &&RelevantOperation| {
             let reads_state = !matches!(operation.action, Action::Write(_) | Action::Append(_));
             operation.answered && reads_state
         };
@@ -278,23 +278,23 @@ impl KeyVerdict {
         of_key
     }
 
-    fn search(&mut self, history: &History, key: u32, ops: &[Counted], budget: Budget) {
+    fn search(&mut self, history: &History, key: u32, ops: &[RelevantOperation], budget: Budget) {
         self.figures.keys_by_search = 1;
         let all: Vec<OpId> = ops.iter().map(|operation| operation.op).collect();
         let (searched, whole, steps) =
-            portfolio::decide(history, ops, Part::whole(history, &all), budget);
+            portfolio::decide(history, ops, Subhistory::whole(history, &all), budget);
         self.figures.search_steps = steps;
         let reason = match searched {
-            Searched::Found => return,
-            Searched::Stuck(op) => {
+            SearchResult::Found => return,
+            SearchResult::Stuck(op) => {
                 let (part, op) = evidence::smallest(history, whole, op);
                 self.violation = Some(violation(history, key, part, Finding::NoOrder { op }));
                 return;
             }
-            Searched::Steps => Reason::Steps {
+            SearchResult::Steps => Reason::Steps {
                 steps: budget.steps,
             },
-            Searched::Memory => Reason::Memory {
+            SearchResult::Memory => Reason::Memory {
                 bytes: budget.bytes,
             },
         };
@@ -309,7 +309,7 @@ fn explain(history: &History, key: u32, proof: Proof) -> Violation {
     let unknown = |op: &OpId| history.operations[op.at()].status == Status::Info;
     let mut operations = proof.evidence;
     operations.retain(|op| history.operations[op.at()].counts());
-    let part = Part {
+    let part = Subhistory {
         optional: operations.iter().copied().filter(unknown).collect(),
         operations,
         waived: proof.waived,
@@ -321,7 +321,7 @@ fn explain(history: &History, key: u32, proof: Proof) -> Violation {
     violation(history, key, part, proof.finding)
 }
 
-fn violation(history: &History, key: u32, part: Part, finding: Finding) -> Violation {
+fn violation(history: &History, key: u32, part: Subhistory, finding: Finding) -> Violation {
     let mut evidence = part.operations;
     evidence::sort_by_invocation(history, &mut evidence);
     Violation {

@@ -16,7 +16,7 @@ typed_index! {
 
 /// An operation that counts: only what decides a key, so that many fit into the processor's caches.
 #[derive(Clone, Copy)]
-pub(super) struct Counted {
+pub(super) struct RelevantOperation {
     /// Its number in the history.
     pub(super) op: OpId,
     pub(super) action: Action,
@@ -27,7 +27,7 @@ pub(super) struct Counted {
     pub(super) effective_by: Time,
 }
 
-impl Counted {
+impl RelevantOperation {
     pub(super) fn of((op, operation): (OpId, &Operation)) -> Self {
         Self {
             op,
@@ -71,7 +71,7 @@ impl From<Proof> for Obstacle {
 pub(super) struct Register<'h> {
     pub(super) history: &'h History,
     /// The operations that count.
-    pub(super) ops: &'h [Counted],
+    pub(super) ops: &'h [RelevantOperation],
     /// For each operation the state that it saw or replaced: the position of the operation that
     /// produced that state, or [`Register::initial`].
     pub(super) observes: Vec<Option<Local>>,
@@ -87,7 +87,7 @@ impl Register<'_> {
         self.ops[local.at()].op
     }
 
-    pub(super) fn op(&self, local: Local) -> &Counted {
+    pub(super) fn op(&self, local: Local) -> &RelevantOperation {
         &self.ops[local.at()]
     }
 
@@ -108,7 +108,9 @@ impl Register<'_> {
 
     /// True when an append produced this state.
     pub(super) fn appends(&self, state: Local) -> bool {
-        self.ops.get(state.at()).is_some_and(Counted::appends)
+        self.ops
+            .get(state.at())
+            .is_some_and(RelevantOperation::appends)
     }
 
     /// True of an operation that produces a state.
@@ -193,7 +195,7 @@ impl Register<'_> {
         let waived = self.locals().filter(|local| {
             let swaps = matches!(self.op(*local).action, Action::CompareAndSet { .. });
             let here = evidence.binary_search(&self.id(*local)).is_ok();
-            let left_out = |operation: &Counted| {
+            let left_out = |operation: &RelevantOperation| {
                 !operation.appends() && evidence.binary_search(&operation.op).is_err()
             };
             let before = || self.ops.get(self.observed(*local)?.at());

@@ -9,12 +9,12 @@ use std::collections::BTreeMap;
 use super::{
     evidence,
     history::{Action, History, OpId, Time, ValueId},
-    observed::Counted,
-    search::{Part, Searched, search},
+    observed::RelevantOperation,
+    search::{SearchResult, Subhistory, search},
     verdict::Start,
     witness::Register,
 };
-use crate::linearize::{Budget, End, MAX_STALLED_STEPS};
+use crate::linearize::{Budget, MAX_STALLED_STEPS, SearchEnd};
 
 /// The steps of each method in the first round: this many, and some for each operation.
 const FIRST_STEPS: u64 = 20_000;
@@ -23,10 +23,10 @@ const STEPS_PER_OPERATION: u64 = 300;
 /// The result, the part of the operations that it is about, and the number of steps.
 pub(super) fn decide(
     history: &History,
-    ops: &[Counted],
-    whole: Part,
+    ops: &[RelevantOperation],
+    whole: Subhistory,
     budget: Budget,
-) -> (Searched, Part, u64) {
+) -> (SearchResult, Subhistory, u64) {
     let mut register = Register::new(history, ops);
     let (mut spent, mut turn, mut max_stalled) = (
         0,
@@ -41,8 +41,8 @@ pub(super) fn decide(
     if let Some((part, op)) = unexplained(history, ops) {
         // The exhaustive search finds the first violation, of which later ones may only be consequences.
         return match search(history, &whole, share(FIRST_STEPS * 10, 0)) {
-            (stuck @ Searched::Stuck(_), steps) => (stuck, whole, steps),
-            (_, steps) => (Searched::Stuck(op), part, steps),
+            (stuck @ SearchResult::Stuck(_), steps) => (stuck, whole, steps),
+            (_, steps) => (SearchResult::Stuck(op), part, steps),
         };
     }
     while spent < budget.steps && (may_find || may_exhaust) {
@@ -50,18 +50,18 @@ pub(super) fn decide(
             let found = register.search(share(turn, spent), max_stalled);
             spent += found.steps;
             if register.is_witness(&found) {
-                return (Searched::Found, whole, spent);
+                return (SearchResult::Found, whole, spent);
             }
-            may_find = found.end == End::Steps;
+            may_find = found.end == SearchEnd::Steps;
             if let Some(stuck) = found.furthest.map(|at| register.ops[at]) {
-                if found.end == End::Exhausted {
-                    return (Searched::Stuck(stuck), whole, spent);
+                if found.end == SearchEnd::Exhausted {
+                    return (SearchResult::Stuck(stuck), whole, spent);
                 }
                 let (refuted, steps) =
                     evidence::refute_near(history, &whole, stuck, share(turn / 4, spent).steps);
                 spent += steps;
                 if let Some((part, op)) = refuted {
-                    return (Searched::Stuck(op), part, spent);
+                    return (SearchResult::Stuck(op), part, spent);
                 }
             }
         }
@@ -73,17 +73,17 @@ pub(super) fn decide(
             );
             spent += steps;
             match searched {
-                Searched::Found | Searched::Stuck(_) => return (searched, whole, spent),
-                _ => may_exhaust = searched == Searched::Steps,
+                SearchResult::Found | SearchResult::Stuck(_) => return (searched, whole, spent),
+                _ => may_exhaust = searched == SearchResult::Steps,
             }
         }
         (turn, max_stalled) = (turn.saturating_mul(4), max_stalled.saturating_mul(4));
     }
     (
         if may_find || may_exhaust {
-            Searched::Steps
+            SearchResult::Steps
         } else {
-            Searched::Memory
+            SearchResult::Memory
         },
         whole,
         spent,
@@ -106,8 +106,8 @@ const fn before_and_after(action: Action) -> [Option<ValueId>; 2] {
 
 /// The first operation that found a value although no write of it can have come since the register held another, with
 /// the proof. O(n log n).
-fn unexplained(history: &History, ops: &[Counted]) -> Option<(Part, OpId)> {
-    if ops.iter().any(Counted::appends) {
+fn unexplained(history: &History, ops: &[RelevantOperation]) -> Option<(Subhistory, OpId)> {
+    if ops.iter().any(RelevantOperation::appends) {
         return None;
     }
     let mut events: Vec<_> = ops
@@ -143,7 +143,7 @@ fn unexplained(history: &History, ops: &[Counted]) -> Option<(Part, OpId)> {
         }
         let part = |operations, start| {
             Some((
-                Part {
+                Subhistory {
                     operations,
                     optional: Vec::new(),
                     waived: Vec::new(),

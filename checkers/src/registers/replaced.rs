@@ -11,13 +11,13 @@ use super::history::{Action, History, OpId, Operation, Status, Time, ValueId};
 
 /// What a value stems from: a write, or the initial state if there is none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Origin {
+pub(super) struct ValueOrigin {
     /// When it had ended; `None` for the initial state, which comes before everything.
     pub(super) ended: Option<Time>,
     pub(super) write: Option<OpId>,
 }
 
-impl Origin {
+impl ValueOrigin {
     pub(super) const INITIAL: Self = Self {
         ended: None,
         write: None,
@@ -58,14 +58,14 @@ impl Successors {
 #[derive(Debug, Default)]
 pub(super) struct Writes {
     /// Each with its invocation; ascending.
-    pub(super) all: Vec<(Time, Origin)>,
+    pub(super) all: Vec<(Time, ValueOrigin)>,
     /// For each, the one that ended last of it and all before.
-    latest: Vec<Origin>,
+    latest: Vec<ValueOrigin>,
 }
 
 /// The writes of one key, by value, and those that are acknowledged.
 #[derive(Debug)]
-pub(super) struct Replaced {
+pub(super) struct KeyWrites {
     initial: ValueId,
     values: BTreeMap<ValueId, Writes>,
     pub(super) acknowledged: Successors,
@@ -92,14 +92,14 @@ pub(super) fn acknowledged(history: &History, op: OpId) -> Option<(Time, Time, O
     ok.then_some((operation.invoked, operation.effective_by(), op))
 }
 
-impl Replaced {
+impl KeyWrites {
     /// Of the operations of one key.
     pub(super) fn of(history: &History, ops: &[OpId]) -> Self {
         let mut values: BTreeMap<ValueId, Writes> = BTreeMap::new();
         for &op in ops {
             let operation = &history.operations[op.at()];
             if let Some(value) = written(operation) {
-                let origin = Origin {
+                let origin = ValueOrigin {
                     ended: Some(operation.effective_by()),
                     write: Some(op),
                 };
@@ -109,7 +109,7 @@ impl Replaced {
         }
         for writes in values.values_mut() {
             writes.all.sort_unstable();
-            let mut latest = Origin::INITIAL;
+            let mut latest = ValueOrigin::INITIAL;
             for (_, origin) in &writes.all {
                 latest = latest.max(*origin);
                 writes.latest.push(latest);
@@ -124,8 +124,8 @@ impl Replaced {
     }
 
     /// What a value stems from that was seen by this time: the write that ended last. `None` if nothing wrote it.
-    pub(super) fn origin(&self, value: ValueId, seen: Time) -> Option<Origin> {
-        let initial = (value == self.initial).then_some(Origin::INITIAL);
+    pub(super) fn origin(&self, value: ValueId, seen: Time) -> Option<ValueOrigin> {
+        let initial = (value == self.initial).then_some(ValueOrigin::INITIAL);
         let writes = self.values.get(&value).and_then(|writes| {
             let begun = writes.all.partition_point(|(invoked, _)| *invoked <= seen);
             writes.latest.get(begun.checked_sub(1)?).copied()
@@ -134,8 +134,12 @@ impl Replaced {
     }
 
     /// All that a value can stem from if it was seen by this time.
-    pub(super) fn origins(&self, value: ValueId, seen: Time) -> impl Iterator<Item = Origin> + '_ {
-        let initial = (value == self.initial).then_some(Origin::INITIAL);
+    pub(super) fn origins(
+        &self,
+        value: ValueId,
+        seen: Time,
+    ) -> impl Iterator<Item = ValueOrigin> + '_ {
+        let initial = (value == self.initial).then_some(ValueOrigin::INITIAL);
         let writes = self.values.get(&value).into_iter();
         let writes = writes.flat_map(|writes| &writes.all);
         let begun = writes.take_while(move |(invoked, _)| *invoked <= seen);

@@ -27,14 +27,14 @@ use hashbrown::HashTable;
 
 use super::{
     history::{History, OpId, Status, Time},
-    states::{Effect, State, States, UNSEEN},
+    states::{Effect, StateId, States, UNSEEN},
     verdict::Start,
 };
 use crate::{index::number, linearize::Budget};
 
 /// Some operations of a key, for which an order is searched.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Part {
+pub(super) struct Subhistory {
     pub(super) operations: Vec<OpId>,
     /// Those that need not take effect, sorted.
     pub(super) optional: Vec<OpId>,
@@ -45,7 +45,7 @@ pub(super) struct Part {
 
 /// The result of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Searched {
+pub(super) enum SearchResult {
     /// There is a valid order.
     Found,
     /// There is no valid order: all had failed when this operation completed.
@@ -56,7 +56,7 @@ pub(super) enum Searched {
     Memory,
 }
 
-impl Part {
+impl Subhistory {
     /// All operations of a key.
     pub(super) fn whole(history: &History, ops: &[OpId]) -> Self {
         let unknown = |op: &OpId| history.operations[op.at()].status == Status::Info;
@@ -70,9 +70,9 @@ impl Part {
 }
 
 /// Searches for a valid order of the part's operations. Also returns the number of steps.
-pub(super) fn search(history: &History, part: &Part, budget: Budget) -> (Searched, u64) {
-    let mut search = Search::new(history, part, budget);
-    let searched = search.run().err().unwrap_or(Searched::Found);
+pub(super) fn search(history: &History, part: &Subhistory, budget: Budget) -> (SearchResult, u64) {
+    let mut search = RegisterSearch::new(history, part, budget);
+    let searched = search.run().err().unwrap_or(SearchResult::Found);
     (searched, search.steps)
 }
 
@@ -91,7 +91,7 @@ struct Class {
     invoked: u32,
 }
 
-struct Search<'h> {
+struct RegisterSearch<'h> {
     states: States<'h>,
     items: Vec<Item>,
     /// The events in order: the time, whether it is a completion, and the item.
@@ -171,8 +171,8 @@ impl Frontier {
     }
 }
 
-impl<'h> Search<'h> {
-    fn new(history: &'h History, part: &Part, budget: Budget) -> Self {
+impl<'h> RegisterSearch<'h> {
+    fn new(history: &'h History, part: &Subhistory, budget: Budget) -> Self {
         let operation = |op: &OpId| &history.operations[op.at()];
         let actions = part.operations.iter().map(|op| operation(op).action);
         let mut states = States::of(history, &actions);
@@ -240,7 +240,7 @@ impl<'h> Search<'h> {
         }
     }
 
-    fn run(&mut self) -> Result<(), Searched> {
+    fn run(&mut self) -> Result<(), SearchResult> {
         for at in 0..self.events.len() {
             let (_, completes, item) = self.events[at];
             let Item {
@@ -254,7 +254,7 @@ impl<'h> Search<'h> {
             } else if completes {
                 self.complete(slot)?;
                 if self.frontier.len() == 0 {
-                    return Err(Searched::Stuck(op));
+                    return Err(SearchResult::Stuck(op));
                 }
                 self.slots[slot] = None;
             } else {
@@ -274,7 +274,7 @@ impl<'h> Search<'h> {
     }
 
     /// Extends every configuration until the operation in `slot` has taken effect.
-    fn complete(&mut self, slot: usize) -> Result<(), Searched> {
+    fn complete(&mut self, slot: usize) -> Result<(), SearchResult> {
         let width = self.frontier.width;
         let mut open = std::mem::replace(&mut self.frontier, Frontier::new(width));
         if (0..open.len()).all(|row| is_set(open.row(row), slot)) {
@@ -328,12 +328,12 @@ impl<'h> Search<'h> {
         Ok(())
     }
 
-    fn within_budget(&self, bytes: u64) -> Result<(), Searched> {
+    fn within_budget(&self, bytes: u64) -> Result<(), SearchResult> {
         if self.steps > self.budget.steps {
-            return Err(Searched::Steps);
+            return Err(SearchResult::Steps);
         }
         if bytes > self.budget.bytes {
-            return Err(Searched::Memory);
+            return Err(SearchResult::Memory);
         }
         Ok(())
     }
@@ -394,7 +394,7 @@ impl<'h> Search<'h> {
 
     /// True when an operation that may take effect next requires the register to hold `state`
     /// instead of its present value.
-    fn seen(&mut self, row: &[u32], state: State) -> bool {
+    fn seen(&mut self, row: &[u32], state: StateId) -> bool {
         // Appending to an unseen value gives another unseen value. Only a refused compare-and-set
         // can detect that.
         let matters = state != UNSEEN || !self.hides;

@@ -11,10 +11,10 @@ use serde_json::Value as Json;
 use super::history::{Action, History, ValueId};
 
 /// A state of a register, by number.
-pub(super) type State = u32;
+pub(super) type StateId = u32;
 
 /// The state that stands for all values that no operation can observe.
-pub(super) const UNSEEN: State = 0;
+pub(super) const UNSEEN: StateId = 0;
 
 /// The states that the operations of one key can tell apart.
 pub(super) enum States<'h> {
@@ -32,7 +32,7 @@ pub(super) struct Texts<'h> {
     observed: Vec<&'h str>,
     /// The state of each string, given by the first observed string that begins with it, and its
     /// length.
-    numbers: BTreeMap<(usize, usize), State>,
+    numbers: BTreeMap<(usize, usize), StateId>,
     prefixes: Vec<(usize, usize)>,
 }
 
@@ -40,13 +40,13 @@ pub(super) struct Texts<'h> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Effect {
     /// The register must hold this state.
-    See(State),
+    See(StateId),
     /// The register must hold any state but this one.
-    SeeOther(State),
+    SeeOther(StateId),
     /// The register holds this state afterwards.
-    Set(State),
+    Set(StateId),
     /// The register must hold the first state, and holds the second one afterwards.
-    Swap(State, State),
+    Swap(StateId, StateId),
     /// The string is appended.
     Append(ValueId),
 }
@@ -107,7 +107,7 @@ impl<'h> States<'h> {
     }
 
     /// The state of a register that holds this value.
-    pub(super) fn state(&mut self, value: ValueId) -> State {
+    pub(super) fn state(&mut self, value: ValueId) -> StateId {
         match self {
             Self::Values(observed) => position(observed, value).map_or(UNSEEN, |at| at + 1),
             Self::Texts(texts) => match texts.history.value(value) {
@@ -135,7 +135,7 @@ impl<'h> States<'h> {
     }
 
     /// The state after an operation; `None` if the operation is impossible in this state.
-    pub(super) fn after(&mut self, state: State, effect: Effect) -> Option<State> {
+    pub(super) fn after(&mut self, state: StateId, effect: Effect) -> Option<StateId> {
         match effect {
             Effect::See(seen) => (state == seen).then_some(state),
             Effect::SeeOther(other) => (state != other).then_some(state),
@@ -149,7 +149,7 @@ impl<'h> States<'h> {
     }
 
     /// All states that the register may have had before these operations.
-    pub(super) fn anything(&mut self) -> Vec<State> {
+    pub(super) fn anything(&mut self) -> Vec<StateId> {
         let known = match self {
             Self::Values(observed) => observed.len(),
             Self::Texts(texts) => {
@@ -166,13 +166,13 @@ impl<'h> States<'h> {
     }
 }
 
-fn position(sorted: &[ValueId], value: ValueId) -> Option<State> {
+fn position(sorted: &[ValueId], value: ValueId) -> Option<StateId> {
     sorted.binary_search(&value).ok().map(crate::index::number)
 }
 
 impl Texts<'_> {
     /// The state of `text` followed by `added`.
-    fn number(&mut self, text: &str, added: &str) -> State {
+    fn number(&mut self, text: &str, added: &str) -> StateId {
         let compare = |observed: &&str| -> Ordering {
             observed
                 .as_bytes()
@@ -202,7 +202,7 @@ impl Texts<'_> {
         state
     }
 
-    fn append(&mut self, state: State, added: ValueId) -> State {
+    fn append(&mut self, state: StateId, added: ValueId) -> StateId {
         let Some(added) = self.history.value(added).as_str() else {
             return UNSEEN;
         };

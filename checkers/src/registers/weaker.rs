@@ -33,7 +33,7 @@ use super::{
     by_key::ByKey,
     evidence::sort_by_invocation,
     history::{Action, Clock, History, OpId, Operation, Status, Time, ValueId},
-    replaced::{Origin, Replaced, Successors, acknowledged, written},
+    replaced::{KeyWrites, Successors, ValueOrigin, acknowledged, written},
     verdict::{Contradiction, Figures, Finding, Reason, Start, Unknown, Verdict, Violation},
 };
 use crate::{
@@ -74,14 +74,14 @@ pub(super) const fn promised(claim: Claim) -> &'static [Invariant] {
 
 /// A history that was tested for everything below linearizability.
 #[derive(Debug)]
-pub(super) struct Examined<'h> {
+pub(super) struct WeakerChecks<'h> {
     history: &'h History,
-    keys: Vec<Tested>,
+    keys: Vec<KeyResults>,
 }
 
 /// What was found on one key.
 #[derive(Debug, Default)]
-struct Tested {
+struct KeyResults {
     operations: u64,
     observations: u64,
     found: BTreeMap<Invariant, Violation>,
@@ -91,14 +91,14 @@ struct Tested {
     has_appends: bool,
 }
 
-impl<'h> Examined<'h> {
+impl<'h> WeakerChecks<'h> {
     /// Tests a history, which must be valid.
     pub(super) fn of(history: &'h History) -> Self {
         let by_key = ByKey::of(history);
         let keys = 0..number(history.keys.len());
         let keys = map_each(history.operations.len(), keys, |key| {
             let counted = by_key.operations(key).iter();
-            Key::of(history, key, counted.map(|counted| counted.op).collect()).tested()
+            KeyChecker::of(history, key, counted.map(|counted| counted.op).collect()).tested()
         });
         Self { history, keys }
     }
@@ -164,35 +164,35 @@ impl<'h> Examined<'h> {
 
 /// An answered read and what it returned.
 #[derive(Clone, Copy)]
-struct Read<'h> {
+struct RegisterRead<'h> {
     op: OpId,
     value: ValueId,
     operation: &'h Operation,
 }
 
 /// The operations of a key.
-struct Key<'h> {
+struct KeyChecker<'h> {
     history: &'h History,
     number: u32,
     ops: Vec<OpId>,
-    replaced: Replaced,
+    replaced: KeyWrites,
     /// In the order of their invocation.
-    reads: Vec<Read<'h>>,
+    reads: Vec<RegisterRead<'h>>,
     /// The read of each value at each node that was answered first.
     first_reads: BTreeMap<(ValueId, u32), (Time, OpId)>,
     /// The compare-and-set from each value to another one that was acknowledged first.
     swapped: BTreeMap<ValueId, (Time, OpId)>,
-    tested: Tested,
+    tested: KeyResults,
 }
 
-impl<'h> Key<'h> {
+impl<'h> KeyChecker<'h> {
     fn of(history: &'h History, key: u32, mut ops: Vec<OpId>) -> Self {
         sort_by_invocation(history, &mut ops);
         let operation = |op: &OpId| &history.operations[op.at()];
         let reads = ops.iter().filter_map(|op| {
             let operation = operation(op);
             match operation.action {
-                Action::Read(Some(value)) if operation.status == Status::Ok => Some(Read {
+                Action::Read(Some(value)) if operation.status == Status::Ok => Some(RegisterRead {
                     op: *op,
                     value,
                     operation,
@@ -200,7 +200,7 @@ impl<'h> Key<'h> {
                 _ => None,
             }
         });
-        let reads: Vec<Read<'h>> = reads.collect();
+        let reads: Vec<RegisterRead<'h>> = reads.collect();
         let mut first_reads: BTreeMap<(ValueId, u32), (Time, OpId)> = BTreeMap::new();
         for read in &reads {
             let answered = (read.operation.effective_by(), read.op);
@@ -220,16 +220,16 @@ impl<'h> Key<'h> {
             }
         }
         let appends = |op: &OpId| matches!(operation(op).action, Action::Append(_));
-        let tested = Tested {
+        let tested = KeyResults {
             operations: ops.len() as u64,
             observations: reads.len() as u64,
             has_appends: ops.iter().any(appends),
-            ..Tested::default()
+            ..KeyResults::default()
         };
         Self {
             history,
             number: key,
-            replaced: Replaced::of(history, &ops),
+            replaced: KeyWrites::of(history, &ops),
             ops,
             reads,
             first_reads,
@@ -238,10 +238,10 @@ impl<'h> Key<'h> {
         }
     }
 
-    fn tested(mut self) -> Tested {
+    fn tested(mut self) -> KeyResults {
         let marked = &self.history.tables.final_reads;
         let reads = self.reads.iter().copied();
-        let last: Vec<Read<'h>> = reads
+        let last: Vec<RegisterRead<'h>> = reads
             .filter(|read| marked.binary_search(&read.op).is_ok())
             .collect();
         self.converges(&last);
@@ -286,7 +286,7 @@ impl<'h> Key<'h> {
     }
 
     /// The first acknowledged write that no final read follows.
-    fn unread(&self, last: &[Read<'h>]) -> Option<OpId> {
+    fn unread(&self, last: &[RegisterRead<'h>]) -> Option<OpId> {
         let latest = last.iter().map(|read| read.operation.invoked).max();
         let mut ops = self.ops.iter().copied();
         ops.find(|op| {
@@ -297,7 +297,7 @@ impl<'h> Key<'h> {
     }
 
     fn is_read_as_written(&mut self) {
-        for Read {
+        for RegisterRead {
             op,
             value,
             operation,
@@ -315,7 +315,7 @@ impl<'h> Key<'h> {
         }
     }
 
-    fn converges(&mut self, last: &[Read<'h>]) {
+    fn converges(&mut self, last: &[RegisterRead<'h>]) {
         let writes = self.ops.iter().map(|op| self.operation(*op));
         let writes = writes.filter(|operation| may_change(operation));
         let ended = |write: &Operation| write.completed.unwrap_or(write.invoked);
@@ -331,7 +331,7 @@ impl<'h> Key<'h> {
                     && self.may_have_changed(read, first));
             let reads = [first.op, read.op];
             let broken = differs.then(|| {
-                let origin = |read: &Read<'h>| {
+                let origin = |read: &RegisterRead<'h>| {
                     let seen = read.operation.effective_by();
                     self.replaced.origin(read.value, seen)?.write
                 };
@@ -344,7 +344,7 @@ impl<'h> Key<'h> {
     }
 
     /// Whether a write of unknown outcome can have taken effect after one read and before the other.
-    fn may_have_changed(&self, before: &Read<'h>, after: &Read<'h>) -> bool {
+    fn may_have_changed(&self, before: &RegisterRead<'h>, after: &RegisterRead<'h>) -> bool {
         if self.tested.has_appends {
             let mut ops = self.ops.iter().map(|op| self.operation(*op));
             return ops
@@ -375,7 +375,7 @@ impl<'h> Key<'h> {
             .collect()
     }
 
-    fn keeps_updates(&mut self, last: &[Read<'h>]) {
+    fn keeps_updates(&mut self, last: &[RegisterRead<'h>]) {
         let by_node = self.acknowledged_by(|operation| operation.node);
         // Nodes mostly agree, so most is asked once.
         let mut known: BTreeMap<OpId, Option<Loss>> = BTreeMap::new();
@@ -385,7 +385,7 @@ impl<'h> Key<'h> {
             if first.is_none_or(|(acknowledged, _)| acknowledged >= began) {
                 continue;
             }
-            let mut latest: Option<(Origin, Loss)> = None;
+            let mut latest: Option<(ValueOrigin, Loss)> = None;
             let mut is_lost = true;
             for origin in self.replaced.origins(read.value, ended) {
                 let loss = match origin.write {
@@ -487,7 +487,7 @@ impl<'h> Key<'h> {
     fn outdated(
         &self,
         writes: &Successors,
-        read: &Read<'h>,
+        read: &RegisterRead<'h>,
         most: Time,
     ) -> Option<Option<(Vec<OpId>, Finding)>> {
         let began = read.operation.invoked;

@@ -6,12 +6,12 @@ use serde_json::Value as Json;
 
 use super::{
     history::{Action, History, OpId},
-    observed::Counted,
+    observed::RelevantOperation,
     states::{Effect, States},
 };
 use crate::{
     index::number,
-    linearize::{Budget, End, Item, Linearization, Successors, Transitions, linearize},
+    linearize::{Budget, Item, Linearization, SearchEnd, Successors, Transitions, linearize},
 };
 
 /// The operations of a register as input of the search.
@@ -39,7 +39,7 @@ impl Transitions for Register<'_> {
 }
 
 impl<'h> Register<'h> {
-    pub(super) fn new(history: &'h History, operations: &[Counted]) -> Self {
+    pub(super) fn new(history: &'h History, operations: &[RelevantOperation]) -> Self {
         let mut states = States::of(
             history,
             &operations.iter().map(|operation| operation.action),
@@ -83,7 +83,7 @@ impl<'h> Register<'h> {
 
     /// Whether an order is a linearization by the definition.
     pub(super) fn is_witness(&self, found: &Linearization) -> bool {
-        found.end == End::Found
+        found.end == SearchEnd::Found
             && found.is_complete_and_timely(&self.items)
             && self.replay(found, |_, _| {})
     }

@@ -53,7 +53,7 @@
 use super::{
     appends,
     history::{Action, History, OpId, Time},
-    observed::{Counted, Local, Obstacle, Proof, Register},
+    observed::{Local, Obstacle, Proof, Register, RelevantOperation},
     verdict::Finding,
 };
 
@@ -62,7 +62,7 @@ use super::{
 /// # Errors
 ///
 /// When the values are not unique, or the key is not linearizable.
-pub(super) fn check(history: &History, ops: &[Counted]) -> Result<(), Obstacle> {
+pub(super) fn check(history: &History, ops: &[RelevantOperation]) -> Result<(), Obstacle> {
     let mut register = Register {
         history,
         ops,
@@ -72,7 +72,7 @@ pub(super) fn check(history: &History, ops: &[Counted]) -> Result<(), Obstacle> 
     };
     let answered = ops.iter().map(|operation| operation.answered);
     register.applied.extend(answered);
-    if ops.iter().any(Counted::appends) {
+    if ops.iter().any(RelevantOperation::appends) {
         appends::resolve(&mut register)?;
     } else if let Err(obstacle) = resolve(&mut register) {
         return Err(match (obstacle, register.unwritten()) {
@@ -208,12 +208,12 @@ struct Zone {
 /// All states; the initial one comes last.
 struct Blocks<'r, 'h> {
     register: &'r Register<'h>,
-    states: Vec<State>,
+    states: Vec<StateFate>,
 }
 
 /// What became of a state.
 #[derive(Clone, Copy, Default)]
-struct State {
+struct StateFate {
     /// The operation that replaced it.
     next: Option<Local>,
     /// The read of it that completed first.
@@ -235,7 +235,7 @@ impl<'r, 'h> Blocks<'r, 'h> {
     fn new(register: &'r Register<'h>) -> Result<Self, Obstacle> {
         let mut blocks = Self {
             register,
-            states: vec![State::default(); register.ops.len() + 1],
+            states: vec![StateFate::default(); register.ops.len() + 1],
         };
         for local in register.locals() {
             let Some(state) = register.observed(local) else {

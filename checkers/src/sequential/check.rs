@@ -15,7 +15,7 @@ use crate::{
     index::number,
     interned::NameTable,
     linearize::{
-        Budget, End, Item, Linearization, MAX_STALLED_STEPS, NEVER, Successors, Transitions,
+        Budget, Item, Linearization, MAX_STALLED_STEPS, NEVER, SearchEnd, Successors, Transitions,
         linearize, linearize_within,
     },
     verdict::{Exercised, Reason, Unknown, Verdict, Violation},
@@ -29,9 +29,9 @@ const WINDOWS: [usize; 2] = [100, 1_000];
 
 /// Hashes a state, and counts its bytes.
 #[derive(Default)]
-struct Measuring(FxHasher, u64);
+struct SizeHasher(FxHasher, u64);
 
-impl Hasher for Measuring {
+impl Hasher for SizeHasher {
     fn finish(&self) -> u64 {
         self.0.finish()
     }
@@ -113,7 +113,7 @@ impl<M: Model> Partition<'_, M> {
     }
 
     fn intern(&mut self, state: M::State, spent: &mut Budget) -> u32 {
-        let mut hasher = Measuring::default();
+        let mut hasher = SizeHasher::default();
         state.hash(&mut hasher);
         let hash = hasher.finish();
         spent.steps += 8 + hasher.1 / 8;
@@ -180,7 +180,7 @@ impl<M: Model> Partition<'_, M> {
                 MAX_STALLED_STEPS,
             )
         });
-        if found.end != End::Found && !undeclared.is_empty() {
+        if found.end != SearchEnd::Found && !undeclared.is_empty() {
             for at in undeclared {
                 items[at].is_eager = false;
             }
@@ -206,7 +206,7 @@ impl<M: Model> Partition<'_, M> {
             before = *after;
         }
         assert!(
-            found.end != End::Found || found.is_complete_and_timely(&items),
+            found.end != SearchEnd::Found || found.is_complete_and_timely(&items),
             "the search returned an invalid order"
         );
         found
@@ -247,7 +247,7 @@ impl<M: Model> Partition<'_, M> {
                 MAX_STALLED_STEPS,
                 Some(window),
             );
-            if found.end == End::Found {
+            if found.end == SearchEnd::Found {
                 return (Some(found), spent);
             }
             spent += found.steps;
@@ -362,15 +362,15 @@ pub fn check_calls<M: Model>(
         let found = partition.search(&history, budget);
         figures.search_steps += found.steps;
         match found.end {
-            End::Found => {}
-            End::Exhausted => violations.push(partition.violation(key, &found)),
-            End::Steps => unknown.push(Unknown {
+            SearchEnd::Found => {}
+            SearchEnd::Exhausted => violations.push(partition.violation(key, &found)),
+            SearchEnd::Steps => unknown.push(Unknown {
                 key: Some(key),
                 reason: Reason::Steps {
                     steps: budget.steps,
                 },
             }),
-            End::Memory => unknown.push(Unknown {
+            SearchEnd::Memory => unknown.push(Unknown {
                 key: Some(key),
                 reason: Reason::Memory {
                     bytes: budget.bytes,

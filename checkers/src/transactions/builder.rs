@@ -7,7 +7,7 @@ use rustc_hash::FxBuildHasher;
 use serde_json::Value as Json;
 use smallvec::SmallVec;
 
-use super::history::{Effect, History, Scalar, Step, Tables, Transaction};
+use super::history::{Effect, History, MicroOp, Scalar, Tables, Transaction};
 use crate::{
     history::{self, Clock, Header, Name},
     index::number,
@@ -152,7 +152,7 @@ impl Builder {
     fn add_write(&mut self, key: &str, value: &str, is_list: bool) -> Result<(), MixedKey> {
         let key = self.key(key, Some(is_list))?;
         let effect = Effect::Write(self.version(key, value));
-        self.tables.steps.push(Step { key, effect });
+        self.tables.steps.push(MicroOp { key, effect });
         Ok(())
     }
 
@@ -164,7 +164,7 @@ impl Builder {
         }
         let end = number(self.tables.observed.len());
         let effect = Effect::Read { start, end };
-        self.tables.steps.push(Step { key, effect });
+        self.tables.steps.push(MicroOp { key, effect });
     }
 
     /// Adds a write of a register. A write of `null` is a delete.
@@ -175,7 +175,7 @@ impl Builder {
         let key = self.key(key, Some(false))?;
         let effect = Effect::Write(number(self.tables.values.len()));
         self.tables.values.push(Scalar::Deleted);
-        self.tables.steps.push(Step { key, effect });
+        self.tables.steps.push(MicroOp { key, effect });
         Ok(())
     }
 

@@ -19,9 +19,9 @@ const LANES: usize = 32;
 /// For each of some chains, how many of its transactions are in a past. All processors have a vector maximum for `i16`.
 #[derive(Clone, Copy)]
 #[repr(align(64))]
-struct Clock([i16; LANES]);
+struct ChainClock([i16; LANES]);
 
-impl Clock {
+impl ChainClock {
     const EMPTY: Self = Self([0; LANES]);
 
     /// Written without iterators, so that it is vectorized in builds without link-time optimization, too.
@@ -41,12 +41,12 @@ impl Clock {
 
 /// The chain of a writer, and its position among the writers there, from 1. Others have the chain [`NONE`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
+struct ChainPosition {
     chain: u32,
     position: i16,
 }
 
-impl Place {
+impl ChainPosition {
     /// Its entry in the clocks of a block of chains, if it has one.
     const fn lane(self, block: u32) -> Option<usize> {
         if self.chain as usize / LANES == block as usize {
@@ -58,8 +58,8 @@ impl Place {
 }
 
 /// The place of each transaction.
-fn places(index: &Index<'_>) -> Vec<Place> {
-    let none = Place {
+fn places(index: &Index<'_>) -> Vec<ChainPosition> {
+    let none = ChainPosition {
         chain: NONE,
         position: i16::MAX,
     };
@@ -78,7 +78,7 @@ fn places(index: &Index<'_>) -> Vec<Place> {
         };
         if place.position == i16::MAX {
             (*place, chains) = (
-                Place {
+                ChainPosition {
                     chain: chains,
                     position: 0,
                 },
@@ -93,10 +93,10 @@ fn places(index: &Index<'_>) -> Vec<Place> {
 
 /// A final write. The order of the fields is the order in which they are visited.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Write {
+struct ChainWrite {
     block: u32,
     key: u32,
-    place: Place,
+    place: ChainPosition,
     rank: u32,
 }
 
@@ -148,21 +148,21 @@ impl Reads {
 
 /// The clocks of all transactions for one block of chains. Transactions are numbered by their rank in a topological order.
 struct Clocks {
-    places: Vec<Place>,
+    places: Vec<ChainPosition>,
     /// The arcs of wr and session order, sorted by the rank that they lead to.
     arcs: Vec<(u32, u32)>,
     block: u32,
     computed: Range<usize>,
     /// Each includes the transaction itself.
-    by_rank: Vec<Clock>,
+    by_rank: Vec<ChainClock>,
 }
 
 impl Clocks {
     /// Computes the clocks of some ranks, before which the block has no transaction. All others become empty.
     fn compute(&mut self, block: u32, ranks: Range<usize>) {
         self.block = block;
-        self.by_rank.resize(self.places.len(), Clock::EMPTY);
-        self.by_rank[std::mem::replace(&mut self.computed, ranks.clone())].fill(Clock::EMPTY);
+        self.by_rank.resize(self.places.len(), ChainClock::EMPTY);
+        self.by_rank[std::mem::replace(&mut self.computed, ranks.clone())].fill(ChainClock::EMPTY);
         let [first, last] = [ranks.start, ranks.end]
             .map(|rank| self.arcs.partition_point(|(_, own)| (*own as usize) < rank));
         for (clock, place) in self.by_rank[ranks.clone()]
@@ -182,7 +182,7 @@ impl Clocks {
 
     /// The clock of a transaction without the transaction itself.
     #[inline]
-    fn past(&self, rank: u32) -> Clock {
+    fn past(&self, rank: u32) -> ChainClock {
         let mut clock = self.by_rank[rank as usize];
         if let Some(lane) = self.places[rank as usize].lane(self.block) {
             clock.0[lane] -= 1;
@@ -192,7 +192,7 @@ impl Clocks {
 }
 
 /// Adds the last write of each chain that a clock has seen. The writes are of one key and one block.
-fn last_seen(mut writes: &[Write], seen: &Clock, found: &mut Vec<Write>) {
+fn last_seen(mut writes: &[ChainWrite], seen: &ChainClock, found: &mut Vec<ChainWrite>) {
     while let Some(chain) = writes.first().map(|first| first.place.chain) {
         let of_chain;
         (of_chain, writes) =
@@ -240,10 +240,10 @@ pub(super) fn force(
         .writes
         .iter()
         .filter(|write| index.is_committed[write.transaction as usize]);
-    let mut all_writes: Vec<Write> = committed
+    let mut all_writes: Vec<ChainWrite> = committed
         .map(|write| {
             let place = places[write.transaction as usize];
-            Write {
+            ChainWrite {
                 block: place.chain / number(LANES),
                 key: write.key,
                 place,
@@ -287,7 +287,7 @@ pub(super) fn force(
                 let (writer, latest) = (of_version[0].0, &mut latest[start + next]);
                 let pasts = &pasts[next..next + of_version.len()];
                 next += of_version.len();
-                let (mut seen, mut implied) = (Clock::EMPTY, Clock::EMPTY);
+                let (mut seen, mut implied) = (ChainClock::EMPTY, ChainClock::EMPTY);
                 for past in pasts {
                     seen.join(past);
                 }
@@ -302,9 +302,10 @@ pub(super) fn force(
                     implied.join(clock);
                 }
                 candidates.sort_unstable_by_key(|write| write.rank);
-                while let Some(Write { place, rank, .. }) = candidates.pop() {
-                    let has_it =
-                        |clock: &Clock| clock.0[place.chain as usize % LANES] >= place.position;
+                while let Some(ChainWrite { place, rank, .. }) = candidates.pop() {
+                    let has_it = |clock: &ChainClock| {
+                        clock.0[place.chain as usize % LANES] >= place.position
+                    };
                     if !has_it(&implied)
                         && let Some(at) = pasts.iter().position(has_it)
                     {

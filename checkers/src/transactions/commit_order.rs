@@ -28,7 +28,7 @@ use crate::{claim::Claim, history::Status, index::number};
 /// For how many forced edges of a cycle a proof shows how the reader had seen the writer.
 const MAX_EXPLAINED: usize = 4;
 
-struct Forcing<'i, 'h> {
+struct ForcedEdges<'i, 'h> {
     index: &'i Index<'h>,
     graph: Graph,
     /// The first read of an empty key that had seen a writer of it, as an anti-dependency.
@@ -50,7 +50,7 @@ fn visibility(index: &Index<'_>, order: Order) -> Graph {
 
 /// A cycle of the certain dependencies and those that the level forces, if there is one.
 pub(super) fn cycle(index: &Index<'_>, level: Level) -> Option<Proof> {
-    let mut forcing = Forcing {
+    let mut forcing = ForcedEdges {
         index,
         graph: visibility(index, level.order),
         stale: None,
@@ -70,7 +70,7 @@ pub(super) fn cycle(index: &Index<'_>, level: Level) -> Option<Proof> {
         }
         (None, _) => forcing.force_by_sources(false),
     }
-    let Forcing { graph, stale, .. } = forcing;
+    let ForcedEdges { graph, stale, .. } = forcing;
     let edges = stale.map_or_else(
         || graph.cycle(false, |_| true),
         |stale| closed_by(index, level, stale),
@@ -132,7 +132,7 @@ fn is_causal(arc: &Arc) -> bool {
     matches!(arc.dependency, Dependency::Wr | Dependency::Process)
 }
 
-impl Forcing<'_, '_> {
+impl ForcedEdges<'_, '_> {
     /// Records that `reader` had seen `seen`, a writer of the key that it read from `writer`.
     fn force(&mut self, seen: u32, reader: u32, (key, writer): (u32, u32)) {
         if writer == NONE {

@@ -5,7 +5,7 @@ use super::{
     finding::Proof,
     history::Effect,
     index::Index,
-    orders::{ABSENT, Ordered, Step, Transaction, search},
+    orders::{ABSENT, KeyAccess, OrderResult, Transaction, search},
     witness,
 };
 use crate::{history::Status, verdict::Reason};
@@ -16,20 +16,20 @@ const MAX_ADDED: usize = 16;
 /// Whether a transaction deleted, in time, a key that a reader found empty.
 fn may_explain(deleter: &Transaction, reader: &Transaction) -> bool {
     let is_read = |key| {
-        reader.steps.contains(&Step::Read {
+        reader.steps.contains(&KeyAccess::Read {
             key,
             value: Some(ABSENT),
         })
     };
     let deletes_it =
-        |step: &Step| matches!(*step, Step::Write { key, value: ABSENT } if is_read(key));
+        |step: &KeyAccess| matches!(*step, KeyAccess::Write { key, value: ABSENT } if is_read(key));
     Some(deleter.invoked) <= reader.acknowledged && deleter.steps.iter().any(deletes_it)
 }
 
 /// Looks for an order that explains what all transactions returned: by a guess, and else by a search.
-fn explained(all: &[Transaction], keys: usize) -> Ordered {
+fn explained(all: &[Transaction], keys: usize) -> OrderResult {
     if witness::explains(all, keys) {
-        return Ordered::Found;
+        return OrderResult::Found;
     }
     search(all, keys)
 }
@@ -64,11 +64,11 @@ pub(super) fn contradiction(index: &Index<'_>) -> Result<Option<Proof>, Reason> 
         let steps = tables.steps(&operation.action).iter().map(|step| {
             let key = step.key as usize;
             match step.effect {
-                Effect::Write(version) => Step::Write {
+                Effect::Write(version) => KeyAccess::Write {
                     key,
                     value: value(Some(&version)),
                 },
-                Effect::Read { start, end } => Step::Read {
+                Effect::Read { start, end } => KeyAccess::Read {
                     key,
                     value: is_ok.then(|| value(tables.observed(start, end).first())),
                 },
@@ -95,9 +95,9 @@ pub(super) fn contradiction(index: &Index<'_>) -> Result<Option<Proof>, Reason> 
             .cloned()
             .collect();
         let stuck = match explained(&included, history.keys.len()) {
-            Ordered::Found => return Ok(None),
-            Ordered::Impossible(_, stuck) => included.iter().find(|each| each.op == stuck),
-            Ordered::TooMany => None,
+            OrderResult::Found => return Ok(None),
+            OrderResult::Impossible(_, stuck) => included.iter().find(|each| each.op == stuck),
+            OrderResult::TooMany => None,
         };
         let helps = |other: &&Transaction| {
             !is_included[other.op.at()] && stuck.is_some_and(|stuck| may_explain(other, stuck))
@@ -108,11 +108,11 @@ pub(super) fn contradiction(index: &Index<'_>) -> Result<Option<Proof>, Reason> 
         is_included[added.op.at()] = true;
     }
     match explained(&possible, history.keys.len()) {
-        Ordered::Found => Ok(None),
-        Ordered::Impossible(transactions, stuck) => Ok(Some(Proof::NoOrder {
+        OrderResult::Found => Ok(None),
+        OrderResult::Impossible(transactions, stuck) => Ok(Some(Proof::NoOrder {
             transactions,
             stuck,
         })),
-        Ordered::TooMany => Err(Reason::TooManyOrders),
+        OrderResult::TooMany => Err(Reason::TooManyOrders),
     }
 }

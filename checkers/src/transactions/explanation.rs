@@ -3,7 +3,7 @@
 use super::{
     bank,
     finding::{Dependency, Edge, Local, Proof},
-    history::{Effect, History, Step, Transaction},
+    history::{Effect, History, MicroOp, Transaction},
     level::{Isolation, Level},
 };
 use crate::{
@@ -20,7 +20,7 @@ const MAX_ELEMENTS: usize = 5;
 /// How many micro-operations of a transaction are shown.
 const MAX_STEPS: usize = 12;
 
-fn steps(history: &History, op: OpId) -> &[Step] {
+fn steps(history: &History, op: OpId) -> &[MicroOp] {
     history.tables.steps(&history.operations[op.at()].action)
 }
 
@@ -36,7 +36,7 @@ fn key(history: &History, key: u32) -> String {
 }
 
 /// A micro-operation in the past tense: `read x = [1 2]`, `appended 3 to x`.
-fn describe_step(history: &History, step: Step) -> String {
+fn describe_step(history: &History, step: MicroOp) -> String {
     let tables = &history.tables;
     let (name, is_list) = (key(history, step.key), tables.is_list[step.key as usize]);
     match step.effect {
@@ -67,7 +67,8 @@ fn describe_step(history: &History, step: Step) -> String {
 /// The micro-operations of a transaction, and its outcome.
 pub(super) fn transaction(history: &History, op: OpId) -> [String; 2] {
     let status = history.operations[op.at()].status;
-    let is_known = |step: &&Step| status == Status::Ok || matches!(step.effect, Effect::Write(_));
+    let is_known =
+        |step: &&MicroOp| status == Status::Ok || matches!(step.effect, Effect::Write(_));
     let known: Vec<_> = steps(history, op).iter().filter(is_known).collect();
     let mut parts: Vec<_> = known
         .iter()
@@ -335,8 +336,8 @@ pub(super) fn cycle(history: &History, violation: &Violation<Transaction>) -> St
                 .copied()
                 .filter(|step| Some(step.key) == edge.key)
         };
-        let is_write = |step: &Step| matches!(step.effect, Effect::Write(_));
-        let describe = |op: OpId, step: Option<Step>| {
+        let is_write = |step: &MicroOp| matches!(step.effect, Effect::Write(_));
+        let describe = |op: OpId, step: Option<MicroOp>| {
             format!(
                 "{} {}",
                 name(op),
@@ -347,7 +348,7 @@ pub(super) fn cycle(history: &History, violation: &Violation<Transaction>) -> St
         let last_write = |op| describe(op, on_key(op).rfind(is_write));
         // The read of `op` that returned a write of `writer`, or else its first one.
         let read = |op, writer: Option<OpId>| {
-            let returns_it = |step: &Step| {
+            let returns_it = |step: &MicroOp| {
                 let Effect::Read { start, end } = step.effect else {
                     return false;
                 };

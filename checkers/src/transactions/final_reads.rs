@@ -14,7 +14,7 @@ use super::{
 use crate::history::{OpId, Status};
 
 /// What final reads were compared with.
-pub(super) struct Tested {
+pub(super) struct FinalReadCoverage {
     /// The number of final reads of keys with successful writes.
     pub(super) reads: u64,
     /// A successful transaction that wrote a key whose final reads all failed.
@@ -27,7 +27,7 @@ fn status(index: &Index<'_>, transaction: u32) -> Option<Status> {
 }
 
 /// Records the anomalies of final reads. O(final reads × writes of their keys).
-pub(super) fn check(index: &mut Index<'_>) -> Tested {
+pub(super) fn check(index: &mut Index<'_>) -> FinalReadCoverage {
     let (history, mut locals) = (index.history, std::mem::take(&mut index.locals));
     let tables = &history.tables;
     let mut reads = Vec::new();
@@ -49,7 +49,7 @@ pub(super) fn check(index: &mut Index<'_>) -> Tested {
         successful.map(|(at, write)| (write.key, at))
     });
     let is_unknown = |version: &u32| status(index, index.origin(*version)) == Some(Status::Info);
-    let mut tested = Tested {
+    let mut tested = FinalReadCoverage {
         reads: 0,
         unread: None,
     };

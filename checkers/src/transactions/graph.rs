@@ -148,8 +148,8 @@ impl Graph {
             .then(|| self.view(is_split, &keep).cycle())?
     }
 
-    fn nodes(&self, is_split: bool) -> Nodes<'_> {
-        Nodes {
+    fn nodes(&self, is_split: bool) -> NodeNumbering<'_> {
+        NodeNumbering {
             reads_at_commit: &self.reads_at_commit,
             transactions: self.transactions,
             hubs: self.hubs,
@@ -174,14 +174,14 @@ impl Graph {
 
 /// The numbering of a view's nodes: commits and hubs have their own numbers, and starts follow.
 #[derive(Clone, Copy)]
-pub(super) struct Nodes<'g> {
+pub(super) struct NodeNumbering<'g> {
     reads_at_commit: &'g [bool],
     transactions: u32,
     hubs: u32,
     is_split: bool,
 }
 
-impl Nodes<'_> {
+impl NodeNumbering<'_> {
     pub(super) const fn len(self) -> usize {
         (self.transactions + self.hubs + if self.is_split { self.transactions } else { 0 }) as usize
     }
@@ -246,7 +246,7 @@ impl Nodes<'_> {
 /// Some arcs of a graph, by the node that they lead to.
 pub(super) struct View<'g> {
     pub(super) arcs: &'g [Arc],
-    pub(super) nodes: Nodes<'g>,
+    pub(super) nodes: NodeNumbering<'g>,
     pub(super) incoming: Groups,
 }
 

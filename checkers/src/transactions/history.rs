@@ -42,7 +42,7 @@ impl Actions for Transaction {
 
 /// A micro-operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Step {
+pub(super) struct MicroOp {
     pub(super) key: u32,
     pub(super) effect: Effect,
 }
@@ -67,7 +67,7 @@ pub(super) enum Scalar {
 /// What transactions refer to by number.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tables {
-    pub(super) steps: Vec<Step>,
+    pub(super) steps: Vec<MicroOp>,
     pub(super) observed: Vec<u32>,
     /// The value of each version.
     pub(super) values: Vec<Scalar>,
@@ -142,7 +142,7 @@ impl Tables {
         }
     }
 
-    pub(super) fn steps(&self, transaction: &Transaction) -> &[Step] {
+    pub(super) fn steps(&self, transaction: &Transaction) -> &[MicroOp] {
         &self.steps[transaction.steps.start as usize..transaction.steps.end as usize]
     }
 

@@ -38,7 +38,7 @@ pub struct RepeatedWrite {
 
 /// Who wrote a version.
 #[derive(Clone, Copy)]
-struct Origin {
+struct VersionOrigin {
     transaction: u32,
     step: u32,
     /// The version that the same transaction wrote to the key before.
@@ -69,7 +69,7 @@ pub(super) struct Read {
 
 /// The longest read of a list.
 #[derive(Clone, Copy, Default)]
-struct Longest {
+struct LongestRead {
     transaction: u32,
     step: u32,
     observed: (u32, u32),
@@ -87,9 +87,9 @@ pub(super) struct Index<'h> {
     reads: Vec<Read>,
     read_starts: Vec<u32>,
     /// By version.
-    origins: Vec<Origin>,
+    origins: Vec<VersionOrigin>,
     /// By key; empty if there are no lists.
-    longest: Vec<Longest>,
+    longest: Vec<LongestRead>,
     /// By version: whether it is in the longest read of its list.
     is_ordered: Vec<bool>,
     /// By key: whether a transaction that did not fail deletes it.
@@ -128,13 +128,13 @@ fn access(by_key: &mut [Access], transaction: u32, key: u32) -> &mut Access {
 }
 
 /// A micro-operation: its transaction, its position there, and its key.
-type Place = (u32, u32, u32);
+type MicroOpPlace = (u32, u32, u32);
 
 /// Records an anomaly. `other` and `version` may be [`NONE`].
 pub(super) fn note(
     locals: &mut Locals,
     kind: Local,
-    (transaction, step, key): Place,
+    (transaction, step, key): MicroOpPlace,
     other: u32,
     version: u32,
 ) {
@@ -154,7 +154,7 @@ pub(super) fn note(
 impl<'h> Index<'h> {
     pub(super) fn of(history: &'h History) -> Result<Self, RepeatedWrite> {
         let versions = history.tables.values.len();
-        let nobody = Origin {
+        let nobody = VersionOrigin {
             transaction: NONE,
             step: 0,
             previous: NONE,
@@ -171,7 +171,7 @@ impl<'h> Index<'h> {
             reads: Vec::new(),
             read_starts: vec![0],
             origins: vec![nobody; versions],
-            longest: vec![Longest::default(); if has_lists { history.keys.len() } else { 0 }],
+            longest: vec![LongestRead::default(); if has_lists { history.keys.len() } else { 0 }],
             is_ordered: vec![false; versions],
             is_deleted: vec![false; history.keys.len()],
             has_ambiguous_reads: false,
@@ -212,7 +212,7 @@ impl<'h> Index<'h> {
                     &mut access(&mut by_key, transaction, micro.key).written,
                     version,
                 );
-                *origin = Origin {
+                *origin = VersionOrigin {
                     transaction,
                     step,
                     previous,
@@ -278,13 +278,18 @@ impl<'h> Index<'h> {
     }
 
     /// Checks that each version that a read returned had been written, by a transaction that did not fail.
-    fn check_versions(&mut self, place: Place, (start, end): (u32, u32), returned_by: &mut [u32]) {
+    fn check_versions(
+        &mut self,
+        place: MicroOpPlace,
+        (start, end): (u32, u32),
+        returned_by: &mut [u32],
+    ) {
         let History {
             operations, tables, ..
         } = self.history;
         let mut after_aborted = NONE;
         for &version in tables.observed(start, end) {
-            let Origin {
+            let VersionOrigin {
                 transaction: writer,
                 step,
                 ..
@@ -317,7 +322,7 @@ impl<'h> Index<'h> {
     }
 
     /// Compares a read with the earlier steps of its transaction, and keeps its external part.
-    fn add_read(&mut self, place: Place, (start, end): (u32, u32), access: &mut Access) {
+    fn add_read(&mut self, place: MicroOpPlace, (start, end): (u32, u32), access: &mut Access) {
         let (transaction, step, key) = place;
         let tables = &self.history.tables;
         let is_list = tables.is_list[key as usize];
@@ -325,7 +330,7 @@ impl<'h> Index<'h> {
             && is_list
             && end - start > longest.observed.1 - longest.observed.0
         {
-            *longest = Longest {
+            *longest = LongestRead {
                 transaction,
                 step,
                 observed: (start, end),
@@ -392,7 +397,7 @@ impl<'h> Index<'h> {
         } = self.history;
         for (key, longest) in (0..).zip(&self.longest) {
             for &version in tables.observed(longest.observed.0, longest.observed.1) {
-                let Origin {
+                let VersionOrigin {
                     transaction,
                     previous,
                     ..

@@ -14,7 +14,7 @@ pub(super) const ABSENT: u32 = 0;
 
 /// What a transaction does with a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Step {
+pub(super) enum KeyAccess {
     /// It reads the key, and got this value; `None` if it got no answer.
     Read { key: usize, value: Option<u32> },
     /// It writes a value, or deletes the key.
@@ -27,10 +27,10 @@ pub(super) struct Transaction {
     pub(super) invoked: u64,
     /// When it had certainly ended, if it was answered.
     pub(super) acknowledged: Option<u64>,
-    pub(super) steps: Vec<Step>,
+    pub(super) steps: Vec<KeyAccess>,
 }
 
-impl Step {
+impl KeyAccess {
     /// The key.
     pub(super) const fn key(&self) -> usize {
         match *self {
@@ -41,7 +41,7 @@ impl Step {
 
 impl Transaction {
     /// Its steps, each key by itself, without those that are not wanted. A transaction has few.
-    fn by_key(&self, is_wanted: impl Fn(&Step) -> bool) -> Vec<&Step> {
+    fn by_key(&self, is_wanted: impl Fn(&KeyAccess) -> bool) -> Vec<&KeyAccess> {
         let mut steps: Vec<_> = self.steps.iter().filter(|step| is_wanted(step)).collect();
         steps.order_by_key(|step| step.key());
         steps
@@ -49,22 +49,22 @@ impl Transaction {
 
     /// Its external reads, by key: the results of gets before it wrote the key itself.
     pub(super) fn external_reads(&self) -> Vec<(usize, u32)> {
-        let steps = self.by_key(|step| !matches!(step, Step::Read { value: None, .. }));
+        let steps = self.by_key(|step| !matches!(step, KeyAccess::Read { value: None, .. }));
         let firsts = steps.chunk_by(|a, b| a.key() == b.key());
         let firsts = firsts.filter_map(|of_key| match *of_key[0] {
-            Step::Read { key, value } => Some((key, value?)),
-            Step::Write { .. } => None,
+            KeyAccess::Read { key, value } => Some((key, value?)),
+            KeyAccess::Write { .. } => None,
         });
         firsts.collect()
     }
 
     /// The last value that it writes to each key.
     pub(super) fn final_writes(&self) -> Vec<(usize, u32)> {
-        let steps = self.by_key(|step| matches!(step, Step::Write { .. }));
+        let steps = self.by_key(|step| matches!(step, KeyAccess::Write { .. }));
         let lasts = steps.chunk_by(|a, b| a.key() == b.key());
         let lasts = lasts.filter_map(|of_key| match **of_key.last()? {
-            Step::Write { key, value } => Some((key, value)),
-            Step::Read { .. } => None,
+            KeyAccess::Write { key, value } => Some((key, value)),
+            KeyAccess::Read { .. } => None,
         });
         lasts.collect()
     }
@@ -72,22 +72,22 @@ impl Transaction {
     /// Forgets what it returned, as if nobody had waited for the answer.
     pub(super) fn forget_responses(&mut self) {
         for step in &mut self.steps {
-            if let Step::Read { value, .. } = step {
+            if let KeyAccess::Read { value, .. } = step {
                 *value = None;
             }
         }
     }
 
     pub(super) fn only_reads(&self) -> bool {
-        let reads = |step: &Step| matches!(step, Step::Read { .. });
+        let reads = |step: &KeyAccess| matches!(step, KeyAccess::Read { .. });
         self.steps.iter().all(reads)
     }
 
     /// Applies it to the values of all keys. False if it returned something else.
     pub(super) fn fits(&self, state: &mut [u32]) -> bool {
         self.steps.iter().all(|step| match *step {
-            Step::Read { key, value } => value.is_none_or(|value| state[key] == value),
-            Step::Write { key, value } => {
+            KeyAccess::Read { key, value } => value.is_none_or(|value| state[key] == value),
+            KeyAccess::Write { key, value } => {
                 state[key] = value;
                 true
             }
@@ -108,7 +108,7 @@ const MAX_WORK: usize = 256 << 20;
 const UNSEEN: u32 = u32::MAX;
 
 /// The result of looking for an order.
-pub(super) enum Ordered {
+pub(super) enum OrderResult {
     Found,
     /// There is none for these transactions. The second one is the first whose answer does not fit.
     Impossible(Vec<OpId>, OpId),
@@ -120,13 +120,13 @@ pub(super) enum Ordered {
 ///
 /// Keys that no transaction connects are searched apart from each other: if each part has an order that is consistent with
 /// real time, so has the whole, as with single objects that are linearizable.
-pub(super) fn search(transactions: &[Transaction], keys: usize) -> Ordered {
-    let mut ordered = Ordered::Found;
+pub(super) fn search(transactions: &[Transaction], keys: usize) -> OrderResult {
+    let mut ordered = OrderResult::Found;
     for (part, keys) in parts(transactions, keys) {
         match search_part(&part, keys) {
-            Ordered::Found => {}
-            Ordered::TooMany => ordered = Ordered::TooMany,
-            impossible @ Ordered::Impossible(..) => return impossible,
+            OrderResult::Found => {}
+            OrderResult::TooMany => ordered = OrderResult::TooMany,
+            impossible @ OrderResult::Impossible(..) => return impossible,
         }
     }
     ordered
@@ -162,7 +162,7 @@ fn parts(transactions: &[Transaction], keys: usize) -> Vec<(Vec<Transaction>, us
         let mut transaction = transaction.clone();
         for step in &mut transaction.steps {
             let next = numbers.len();
-            let (Step::Read { key, .. } | Step::Write { key, .. }) = step;
+            let (KeyAccess::Read { key, .. } | KeyAccess::Write { key, .. }) = step;
             *key = *numbers.entry(*key).or_insert(next);
         }
         part.push(transaction);
@@ -171,12 +171,12 @@ fn parts(transactions: &[Transaction], keys: usize) -> Vec<(Vec<Transaction>, us
     parts.map(|(part, numbers)| (part, numbers.len())).collect()
 }
 
-fn search_part(transactions: &[Transaction], keys: usize) -> Ordered {
+fn search_part(transactions: &[Transaction], keys: usize) -> OrderResult {
     let mut work = MAX_WORK;
     let stuck = match order(transactions, keys, &mut work) {
-        Tried::Found => return Ordered::Found,
-        Tried::TooMany => return Ordered::TooMany,
-        Tried::Stuck(stuck) => &transactions[stuck],
+        SearchEnd::Found => return OrderResult::Found,
+        SearchEnd::TooMany => return OrderResult::TooMany,
+        SearchEnd::Stuck(stuck) => &transactions[stuck],
     };
     // What was answered later does not matter: there was an order until this one was answered.
     let begun = transactions
@@ -191,7 +191,7 @@ fn search_part(transactions: &[Transaction], keys: usize) -> Ordered {
         one
     });
     let least = least(until.collect(), stuck.op, keys);
-    Ordered::Impossible(least.iter().map(|one| one.op).collect(), stuck.op)
+    OrderResult::Impossible(least.iter().map(|one| one.op).collect(), stuck.op)
 }
 
 /// Forgets answers, and leaves out transactions, as long as the others have no order either. The one that got stuck stays.
@@ -230,7 +230,7 @@ fn reduced(
             let rest = [&kept[..begin], &piece, &kept[end..]].concat();
             if rest != kept
                 && is_closed(&rest, &kept)
-                && matches!(order(&rest, keys, work), Tried::Stuck(_))
+                && matches!(order(&rest, keys, work), SearchEnd::Stuck(_))
             {
                 kept = rest;
             }
@@ -259,7 +259,7 @@ fn is_closed(some: &[Transaction], all: &[Transaction]) -> bool {
 }
 
 /// What one search comes to.
-enum Tried {
+enum SearchEnd {
     Found,
     /// There was an order until this transaction was answered, by position.
     Stuck(usize),
@@ -276,11 +276,11 @@ struct Configuration {
 }
 
 /// The transactions in flight, by their place among the bits of a configuration.
-type Open = BTreeMap<u32, Transaction>;
+type InFlight = BTreeMap<u32, Transaction>;
 
 impl Configuration {
     /// Lets all transactions take effect that only read, and returned what is there now.
-    fn settled(mut self, open: &Open) -> Self {
+    fn settled(mut self, open: &InFlight) -> Self {
         for (place, transaction) in open {
             if transaction.only_reads() && transaction.fits(&mut self.state) {
                 self.done |= 1 << place;
@@ -308,12 +308,12 @@ pub(super) fn events(
 }
 
 /// Looks for an order of these transactions. `work` is what may still be done.
-fn order(transactions: &[Transaction], keys: usize, work: &mut usize) -> Tried {
+fn order(transactions: &[Transaction], keys: usize, work: &mut usize) -> SearchEnd {
     let read = transactions.iter().flat_map(|transaction| {
         let steps = transaction.steps.iter();
         steps.filter_map(|step| match *step {
-            Step::Read { key, value } => Some((key, value?)),
-            Step::Write { .. } => None,
+            KeyAccess::Read { key, value } => Some((key, value?)),
+            KeyAccess::Write { .. } => None,
         })
     });
     let read: BTreeSet<(usize, u32)> = read.collect();
@@ -322,7 +322,7 @@ fn order(transactions: &[Transaction], keys: usize, work: &mut usize) -> Tried {
         transaction.acknowledged.is_some() || final_writes.any(|left| read.contains(&left))
     };
     let events = events(transactions, matters);
-    let mut open = Open::new();
+    let mut open = InFlight::new();
     let mut places = BTreeMap::new();
     let mut configurations = BTreeSet::from([Configuration {
         done: 0,
@@ -331,11 +331,11 @@ fn order(transactions: &[Transaction], keys: usize, work: &mut usize) -> Tried {
     for (_, ends, at) in events {
         if !ends {
             let Some(place) = (0..MAX_IN_FLIGHT).find(|place| !open.contains_key(place)) else {
-                return Tried::TooMany;
+                return SearchEnd::TooMany;
             };
             let mut transaction = transactions[at].clone();
             for step in &mut transaction.steps {
-                if let Step::Write { key, value } = step
+                if let KeyAccess::Write { key, value } = step
                     && !read.contains(&(*key, *value))
                 {
                     *value = UNSEEN;
@@ -351,15 +351,15 @@ fn order(transactions: &[Transaction], keys: usize, work: &mut usize) -> Tried {
             continue;
         };
         let Some(after) = after(configurations, place, &open, work) else {
-            return Tried::TooMany;
+            return SearchEnd::TooMany;
         };
         if after.is_empty() {
-            return Tried::Stuck(at);
+            return SearchEnd::Stuck(at);
         }
         open.remove(&place);
         configurations = after;
     }
-    Tried::Found
+    SearchEnd::Found
 }
 
 /// All configurations in which the transaction at this place has taken effect, without its bit. `None` if there are too
@@ -367,7 +367,7 @@ fn order(transactions: &[Transaction], keys: usize, work: &mut usize) -> Tried {
 fn after(
     configurations: BTreeSet<Configuration>,
     place: u32,
-    open: &Open,
+    open: &InFlight,
     work: &mut usize,
 ) -> Option<BTreeSet<Configuration>> {
     let mut after = BTreeSet::new();

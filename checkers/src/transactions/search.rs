@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use super::{
     dependencies::{Block, Blocks},
     finding::{Dependency, Edge},
-    graph::{Arc, Nodes, View},
+    graph::{Arc, NodeNumbering, View},
     index::{Index, NONE},
 };
 use crate::{history::Status, index::number};
@@ -47,10 +47,10 @@ struct Conflict {
     rests_on: Decisions,
 }
 
-struct Search<'s, 'h> {
+struct VersionOrderSearch<'s, 'h> {
     index: &'s Index<'h>,
     blocks: &'s Blocks,
-    nodes: Nodes<'s>,
+    nodes: NodeNumbering<'s>,
     position: Vec<u32>,
     links: Vec<Link>,
     /// By node: the next nodes with their links, and the same against the arcs. Built at the first overlap.
@@ -77,7 +77,7 @@ pub(super) fn cycle(
     blocks: &Blocks,
     max_steps: u64,
 ) -> Result<Option<Vec<Edge>>, OutOfSteps> {
-    let mut search = Search {
+    let mut search = VersionOrderSearch {
         index,
         blocks,
         nodes: view.nodes,
@@ -142,7 +142,7 @@ fn likely_order(index: &Index<'_>) -> Vec<u32> {
     order
 }
 
-impl<'s> Search<'s, '_> {
+impl<'s> VersionOrderSearch<'s, '_> {
     /// Orders the blocks of some keys until none overlap, or returns the cycle that prevents it.
     fn settle(
         &mut self,

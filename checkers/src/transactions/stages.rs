@@ -16,12 +16,12 @@ use crate::{
 };
 
 /// The violations that a stage found, or why it could not decide.
-type Found = Result<Vec<Violation<Transaction>>, Reason>;
+type StageResult = Result<Vec<Violation<Transaction>>, Reason>;
 
 /// What all levels of a history have in common.
 pub(super) struct Checker<'h> {
     pub(super) index: Index<'h>,
-    final_reads: final_reads::Tested,
+    final_reads: final_reads::FinalReadCoverage,
     max_steps: u64,
 }
 
@@ -87,7 +87,7 @@ impl<'h> Checker<'h> {
         verdict
     }
 
-    fn find(&self, level: Level) -> Found {
+    fn find(&self, level: Level) -> StageResult {
         let index = &self.index;
         let mut violations = forbidden(&index.locals, level);
         for violation in &mut violations {
@@ -134,7 +134,7 @@ impl<'h> Checker<'h> {
     }
 
     /// The stages that need a graph.
-    fn find_cycle(&self, level: Level) -> Found {
+    fn find_cycle(&self, level: Level) -> StageResult {
         let index = &self.index;
         let cycle = |edges| {
             Ok(vec![violation(
@@ -155,7 +155,7 @@ impl<'h> Checker<'h> {
         };
         let mut graph = dependencies::certain(index, level.order);
         let writes_only = level.isolation == Isolation::ReadUncommitted;
-        let stages: &[Stage] = &[
+        let stages: &[CycleStage] = &[
             (index.is_mixed, &[Dependency::Ww]),
             (index.is_mixed, &[Dependency::Ww, Dependency::Wr]),
         ];
@@ -243,15 +243,15 @@ pub(super) fn check_bank(history: &History, level: Level) -> Verdict {
 }
 
 /// Whether the graph is split, and which dependencies it has besides orders.
-type Stage<'s> = (bool, &'s [Dependency]);
+type CycleStage<'s> = (bool, &'s [Dependency]);
 
 /// A cycle of this length is easy to read, so it is preferred to a shorter one that proves less.
 const SHORT_CYCLE: usize = 4;
 
 /// A short cycle with as little order as possible, of the earliest stage that has one. The last stage has the cycles of all.
-fn weakest_cycle(graph: &Graph, stages: &[Stage<'_>]) -> Option<Vec<Edge>> {
+fn weakest_cycle(graph: &Graph, stages: &[CycleStage<'_>]) -> Option<Vec<Edge>> {
     const ORDERS: [Dependency; 2] = [Dependency::Process, Dependency::Realtime];
-    let cycle = |(is_split, dependencies): Stage<'_>, orders: usize| {
+    let cycle = |(is_split, dependencies): CycleStage<'_>, orders: usize| {
         let keep = |arc: &Arc| {
             dependencies.contains(&arc.dependency) || ORDERS[..orders].contains(&arc.dependency)
         };
@@ -259,8 +259,9 @@ fn weakest_cycle(graph: &Graph, stages: &[Stage<'_>]) -> Option<Vec<Edge>> {
     };
     let shortest = cycle(*stages.last()?, ORDERS.len())?;
     let max_len = shortest.len().max(SHORT_CYCLE);
-    let short =
-        |stage: &Stage<'_>, orders| cycle(*stage, orders).filter(|edges| edges.len() <= max_len);
+    let short = |stage: &CycleStage<'_>, orders| {
+        cycle(*stage, orders).filter(|edges| edges.len() <= max_len)
+    };
     (0..=ORDERS.len()).find_map(|orders| stages.iter().find_map(|stage| short(stage, orders)))
 }
 
@@ -301,7 +302,7 @@ fn violation(proof: Proof, key: u32, more: u64) -> Violation<Transaction> {
     }
 }
 
-fn conclude(level: Level, found: Found, exercised: Exercised) -> Verdict {
+fn conclude(level: Level, found: StageResult, exercised: Exercised) -> Verdict {
     let (outcome, violations, unknown) = match found {
         Ok(violations) if violations.is_empty() => (Outcome::Valid, violations, Vec::new()),
         Ok(violations) => (Outcome::Violated, violations, Vec::new()),

@@ -4,7 +4,7 @@
 //! returned is there, and one that is still in flight as soon as another one has returned what it writes. Where the guess is
 //! wrong, `orders.rs` searches.
 
-use super::orders::{Step, Transaction, events};
+use super::orders::{KeyAccess, Transaction, events};
 
 /// The values of all keys in the guessed order, and what is in flight.
 struct Guess<'t> {
@@ -41,7 +41,7 @@ impl Guess<'_> {
         let mut before = Vec::new();
         for step in &self.transactions[at].steps {
             match *step {
-                Step::Read { key, value } => {
+                KeyAccess::Read { key, value } => {
                     if value.is_some_and(|value| self.state[key] != value) {
                         for (key, value) in before.into_iter().rev() {
                             self.state[key] = value;
@@ -49,7 +49,7 @@ impl Guess<'_> {
                         return false;
                     }
                 }
-                Step::Write { key, value } => {
+                KeyAccess::Write { key, value } => {
                     before.push((key, std::mem::replace(&mut self.state[key], value)));
                 }
             }

@@ -32,24 +32,24 @@ const ANSWERS: usize = 1 << 12;
 const FEW: usize = 64;
 
 /// State that is kept from line to line: values that may recur, and reusable buffers.
-pub(super) struct Kept {
+pub(super) struct SiblingParserState {
     lines: usize,
     clocks: ClockPool,
     names: Vec<Range<usize>>,
     counters: Vec<u64>,
-    answers: Answers,
+    answers: RecentResponses,
     siblings: Vec<Sibling>,
     sources: Vec<OpId>,
 }
 
-impl Default for Kept {
+impl Default for SiblingParserState {
     fn default() -> Self {
         Self {
             lines: 0,
             clocks: ClockPool::remembering(FEW),
             names: Vec::new(),
             counters: Vec::new(),
-            answers: Answers(vec![Siblings::NONE; FEW]),
+            answers: RecentResponses(vec![Siblings::NONE; FEW]),
             siblings: Vec::new(),
             sources: Vec::new(),
         }
@@ -61,17 +61,17 @@ pub(super) fn operation(
     text: &[u8],
     expected: u64,
     names: &mut Interned,
-    kept: &mut Kept,
+    state: &mut SiblingParserState,
 ) -> Option<Operation> {
-    kept.lines += 1;
-    if kept.lines == FEW {
-        kept.clocks = ClockPool::remembering(CLOCKS);
-        kept.answers = Answers(vec![Siblings::NONE; ANSWERS]);
+    state.lines += 1;
+    if state.lines == FEW {
+        state.clocks = ClockPool::remembering(CLOCKS);
+        state.answers = RecentResponses(vec![Siblings::NONE; ANSWERS]);
     }
     let fields = Fields::of(text, expected, |text, first| match first {
-        b'w' if text.field(b"write\":") => text.write(false, kept),
-        b'd' if text.field(b"delete\":") => text.write(true, kept),
-        b'r' if text.field(b"read\":") => text.read(kept),
+        b'w' if text.field(b"write\":") => text.write(false, state),
+        b'd' if text.field(b"delete\":") => text.write(true, state),
+        b'r' if text.field(b"read\":") => text.read(state),
         _ => None,
     })?;
     fields.node?;
@@ -269,15 +269,15 @@ impl<'t> Plain<'t> {
         }
     }
 
-    fn write(&mut self, tombstone: bool, kept: &mut Kept) -> Option<Action> {
+    fn write(&mut self, tombstone: bool, state: &mut SiblingParserState) -> Option<Action> {
         let (mut value, mut tag, mut sources, mut context) = (None, None, None, None);
-        let mut reported = Reported::default();
+        let mut reported = VersionFields::default();
         self.object(|text, first| match first {
             b'v' if !tombstone && text.field(b"value\":") => once(&mut value, text.value()?),
             b't' if text.field(b"tag\":") => once(&mut tag, text.number()?),
-            b's' if text.field(b"sources\":") => once(&mut sources, text.sources(kept)?),
-            b'c' if text.field(b"context\":") => once(&mut context, text.clock(kept)?),
-            first => reported.field(text, first, kept),
+            b's' if text.field(b"sources\":") => once(&mut sources, text.sources(state)?),
+            b'c' if text.field(b"context\":") => once(&mut context, text.clock(state)?),
+            first => reported.field(text, first, state),
         })?;
         let data = if tombstone { Data::NULL } else { value? };
         Some(Action::Write(Box::new(Write {
@@ -289,20 +289,22 @@ impl<'t> Plain<'t> {
         })))
     }
 
-    fn sources(&mut self, kept: &mut Kept) -> Option<Sources> {
-        kept.sources.clear();
+    fn sources(&mut self, state: &mut SiblingParserState) -> Option<Sources> {
+        state.sources.clear();
         self.array(|text| {
-            kept.sources.push(OpId(u32::try_from(text.number()?).ok()?));
+            state
+                .sources
+                .push(OpId(u32::try_from(text.number()?).ok()?));
             Some(())
         })?;
-        Some(kept.sources.as_slice().into())
+        Some(state.sources.as_slice().into())
     }
 
-    fn read(&mut self, kept: &mut Kept) -> Option<Action> {
+    fn read(&mut self, state: &mut SiblingParserState) -> Option<Action> {
         let (mut siblings, mut context, mut last) = (None, None, None);
         self.object(|text, first| match first {
-            b's' if text.field(b"siblings\":") => once(&mut siblings, text.siblings(kept)?),
-            b'c' if text.field(b"context\":") => once(&mut context, text.clock(kept)?),
+            b's' if text.field(b"siblings\":") => once(&mut siblings, text.siblings(state)?),
+            b'c' if text.field(b"context\":") => once(&mut context, text.clock(state)?),
             b'f' if text.field(b"final\":") => once(&mut last, text.flag()?),
             _ => None,
         })?;
@@ -313,24 +315,24 @@ impl<'t> Plain<'t> {
         }))
     }
 
-    fn siblings(&mut self, kept: &mut Kept) -> Option<Siblings> {
-        kept.siblings.clear();
+    fn siblings(&mut self, state: &mut SiblingParserState) -> Option<Siblings> {
+        state.siblings.clear();
         self.array(|text| {
-            let sibling = text.sibling(kept)?;
-            kept.siblings.push(sibling);
+            let sibling = text.sibling(state)?;
+            state.siblings.push(sibling);
             Some(())
         })?;
-        Some(kept.answers.siblings(&mut kept.siblings))
+        Some(state.answers.siblings(&mut state.siblings))
     }
 
-    fn sibling(&mut self, kept: &mut Kept) -> Option<Sibling> {
+    fn sibling(&mut self, state: &mut SiblingParserState) -> Option<Sibling> {
         let (mut value, mut tombstone, mut tag) = (None, None, None);
-        let mut reported = Reported::default();
+        let mut reported = VersionFields::default();
         self.object(|text, first| match first {
             b'v' if text.field(b"value\":") => once(&mut value, text.value()?),
             b't' if text.field(b"tombstone\":") => once(&mut tombstone, text.flag()?),
             b't' if text.field(b"tag\":") => once(&mut tag, text.number()?),
-            first => reported.field(text, first, kept),
+            first => reported.field(text, first, state),
         })?;
         let tombstone = tombstone.unwrap_or(false);
         let data = if tombstone {
@@ -346,23 +348,23 @@ impl<'t> Plain<'t> {
     }
 
     /// A clock with sorted entries.
-    fn clock(&mut self, kept: &mut Kept) -> Option<ReportedClock> {
-        kept.names.clear();
-        kept.counters.clear();
+    fn clock(&mut self, state: &mut SiblingParserState) -> Option<ReportedClock> {
+        state.names.clear();
+        state.counters.clear();
         self.take(b'{')?;
         if self.take(b'}').is_none() {
             loop {
-                kept.names.push(self.quoted()?);
+                state.names.push(self.quoted()?);
                 self.take(b':')?;
-                kept.counters.push(self.number()?);
+                state.counters.push(self.number()?);
                 if self.take(b',').is_none() {
                     self.take(b'}')?;
                     break;
                 }
             }
         }
-        let names = kept.names.iter().map(|name| &self.text[name.clone()]);
-        kept.clocks.clock(names, &kept.counters)
+        let names = state.names.iter().map(|name| &self.text[name.clone()]);
+        state.clocks.clock(names, &state.counters)
     }
 
     fn dot(&mut self) -> Option<(Name, u64)> {
@@ -377,19 +379,24 @@ impl<'t> Plain<'t> {
 
 /// The fields that together report a version.
 #[derive(Default)]
-struct Reported {
+struct VersionFields {
     clock: Option<ReportedClock>,
     dot: Option<(Name, u64)>,
     past: Option<ReportedClock>,
 }
 
-impl Reported {
+impl VersionFields {
     #[inline]
-    fn field(&mut self, text: &mut Plain<'_>, first: u8, kept: &mut Kept) -> Option<()> {
+    fn field(
+        &mut self,
+        text: &mut Plain<'_>,
+        first: u8,
+        state: &mut SiblingParserState,
+    ) -> Option<()> {
         match first {
-            b'c' if text.field(b"clock\":") => once(&mut self.clock, text.clock(kept)?),
+            b'c' if text.field(b"clock\":") => once(&mut self.clock, text.clock(state)?),
             b'd' if text.field(b"dot\":") => once(&mut self.dot, text.dot()?),
-            b'p' if text.field(b"past\":") => once(&mut self.past, text.clock(kept)?),
+            b'p' if text.field(b"past\":") => once(&mut self.past, text.clock(state)?),
             _ => None,
         }
     }
@@ -407,9 +414,9 @@ impl Reported {
 
 /// Recent answers, so that equal ones share their siblings: several reads often return the same
 /// ones.
-struct Answers(Vec<Siblings>);
+struct RecentResponses(Vec<Siblings>);
 
-impl Answers {
+impl RecentResponses {
     /// Converts the siblings of an answer and reuses an equal recent list. Equal means written with
     /// the same text.
     fn siblings(&mut self, taken: &mut Vec<Sibling>) -> Siblings {

@@ -10,7 +10,7 @@ use proptest::{
     test_runner::TestRunner,
 };
 
-use super::{Kept, operation};
+use super::{SiblingParserState, operation};
 use crate::{
     format::{Names, lines::OperationLine, text::Lines},
     history::{OpId, Operation},
@@ -295,7 +295,7 @@ fn line() -> BoxedStrategy<Vec<u8>> {
 
 /// How often lines were parsed by the fast parser, needed the full definition, or were invalid.
 #[derive(Default)]
-struct Counts {
+struct ParserCounts {
     plain: Cell<u32>,
     detours: Cell<u32>,
     broken: Cell<u32>,
@@ -307,22 +307,26 @@ fn count(of: &Cell<u32>) {
 
 /// The state of reading the same lines in both ways.
 #[derive(Default)]
-struct Both {
-    kept: Kept,
+struct BothParsers {
+    state: SiblingParserState,
     /// The names found by reading as for a file: with the fast parser where possible.
     names: Interned,
     /// The names found by reading with the full definition.
     defined: Interned,
 }
 
-impl Both {
+impl BothParsers {
     /// Reads a line in both ways; `None` when the full definition rejects it.
-    fn read(&mut self, text: &[u8], counts: &Counts) -> Result<Option<Operation>, TestCaseError> {
+    fn read(
+        &mut self,
+        text: &[u8],
+        counts: &ParserCounts,
+    ) -> Result<Option<Operation>, TestCaseError> {
         let mut lines = Lines::new(text);
         let Some(line) = lines.read().expect("no input fails") else {
             return Ok(None);
         };
-        let plain = operation(line.text, 1, &mut self.names, &mut self.kept);
+        let plain = operation(line.text, 1, &mut self.names, &mut self.state);
         let defined = match line.operation(1, &mut self.defined) {
             Ok(defined) => defined,
             Err(error) => {
@@ -362,14 +366,14 @@ impl Both {
 }
 
 /// Reads lines up to the first invalid one, and reads each again after writing it.
-fn agree(lines: &[Vec<u8>], counts: &Counts) -> Result<(), TestCaseError> {
-    let mut both = Both::default();
+fn agree(lines: &[Vec<u8>], counts: &ParserCounts) -> Result<(), TestCaseError> {
+    let mut both = BothParsers::default();
     for line in lines {
         let Some(operation) = both.read(line, counts)? else {
             break;
         };
         let written = both.written(&operation);
-        let again = both.read(&written, &Counts::default())?;
+        let again = both.read(&written, &ParserCounts::default())?;
         prop_assert_eq!(again, Some(operation));
     }
     Ok(())
@@ -377,7 +381,7 @@ fn agree(lines: &[Vec<u8>], counts: &Counts) -> Result<(), TestCaseError> {
 
 #[test]
 fn every_line_is_read_as_the_definition_reads_it() {
-    let counts = Counts::default();
+    let counts = ParserCounts::default();
     let mut runner = TestRunner::new(crate::property_tests::drawing(4_096));
     let lines = vec(line(), 1..6);
     if let Err(failure) = runner.run(&lines, |lines| agree(&lines, &counts)) {
