@@ -224,8 +224,11 @@ impl dyn AnyJudged {
 impl<A: Object> Judged<A> {
     /// The first violation, if it is the cause of the one at this position.
     fn cause(&self, at: usize) -> Option<&Violation<A>> {
-        let is_harm = A::harm(&self.verdict) == Some(at);
-        self.verdict.violations.first().filter(|_| is_harm)
+        if A::harm(&self.verdict) == Some(at) {
+            self.verdict.violations.first()
+        } else {
+            None
+        }
     }
 
     /// The violation at a position, with the evidence of its cause.

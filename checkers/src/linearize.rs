@@ -118,7 +118,8 @@ pub(crate) struct Linearization {
 impl Linearization {
     /// Whether the order has every required item, none twice, and none after one that it precedes in real time.
     pub(crate) fn is_complete_and_timely(&self, items: &[Item]) -> bool {
-        let (mut placed, mut now) = (vec![false; items.len()], 0);
+        let mut placed = vec![false; items.len()];
+        let mut now = 0;
         self.order.iter().all(|(at, _)| {
             now = items[*at].invoked.max(now);
             now <= items[*at].deadline && !std::mem::replace(&mut placed[*at], true)
@@ -346,9 +347,8 @@ impl<'a> LinearizationSearch<'a> {
         stage: ExtensionStage,
         is_optional: bool,
     ) -> SmallVec<[u32; 32]> {
-        let (pending, item) = (slice(&self.pending, from.pending), |rank: u32| {
-            self.items[rank as usize]
-        });
+        let pending = slice(&self.pending, from.pending);
+        let item = |rank: u32| self.items[rank as usize];
         if stage == ExtensionStage::Urgent {
             return SmallVec::from_slice(&pending[..1]);
         }
@@ -390,7 +390,8 @@ impl<'a> LinearizationSearch<'a> {
 
     /// Completes a configuration that still has its parent's operations, and queues it unless it is dominated.
     fn add(&mut self, mut new: Configuration) {
-        let (start, words) = (self.pending.len(), self.used.len());
+        let start = self.pending.len();
+        let words = self.used.len();
         for at in new.pending.0..new.pending.1 {
             let rank = self.pending[at as usize];
             if rank != new.placed && !self.is_absorbed(new.state, rank) {
@@ -425,18 +426,14 @@ impl<'a> LinearizationSearch<'a> {
             return self.used.truncate(words);
         }
         self.spent.bytes += (3 * size_of::<Configuration>() + 4 * size) as u64;
-        let (at, length) = (
-            number(self.configurations.len()),
-            new.invoked - (new.pending.1 - new.pending.0),
-        );
+        let at = number(self.configurations.len());
+        let length = new.invoked - (new.pending.1 - new.pending.0);
         self.configurations.push(new);
-        let is_dead_end = self.is_dead_end(&new);
-        self.queues[0].extend(
-            self.pending
-                .get(start)
-                .filter(|_| !is_dead_end)
-                .map(|urgent| (*urgent, Reverse((ExtensionStage::Urgent, at)))),
-        );
+        if !self.is_dead_end(&new)
+            && let Some(urgent) = self.pending.get(start)
+        {
+            self.queues[0].push((*urgent, Reverse((ExtensionStage::Urgent, at))));
+        }
         if length > self.best.0 {
             (self.best, self.stalled) = ((length, at), 0);
             self.grown_at = self.spent.steps;
@@ -445,9 +442,8 @@ impl<'a> LinearizationSearch<'a> {
 
     /// Whether some pending operation can never be placed.
     fn is_dead_end(&mut self, at: &Configuration) -> bool {
-        let (pending, item) = (slice(&self.pending, at.pending), |rank: &u32| {
-            self.items[*rank as usize]
-        });
+        let pending = slice(&self.pending, at.pending);
+        let item = |rank: &u32| self.items[*rank as usize];
         let mut compared = 0;
         let is_dead_end = pending.iter().map(item).any(|waiting| {
             let lacks_for_ever = |need| {
@@ -486,7 +482,8 @@ impl<'a> LinearizationSearch<'a> {
         let dominates = |(its_hash, at): &(u32, u32)| {
             *its_hash == hash && {
                 let old = &self.configurations[*at as usize];
-                let (fewer, more) = (slice(&self.used, old.used), slice(&self.used, new.used));
+                let fewer = slice(&self.used, old.used);
+                let more = slice(&self.used, new.used);
                 compared += 1;
                 let is_subset = || {
                     let expired = self.expired(new);
@@ -513,7 +510,8 @@ impl<'a> LinearizationSearch<'a> {
 
     /// The ranks of the longest order, with their states.
     fn order(&self) -> impl Iterator<Item = (u32, u32)> {
-        let (mut order, mut next) = (Vec::new(), Some(self.best.1));
+        let mut order = Vec::new();
+        let mut next = Some(self.best.1);
         while let Some(at) = next {
             let here = self.configurations[at as usize];
             next = (at > 0).then_some(here.parent);

@@ -47,7 +47,8 @@ pub(crate) fn both<A: Send, B: Send>(
     one: impl Fn() -> A + Sync,
     other: impl Fn() -> B + Sync,
 ) -> (A, B) {
-    let (mut a, mut b) = (None, None);
+    let mut a = None;
+    let mut b = None;
     if operations >= MANY {
         run(
             &mut [&mut || a = Some(one()), &mut || b = Some(other())],

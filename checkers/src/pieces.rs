@@ -65,7 +65,8 @@ impl<R: BufRead> Pieces<R> {
         if self.is_over {
             return None;
         }
-        let (mut text, line) = (Vec::with_capacity(PIECE + (PIECE >> 4)), self.line);
+        let mut text = Vec::with_capacity(PIECE + (PIECE >> 4));
+        let line = self.line;
         let read = self
             .reader
             .by_ref()
@@ -104,7 +105,8 @@ impl<R: BufRead> Pieces<R> {
 
     /// The next pieces, at least one for each thread.
     fn batch(&mut self) -> Vec<Piece> {
-        let (mut batch, mut bytes) = (Vec::new(), 0);
+        let mut batch = Vec::new();
+        let mut bytes = 0;
         while (batch.len() < parallel::threads() || bytes < BATCH)
             && let Some(piece) = self.next()
         {
@@ -124,7 +126,8 @@ impl<R: BufRead> Pieces<R> {
         parse: impl Fn(&Piece) -> T + Sync,
         mut join: impl FnMut(Piece, T) -> Result<(), E>,
     ) -> Result<(), E> {
-        let (parse, mut next) = (&parse, self.next().into_iter().collect::<Vec<_>>());
+        let parse = &parse;
+        let mut next = self.next().into_iter().collect::<Vec<_>>();
         if self.is_over {
             // Other threads would only cost time.
             return next.into_iter().try_for_each(|piece| {
@@ -160,7 +163,8 @@ mod tests {
 
     /// The lines before each piece and the number of its bytes, and how reading ended.
     fn pieces(reader: impl BufRead) -> (Vec<(u64, usize)>, Option<String>, u64) {
-        let (mut found, mut failure) = (Vec::new(), None);
+        let mut found = Vec::new();
+        let mut failure = None;
         let mut pieces = Pieces::after(1, reader);
         let joined: Result<(), ()> = pieces.parse(
             |piece| piece.text.len(),

@@ -84,7 +84,8 @@ impl<'t> Raw<'t> {
 
     /// The items of an array that has exactly `N`.
     pub fn tuple<const N: usize>(self) -> Option<[Self; N]> {
-        let (mut items, mut tuple) = (self.items(), [Self::NULL; N]);
+        let mut items = self.items();
+        let mut tuple = [Self::NULL; N];
         for slot in &mut tuple {
             *slot = items.next()?;
         }
@@ -139,7 +140,8 @@ const fn is_separator(byte: u8) -> bool {
 
 /// The length of the value that a text begins with; 0 before a closing bracket.
 fn length(text: &[u8]) -> usize {
-    let (mut at, mut depth) = (0, 0_usize);
+    let mut at = 0;
+    let mut depth = 0_usize;
     while let Some(byte) = text.get(at) {
         match byte {
             b'"' => {

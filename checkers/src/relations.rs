@@ -176,7 +176,8 @@ impl Violation {
 
 /// The link that the two operations themselves show: visibility or context.
 fn direct(history: &History, from: OpId, to: OpId) -> Option<Relation> {
-    let (first, second) = (operation(history, from), operation(history, to));
+    let first = operation(history, from);
+    let second = operation(history, to);
     match (&first.action, &second.action) {
         (_, Action::Write(write)) if write.sources.contains(&from) => {
             let is_used =
@@ -201,10 +202,11 @@ fn is_of(sibling: &Sibling, write: &Write) -> bool {
 
 /// The relation by which one operation precedes another in time, if it does.
 pub(crate) fn precedes<A: Actions>(history: &History<A>, from: OpId, to: OpId) -> Option<Relation> {
-    let (first, second) = (operation(history, from), operation(history, to));
+    let first = operation(history, from);
+    let second = operation(history, to);
     let one_client = first.client == second.client;
     let at_once = one_client && from < to;
-    let done = first.completed.filter(|_| first.status == Status::Ok)?;
+    let done = first.acknowledged()?;
     let before = done < second.invoked || at_once && done == second.invoked;
     before.then_some(if one_client {
         Relation::ProgramOrder

@@ -129,8 +129,12 @@ fn check_lists(history: &History, committed: &Commits<'_>, results: &mut TestRes
         let returned = fields(&action.answered);
         let returned = returned.map(|(key, offset)| (key, offset.as_u64().unwrap_or(0)));
         // A log that is left out has no committed offset. Maelstrom's clients then begin anew.
-        let requested = items(&action.asked).iter().filter_map(Json::as_str);
-        let requested = requested.filter(|_| results.has_regular_reads());
+        let requested = if results.has_regular_reads() {
+            items(&action.asked)
+        } else {
+            &[]
+        };
+        let requested = requested.iter().filter_map(Json::as_str);
         let left_out = requested.filter(|key| field(&action.answered, key).is_none());
         let left_out = left_out.filter(|key| listed.contains_key(&(operation.node, *key)));
         let left_out: Vec<_> = left_out.map(|key| (key, 0)).collect();

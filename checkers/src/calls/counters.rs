@@ -222,16 +222,18 @@ fn check_monotonic(
         let end = read.completed.unwrap_or(u64::MAX);
         let possible = bounds.of_some(end);
         let returned = by_node.entry(read.node).or_default();
-        let greater = returned.before(read.invoked).filter(|_| only_grows);
-        let greater = greater.filter(|(greatest, _)| *greatest > sum);
+        let greatest = returned.before(read.invoked);
+        let greater = greatest.filter(|(greatest, _)| only_grows && *greatest > sum);
         returned.in_flight.push(Reverse((end, sum, op)));
         let is_out = is_out(sum, possible);
         let broken = u64::from(is_out || greater.is_some());
         results.test_many(Invariant::ReplicaMonotonicity, (1, broken), || {
-            let Some((_, earlier)) = greater.filter(|_| !is_out) else {
-                return Some(bounds.proof(op, possible));
-            };
-            Some((vec![earlier, op], Finding::Shrank { earlier, read: op }))
+            Some(match greater {
+                Some((_, earlier)) if !is_out => {
+                    (vec![earlier, op], Finding::Shrank { earlier, read: op })
+                }
+                _ => bounds.proof(op, possible),
+            })
         });
     }
 }

@@ -66,11 +66,11 @@ fn named(history: &History, finding: &Finding) -> (Option<u64>, Option<Json>) {
             let mut request = write.asked.to_json();
             match write.call {
                 Call::Send => {
-                    let is_missing = matches!(finding, Finding::Missing { .. });
-                    (
-                        write.answered.as_u64().filter(|_| is_missing),
-                        request.get_mut("msg").map(Json::take),
-                    )
+                    let offset = match finding {
+                        Finding::Missing { .. } => write.answered.as_u64(),
+                        _ => None,
+                    };
+                    (offset, request.get_mut("msg").map(Json::take))
                 }
                 _ => (None, Some(request)),
             }

@@ -138,7 +138,8 @@ impl Object for Action {
     fn links(history: &History, violation: &Violation) -> Vec<Link> {
         let pairs = violation.evidence.windows(2);
         let links = pairs.filter_map(|pair| {
-            let (from, to) = (pair[0], pair[1]);
+            let from = pair[0];
+            let to = pair[1];
             let relation = precedes(history, from, to)?;
             Some(Link { from, to, relation })
         });
@@ -150,7 +151,10 @@ impl Object for Action {
     }
 
     fn situations(history: &History, _verdict: &Verdict) -> Vec<(&'static str, u64)> {
-        let (mut answered, mut returned, mut elsewhere, mut written_at) = (0, 0, 0, None);
+        let mut answered = 0;
+        let mut returned = 0;
+        let mut elsewhere = 0;
+        let mut written_at = None;
         for operation in history
             .operations
             .iter()

@@ -25,11 +25,9 @@ struct Explainer<'h>(&'h History);
 impl Explainer<'_> {
     #[expect(clippy::too_many_lines, reason = "an arm for each finding")]
     fn explain(&self, finding: &Finding) -> Explanation {
-        let (name, returned, sent) = (
-            |op| self.name(op),
-            |op| self.returned(op),
-            |op| self.request(op),
-        );
+        let name = |op| self.name(op);
+        let returned = |op| self.returned(op);
+        let sent = |op| self.request(op);
         let times = |sent| if sent == 1 { "once" } else { "less often" };
         match *finding {
             Finding::Altered { op } => kinds::ALTERED_ECHO.explain(format!(
@@ -156,7 +154,8 @@ impl Explainer<'_> {
         let Some(sent) = sent else {
             return kinds::GARBAGE_READ.explain(format!("{returned}, which nobody had sent"));
         };
-        let (sending, name) = (&self.0.operations[sent.at()], self.name(sent));
+        let sending = &self.0.operations[sent.at()];
+        let name = self.name(sent);
         if sending.status == Status::Fail {
             kinds::ABORTED_READ.explain(format!("{returned}, although {name} was refused"))
         } else if Some(sending.invoked) <= self.0.operations[op.at()].completed {

@@ -5,7 +5,7 @@ use strum::{IntoStaticStr, VariantArray};
 
 use crate::{
     claim::Claim,
-    history::{self, Actions, Content, Data, Status},
+    history::{self, Actions, Content, Data},
     invariant::Invariant,
     names::{named, variants},
 };
@@ -214,13 +214,6 @@ pub(crate) fn is_keyed(history: &History) -> bool {
 
 /// One operation.
 pub type Operation = history::Operation<Action>;
-
-impl Operation {
-    /// When it had certainly ended, if it was answered.
-    pub(super) fn acknowledged(&self) -> Option<u64> {
-        self.completed.filter(|_| self.status == Status::Ok)
-    }
-}
 
 /// A whole number.
 pub(super) fn whole(data: &Data) -> Option<i64> {

@@ -182,7 +182,8 @@ impl Log {
 
     /// The place of a message, which is added if it is new here.
     fn place(&mut self, text: Raw<'_>, all: &mut Messages) -> u32 {
-        let (value, next) = (text.to_json(), number(self.messages.len()));
+        let value = text.to_json();
+        let next = number(self.messages.len());
         let number = all.numbers.number(&value);
         let place = match all.all.get(number as usize) {
             Some(origin) if origin.log == self.number => origin.place,
@@ -293,7 +294,8 @@ impl Log {
             {
                 let LogMessage { number, sent, .. } = &self.messages[*message as usize];
                 tests.test(place, sent.by(observation.completed) == 0, || {
-                    let (op, sent) = (observation.op, sent.all.first().copied());
+                    let op = observation.op;
+                    let sent = sent.all.first().copied();
                     let element = all.all[*number as usize].value.clone();
                     let evidence = sent.into_iter().chain([op]).collect();
                     (evidence, Finding::FromNowhere { op, element, sent })
@@ -360,7 +362,8 @@ impl Log {
             let Some(poll) = &observation.poll else {
                 continue;
             };
-            let (op, items) = (observation.op, &self.items[observation.items.clone()]);
+            let op = observation.op;
+            let items = &self.items[observation.items.clone()];
             // Other tools do not always record where a poll was to begin.
             let first = items.first().map(|(offset, _)| *offset);
             let mut next = poll.from.or(first).unwrap_or(0);
@@ -406,7 +409,8 @@ impl Log {
             tests.test(self.number.into(), is_broken, || {
                 let mut observers: Vec<OpId> = offsets.iter().map(|(_, op)| *op).collect();
                 observers.sort_unstable();
-                let (op, write) = (observers[observers.len() - 1], sent.all.first().copied());
+                let op = observers[observers.len() - 1];
+                let write = sent.all.first().copied();
                 let finding = Finding::Repeated {
                     op,
                     write: write.unwrap_or(op),
@@ -420,21 +424,21 @@ impl Log {
 
     /// Compares each message with the previous one that its client sent through the same node.
     fn order_of_senders(&self, history: &History) -> InvariantTests {
-        let (mut tests, mut previous) = (InvariantTests::default(), BTreeMap::new());
+        let mut tests = InvariantTests::default();
+        let mut previous = BTreeMap::new();
         for observation in self
             .observations
             .iter()
             .filter(|observation| observation.poll.is_none())
         {
-            let (later, offset) = (
-                &history.operations[observation.op.at()],
-                self.items[observation.items.start].0,
-            );
+            let later = &history.operations[observation.op.at()];
+            let offset = self.items[observation.items.start].0;
             let before = previous.insert((later.client, later.node), (observation, offset));
             if let Some((earlier, greatest)) =
                 before.filter(|(earlier, _)| earlier.completed < later.invoked)
             {
-                let (earlier, later) = (earlier.op, observation.op);
+                let earlier = earlier.op;
+                let later = observation.op;
                 tests.test(observation.before, greatest > offset, || {
                     (vec![earlier, later], Finding::OutOfOrder { earlier, later })
                 });
@@ -456,7 +460,8 @@ impl Log {
         });
         let done =
             sends.map(|(observation, offset)| (observation.completed, offset, observation.op));
-        let (mut begun, mut done): (Vec<_>, Vec<_>) = (begun.collect(), done.collect());
+        let mut begun: Vec<_> = begun.collect();
+        let mut done: Vec<_> = done.collect();
         begun.order();
         done.order();
         let mut done = done.into_iter().peekable();

@@ -148,10 +148,8 @@ impl LogObservations {
     }
 
     fn poll(&mut self, (op, operation): (OpId, &Operation), completed: u64) {
-        let (request, response) = (
-            operation.action.asked.text(),
-            operation.action.answered.text(),
-        );
+        let request = operation.action.asked.text();
+        let response = operation.action.answered.text();
         let mut request: BTreeMap<_, _> = Raw(&request).fields().collect();
         let final_at = operation.action.last.then_some(operation.node);
         if let Some(node) = final_at {
@@ -170,8 +168,11 @@ impl LogObservations {
                 .log(&key)
                 .poll((op, completed), poll, returned, &mut self.messages);
         }
+        if final_at.is_none() {
+            return;
+        }
         // In the end, what was asked for and not answered counts, too.
-        for (key, from) in request.into_iter().filter(|_| final_at.is_some()) {
+        for (key, from) in request {
             let poll = (from.as_u64(), final_at);
             self.logs.log(&key).poll(
                 (op, completed),

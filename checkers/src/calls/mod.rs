@@ -252,7 +252,8 @@ impl TestResults {
     fn verdict(mut self) -> Verdict {
         let is_exercised = self.exercised.iter().any(|(_, count)| count > 0);
         if !is_exercised {
-            let (key, reason) = (None, Reason::NothingTested);
+            let key = None;
+            let reason = Reason::NothingTested;
             self.unknown.insert(0, Unknown { key, reason });
         }
         Verdict {

@@ -42,7 +42,8 @@ pub(super) fn check(history: &History, results: &mut TestResults) {
         }
     }
     // Requests that may have taken something, and the last one that found nothing although all had settled.
-    let (mut unknown, mut empty) = (Vec::new(), None);
+    let mut unknown = Vec::new();
+    let mut empty = None;
     for (op, operation) in history.numbered() {
         if operation.action.call != Call::Dequeue {
             continue;
@@ -90,7 +91,8 @@ impl Element {
         let sent = self.put.possible();
         // What nobody had put in is another violation.
         let repeated = self.taken.get(sent.max(1)).map(|op| {
-            let (earlier, write) = (self.taken[0], self.put.all[0]);
+            let earlier = self.taken[0];
+            let write = self.put.all[0];
             let evidence = self.put.all.iter().chain(&self.taken).copied();
             let finding = Finding::TakenAgain {
                 op: *op,
@@ -113,7 +115,8 @@ fn check_lost(
     unknown: &[OpId],
     results: &mut TestResults,
 ) {
-    let (mut due, mut missing) = (0, Vec::new());
+    let mut due = 0;
+    let mut missing = Vec::new();
     for element in elements {
         let acknowledged = element.acknowledged.iter();
         let before: Vec<OpId> = acknowledged

@@ -118,8 +118,11 @@ impl Demand {
         let missing = all - there.count();
         results.test_many(self.invariant, (all as u64, missing as u64), || {
             elements.iter().find_map(|element| {
-                let due = is_due(element).filter(|_| element.returned.0 != position);
-                Some(is_missing(element, due?.1, read.op))
+                if element.returned.0 == position {
+                    return None;
+                }
+                let (_, known_by) = is_due(element)?;
+                Some(is_missing(element, known_by, read.op))
             })
         });
     }
@@ -203,7 +206,8 @@ impl ReturnedElements {
             let lacks =
                 |(element, _): &(&u32, &OpId)| elements[**element as usize].returned.0 != position;
             let (element, earlier) = self.by_now.iter().filter(lacks).min()?;
-            let (write, earlier) = (elements[*element as usize].sent.all[0], *earlier);
+            let write = elements[*element as usize].sent.all[0];
+            let earlier = *earlier;
             let finding = Finding::Vanished {
                 earlier,
                 read,
@@ -328,7 +332,8 @@ fn count(
         let sent = element.sent.by(read.completed);
         // What nobody had sent is another violation.
         let broken = (times > 1 && sent < times).then(|| {
-            let (op, write) = (read.op, element.sent.all[0]);
+            let op = read.op;
+            let write = element.sent.all[0];
             let finding = Finding::Repeated { op, write, sent };
             let evidence = element.sent.all.iter().copied().take(sent.max(1));
             (evidence.chain([op]).collect(), finding)

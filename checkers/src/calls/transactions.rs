@@ -48,10 +48,12 @@ pub(crate) fn returned<'a>(
             let field = |get: &Json| {
                 // If the transaction has the key twice, it is open which moment the field shows.
                 let same = request.iter().filter(|other| other["key"] == get["key"]);
-                let field = fields
-                    .get(&key_name(&get["key"]))
-                    .filter(|_| same.count() == 1);
-                field.and_then(value)
+                let field = fields.get(&key_name(&get["key"]))?;
+                if same.count() == 1 {
+                    value(field)
+                } else {
+                    None
+                }
             };
             gets().map(|(_, get)| field(get)).collect()
         }
@@ -75,7 +77,8 @@ pub(super) fn is_answer(request: &Data, response: &Data) -> bool {
 
 /// Whether an answer has a result for each `get` of a transaction on values that are neither lists nor objects.
 pub fn has_results(request: &Json, response: &Json) -> bool {
-    let (request, response) = (Data::from(request.clone()), Data::from(response.clone()));
+    let request = Data::from(request.clone());
+    let response = Data::from(response.clone());
     let results = returned(items(&request), &response, |_| false);
     response.to_json().is_object() || results.iter().all(Option::is_some)
 }

@@ -127,7 +127,8 @@ impl Describer<'_> {
     fn expected_order(&self, finding: &Finding) -> Option<(OpId, String)> {
         Some(match *finding {
             Finding::ReadsCross { reads, writes } => {
-                let (lacks, other) = (self.value(writes[1]), self.value(writes[0]));
+                let lacks = self.value(writes[1]);
+                let other = self.value(writes[0]);
                 let expectation = format!("have {lacks}, or {} {other}", self.read(reads[1]));
                 (reads[0], expectation)
             }

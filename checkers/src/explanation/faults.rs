@@ -84,7 +84,8 @@ impl<A: Object> Describer<'_, A> {
 
     /// `at 14 ms a message from n1 to n2 was lost`
     fn messages(&self, what: &str, within: &FaultInSpan<'_>) -> String {
-        let (number, known) = (within.messages().0, within.nearest(NAMED));
+        let number = within.messages().0;
+        let known = within.nearest(NAMED);
         let clauses: Vec<String> = known
             .iter()
             .map(|message| format!("at {} {} {what}", time(message.at), self.message(message)))
@@ -104,7 +105,8 @@ impl<A: Object> Describer<'_, A> {
             Party::Node(node) => self.history.nodes.get(node as usize),
         };
         let name = |party| name(party).unwrap_or(&NAMELESS);
-        let (from, to) = (name(message.from), name(message.to));
+        let from = name(message.from);
+        let to = name(message.to);
         match (message.from, message.to) {
             (Party::Client(_), _) => format!("the request of {from} to {to}"),
             (_, Party::Client(_)) => format!("the response of {from} to {to}"),
@@ -148,7 +150,8 @@ impl<A: Object> Describer<'_, A> {
             } else if deaf.first() > unheard.first() {
                 // The same cut was already described from the other side.
             } else if deaf.len() == 1 && unheard.len() == 1 {
-                let (one, other) = (names(deaf), names(unheard));
+                let one = names(deaf);
+                let other = names(unheard);
                 clauses.push(format!("{one} was cut off from {other}"));
             } else {
                 let were = if deaf.len() == 1 { "was" } else { "were" };

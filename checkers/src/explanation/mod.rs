@@ -395,7 +395,8 @@ impl Describer<'_> {
 
     fn reported(&self, op: OpId, write: OpId) -> Option<&Version> {
         match &self.op(op).action {
-            Action::Write(original) => original.version.as_ref().filter(|_| op == write),
+            Action::Write(original) if op == write => original.version.as_ref(),
+            Action::Write(_) => None,
             Action::Read(read) => self.returned_as(op, read, write)?.version.as_ref(),
         }
     }

@@ -15,7 +15,9 @@ impl Describer<'_> {
     /// Why the replica that accepted `write` did not hold `other`, if an observation shows that.
     pub(super) fn why_unseen(&self, write: OpId, other: OpId) -> Option<String> {
         let observation = self.op(write).observation()?;
-        let (node, new, old) = (self.node_of(write), self.value(write), self.value(other));
+        let node = self.node_of(write);
+        let new = self.value(write);
+        let old = self.value(other);
         let horizon = observation.horizon.as_ref();
         if horizon.is_some_and(|horizon| {
             horizon.get(self.node_of(other).as_str()) <= self.op(other).invoked

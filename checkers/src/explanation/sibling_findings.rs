@@ -33,7 +33,8 @@ impl Describer<'_> {
                 superseded,
                 by,
             } => {
-                let (old, new) = (value(superseded), value(by));
+                let old = value(superseded);
+                let new = value(by);
                 kinds::SUPERSEDED_SIBLING
                     .explain(format!(
                         "{} returned {old} for key {key} together with {new}, which supersedes it",
@@ -60,7 +61,8 @@ impl Describer<'_> {
                 seen_by,
                 beside,
             } => {
-                let (lost, kept) = (value(write), value(beside));
+                let lost = value(write);
+                let kept = value(beside);
                 let only = if self
                     .answered(read)
                     .is_some_and(|read| read.siblings.len() == 1)
@@ -131,7 +133,8 @@ impl Describer<'_> {
                 through,
                 upper,
             } => {
-                let (old, new) = (value(lower), value(upper));
+                let old = value(lower);
+                let new = value(upper);
                 kinds::FALSE_CONCURRENCY
                     .explain(format!("{new} supersedes {old} on key {key}, but its version does not dominate that of {old}"))
                     .with(format!("{new} has {}, and {old} has {}", self.version(upper), self.version(lower)))
@@ -141,7 +144,8 @@ impl Describer<'_> {
                     })
             }
             Finding::FalseDominance { lower, upper } => {
-                let (old, new) = (value(lower), value(upper));
+                let old = value(lower);
+                let new = value(upper);
                 let why = match self.history.header.model {
                     ObjectModel::Context => format!(
                         "Nothing that {} had seen by then covers {old}",
@@ -240,7 +244,8 @@ impl Describer<'_> {
                 ))
                 .with(format!("It has {}", self.version(write))),
             Finding::CounterNotGrown { earlier, later } => {
-                let (old, new) = (value(earlier), value(later));
+                let old = value(earlier);
+                let new = value(later);
                 kinds::VERSION_REGRESSION
                     .explain(format!("{new} was written to key {key} after {old}, but its dot has no larger counter"))
                     .with(format!("{new} has {}, and {old} has {}", self.version(later), self.version(earlier)))
@@ -249,7 +254,8 @@ impl Describer<'_> {
                 reads: [first, second],
                 writes: [one, other],
             } => {
-                let (one, other) = (value(one), value(other));
+                let one = value(one);
+                let other = value(other);
                 kinds::CROSSED_READS
                     .explain(format!("one read of key {key} saw {one} without {other}, and another saw {other} without {one}"))
                     .with(format!("Whichever of {} and {} came second must see both", self.read(first), self.read(second)))
@@ -311,7 +317,8 @@ impl Describer<'_> {
                 saw,
                 ignored,
             } => {
-                let (cause, effect) = (value(missed), value(saw));
+                let cause = value(missed);
+                let effect = value(saw);
                 kinds::CAUSALITY_VIOLATION
                     .explain(format!(
                         "{} saw {effect} but not {cause} on key {key}, which its writer had read",

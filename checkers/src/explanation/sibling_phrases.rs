@@ -43,7 +43,8 @@ impl Describer<'_> {
 
     /// Why nothing in a response can have superseded a write that it lacks.
     pub(super) fn not_superseded(&self, read: OpId, write: OpId, ignored: Option<OpId>) -> String {
-        let (missing, result) = (self.value(write), self.result(read));
+        let missing = self.value(write);
+        let result = self.result(read);
         let response = self.answered(read).filter(|read| !read.siblings.is_empty());
         match (ignored, response, self.history.header.model) {
             (Some(sibling), ..) => format!(
@@ -62,8 +63,9 @@ impl Describer<'_> {
                     .numbered()
                     .filter(|(id, _)| self.returned_as(read, response, *id).is_some());
                 let reasons = returned.map(|(sibling, op)| {
-                    let completed = op.completed.filter(|_| op.status != Status::Info);
-                    if completed.is_some_and(|at| at < self.op(write).invoked) {
+                    if op.status != Status::Info
+                        && op.completed.is_some_and(|at| at < self.op(write).invoked)
+                    {
                         format!("{} is older", self.value(sibling))
                     } else if let Some(why) = self.why_unseen(sibling, write) {
                         why

@@ -135,7 +135,8 @@ impl<A: Object> Violation<A> {
     /// them already.
     fn describe_links(&self, history: &History<A>, listed: &[OpId]) -> String {
         let links = self.links(history).into_iter().filter_map(|link| {
-            let (from, to) = (number(listed, link.from)?, number(listed, link.to)?);
+            let from = number(listed, link.from)?;
+            let to = number(listed, link.to)?;
             (link.relation != Relation::Context).then(|| link.relation.told(from, to))
         });
         links.collect::<Vec<_>>().join("; ")
@@ -166,8 +167,10 @@ pub(crate) fn last_moments<A: Object>(history: &History<A>, most: usize) -> Vec<
         what: What::Operation(*op),
     };
     let mut moments = (skipped + 1..).zip(&listed).map(moment).collect();
-    let first = listed.first().filter(|_| skipped > 0);
-    let first = first.map_or(0, |op| history.operations[op.at()].invoked);
+    let first = match listed.first() {
+        Some(op) if skipped > 0 => history.operations[op.at()].invoked,
+        _ => 0,
+    };
     // A cluster that has not recovered may fail long after its last fault.
     let faults = history.faults.iter().filter(|fault| is_step(fault));
     let begin = faults

@@ -85,7 +85,10 @@ impl FaultLine {
     /// The line of a fault; `None` when it refers to a node or client without a name.
     pub(super) fn of(names: Names<'_>, number: u64, fault: &Fault) -> Option<Self> {
         let node = |node: u32| names.nodes.get(node as usize).cloned();
-        let (mut at, mut links, mut jump, mut drift) = (None, Vec::new(), None, None);
+        let mut at = None;
+        let mut links = Vec::new();
+        let mut jump = None;
+        let mut drift = None;
         let mut at_node = |hit: u32, kind: FaultKindName| {
             at = Some(node(hit)?);
             Some(kind)

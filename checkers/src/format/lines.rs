@@ -253,7 +253,9 @@ impl OperationLine {
                 } = &**write;
                 let (clock, dot, past) = fields(version.as_ref());
                 let replica = sources.observation().cloned();
-                let (tag, sources, context) = (value.tag, sources.to_vec(), context.clone());
+                let tag = value.tag;
+                let sources = sources.to_vec();
+                let context = context.clone();
                 if *tombstone {
                     line.delete = Some(DeleteLine {
                         tag,

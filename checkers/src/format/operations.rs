@@ -96,7 +96,8 @@ impl<A: LineFormat> Operations<A> {
             let failed = |(line, source)| Err(FormatError::Io { line, source });
             piece.failure.map_or(Ok(()), failed)
         })?;
-        let (line, found) = (pieces.line, self.first + self.list.len() as u64);
+        let line = pieces.line;
+        let found = self.first + self.list.len() as u64;
         if found == announced {
             return Ok(());
         }
@@ -159,7 +160,8 @@ mod tests {
     fn lines(action: impl Fn(u64) -> String) -> String {
         let mut text = String::new();
         for op in 0..60_000 {
-            let (client, key) = (op % 7 + op / 10_000, op % 100 + op / 20_000);
+            let client = op % 7 + op / 10_000;
+            let key = op % 100 + op / 20_000;
             let action = action(op);
             let times = format!("\"invoked_ns\":{op},\"completed_ns\":{op},\"status\":\"ok\"");
             writeln!(
@@ -175,7 +177,8 @@ mod tests {
     /// The operations and their error, read in pieces and line by line.
     fn read<A: LineFormat>(text: &str) -> [(Operations<A>, Option<String>); 2] {
         let none = || Operations::after(0, Interned::default(), A::ParserState::default());
-        let (mut pieces, mut lines) = (none(), none());
+        let mut pieces = none();
+        let mut lines = none();
         let whole = Piece {
             is_last: false,
             text: text.into(),

@@ -351,7 +351,10 @@ fn plain(
 ) -> Option<Operation> {
     let values = &mut state.values;
     let fields = Fields::of(text, expected, |text, _| {
-        let (mut value, mut from, mut to, mut swapped) = (None, None, None, None);
+        let mut value = None;
+        let mut from = None;
+        let mut to = None;
+        let mut swapped = None;
         let mut given = |text: &mut Plain<'_>| {
             text.object(|text, first| match first {
                 b'v' if text.field(b"value\":") => once(&mut value, plain_value(text, values)?),

@@ -128,8 +128,9 @@ pub(super) fn read(
     mut lines: Lines<impl BufRead>,
 ) -> Result<History, FormatError> {
     let faults = read_faults(&mut lines, header.faults)?;
-    let (mut builder, mut names, mut operations) =
-        (Builder::default(), Interned::default(), Vec::new());
+    let mut builder = Builder::default();
+    let mut names = Interned::default();
+    let mut operations = Vec::new();
     let mut details = BTreeMap::new();
     while let Some(line) = lines.read()? {
         let read: OperationLine = line.parse()?;
@@ -172,7 +173,8 @@ pub(super) fn read(
                 .with_final(read.is_final),
         });
     }
-    let (announced, found) = (header.operations, operations.len() as u64);
+    let announced = header.operations;
+    let found = operations.len() as u64;
     if announced != found {
         return Err(FormatError::WrongCount {
             line: lines.line,

@@ -159,7 +159,8 @@ impl<W: IoWrite> HistoryWriter<W> {
         self.writer.write_all(&self.block)?;
         self.writer.flush()?;
         if u64::from(self.written.0) != self.announced {
-            let (announced, written) = (self.announced, self.written);
+            let announced = self.announced;
+            let written = self.written;
             let problem = format!("announced {announced} operations and wrote {written}");
             return Err(io::Error::new(io::ErrorKind::InvalidInput, problem));
         }

@@ -91,7 +91,8 @@ impl ReportedClock {
 
 impl PartialEq for ReportedClock {
     fn eq(&self, other: &Self) -> bool {
-        let (a, b) = (&self.0, &other.0);
+        let a = &self.0;
+        let b = &other.0;
         let same_names = || Arc::ptr_eq(&a.names, &b.names) || a.names == b.names;
         Arc::ptr_eq(a, b) || a.counters == b.counters && same_names()
     }

@@ -103,7 +103,8 @@ impl Data {
 
     /// The array or object with this JSON text, which is kept as it is.
     pub fn packed(text: &str) -> Self {
-        let (text, tree) = (text.into(), OnceLock::new());
+        let text = text.into();
+        let tree = OnceLock::new();
         Self(Representation::Packed(Arc::new(PackedJson { text, tree })))
     }
 

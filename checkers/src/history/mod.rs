@@ -234,6 +234,17 @@ pub struct Operation<A = Action> {
     pub action: A,
 }
 
+impl<A> Operation<A> {
+    /// When it had certainly ended, if it succeeded.
+    pub(crate) fn acknowledged(&self) -> Option<TimeNs> {
+        if self.status == Status::Ok {
+            self.completed
+        } else {
+            None
+        }
+    }
+}
+
 /// What a client knows of its operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Status {

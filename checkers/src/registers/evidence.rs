@@ -81,15 +81,13 @@ pub(super) fn refute_near(
     mut stuck: OpId,
     steps: u64,
 ) -> (Option<(Subhistory, OpId)>, u64) {
-    let (mut part, mut shrinking) = (
-        whole.clone(),
-        Shrinker {
-            history,
-            steps_left: steps,
-            end: history.operations[stuck.at()].effective_by(),
-            whole: false,
-        },
-    );
+    let mut part = whole.clone();
+    let mut shrinking = Shrinker {
+        history,
+        steps_left: steps,
+        end: history.operations[stuck.at()].effective_by(),
+        whole: false,
+    };
     part.operations
         .retain(|op| shrinking.operation(*op).invoked <= shrinking.end);
     if short_texts(history, &part) {

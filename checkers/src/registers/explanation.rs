@@ -131,7 +131,8 @@ impl Object for Action {
             )
         });
         let search = (figures.keys_by_search > 0).then(|| {
-            let (count, steps) = (figures.keys_by_search, figures.search_steps);
+            let count = figures.keys_by_search;
+            let steps = figures.search_steps;
             format!(
                 "{count} register{} by a search of {steps} steps",
                 many(count)

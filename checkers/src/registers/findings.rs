@@ -163,7 +163,8 @@ impl Explainer<'_> {
 
     /// A value that nothing wrote, or only a write that failed.
     fn never_written(&self, op: OpId, value: ValueId, failed: Option<OpId>) -> Explanation {
-        let (history, observation) = (self.history, self.observation(op));
+        let history = self.history;
+        let observation = self.observation(op);
         if let Some(failed) = failed {
             return kinds::ABORTED_READ
                 .explain(format!(
@@ -232,7 +233,10 @@ impl Explainer<'_> {
         let [first, last] = self.violation.evidence[..] else {
             return None;
         };
-        precedes(self.history, first, op).filter(|_| last == op)?;
+        if last != op {
+            return None;
+        }
+        precedes(self.history, first, op)?;
         let is_certain = self.op(first).status == Status::Ok && !finding.optional.contains(&first);
         let held = match (self.op(first).action, self.op(op).action) {
             (Action::Read(Some(value)), Action::Read(_)) if finding.start == Start::Anything => {

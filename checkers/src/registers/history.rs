@@ -189,7 +189,8 @@ impl History {
             return Err(HistoryFault::TooLong { operations: names });
         }
         if self.tables.initial as usize >= self.tables.values.len() {
-            let (index, names) = (self.tables.initial, self.tables.values.len());
+            let index = self.tables.initial;
+            let names = self.tables.values.len();
             return Err(HistoryFault::NoInitial { index, names });
         }
         for (op, operation) in self.numbered() {

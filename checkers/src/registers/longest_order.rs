@@ -45,7 +45,8 @@ impl LongestOrder {
             },
             MAX_STALLED_STEPS,
         );
-        let (mut left, mut tail) = (found.order.len(), Vec::new());
+        let mut left = found.order.len();
+        let mut tail = Vec::new();
         register.replay(&found, |op, value| {
             left -= 1;
             tail.extend((left < last).then(|| (op, value.map(shown::value).unwrap_or_default())));

@@ -190,7 +190,8 @@ fn check_each_key(
     let mut exercised = Exercised::default();
     exercised.add(Invariant::Linearizability, figures.observations);
     if figures.observations == 0 && violations.is_empty() {
-        let (key, reason) = (None, Reason::NothingTested);
+        let key = None;
+        let reason = Reason::NothingTested;
         unknown.insert(0, Unknown { key, reason });
     }
     let outcome = match (violations.is_empty(), unknown.is_empty()) {

@@ -28,16 +28,15 @@ pub(super) fn decide(
     budget: Budget,
 ) -> (SearchResult, Subhistory, u64) {
     let mut register = Register::new(history, ops);
-    let (mut spent, mut turn, mut max_stalled) = (
-        0,
-        FIRST_STEPS + STEPS_PER_OPERATION * ops.len() as u64,
-        MAX_STALLED_STEPS,
-    );
+    let mut spent = 0;
+    let mut turn = FIRST_STEPS + STEPS_PER_OPERATION * ops.len() as u64;
+    let mut max_stalled = MAX_STALLED_STEPS;
     let share = |steps: u64, spent| Budget {
         steps: steps.min(budget.steps.saturating_sub(spent)),
         ..budget
     };
-    let (mut may_find, mut may_exhaust) = (true, true);
+    let mut may_find = true;
+    let mut may_exhaust = true;
     if let Some((part, op)) = unexplained(history, ops) {
         // The exhaustive search finds the first violation, of which later ones may only be consequences.
         return match search(history, &whole, share(FIRST_STEPS * 10, 0)) {
@@ -128,7 +127,8 @@ fn unexplained(history: &History, ops: &[RelevantOperation]) -> Option<(Subhisto
     let mut latest: [Option<(Time, ValueId, OpId)>; 2] = [None; 2];
     let mut other_before = vec![None; ops.len()];
     for (_, completes, at) in events {
-        let (op, [found, left]) = (ops[at], before_and_after(ops[at].action));
+        let op = ops[at];
+        let [found, left] = before_and_after(ops[at].action);
         let Some(left) = left else { continue };
         if !completes {
             other_before[at] = latest

@@ -148,7 +148,10 @@ impl KeyWrites {
 
     /// The only write of a value that is not the initial one; `None` if there are others.
     pub(super) fn only_write(&self, value: ValueId) -> Option<OpId> {
-        let writes = self.values.get(&value).filter(|_| value != self.initial)?;
+        if value == self.initial {
+            return None;
+        }
+        let writes = self.values.get(&value)?;
         match writes.all[..] {
             [(_, origin)] => origin.write,
             _ => None,

@@ -148,7 +148,8 @@ impl Frontier {
 
     /// Adds a row, unless it is already there.
     fn insert(&mut self, row: &[u32]) {
-        let (rows, width) = (&self.rows, self.width);
+        let rows = &self.rows;
+        let width = self.width;
         let at = |at: u32| &rows[at as usize * width..(at as usize + 1) * width];
         let hashed = hash(row);
         if self.table.find(hashed, |there| at(*there) == row).is_none() {
@@ -178,7 +179,8 @@ impl<'h> RegisterSearch<'h> {
         let mut states = States::of(history, &actions);
         let mut classes: Vec<Class> = Vec::new();
         let mut class_of = std::collections::BTreeMap::new();
-        let (mut items, mut events) = (Vec::new(), Vec::new());
+        let mut items = Vec::new();
+        let mut events = Vec::new();
         for op in &part.operations {
             let Some(mut effect) = states.effect(operation(op).action) else {
                 continue;
@@ -348,9 +350,12 @@ impl<'h> RegisterSearch<'h> {
             }
             self.classes[class].effect
         } else {
-            let Some(item) = self.slots[choice].filter(|_| !is_set(row, choice)) else {
+            let Some(item) = self.slots[choice] else {
                 return false;
             };
+            if is_set(row, choice) {
+                return false;
+            }
             self.items[item as usize].effect
         };
         // Operations that only observe have already taken effect when they could.
@@ -399,9 +404,12 @@ impl<'h> RegisterSearch<'h> {
         // can detect that.
         let matters = state != UNSEEN || !self.hides;
         for slot in 0..self.slots.len() {
-            let Some(item) = self.slots[slot].filter(|_| !is_set(row, slot)) else {
+            let Some(item) = self.slots[slot] else {
                 continue;
             };
+            if is_set(row, slot) {
+                continue;
+            }
             let waiting = self.items[item as usize].effect;
             let depends = match waiting {
                 Effect::Set(_) => false,

@@ -183,11 +183,9 @@ mod tests {
     #[test]
     fn each_situation_is_counted() {
         let mut names = Interner::default();
-        let (initial, one, two) = (
-            names.value(&json!(null)),
-            names.value(&json!(1)),
-            names.value(&json!(2)),
-        );
+        let initial = names.value(&json!(null));
+        let one = names.value(&json!(1));
+        let two = names.value(&json!(2));
         let mut operations = Vec::new();
         let mut at =
             |names: &mut Interner, client: &str, node: &str, times: (u64, Option<u64>), action| {
@@ -250,7 +248,8 @@ mod tests {
     #[test]
     fn a_clients_own_write_does_not_hide_one_of_another() {
         let mut names = Interner::default();
-        let (initial, one) = (names.value(&json!(null)), names.value(&json!(1)));
+        let initial = names.value(&json!(null));
+        let one = names.value(&json!(1));
         let mut operation = |client: &str, invoked, completed: Option<Time>, action| Operation {
             client: names.client(client),
             node: names.node("n1"),

@@ -108,7 +108,8 @@ impl<'h> WeakerChecks<'h> {
         let promised = promised(claim);
         let mut exercised = Exercised::default();
         let mut figures = Figures::default();
-        let (mut violations, mut unknown) = (Vec::new(), Vec::new());
+        let mut violations = Vec::new();
+        let mut unknown = Vec::new();
         for (key, tested) in (0..).zip(&self.keys) {
             figures.operations += tested.operations;
             figures.observations += tested.observations;
@@ -380,7 +381,8 @@ impl<'h> KeyChecker<'h> {
         // Nodes mostly agree, so most is asked once.
         let mut known: BTreeMap<OpId, Option<Loss>> = BTreeMap::new();
         for read in last {
-            let (began, ended) = (read.operation.invoked, read.operation.effective_by());
+            let began = read.operation.invoked;
+            let ended = read.operation.effective_by();
             let first = self.replaced.acknowledged.after(None);
             if first.is_none_or(|(acknowledged, _)| acknowledged >= began) {
                 continue;
@@ -407,7 +409,8 @@ impl<'h> KeyChecker<'h> {
                     None => is_lost = false,
                 }
             }
-            let broken = latest.filter(|_| is_lost).map(|(origin, loss)| {
+            let lost = if is_lost { latest } else { None };
+            let broken = lost.map(|(origin, loss)| {
                 let Loss {
                     by, observed_by, ..
                 } = loss;
@@ -437,9 +440,11 @@ impl<'h> KeyChecker<'h> {
         let own = (!self.history.nodes.is_empty() && operation.status == Status::Ok)
             .then_some((operation.node, acknowledged));
         // Where several writes have one value, a read does not tell which of them its node holds.
-        let first_reads = self.first_reads.range((value, 0)..=(value, u32::MAX));
+        let first_reads = (alone && !self.history.nodes.is_empty())
+            .then(|| self.first_reads.range((value, 0)..=(value, u32::MAX)));
         let first_reads = first_reads
-            .filter(|_| alone && !self.history.nodes.is_empty())
+            .into_iter()
+            .flatten()
             .map(|((_, node), (answered, read))| (*node, (*answered, Some(*read))));
         let later = own.into_iter().chain(first_reads);
         let later = later.filter_map(|(node, (held, observed_by))| {
@@ -450,7 +455,11 @@ impl<'h> KeyChecker<'h> {
                 observed_by,
             })
         });
-        let swap = self.swapped.get(&value).filter(|_| alone);
+        let swap = if alone {
+            self.swapped.get(&value)
+        } else {
+            None
+        };
         let swap = swap.map(|&(at, by)| Loss {
             at,
             by,
@@ -472,8 +481,8 @@ impl<'h> KeyChecker<'h> {
                 self.test(Invariant::RegularReads, broken);
             }
             let most = self.history.tables.most_stale.get(&read.op);
-            let most = most.filter(|_| self.history.header.clock == Clock::Nanoseconds);
-            if let Some(most) = most
+            if self.history.header.clock == Clock::Nanoseconds
+                && let Some(most) = most
                 && let Some(broken) = self.outdated(&self.replaced.acknowledged, &read, *most)
             {
                 self.test(Invariant::BoundedStaleness, broken);

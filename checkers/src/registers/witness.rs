@@ -44,8 +44,10 @@ impl<'h> Register<'h> {
             history,
             &operations.iter().map(|operation| operation.action),
         );
-        let (mut classes, mut effects, mut items, mut ops) =
-            (BTreeMap::new(), Vec::new(), Vec::new(), Vec::new());
+        let mut classes = BTreeMap::new();
+        let mut effects = Vec::new();
+        let mut items = Vec::new();
+        let mut ops = Vec::new();
         for operation in operations {
             if let Some(effect) = states
                 .effect(operation.action)
@@ -74,10 +76,8 @@ impl<'h> Register<'h> {
     }
 
     pub(super) fn search(&mut self, budget: Budget, max_stalled: u64) -> Linearization {
-        let (initial, items) = (
-            self.states.state(self.history.tables.initial),
-            self.items.clone(),
-        );
+        let initial = self.states.state(self.history.tables.initial);
+        let items = self.items.clone();
         linearize(self, initial, &items, budget, max_stalled)
     }
 

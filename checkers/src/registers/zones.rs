@@ -291,8 +291,10 @@ impl<'r, 'h> Blocks<'r, 'h> {
 
     fn check(&self) -> Result<(), Obstacle> {
         let register = self.register;
-        let (mut forward, mut backward) = (Vec::new(), Vec::new());
-        let (mut produced, mut reached) = (0_usize, 0_usize);
+        let mut forward = Vec::new();
+        let mut backward = Vec::new();
+        let mut produced = 0_usize;
+        let mut reached = 0_usize;
         for base in register.locals().chain([register.initial()]) {
             if base != register.initial() {
                 if !register.produces(base) {
@@ -336,7 +338,8 @@ impl<'r, 'h> Blocks<'r, 'h> {
 
     /// The zone of a block, and the number of its states.
     fn zone(&self, base: Local) -> Result<(Zone, usize), Obstacle> {
-        let (mut first_completion, mut last_invocation) = (Moment::MAX, 0);
+        let mut first_completion = Moment::MAX;
+        let mut last_invocation = 0;
         let mut states = 0;
         for phase in self.phases(base) {
             states += 1;
@@ -450,7 +453,8 @@ impl<'r, 'h> Blocks<'r, 'h> {
     /// was invoked after `completed`.
     fn span(&self, base: Local, invoked: Moment, completed: Moment) -> Span {
         let mut best: Option<(usize, Span)> = None;
-        let (mut before, mut after) = (None, None);
+        let mut before = None;
+        let mut after = None;
         let mut states = Vec::new();
         for (at, phase) in self.phases(base).enumerate() {
             states.push(phase.state);

@@ -133,13 +133,12 @@ impl<M: Model> Partition<'_, M> {
     fn search(&mut self, history: &History, mut budget: Budget) -> Linearization {
         let initial = self.model.initial();
         self.intern(initial, &mut Budget { steps: 0, bytes: 0 });
-        let (mut classes, mut items, mut undeclared) =
-            (HashMap::with_hasher(FxBuildHasher), Vec::new(), Vec::new());
+        let mut classes = HashMap::with_hasher(FxBuildHasher);
+        let mut items = Vec::new();
+        let mut undeclared = Vec::new();
         for (at, (op, call)) in self.ops.iter().enumerate() {
-            let (operation, is_read_only) = (
-                &history.operations[op.at()],
-                self.model.is_read_only(&call.0, call.1.as_ref()),
-            );
+            let operation = &history.operations[op.at()];
+            let is_read_only = self.model.is_read_only(&call.0, call.1.as_ref());
             let class = *classes.entry(*call).or_insert_with(|| {
                 self.classes.push(at);
                 number(self.classes.len() - 1)
@@ -228,9 +227,8 @@ impl<M: Model> Partition<'_, M> {
         {
             let mut items = items.to_vec();
             for &at in &timed_out {
-                if let Some(later) = items
-                    .get(at + window)
-                    .filter(|_| items[at].deadline != NEVER)
+                if items[at].deadline != NEVER
+                    && let Some(later) = items.get(at + window)
                 {
                     items[at].deadline =
                         items[at].deadline.min(later.invoked.max(items[at].invoked));
@@ -310,8 +308,9 @@ pub fn check_calls<M: Model>(
     model: &mut M,
     budget: Budget,
 ) -> Result<Judged<Exchange>, ModelError> {
-    let (mut keys, mut partitions, mut observations) =
-        (NameTable::default(), Vec::<Vec<_>>::new(), 0);
+    let mut keys = NameTable::default();
+    let mut partitions = Vec::<Vec<_>>::new();
+    let mut observations = 0;
     for ((op, operation), call) in (0..).map(OpId).zip(&mut history.operations).zip(calls) {
         if operation
             .completed
@@ -348,7 +347,9 @@ pub fn check_calls<M: Model>(
     } else {
         keys.names
     };
-    let (mut violations, mut unknown, mut figures) = (Vec::new(), Vec::new(), Figures::default());
+    let mut violations = Vec::new();
+    let mut unknown = Vec::new();
+    let mut figures = Figures::default();
     for (key, ops) in (0..).zip(&partitions) {
         let mut partition = Partition {
             model,

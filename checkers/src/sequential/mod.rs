@@ -293,10 +293,8 @@ impl<M: Model<Request: Debug, Response: Debug>> Recording<M> {
                 .map(|response| format!("{response:?}").into()),
             ..Exchange::default()
         };
-        let (client, status) = (
-            self.clients.number(client),
-            completed.map_or(Status::Info, |_| Status::Ok),
-        );
+        let client = self.clients.number(client);
+        let status = completed.map_or(Status::Info, |_| Status::Ok);
         self.operations.push((
             Operation {
                 client,

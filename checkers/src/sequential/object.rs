@@ -148,7 +148,8 @@ impl Object for Exchange {
 
     fn explain(_: &History, violation: &Violation<Self>) -> Explanation {
         let DeadEnd { length, state, .. } = &violation.finding;
-        let (state, plural) = (shown::value(state), if *length == 1 { "" } else { "s" });
+        let state = shown::value(state);
+        let plural = if *length == 1 { "" } else { "s" };
         kinds::NOT_LINEARIZABLE.explain(format!("the longest valid order has {length} operation{plural}, and none can follow in its state, {state}"))
     }
 

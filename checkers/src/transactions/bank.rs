@@ -34,7 +34,9 @@ pub(super) fn total(history: &History, read: &Transaction) -> i128 {
 
 /// The anomalies of the reads, and how many reads there are.
 pub(super) fn check(history: &History) -> (Locals, u64) {
-    let (mut locals, mut first, mut reads) = (Locals::new(), None, 0);
+    let mut locals = Locals::new();
+    let mut first = None;
+    let mut reads = 0;
     for (at, read) in (0..).zip(&history.operations) {
         if read.status != Status::Ok || history.tables.steps(&read.action).is_empty() {
             continue;

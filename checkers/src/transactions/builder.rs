@@ -114,10 +114,8 @@ impl Builder {
     }
 
     fn version(&mut self, key: u32, text: &str) -> u32 {
-        let (counted, small) = (
-            &mut self.counted_versions[key as usize],
-            small_integer(text),
-        );
+        let counted = &mut self.counted_versions[key as usize];
+        let small = small_integer(text);
         if let Some(&version) = small
             .and_then(|value| counted.get(value))
             .filter(|version| **version != UNNUMBERED)

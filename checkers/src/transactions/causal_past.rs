@@ -63,7 +63,8 @@ fn places(index: &Index<'_>) -> Vec<ChainPosition> {
         chain: NONE,
         position: i16::MAX,
     };
-    let (mut places, mut chains) = (vec![none; index.len() as usize], 0);
+    let mut places = vec![none; index.len() as usize];
+    let mut chains = 0;
     let mut last = vec![none; index.history.clients.len()];
     for at in index
         .committed()
@@ -130,7 +131,8 @@ impl Reads {
         let mut starts = vec![0; index.history.keys.len() + 1];
         all().for_each(|(_, read)| starts[read.key as usize + 1] += 1);
         (1..starts.len()).for_each(|key| starts[key] += starts[key - 1]);
-        let (mut reads, mut ends) = (vec![(0, 0); starts[starts.len() - 1]], starts.clone());
+        let mut reads = vec![(0, 0); starts[starts.len() - 1]];
+        let mut ends = starts.clone();
         for (reader, read) in all() {
             let writer = ranks.get(read.writer as usize).copied().unwrap_or(NONE);
             reads[ends[read.key as usize]] = (writer, ranks[reader as usize]);
@@ -269,7 +271,8 @@ pub(super) fn force(
     let last_readers = reads.last_readers();
     // For the first read of each version, the latest writer that was reported for it.
     let mut latest = vec![NONE; reads.ranks.len()];
-    let (mut pasts, mut candidates) = (Vec::new(), Vec::new());
+    let mut pasts = Vec::new();
+    let mut candidates = Vec::new();
     for of_block in all_writes.chunk_by(|one, other| one.block == other.block) {
         let first = of_block.iter().map(|write| write.rank).min().unwrap_or(0);
         let last = of_block
@@ -279,15 +282,18 @@ pub(super) fn force(
         clocks.compute(of_block[0].block, first as usize..last as usize + 1);
         for of_key in of_block.chunk_by(|one, other| one.key == other.key) {
             let key = of_key[0].key;
-            let (start, mut next) = (reads.starts[key as usize], 0);
+            let start = reads.starts[key as usize];
+            let mut next = 0;
             let reads = &reads.ranks[start..reads.starts[key as usize + 1]];
             pasts.clear();
             pasts.extend(reads.iter().map(|(_, reader)| clocks.past(*reader)));
             for of_version in reads.chunk_by(|one, other| one.0 == other.0) {
-                let (writer, latest) = (of_version[0].0, &mut latest[start + next]);
+                let writer = of_version[0].0;
+                let latest = &mut latest[start + next];
                 let pasts = &pasts[next..next + of_version.len()];
                 next += of_version.len();
-                let (mut seen, mut implied) = (ChainClock::EMPTY, ChainClock::EMPTY);
+                let mut seen = ChainClock::EMPTY;
+                let mut implied = ChainClock::EMPTY;
                 for past in pasts {
                     seen.join(past);
                 }

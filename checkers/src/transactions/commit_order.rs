@@ -222,7 +222,8 @@ impl ForcedEdges<'_, '_> {
     fn force_by_session(&mut self) {
         let index = self.index;
         let operations = &index.history.operations;
-        let (clients, sessions) = (index.history.clients.len(), sessions(index));
+        let clients = index.history.clients.len();
+        let sessions = sessions(index);
         let mut last_writers = vec![(NONE, NONE); index.history.keys.len()];
         for client in 0..number(clients) {
             for &transaction in sessions.get(client) {
@@ -244,7 +245,8 @@ impl ForcedEdges<'_, '_> {
 
     /// Orders the versions that a client has read and written of a key, as far as a claim's guarantees demand.
     fn force_by_guarantees(&mut self, claim: Claim) {
-        let (index, sessions) = (self.index, sessions(self.index));
+        let index = self.index;
+        let sessions = sessions(self.index);
         // By key: the client, its last write, its last read of a written value, and the writer of that value.
         let mut by_key = vec![[NONE; 4]; index.history.keys.len()];
         for client in 0..number(index.history.clients.len()) {

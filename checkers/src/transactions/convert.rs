@@ -108,10 +108,8 @@ pub fn from_calls(
         }
         let mut results = returned(steps, answered, Json::is_array).into_iter();
         for step in steps {
-            let (key, value) = (
-                step["key"].as_str().unwrap_or_default(),
-                step["value"].to_string(),
-            );
+            let key = step["key"].as_str().unwrap_or_default();
+            let value = step["value"].to_string();
             match step["op"].as_str() {
                 Some("get") => match results.next().flatten() {
                     Some(result) => builder.read_json(key, result)?,

@@ -89,15 +89,14 @@ fn add_real_time(index: &Index<'_>, graph: &mut Graph) {
         if !index.may_be_stale(transaction) {
             events.push((operation.invoked, false, transaction, transaction));
         }
-        let completed = operation
-            .completed
-            .filter(|_| operation.status == Status::Ok);
+        let completed = operation.acknowledged();
         events.extend(completed.map(|time| (time, true, transaction, transaction)));
         let snapshot = index.after_snapshot(transaction);
         events.extend(snapshot.map(|(time, next)| (time, false, next, transaction)));
     }
     events.sort_unstable();
-    let (mut hub, mut is_open) = (NONE, false);
+    let mut hub = NONE;
+    let mut is_open = false;
     for (_, is_completion, next, transaction) in events {
         let is_snapshot = next != transaction;
         let is_completion = is_completion || is_snapshot;
@@ -139,7 +138,8 @@ pub(super) struct Blocks {
 /// Adds the dependencies within blocks, and from the first block of each key to the others. The certain dependencies
 /// must be free of cycles. Lost updates go into `locals`.
 pub(super) fn add_blocks(index: &Index<'_>, graph: &mut Graph, locals: &mut Locals) -> Blocks {
-    let (writes, keys) = (number(index.writes.len()), number(index.history.keys.len()));
+    let writes = number(index.writes.len());
+    let keys = number(index.history.keys.len());
     let version = |key, write| if write == NONE { writes + key } else { write };
     let all_reads = || {
         index

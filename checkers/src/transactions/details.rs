@@ -74,7 +74,8 @@ pub(crate) struct Details {
 impl Details {
     /// Collects the details from the operations that a client recorded, and their results.
     pub(super) fn of(operations: &[Json], results: &[Json]) -> Option<Self> {
-        let (first, result) = (operations.first()?, results.first().unwrap_or(&Json::Null));
+        let first = operations.first()?;
+        let result = results.first().unwrap_or(&Json::Null);
         let mut details = Self {
             versions: results
                 .iter()
@@ -83,10 +84,11 @@ impl Details {
             timestamp: first["timestamp"].as_u64(),
             region: Region::deserialize(&result["region"]).ok(),
             regions: Vec::deserialize(&result["regions"]).ok(),
-            split: first["key"]
-                .as_str()
-                .filter(|_| first["op"] == "split")
-                .map(str::to_owned),
+            split: if first["op"] == "split" {
+                first["key"].as_str().map(str::to_owned)
+            } else {
+                None
+            },
             gc: first["op"] == "gc",
             interface: Interface::deserialize(&first["interface"]).ok(),
             snapshot_before: u32::deserialize(&result["snapshot_before"]).ok(),

@@ -38,7 +38,8 @@ fn key(history: &History, key: u32) -> String {
 /// A micro-operation in the past tense: `read x = [1 2]`, `appended 3 to x`.
 fn describe_step(history: &History, step: MicroOp) -> String {
     let tables = &history.tables;
-    let (name, is_list) = (key(history, step.key), tables.is_list[step.key as usize]);
+    let name = key(history, step.key);
+    let is_list = tables.is_list[step.key as usize];
     match step.effect {
         Effect::Write(version) if is_list => {
             format!("appended {} to {name}", tables.version_text(version))
@@ -361,7 +362,8 @@ pub(super) fn cycle(history: &History, violation: &Violation<Transaction>) -> St
             };
             describe(op, on_key(op).find(returns_it))
         };
-        let (from, to) = (name(edge.from), name(edge.to));
+        let from = name(edge.from);
+        let to = name(edge.to);
         let why = match edge.dependency {
             Dependency::Ww => {
                 let stayed = edge.reader.map_or(String::new(), |reader| {

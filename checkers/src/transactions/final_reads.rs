@@ -28,7 +28,8 @@ fn status(index: &Index<'_>, transaction: u32) -> Option<Status> {
 
 /// Records the anomalies of final reads. O(final reads × writes of their keys).
 pub(super) fn check(index: &mut Index<'_>) -> FinalReadCoverage {
-    let (history, mut locals) = (index.history, std::mem::take(&mut index.locals));
+    let history = index.history;
+    let mut locals = std::mem::take(&mut index.locals);
     let tables = &history.tables;
     let mut reads = Vec::new();
     for (transaction, operation) in (0..)

@@ -268,8 +268,11 @@ impl View<'_> {
     /// allow, the nodes of `preferred` keep their order. Also returns the number of components. O(graph).
     pub(super) fn components(&self, preferred: &[u32]) -> (Vec<u32>, usize) {
         let len = self.nodes.len();
-        let (mut component, mut low) = (vec![NONE; len], vec![NONE; len]);
-        let (mut open, mut path, mut count) = (Vec::new(), Vec::new(), 0);
+        let mut component = vec![NONE; len];
+        let mut low = vec![NONE; len];
+        let mut open = Vec::new();
+        let mut path = Vec::new();
+        let mut count = 0;
         for root in preferred.iter().copied().chain(0..number(len)) {
             let mut entering = (low[root as usize] == NONE).then_some(root);
             loop {
@@ -347,7 +350,8 @@ impl View<'_> {
         let mut queue = VecDeque::from([(root, 0)]);
         while let Some((node, distance)) = queue.pop_front() {
             if node == root && distance > 0 {
-                let (mut cycle, mut at) = (Vec::new(), root);
+                let mut cycle = Vec::new();
+                let mut at = root;
                 loop {
                     let (.., next, arc) = reached[at as usize];
                     cycle.extend(self.arcs.get(arc as usize));

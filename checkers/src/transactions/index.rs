@@ -202,10 +202,8 @@ impl<'h> Index<'h> {
                     tables.is_delete(version) && operation.status != Status::Fail;
                 let origin = &mut self.origins[version as usize];
                 if origin.transaction != NONE {
-                    let (key, value) = (
-                        keys[micro.key as usize].clone(),
-                        tables.version_text(version),
-                    );
+                    let key = keys[micro.key as usize].clone();
+                    let value = tables.version_text(version);
                     return Err(RepeatedWrite { key, value });
                 }
                 let previous = std::mem::replace(
@@ -262,7 +260,12 @@ impl<'h> Index<'h> {
                     NONE,
                 );
             }
-            for (step, micro) in (0..).zip(steps).filter(|_| operation.status == Status::Ok) {
+            let completed_steps = if operation.status == Status::Ok {
+                steps
+            } else {
+                &[]
+            };
+            for (step, micro) in (0..).zip(completed_steps) {
                 let access = access(&mut by_key, transaction, micro.key);
                 match micro.effect {
                     Effect::Write(version) => access.written = version,
@@ -365,7 +368,8 @@ impl<'h> Index<'h> {
             self.has_ambiguous_reads = true;
             return;
         }
-        let (mut write, mut writer) = (NONE, NONE);
+        let mut write = NONE;
+        let mut writer = NONE;
         if let Some(origin) = self.origins.get(last as usize) {
             writer = origin.transaction;
             if writer == transaction || self.is_committed.get(writer as usize) != Some(&true) {

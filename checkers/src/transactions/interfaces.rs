@@ -91,9 +91,11 @@ impl Index<'_> {
 /// Orders each read that may be stale after the writes that it has to see. O(n log n).
 pub(super) fn add_freshness(index: &Index<'_>, graph: &mut Graph) {
     let operation = |transaction: u32| &index.history.operations[transaction as usize];
-    let (mut by_client, mut by_time) = (BTreeMap::new(), BTreeMap::new());
+    let mut by_client = BTreeMap::new();
+    let mut by_time = BTreeMap::new();
     for write in &index.writes {
-        let (writer, operation) = (write.transaction, operation(write.transaction));
+        let writer = write.transaction;
+        let operation = operation(write.transaction);
         if let (Status::Ok, Some(completed)) = (operation.status, operation.completed) {
             by_time.insert((write.key, completed, writer), graph.add_hub());
             if matches!(
@@ -117,7 +119,8 @@ pub(super) fn add_freshness(index: &Index<'_>, graph: &mut Graph) {
         .committed()
         .filter(|reader| index.may_be_stale(*reader))
     {
-        let (client, invoked) = (operation(reader).client, operation(reader).invoked);
+        let client = operation(reader).client;
+        let invoked = operation(reader).invoked;
         let staleness = index.history.tables.details[&reader]
             .max_staleness_ms
             .unwrap_or(0);

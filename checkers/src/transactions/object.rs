@@ -124,8 +124,11 @@ impl Object for Transaction {
     }
 
     fn situations(history: &History, _verdict: &Verdict) -> Vec<(&'static str, u64)> {
-        let (mut answered, mut returned, mut elsewhere, mut aborted, mut written_at) =
-            (0, 0, 0, 0, None);
+        let mut answered = 0;
+        let mut returned = 0;
+        let mut elsewhere = 0;
+        let mut aborted = 0;
+        let mut written_at = None;
         for operation in &history.operations {
             aborted += u64::from(operation.status == Status::Fail);
             if operation.status == Status::Ok {

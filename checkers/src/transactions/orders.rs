@@ -146,10 +146,8 @@ fn parts(transactions: &[Transaction], keys: usize) -> Vec<(Vec<Transaction>, us
     };
     for transaction in transactions {
         for pair in transaction.steps.windows(2) {
-            let (one, other) = (
-                find(&mut head, pair[0].key()),
-                find(&mut head, pair[1].key()),
-            );
+            let one = find(&mut head, pair[0].key());
+            let other = find(&mut head, pair[1].key());
             head[one.max(other)] = one.min(other);
         }
     }

@@ -35,7 +35,8 @@ struct Choice {
 }
 
 fn separate_writes(history: &mut History) -> Writers {
-    let (mut writers, tables) = (Writers::new(), &mut history.tables);
+    let mut writers = Writers::new();
+    let tables = &mut history.tables;
     for (at, operation) in history.operations.iter().enumerate() {
         for step in operation.action.steps.clone() {
             if let Effect::Write(version) = &mut tables.steps[step as usize].effect {
@@ -67,19 +68,20 @@ fn choices(
         .numbered()
         .filter(|(_, operation)| operation.status == Status::Ok)
     {
-        let ended = operation
-            .completed
-            .filter(|_| tables.has_real_time)
-            .unwrap_or(u64::MAX);
+        let ended = match operation.completed {
+            Some(completed) if tables.has_real_time => completed,
+            _ => u64::MAX,
+        };
         for (step, micro) in operation
             .action
             .steps
             .clone()
             .zip(tables.steps(&operation.action))
         {
-            let (Effect::Read { start, end }, mut seen) = (micro.effect, BTreeMap::new()) else {
+            let Effect::Read { start, end } = micro.effect else {
                 continue;
             };
+            let mut seen = BTreeMap::new();
             for (place, version) in (start as usize..)
                 .zip(tables.observed(start, end))
                 .filter(|(_, version)| writers.contains_key(version))
@@ -156,7 +158,8 @@ fn drop_ambiguous_reads(
     }: &mut History,
     choices: &[Choice],
 ) {
-    let (mut is_ambiguous, mut steps) = (vec![false; tables.observed.len()], Vec::new());
+    let mut is_ambiguous = vec![false; tables.observed.len()];
+    let mut steps = Vec::new();
     for place in choices
         .iter()
         .filter(|choice| choice.versions.len() > 1 || !choice.is_complete)
@@ -216,7 +219,8 @@ pub fn check_with_repeats(
     });
     let tries =
         all.min(1 + MAX_WORK / (16 + history.tables.steps.len() + history.tables.observed.len()));
-    let (mut results, mut best) = (Vec::<Vec<Outcome>>::new(), (usize::MAX, 0));
+    let mut results = Vec::<Vec<Outcome>>::new();
+    let mut best = (usize::MAX, 0);
     for combination in 0..tries {
         choose(&mut history, &choices, combination);
         let own: Vec<_> = outcomes(&mut run(&history, max_steps / tries as u64)?)

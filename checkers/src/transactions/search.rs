@@ -17,7 +17,7 @@ use super::{
     graph::{Arc, NodeNumbering, View},
     index::{Index, NONE},
 };
-use crate::{history::Status, index::number};
+use crate::index::number;
 
 /// The search used up its steps.
 pub(super) struct OutOfSteps;
@@ -127,11 +127,8 @@ fn likely_order(index: &Index<'_>) -> Vec<u32> {
     let times = history.operations.iter().map(|operation| {
         let (before, all) = &mut lengths[operation.client as usize];
         *before += 1;
-        let completed = operation
-            .completed
-            .filter(|_| operation.status == Status::Ok);
         if history.tables.has_real_time {
-            completed.unwrap_or(operation.invoked)
+            operation.acknowledged().unwrap_or(operation.invoked)
         } else {
             (*before << 32) / *all
         }
@@ -152,7 +149,8 @@ impl<'s> VersionOrderSearch<'s, '_> {
     ) -> Result<Option<Vec<Edge>>, OutOfSteps> {
         let mut may_decide = false;
         loop {
-            let (mut has_overlap, mut has_assigned) = (false, false);
+            let mut has_overlap = false;
+            let mut has_assigned = false;
             for of_key in open.chunk_by_mut(|one, other| one.key == other.key) {
                 of_key.sort_by_key(|block| self.position[block.first as usize]);
                 for pair in of_key.windows(2) {
@@ -294,7 +292,8 @@ impl<'s> VersionOrderSearch<'s, '_> {
     fn traverse(&mut self, from: u32, direction: usize, bound: u32) -> Vec<u32> {
         self.traversals += 1;
         self.reached[from as usize] = (self.traversals, NONE, NONE);
-        let (mut visited, mut next) = (vec![from], 0);
+        let mut visited = vec![from];
+        let mut next = 0;
         while let Some(&node) = visited.get(next) {
             next += 1;
             for &(neighbour, link) in &self.neighbours[direction][node as usize] {
@@ -317,7 +316,8 @@ impl<'s> VersionOrderSearch<'s, '_> {
     /// The cycle that it would close if `first` preceded `second`. All its arcs lead to one transaction, so a cycle needs
     /// only one of them.
     fn conflict(&mut self, first: Block, second: Block) -> Option<Conflict> {
-        let (arcs, nodes): (Vec<Arc>, _) = (self.arcs(first, second).collect(), self.nodes);
+        let arcs: Vec<Arc> = self.arcs(first, second).collect();
+        let nodes = self.nodes;
         for same_head in arcs.chunk_by(|one, other| nodes.head(one) == nodes.head(other)) {
             let tails = same_head
                 .iter()
@@ -354,10 +354,13 @@ impl<'s> VersionOrderSearch<'s, '_> {
 
     /// Adds the arcs of an order that closes no cycle, and repairs the topological order.
     fn assign(&mut self, first: Block, second: Block, rests_on: Decisions) {
-        let (at, first_link) = (number(self.assignments.len()), number(self.links.len()));
+        let at = number(self.assignments.len());
+        let first_link = number(self.links.len());
         for arc in self.arcs(first, second) {
-            let (tail, head) = (self.nodes.tail(&arc), self.nodes.head(&arc));
-            let (low, high) = (self.position[head as usize], self.position[tail as usize]);
+            let tail = self.nodes.tail(&arc);
+            let head = self.nodes.head(&arc);
+            let low = self.position[head as usize];
+            let high = self.position[tail as usize];
             if low < high {
                 let mut moved = [
                     self.traverse(tail, BACKWARD, low),

@@ -206,7 +206,7 @@ fn check_regions(index: &mut Index<'_>) {
     let mut listed: BTreeMap<&str, (&Region, u32)> = BTreeMap::new();
     for (_, is_completion, at) in events(history) {
         let details = &history.tables.details[&at];
-        if let Some(regions) = details.regions.as_ref().filter(|_| is_completion) {
+        if is_completion && let Some(regions) = &details.regions {
             listed.extend(
                 regions
                     .iter()

@@ -98,8 +98,14 @@ impl<'t, A: Actions> Fields<'t, A> {
         mut read: impl FnMut(&mut Plain<'t>, u8) -> Option<A>,
     ) -> Option<Self> {
         let mut text = Plain { text, at: 0 };
-        let (mut op, mut client, mut node, mut key) = (None, None, None, None);
-        let (mut invoked, mut completed, mut status, mut action) = (None, None, None, None);
+        let mut op = None;
+        let mut client = None;
+        let mut node = None;
+        let mut key = None;
+        let mut invoked = None;
+        let mut completed = None;
+        let mut status = None;
+        let mut action = None;
         text.object(|text, first| match first {
             b'o' if text.field(b"op\":") => once(&mut op, text.number()?),
             b'c' if text.field(b"client\":") => once(&mut client, text.string()?),
@@ -270,7 +276,10 @@ impl<'t> Plain<'t> {
     }
 
     fn write(&mut self, tombstone: bool, state: &mut SiblingParserState) -> Option<Action> {
-        let (mut value, mut tag, mut sources, mut context) = (None, None, None, None);
+        let mut value = None;
+        let mut tag = None;
+        let mut sources = None;
+        let mut context = None;
         let mut reported = VersionFields::default();
         self.object(|text, first| match first {
             b'v' if !tombstone && text.field(b"value\":") => once(&mut value, text.value()?),
@@ -301,7 +310,9 @@ impl<'t> Plain<'t> {
     }
 
     fn read(&mut self, state: &mut SiblingParserState) -> Option<Action> {
-        let (mut siblings, mut context, mut last) = (None, None, None);
+        let mut siblings = None;
+        let mut context = None;
+        let mut last = None;
         self.object(|text, first| match first {
             b's' if text.field(b"siblings\":") => once(&mut siblings, text.siblings(state)?),
             b'c' if text.field(b"context\":") => once(&mut context, text.clock(state)?),
@@ -326,7 +337,9 @@ impl<'t> Plain<'t> {
     }
 
     fn sibling(&mut self, state: &mut SiblingParserState) -> Option<Sibling> {
-        let (mut value, mut tombstone, mut tag) = (None, None, None);
+        let mut value = None;
+        let mut tombstone = None;
+        let mut tag = None;
         let mut reported = VersionFields::default();
         self.object(|text, first| match first {
             b'v' if text.field(b"value\":") => once(&mut value, text.value()?),

@@ -177,9 +177,8 @@ fn version() -> BoxedStrategy<[Option<String>; 3]> {
     );
     (which, fields)
         .prop_map(|(which, (clock, dot, past))| {
-            let fields = [clock, dot, past].map(Some);
             let mut which = which.into_iter();
-            fields.map(|field| field.filter(|_| which.next() == Some(true)))
+            [clock, dot, past].map(|field| (which.next() == Some(true)).then_some(field))
         })
         .boxed()
 }
