@@ -21,6 +21,15 @@ pub(super) struct FinalReadCoverage {
     pub(super) unread: Option<OpId>,
 }
 
+/// A micro-operation of a final transaction that reads a key.
+#[derive(Clone, Copy)]
+struct FinalRead<'h> {
+    transaction: u32,
+    step: u32,
+    key: u32,
+    versions: &'h [u32],
+}
+
 fn status(index: &Index<'_>, transaction: u32) -> Option<Status> {
     let operation = index.history.operations.get(transaction as usize);
     operation.map(|operation| operation.status)
@@ -38,11 +47,16 @@ pub(super) fn check(index: &mut Index<'_>) -> FinalReadCoverage {
     {
         for (step, micro) in (0..).zip(tables.steps(&operation.action)) {
             if let Effect::Read { start, end } = micro.effect {
-                reads.push(((transaction, step, micro.key), tables.observed(start, end)));
+                reads.push(FinalRead {
+                    transaction,
+                    step,
+                    key: micro.key,
+                    versions: tables.observed(start, end),
+                });
             }
         }
     }
-    reads.sort_by_key(|((.., key), _)| *key);
+    reads.sort_by_key(|read| read.key);
     let writes = Groups::of(history.keys.len(), || {
         let writes = (0..).zip(&index.writes).take_while(|_| !reads.is_empty());
         let successful =
@@ -50,24 +64,27 @@ pub(super) fn check(index: &mut Index<'_>) -> FinalReadCoverage {
         successful.map(|(at, write)| (write.key, at))
     });
     let is_unknown = |version: &u32| status(index, index.origin(*version)) == Some(Status::Info);
-    let mut tested = FinalReadCoverage {
+    let mut coverage = FinalReadCoverage {
         reads: 0,
         unread: None,
     };
-    for of_key in reads.chunk_by(|(one, _), (other, _)| one.2 == other.2) {
-        let key = of_key[0].0.2;
+    for of_key in reads.chunk_by(|one, other| one.key == other.key) {
+        let key = of_key[0].key;
         let is_list = tables.is_list[key as usize];
         let mut writes = writes.get(key).iter().map(|at| index.writes[*at as usize]);
         let successful = of_key
             .iter()
-            .filter(|(place, _)| status(index, place.0) == Some(Status::Ok));
-        let Some(&((first, ..), expected)) = successful.clone().next() else {
-            tested.unread = tested
+            .filter(|read| status(index, read.transaction) == Some(Status::Ok));
+        let Some(first) = successful.clone().next() else {
+            coverage.unread = coverage
                 .unread
                 .or(writes.next().map(|write| OpId(write.transaction)));
             continue;
         };
-        for &(place, versions) in successful {
+        let expected = first.versions;
+        for read in successful {
+            let place = (read.transaction, read.step, key);
+            let versions = read.versions;
             let known = |versions: &'_ [u32]| {
                 versions
                     .iter()
@@ -81,7 +98,13 @@ pub(super) fn check(index: &mut Index<'_>) -> FinalReadCoverage {
                 may_be_deleted || !is_list && versions.iter().chain(expected).any(is_unknown);
             let mut returned = known(versions);
             if returned != known(expected) && !is_excused {
-                note(&mut locals, Local::Divergence, place, first, NONE);
+                note(
+                    &mut locals,
+                    Local::Divergence,
+                    place,
+                    first.transaction,
+                    NONE,
+                );
             }
             returned.sort_unstable();
             let lacks = |version: &u32| {
@@ -100,11 +123,11 @@ pub(super) fn check(index: &mut Index<'_>) -> FinalReadCoverage {
                     write.version,
                 );
             }
-            tested.reads += u64::from(writes.len() > 0);
+            coverage.reads += u64::from(writes.len() > 0);
         }
     }
     index.locals = locals;
-    tested
+    coverage
 }
 
 /// The transactions that wrote the first versions of a key in which two final reads differ.
