@@ -17,13 +17,13 @@ pub(super) const RANDOM_ADDRESSES: &str = "runs that use Node.js's random number
     memory addresses stay random: allow personality(0x40000) in the container's seccomp profile";
 
 /// All caveats of a result, for the formats that have no place for its rows.
-pub(super) fn caveats(checked: &Checked) -> Vec<String> {
-    let mut caveats = warnings(checked);
-    let mut omissions = checked.omissions();
+pub(super) fn caveats(result: &Checked) -> Vec<String> {
+    let mut caveats = warnings(result);
+    let mut omissions = result.omissions();
     // What was declared and not tested is already the reason of the verdict.
     omissions.retain(|row| {
         row.state == RowState::NotTested
-            && (checked.outcome() == Outcome::Valid || checked.proof.is_some())
+            && (result.outcome() == Outcome::Valid || result.proof.is_some())
     });
     caveats.extend(
         grouped(&omissions)
@@ -34,10 +34,10 @@ pub(super) fn caveats(checked: &Checked) -> Vec<String> {
 }
 
 /// The caveats that are no rows.
-pub(super) fn warnings(checked: &Checked) -> Vec<String> {
-    let mut caveats = weaknesses(checked);
+pub(super) fn warnings(result: &Checked) -> Vec<String> {
+    let mut caveats = weaknesses(result);
     caveats.extend(
-        checked
+        result
             .basis
             .has_random_addresses
             .then(|| RANDOM_ADDRESSES.to_owned()),
@@ -46,10 +46,10 @@ pub(super) fn warnings(checked: &Checked) -> Vec<String> {
 }
 
 /// Why a VALID verdict is weaker than it seems, in a few words each. Other outcomes get only the warnings of their basis.
-pub(super) fn weaknesses(checked: &Checked) -> Vec<String> {
-    let (shape, tally) = (&checked.shape, &checked.tally);
+pub(super) fn weaknesses(result: &Checked) -> Vec<String> {
+    let (shape, tally) = (&result.shape, &result.tally);
     if tally.outcome() != Outcome::Valid {
-        return checked.basis.warnings.clone();
+        return result.basis.warnings.clone();
     }
     let mut caveats = Vec::new();
     if tally.situations.facts.has(Fact::LostCommits) {
@@ -58,12 +58,12 @@ pub(super) fn weaknesses(checked: &Checked) -> Vec<String> {
                 .to_owned(),
         );
     }
-    caveats.extend(few_runs(checked));
-    caveats.extend(checked.basis.warnings.iter().cloned());
-    let coverage = checked.coverage();
+    caveats.extend(few_runs(result));
+    caveats.extend(result.basis.warnings.iter().cloned());
+    let coverage = result.coverage();
     if coverage.has_no_peer_traffic()
         && !coverage.needs_no_messages()
-        && checked.outcome() == Outcome::Valid
+        && result.outcome() == Outcome::Valid
     {
         let tip = "if they use their own sockets, add --network namespaces";
         caveats.push(format!(
@@ -104,28 +104,28 @@ pub(super) fn weaknesses(checked: &Checked) -> Vec<String> {
 }
 
 /// How many rungs have few runs on purpose.
-fn lower_rungs(checked: &Checked, program: &ProgramFigures) -> usize {
-    match checked.shape.recovery {
+fn lower_rungs(result: &Checked, program: &ProgramFigures) -> usize {
+    match result.shape.recovery {
         Some(_) => program.rungs.len().saturating_sub(1),
         None => 0,
     }
 }
 
 /// Says if there were too few runs to cover every stratum.
-fn few_runs(checked: &Checked) -> Option<String> {
-    let enough = checked
+fn few_runs(result: &Checked) -> Option<String> {
+    let enough = result
         .basis
         .fewest_runs
-        .unwrap_or(fewest_runs(checked.shape.groups));
+        .unwrap_or(fewest_runs(result.shape.groups));
     let few = |runs: u64| (1..enough).contains(&runs);
-    let few = match &checked.program {
+    let few = match &result.program {
         None => {
-            let runs = checked.tally.outcomes.values().sum();
+            let runs = result.tally.outcomes.values().sum();
             few(runs).then(|| count(runs, "run"))?
         }
         Some(program) => {
             // A level has all faults of those below it.
-            let levels = program.rungs.iter().skip(lower_rungs(checked, program));
+            let levels = program.rungs.iter().skip(lower_rungs(result, program));
             let levels = levels.rev().take_while(|level| level.held < enough);
             let fewest = levels
                 .filter(|level| few(level.held))

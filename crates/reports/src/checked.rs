@@ -105,22 +105,22 @@ impl Report {
             && self
                 .checked
                 .iter()
-                .any(|checked| checked.basis.was_ended_by_time))
+                .any(|result| result.basis.was_ended_by_time))
         .then_some(line)
     }
 
     /// The verdict on one result. An interrupted check is never valid.
-    pub(super) fn outcome_of(&self, checked: &Checked) -> Outcome {
-        match checked.outcome() {
+    pub(super) fn outcome_of(&self, result: &Checked) -> Outcome {
+        match result.outcome() {
             Outcome::Valid if self.interrupted.is_some() => Outcome::Unknown,
             outcome => outcome,
         }
     }
 
     /// The name of one result: the store, or the program's command line, with the dialect if several were checked.
-    pub(super) fn name_of(&self, checked: &Checked) -> String {
-        let Some(program) = &checked.program else {
-            return checked.subject();
+    pub(super) fn name_of(&self, result: &Checked) -> String {
+        let Some(program) = &result.program else {
+            return result.subject();
         };
         let command_line = Outside(&program.command_line);
         match self.checked.len() {
@@ -531,26 +531,26 @@ impl Proof {
 
     /// The command that runs the shrunk plan again, if it was saved.
     #[cfg(feature = "command-line")]
-    pub(super) fn replay_command(&self, checked: &Checked) -> Option<String> {
-        let bin = checked.program.as_ref().map(|program| {
+    pub(super) fn replay_command(&self, result: &Checked) -> Option<String> {
+        let bin = result.program.as_ref().map(|program| {
             let bin = shell_words::quote(&program.command_line);
             format!(" --bin {bin}{}", program.names_flag)
         });
         self.command_on_plan(
             "replay",
-            &checked.basis.profile.clone().or(bin).unwrap_or_default(),
+            &result.basis.profile.clone().or(bin).unwrap_or_default(),
         )
     }
 
     /// The command that keeps the shrunk plan as a regression test of a program.
     #[cfg(feature = "command-line")]
-    pub(super) fn keep_command(&self, checked: &Checked) -> Option<String> {
-        let program = checked
+    pub(super) fn keep_command(&self, result: &Checked) -> Option<String> {
+        let program = result
             .program
             .as_ref()
-            .filter(|_| !checked.basis.is_of_kept_plan)?;
+            .filter(|_| !result.basis.is_of_kept_plan)?;
         let bin = || format!(" --bin {}", shell_words::quote(&program.command_line));
-        self.command_on_plan("keep", &checked.basis.profile.clone().unwrap_or_else(bin))
+        self.command_on_plan("keep", &result.basis.profile.clone().unwrap_or_else(bin))
     }
 
     #[cfg(feature = "command-line")]

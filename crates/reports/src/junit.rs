@@ -49,13 +49,13 @@ impl Writer for JunitReport {
     fn add(&mut self, content: ReportContent<'_>) -> String {
         match content {
             ReportContent::Check(report) => {
-                let suites = report.checked.iter().map(|checked| check(checked, report));
+                let suites = report.checked.iter().map(|result| check(result, report));
                 self.suites.extend(suites);
                 self.suites.extend(
                     report
                         .libraries
                         .iter()
-                        .map(|checked| library(checked, report)),
+                        .map(|result| library(result, report)),
                 );
                 if !report.kept.is_empty() {
                     self.suites
@@ -211,25 +211,25 @@ fn invariants(
     promised.into_iter().map(of).collect()
 }
 
-fn check(checked: &Checked, report: &Report) -> TestSuite {
-    let (shape, tally) = (&checked.shape, &checked.tally);
-    let mut suite = TestSuite::new(report.name_of(checked));
-    suite.set_time(checked.elapsed);
-    let proof = checked.proof.as_ref();
+fn check(result: &Checked, report: &Report) -> TestSuite {
+    let (shape, tally) = (&result.shape, &result.tally);
+    let mut suite = TestSuite::new(report.name_of(result));
+    suite.set_time(result.elapsed);
+    let proof = result.proof.as_ref();
     let repeat = proof.map_or(&report.command, |proof| &proof.command);
     suite.add_properties([
-        property("claim", &checked.claim_name()),
-        property("outcome", &report.outcome_of(checked).name()),
+        property("claim", &result.claim_name()),
+        property("outcome", &report.outcome_of(result).name()),
         property("nodes", &shape.nodes),
         property("runs", &tally.outcomes.values().sum::<u64>()),
         property("operations", &tally.operations),
         property("repeat", &repeat),
     ]);
-    if let Some(because) = checked.claim_because() {
+    if let Some(because) = result.claim_because() {
         suite.add_property(property("claim because", &because));
     }
     suite.add_properties(levels(Levels::of_runs(tally)));
-    for caveat in caveats(checked) {
+    for caveat in caveats(result) {
         suite.add_property(property("caveat", &caveat));
     }
     if let Some(proof) = proof {
@@ -245,8 +245,8 @@ fn check(checked: &Checked, report: &Report) -> TestSuite {
             suite.add_property(property("failed again", &told));
         }
     }
-    if checked.basis.is_conditional() {
-        let item = crate::summary::check(checked, report);
+    if result.basis.is_conditional() {
+        let item = crate::summary::check(result, report);
         suite.add_test_case(open(
             "undeclared promise",
             &format!("{}\n{}", item.line, item.details),
@@ -255,18 +255,18 @@ fn check(checked: &Checked, report: &Report) -> TestSuite {
     }
     let found = proof.map(|proof| proof.judged.told.violations());
     suite.add_test_cases(invariants(
-        checked.promise(),
-        checked.tested(),
+        result.promise(),
+        result.tested(),
         found.as_deref(),
     ));
-    suite.add_test_cases(shortcomings(checked));
+    suite.add_test_cases(shortcomings(result));
     suite
 }
 
 /// Test cases for everything other than violations that keeps a check from being valid.
-fn shortcomings(checked: &Checked) -> Vec<TestCase> {
+fn shortcomings(result: &Checked) -> Vec<TestCase> {
     let mut cases = Vec::new();
-    if let Some(breach) = checked
+    if let Some(breach) = result
         .proof
         .as_ref()
         .and_then(|proof: &Proof| proof.breach.as_ref())
@@ -278,7 +278,7 @@ fn shortcomings(checked: &Checked) -> Vec<TestCase> {
             unsuccessful("logs", NonSuccessKind::Failure, breach.label(), &why)
         });
     }
-    let program = checked.program.as_ref();
+    let program = result.program.as_ref();
     if let Some(refused) = program.and_then(|program| program.refused.as_ref()) {
         cases.push(unsuccessful(
             "machine",
@@ -287,7 +287,7 @@ fn shortcomings(checked: &Checked) -> Vec<TestCase> {
             refused,
         ));
     }
-    for exceeded in checked.exceeded() {
+    for exceeded in result.exceeded() {
         cases.push(unsuccessful(
             "costs",
             NonSuccessKind::Failure,
@@ -295,14 +295,14 @@ fn shortcomings(checked: &Checked) -> Vec<TestCase> {
             &exceeded,
         ));
     }
-    for untested in checked.untested() {
+    for untested in result.untested() {
         cases.push(open(&format!("exercised: {untested}"), &untested));
     }
-    for (reason, runs) in &checked.tally.unknown {
+    for (reason, runs) in &result.tally.unknown {
         let why = format!("{}: {reason}", count(*runs, "run"));
         cases.push(open(&format!("decided: {reason}"), &why));
     }
-    if cases.is_empty() && checked.outcome() == Outcome::Unknown {
+    if cases.is_empty() && result.outcome() == Outcome::Unknown {
         cases.push(open("outcome", "nothing was decided"));
     }
     cases
@@ -407,11 +407,11 @@ fn claims<A: Object>(history: &Arc<History<A>>, verdicts: &ByClaim<A>) -> Vec<Te
     verdicts.verdicts().iter().map(case).collect()
 }
 
-fn library(checked: &CheckedLibrary, report: &Report) -> TestSuite {
-    let mut suite = of_items(&checked.adapter, summary::library(checked, report));
-    suite.add_property(property("model", &checked.contract.model));
+fn library(result: &CheckedLibrary, report: &Report) -> TestSuite {
+    let mut suite = of_items(&result.adapter, summary::library(result, report));
+    suite.add_property(property("model", &result.contract.model));
     suite.add_properties(
-        checked
+        result
             .rows()
             .iter()
             .map(|(label, text)| property(label, text)),

@@ -135,12 +135,12 @@ impl CheckedLibrary {
             count(comparisons, "comparison"),
         ];
         // A kept script that fails ends the search before its first script.
-        let checked = if scripts == 0 && !self.findings.is_empty() {
+        let amount = if scripts == 0 && !self.findings.is_empty() {
             "only kept scripts".to_owned()
         } else {
             counts.join(", ")
         };
-        let mut rows = vec![("checked", checked)];
+        let mut rows = vec![("checked", amount)];
         let unused = self.contract.unused();
         rows.extend(
             (!unused.is_empty()).then(|| ("unused", Outside(unused.join(", ")).to_string())),

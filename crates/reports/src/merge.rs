@@ -85,9 +85,9 @@ pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<Merged, String> {
 /// Refuses parts whose runs are not those of one whole.
 fn are_alike(parts: &[Read]) -> Result<(), String> {
     for [one, other] in parts.array_windows() {
-        let mut results = one.part.checked.iter().zip(&other.part.checked);
+        let mut pairs = one.part.checked.iter().zip(&other.part.checked);
         if one.part.command != other.part.command
-            || results.any(|(one, other)| one.shape != other.shape)
+            || pairs.any(|(one, other)| one.shape != other.shape)
         {
             return Err(mismatch(
                 "their runs differ",
@@ -183,7 +183,7 @@ fn store(parts: &[Read], position: usize, whole: &Report) -> (Json, Exit) {
     let end = found.map_or(parts.len(), |found| found + 1);
     let of = |at: usize| &parts[at].part.checked[position];
     let first = of(0);
-    let mut checked = Checked {
+    let mut result = Checked {
         store: told(&parts[0])["store"]
             .as_str()
             .and_then(|name| name.parse().ok()),
@@ -198,28 +198,28 @@ fn store(parts: &[Read], position: usize, whole: &Report) -> (Json, Exit) {
         limits: first.limits,
         basis: of(found.unwrap_or(0)).basis.clone(),
     };
-    checked.basis.log_patterns.clear();
+    result.basis.log_patterns.clear();
     for at in 0..parts.len() {
         let part = of(at);
-        checked.runs += part.runs;
+        result.runs += part.runs;
         if at < end {
-            checked.tally.add(&part.tally);
-            checked.elapsed += part.elapsed;
-            checked.basis.add(&part.basis);
+            result.tally.add(&part.tally);
+            result.elapsed += part.elapsed;
+            result.basis.add(&part.basis);
         }
-        if let (Some(figures), Some(more), true) = (&mut checked.program, &part.program, at > 0) {
+        if let (Some(figures), Some(more), true) = (&mut result.program, &part.program, at > 0) {
             figures.add(more, at < end);
         }
     }
-    let mut object = json::store(&checked, whole);
+    let mut object = json::store(&result, whole);
     let Some(found) = found else {
-        return (object, checked.exit());
+        return (object, result.exit());
     };
     let told = told(&parts[found]);
     for field in ["violation", "failure", "conditional", "too_much", "covers"] {
         object[field] = told[field].clone();
     }
-    if checked.program.is_some() {
+    if result.program.is_some() {
         object["program"]["failure"] = told["program"]["failure"].clone();
     }
     (object, exit(of(found).exit))

@@ -40,17 +40,17 @@ pub(super) struct Counted {
 
 /// What the report on a part of a check has besides.
 pub(super) fn of_check(report: &Report) -> Json {
-    let counted = |checked: &Checked| {
+    let counted = |result: &Checked| {
         json!({
-            "shape": checked.shape,
-            "runs": checked.runs,
-            "tally": checked.tally,
-            "elapsed": checked.elapsed,
-            "program": checked.program,
-            "asked": checked.asked,
-            "basis": checked.basis,
-            "limits": checked.limits,
-            "exit": checked.exit().code(),
+            "shape": result.shape,
+            "runs": result.runs,
+            "tally": result.tally,
+            "elapsed": result.elapsed,
+            "program": result.program,
+            "asked": result.asked,
+            "basis": result.basis,
+            "limits": result.limits,
+            "exit": result.exit().code(),
         })
     };
     let flag = report.shard.flag();

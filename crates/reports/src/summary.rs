@@ -60,13 +60,13 @@ pub(super) fn items(content: ReportContent<'_>) -> Vec<Item> {
             let mut items: Vec<Item> = report
                 .checked
                 .iter()
-                .map(|checked| check(checked, report))
+                .map(|result| check(result, report))
                 .collect();
             items.extend(
                 report
                     .libraries
                     .iter()
-                    .flat_map(|checked| library(checked, report)),
+                    .flat_map(|result| library(result, report)),
             );
             items.extend(kept(report));
             items.extend(report.interrupted.map(|signal| Item {
@@ -134,21 +134,21 @@ fn headline(judged: &dyn AnyJudged) -> Option<String> {
     Some(format!("{} ({})", lead.explanation(), lead.anomaly))
 }
 
-pub(super) fn check(checked: &Checked, report: &Report) -> Item {
-    let program = checked.program.as_ref();
-    let name = report.name_of(checked);
-    let proof = checked.proof.as_ref();
+pub(super) fn check(result: &Checked, report: &Report) -> Item {
+    let program = result.program.as_ref();
+    let name = report.name_of(result);
+    let proof = result.proof.as_ref();
     let command = proof.map_or(&report.command, |proof| &proof.command);
     let repeat = format!("repeat with: {}", Outside(command));
-    let runs: u64 = checked.tally.outcomes.values().sum();
+    let runs: u64 = result.tally.outcomes.values().sum();
     let held = format!(
         "{}: {} with {}",
-        claim(checked.claim_name(), Levels::of_runs(&checked.tally)),
+        claim(result.claim_name(), Levels::of_runs(&result.tally)),
         count(runs, "run"),
-        count(checked.tally.operations, "operation")
+        count(result.tally.operations, "operation")
     );
-    let mut reasons = checked.exceeded();
-    reasons.extend(checked.untested());
+    let mut reasons = result.exceeded();
+    reasons.extend(result.untested());
     let refused = program.and_then(|program| program.refused.clone());
     let breach = proof.and_then(|proof| proof.breach.as_ref());
     let (mut end, mut line, mut details) = match (proof, breach, refused) {
@@ -170,18 +170,18 @@ pub(super) fn check(checked: &Checked, report: &Report) -> Item {
             )
         }
         (_, _, Some(why)) => (End::Failed, first_line(&why), OutsideLines(why).to_string()),
-        _ if !checked.exceeded().is_empty() => (
+        _ if !result.exceeded().is_empty() => (
             End::Judged(Outcome::Violated),
             "a performance limit was exceeded".to_owned(),
             reasons.join("\n"),
         ),
         _ => {
-            let unchecked = Unchecked::of_runs(checked)
+            let unchecked = Unchecked::of_runs(result)
                 .summary()
                 .map(|names| format!("; not checked: {names}"));
             let line = held + &unchecked.unwrap_or_default();
             (
-                End::Judged(report.outcome_of(checked)),
+                End::Judged(report.outcome_of(result)),
                 line,
                 reasons.join("\n"),
             )
@@ -190,18 +190,18 @@ pub(super) fn check(checked: &Checked, report: &Report) -> Item {
     if !details.is_empty() && !details.ends_with('\n') {
         details.push('\n');
     }
-    if checked.basis.is_conditional() {
+    if result.basis.is_conditional() {
         (end, line) = (
             End::Judged(Outcome::Unknown),
             format!("only under an undeclared promise: {line}"),
         );
-        details += &checked.basis.text();
+        details += &result.basis.text();
     }
-    if let Some(replay) = proof.and_then(|proof| proof.replay_command(checked)) {
+    if let Some(replay) = proof.and_then(|proof| proof.replay_command(result)) {
         details = format!("{details}replay with: {}\n", Outside(replay));
     }
     details += &repeat;
-    line += &warnings(&caveats(checked));
+    line += &warnings(&caveats(result));
     Item {
         name,
         end,
@@ -228,9 +228,9 @@ pub(super) fn kept(report: &Report) -> Vec<Item> {
 }
 
 /// An item for each finding, or one if there is none.
-pub(super) fn library(checked: &CheckedLibrary, report: &Report) -> Vec<Item> {
+pub(super) fn library(result: &CheckedLibrary, report: &Report) -> Vec<Item> {
     let (name, repeat) = (
-        Outside(&checked.adapter),
+        Outside(&result.adapter),
         format!("repeat with: {}", Outside(&report.command)),
     );
     let item = |found: &LibraryFinding| Item {
@@ -243,17 +243,17 @@ pub(super) fn library(checked: &CheckedLibrary, report: &Report) -> Vec<Item> {
         line: found.finding.headline(),
         details: found.details(true) + &repeat,
     };
-    if !checked.findings.is_empty() {
-        return checked.findings.iter().map(item).collect();
+    if !result.findings.is_empty() {
+        return result.findings.iter().map(item).collect();
     }
-    let rows: Vec<_> = checked
+    let rows: Vec<_> = result
         .rows()
         .iter()
         .map(|(label, text)| format!("{label}: {text}"))
         .collect();
     vec![Item {
         name: name.to_string(),
-        end: checked.outcome(report).map_or(End::Failed, End::Judged),
+        end: result.outcome(report).map_or(End::Failed, End::Judged),
         line: rows.join("; "),
         details: repeat,
     }]

@@ -40,17 +40,17 @@ impl Unchecked {
     }
 
     #[cfg(feature = "command-line")]
-    pub(super) fn of_runs(checked: &Checked) -> Self {
-        let shape = &checked.shape;
+    pub(super) fn of_runs(result: &Checked) -> Self {
+        let shape = &result.shape;
         let of_store = shape
             .store
             .filter(|store| store.takes_transactions())
             .map(|_| Model::Transactions);
         let model = shape.program.as_ref().map_or(of_store, Dialect::model);
-        let tests = checked.tested().filter(|(invariant, _)| {
+        let tests = result.tested().filter(|(invariant, _)| {
             model.is_none_or(|model| model.invariants().contains(invariant))
         });
-        Self::new(checked.outcome(), checked.promise(), tests)
+        Self::new(result.outcome(), result.promise(), tests)
     }
 
     #[cfg(feature = "command-line")]
@@ -98,22 +98,22 @@ impl Unchecked {
 
 /// Why sibling preservation was not checked of a store without contexts, or how to require it.
 #[cfg(feature = "command-line")]
-pub(super) fn sibling_remedy(checked: &Checked) -> Option<&'static str> {
-    let AnySchema::Siblings(schema) = checked.shape.program.as_ref()?.words() else {
+pub(super) fn sibling_remedy(result: &Checked) -> Option<&'static str> {
+    let AnySchema::Siblings(schema) = result.shape.program.as_ref()?.words() else {
         return None;
     };
-    let arose = |situation: Situation| checked.tally.situations.count(situation.name()) > 0;
+    let arose = |situation: Situation| result.tally.situations.count(situation.name()) > 0;
     let has_siblings = arose(Situation::TwoSiblings) || arose(Situation::ManySiblings);
-    let has_clocks = checked
+    let has_clocks = result
         .tested()
         .any(|(invariant, times)| invariant.is_of_clocks() && times > 0);
     (schema.contexts() == Contexts::Absent).then_some(match schema.siblings {
         Some(false) => "the dialect says siblings = false",
-        None if !has_siblings && checked.shape.nodes == 1 => {
+        None if !has_siblings && result.shape.nodes == 1 => {
             "require it with --nodes 3, and siblings = true in a dialect file"
         }
         None if !has_siblings => "require it with siblings = true in a dialect file",
-        _ if checked.shape.nodes == 1 => "it needs --nodes 3",
+        _ if result.shape.nodes == 1 => "it needs --nodes 3",
         _ if has_clocks => "no two writes were known to be concurrent",
 _ => "no two writes were known to be concurrent; return each value's vector clock, and name it as `clock` in the dialect",
     })

@@ -43,7 +43,7 @@ pub(super) fn write_check(
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
     writeln!(out, "seed {}", report.seed)?;
-    let programs = report.checked.iter().flat_map(|checked| &checked.program);
+    let programs = report.checked.iter().flat_map(|result| &result.program);
     let mut dialects: Vec<&str> = programs.map(|program| program.dialect.name()).collect();
     dialects.dedup();
     if dialects.len() > 1 {
@@ -53,19 +53,19 @@ pub(super) fn write_check(
     if verbose {
         write_work(out, &report.work)?;
     }
-    let mut checked: Vec<&Checked> = report.checked.iter().collect();
-    checked.order_by_key(|checked| checked.proof.is_some() || checked.failed());
+    let mut results: Vec<&Checked> = report.checked.iter().collect();
+    results.order_by_key(|result| result.proof.is_some() || result.failed());
     // A saved proof has a command of its own that runs it again.
-    let mut proved = checked.iter().filter_map(|checked| checked.proof.as_ref());
+    let mut proved = results.iter().filter_map(|result| result.proof.as_ref());
     let last = match proved.next_back() {
         Some(proof) if proof.saved.is_ok() => None,
         Some(proof) => Some(&proof.command),
         None => Some(&report.command),
     };
     let last = last.map(|command| format!("repeat with: {}", Outside(command)));
-    for checked in &checked {
+    for result in &results {
         writeln!(out)?;
-        write_checked(out, checked, report, verbose, (canvas, width))?;
+        write_result(out, result, report, verbose, (canvas, width))?;
     }
     write_interruption(out, report)?;
     if let Some(line) = report.longer_search() {
@@ -76,7 +76,7 @@ pub(super) fn write_check(
 
 /// Writes that a signal has ended the check, unless a headline says so.
 pub(super) fn write_interruption(out: &mut String, report: &Report) -> fmt::Result {
-    let is_told = |checked: &Checked| checked.interrupted_after(report).is_some();
+    let is_told = |result: &Checked| result.interrupted_after(report).is_some();
     match report
         .interrupted
         .filter(|_| !report.checked.iter().any(is_told))
@@ -113,19 +113,19 @@ fn write_work(out: &mut String, all: &[Work]) -> fmt::Result {
 /// The line with the subject and its verdict, which `scope` follows.
 pub(super) fn write_headline(
     out: &mut String,
-    checked: &Checked,
+    result: &Checked,
     report: &Report,
     scope: &str,
 ) -> fmt::Result {
-    let outcome = report.outcome_of(checked);
+    let outcome = report.outcome_of(result);
     write!(
         out,
         "{BOLD}{}{BOLD:#}: {} ({}",
-        checked.subject(),
-        if checked.failed() {
+        result.subject(),
+        if result.failed() {
             format!("{red}FAILED{red:#}", red = color(Outcome::Violated))
-        } else if outcome == Outcome::Valid && !checked.exceeded().is_empty() {
-            let unavailable = checked.limits.unavailable(&checked.tally).is_some();
+        } else if outcome == Outcome::Valid && !result.exceeded().is_empty() {
+            let unavailable = result.limits.unavailable(&result.tally).is_some();
             let word = if unavailable {
                 "UNAVAILABLE"
             } else {
@@ -135,87 +135,84 @@ pub(super) fn write_headline(
         } else {
             verdict_word(outcome)
         },
-        match checked
+        match result
             .proof
             .as_ref()
             .filter(|proof| !proof.judged.violates(None))
             .and_then(Proof::log_violation)
         {
             Some(violation) => violation.pattern.rule().name().to_owned(),
-            None => format!("claim {}", checked.claim_name()),
+            None => format!("claim {}", result.claim_name()),
         }
     )?;
-    if checked.basis.is_conditional() {
+    if result.basis.is_conditional() {
         write!(out, ", fails only under an undeclared promise")?;
     }
-    let inconclusive = checked.tally.runs(Outcome::Unknown);
+    let inconclusive = result.tally.runs(Outcome::Unknown);
     if inconclusive > 0 {
-        let runs = count(checked.tally.outcomes.values().sum(), "run");
+        let runs = count(result.tally.outcomes.values().sum(), "run");
         write!(out, ", {} of {runs} inconclusive", thousands(inconclusive))?;
     }
-    if let Some(after) = checked.interrupted_after(report) {
-        let runs = count(checked.runs, "run");
+    if let Some(after) = result.interrupted_after(report) {
+        let runs = count(result.runs, "run");
         write!(out, ", interrupted after {} of {runs}", thousands(after))?;
     }
-    let unchecked = Unchecked::of_runs(checked).headline(sibling_remedy(checked));
+    let unchecked = Unchecked::of_runs(result).headline(sibling_remedy(result));
     writeln!(out, "){scope}{unchecked}")
 }
 
 /// Writes a result with its figures.
-pub(super) fn write_checked(
+pub(super) fn write_result(
     out: &mut String,
-    checked: &Checked,
+    result: &Checked,
     report: &Report,
     verbose: bool,
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
-    let shape = &checked.shape;
-    write_headline(out, checked, report, "")?;
-    if let Some(unchecked) = Unchecked::of_runs(checked).summary() {
+    let shape = &result.shape;
+    write_headline(out, result, report, "")?;
+    if let Some(unchecked) = Unchecked::of_runs(result).summary() {
         writeln!(out, "{}", row("not checked", &unchecked, width))?;
     }
-    if let Some(because) = checked.claim_because() {
+    if let Some(because) = result.claim_because() {
         let because = format!("{}, since {because}", shape.claim);
         writeln!(out, "{}", row("claim", &because, width))?;
     }
-    if checked.proof.is_none() {
-        for (label, text) in Levels::of_runs(&checked.tally)
-            .iter()
-            .flat_map(Levels::rows)
-        {
+    if result.proof.is_none() {
+        for (label, text) in Levels::of_runs(&result.tally).iter().flat_map(Levels::rows) {
             writeln!(out, "{}", row(label, &text, width))?;
         }
-        for untested in checked.untested() {
+        for untested in result.untested() {
             writeln!(out, "{}", row("not tested", &untested, width))?;
         }
-        if let Some(advice) = checked.advice() {
+        if let Some(advice) = result.advice() {
             writeln!(out, "{}", row("hint", &advice, width))?;
         }
     }
-    if let Some(program) = &checked.program {
-        write_program(out, program, (checked, verbose), width)?;
+    if let Some(program) = &result.program {
+        write_program(out, program, (result, verbose), width)?;
     }
-    if !checked.tally.outcomes.is_empty() || checked.tally.traffic.sent > 0 {
+    if !result.tally.outcomes.is_empty() || result.tally.traffic.sent > 0 {
         if verbose {
-            figures::write_all(out, checked, report.threads, width)?;
+            figures::write_all(out, result, report.threads, width)?;
         } else {
-            figures::write_brief(out, checked, width)?;
+            figures::write_brief(out, result, width)?;
         }
     }
-    write_rows(out, &rows_to_show(checked, verbose), width)?;
-    let caveats = warnings(checked);
+    write_rows(out, &rows_to_show(result, verbose), width)?;
+    let caveats = warnings(result);
     if !caveats.is_empty() {
         writeln!(out, "{}", row("warning", &caveats.join("; "), width))?;
     }
-    let program = checked.program.as_ref();
+    let program = result.program.as_ref();
     if let Some(refused) = program.and_then(|program| program.refused.as_ref()) {
         writeln!(out, "  {}", refused.replace('\n', "\n  "))?;
     }
-    match &checked.proof {
+    match &result.proof {
         Some(proof) => {
             writeln!(out)?;
             out.push_str(&picture(&*proof.judged.told, &proof.trace, canvas));
-            write_proof(out, proof, checked, width)
+            write_proof(out, proof, result, width)
         }
         None => Ok(()),
     }
@@ -225,7 +222,7 @@ pub(super) fn write_checked(
 fn write_program(
     out: &mut String,
     program: &ProgramFigures,
-    (checked, verbose): (&Checked, bool),
+    (result, verbose): (&Checked, bool),
     width: usize,
 ) -> fmt::Result {
     writeln!(
@@ -237,20 +234,20 @@ fn write_program(
     if let Some(because) = &program.nodes_because {
         writeln!(out, "{}", row("nodes", because, width))?;
     }
-    if checked.shape.conditions.mixes_contexts {
+    if result.shape.conditions.mixes_contexts {
         let contexts = "some writes carry the context of another key (--mix-contexts)";
         writeln!(out, "{}", row("contexts", contexts, width))?;
     }
     if let Some(files) = &program.provided_files {
         writeln!(out, "{}", row("files", files, width))?;
     }
-    write_time(out, program, &checked.shape, width)?;
+    write_time(out, program, &result.shape, width)?;
     for rung in &program.rungs {
         writeln!(out, "    {:<21} {}", rung.name, rung_result(rung))?;
     }
 
-    let coverage = checked.coverage();
-    if checked.proof.is_none()
+    let coverage = result.coverage();
+    if result.proof.is_none()
         && coverage.needs_no_messages()
         && program
             .rungs
@@ -261,21 +258,21 @@ fn write_program(
             "network faults had no effect: the nodes send each other no messages, and need none";
         writeln!(out, "{}", wrapped(text, "    ", "      ", width))?;
     }
-    for text in first_failure(checked)
+    for text in first_failure(result)
         .as_deref()
         .into_iter()
-        .chain(checked.lacks_peer_traffic())
+        .chain(result.lacks_peer_traffic())
     {
         writeln!(out, "{}", wrapped(text, "    ", "      ", width))?;
     }
-    if let Some(text) = checked.basis.crash_coverage() {
+    if let Some(text) = result.basis.crash_coverage() {
         writeln!(out, "{}", row("crashes", &text, width))?;
     }
-    if let Some(text) = &checked.basis.broken_promises {
+    if let Some(text) = &result.basis.broken_promises {
         writeln!(out, "{}", row("allowed", text, width))?;
     }
     for fact in [Fact::Throttled, Fact::Slow, Fact::Oversized] {
-        if let runs @ 1.. = checked.tally.situations.facts.count(fact) {
+        if let runs @ 1.. = result.tally.situations.facts.count(fact) {
             writeln!(
                 out,
                 "{}",
@@ -295,7 +292,7 @@ fn write_program(
     }
     // If a node fails on every request, all kinds of values seem not to be accepted, and only the failure is
     // worth reporting.
-    let tried_in_vain = program.not_taken.len() == Kind::ALL.len() && checked.failed();
+    let tried_in_vain = program.not_taken.len() == Kind::ALL.len() && result.failed();
     for (label, kinds) in kinds_left_out(program).filter(|_| !tried_in_vain) {
         writeln!(out, "{}", row(label, &kinds_not_taken(&kinds), width))?;
     }
@@ -405,9 +402,9 @@ pub(super) fn notes_on_time(program: &ProgramFigures) -> Vec<String> {
 }
 
 /// The fault level at which a program first failed, unless an internal fault is the cause.
-pub(super) fn first_failure(checked: &Checked) -> Option<String> {
-    let program = checked.program.as_ref()?;
-    let mut faults = checked
+pub(super) fn first_failure(result: &Checked) -> Option<String> {
+    let program = result.program.as_ref()?;
+    let mut faults = result
         .proof
         .iter()
         .flat_map(|proof| &proof.shrunk.plan.faults);
@@ -418,7 +415,7 @@ pub(super) fn first_failure(checked: &Checked) -> Option<String> {
     let is_faultless = |proof: &Proof| proof.is_faultless() && proof.shrunk.plan.faults.is_empty();
     first_failed_rung(
         &program.rungs,
-        checked.proof.as_ref().is_some_and(is_faultless),
+        result.proof.as_ref().is_some_and(is_faultless),
     )
 }
 

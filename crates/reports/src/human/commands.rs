@@ -67,7 +67,7 @@ fn write_search(
         Ok(())
     } else if !verbose && report.exit() == Exit::Holds {
         passed::write_passed(out, report, width)
-    } else if !verbose && report.checked.iter().any(|checked| checked.proof.is_some()) {
+    } else if !verbose && report.checked.iter().any(|result| result.proof.is_some()) {
         finding::write_findings(out, report, (canvas, width))
     } else {
         check::write_check(out, report, verbose, (canvas, width))

@@ -15,14 +15,14 @@ fn write_line(out: &mut String, label: &str, text: &str, width: usize) -> fmt::R
 }
 
 /// The rows in the long report on a result. Unless it is `verbose`, these are what its other lines do not say.
-pub(super) fn rows_to_show(checked: &Checked, verbose: bool) -> Vec<Row> {
+pub(super) fn rows_to_show(result: &Checked, verbose: bool) -> Vec<Row> {
     if verbose {
-        return checked.covers(&[]);
+        return result.covers(&[]);
     }
-    let mut rows = checked.omissions();
-    if !checked.untested().is_empty() {
+    let mut rows = result.omissions();
+    if !result.untested().is_empty() {
         rows.retain(|row| {
-            row.state != RowState::NotTested || checked.basis.other_dialects.contains(row)
+            row.state != RowState::NotTested || result.basis.other_dialects.contains(row)
         });
     }
     rows
@@ -36,8 +36,8 @@ pub(super) fn write_rows(out: &mut String, rows: &[Row], width: usize) -> fmt::R
 }
 
 /// Writes how many patterns the logs of a passed check have kept.
-pub(super) fn write_logs(out: &mut String, checked: &Checked, width: usize) -> fmt::Result {
-    let patterns = &checked.basis.log_patterns;
+pub(super) fn write_logs(out: &mut String, result: &Checked, width: usize) -> fmt::Result {
+    let patterns = &result.basis.log_patterns;
     let Some(lines) = patterns.iter().map(|pattern| pattern.lines).max() else {
         return Ok(());
     };
@@ -50,8 +50,8 @@ pub(super) fn write_logs(out: &mut String, checked: &Checked, width: usize) -> f
 }
 
 /// Writes the faults that a passed check could have had. `--verbose` also lists what does not apply.
-pub(super) fn write_left_out(out: &mut String, checked: &Checked, width: usize) -> fmt::Result {
-    let rows = checked.covers(&[]);
+pub(super) fn write_left_out(out: &mut String, result: &Checked, width: usize) -> fmt::Result {
+    let rows = result.covers(&[]);
     let is_left_out = |row: &&Row| row.state == RowState::NotRequested;
     let names: Vec<_> = rows
         .iter()

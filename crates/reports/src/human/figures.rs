@@ -12,25 +12,24 @@ use crate::{Checked, situations};
 use super::text::{count, row, thousands, wrapped};
 
 /// Writes a few rows, at most `width` columns wide.
-pub(super) fn write_brief(out: &mut String, checked: &Checked, width: usize) -> fmt::Result {
-    let tally = &checked.tally;
+pub(super) fn write_brief(out: &mut String, result: &Checked, width: usize) -> fmt::Result {
+    let tally = &result.tally;
     let mut row = |name: &str, text: &str| writeln!(out, "{}", row(name, text, width));
-    write_saved_first(checked, &mut row)?;
-    row("runs", &runs(checked))?;
+    write_saved_first(result, &mut row)?;
+    row("runs", &runs(result))?;
     write_unknown(tally, &mut row)?;
     row("responses", &answers(tally))?;
-    write_efficiency(checked, &mut row)?;
-    row("faults", &faults(checked))
+    write_efficiency(result, &mut row)?;
+    row("faults", &faults(result))
 }
 
 /// Writes what a program costs, and what of that is too much.
 pub(super) fn write_efficiency(
-    checked: &Checked,
+    result: &Checked,
     row: &mut impl FnMut(&str, &str) -> fmt::Result,
 ) -> fmt::Result {
-    let efficiency = checked.tally.efficiency();
-    if let Some(Efficiency { messages, delays }) = efficiency.filter(|_| checked.program.is_some())
-    {
+    let efficiency = result.tally.efficiency();
+    if let Some(Efficiency { messages, delays }) = efficiency.filter(|_| result.program.is_some()) {
         let mut text = format!("{messages:.1} messages between nodes for each request");
         if let Some(delays) = delays {
             let Delays {
@@ -47,7 +46,7 @@ pub(super) fn write_efficiency(
         }
         row("costs", &text)?;
     }
-    for exceeded in checked.exceeded() {
+    for exceeded in result.exceeded() {
         row("over limit", &exceeded)?;
     }
     Ok(())
@@ -56,13 +55,13 @@ pub(super) fn write_efficiency(
 /// Writes every count, at most `width` columns wide.
 pub(super) fn write_all(
     out: &mut String,
-    checked: &Checked,
+    result: &Checked,
     threads: usize,
     width: usize,
 ) -> fmt::Result {
-    let (shape, tally) = (&checked.shape, &checked.tally);
+    let (shape, tally) = (&result.shape, &result.tally);
     let mut row = |name: &str, text: &str| writeln!(out, "{}", row(name, text, width));
-    write_saved_first(checked, &mut row)?;
+    write_saved_first(result, &mut row)?;
     let cluster = format!(
         "{}, {}, {}",
         count(shape.nodes.into(), "node"),
@@ -70,38 +69,38 @@ pub(super) fn write_all(
         count(shape.keys.into(), "key")
     );
     row("cluster", &cluster)?;
-    row("runs", &runs(checked))?;
+    row("runs", &runs(result))?;
     write_unknown(tally, &mut row)?;
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
         reason = "a figure for people"
     )]
-    let speed = checked.speed() as u64;
+    let speed = result.speed() as u64;
     let speed = format!(
         "{} operations a second on {}",
         thousands(speed),
         count(threads as u64, "thread")
     );
     // The time also has that of the runs whose operations are not counted.
-    if checked.basis.other_runs > 0 {
-        let runs = checked.basis.other_runs + tally.outcomes.values().sum::<u64>();
+    if result.basis.other_runs > 0 {
+        let runs = result.basis.other_runs + tally.outcomes.values().sum::<u64>();
         let (runs, threads) = (count(runs, "run"), count(threads as u64, "thread"));
         row(
             "speed",
             &format!(
                 "{runs} in {:.1} s on {threads}",
-                checked.elapsed.as_secs_f64()
+                result.elapsed.as_secs_f64()
             ),
         )?;
-    } else if !checked.elapsed.is_zero() {
+    } else if !result.elapsed.is_zero() {
         row("speed", &speed)?;
     }
     row("responses", &answers(tally))?;
     row("messages", &messages(tally))?;
-    write_efficiency(checked, &mut row)?;
-    row("faults", &faults(checked))?;
-    if let Some(program) = checked
+    write_efficiency(result, &mut row)?;
+    row("faults", &faults(result))?;
+    if let Some(program) = result
         .program
         .as_ref()
         .filter(|program| !program.sent.is_empty())
@@ -126,7 +125,7 @@ pub(super) fn write_all(
         claim: shape.claim,
         replica_monotonic: shape.replica_monotonic,
     };
-    let tests = checked.tested();
+    let tests = result.tested();
     let promised = tests.filter(|(invariant, _)| promise.includes(*invariant));
     let tests: Vec<_> = promised
         .map(|(invariant, times)| (invariant.name(), times))
@@ -135,10 +134,10 @@ pub(super) fn write_all(
 }
 
 pub(super) fn write_saved_first(
-    checked: &Checked,
+    result: &Checked,
     row: &mut impl FnMut(&str, &str) -> fmt::Result,
 ) -> fmt::Result {
-    match &checked.saved_first {
+    match &result.saved_first {
         Some(Ok(folder)) => row("first run", &format!("saved in {}", outside::path(folder))),
         Some(Err(why)) => row("first run", &format!("not saved: {}", Outside(why))),
         None => Ok(()),
@@ -156,8 +155,8 @@ fn write_unknown(tally: &Tally, row: &mut impl FnMut(&str, &str) -> fmt::Result)
 
 /// The runs, for example:
 /// `300 of 300: 299 valid, 1 inconclusive; 29,876 operations and 2,700 final reads on 3 nodes`
-pub(crate) fn runs(checked: &Checked) -> String {
-    let tally = &checked.tally;
+pub(crate) fn runs(result: &Checked) -> String {
+    let tally = &result.tally;
     let outcomes = [
         (tally.runs(Outcome::Valid), "valid"),
         (tally.runs(Outcome::Violated), "violated"),
@@ -166,12 +165,12 @@ pub(crate) fn runs(checked: &Checked) -> String {
     format!(
         "{} of {}: {}; {} and {} on {}{}",
         thousands(tally.outcomes.values().sum()),
-        thousands(checked.runs),
+        thousands(result.runs),
         some_of(outcomes).unwrap_or_else(|| "none".to_owned()),
         count(tally.operations, "operation"),
         count(tally.final_reads, "final read"),
-        count(checked.shape.nodes.into(), "node"),
-        checked.basis.and_other_runs(),
+        count(result.shape.nodes.into(), "node"),
+        result.basis.and_other_runs(),
     )
 }
 

@@ -8,7 +8,7 @@ use sibcheck_driver::driver::Deviation;
 
 use super::{
     check::{
-        first_failure, notes_on_time, tolerated, write_checked, write_headline, write_interruption,
+        first_failure, notes_on_time, tolerated, write_headline, write_interruption, write_result,
     },
     covers::write_rows,
     diagram::picture,
@@ -31,29 +31,29 @@ pub(super) fn write_findings(
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
     let mut has_earlier = false;
-    for checked in &report.checked {
-        if let Some(proof) = &checked.proof {
+    for result in &report.checked {
+        if let Some(proof) = &result.proof {
             out.extend(std::mem::replace(&mut has_earlier, true).then_some('\n'));
-            write_finding(out, (checked, proof), report, (canvas, width))?;
+            write_finding(out, (result, proof), report, (canvas, width))?;
         }
     }
-    for checked in report
+    for result in report
         .checked
         .iter()
-        .filter(|checked| checked.proof.is_none())
+        .filter(|result| result.proof.is_none())
     {
-        if report.outcome_of(checked) == Outcome::Valid && !checked.failed() {
-            write_headline(out, checked, report, &dialect_of(checked))?;
+        if report.outcome_of(result) == Outcome::Valid && !result.failed() {
+            write_headline(out, result, report, &dialect_of(result))?;
         } else {
-            write_checked(out, checked, report, false, (canvas, width))?;
+            write_result(out, result, report, false, (canvas, width))?;
         }
     }
     write_interruption(out, report)
 }
 
 /// The end of a headline that names the dialect of a program.
-fn dialect_of(checked: &Checked) -> String {
-    let program = checked.program.as_ref();
+fn dialect_of(result: &Checked) -> String {
+    let program = result.program.as_ref();
     program.map_or_else(String::new, |program| {
         format!(", dialect {}", program.dialect)
     })
@@ -61,17 +61,17 @@ fn dialect_of(checked: &Checked) -> String {
 
 fn write_finding(
     out: &mut String,
-    (checked, proof): (&Checked, &Proof),
+    (result, proof): (&Checked, &Proof),
     report: &Report,
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
     let (mut headline, mut end, judged) = (String::new(), String::new(), &*proof.judged.told);
-    write_headline(&mut headline, checked, report, &dialect_of(checked))?;
-    write_context(&mut end, checked, proof, width)?;
-    if let Some(files) = checked.provided_files() {
+    write_headline(&mut headline, result, report, &dialect_of(result))?;
+    write_context(&mut end, result, proof, width)?;
+    if let Some(files) = result.provided_files() {
         writeln!(end, "{}", row("files", files, width))?;
     }
-    write_commands(&mut end, proof, checked, width)?;
+    write_commands(&mut end, proof, result, width)?;
     if proof.saved.is_err() {
         writeln!(end, "repeat with: {}", Outside(&proof.command))?;
     }
@@ -96,7 +96,7 @@ fn write_finding(
 }
 
 /// Writes the observed causes of a finding, and what else is needed to understand it.
-fn write_context(out: &mut String, checked: &Checked, proof: &Proof, width: usize) -> fmt::Result {
+fn write_context(out: &mut String, result: &Checked, proof: &Proof, width: usize) -> fmt::Result {
     let causes = timeline::causes(&*proof.judged.told, &proof.trace);
     // The failure of a node quotes the end of its log.
     let failure = proof
@@ -116,26 +116,23 @@ fn write_context(out: &mut String, checked: &Checked, proof: &Proof, width: usiz
         width,
     )?;
     let mut add = |label: &str, text: &str| writeln!(out, "{}", row(label, text, width));
-    if let Some(because) = checked.claim_because() {
-        add(
-            "claim",
-            &format!("{}, since {because}", checked.shape.claim),
-        )?;
+    if let Some(because) = result.claim_because() {
+        add("claim", &format!("{}, since {because}", result.shape.claim))?;
     }
-    let mut warnings = checked.basis.warnings.clone();
+    let mut warnings = result.basis.warnings.clone();
     warnings.extend(
-        checked
+        result
             .basis
             .has_random_addresses
             .then(|| RANDOM_ADDRESSES.to_owned()),
     );
-    if let Some(program) = &checked.program {
-        if let Some(text) = first_failure(checked)
+    if let Some(program) = &result.program {
+        if let Some(text) = first_failure(result)
             .filter(|_| program.rungs.first().is_some_and(|lowest| !lowest.failed))
         {
             add("faults", &text)?;
         }
-        if let Some(text) = checked.lacks_peer_traffic() {
+        if let Some(text) = result.lacks_peer_traffic() {
             add("hint", text)?;
         }
         warnings.extend(notes_on_time(program));
@@ -156,6 +153,6 @@ fn write_context(out: &mut String, checked: &Checked, proof: &Proof, width: usiz
         width,
     )?;
     write_notes(out, "warning", warnings, width)?;
-    write_rows(out, &checked.basis.other_dialects, width)?;
-    write_repeats(out, proof, checked, width)
+    write_rows(out, &result.basis.other_dialects, width)?;
+    write_repeats(out, proof, result, width)
 }

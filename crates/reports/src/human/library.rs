@@ -15,8 +15,8 @@ pub(super) fn write_libraries(
     verbose: bool,
     width: usize,
 ) -> fmt::Result {
-    for checked in &report.libraries {
-        write_library(out, checked, report, verbose, width)?;
+    for result in &report.libraries {
+        write_library(out, result, report, verbose, width)?;
     }
     if report.libraries.is_empty() || !report.checked.is_empty() {
         return Ok(());
@@ -29,10 +29,7 @@ pub(super) fn write_libraries(
         )?;
     }
     // A saved finding has a command of its own that runs it again.
-    let mut findings = report
-        .libraries
-        .iter()
-        .flat_map(|checked| &checked.findings);
+    let mut findings = report.libraries.iter().flat_map(|result| &result.findings);
     if !verbose && findings.any(|found| found.folder.is_some()) {
         return Ok(());
     }
@@ -41,27 +38,27 @@ pub(super) fn write_libraries(
 
 fn write_library(
     out: &mut String,
-    checked: &CheckedLibrary,
+    result: &CheckedLibrary,
     report: &Report,
     verbose: bool,
     width: usize,
 ) -> fmt::Result {
     let red = color(Outcome::Violated);
-    let verdict = checked
+    let verdict = result
         .outcome(report)
         .map_or_else(|| format!("{red}FAILED{red:#}"), verdict_word);
     writeln!(
         out,
         "{BOLD}{}{BOLD:#}: {verdict} (model {})",
-        Outside(&checked.adapter),
-        checked.contract.model
+        Outside(&result.adapter),
+        result.contract.model
     )?;
-    if verbose || checked.findings.is_empty() {
-        for (label, text) in checked.rows() {
+    if verbose || result.findings.is_empty() {
+        for (label, text) in result.rows() {
             writeln!(out, "{}", row(label, &text, width))?;
         }
     }
-    for (position, found) in checked.findings.iter().enumerate() {
+    for (position, found) in result.findings.iter().enumerate() {
         out.extend((verbose || position > 0).then_some('\n'));
         write!(
             out,

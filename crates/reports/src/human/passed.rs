@@ -20,12 +20,12 @@ use crate::{
 
 /// Writes a line for each subject, more for a single one, and the command that repeats the check.
 pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> fmt::Result {
-    for checked in &report.checked {
+    for result in &report.checked {
         let mut scope = String::new();
-        if let Some(program) = &checked.program {
+        if let Some(program) = &result.program {
             write!(scope, ", dialect {}", program.dialect)?;
         }
-        let (runs, nodes) = (checked.tally.outcomes.values().sum(), checked.shape.nodes);
+        let (runs, nodes) = (result.tally.outcomes.values().sum(), result.shape.nodes);
         write!(
             scope,
             ", {} on {}",
@@ -33,23 +33,23 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
             count(nodes.into(), "node")
         )?;
         let mut text = String::new();
-        write_headline(&mut text, checked, report, &scope)?;
+        write_headline(&mut text, result, report, &scope)?;
         let mut add = |name: &str, value: &str| writeln!(text, "{}", row(name, value, width));
-        write_saved_first(checked, &mut add)?;
-        let levels = Levels::of_runs(&checked.tally);
+        write_saved_first(result, &mut add)?;
+        let levels = Levels::of_runs(&result.tally);
         for (label, levels) in levels.iter().flat_map(Levels::outcomes) {
             add(label, &levels)?;
         }
         if report.checked.len() == 1 && levels.is_none() {
-            add("faults", &faults(checked))?;
+            add("faults", &faults(result))?;
         }
-        if !checked.limits.are_none() || checked.shape.conditions.rate.is_some() {
-            write_efficiency(checked, &mut add)?;
+        if !result.limits.are_none() || result.shape.conditions.rate.is_some() {
+            write_efficiency(result, &mut add)?;
         }
-        if let Some(coverage) = checked.basis.crash_coverage() {
+        if let Some(coverage) = result.basis.crash_coverage() {
             writeln!(text, "{}", row("crashes", &coverage, width))?;
         }
-        let mut warnings: Vec<_> = checked.program.iter().flat_map(program_warnings).collect();
+        let mut warnings: Vec<_> = result.program.iter().flat_map(program_warnings).collect();
         if levels.is_some() {
             warnings.insert(
                 0,
@@ -57,37 +57,37 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
                     .to_owned(),
             );
         }
-        warnings.extend(weaknesses(checked));
+        warnings.extend(weaknesses(result));
         if !warnings.is_empty() {
             writeln!(text, "{}", row("warning", &warnings.join("; "), width))?;
         }
-        if let Some(broken) = &checked.basis.broken_promises {
+        if let Some(broken) = &result.basis.broken_promises {
             writeln!(text, "{}", row("allowed", broken, width))?;
         }
-        if let Some(unchecked) = Unchecked::of_runs(checked).short_summary() {
+        if let Some(unchecked) = Unchecked::of_runs(result).short_summary() {
             writeln!(text, "{}", row("not checked", &unchecked, width))?;
         }
-        if let Some(files) = checked.provided_files() {
+        if let Some(files) = result.provided_files() {
             writeln!(text, "{}", row("files", files, width))?;
         }
-        let because = checked
+        let because = result
             .program
             .as_ref()
             .and_then(|program| program.nodes_because.as_ref());
         if let Some(because) = because.filter(|_| nodes == 1) {
             writeln!(text, "{}", row("nodes", because, width))?;
         }
-        write_logs(&mut text, checked, width)?;
-        write_rows(&mut text, &checked.omissions(), width)?;
+        write_logs(&mut text, result, width)?;
+        write_rows(&mut text, &result.omissions(), width)?;
         if report.checked.len() == 1 {
-            write_left_out(&mut text, checked, width)?;
+            write_left_out(&mut text, result, width)?;
         }
         out.push_str(&text);
     }
     if report
         .checked
         .iter()
-        .any(|checked| checked.basis.has_random_addresses)
+        .any(|result| result.basis.has_random_addresses)
     {
         writeln!(out, "{}", row("warning", RANDOM_ADDRESSES, width))?;
     }
@@ -98,9 +98,9 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
 }
 
 /// The kinds of faults that had an effect.
-fn faults(checked: &Checked) -> String {
+fn faults(result: &Checked) -> String {
     let had_effect = |name: &FaultName| {
-        checked
+        result
             .tally
             .faults
             .get(name)

@@ -19,7 +19,7 @@ const LAST_OPERATIONS: usize = 10;
 pub(super) fn write_proof(
     out: &mut String,
     proof: &Proof,
-    checked: &Checked,
+    result: &Checked,
     width: usize,
 ) -> fmt::Result {
     if let Some((lead, others)) = lead_and_others(&*proof.judged.told) {
@@ -44,8 +44,8 @@ pub(super) fn write_proof(
     if proof.shrunk.tries > 0 && proof.shrunk.plan.operations() > 0 {
         writeln!(out, "  shrunk      {}", proof.how_far_shrunk())?;
     }
-    write_repeats(out, proof, checked, width)?;
-    write_commands(out, proof, checked, width)
+    write_repeats(out, proof, result, width)?;
+    write_commands(out, proof, result, width)
 }
 
 /// The paragraphs, shortened as little as `room` allows: all to two lines at most, and as a last resort faults to one.
@@ -111,11 +111,11 @@ pub(super) fn write_notes(
 pub(super) fn write_repeats(
     out: &mut String,
     proof: &Proof,
-    checked: &Checked,
+    result: &Checked,
     width: usize,
 ) -> fmt::Result {
     if let Some(Repeats { failed, runs }) = proof.repeats {
-        let why = match checked.program.as_ref().map(|program| program.time) {
+        let why = match result.program.as_ref().map(|program| program.time) {
             Some(Time::Real) => "runs in real time differ",
             _ if failed == runs => "their messages or timing differed",
             _ => "the program is not deterministic",
@@ -130,14 +130,14 @@ pub(super) fn write_repeats(
 pub(super) fn write_commands(
     out: &mut String,
     proof: &Proof,
-    checked: &Checked,
+    result: &Checked,
     width: usize,
 ) -> fmt::Result {
     match &proof.saved {
         Ok(folder) => {
             let saved = outside::path(folder);
             writeln!(out, "  report      {saved}/report.html")?;
-            if checked.program.is_some() {
+            if result.program.is_some() {
                 writeln!(out, "  timeline    {saved}/timeline.txt")?;
             }
             if annotation::of_kind(&proof.trace, Kind::Packet)
@@ -146,15 +146,15 @@ pub(super) fn write_commands(
             {
                 writeln!(out, "  packets     {saved}/traffic.pcap")?;
             }
-            let command = proof.replay_command(checked).unwrap_or_default();
+            let command = proof.replay_command(result).unwrap_or_default();
             writeln!(out, "  replay      {}", Outside(command))?;
-            if let Some(command) = proof.keep_command(checked) {
+            if let Some(command) = proof.keep_command(result) {
                 writeln!(out, "  keep        {}", Outside(command))?;
             }
         }
         Err(why) => writeln!(out, "  not saved: {}", Outside(why))?,
     }
-    for (label, text) in checked.basis.rows() {
+    for (label, text) in result.basis.rows() {
         // The settings after each sentence are to be copied, so they are not wrapped.
         match label {
             Basis::UNDECLARED => writeln!(out, "{}", row(label, &text, width))?,

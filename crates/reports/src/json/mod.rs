@@ -84,7 +84,7 @@ fn failure(failure: &Failure, file: Option<String>) -> Json {
 
 fn check(report: &Report) -> Json {
     let stores = report.checked.iter();
-    let stores: Vec<Json> = stores.map(|checked| store(checked, report)).collect();
+    let stores: Vec<Json> = stores.map(|result| store(result, report)).collect();
     let libraries: Vec<Json> = report
         .libraries
         .iter()
@@ -228,28 +228,28 @@ pub fn line(json: &Json) -> String {
     outside::json_text(&format!("{json:#}\n")).into_owned()
 }
 
-pub(super) fn store(checked: &Checked, report: &Report) -> Json {
-    let (shape, tally) = (&checked.shape, &checked.tally);
+pub(super) fn store(result: &Checked, report: &Report) -> Json {
+    let (shape, tally) = (&result.shape, &result.tally);
     let finding = |is_wanted: fn(&Proof) -> bool, is_conditional: bool| {
-        let proof = checked.proof.as_ref().filter(|proof| is_wanted(proof))?;
-        (checked.basis.is_conditional() == is_conditional).then(|| finding(proof, &checked.basis))
+        let proof = result.proof.as_ref().filter(|proof| is_wanted(proof))?;
+        (result.basis.is_conditional() == is_conditional).then(|| finding(proof, &result.basis))
     };
     let store = objects::Store {
-        store: checked.subject(),
-        outcome: report.outcome_of(checked).name(),
-        claim: checked.claim_name(),
-        claim_because: checked.claim_because(),
+        store: result.subject(),
+        outcome: report.outcome_of(result).name(),
+        claim: result.claim_name(),
+        claim_because: result.claim_because(),
         isolation: Levels::of_runs(tally).as_ref().map(isolation),
         violation: finding(|proof| !proof.is_of_a_failure(), false),
         failure: finding(Proof::is_of_a_failure, false),
         conditional: finding(|_| true, true),
-        too_much: checked.exceeded(),
-        untested: checked.untested(),
-        advice: checked.advice(),
-        not_checked: Unchecked::of_runs(checked).names(),
-        caveats: caveats(checked),
-        covers: checked.covers(&report.kept),
-        exercised: checked
+        too_much: result.exceeded(),
+        untested: result.untested(),
+        advice: result.advice(),
+        not_checked: Unchecked::of_runs(result).names(),
+        caveats: caveats(result),
+        covers: result.covers(&report.kept),
+        exercised: result
             .tested()
             .map(|(invariant, times)| (invariant.name(), times))
             .collect(),
@@ -263,18 +263,18 @@ pub(super) fn store(checked: &Checked, report: &Report) -> Json {
         clients: shape.clients,
         keys: shape.keys,
         left_out: shape.left_out.to_string(),
-        runs_asked: checked.runs,
+        runs_asked: result.runs,
         runs: Outcome::ALL
             .map(|outcome| (outcome.name(), tally.runs(outcome)))
             .into(),
         inconclusive: tally.unknown.clone(),
-        interrupted_after: checked.interrupted_after(report),
+        interrupted_after: result.interrupted_after(report),
         operations: tally.operations,
         final_reads: tally.final_reads,
         reads: outcomes(tally.reads),
         writes: outcomes(tally.writes),
-        elapsed_s: checked.elapsed.as_secs_f64(),
-        operations_per_s: checked.speed(),
+        elapsed_s: result.elapsed.as_secs_f64(),
+        operations_per_s: result.speed(),
         messages: messages(&tally.traffic),
         costs: tally.efficiency().map(costs),
         load: tally
@@ -282,23 +282,23 @@ pub(super) fn store(checked: &Checked, report: &Report) -> Json {
             .iter()
             .map(|(name, amount)| (name.to_owned(), amount.number()))
             .collect(),
-        maelstrom: checked.program.as_ref().map(|_| maelstrom(tally)),
-        program: checked
+        maelstrom: result.program.as_ref().map(|_| maelstrom(tally)),
+        program: result
             .program
             .as_ref()
-            .map(|figures| program(figures, checked)),
+            .map(|figures| program(figures, result)),
     };
     json!(store)
 }
 
 /// What probes saw broken, with the flags that demand it.
-fn broken_promises(checked: &Checked) -> Option<String> {
-    let mut rows = checked.omissions();
+fn broken_promises(result: &Checked) -> Option<String> {
+    let mut rows = result.omissions();
     rows.retain(|row| row.state == crate::RowState::NotPromised);
     let faults = crate::covers::grouped(&rows)
         .into_iter()
         .map(|(_, text)| text);
-    let all: Vec<_> = checked
+    let all: Vec<_> = result
         .basis
         .broken_promises
         .clone()
@@ -379,7 +379,7 @@ const fn outcomes(
     }
 }
 
-fn program(program: &ProgramFigures, checked: &Checked) -> objects::Program {
+fn program(program: &ProgramFigures, result: &Checked) -> objects::Program {
     let levels = program.rungs.iter().map(|level| objects::FaultLevel {
         name: level.name.to_string(),
         faults: level.faults.iter().map(|fault| fault.name()).collect(),
@@ -389,7 +389,7 @@ fn program(program: &ProgramFigures, checked: &Checked) -> objects::Program {
         not_exercised: level.not_exercised,
         failed: level.failed,
     });
-    let failed = checked
+    let failed = result
         .proof
         .as_ref()
         .filter(|proof| proof.is_of_a_failure());
@@ -398,9 +398,9 @@ fn program(program: &ProgramFigures, checked: &Checked) -> objects::Program {
         command_line: program.command_line.clone(),
         dialect: program.dialect.name().to_owned(),
         time: program.time.name(),
-        period_ns: checked.shape.period.map(|period| period.0),
-        recovery_ns: checked.shape.recovery.map(|recovery| recovery.0),
-        agrees_first: checked.shape.agrees_first,
+        period_ns: result.shape.period.map(|period| period.0),
+        recovery_ns: result.shape.recovery.map(|recovery| recovery.0),
+        agrees_first: result.shape.agrees_first,
         clock_refused: program.clock_refused.clone(),
         real_time_because: program.real_time_because.clone(),
         leaks: objects::Leaks {
@@ -410,9 +410,9 @@ fn program(program: &ProgramFigures, checked: &Checked) -> objects::Program {
         },
         nodes_because: program.nodes_because.clone(),
         rungs: levels.collect(),
-        file_operations: checked.basis.crash_sites.len(),
-        file_operations_hit: checked.basis.crash_sites_hit(),
-        broken_promises: broken_promises(checked),
+        file_operations: result.basis.crash_sites.len(),
+        file_operations_hit: result.basis.crash_sites_hit(),
+        broken_promises: broken_promises(result),
         messages: program.messages,
         messages_between_nodes: program.sent.clone(),
         not_taken: program

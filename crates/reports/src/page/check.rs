@@ -20,37 +20,37 @@ use crate::levels::Levels;
 use super::{Part, log_title, plot, proof, text, title};
 
 /// A store or program: what was found, and how it was checked.
-pub(super) fn checked(checked: &Checked, outcome: Outcome, at: usize) -> Part {
-    let subject = checked.subject();
-    let proof = checked.proof.as_ref();
+pub(super) fn subject_section(result: &Checked, outcome: Outcome, at: usize) -> Part {
+    let subject = result.subject();
+    let proof = result.proof.as_ref();
     let sentence =
         proof.and_then(|proof| title(&*proof.judged.told).or(proof.log_violation().map(log_title)));
     let title = sentence.unwrap_or_else(|| match outcome {
-        _ if checked.failed() || proof.is_some() => format!("{subject}: a node failed"),
+        _ if result.failed() || proof.is_some() => format!("{subject}: a node failed"),
         Outcome::Valid => format!(
             "{subject} holds: no violation of {} was found",
-            checked.claim_name()
+            result.claim_name()
         ),
         Outcome::Violated => format!("{subject} is violated"),
         Outcome::Unknown => format!("{subject}: inconclusive, since not everything was exercised"),
     });
     Part {
-        subject: checked.program.as_ref().map_or(subject, |program| {
+        subject: result.program.as_ref().map_or(subject, |program| {
             Outside(&program.command_line).to_string()
         }),
         title,
         outcome: Some(outcome),
         content: html! {
-            @if let Some(proof) = proof { (found(checked, proof, at)) }
-            (whole(checked))
+            @if let Some(proof) = proof { (found(result, proof, at)) }
+            (whole(result))
         },
     }
 }
 
-fn found(checked: &Checked, proof: &Proof, at: usize) -> Markup {
+fn found(result: &Checked, proof: &Proof, at: usize) -> Markup {
     let causes_of_run = timeline::causes(&*proof.judged.told, &proof.trace);
     html! {
-        @if checked.basis.is_conditional() { (text(&checked.basis.text())) }
+        @if result.basis.is_conditional() { (text(&result.basis.text())) }
         @if let Some(breach) = &proof.breach { (text(&breach.to_string())) }
         (super::causes(causes_of_run.iter().cloned().chain(proof.slow_links())))
         (proof::judged(&*proof.judged.told, &proof.trace, at))
@@ -61,7 +61,7 @@ fn found(checked: &Checked, proof: &Proof, at: usize) -> Markup {
             }
             @if let Some(repeats) = proof.repeats { " Reproduced in " (repeats.failed) " of " (repeats.runs) " replays." }
         }
-        @if let Some(replay) = proof.replay_command(checked) {
+        @if let Some(replay) = proof.replay_command(result) {
             p { "Run the saved plan:" }
             p.command { code { (Outside(replay)) } }
         }
@@ -78,23 +78,23 @@ fn found(checked: &Checked, proof: &Proof, at: usize) -> Markup {
 }
 
 /// The statistics over all runs.
-fn whole(checked: &Checked) -> Markup {
-    let tally = &checked.tally;
-    let caveats = caveats(checked);
+fn whole(result: &Checked) -> Markup {
+    let tally = &result.tally;
+    let caveats = caveats(result);
     let efficiency = tally.efficiency();
     html! {
-        h2 { "The check as a whole: " (checked.subject()) }
-        @if let Some(program) = &checked.program {
+        h2 { "The check as a whole: " (result.subject()) }
+        @if let Some(program) = &result.program {
             p.command { code { (Outside(&program.command_line)) } " (dialect " (program.dialect) ")" }
             (levels(&program.rungs))
             @if let Some(refused) = &program.refused { pre { (OutsideLines(refused)) } }
         }
         table.figures { tbody {
-            tr { th scope="row" { "claim" } td { (checked.claim_name()) } }
-            @for (label, text) in Levels::of_runs(&checked.tally).iter().flat_map(Levels::rows) {
+            tr { th scope="row" { "claim" } td { (result.claim_name()) } }
+            @for (label, text) in Levels::of_runs(&result.tally).iter().flat_map(Levels::rows) {
                 tr { th scope="row" { (label) } td { (text) } }
             }
-            tr { th scope="row" { "runs" } td { (runs(checked)) } }
+            tr { th scope="row" { "runs" } td { (runs(result)) } }
             tr { th scope="row" { "responses" } td { (answers(tally)) } }
             tr { th scope="row" { "messages" } td { (messages(tally)) } }
             @if let Some(efficiency) = efficiency {
@@ -102,19 +102,19 @@ fn whole(checked: &Checked) -> Markup {
                     (format!("{:.1}", efficiency.messages)) " messages between nodes for each request"
                 } }
             }
-            @if let Some(names) = Unchecked::of_runs(checked).summary() { tr { th scope="row" { "not checked" } td { (names) } } }
-            @for untested in checked.untested() { tr.wrong { th scope="row" { "not tested" } td { (untested) } } }
-            @for exceeded in checked.exceeded() { tr.wrong { th scope="row" { "over limit" } td { (exceeded) } } }
-            @if let Some(advice) = checked.advice() { tr { th scope="row" { "hint" } td { (advice) } } }
+            @if let Some(names) = Unchecked::of_runs(result).summary() { tr { th scope="row" { "not checked" } td { (names) } } }
+            @for untested in result.untested() { tr.wrong { th scope="row" { "not tested" } td { (untested) } } }
+            @for exceeded in result.exceeded() { tr.wrong { th scope="row" { "over limit" } td { (exceeded) } } }
+            @if let Some(advice) = result.advice() { tr { th scope="row" { "hint" } td { (advice) } } }
             @for caveat in &caveats { tr { th scope="row" { "warning" } td { (caveat) } } }
         } }
-        (faults(checked))
+        (faults(result))
         (plot::answers(&tally.latencies))
         (plot::delays(&tally.delays))
         details {
             summary { "Situations and tests" }
             (plot::counts("Situations", situations(tally)))
-            (plot::counts("Tests of each invariant", checked.tested().map(|(invariant, times)| (invariant.name(), times))))
+            (plot::counts("Tests of each invariant", result.tested().map(|(invariant, times)| (invariant.name(), times))))
         }
     }
 }
@@ -143,8 +143,8 @@ fn levels(rungs: &[FaultLevel]) -> Markup {
 }
 
 /// The faults by kind: how many were planned, and how many affected something.
-fn faults(checked: &Checked) -> Markup {
-    let faults = &checked.tally.faults;
+fn faults(result: &Checked) -> Markup {
+    let faults = &result.tally.faults;
     html! {
         @if !faults.is_empty() {
             table.levels {

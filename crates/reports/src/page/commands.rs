@@ -86,15 +86,15 @@ impl Writer for HtmlReport {
 /// The pages of a check, one for each saved finding: its proof, and the check as a whole.
 pub fn of_findings(report: &Report) -> Vec<(std::path::PathBuf, String)> {
     let mut pages = Vec::new();
-    for checked in &report.checked {
-        let saved = checked
+    for result in &report.checked {
+        let saved = result
             .proof
             .as_ref()
             .and_then(|proof| proof.saved.as_ref().ok());
         if let Some(folder) = saved {
             pages.push((
                 folder.clone(),
-                document(&[check::checked(checked, report.outcome_of(checked), 0)]),
+                document(&[check::subject_section(result, report.outcome_of(result), 0)]),
             ));
         }
     }
@@ -102,12 +102,12 @@ pub fn of_findings(report: &Report) -> Vec<(std::path::PathBuf, String)> {
 }
 
 fn of_report(report: &Report) -> Vec<Part> {
-    let mut checked: Vec<_> = report.checked.iter().collect();
+    let mut results: Vec<_> = report.checked.iter().collect();
     // What was found comes first: a page is read from the top.
-    checked.order_by_key(|checked| checked.proof.is_none() && !checked.failed());
-    let parts = checked.into_iter().enumerate();
+    results.order_by_key(|result| result.proof.is_none() && !result.failed());
+    let parts = results.into_iter().enumerate();
     let mut parts: Vec<Part> = parts
-        .map(|(at, checked)| check::checked(checked, report.outcome_of(checked), at))
+        .map(|(at, result)| check::subject_section(result, report.outcome_of(result), at))
         .collect();
     for library in &report.libraries {
         add_library(&mut parts, library, report);
@@ -138,16 +138,16 @@ fn of_report(report: &Report) -> Vec<Part> {
     parts
 }
 
-fn add_library(parts: &mut Vec<Part>, checked: &CheckedLibrary, report: &Report) {
-    for found in &checked.findings {
-        parts.push(library::part(&checked.adapter, &found.finding, parts.len()));
+fn add_library(parts: &mut Vec<Part>, result: &CheckedLibrary, report: &Report) {
+    for found in &result.findings {
+        parts.push(library::part(&result.adapter, &found.finding, parts.len()));
     }
     parts.push(Part {
-        subject: Outside(&checked.adapter).to_string(),
-        title: format!("A library of the model {}", checked.contract.model),
-        outcome: checked.outcome(report),
+        subject: Outside(&result.adapter).to_string(),
+        title: format!("A library of the model {}", result.contract.model),
+        outcome: result.outcome(report),
         content: html! {
-            ul { @for (label, text) in checked.rows() { li { (label) ": " (text) } } }
+            ul { @for (label, text) in result.rows() { li { (label) ": " (text) } } }
         },
     });
 }
