@@ -1,4 +1,4 @@
-//! Saved cases of the corpus, and the results of judging them.
+//! Saved cases of the corpus, and the results of checking them.
 
 use std::{fmt, path::PathBuf, sync::Arc};
 
@@ -9,7 +9,7 @@ use sibcheck_checkers::{AnyJudged, Outcome};
 pub enum Kind {
     /// A plan to be run.
     Plan,
-    /// A recorded history to be judged.
+    /// A recorded history to be checked.
     History,
     /// Scripted input and output of a node.
     Conformance,
@@ -37,7 +37,7 @@ pub struct CaseFile {
     pub kind: Kind,
 }
 
-/// The result of judging a file.
+/// The result of checking a file.
 #[derive(Clone, Debug)]
 pub struct Judged {
     /// The verdict that the file expects. `None` when it names none; then a valid outcome is

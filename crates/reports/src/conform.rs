@@ -39,7 +39,7 @@ pub struct Conformed {
 /// The result of a demand or a case.
 #[derive(Debug)]
 pub enum CaseResult {
-    /// A demand's operations were run and judged.
+    /// A demand's operations were run and checked.
     Run(Box<Ran>),
     /// The lines of a case were compared with those expected.
     Lines(Difference),
@@ -50,7 +50,7 @@ pub enum CaseResult {
 /// The run of a demand.
 #[derive(Debug)]
 pub struct Ran {
-    pub(super) judged: CheckedRun,
+    pub(super) run: CheckedRun,
     denied: Option<Denied>,
     /// The number of refused writes, and the number of all writes.
     pub(super) refused: (usize, usize),
@@ -62,8 +62,8 @@ pub struct Ran {
 
 impl Ran {
     /// The run of a demand, with its message trace.
-    pub fn new(demand: &Demand, judged: CheckedRun, trace: &str) -> Self {
-        let told = &*judged.told;
+    pub fn new(demand: &Demand, run: CheckedRun, trace: &str) -> Self {
+        let told = &*run.told;
         Self {
             denied: demand.denied(told),
             refused: Demand::refused(told),
@@ -72,24 +72,24 @@ impl Ran {
                 .lines()
                 .filter(|line| is_among_nodes(line, told.nodes()))
                 .count(),
-            judged,
+            run,
         }
     }
 
     pub(super) fn is_met(&self) -> bool {
-        self.denied.is_none() && self.judged.told.outcome() != Outcome::Violated
+        self.denied.is_none() && self.run.told.outcome() != Outcome::Violated
     }
 
     /// Why the demand is not met.
     pub(super) fn fault(&self) -> String {
-        let violations = self.judged.told.violations();
+        let violations = self.run.told.violations();
         let (op, what) = match (self.denied, violations.first()) {
             (None, Some(violation)) => return violation.anomaly.to_string(),
             (None, None) => return String::new(),
             (Some(Denied::Refused(op)), _) => (op, "was refused"),
             (Some(Denied::Unanswered(op)), _) => (op, "got no definite response"),
         };
-        let told = self.judged.told.told(&[op]);
+        let told = self.run.told.told(&[op]);
         let told = told.first().map_or("", |step| step.text.as_str());
         format!("an operation {what}: {told}")
     }

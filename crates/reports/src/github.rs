@@ -29,13 +29,13 @@ fn annotation(item: &Item) -> String {
         details,
     } = item;
     let level = match end {
-        End::Judged(Outcome::Valid) => {
+        End::Checked(Outcome::Valid) => {
             let line = format!("sibcheck: {name}: valid; {line}\n");
             // Two colons are a command at the beginning of a line only, and this anywhere in it.
             return line.replace("##[", "## [");
         }
-        End::Judged(Outcome::Unknown) | End::Skipped => "warning",
-        End::Judged(Outcome::Violated) | End::Failed => "error",
+        End::Checked(Outcome::Unknown) | End::Skipped => "warning",
+        End::Checked(Outcome::Violated) | End::Failed => "error",
     };
     let title = escaped(&format!("{name}: {}", end.word()));
     let title = title.replace(':', "%3A").replace(',', "%2C");

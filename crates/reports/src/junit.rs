@@ -311,7 +311,7 @@ fn shortcomings(result: &Checked) -> Vec<TestCase> {
 fn verify(verified: &Verified) -> TestSuite {
     let mut suite = TestSuite::new(path(&verified.file).to_string());
     match &verified.judgement {
-        Ok(judgement) => judged(&mut suite, judgement),
+        Ok(verification) => add_verification(&mut suite, verification),
         Err(failure) => {
             suite.add_test_case(failed("readable", failure));
         }
@@ -319,16 +319,16 @@ fn verify(verified: &Verified) -> TestSuite {
     suite
 }
 
-fn judged(suite: &mut TestSuite, judgement: &Judgement) {
-    suite.add_property(property("outcome", &judgement.found.outcome().name()));
-    match &judgement.found {
-        Found::Judged(judged) => {
-            suite.add_property(property("claim", &judged.claim_name()));
-            suite.add_properties(levels(Levels::of_history(&**judged)));
-            suite.add_test_cases(one(&**judged));
-            if let Some(caveat) = crate::levels::caveat(&**judged) {
-                let name = format!("{}{caveat}", judged.claim_name());
-                let proofs = crate::levels::failures(&**judged)
+fn add_verification(suite: &mut TestSuite, verification: &Judgement) {
+    suite.add_property(property("outcome", &verification.found.outcome().name()));
+    match &verification.found {
+        Found::Judged(checked) => {
+            suite.add_property(property("claim", &checked.claim_name()));
+            suite.add_properties(levels(Levels::of_history(&**checked)));
+            suite.add_test_cases(one(&**checked));
+            if let Some(caveat) = crate::levels::caveat(&**checked) {
+                let name = format!("{}{caveat}", checked.claim_name());
+                let proofs = crate::levels::failures(&**checked)
                     .into_iter()
                     .filter_map(|failure| failure.violations().first().map(describe));
                 suite.add_test_case(skipped(
@@ -354,7 +354,7 @@ fn judged(suite: &mut TestSuite, judgement: &Judgement) {
             suite.add_test_cases(claims(history, verdicts));
         }
     }
-    let Some(source) = &judgement.source else {
+    let Some(source) = &verification.source else {
         return;
     };
     suite.add_property(property("format", &source.format));
@@ -367,15 +367,15 @@ fn judged(suite: &mut TestSuite, judgement: &Judgement) {
 }
 
 /// Test cases for the promised invariants, and for what was not decided.
-fn one(judged: &dyn AnyJudged) -> Vec<TestCase> {
-    let violations = judged.violations();
+fn one(checked: &dyn AnyJudged) -> Vec<TestCase> {
+    let violations = checked.violations();
     let mut cases = invariants(
-        judged.promise(),
-        judged.exercised().into_iter(),
+        checked.promise(),
+        checked.exercised().into_iter(),
         Some(&violations),
     );
-    let unknown = judged.unknown().iter();
-    cases.extend(unknown.map(|unknown| open("decided", &judged.why(unknown))));
+    let unknown = checked.unknown().iter();
+    cases.extend(unknown.map(|unknown| open("decided", &checked.why(unknown))));
     cases
 }
 
@@ -385,11 +385,11 @@ fn claims<A: Object>(history: &Arc<History<A>>, verdicts: &ByClaim<A>) -> Vec<Te
     let outcome = verdicts.outcome();
     let case = |verdict: &Verdict<A>| {
         let name = verdict.claim.to_string();
-        let judged = Judged {
+        let checked = Judged {
             history: Arc::clone(history),
             verdict: verdict.clone(),
         };
-        let all: Vec<String> = judged.violations().iter().map(describe).collect();
+        let all: Vec<String> = checked.violations().iter().map(describe).collect();
         let all = all.join("\n\n");
         let unknown = verdict.unknown.iter();
         let why: Vec<String> = unknown.map(|each| each.sentence(history)).collect();
@@ -431,9 +431,9 @@ fn of_items(name: &str, items: Vec<Item>) -> TestSuite {
     {
         let all = format!("{line}\n{details}");
         suite.add_test_case(match end {
-            End::Judged(Outcome::Valid) => passed(&name),
+            End::Checked(Outcome::Valid) => passed(&name),
             End::Skipped => skipped(&name, &line),
-            End::Judged(Outcome::Violated) => {
+            End::Checked(Outcome::Violated) => {
                 unsuccessful(&name, NonSuccessKind::Failure, "verdict", &all)
             }
             _ => unsuccessful(&name, NonSuccessKind::Error, end.word(), &all),
@@ -450,23 +450,23 @@ fn replay(replayed: &Replayed) -> TestSuite {
             .iter()
             .map(|caveat| property("caveat", caveat)),
     );
-    for (case, judged) in &replayed.judged {
+    for (case, result) in &replayed.judged {
         let name = path(&case.path).to_string();
-        let expected = judged.expected.as_ref();
+        let expected = result.expected.as_ref();
         let expected = expected.map_or_else(String::new, |what| format!("; expected: {what}"));
-        let mut all = vec![format!("{}{expected}", judged.found)];
+        let mut all = vec![format!("{}{expected}", result.found)];
         all.extend(replayed.scripts.get(&case.path).map(ToString::to_string));
-        if let Some(evidence) = &judged.evidence {
+        if let Some(evidence) = &result.evidence {
             all.extend(evidence.violations().iter().map(describe));
             let unknown = evidence.unknown().iter();
             all.extend(unknown.map(|each| format!("not tested: {}", evidence.why(each))));
         }
         let all = all.join("\n\n");
-        let unjudged = judged.evidence.is_none() && judged.outcome == Outcome::Unknown;
-        suite.add_test_case(match (judged.as_expected, &judged.expected) {
-            (true, _) if unjudged => skipped(&name, &judged.found),
+        let is_unchecked = result.evidence.is_none() && result.outcome == Outcome::Unknown;
+        suite.add_test_case(match (result.as_expected, &result.expected) {
+            (true, _) if is_unchecked => skipped(&name, &result.found),
             (true, _) => passed(&name),
-            (false, None) if judged.outcome == Outcome::Unknown => open(&name, &all),
+            (false, None) if result.outcome == Outcome::Unknown => open(&name, &all),
             (false, _) => unsuccessful(&name, NonSuccessKind::Failure, "verdict", &all),
         });
     }
@@ -485,7 +485,7 @@ fn conform(report: &conform::Report) -> TestSuite {
         suite.add_test_case(match &case.result {
             result if result.is_met() => passed(name),
             CaseResult::Run(ran) => {
-                let all: Vec<String> = ran.judged.told.violations().iter().map(describe).collect();
+                let all: Vec<String> = ran.run.told.violations().iter().map(describe).collect();
                 let all = [vec![ran.fault()], all].concat().join("\n\n");
                 unsuccessful(name, NonSuccessKind::Failure, "demand", &all)
             }

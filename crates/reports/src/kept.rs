@@ -3,8 +3,8 @@
 use sibcheck_checkers::{AnyJudged, Claim};
 
 /// One sentence on the weaker claims that a history keeps, if any are known. `which` names the history.
-pub fn kept(judged: &dyn AnyJudged, which: &str) -> Option<String> {
-    sentence(&judged.keeps(), which)
+pub fn kept(checked: &dyn AnyJudged, which: &str) -> Option<String> {
+    sentence(&checked.keeps(), which)
 }
 
 /// The same for the claims that both the first run with a finding and its shrunk run keep. Shrinking may turn a finding

@@ -12,12 +12,12 @@ use sibcheck_checkers::{
 use crate::words::count;
 
 /// The verdict, if it is on transactions and has not been withheld.
-fn transactions(judged: &dyn AnyJudged) -> Option<&Judged<Transaction>> {
-    let mut unknown = judged.unknown().iter();
+fn transactions(checked: &dyn AnyJudged) -> Option<&Judged<Transaction>> {
+    let mut unknown = checked.unknown().iter();
     if unknown.any(|each| matches!(each.reason, Reason::Assumption(_))) {
         return None;
     }
-    judged.of()
+    checked.of()
 }
 
 /// The strongest levels that hold, the weakest that fail, and the weakest that are undecided.
@@ -44,8 +44,8 @@ impl Levels {
     }
 
     /// The levels of one history.
-    pub(super) fn of_history(judged: &dyn AnyJudged) -> Option<Self> {
-        let figures = &transactions(judged)?.verdict.figures;
+    pub(super) fn of_history(checked: &dyn AnyJudged) -> Option<Self> {
+        let figures = &transactions(checked)?.verdict.figures;
         Self::of(&figures.levels, |level| {
             let failure = figures
                 .failures
@@ -115,11 +115,11 @@ impl Levels {
 }
 
 /// What the first line must say beside a verdict of transactions that is no violation, after a comma.
-pub(super) fn caveat(judged: &dyn AnyJudged) -> Option<String> {
-    if transactions(judged)?.history.tables.is_bank() && judged.outcome() != Outcome::Violated {
+pub(super) fn caveat(checked: &dyn AnyJudged) -> Option<String> {
+    if transactions(checked)?.history.tables.is_bank() && checked.outcome() != Outcome::Violated {
         return Some(", but only totals and balances were checked".to_owned());
     }
-    let (_, levels) = Levels::of_history(judged)?
+    let (_, levels) = Levels::of_history(checked)?
         .outcomes()
         .into_iter()
         .find(|(label, _)| *label == "fails")?;
@@ -127,8 +127,8 @@ pub(super) fn caveat(judged: &dyn AnyJudged) -> Option<String> {
 }
 
 /// The verdicts on the weakest levels that a history violates.
-pub(super) fn failures(judged: &dyn AnyJudged) -> Vec<Judged<Transaction>> {
-    let Some(Judged { history, verdict }) = transactions(judged) else {
+pub(super) fn failures(checked: &dyn AnyJudged) -> Vec<Judged<Transaction>> {
+    let Some(Judged { history, verdict }) = transactions(checked) else {
         return Vec::new();
     };
     let failures = verdict.figures.failures.iter().cloned();

@@ -119,13 +119,13 @@ fn replay(parts: &[Read]) -> (Json, Exit) {
         caveats.dedup();
     }
     let is_empty = |name: &str| report[name].as_array().is_none_or(Vec::is_empty);
-    let judged = if is_empty("cases") && is_empty("unreadable") {
+    let initial = if is_empty("cases") && is_empty("unreadable") {
         Exit::Inconclusive
     } else {
         Exit::Holds
     };
     let codes = parts.iter().map(|read| exit(read.part.exit));
-    (report, codes.fold(judged, Exit::and))
+    (report, codes.fold(initial, Exit::and))
 }
 
 fn check(parts: &[Read], command: &str) -> (Json, Exit) {

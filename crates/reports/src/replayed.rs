@@ -16,9 +16,9 @@ use crate::{
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Replayed {
-    /// The cases that were judged.
+    /// The cases that were checked.
     pub judged: Vec<(CaseFile, Judged)>,
-    /// The cases that could not be judged, and why.
+    /// The cases that could not be checked, and why.
     pub unreadable: Vec<(PathBuf, Failure)>,
     /// The evidence for the cases that are scripts for a library.
     pub scripts: BTreeMap<PathBuf, Finding>,
@@ -74,11 +74,11 @@ impl Replayed {
 
     /// How the process should exit.
     pub fn exit(&self) -> Exit {
-        let verdicts = self.judged.iter().map(|(_, judged)| {
-            if judged.as_expected {
+        let verdicts = self.judged.iter().map(|(_, result)| {
+            if result.as_expected {
                 Exit::Holds
-            } else if judged.expected.is_none() {
-                judged.outcome.into()
+            } else if result.expected.is_none() {
+                result.outcome.into()
             } else {
                 Exit::Violation
             }

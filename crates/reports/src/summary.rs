@@ -22,9 +22,9 @@ const MOST_LINES: usize = 40;
 /// How something ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum End {
-    /// It was judged.
-    Judged(Outcome),
-    /// It could not be judged, since a node, the machine or the command line was at fault.
+    /// It was checked.
+    Checked(Outcome),
+    /// It could not be checked, since a node, the machine or the command line was at fault.
     Failed,
     /// It is only listed, and does not count.
     Skipped,
@@ -33,16 +33,16 @@ pub(super) enum End {
 impl End {
     pub(super) const fn word(self) -> &'static str {
         match self {
-            Self::Judged(Outcome::Valid) => "valid",
-            Self::Judged(Outcome::Violated) => "VIOLATED",
-            Self::Judged(Outcome::Unknown) => "inconclusive",
+            Self::Checked(Outcome::Valid) => "valid",
+            Self::Checked(Outcome::Violated) => "VIOLATED",
+            Self::Checked(Outcome::Unknown) => "inconclusive",
             Self::Failed => "failed",
             Self::Skipped => "skipped",
         }
     }
 }
 
-/// Something that was judged: a store, a program, a file, or a set of cases.
+/// Something that was checked: a store, a program, a file, or a set of cases.
 #[derive(Debug)]
 pub(super) struct Item {
     pub(super) name: String,
@@ -71,7 +71,7 @@ pub(super) fn items(content: ReportContent<'_>) -> Vec<Item> {
             items.extend(kept(report));
             items.extend(report.interrupted.map(|signal| Item {
                 name: "all that was asked for".to_owned(),
-                end: End::Judged(Outcome::Unknown),
+                end: End::Checked(Outcome::Unknown),
                 line: format!("interrupted by {}", signal.name()),
                 details: String::new(),
             }));
@@ -90,8 +90,8 @@ pub(super) fn items(content: ReportContent<'_>) -> Vec<Item> {
 }
 
 /// The verdict with its proof, without colours.
-fn verdict(judged: &dyn AnyJudged) -> String {
-    let text = uncoloured(&human::verdict(judged, WIDTH));
+fn verdict(checked: &dyn AnyJudged) -> String {
+    let text = uncoloured(&human::verdict(checked, WIDTH));
     let lines = text.lines().count();
     if lines <= MOST_LINES {
         return text;
@@ -128,9 +128,9 @@ fn claim(name: &str, levels: Option<Levels>) -> String {
 }
 
 /// The first violation in a sentence.
-fn headline(judged: &dyn AnyJudged) -> Option<String> {
-    let violations = judged.violations();
-    let lead = violations.get(judged.lead())?;
+fn headline(checked: &dyn AnyJudged) -> Option<String> {
+    let violations = checked.violations();
+    let lead = violations.get(checked.lead())?;
     Some(format!("{} ({})", lead.explanation(), lead.anomaly))
 }
 
@@ -153,16 +153,16 @@ pub(super) fn check(result: &Checked, report: &Report) -> Item {
     let breach = proof.and_then(|proof| proof.breach.as_ref());
     let (mut end, mut line, mut details) = match (proof, breach, refused) {
         (Some(proof), _, _) if proof.judged.violates(None) => {
-            let judged = &*proof.judged.told;
-            let line = headline(judged).unwrap_or_default();
-            let text = verdict(judged);
-            (End::Judged(Outcome::Violated), line, text)
+            let checked = &*proof.judged.told;
+            let line = headline(checked).unwrap_or_default();
+            let text = verdict(checked);
+            (End::Checked(Outcome::Violated), line, text)
         }
         (_, Some(breach), _) => {
             let text = breach.to_string();
             (
                 match breach.log_violation() {
-                    Some(_) => End::Judged(Outcome::Violated),
+                    Some(_) => End::Checked(Outcome::Violated),
                     None => End::Failed,
                 },
                 first_line(&text),
@@ -171,7 +171,7 @@ pub(super) fn check(result: &Checked, report: &Report) -> Item {
         }
         (_, _, Some(why)) => (End::Failed, first_line(&why), OutsideLines(why).to_string()),
         _ if !result.exceeded().is_empty() => (
-            End::Judged(Outcome::Violated),
+            End::Checked(Outcome::Violated),
             "a performance limit was exceeded".to_owned(),
             reasons.join("\n"),
         ),
@@ -181,7 +181,7 @@ pub(super) fn check(result: &Checked, report: &Report) -> Item {
                 .map(|names| format!("; not checked: {names}"));
             let line = held + &unchecked.unwrap_or_default();
             (
-                End::Judged(report.outcome_of(result)),
+                End::Checked(report.outcome_of(result)),
                 line,
                 reasons.join("\n"),
             )
@@ -192,7 +192,7 @@ pub(super) fn check(result: &Checked, report: &Report) -> Item {
     }
     if result.basis.is_conditional() {
         (end, line) = (
-            End::Judged(Outcome::Unknown),
+            End::Checked(Outcome::Unknown),
             format!("only under an undeclared promise: {line}"),
         );
         details += &result.basis.text();
@@ -215,10 +215,10 @@ pub(super) fn kept(report: &Report) -> Vec<Item> {
     let item = |(state, name, line)| Item {
         name,
         end: match state {
-            KeptState::Passed => End::Judged(Outcome::Valid),
+            KeptState::Passed => End::Checked(Outcome::Valid),
             KeptState::Known | KeptState::Inconclusive => End::Skipped,
-            KeptState::Stale | KeptState::Untested => End::Judged(Outcome::Unknown),
-            KeptState::Violated | KeptState::Fixed => End::Judged(Outcome::Violated),
+            KeptState::Stale | KeptState::Untested => End::Checked(Outcome::Unknown),
+            KeptState::Violated | KeptState::Fixed => End::Checked(Outcome::Violated),
             KeptState::Failed => End::Failed,
         },
         line,
@@ -236,7 +236,7 @@ pub(super) fn library(result: &CheckedLibrary, report: &Report) -> Vec<Item> {
     let item = |found: &LibraryFinding| Item {
         name: format!("{name} ({})", Outside(found.finding.cause())),
         end: if found.finding.is_violation() {
-            End::Judged(Outcome::Violated)
+            End::Checked(Outcome::Violated)
         } else {
             End::Failed
         },
@@ -253,7 +253,7 @@ pub(super) fn library(result: &CheckedLibrary, report: &Report) -> Vec<Item> {
         .collect();
     vec![Item {
         name: name.to_string(),
-        end: result.outcome(report).map_or(End::Failed, End::Judged),
+        end: result.outcome(report).map_or(End::Failed, End::Checked),
         line: rows.join("; "),
         details: repeat,
     }]
@@ -261,8 +261,8 @@ pub(super) fn library(result: &CheckedLibrary, report: &Report) -> Vec<Item> {
 
 fn verify(verified: &Verified) -> Item {
     let name = path(&verified.file).to_string();
-    let judgement = match &verified.judgement {
-        Ok(judgement) => judgement,
+    let verification = match &verified.judgement {
+        Ok(verification) => verification,
         Err(failure) => {
             return Item {
                 name,
@@ -272,9 +272,9 @@ fn verify(verified: &Verified) -> Item {
             };
         }
     };
-    let source = judgement.source.as_ref();
+    let source = verification.source.as_ref();
     let fault = source.and_then(|source| source.fault.as_ref());
-    if let Some(fault) = fault.filter(|_| judgement.found.outcome() != Outcome::Violated) {
+    if let Some(fault) = fault.filter(|_| verification.found.outcome() != Outcome::Violated) {
         let fault = fault.to_string();
         return Item {
             name,
@@ -283,13 +283,13 @@ fn verify(verified: &Verified) -> Item {
             details: OutsideLines(fault).to_string(),
         };
     }
-    let (line, details) = match &judgement.found {
-        Found::Judged(judged) => {
-            let claim = claim(judged.claim_name(), Levels::of_history(&**judged));
-            let caveat = crate::levels::caveat(&**judged)
-                .map(|caveat| format!("claim {}{caveat}", judged.claim_name()));
-            let line = headline(&**judged).or(caveat).unwrap_or(claim);
-            (line, verdict(&**judged))
+    let (line, details) = match &verification.found {
+        Found::Judged(checked) => {
+            let claim = claim(checked.claim_name(), Levels::of_history(&**checked));
+            let caveat = crate::levels::caveat(&**checked)
+                .map(|caveat| format!("claim {}{caveat}", checked.claim_name()));
+            let line = headline(&**checked).or(caveat).unwrap_or(claim);
+            (line, verdict(&**checked))
         }
         Found::Strongest { strongest, .. } => by_claim(strongest.by_claim()),
         Found::ByClaim { verdicts, .. } => by_claim(verdicts),
@@ -297,7 +297,7 @@ fn verify(verified: &Verified) -> Item {
     };
     Item {
         name,
-        end: End::Judged(judgement.found.outcome()),
+        end: End::Checked(verification.found.outcome()),
         line,
         details,
     }
@@ -324,18 +324,18 @@ fn replay(replayed: &Replayed) -> Vec<Item> {
     let (kept, broken): (Vec<_>, Vec<_>) = replayed
         .judged
         .iter()
-        .partition(|(_, judged)| judged.as_expected);
-    let of_case = broken.into_iter().map(|(case, judged)| {
-        let expected = judged.expected.as_ref();
+        .partition(|(_, result)| result.as_expected);
+    let of_case = broken.into_iter().map(|(case, result)| {
+        let expected = result.expected.as_ref();
         let expected = expected.map_or_else(String::new, |what| format!("; expected: {what}"));
-        let evidence = judged.evidence.as_deref();
+        let evidence = result.evidence.as_deref();
         Item {
             name: path(&case.path).to_string(),
-            end: End::Judged(match (&judged.expected, judged.outcome) {
+            end: End::Checked(match (&result.expected, result.outcome) {
                 (None, Outcome::Unknown) => Outcome::Unknown,
                 _ => Outcome::Violated,
             }),
-            line: first_line(&format!("{}{expected}", judged.found)),
+            line: first_line(&format!("{}{expected}", result.found)),
             details: evidence.map_or_else(|| replayed.script_proof(case), verdict),
         }
     });
@@ -347,7 +347,7 @@ fn replay(replayed: &Replayed) -> Vec<Item> {
     });
     let kept = (!kept.is_empty()).then(|| Item {
         name: "saved cases".to_owned(),
-        end: End::Judged(Outcome::Valid),
+        end: End::Checked(Outcome::Valid),
         line: format!("{} as expected", thousands(kept.len() as u64)),
         details: String::new(),
     });
@@ -370,9 +370,9 @@ fn conform(report: &conform::Report) -> Item {
     Item {
         name: format!("conform {}", Outside(dialect)),
         end: match (report.exit(), failed) {
-            (Exit::Holds, _) => End::Judged(Outcome::Valid),
-            (Exit::Violation, _) => End::Judged(Outcome::Violated),
-            (Exit::Inconclusive, _) => End::Judged(Outcome::Unknown),
+            (Exit::Holds, _) => End::Checked(Outcome::Valid),
+            (Exit::Violation, _) => End::Checked(Outcome::Violated),
+            (Exit::Inconclusive, _) => End::Checked(Outcome::Unknown),
             _ => End::Failed,
         },
         line: format!(

@@ -31,11 +31,11 @@ impl Unchecked {
         Self(tests.into_iter().map(|(invariant, _)| invariant).collect())
     }
 
-    pub(super) fn of_history(judged: &dyn AnyJudged) -> Self {
+    pub(super) fn of_history(checked: &dyn AnyJudged) -> Self {
         Self::new(
-            judged.outcome(),
-            judged.promise(),
-            judged.exercised().into_iter(),
+            checked.outcome(),
+            checked.promise(),
+            checked.exercised().into_iter(),
         )
     }
 

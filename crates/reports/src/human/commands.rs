@@ -3,7 +3,7 @@
 use std::fmt::{self, Write};
 
 use super::{
-    check, conform, finding, judged::Others, library, passed, replay, text::wrapped, verify,
+    check, conform, finding, history::Others, library, passed, replay, text::wrapped, verify,
 };
 use crate::writer::{Canvas, Page, ReportContent, Writer};
 use crate::{Report, exit::Exit};

@@ -11,7 +11,7 @@ use sibcheck_simulator::protocol::{Compared, Difference};
 use crate::conform::{CaseResult, Conformed, Ran, Report, silence};
 
 use super::{
-    judged::{Others, write_violations},
+    history::{Others, write_violations},
     text::{color, count, indented, wrapped as filled},
 };
 
@@ -82,7 +82,7 @@ pub(super) fn write_conform(out: &mut String, report: &Report, width: usize) -> 
 
 /// The violations in the run of a demand, and its messages.
 fn write_ran(out: &mut String, ran: &Ran, width: usize) -> fmt::Result {
-    write_violations(out, &*ran.judged.told, "", Others::Names, width)?;
+    write_violations(out, &*ran.run.told, "", Others::Names, width)?;
     writeln!(out, "  messages")?;
     for (from, to, body) in &ran.said {
         let line = Outside(format!("{from} → {to}  {body}")).to_string();

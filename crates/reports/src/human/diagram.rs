@@ -24,13 +24,13 @@ const NARROWEST: usize = 28;
 const LONGEST_NAME: usize = 8;
 
 /// Draws the first violation, with an empty line below it. It is empty unless diagrams are wanted, and this one fits.
-pub(super) fn picture(judged: &dyn AnyJudged, trace: &str, canvas: Option<Canvas>) -> String {
+pub(super) fn picture(checked: &dyn AnyJudged, trace: &str, canvas: Option<Canvas>) -> String {
     let mut text = String::new();
-    let Some(canvas) = canvas.filter(|_| !judged.violations().is_empty()) else {
+    let Some(canvas) = canvas.filter(|_| !checked.violations().is_empty()) else {
         return text;
     };
-    let run = (&Trace::read(trace, judged), &States::read(trace));
-    let picture = Picture::of(judged, Some(judged.lead()), run, Scope::Proof);
+    let run = (&Trace::read(trace, checked), &States::read(trace));
+    let picture = Picture::of(checked, Some(checked.lead()), run, Scope::Proof);
     // Writing to a string cannot fail.
     let _ = write_diagram(&mut text, &picture, canvas);
     text

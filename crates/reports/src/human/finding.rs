@@ -12,7 +12,7 @@ use super::{
     },
     covers::write_rows,
     diagram::picture,
-    judged::{lead_and_others, paragraphs},
+    history::{lead_and_others, paragraphs},
     proof::{fitted, write_commands, write_failure, write_notes, write_repeats},
     text::{height, row},
 };
@@ -65,7 +65,7 @@ fn write_finding(
     report: &Report,
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
-    let (mut headline, mut end, judged) = (String::new(), String::new(), &*proof.judged.told);
+    let (mut headline, mut end, checked) = (String::new(), String::new(), &*proof.judged.told);
     write_headline(&mut headline, result, report, &dialect_of(result))?;
     write_context(&mut end, result, proof, width)?;
     if let Some(files) = result.provided_files() {
@@ -76,8 +76,8 @@ fn write_finding(
         writeln!(end, "repeat with: {}", Outside(&proof.command))?;
     }
     out.push_str(&headline);
-    if let Some((lead, _)) = lead_and_others(judged) {
-        let picture = picture(judged, &proof.trace, canvas);
+    if let Some((lead, _)) = lead_and_others(checked) {
+        let picture = picture(checked, &proof.trace, canvas);
         let all = paragraphs(&lead, picture.is_empty(), width);
         let room = MAX_LINES.saturating_sub(height(&headline, width) + height(&end, width));
         out.push_str(&fitted(&all, Some(room), width));

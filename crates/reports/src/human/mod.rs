@@ -14,7 +14,7 @@ mod diagram;
 pub(super) mod figures;
 #[cfg(feature = "command-line")]
 mod finding;
-mod judged;
+mod history;
 #[cfg(feature = "command-line")]
 mod library;
 #[cfg(feature = "command-line")]
@@ -35,14 +35,14 @@ use sibcheck_checkers::AnyJudged;
 pub(super) use commands::Human;
 
 /// A verdict and its evidence.
-pub fn verdict(judged: &dyn AnyJudged, width: usize) -> String {
+pub fn verdict(checked: &dyn AnyJudged, width: usize) -> String {
     let mut text = String::new();
     // Writing to a string cannot fail.
-    let _ = judged::write_judged(
+    let _ = history::write_history(
         &mut text,
-        judged,
+        checked,
         ("", ""),
-        judged::Others::Sentences,
+        history::Others::Sentences,
         width,
     );
     text

@@ -9,7 +9,7 @@ use sibcheck_simulator::plans::Time;
 
 use crate::{Basis, Checked, Proof, timeline::last_steps};
 
-use super::judged::{Others, Paragraph, lead_and_others, paragraphs};
+use super::history::{Others, Paragraph, lead_and_others, paragraphs};
 use super::text::{first_lines, height, indented, row, wrapped};
 
 /// The number of last operations that the long report shows of a failure.

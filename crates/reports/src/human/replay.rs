@@ -14,12 +14,12 @@ use crate::{
 
 use super::{
     diagram::picture,
-    judged::{Others, write_unknown, write_violations},
+    history::{Others, write_unknown, write_violations},
     proof::write_notes,
     text::{color, count, row},
 };
 
-/// Writes a table of judged cases, and how many got the expected verdict. The evidence is shown for
+/// Writes a table of checked cases, and how many got the expected verdict. The evidence is shown for
 /// the others, and for a single case.
 pub(super) fn write_replay(
     out: &mut String,
@@ -34,33 +34,33 @@ pub(super) fn write_replay(
         .map(|(case, _)| path(case).chars().count())
         .max();
     let widest = widest.unwrap_or(0);
-    for (case, judged) in cases {
+    for (case, result) in cases {
         let run = replayed.runs.get(&case.path);
         out.extend(run.map(|run| &*run.timeline));
-        let (outcome, mark) = match (&judged.expected, judged.as_expected) {
+        let (outcome, mark) = match (&result.expected, result.as_expected) {
             (_, true) => (Outcome::Valid, "ok"),
             (Some(_), false) => (Outcome::Violated, "FAIL"),
-            (None, false) => (judged.outcome, "BAD"),
+            (None, false) => (result.outcome, "BAD"),
         };
         let style = color(outcome);
-        let (kind, path, found) = (case.kind, path(case), Outside(&judged.found));
+        let (kind, path, found) = (case.kind, path(case), Outside(&result.found));
         write!(
             out,
             "{style}{mark:4}{style:#}  {kind:<15}  {path:<widest$}  {found}"
         )?;
-        match &judged.expected {
-            Some(expected) if !judged.as_expected => {
+        match &result.expected {
+            Some(expected) if !result.as_expected => {
                 writeln!(out, "; expected: {}", Outside(expected))?;
             }
             _ => writeln!(out)?,
         }
         out.push_str(&replayed.script_proof(case));
-        if let Some(evidence) = &judged.evidence
-            && (!judged.as_expected || cases.len() == 1)
+        if let Some(evidence) = &result.evidence
+            && (!result.as_expected || cases.len() == 1)
         {
             let picture = picture(
                 &**evidence,
-                &judged.trace,
+                &result.trace,
                 canvas.filter(|_| cases.len() == 1),
             );
             write_violations(out, &**evidence, &picture, others, width)?;
@@ -88,12 +88,12 @@ pub(super) fn write_replay(
     }
     let good = cases
         .iter()
-        .filter(|(_, judged)| judged.as_expected)
+        .filter(|(_, result)| result.as_expected)
         .count();
-    let has_recorded_failure = cases.iter().any(|(case, judged)| {
+    let has_recorded_failure = cases.iter().any(|(case, result)| {
         case.kind == Kind::History
-            && judged.expected.is_none()
-            && judged.outcome == Outcome::Violated
+            && result.expected.is_none()
+            && result.outcome == Outcome::Violated
     }) && cases.iter().any(|(case, _)| case.kind == Kind::Plan);
     let failures = replayed.unreadable.iter();
     let failed = failures

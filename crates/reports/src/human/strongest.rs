@@ -9,7 +9,7 @@ use sibcheck_checkers::{
     History, Judged, Object, Outcome, Verdict, Violation, by_claim::ByClaim, strongest::Strongest,
 };
 
-use super::judged::{Others, write_unknown, write_violations};
+use super::history::{Others, write_unknown, write_violations};
 
 pub(super) fn write_strongest(
     out: &mut String,
@@ -28,7 +28,7 @@ pub(super) fn write_strongest(
         (false, _) => "undecided",
     };
     writeln!(out, "nodes never go backwards (replica-monotonic): {word}")?;
-    write_violations(out, &judged(history, backwards), "", others, width)
+    write_violations(out, &with_history(history, backwards), "", others, width)
 }
 
 /// Writes the strongest claims that hold, the weakest that fail, and those that stay undecided.
@@ -64,14 +64,14 @@ pub(super) fn write_claims<A: Object>(
             verdict.claim,
             A::summary(verdict.claim)
         )?;
-        let judged = judged(history, what_it_adds(verdict));
-        write_violations(out, &judged, "", others, width)?;
+        let checked = with_history(history, what_it_adds(verdict));
+        write_violations(out, &checked, "", others, width)?;
     }
     let mut previous = String::new();
     for verdict in verdicts.undecided() {
         writeln!(out, "undecided: {}", verdict.claim)?;
         let mut reasons = String::new();
-        write_unknown(&mut reasons, &judged(history, verdict.clone()), width)?;
+        write_unknown(&mut reasons, &with_history(history, verdict.clone()), width)?;
         if reasons != previous {
             out.push_str(&reasons);
         }
@@ -80,7 +80,7 @@ pub(super) fn write_claims<A: Object>(
     Ok(())
 }
 
-fn judged<A: Object>(history: &Arc<History<A>>, verdict: Verdict<A>) -> Judged<A> {
+fn with_history<A: Object>(history: &Arc<History<A>>, verdict: Verdict<A>) -> Judged<A> {
     Judged {
         history: Arc::clone(history),
         verdict,

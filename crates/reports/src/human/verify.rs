@@ -14,7 +14,7 @@ use crate::{
 
 use super::{
     diagram::picture,
-    judged::{Others, write_judged},
+    history::{Others, write_history},
     strongest::{write_claims, write_strongest},
     text::{row, wrapped},
 };
@@ -25,15 +25,15 @@ pub(super) fn write_verified(
     (canvas, others): (Option<Canvas>, Others),
     width: usize,
 ) -> fmt::Result {
-    let Ok(judgement) = &verified.judgement else {
+    let Ok(verification) = &verified.judgement else {
         // The error is reported on standard error.
         return Ok(());
     };
     if !verified.alone {
         write!(out, "{}: ", outside::path(&verified.file))?;
     }
-    write_judgement(out, judgement, (canvas, others), width)?;
-    let Some(source) = &judgement.source else {
+    write_verification(out, verification, (canvas, others), width)?;
+    let Some(source) = &verification.source else {
         return Ok(());
     };
     let (faults, rest): (Vec<_>, Vec<_>) = source
@@ -58,25 +58,25 @@ pub(super) fn write_verified(
     Ok(())
 }
 
-fn write_judgement(
+fn write_verification(
     out: &mut String,
-    judgement: &Judgement,
+    verification: &Judgement,
     (canvas, others): (Option<Canvas>, Others),
     width: usize,
 ) -> fmt::Result {
-    match &judgement.found {
-        Found::Judged(judged) => {
-            let picture = picture(&**judged, "", canvas);
-            let fault = judgement
+    match &verification.found {
+        Found::Judged(checked) => {
+            let picture = picture(&**checked, "", canvas);
+            let fault = verification
                 .source
                 .as_ref()
                 .and_then(|source| source.fault.as_ref());
             let scope =
                 fault.map(|fault| format!(" only before line {}, which has an error", fault.line));
-            let scope = scope.filter(|_| judged.outcome() == Outcome::Valid);
-            write_judged(
+            let scope = scope.filter(|_| checked.outcome() == Outcome::Valid);
+            write_history(
                 out,
-                &**judged,
+                &**checked,
                 (&picture, &scope.unwrap_or_default()),
                 others,
                 width,

@@ -137,22 +137,22 @@ pub fn libraries(report: &Json) -> &[Json] {
 fn verify(verified: &Verified) -> Json {
     let file = Some(verified.file.to_string_lossy().into_owned());
     match &verified.judgement {
-        Ok(judgement) => json!(objects::VerifyReport {
+        Ok(verification) => json!(objects::VerifyReport {
             file,
-            ..verify_report(judgement)
+            ..verify_report(verification)
         }),
         Err(failed) => failure(failed, file),
     }
 }
 
 /// The verdict on a history.
-pub fn judgement(judgement: &Judgement) -> Json {
-    json!(verify_report(judgement))
+pub fn judgement(verification: &Judgement) -> Json {
+    json!(verify_report(verification))
 }
 
-fn verify_report(judgement: &Judgement) -> objects::VerifyReport {
-    let (operations, verdict) = match &judgement.found {
-        Found::Judged(judged) => (judged.operations(), judged.to_json()),
+fn verify_report(verification: &Judgement) -> objects::VerifyReport {
+    let (operations, verdict) = match &verification.found {
+        Found::Judged(checked) => (checked.operations(), checked.to_json()),
         Found::Strongest { history, strongest } => {
             (history.operations.len(), strongest.to_json(history))
         }
@@ -168,7 +168,7 @@ fn verify_report(judgement: &Judgement) -> objects::VerifyReport {
         limits: note.limits(),
         text: note.text.clone(),
     };
-    let import = judgement.source.as_ref().map(|source| objects::Import {
+    let import = verification.source.as_ref().map(|source| objects::Import {
         format: source.format.name(),
         notes: source.remarks.iter().map(note).collect(),
         fault: source.fault.as_ref().map(|fault| objects::InputError {
@@ -177,7 +177,8 @@ fn verify_report(judgement: &Judgement) -> objects::VerifyReport {
             remedy: fault.remedy,
         }),
     });
-    let (verdict, strongest) = if import.is_some() || matches!(judgement.found, Found::Judged(_)) {
+    let (verdict, strongest) = if import.is_some() || matches!(verification.found, Found::Judged(_))
+    {
         (Some(verdict), None)
     } else {
         (None, Some(verdict))
@@ -193,13 +194,13 @@ fn verify_report(judgement: &Judgement) -> objects::VerifyReport {
 }
 
 fn replay(replayed: &Replayed) -> Json {
-    let case = |(case, judged): &(CaseFile, cases::Judged)| objects::Case {
+    let case = |(case, result): &(CaseFile, cases::Judged)| objects::Case {
         path: case.path.to_string_lossy().into_owned(),
         kind: case.kind.to_string(),
-        expected: judged.expected.clone(),
-        found: judged.found.clone(),
-        outcome: judged.outcome.name(),
-        as_expected: judged.as_expected,
+        expected: result.expected.clone(),
+        found: result.found.clone(),
+        outcome: result.outcome.name(),
+        as_expected: result.as_expected,
         saved: replayed
             .runs
             .get(&case.path)
@@ -504,7 +505,7 @@ fn protocol_test(case: &Conformed) -> objects::ProtocolTest {
             test.run = Some(objects::ProtocolRun {
                 fault: (!ran.is_met()).then(|| ran.fault()),
                 refused: ran.refused.0,
-                verdict: ran.judged.told.to_json(),
+                verdict: ran.run.told.to_json(),
                 said: said
                     .map(|(from, to, body)| json!({"from": from, "to": to, "body": body}))
                     .collect(),

@@ -53,7 +53,7 @@ fn found(result: &Checked, proof: &Proof, at: usize) -> Markup {
         @if result.basis.is_conditional() { (text(&result.basis.text())) }
         @if let Some(breach) = &proof.breach { (text(&breach.to_string())) }
         (super::causes(causes_of_run.iter().cloned().chain(proof.slow_links())))
-        (proof::judged(&*proof.judged.told, &proof.trace, at))
+        (proof::checked_history(&*proof.judged.told, &proof.trace, at))
         h2 { "Reproduce it" }
         p {
             @if proof.shrunk.tries > 0 && proof.shrunk.plan.operations() > 0 {

@@ -29,7 +29,7 @@ impl Writer for HtmlReport {
             ReportContent::Check(report) => self.parts.extend(of_report(report)),
             ReportContent::Conform(report) => self.parts.push(of_conformance(report)),
             ReportContent::Replay(replayed) => {
-                for (case, judged) in &replayed.judged {
+                for (case, result) in &replayed.judged {
                     if let Some(finding) = replayed.scripts.get(&case.path) {
                         self.parts.push(library::part(
                             &case.path.to_string_lossy(),
@@ -40,20 +40,20 @@ impl Writer for HtmlReport {
                     }
                     let content = html! {
                         @for caveat in replayed.caveats() { p { "Warning: " (caveat) } }
-                        @if let Some(evidence) = &judged.evidence {
-                            (proof::judged(&**evidence, &judged.trace, self.parts.len()))
+                        @if let Some(evidence) = &result.evidence {
+                            (proof::checked_history(&**evidence, &result.trace, self.parts.len()))
                         }
-                        p.file { (case.kind) ": " (Outside(&judged.found)) }
+                        p.file { (case.kind) ": " (Outside(&result.found)) }
                     };
                     let path = || outside::path(&case.path).to_string();
-                    let sentence = judged
+                    let sentence = result
                         .evidence
                         .as_ref()
                         .and_then(|evidence| title(&**evidence));
                     self.parts.push(Part {
                         subject: path(),
                         title: sentence.unwrap_or_else(path),
-                        outcome: Some(judged.outcome),
+                        outcome: Some(result.outcome),
                         content,
                     });
                 }
@@ -154,8 +154,8 @@ fn add_library(parts: &mut Vec<Part>, result: &CheckedLibrary, report: &Report) 
 
 fn of_file(verified: &Verified, at: usize) -> Part {
     let file = outside::path(&verified.file).to_string();
-    let judgement = match &verified.judgement {
-        Ok(judgement) => judgement,
+    let verification = match &verified.judgement {
+        Ok(verification) => verification,
         Err(failure) => {
             return Part {
                 subject: String::new(),
@@ -165,30 +165,30 @@ fn of_file(verified: &Verified, at: usize) -> Part {
             };
         }
     };
-    let fault = judgement
+    let fault = verification
         .source
         .as_ref()
         .and_then(|source| source.fault.as_ref());
-    let (faults, remarks): (Vec<_>, Vec<_>) = judgement
+    let (faults, remarks): (Vec<_>, Vec<_>) = verification
         .source
         .iter()
         .flat_map(|source| &source.remarks)
         .partition(|remark| remark.kind == Remark::NEMESIS);
     let source = html! {
-        @if let Some(source) = &judgement.source {
+        @if let Some(source) = &verification.source {
             p { "Read as " (source.format) "." }
             ul { @for note in &remarks {
                 li { (note.label) ": " (note.text) }
             } }
         }
     };
-    let (title, content) = match &judgement.found {
-        Found::Judged(judged) => {
-            let caveat = crate::levels::caveat(&**judged)
-                .map(|caveat| format!("Claim {}{caveat}", judged.claim_name()));
+    let (title, content) = match &verification.found {
+        Found::Judged(checked) => {
+            let caveat = crate::levels::caveat(&**checked)
+                .map(|caveat| format!("Claim {}{caveat}", checked.claim_name()));
             (
-                title(&**judged).or(caveat),
-                proof::judged(&**judged, "", at),
+                title(&**checked).or(caveat),
+                proof::checked_history(&**checked, "", at),
             )
         }
         Found::Strongest { history, strongest } => {
@@ -197,7 +197,7 @@ fn of_file(verified: &Verified, at: usize) -> Part {
         Found::ByClaim { history, verdicts } => (None, proof::by_claim(history, verdicts, at)),
         Found::CallsByClaim { history, verdicts } => (None, proof::by_claim(history, verdicts, at)),
     };
-    let outcome = judgement.found.outcome();
+    let outcome = verification.found.outcome();
     if let Some(fault) = fault.filter(|_| outcome != Outcome::Violated) {
         return Part {
             subject: file,

@@ -15,8 +15,8 @@ const GAP: i32 = 40;
 const LINE: usize = 58;
 
 /// The cycle of a violation, with the reason for each edge; `None` if the violation is no cycle.
-pub(super) fn cycle(judged: &dyn AnyJudged, at: usize, name: &str) -> Option<Markup> {
-    let violation = judged.of::<Transaction>()?.verdict.violations.get(at)?;
+pub(super) fn cycle(checked: &dyn AnyJudged, at: usize, name: &str) -> Option<Markup> {
+    let violation = checked.of::<Transaction>()?.verdict.violations.get(at)?;
     let edges = violation.finding.cycle();
     edges.first()?;
     let label = |op: OpId| Transaction::label(violation, op).unwrap_or_default();
@@ -34,8 +34,8 @@ pub(super) fn cycle(judged: &dyn AnyJudged, at: usize, name: &str) -> Option<Mar
                 }
                 @for (row, edge) in (0..).zip(edges) {
                     @let (y, bottom) = (top(row), top(row) + HEIGHT);
-                    @let [steps, _] = judged.exchange(edge.from, &|_| None);
-                    @let client = &judged.clients()[judged.operation(edge.from).client as usize];
+                    @let [steps, _] = checked.exchange(edge.from, &|_| None);
+                    @let client = &checked.clients()[checked.operation(edge.from).client as usize];
                     g.version data-find=(steps) {
                         title { (label(edge.from)) ": " (steps) }
                         rect x=(GAP) y=(y) width=(WIDTH) height=(HEIGHT) rx="6" {}
@@ -52,13 +52,13 @@ pub(super) fn cycle(judged: &dyn AnyJudged, at: usize, name: &str) -> Option<Mar
                         path d={ "M" (middle) " " (bottom) (way) } marker-end={ "url(#" (marker) ")" } {}
                         text.beside x=(middle + 10) y=(bottom + GAP / 2 + 4) {
                             (edge.dependency.name())
-                            @if let Some(key) = edge.key { " on key " (short(&shown::key(judged.keys()[key as usize].as_str()), LINE / 2)) }
+                            @if let Some(key) = edge.key { " on key " (short(&shown::key(checked.keys()[key as usize].as_str()), LINE / 2)) }
                         }
                     }
                 }
             }
             figcaption { "Each transaction must precede the next, and the last one the first." }
         }
-        ul.relations { @for line in judged.timeline(at).links.lines() { li { (line) } } }
+        ul.relations { @for line in checked.timeline(at).links.lines() { li { (line) } } }
     })
 }

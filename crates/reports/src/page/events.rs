@@ -26,12 +26,12 @@ pub(super) fn step_id(name: &str, step: usize) -> String {
 }
 
 /// The timeline of a run whose leading proof has this name.
-pub(super) fn events(judged: &dyn AnyJudged, trace: &str, name: &str) -> Markup {
-    let rows = timeline::rows(judged, trace);
+pub(super) fn events(checked: &dyn AnyJudged, trace: &str, name: &str) -> Markup {
+    let rows = timeline::rows(checked, trace);
     let shown = select(&rows);
     let mut categories: BTreeSet<Category> = rows.iter().map(|row| row.category).collect();
     categories.remove(&Category::Proof);
-    let position = |name: &str| judged.nodes().iter().position(|node| node == name);
+    let position = |name: &str| checked.nodes().iter().position(|node| node == name);
     // The row of a client or of a service belongs to the node at its other end.
     let node = |row: &Row| position(&row.place).or_else(|| position(&row.peer.as_ref()?.1));
     html! {
@@ -41,7 +41,7 @@ pub(super) fn events(judged: &dyn AnyJudged, trace: &str, name: &str) -> Markup 
         }
         div.events {
             form autocomplete="off" hidden {
-                @for (position, node) in judged.nodes().iter().enumerate() {
+                @for (position, node) in checked.nodes().iter().enumerate() {
                     label { input type="checkbox" name="node" value=(position) checked; (node) }
                 }
                 @for category in categories {

@@ -53,21 +53,21 @@ fn causes(all: impl IntoIterator<Item = String>) -> Markup {
 
 /// The page that is saved with a finding: its proof, and the run that shows it.
 pub fn of_run(observed: &Observed) -> String {
-    let judged = &*observed.judged.told;
+    let checked = &*observed.judged.told;
     let failure = observed.breach.as_ref().map(ToString::to_string);
-    let notes = crate::timeline::notes(judged, &observed.trace);
-    let mut causes = crate::timeline::causes(judged, &observed.trace);
+    let notes = crate::timeline::notes(checked, &observed.trace);
+    let mut causes = crate::timeline::causes(checked, &observed.trace);
     causes.retain(|_| observed.is_finding());
     let content = html! {
         @if let Some(failure) = &failure { (text(failure)) }
         (self::causes(causes.iter().cloned()))
-        (proof::judged(judged, &observed.trace, 0))
+        (proof::checked_history(checked, &observed.trace, 0))
         @for note in notes.iter().filter(|note| !causes.contains(note)) { p { (note) } }
-        (run(&observed.judged))
+        (message_statistics(&observed.judged))
     };
     document(&[Part {
         subject: String::new(),
-        title: title(judged)
+        title: title(checked)
             .or(observed.log_violation().map(log_title))
             .unwrap_or_else(|| match failure {
                 Some(_) => "A node failed".to_owned(),
@@ -85,10 +85,10 @@ fn log_title(violation: &LogViolation) -> String {
 }
 
 /// The headline of the violation that the report leads with.
-fn title(judged: &dyn AnyJudged) -> Option<String> {
-    judged
+fn title(checked: &dyn AnyJudged) -> Option<String> {
+    checked
         .violations()
-        .get(judged.lead())
+        .get(checked.lead())
         .map(|lead| lead.explanation().to_string())
 }
 
@@ -142,8 +142,8 @@ fn document(parts: &[Part]) -> String {
 }
 
 /// The messages and faults of one run.
-fn run(judged: &CheckedRun) -> Markup {
-    let traffic = &judged.run.traffic;
+fn message_statistics(run: &CheckedRun) -> Markup {
+    let traffic = &run.run.traffic;
     let fates = [
         ("sent", traffic.sent),
         ("between nodes", traffic.between),

@@ -76,13 +76,13 @@ fn height(times: u64, most: u64) -> i32 {
 const FEWEST: u64 = 20;
 
 /// How long clients waited for answers.
-pub(super) fn latencies(judged: &dyn AnyJudged) -> Markup {
+pub(super) fn latencies(checked: &dyn AnyJudged) -> Markup {
     let mut by_power: BTreeMap<u32, u64> = BTreeMap::new();
-    let first = judged
-        .told(&OpId::all(judged.operations().min(1)).collect::<Vec<_>>())
+    let first = checked
+        .told(&OpId::all(checked.operations().min(1)).collect::<Vec<_>>())
         .pop();
     let in_time = first.is_some_and(|step| step.clock == Clock::Nanoseconds);
-    let answered = OpId::all(judged.operations()).map(|op| judged.operation(op));
+    let answered = OpId::all(checked.operations()).map(|op| checked.operation(op));
     for power in answered.filter_map(|operation| operation.latency_power()) {
         *by_power.entry(power).or_default() += 1;
     }

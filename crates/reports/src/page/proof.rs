@@ -41,65 +41,65 @@ struct Run {
 }
 
 impl Run {
-    fn read(judged: &dyn AnyJudged, trace: &str) -> Self {
+    fn read(checked: &dyn AnyJudged, trace: &str) -> Self {
         Self {
-            trace: Trace::read(trace, judged),
+            trace: Trace::read(trace, checked),
             states: States::read(trace),
             is_recorded: trace.is_empty(),
             linked_proof: None,
         }
     }
 
-    fn picture(&self, judged: &dyn AnyJudged, violation: Option<usize>, scope: Scope) -> Picture {
-        Picture::of(judged, violation, (&self.trace, &self.states), scope)
+    fn picture(&self, checked: &dyn AnyJudged, violation: Option<usize>, scope: Scope) -> Picture {
+        Picture::of(checked, violation, (&self.trace, &self.states), scope)
     }
 }
 
-/// A judged history: its violations, or what was tested. `at` tells apart the parts of a page.
-pub(super) fn judged(judged: &dyn AnyJudged, text: &str, at: usize) -> Markup {
+/// A checked history: its violations, or what was tested. `at` tells apart the parts of a page.
+pub(super) fn checked_history(checked: &dyn AnyJudged, text: &str, at: usize) -> Markup {
     let run = Run {
         linked_proof: (!text.is_empty()).then(|| format!("p{at}")),
-        ..Run::read(judged, text)
+        ..Run::read(checked, text)
     };
-    let (violations, lead) = (judged.violations(), judged.lead());
+    let (violations, lead) = (checked.violations(), checked.lead());
     html! {
         @if lead < violations.len() {
-            (violation(judged, lead, &run, &format!("p{at}")))
-            (origins(judged, &run.trace))
-            (others(judged, &violations, &run, at))
-        } @else if let Some(levels) = Levels::of_history(judged) {
+            (violation(checked, lead, &run, &format!("p{at}")))
+            (origins(checked, &run.trace))
+            (others(checked, &violations, &run, at))
+        } @else if let Some(levels) = Levels::of_history(checked) {
             ul { @for (label, text) in levels.rows() { li { (label) ": " (text) } } }
-            @for (nth, failure) in levels::failures(judged).iter().enumerate() {
+            @for (nth, failure) in levels::failures(checked).iter().enumerate() {
                 h2 { "Not " (failure.claim_name()) ". " (title(failure).unwrap_or_default()) }
                 (violation(failure, 0, &run, &format!("p{at}-level{nth}")))
             }
         } @else {
-            (without_violation(judged, &run, at))
+            (without_violation(checked, &run, at))
         }
-        @if !run.is_recorded { (events(judged, text, &format!("p{at}"))) }
-        (untested(judged))
-        (history(judged))
+        @if !run.is_recorded { (events(checked, text, &format!("p{at}"))) }
+        (untested(checked))
+        (history(checked))
     }
 }
 
 /// The details of a violation, its pictures and its steps.
-fn violation(judged: &dyn AnyJudged, at: usize, run: &Run, name: &str) -> Markup {
-    let violations = judged.violations();
+fn violation(checked: &dyn AnyJudged, at: usize, run: &Run, name: &str) -> Markup {
+    let violations = checked.violations();
     let Some(violated) = violations.get(at) else {
         return html! {};
     };
     let explanation = violated.explanation();
     let [proof, around] =
-        [Scope::Proof, Scope::Around].map(|scope| run.picture(judged, Some(at), scope));
+        [Scope::Proof, Scope::Around].map(|scope| run.picture(checked, Some(at), scope));
     html! {
         @for detail in &explanation.details { p { (detail) } }
         @if !explanation.usual_cause.is_empty() { p { strong { "Usual cause: " } (explanation.usual_cause) } }
-        p.subject { "Violation: " strong { (violated.anomaly) } " (claim " (judged.claim_name()) "). The rule: " (violated.anomaly.statement) "." }
+        p.subject { "Violation: " strong { (violated.anomaly) } " (claim " (checked.claim_name()) "). The rule: " (violated.anomaly.statement) "." }
         (legend())
-        @if let Some(cycle) = cycle(judged, at, name) { (cycle) }
+        @if let Some(cycle) = cycle(checked, at, name) { (cycle) }
         (figure(&proof, name, "The steps of the proof, in order of time"))
-        (steps(judged, at, &proof, name, run.linked_proof.as_deref() == Some(name)))
-        @if run.is_recorded && at == judged.lead() { (timeline(judged, at, &around)) }
+        (steps(checked, at, &proof, name, run.linked_proof.as_deref() == Some(name)))
+        @if run.is_recorded && at == checked.lead() { (timeline(checked, at, &around)) }
         @if around.left_out != proof.left_out {
             details.around {
                 summary { "More operations and messages around the proof" }
@@ -128,7 +128,7 @@ fn figure(picture: &Picture, name: &str, label: &str) -> Markup {
 
 /// The steps and faults of a proof as a table, with all of their text. If it `is_linked`, they lead to the timeline.
 fn steps(
-    judged: &dyn AnyJudged,
+    checked: &dyn AnyJudged,
     at: usize,
     picture: &Picture,
     name: &str,
@@ -139,7 +139,7 @@ fn steps(
             @if is_linked { a.moment href={ "#" (step_id(name, step)) } title="Show it in the timeline" { (text) } } @else { (text) }
         }
     };
-    let timeline = judged.timeline(at);
+    let timeline = checked.timeline(at);
     let party = |lane: usize| picture.lanes.get(lane).map(|lane| Outside(&lane.name));
     html! {
         div.scroll tabindex="0" role="group" aria-label="The steps as a table" { table.steps {
@@ -180,9 +180,9 @@ fn steps(
 }
 
 /// How the siblings of the key came to be, or how a value got through the nodes.
-fn origins(judged: &dyn AnyJudged, trace: &Trace) -> Markup {
-    let versions = Versions::of(judged, 0);
-    let way = Way::of(judged, 0, trace);
+fn origins(checked: &dyn AnyJudged, trace: &Trace) -> Markup {
+    let versions = Versions::of(checked, 0);
+    let way = Way::of(checked, 0, trace);
     html! {
         @if let Some(versions) = versions.filter(|versions| versions.stored.len() > 1) {
             h2 { "The versions of " code { (versions.key) } }
@@ -218,11 +218,11 @@ fn origins(judged: &dyn AnyJudged, trace: &Trace) -> Markup {
     }
 }
 
-fn others(judged: &dyn AnyJudged, violations: &[Violated<'_>], run: &Run, at: usize) -> Markup {
+fn others(checked: &dyn AnyJudged, violations: &[Violated<'_>], run: &Run, at: usize) -> Markup {
     let others = violations
         .iter()
         .enumerate()
-        .filter(|(place, _)| *place != judged.lead());
+        .filter(|(place, _)| *place != checked.lead());
     html! {
         @if violations.len() > 1 {
             h2 { "Also violated" }
@@ -230,7 +230,7 @@ fn others(judged: &dyn AnyJudged, violations: &[Violated<'_>], run: &Run, at: us
                 details {
                     summary { (other.explanation()) }
                     @if place <= MOST_PICTURES {
-                        (violation(judged, place, run, &format!("p{at}v{place}")))
+                        (violation(checked, place, run, &format!("p{at}v{place}")))
                     } @else {
                         p { "Only the first violations are drawn." }
                     }
@@ -240,10 +240,10 @@ fn others(judged: &dyn AnyJudged, violations: &[Violated<'_>], run: &Run, at: us
     }
 }
 
-fn without_violation(judged: &dyn AnyJudged, run: &Run, at: usize) -> Markup {
-    let picture = run.picture(judged, None, Scope::Proof);
+fn without_violation(checked: &dyn AnyJudged, run: &Run, at: usize) -> Markup {
+    let picture = run.picture(checked, None, Scope::Proof);
     html! {
-        p.subject { "claim " (judged.claim_name()) }
+        p.subject { "claim " (checked.claim_name()) }
         @if !picture.is_empty() {
             (legend())
             (figure(&picture, &format!("p{at}"), "The first operations, in order of time"))
@@ -251,26 +251,26 @@ fn without_violation(judged: &dyn AnyJudged, run: &Run, at: usize) -> Markup {
     }
 }
 
-fn untested(judged: &dyn AnyJudged) -> Markup {
+fn untested(checked: &dyn AnyJudged) -> Markup {
     html! {
-        @if !judged.unknown().is_empty() {
+        @if !checked.unknown().is_empty() {
             h2 { "Not tested" }
-            ul { @for unknown in judged.unknown() { li { (judged.why(unknown)) } } }
+            ul { @for unknown in checked.unknown() { li { (checked.why(unknown)) } } }
         }
     }
 }
 
 /// What the history exercised.
-fn history(judged: &dyn AnyJudged) -> Markup {
-    let exercised = judged.exercised();
+fn history(checked: &dyn AnyJudged) -> Markup {
+    let exercised = checked.exercised();
     let mut situations = Situations::default();
-    situations.add_history(judged);
+    situations.add_history(checked);
     html! {
         details {
-            summary { "What this history tested: " (count(judged.operations() as u64, "operation")) }
+            summary { "What this history tested: " (count(checked.operations() as u64, "operation")) }
             (plot::counts("Tests of each invariant", exercised.iter().map(|(invariant, times)| (invariant.name(), *times))))
             (plot::counts("Situations", situations.iter()))
-            (plot::latencies(judged))
+            (plot::latencies(checked))
         }
     }
 }
@@ -288,12 +288,12 @@ pub(super) fn by_claim<A: Object>(
             @for verdict in verdicts.undecided() { li { "undecided: " (verdict.claim) } }
         }
         @for (place, verdict) in failing.into_iter().enumerate() {
-            @let judged = Judged { history: Arc::clone(history), verdict: verdict.clone() };
-            @let title = title(&judged);
+            @let checked = Judged { history: Arc::clone(history), verdict: verdict.clone() };
+            @let title = title(&checked);
             h2 { "fails: " (verdict.claim) " (" (A::summary(verdict.claim)) ")" }
-            @if judged.outcome() == Outcome::Violated {
+            @if checked.outcome() == Outcome::Violated {
                 @if let Some(title) = title { p { (title) } }
-                (violation(&judged, judged.lead(), &Run::read(&judged, ""), &format!("p{at}s{place}")))
+                (violation(&checked, checked.lead(), &Run::read(&checked, ""), &format!("p{at}s{place}")))
             }
         }
     }

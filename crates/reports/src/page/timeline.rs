@@ -36,11 +36,11 @@ struct Row {
 }
 
 /// The timeline of the violation at a position. `around` is the picture of the operations near its proof.
-pub(super) fn timeline(judged: &dyn AnyJudged, at: usize, around: &Picture) -> Markup {
+pub(super) fn timeline(checked: &dyn AnyJudged, at: usize, around: &Picture) -> Markup {
     let (rows, caption) =
-        longest_order(judged, at).unwrap_or_else(|| (nearest(around), String::new()));
+        longest_order(checked, at).unwrap_or_else(|| (nearest(around), String::new()));
     let interval = |row: &Row| {
-        let op = judged.operation(row.op);
+        let op = checked.operation(row.op);
         (
             op.invoked,
             op.completed.filter(|_| op.status != Status::Info),
@@ -71,9 +71,9 @@ pub(super) fn timeline(judged: &dyn AnyJudged, at: usize, around: &Picture) -> M
                     text.time.last x=(LEFT + AXIS) y="14" { (around.time(end)) }
                     @if !caption.is_empty() { text.time x=(LEFT + AXIS + 24) y="14" { "value afterwards" } }
                     @for (top, row) in (1..).map(|row| row * ROW).zip(&rows) {
-                        @let op = judged.operation(row.op);
-                        @let [request, response] = judged.exchange(row.op, &|_| None);
-                        @let text = format!("{}: {request} → {response}", Outside(&judged.clients()[op.client as usize]));
+                        @let op = checked.operation(row.op);
+                        @let [request, response] = checked.exchange(row.op, &|_| None);
+                        @let text = format!("{}: {request} → {response}", Outside(&checked.clients()[op.client as usize]));
                         @let (from, to) = (x(op.invoked), x(interval(row).1.unwrap_or(end)));
                         g.bar.wrong[row.is_wrong].unknown[op.status != Status::Ok] data-find=(text) {
                             title { (around.time(op.invoked)) " " (text) "; " (row.note) }
@@ -93,12 +93,12 @@ pub(super) fn timeline(judged: &dyn AnyJudged, at: usize, around: &Picture) -> M
 
 /// The end of the longest valid order and the operations that cannot follow it, with a caption. `None` unless a
 /// register or a model is not linearizable.
-fn longest_order(judged: &dyn AnyJudged, at: usize) -> Option<(Vec<Row>, String)> {
-    let (last, length, refused, is_longest) = if let Some(model) = judged.of::<Exchange>() {
+fn longest_order(checked: &dyn AnyJudged, at: usize) -> Option<(Vec<Row>, String)> {
+    let (last, length, refused, is_longest) = if let Some(model) = checked.of::<Exchange>() {
         let end = model.verdict.violations.get(at)?.finding.clone();
         (end.order, end.length, end.refused, true)
     } else {
-        let registers = judged.of::<registers::history::Action>()?;
+        let registers = checked.of::<registers::history::Action>()?;
         let violation = registers
             .verdict
             .violations
@@ -132,7 +132,7 @@ fn longest_order(judged: &dyn AnyJudged, at: usize) -> Option<(Vec<Row>, String)
     );
     let mut point = 0;
     let ordered = last.into_iter().map(|(op, note)| {
-        point = judged.operation(op).invoked.max(point);
+        point = checked.operation(op).invoked.max(point);
         Row {
             op,
             point: Some(point),

@@ -1,4 +1,4 @@
-//! Why the steps of a proof are in their order, as the judges know it.
+//! Why the steps of a proof are in their order, as the checkers know it.
 
 use std::collections::BTreeSet;
 
@@ -30,25 +30,25 @@ impl Relation {
 }
 
 /// The relations between the steps of the violation at a position, by the later step.
-pub(super) fn of(judged: &dyn AnyJudged, violation: usize, steps: &Steps) -> Vec<Relation> {
+pub(super) fn of(checked: &dyn AnyJudged, violation: usize, steps: &Steps) -> Vec<Relation> {
     let mut found: BTreeSet<(usize, usize, Reason)> = BTreeSet::new();
-    for link in judged.links(violation) {
+    for link in checked.links(violation) {
         if let (Some(from), Some(to)) = (steps.number(link.from), steps.number(link.to)) {
             found.insert((to, from, link.relation));
         }
     }
     // A proof names the sources of its contexts, too.
     for &op in &steps.shown {
-        for &source in judged.operation(op).sources {
+        for &source in checked.operation(op).sources {
             if let (Some(from), Some(to)) = (steps.number(source), steps.number(op)) {
                 found.insert((to, from, Reason::Context));
             }
         }
     }
     // The steps of such a circle are in the order of real time, and each value had to be there before the next.
-    if let Some(judged) = judged.of::<Action>()
+    if let Some(checked) = checked.of::<Action>()
         && let Finding::RegisterCircle { steps: pairs } =
-            &judged.verdict.violations[violation].finding
+            &checked.verdict.violations[violation].finding
     {
         for [from, to] in pairs {
             if let (Some(from), Some(to)) = (steps.number(*from), steps.number(*to)) {

@@ -111,16 +111,16 @@ pub(super) struct Shown<'j> {
 
 /// The faults that the proof lists, or those that affected something while these operations were under way.
 pub(super) fn of<'j>(
-    judged: &'j dyn AnyJudged,
+    checked: &'j dyn AnyJudged,
     violation: Option<usize>,
     steps: &Steps,
 ) -> Vec<Shown<'j>> {
     if let Some(at) = violation {
-        let moments = judged.timeline(at).moments.into_iter();
+        let moments = checked.timeline(at).moments.into_iter();
         return moments
             .filter_map(|moment| match moment.what {
                 What::Fault(at) => Some(Shown {
-                    fault: judged.faults().get(at)?,
+                    fault: checked.faults().get(at)?,
                     label: moment.label,
                     text: moment.text,
                 }),
@@ -129,7 +129,7 @@ pub(super) fn of<'j>(
             .collect();
     }
     let (begin, end) = steps.span;
-    let faults = judged.faults().iter();
+    let faults = checked.faults().iter();
     let under_way = faults.filter(|fault| {
         fault.may_have_affected()
             && fault.began <= end

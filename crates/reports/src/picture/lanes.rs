@@ -14,7 +14,7 @@ use sibcheck_checkers::{
 use super::{Lane, faults::Shown, steps::Steps, trace::Message};
 
 pub(super) fn of(
-    judged: &dyn AnyJudged,
+    checked: &dyn AnyJudged,
     steps: &Steps,
     faults: &[Shown<'_>],
     messages: &[&Message],
@@ -22,9 +22,9 @@ pub(super) fn of(
     // The first node that each client asked, in the order in which the clients began.
     let mut clients: Vec<(u32, u32)> = Vec::new();
     let mut nodes: BTreeSet<u32> = BTreeSet::new();
-    let named = judged.nodes().len();
+    let named = checked.nodes().len();
     for op in &steps.shown {
-        let operation = judged.operation(*op);
+        let operation = checked.operation(*op);
         if !clients
             .iter()
             .any(|(client, _)| *client == operation.client)
@@ -45,7 +45,7 @@ pub(super) fn of(
     let mut nodes: Vec<u32> = nodes.into_iter().collect();
     // `n2` comes before `n10`.
     nodes.order_by_key(|node| {
-        judged
+        checked
             .nodes()
             .get(*node as usize)
             .map(|name| (name.as_str().len(), name))
@@ -66,13 +66,13 @@ pub(super) fn of(
     let [left, right] = sides;
     let nodes = nodes.into_iter().map(Party::Node);
     let lanes = left.into_iter().chain(nodes).chain(right);
-    lanes.map(|party| lane(judged, party)).collect()
+    lanes.map(|party| lane(checked, party)).collect()
 }
 
-fn lane(judged: &dyn AnyJudged, party: Party) -> Lane {
+fn lane(checked: &dyn AnyJudged, party: Party) -> Lane {
     let name = match party {
-        Party::Client(client) => judged.clients().get(client as usize),
-        Party::Node(node) => judged.nodes().get(node as usize),
+        Party::Client(client) => checked.clients().get(client as usize),
+        Party::Node(node) => checked.nodes().get(node as usize),
     };
     Lane {
         name: name.map_or("?", Name::as_str).to_owned(),

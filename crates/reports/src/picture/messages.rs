@@ -82,7 +82,7 @@ const MAX_TRIGGERS: usize = 4;
 
 /// The messages to draw from a span of time, each with its label.
 pub(super) fn of<'t>(
-    judged: &dyn AnyJudged,
+    checked: &dyn AnyJudged,
     trace: &'t Trace,
     (steps, states): (&Steps, &Changes),
     ((begin, end), scope): ((TimeNs, TimeNs), Scope),
@@ -93,7 +93,7 @@ pub(super) fn of<'t>(
             message.sent <= end && message.ended.unwrap_or(message.sent) >= begin
         })
         .collect();
-    let mut shown = of_steps(judged, steps, &all);
+    let mut shown = of_steps(checked, steps, &all);
     let responses = shown
         .keys()
         .map(|at| &trace.messages[*at])
@@ -104,9 +104,9 @@ pub(super) fn of<'t>(
         .filter(|(_, message)| message.is_between_nodes() && !is_routine(message))
         .collect();
     let triggers = triggers(responses, &between);
-    let past = causal_past(judged, steps, &between);
+    let past = causal_past(checked, steps, &between);
     let ways = if states.is_empty() {
-        ways(judged, trace, steps)
+        ways(checked, trace, steps)
     } else {
         BTreeSet::new()
     };
@@ -188,13 +188,13 @@ fn without_ids(content: &Json) -> Json {
 
 /// The requests and responses of the drawn operations by position. Requests after an operation's first have a label.
 fn of_steps(
-    judged: &dyn AnyJudged,
+    checked: &dyn AnyJudged,
     steps: &Steps,
     all: &[(usize, &Message)],
 ) -> BTreeMap<usize, String> {
     let mut found = BTreeMap::new();
     for op in &steps.shown {
-        let operation = judged.operation(*op);
+        let operation = checked.operation(*op);
         let client = Party::Client(operation.client);
         let (begun, ended) = (
             operation.invoked,
@@ -249,14 +249,14 @@ fn triggers<'t>(
 
 /// The messages that happened before the response of some step of the proof. O(messages · log).
 fn causal_past(
-    judged: &dyn AnyJudged,
+    checked: &dyn AnyJudged,
     steps: &Steps,
     between: &[(usize, &Message)],
 ) -> BTreeSet<usize> {
     // Up to which time each node's events belong to that past.
     let mut horizon: BTreeMap<u32, TimeNs> = BTreeMap::new();
     for op in steps.shown.iter().filter(|op| steps.number(**op).is_some()) {
-        let operation = judged.operation(*op);
+        let operation = checked.operation(*op);
         let until = horizon.entry(operation.node).or_default();
         *until = operation.completed.unwrap_or(steps.span.1).max(*until);
     }
@@ -277,12 +277,12 @@ fn causal_past(
 }
 
 /// The positions of the messages by which a later step of the proof could first know of a write.
-fn ways(judged: &dyn AnyJudged, trace: &Trace, steps: &Steps) -> BTreeSet<usize> {
+fn ways(checked: &dyn AnyJudged, trace: &Trace, steps: &Steps) -> BTreeSet<usize> {
     let proof: Vec<_> = steps
         .shown
         .iter()
         .filter(|op| steps.number(**op).is_some())
-        .map(|op| judged.operation(*op))
+        .map(|op| checked.operation(*op))
         .collect();
     let mut found = BTreeSet::new();
     for (at, write) in proof.iter().enumerate().filter(|(_, step)| step.is_write) {

@@ -1,7 +1,7 @@
 //! The picture of a run, as plain data: who did what when, which messages passed, what went wrong, and how the steps
 //! of a proof depend on each other.
 //!
-//! It is made from a judged history and, if there is one, the trace of the messages. The page for browsers and the
+//! It is made from a checked history and, if there is one, the trace of the messages. The page for browsers and the
 //! diagram for terminals draw it; neither computes anything about the run.
 
 mod causes;
@@ -139,23 +139,23 @@ impl Picture {
     /// Draws the violation at a position, or the first operations if there is none.
     /// O(operations · log + lines of the trace).
     pub fn of(
-        judged: &dyn AnyJudged,
+        checked: &dyn AnyJudged,
         violation: Option<usize>,
         (trace, states): (&Trace, &States),
         scope: Scope,
     ) -> Self {
-        let steps = steps::Steps::of(judged, violation, scope);
-        let faults = faults::of(judged, violation, &steps);
+        let steps = steps::Steps::of(checked, violation, scope);
+        let faults = faults::of(checked, violation, &steps);
         // What a fault led to, such as an election, may precede the first step.
         let begins = faults
             .iter()
             .filter(|shown| !shown.nodes().is_empty())
             .map(|shown| shown.fault.began);
         let span = (begins.fold(steps.span.0, TimeNs::min), steps.span.1);
-        let states = states.during(judged, &steps, span, scope.messages() * 3 / 2);
-        let labelled = messages::of(judged, trace, (&steps, &states), (span, scope));
+        let states = states.during(checked, &steps, span, scope.messages() * 3 / 2);
+        let labelled = messages::of(checked, trace, (&steps, &states), (span, scope));
         let messages: Vec<&Message> = labelled.iter().map(|(message, _)| *message).collect();
-        let lanes = lanes::of(judged, &steps, &faults, &messages);
+        let lanes = lanes::of(checked, &steps, &faults, &messages);
         let place = |party: Party| lanes.iter().position(|lane| lane.party == party);
         let arrows = labelled
             .into_iter()
@@ -173,12 +173,12 @@ impl Picture {
             messages: all,
             is_script: false,
             clock: steps.clock,
-            bars: steps.bars(judged, &place),
+            bars: steps.bars(checked, &place),
             arrows,
             spans: faults.into_iter().map(|fault| fault.span(&place)).collect(),
-            relations: violation.map_or_else(Vec::new, |at| causes::of(judged, at, &steps)),
+            relations: violation.map_or_else(Vec::new, |at| causes::of(checked, at, &steps)),
             left_out: LeftOut {
-                operations: judged.operations() - steps.shown.len(),
+                operations: checked.operations() - steps.shown.len(),
                 messages: all - messages.into_iter().filter(is_counted).count(),
             },
             lanes,

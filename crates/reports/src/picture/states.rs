@@ -47,16 +47,16 @@ impl States {
     /// The last `max` changes in a span of time that concern the steps. Earlier states count as changes at its start.
     pub(super) fn during(
         &self,
-        judged: &dyn AnyJudged,
+        checked: &dyn AnyJudged,
         steps: &Steps,
         (begin, end): (TimeNs, TimeNs),
         max: usize,
     ) -> Changes {
-        let keys: BTreeSet<&str> = judged.keys().iter().map(Name::as_str).collect();
+        let keys: BTreeSet<&str> = checked.keys().iter().map(Name::as_str).collect();
         let drawn = steps
             .shown
             .iter()
-            .filter_map(|op| judged.keys().get(judged.operation(*op).key as usize));
+            .filter_map(|op| checked.keys().get(checked.operation(*op).key as usize));
         let drawn: BTreeSet<&str> = drawn.map(Name::as_str).collect();
         let collect = |with_logs: bool| {
             let mut latest = BTreeMap::new();
@@ -69,7 +69,7 @@ impl States {
                     with_logs || part != LOG
                 };
                 let node = (0..)
-                    .zip(judged.nodes())
+                    .zip(checked.nodes())
                     .find(|(_, name)| name.as_str() == change.node);
                 if let Some((node, _)) = node.filter(|_| is_wanted) {
                     // Logs matter only once there are operations.

@@ -31,30 +31,30 @@ pub(super) struct Steps {
 }
 
 impl Steps {
-    pub(super) fn of(judged: &dyn AnyJudged, violation: Option<usize>, scope: Scope) -> Self {
+    pub(super) fn of(checked: &dyn AnyJudged, violation: Option<usize>, scope: Scope) -> Self {
         let mut proof = Vec::new();
         let mut expected = BTreeMap::new();
         if let Some(at) = violation {
-            let moments = judged.timeline(at).moments;
+            let moments = checked.timeline(at).moments;
             proof.extend(moments.iter().filter_map(|moment| match moment.what {
                 What::Operation(op) => Some(op),
                 What::Fault(_) | What::LeftOut(_) => None,
             }));
-            expected.extend(judged.expected(at));
+            expected.extend(checked.expected(at));
         }
         let numbers = proof.iter().copied().zip(1..).collect();
         let mut shown: BTreeSet<OpId> = proof.iter().copied().collect();
         if violation.is_none() {
-            shown.extend(OpId::all(judged.operations()).take(MOST_WITHOUT_PROOF));
+            shown.extend(OpId::all(checked.operations()).take(MOST_WITHOUT_PROOF));
         }
-        shown.extend(around(judged, &proof, scope.operations()));
-        shown.extend(violation.map_or_else(Vec::new, |at| differing(judged, at)));
-        shown.extend(other_writes(judged, &proof));
+        shown.extend(around(checked, &proof, scope.operations()));
+        shown.extend(violation.map_or_else(Vec::new, |at| differing(checked, at)));
+        shown.extend(other_writes(checked, &proof));
         let shown: Vec<OpId> = shown.into_iter().collect();
-        let clock = judged.told(&shown[..shown.len().min(1)]).pop();
+        let clock = checked.told(&shown[..shown.len().min(1)]).pop();
         Self {
             clock: clock.map_or(Clock::Nanoseconds, |step| step.clock),
-            span: span(judged, &shown),
+            span: span(checked, &shown),
             shown,
             numbers,
             expected,
@@ -69,14 +69,14 @@ impl Steps {
     /// The operations as bars in their lanes.
     pub(super) fn bars(
         &self,
-        judged: &dyn AnyJudged,
+        checked: &dyn AnyJudged,
         place: &impl Fn(Party) -> Option<usize>,
     ) -> Vec<Bar> {
         let bar = |&op: &OpId| {
-            let operation = judged.operation(op);
-            let [asked, answered] = judged.exchange(op, &|source| self.number(source));
-            let key = judged.keys().get(operation.key as usize);
-            let key = key.filter(|_| judged.has_keys());
+            let operation = checked.operation(op);
+            let [asked, answered] = checked.exchange(op, &|source| self.number(source));
+            let key = checked.keys().get(operation.key as usize);
+            let key = key.filter(|_| checked.has_keys());
             Some(Bar {
                 op,
                 number: self.number(op),
@@ -100,8 +100,8 @@ const MOST_DIFFERING: usize = 4;
 
 /// The writes of which only one of two reads knows, if that is what is wrong. They are no part of the proof, but tell
 /// how the difference came about.
-fn differing(judged: &dyn AnyJudged, violation: usize) -> Vec<OpId> {
-    let siblings = judged.of::<Action>();
+fn differing(checked: &dyn AnyJudged, violation: usize) -> Vec<OpId> {
+    let siblings = checked.of::<Action>();
     let finding = siblings.map(|siblings| &siblings.verdict.violations[violation].finding);
     match finding {
         Some(Finding::Diverged {
@@ -116,11 +116,11 @@ fn differing(judged: &dyn AnyJudged, violation: usize) -> Vec<OpId> {
 const MAX_OTHER_WRITES: usize = 3;
 
 /// The other writes of the proof's keys up to its end, if they are few. Shrinking has kept them, so they matter.
-fn other_writes(judged: &dyn AnyJudged, proof: &[OpId]) -> Vec<OpId> {
-    let keys: BTreeSet<u32> = proof.iter().map(|op| judged.operation(*op).key).collect();
-    let (_, end) = span(judged, proof);
-    let others = OpId::all(judged.operations()).filter(|op| {
-        let operation = judged.operation(*op);
+fn other_writes(checked: &dyn AnyJudged, proof: &[OpId]) -> Vec<OpId> {
+    let keys: BTreeSet<u32> = proof.iter().map(|op| checked.operation(*op).key).collect();
+    let (_, end) = span(checked, proof);
+    let others = OpId::all(checked.operations()).filter(|op| {
+        let operation = checked.operation(*op);
         operation.is_write
             && operation.invoked <= end
             && keys.contains(&operation.key)
@@ -135,15 +135,15 @@ fn other_writes(judged: &dyn AnyJudged, proof: &[OpId]) -> Vec<OpId> {
 }
 
 /// The operations nearest to a proof, those on its keys first. O(operations · log).
-fn around(judged: &dyn AnyJudged, proof: &[OpId], most: usize) -> Vec<OpId> {
+fn around(checked: &dyn AnyJudged, proof: &[OpId], most: usize) -> Vec<OpId> {
     if most == 0 || proof.is_empty() {
         return Vec::new();
     }
-    let keys: BTreeSet<u32> = proof.iter().map(|op| judged.operation(*op).key).collect();
-    let (begin, end) = span(judged, proof);
-    let mut others: Vec<(bool, TimeNs, OpId)> = OpId::all(judged.operations())
+    let keys: BTreeSet<u32> = proof.iter().map(|op| checked.operation(*op).key).collect();
+    let (begin, end) = span(checked, proof);
+    let mut others: Vec<(bool, TimeNs, OpId)> = OpId::all(checked.operations())
         .map(|op| {
-            let operation = judged.operation(op);
+            let operation = checked.operation(op);
             let at = operation.invoked;
             let distance = begin.saturating_sub(at).max(at.saturating_sub(end));
             (!keys.contains(&operation.key), distance, op)
@@ -154,8 +154,8 @@ fn around(judged: &dyn AnyJudged, proof: &[OpId], most: usize) -> Vec<OpId> {
 }
 
 /// From the first invocation of these operations to the last time at which something was learnt of them.
-fn span(judged: &dyn AnyJudged, shown: &[OpId]) -> (TimeNs, TimeNs) {
-    let operations = shown.iter().map(|op| judged.operation(*op));
+fn span(checked: &dyn AnyJudged, shown: &[OpId]) -> (TimeNs, TimeNs) {
+    let operations = shown.iter().map(|op| checked.operation(*op));
     let ends = operations
         .clone()
         .map(|operation| operation.completed.unwrap_or(operation.invoked));

@@ -118,8 +118,8 @@ pub(super) const MOST_LINES: usize = 200_000;
 impl Trace {
     /// Reads the first lines of a trace. If it has no messages, those that the history's faults name are used.
     /// O(length).
-    pub fn read(text: &str, judged: &dyn AnyJudged) -> Self {
-        let parties = Parties::of(judged);
+    pub fn read(text: &str, checked: &dyn AnyJudged) -> Self {
+        let parties = Parties::of(checked);
         let mut reading = Reading::default();
         for line in annotation::events(text).take(MOST_LINES) {
             // A line that is cut off or of a later version tells nothing.
@@ -134,7 +134,7 @@ impl Trace {
             }
         }
         if reading.messages.is_empty() {
-            return Self::of_faults(judged);
+            return Self::of_faults(checked);
         }
         Self {
             messages: reading.messages,
@@ -142,9 +142,9 @@ impl Trace {
     }
 
     /// The messages of which a history itself says that a fault hit them.
-    fn of_faults(judged: &dyn AnyJudged) -> Self {
+    fn of_faults(checked: &dyn AnyJudged) -> Self {
         let mut messages = Vec::new();
-        for fault in judged.faults() {
+        for fault in checked.faults() {
             let (fate, arrives) = match fault.kind {
                 FaultKind::Reorder | FaultKind::Pause(_) => (Fate::Late, true),
                 FaultKind::Duplicate => (Fate::Again, true),
@@ -183,9 +183,9 @@ impl Trace {
 struct Parties<'j>(BTreeMap<&'j str, Party>);
 
 impl<'j> Parties<'j> {
-    fn of(judged: &'j dyn AnyJudged) -> Self {
-        let clients = (0..).map(Party::Client).zip(judged.clients());
-        let nodes = (0..).map(Party::Node).zip(judged.nodes());
+    fn of(checked: &'j dyn AnyJudged) -> Self {
+        let clients = (0..).map(Party::Client).zip(checked.clients());
+        let nodes = (0..).map(Party::Node).zip(checked.nodes());
         let named = clients.chain(nodes);
         Self(
             named

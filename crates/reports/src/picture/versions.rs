@@ -21,7 +21,7 @@ pub struct Versions {
     pub stored: Vec<Stored>,
     /// Which of them replaced which. What follows from others is left out.
     pub replaced: Vec<Replaced>,
-    /// The first place where contexts and clocks disagree, if a judge found one.
+    /// The first place where contexts and clocks disagree, if a checker found one.
     pub disagreement: Option<Disagreement>,
     /// How many versions were left out.
     pub left_out: usize,
@@ -72,8 +72,8 @@ type Pairs = BTreeSet<(usize, usize)>;
 impl Versions {
     /// The versions of the key that a violation is about. `None` for other objects than siblings, and where writes
     /// have no contexts. O(operations + versions³).
-    pub fn of(judged: &dyn AnyJudged, violation: usize) -> Option<Self> {
-        let siblings = judged.of::<Action>()?;
+    pub fn of(checked: &dyn AnyJudged, violation: usize) -> Option<Self> {
+        let siblings = checked.of::<Action>()?;
         let history = &siblings.history;
         if history.header.model != ObjectModel::Context {
             return None;
@@ -111,7 +111,7 @@ impl Versions {
         Some(Self {
             key: shown::key(history.key_name(key).as_str()).into_owned(),
             replaced: replaced.collect(),
-            disagreement: disagreement(judged, key, &writes),
+            disagreement: disagreement(checked, key, &writes),
             stored: stored.collect(),
             left_out: all - writes.len(),
         })
@@ -245,10 +245,10 @@ fn needed(pairs: &Pairs) -> Pairs {
     pairs.iter().filter(follows).copied().collect()
 }
 
-/// The first finding of a judge that two clocks of this key do not say what the contexts say.
-fn disagreement(judged: &dyn AnyJudged, key: u32, writes: &[OpId]) -> Option<Disagreement> {
-    let name = judged.keys().get(key as usize)?;
-    let violations = judged.violations();
+/// The first finding of a checker that two clocks of this key do not say what the contexts say.
+fn disagreement(checked: &dyn AnyJudged, key: u32, writes: &[OpId]) -> Option<Disagreement> {
+    let name = checked.keys().get(key as usize)?;
+    let violations = checked.violations();
     let mut of_clocks = violations
         .iter()
         .filter(|violation| violation.invariant.is_of_clocks() && violation.key == name);

@@ -90,17 +90,17 @@ pub struct Hop {
 impl Way {
     /// The way of the value that a violation is about, of a set or a broadcast. `None` for other objects, and if
     /// nodes exchanged no message that shows the value.
-    pub fn of(judged: &dyn AnyJudged, violation: usize, trace: &Trace) -> Option<Self> {
-        let history = &judged.of::<calls::Action>()?.history;
+    pub fn of(checked: &dyn AnyJudged, violation: usize, trace: &Trace) -> Option<Self> {
+        let history = &checked.of::<calls::Action>()?.history;
         let is_set = matches!(
             history.tables.model,
             calls::Model::Broadcast | calls::Model::GSet
         );
-        let violations = judged.violations();
+        let violations = checked.violations();
         let evidence = violations.get(violation).filter(|_| is_set)?.evidence;
-        let is_write = |op: &&OpId| judged.operation(**op).is_write;
+        let is_write = |op: &&OpId| checked.operation(**op).is_write;
         let write = *evidence.iter().find(is_write)?;
-        let operation = judged.operation(write);
+        let operation = checked.operation(write);
         let value = history.operations[write.at()].action.asked.to_json();
         let carries = |message: &Message| has(&message.content, &value);
         let shows = |message: &Message| message.is_between_nodes() && carries(message);
@@ -109,7 +109,7 @@ impl Way {
         }
         let reached = Reached::from(trace, operation.node, operation.invoked, carries);
         let name = |node: u32| {
-            let name = judged.nodes().get(node as usize);
+            let name = checked.nodes().get(node as usize);
             name.map_or("?", Name::as_str).to_owned()
         };
         let mut hops: Vec<(TimeNs, u32, u32)> = Vec::new();
@@ -121,7 +121,7 @@ impl Way {
             }
         }
         hops.order();
-        let missed = (0..).take(judged.nodes().len());
+        let missed = (0..).take(checked.nodes().len());
         let missed = missed.filter(|node| !reached.0.contains_key(node));
         let fates = |node: u32| {
             let to = trace.messages.iter().filter(|message| {

@@ -15,14 +15,14 @@ use super::{Category, FROM, Row, TO};
 type Placed = (usize, Row);
 
 /// Merges the rows of a history into those of its trace.
-pub(super) fn merge(judged: &dyn AnyJudged, traced: Vec<Row>) -> Vec<Row> {
-    let faults = judged
+pub(super) fn merge(checked: &dyn AnyJudged, traced: Vec<Row>) -> Vec<Row> {
+    let faults = checked
         .faults()
         .iter()
-        .flat_map(|fault| of_fault(fault, judged.nodes()));
+        .flat_map(|fault| of_fault(fault, checked.nodes()));
     let mut placed: Vec<Placed> = faults.map(|row| (first_at(&traced, row.ns), row)).collect();
-    if !judged.violations().is_empty() {
-        placed.extend(steps(judged, &traced));
+    if !checked.violations().is_empty() {
+        placed.extend(steps(checked, &traced));
     }
     placed.order_by_key(|(position, row)| (*position, row.ns));
     let (mut rows, mut traced, mut taken) = (Vec::new(), traced.into_iter(), 0);
@@ -84,9 +84,9 @@ fn of_fault(fault: &Fault, nodes: &[Name]) -> Vec<Row> {
 }
 
 /// The steps of the leading violation. An operation has a row before its request, and one after its response.
-fn steps(judged: &dyn AnyJudged, traced: &[Row]) -> Vec<Placed> {
-    let moments = judged.timeline(judged.lead()).moments;
-    let expected: BTreeMap<OpId, String> = judged.expected(judged.lead()).into_iter().collect();
+fn steps(checked: &dyn AnyJudged, traced: &[Row]) -> Vec<Placed> {
+    let moments = checked.timeline(checked.lead()).moments;
+    let expected: BTreeMap<OpId, String> = checked.expected(checked.lead()).into_iter().collect();
     let number = |op| {
         moments
             .iter()
@@ -109,9 +109,9 @@ fn steps(judged: &dyn AnyJudged, traced: &[Row]) -> Vec<Placed> {
         };
         match moment.what {
             What::Operation(op) => {
-                let operation = judged.operation(op);
-                let client = judged.clients()[operation.client as usize].as_str();
-                let [request, response] = judged.exchange(op, &number);
+                let operation = checked.operation(op);
+                let client = checked.clients()[operation.client as usize].as_str();
+                let [request, response] = checked.exchange(op, &number);
                 previous = operation.invoked;
                 placed.push(beside_message(
                     traced,
@@ -130,7 +130,7 @@ fn steps(judged: &dyn AnyJudged, traced: &[Row]) -> Vec<Placed> {
                 placed.extend(end.map(|row| beside_message(traced, FROM, row)));
             }
             What::Fault(index) => {
-                let fault = &judged.faults()[index];
+                let fault = &checked.faults()[index];
                 // A fault that began before the previous step shows at the next message that it hit.
                 let mut times = [fault.began]
                     .into_iter()

@@ -100,17 +100,17 @@ impl fmt::Display for Row {
 }
 
 /// The rows of a run. O(length of the trace + operations · log).
-pub(crate) fn rows(judged: &dyn AnyJudged, trace: &str) -> Vec<Row> {
+pub(crate) fn rows(checked: &dyn AnyJudged, trace: &str) -> Vec<Row> {
     let rows = trace
         .lines()
-        .filter_map(|line| trace::row(line, judged.nodes()));
-    history::merge(judged, rows.collect())
+        .filter_map(|line| trace::row(line, checked.nodes()));
+    history::merge(checked, rows.collect())
 }
 
 /// The timeline of a run as text, with a line for each event.
-pub fn text(judged: &dyn AnyJudged, trace: &str) -> String {
+pub fn text(checked: &dyn AnyJudged, trace: &str) -> String {
     let mut text = String::new();
-    for row in rows(judged, trace) {
+    for row in rows(checked, trace) {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{row}");
     }

@@ -11,8 +11,8 @@ const MAX_FILE_NOTES: usize = 4;
 const MAX_NOTE_LENGTH: usize = 400;
 
 /// The notes on a run, one line each.
-pub fn notes(judged: &dyn AnyJudged, trace: &str) -> Vec<String> {
-    let mut notes = on_files(judged, trace);
+pub fn notes(checked: &dyn AnyJudged, trace: &str) -> Vec<String> {
+    let mut notes = on_files(checked, trace);
     notes.extend(first_thread_error(trace));
     notes.extend(annotation::of_kind(trace, Kind::Limit).map(|limit| limit.text));
     let omitted = annotation::events(trace).filter(|line| annotation::sends_omitted_message(line));
@@ -27,8 +27,8 @@ pub fn notes(judged: &dyn AnyJudged, trace: &str) -> Vec<String> {
 }
 
 /// Those notes that may explain a finding: what faults did to files, and the first error of a thread.
-pub fn causes(judged: &dyn AnyJudged, trace: &str) -> Vec<String> {
-    let all = on_files(judged, trace)
+pub fn causes(checked: &dyn AnyJudged, trace: &str) -> Vec<String> {
+    let all = on_files(checked, trace)
         .into_iter()
         .chain(first_thread_error(trace));
     all.map(|note| Outside(note).to_string()).collect()
@@ -51,8 +51,8 @@ fn first_thread_error(trace: &str) -> Option<String> {
 }
 
 /// The last operations of a run that a failure has ended, with the faults among and after them.
-pub fn last_steps(judged: &dyn AnyJudged, most: usize, width: usize) -> String {
-    let mut text = match judged.operations() {
+pub fn last_steps(checked: &dyn AnyJudged, most: usize, width: usize) -> String {
+    let mut text = match checked.operations() {
         0 => "it failed before the first operation".to_owned(),
         all if all > most => format!(
             "it failed after {}, of which the last {most}:",
@@ -60,21 +60,21 @@ pub fn last_steps(judged: &dyn AnyJudged, most: usize, width: usize) -> String {
         ),
         all => format!("it failed after {}:", count(all as u64, "operation")),
     };
-    for moment in judged.last_moments(most) {
+    for moment in checked.last_moments(most) {
         text = text + "\n" + &wrapped(&moment.line(), "  ", "     ", width.saturating_sub(2));
     }
     text
 }
 
 /// The last effects on files before the proof ends.
-fn on_files(judged: &dyn AnyJudged, trace: &str) -> Vec<String> {
-    let violations = judged.violations();
+fn on_files(checked: &dyn AnyJudged, trace: &str) -> Vec<String> {
+    let violations = checked.violations();
     let evidence = violations
-        .get(judged.lead())
+        .get(checked.lead())
         .map_or(&[][..], |lead| lead.evidence);
     let end = evidence
         .iter()
-        .filter_map(|op| judged.operation(*op).completed)
+        .filter_map(|op| checked.operation(*op).completed)
         .max();
     let effects = annotation::of_kind(trace, Kind::Files);
     let effects: Vec<_> = effects

@@ -1,4 +1,4 @@
-//! Writes a judged history and its violations as text.
+//! Writes a checked history and its violations as text.
 
 use std::fmt::{self, Write};
 
@@ -12,66 +12,66 @@ use super::text::{color, count, first_lines, row, thousands, verdict_word, wrapp
 use crate::{kept::kept, unchecked::Unchecked};
 
 /// Writes the verdict, which `scope` follows, the violations with the picture if there is one, and what was tested.
-pub(super) fn write_judged(
+pub(super) fn write_history(
     out: &mut String,
-    judged: &dyn AnyJudged,
+    checked: &dyn AnyJudged,
     (picture, scope): (&str, &str),
     others: Others,
     width: usize,
 ) -> fmt::Result {
-    let promise = judged.promise();
+    let promise = checked.promise();
     let monotonic = if promise.replica_monotonic {
         ", replica-monotonic"
     } else {
         ""
     };
-    let unchecked = Unchecked::of_history(judged);
-    let note = match judged.header().model {
-        ObjectModel::Context => levels::caveat(judged).unwrap_or_default(),
+    let unchecked = Unchecked::of_history(checked);
+    let note = match checked.header().model {
+        ObjectModel::Context => levels::caveat(checked).unwrap_or_default(),
         ObjectModel::Replica => unchecked.headline(None),
     };
     writeln!(
         out,
         "{} (claim {}{monotonic}){scope}{note}",
-        verdict_word(judged.outcome()),
-        judged.claim_name()
+        verdict_word(checked.outcome()),
+        checked.claim_name()
     )?;
-    write_violations(out, judged, picture, others, width)?;
-    let tests = judged
+    write_violations(out, checked, picture, others, width)?;
+    let tests = checked
         .exercised()
         .into_iter()
         .filter(|(_, times)| *times > 0);
     let tests = tests.map(|(invariant, times)| format!("{} {invariant}", thousands(times)));
     let tests = tests.collect::<Vec<_>>().join(", ");
-    let mut figures = vec![count(judged.operations() as u64, "operation")];
+    let mut figures = vec![count(checked.operations() as u64, "operation")];
     // Of other objects, keys belong to what is asked.
-    if judged.has_keys() {
-        figures.push(count(judged.keys().len() as u64, "key"));
+    if checked.has_keys() {
+        figures.push(count(checked.keys().len() as u64, "key"));
     }
-    figures.push(count(judged.clients().len() as u64, "client"));
-    if !judged.nodes().is_empty() {
-        figures.push(count(judged.nodes().len() as u64, "node"));
+    figures.push(count(checked.clients().len() as u64, "client"));
+    if !checked.nodes().is_empty() {
+        figures.push(count(checked.nodes().len() as u64, "node"));
     }
     writeln!(out, "{}", row("history", &figures.join(", "), width))?;
-    let is_brief = others == Others::Number && judged.outcome() == Outcome::Violated;
+    let is_brief = others == Others::Number && checked.outcome() == Outcome::Violated;
     if !tests.is_empty() && !is_brief {
         writeln!(out, "{}", row("checks", &tests, width))?;
     }
     if let Some(unchecked) = unchecked.summary() {
         writeln!(out, "{}", row("not checked", &unchecked, width))?;
     }
-    if let Some(how) = judged.how_decided().filter(|_| !is_brief) {
+    if let Some(how) = checked.how_decided().filter(|_| !is_brief) {
         writeln!(out, "{}", row("method", &how, width))?;
     }
-    for (label, text) in Levels::of_history(judged).iter().flat_map(Levels::rows) {
+    for (label, text) in Levels::of_history(checked).iter().flat_map(Levels::rows) {
         writeln!(out, "{}", row(label, &text, width))?;
     }
-    write_unknown(out, judged, width)?;
-    for failure in levels::failures(judged) {
+    write_unknown(out, checked, width)?;
+    for failure in levels::failures(checked) {
         writeln!(out, "\n  not {}:", failure.claim_name())?;
         write_violations(out, &failure, "", others, width)?;
     }
-    match kept(judged, "the history") {
+    match kept(checked, "the history") {
         Some(kept) => writeln!(out, "{}", wrapped(&kept, "  ", "    ", width)),
         None => Ok(()),
     }
@@ -91,12 +91,12 @@ pub(super) enum Others {
 /// Writes the leading violation in full, and the others in short. A picture replaces its steps.
 pub(super) fn write_violations(
     out: &mut String,
-    judged: &dyn AnyJudged,
+    checked: &dyn AnyJudged,
     picture: &str,
     others: Others,
     width: usize,
 ) -> fmt::Result {
-    let Some((lead, rest)) = lead_and_others(judged) else {
+    let Some((lead, rest)) = lead_and_others(checked) else {
         return Ok(());
     };
     for paragraph in paragraphs(&lead, picture.is_empty(), width) {
@@ -107,9 +107,11 @@ pub(super) fn write_violations(
 }
 
 /// The violation that a report leads with, and the others.
-pub(super) fn lead_and_others(judged: &dyn AnyJudged) -> Option<(Violated<'_>, Vec<Violated<'_>>)> {
-    let mut violations = judged.violations();
-    let lead = (!violations.is_empty()).then(|| violations.remove(judged.lead()))?;
+pub(super) fn lead_and_others(
+    checked: &dyn AnyJudged,
+) -> Option<(Violated<'_>, Vec<Violated<'_>>)> {
+    let mut violations = checked.violations();
+    let lead = (!violations.is_empty()).then(|| violations.remove(checked.lead()))?;
     Some((lead, violations))
 }
 
@@ -242,8 +244,12 @@ impl Others {
 }
 
 /// Writes what could not be tested, and why.
-pub(super) fn write_unknown(out: &mut String, judged: &dyn AnyJudged, width: usize) -> fmt::Result {
-    let all = judged.unknown();
+pub(super) fn write_unknown(
+    out: &mut String,
+    checked: &dyn AnyJudged,
+    width: usize,
+) -> fmt::Result {
+    let all = checked.unknown();
     // A history may have thousands of keys, for each of which the same is lacking.
     for unknown in all.iter().take(MOST_UNKNOWN) {
         let more = match unknown.reason {
@@ -251,7 +257,7 @@ pub(super) fn write_unknown(out: &mut String, judged: &dyn AnyJudged, width: usi
             Reason::Memory { .. } => "; raise --budget-bytes",
             _ => "",
         };
-        let line = format!("not tested: {}{more}", judged.why(unknown));
+        let line = format!("not tested: {}{more}", checked.why(unknown));
         writeln!(out, "{}", wrapped(&line, "  ", "    ", width))?;
     }
     match all.len().saturating_sub(MOST_UNKNOWN) {
