@@ -55,7 +55,7 @@ pub struct Ran {
     /// The number of refused writes, and the number of all writes.
     pub(super) refused: (usize, usize),
     /// The messages between clients and nodes: sender, recipient and body.
-    pub(super) said: Vec<(String, String, Json)>,
+    pub(super) client_messages: Vec<(String, String, Json)>,
     /// The number of messages between nodes.
     among_nodes: usize,
 }
@@ -63,14 +63,14 @@ pub struct Ran {
 impl Ran {
     /// The run of a demand, with its message trace.
     pub fn new(demand: &Demand, run: CheckedRun, trace: &str) -> Self {
-        let told = &*run.told;
+        let history = &*run.told;
         Self {
-            denied: demand.denied(told),
-            refused: Demand::refused(told),
-            said: trace.lines().filter_map(said).collect(),
+            denied: demand.denied(history),
+            refused: Demand::refused(history),
+            client_messages: trace.lines().filter_map(client_message).collect(),
             among_nodes: trace
                 .lines()
-                .filter(|line| is_among_nodes(line, told.nodes()))
+                .filter(|line| is_among_nodes(line, history.nodes()))
                 .count(),
             run,
         }
@@ -81,22 +81,23 @@ impl Ran {
     }
 
     /// Why the demand is not met.
-    pub(super) fn fault(&self) -> String {
-        let violations = self.run.told.violations();
+    pub(super) fn why_unmet(&self) -> String {
+        let history = &*self.run.told;
+        let violations = history.violations();
         let (op, what) = match (self.denied, violations.first()) {
             (None, Some(violation)) => return violation.anomaly.to_string(),
             (None, None) => return String::new(),
             (Some(Denied::Refused(op)), _) => (op, "was refused"),
             (Some(Denied::Unanswered(op)), _) => (op, "got no definite response"),
         };
-        let told = self.run.told.told(&[op]);
-        let told = told.first().map_or("", |step| step.text.as_str());
-        format!("an operation {what}: {told}")
+        let steps = history.told(&[op]);
+        let operation = steps.first().map_or("", |step| step.text.as_str());
+        format!("an operation {what}: {operation}")
     }
 }
 
 /// Parses a line of the trace. Returns the message if it was delivered from or to a client.
-fn said(line: &str) -> Option<(String, String, Json)> {
+fn client_message(line: &str) -> Option<(String, String, Json)> {
     let mut event: Json = serde_json::from_str(line).ok()?;
     let text = |field: &str| Some(event.get(field)?.as_str()?.to_owned());
     let (from, to) = (text("from")?, text("to")?);
@@ -170,7 +171,7 @@ impl Report {
             for line in lines {
                 match line {
                     Compared::Other { fields, .. } => {
-                        let shown = |value: &Option<_>| {
+                        let describe = |value: &Option<_>| {
                             value
                                 .as_ref()
                                 .map_or("nothing".to_owned(), ToString::to_string)
@@ -179,8 +180,8 @@ impl Report {
                             format!(
                                 "{}: expected {}, got {}",
                                 field.pointer,
-                                shown(&field.expected),
-                                shown(&field.got)
+                                describe(&field.expected),
+                                describe(&field.got)
                             )
                         }));
                     }

@@ -241,8 +241,8 @@ fn check(result: &Checked, report: &Report) -> TestSuite {
             suite.add_property(property("note", &note));
         }
         if let Some(repeats) = proof.repeats {
-            let told = format!("{} of {} times", repeats.failed, repeats.runs);
-            suite.add_property(property("failed again", &told));
+            let frequency = format!("{} of {} times", repeats.failed, repeats.runs);
+            suite.add_property(property("failed again", &frequency));
         }
     }
     if result.basis.is_conditional() {
@@ -486,7 +486,7 @@ fn conform(report: &conform::Report) -> TestSuite {
             result if result.is_met() => passed(name),
             CaseResult::Run(ran) => {
                 let all: Vec<String> = ran.run.told.violations().iter().map(describe).collect();
-                let all = [vec![ran.fault()], all].concat().join("\n\n");
+                let all = [vec![ran.why_unmet()], all].concat().join("\n\n");
                 unsuccessful(name, NonSuccessKind::Failure, "demand", &all)
             }
             CaseResult::Lines(difference) => {

@@ -30,12 +30,12 @@ pub fn kept_by_both(first: &dyn AnyJudged, shrunk: &dyn AnyJudged) -> Option<Str
 
 fn sentence(claims: &[(Claim, &str)], which: &str) -> Option<String> {
     let (first, _) = claims.first()?;
-    let told = claims.iter();
-    let told: Vec<String> = told
+    let described: Vec<String> = claims
+        .iter()
         .map(|(claim, summary)| format!("{claim} ({summary})"))
         .collect();
     Some(format!(
         "{which} satisfies a weaker claim: {}; check that with --claim {first}",
-        told.join(" and ")
+        described.join(" and ")
     ))
 }

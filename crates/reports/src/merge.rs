@@ -169,22 +169,22 @@ fn check(parts: &[Read], command: &str) -> (Json, Exit) {
 
 /// The object of a store in the report on the whole.
 fn store(parts: &[Read], position: usize, whole: &Report) -> (Json, Exit) {
-    let told = |read: &Read| read.report["stores"][position].clone();
+    let object_in = |read: &Read| read.report["stores"][position].clone();
     let has_finding = |read: &Read| {
-        let told = told(read);
-        !told["violation"].is_null() || !told["failure"].is_null()
+        let object = object_in(read);
+        !object["violation"].is_null() || !object["failure"].is_null()
     };
     let found = parts.iter().position(has_finding);
     let found = found.or_else(|| {
         parts
             .iter()
-            .position(|read| !told(read)["conditional"].is_null())
+            .position(|read| !object_in(read)["conditional"].is_null())
     });
     let end = found.map_or(parts.len(), |found| found + 1);
     let of = |at: usize| &parts[at].part.checked[position];
     let first = of(0);
     let mut result = Checked {
-        store: told(&parts[0])["store"]
+        store: object_in(&parts[0])["store"]
             .as_str()
             .and_then(|name| name.parse().ok()),
         shape: first.shape.clone(),
@@ -215,12 +215,12 @@ fn store(parts: &[Read], position: usize, whole: &Report) -> (Json, Exit) {
     let Some(found) = found else {
         return (object, result.exit());
     };
-    let told = told(&parts[found]);
+    let with_finding = object_in(&parts[found]);
     for field in ["violation", "failure", "conditional", "too_much", "covers"] {
-        object[field] = told[field].clone();
+        object[field] = with_finding[field].clone();
     }
     if result.program.is_some() {
-        object["program"]["failure"] = told["program"]["failure"].clone();
+        object["program"]["failure"] = with_finding["program"]["failure"].clone();
     }
     (object, exit(of(found).exit))
 }

@@ -76,10 +76,10 @@ pub(super) fn write_check(
 
 /// Writes that a signal has ended the check, unless a headline says so.
 pub(super) fn write_interruption(out: &mut String, report: &Report) -> fmt::Result {
-    let is_told = |result: &Checked| result.interrupted_after(report).is_some();
+    let has_it_in_headline = |result: &Checked| result.interrupted_after(report).is_some();
     match report
         .interrupted
-        .filter(|_| !report.checked.iter().any(is_told))
+        .filter(|_| !report.checked.iter().any(has_it_in_headline))
     {
         Some(signal) => writeln!(
             out,
@@ -507,16 +507,16 @@ mod tests {
             ..FaultLevel::new(name, Vec::new(), Vec::new())
         };
         let rungs = [rung("no faults", false), rung("partitions", true)];
-        let told = |rungs: &[FaultLevel], faultless| {
+        let sentence = |rungs: &[FaultLevel], faultless| {
             first_failed_rung(rungs, faultless).unwrap_or_default()
         };
-        assert!(told(&rungs, false).starts_with("first failed with partitions; passed the"));
-        assert!(told(&rungs, true).starts_with("found with partitions, but it needs no fault"));
-        assert!(told(&rungs[1..], true).starts_with("first failed at the lowest"));
+        assert!(sentence(&rungs, false).starts_with("first failed with partitions; passed the"));
+        assert!(sentence(&rungs, true).starts_with("found with partitions, but it needs no fault"));
+        assert!(sentence(&rungs[1..], true).starts_with("first failed at the lowest"));
         assert_eq!(first_failed_rung(&rungs[..1], false), None);
         let untested = FaultLevel::new("no faults", Vec::new(), Vec::new());
         assert_eq!(
-            told(&[untested, rungs[1].clone()], false),
+            sentence(&[untested, rungs[1].clone()], false),
             "first failed with partitions"
         );
         let mut only = rung("all at once", true);

@@ -31,7 +31,7 @@ pub(super) fn write_conform(out: &mut String, report: &Report, width: usize) -> 
                 (0, _) => String::new(),
                 (refused, writes) => format!(" ({refused} of {writes} writes refused)"),
             },
-            CaseResult::Run(ran) => format!(": {}", ran.fault()),
+            CaseResult::Run(ran) => format!(": {}", ran.why_unmet()),
             CaseResult::Lines(difference) if difference.is_none() => {
                 format!(": {}", count(difference.same() as u64, "line"))
             }
@@ -84,7 +84,7 @@ pub(super) fn write_conform(out: &mut String, report: &Report, width: usize) -> 
 fn write_ran(out: &mut String, ran: &Ran, width: usize) -> fmt::Result {
     write_violations(out, &*ran.run.told, "", Others::Names, width)?;
     writeln!(out, "  messages")?;
-    for (from, to, body) in &ran.said {
+    for (from, to, body) in &ran.client_messages {
         let line = Outside(format!("{from} → {to}  {body}")).to_string();
         for (first, part) in wrapped(&line, width.saturating_sub(8)) {
             let indent = if first { "    " } else { "        " };
@@ -128,11 +128,11 @@ fn write_difference(out: &mut String, difference: &Difference, width: usize) -> 
                 continue;
             };
             for field in fields {
-                let told = |json: &Option<Json>| {
+                let describe = |json: &Option<Json>| {
                     json.as_ref()
                         .map_or_else(|| "nothing".to_owned(), |json| Outside(json).to_string())
                 };
-                let (expected, got) = (told(&field.expected), told(&field.got));
+                let (expected, got) = (describe(&field.expected), describe(&field.got));
                 let text = format!(
                     "at {}: expected {expected}, got {got}",
                     Outside(&field.pointer)

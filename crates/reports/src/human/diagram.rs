@@ -358,9 +358,9 @@ impl<'p> Drawing<'p> {
         }
         let relations = self.picture.relations.iter();
         let relations = relations.filter(|relation| Some(relation.to) == bar.number);
-        let told: Vec<String> = relations.map(Relation::told).collect();
-        if !told.is_empty() {
-            add(Drawn::Lanes, format!("({})", told.join("; ")), false);
+        let reasons: Vec<String> = relations.map(Relation::told).collect();
+        if !reasons.is_empty() {
+            add(Drawn::Lanes, format!("({})", reasons.join("; ")), false);
         }
         rows
     }

@@ -38,11 +38,11 @@ pub(super) fn write_efficiency(
                 nearly_all,
                 longest,
             } = delays;
-            let told = format!(
+            let latencies = format!(
                 "; an acknowledged value was everywhere after {median:.0?} (median), {most:.0?} (95 %), \
                  {nearly_all:.0?} (99 %), {longest:.0?} at most"
             );
-            text.push_str(&told);
+            text.push_str(&latencies);
         }
         row("costs", &text)?;
     }
@@ -176,7 +176,7 @@ pub(crate) fn runs(result: &Checked) -> String {
 
 /// The results of reads and writes, as in `37 of 40 writes ok, 3 refused; 60 of 60 reads ok`.
 pub(crate) fn answers(tally: &Tally) -> String {
-    let told = |what: &str, answers: Answers, failed: &str| {
+    let describe = |what: &str, answers: Answers, failed: &str| {
         let (ok, all) = (thousands(answers.ok), count(answers.all(), what));
         let others = some_of([(answers.failed, failed), (answers.unknown, "unknown")]);
         match others {
@@ -186,8 +186,8 @@ pub(crate) fn answers(tally: &Tally) -> String {
     };
     format!(
         "{}; {}",
-        told("write", tally.writes, "refused"),
-        told("read", tally.reads, "refused or unanswered")
+        describe("write", tally.writes, "refused"),
+        describe("read", tally.reads, "refused or unanswered")
     )
 }
 
@@ -210,7 +210,7 @@ pub(crate) fn messages(tally: &Tally) -> String {
 
 /// The kinds of faults that had an effect: how many affected something, and how many were planned.
 fn faults(Checked { tally, .. }: &Checked) -> String {
-    let told: Vec<String> = FaultName::ALL
+    let kinds: Vec<String> = FaultName::ALL
         .into_iter()
         .filter_map(|name| Some((name.name(), tally.faults.get(&name)?)))
         .filter(|(_, faults)| faults.exercised > 0)
@@ -223,12 +223,12 @@ fn faults(Checked { tally, .. }: &Checked) -> String {
             }
         })
         .collect();
-    if told.is_empty() && tally.faults.is_empty() {
+    if kinds.is_empty() && tally.faults.is_empty() {
         "none".to_owned()
-    } else if told.is_empty() {
+    } else if kinds.is_empty() {
         "none had an effect".to_owned()
     } else {
-        told.join(", ")
+        kinds.join(", ")
     }
 }
 

@@ -97,12 +97,12 @@ pub(super) fn write_notes(
 ) -> fmt::Result {
     for note in notes {
         let note = OutsideLines(note).to_string();
-        let told = if note.contains('\n') {
+        let text = if note.contains('\n') {
             indented(&note, "  ")
         } else {
             row(label, &note, width)
         };
-        writeln!(out, "{told}")?;
+        writeln!(out, "{text}")?;
     }
     Ok(())
 }

@@ -46,8 +46,8 @@ pub(super) fn first_lines(text: &str, lines: usize, width: usize) -> String {
 
 /// How many lines a terminal of this width shows for a text.
 pub(super) fn height(text: &str, width: usize) -> usize {
-    let shown = |line: &str| textwrap::core::display_width(line).div_ceil(width.max(1));
-    text.lines().map(|line| shown(line).max(1)).sum()
+    let rows_for = |line: &str| textwrap::core::display_width(line).div_ceil(width.max(1));
+    text.lines().map(|line| rows_for(line).max(1)).sum()
 }
 
 /// Indents every line of a text.

@@ -501,12 +501,12 @@ fn protocol_test(case: &Conformed) -> objects::ProtocolTest {
     };
     match &case.result {
         CaseResult::Run(ran) => {
-            let said = ran.said.iter();
+            let messages = ran.client_messages.iter();
             test.run = Some(objects::ProtocolRun {
-                fault: (!ran.is_met()).then(|| ran.fault()),
+                fault: (!ran.is_met()).then(|| ran.why_unmet()),
                 refused: ran.refused.0,
                 verdict: ran.run.told.to_json(),
-                said: said
+                said: messages
                     .map(|(from, to, body)| json!({"from": from, "to": to, "body": body}))
                     .collect(),
             });

@@ -82,11 +82,11 @@ pub(super) fn short(text: &str, most: usize) -> String {
 /// A fault: a band on the lane of its node, or a wall between nodes that a partition keeps apart.
 fn span(span: &Span, (top, end): (i32, Option<i32>), picture: &Picture, layout: &Layout) -> Markup {
     let bottom = end.unwrap_or(layout.height - 8);
-    let told = Outside(&span.text).to_string();
+    let description = Outside(&span.text).to_string();
     let walls: Vec<_> = span.walls(picture.lanes.len()).collect();
     html! {
-        g class="fault" data-find={ (names(span, picture)) " " (told) } {
-            title { (told) }
+        g class="fault" data-find={ (names(span, picture)) " " (description) } {
+            title { (description) }
             @for (left, ..) in &walls { path class="wall" d={ "M" (layout.between(*left)) " " (top) "V" (bottom) } {} }
             @for x in span.lanes.iter().filter(|_| walls.is_empty()).map(|lane| layout.lanes[*lane]) {
                 rect class={ "band " (class(&span.kind)) } x=(x - 9) y=(top) width="18" height=(bottom - top) {}
@@ -298,7 +298,7 @@ fn arrow(
     let usual = arrow.fate == Fate::Delivered;
     let label = arrow.fate.name();
     let name_of = |lane: usize| Outside(&picture.lanes[lane].name).to_string();
-    let told = format!(
+    let description = format!(
         "{} {} → {}{}{label}: {}",
         moment(picture.clock, arrow.sent),
         name_of(arrow.from),
@@ -309,8 +309,8 @@ fn arrow(
     let class = if usual { "message" } else { "message bad" };
     let head = if usual { "message" } else { "bad" };
     html! {
-        g class=(class) data-find=(told) {
-            title { (told) }
+        g class=(class) data-find=(description) {
+            title { (description) }
             path class="reach" d={ "M" (from) " " (top) "L" (x) " " (y) } {}
             @if arrives {
                 path d={ "M" (from) " " (top) "L" (x) " " (y) } marker-end={ "url(#" (name) "-" (head) ")" } {}
@@ -339,10 +339,10 @@ fn relation(
         .unwrap_or(0);
     let kind = kind(relation.reason);
     let head = if relation.in_cycle { "cycle" } else { kind };
-    let told = relation.told();
+    let description = relation.told();
     html! {
         g class={ "relation " (kind) @if relation.in_cycle { " cycle" } } {
-            title { (told) }
+            title { (description) }
             path d={ "M" (edge) " " (from) "H" (x) "V" (height) "H" (edge - 1) }
                 marker-end={ "url(#" (name) "-" (head) ")" } {}
             text x=(layout.numbers - 26 - most * TRACK) y=(height + 4) { (reason(relation)) }

@@ -28,7 +28,7 @@ pub(super) fn step_id(name: &str, step: usize) -> String {
 /// The timeline of a run whose leading proof has this name.
 pub(super) fn events(checked: &dyn AnyJudged, trace: &str, name: &str) -> Markup {
     let rows = timeline::rows(checked, trace);
-    let shown = select(&rows);
+    let displayed = select(&rows);
     let mut categories: BTreeSet<Category> = rows.iter().map(|row| row.category).collect();
     categories.remove(&Category::Proof);
     let position = |name: &str| checked.nodes().iter().position(|node| node == name);
@@ -36,8 +36,8 @@ pub(super) fn events(checked: &dyn AnyJudged, trace: &str, name: &str) -> Markup
     let node = |row: &Row| position(&row.place).or_else(|| position(&row.peer.as_ref()?.1));
     html! {
         h2 { "Timeline" }
-        @if shown.len() < rows.len() {
-            p { "Cut to the events nearest to the proof: " code { "timeline.txt" } " has " (count((rows.len() - shown.len()) as u64, "more line")) "." }
+        @if displayed.len() < rows.len() {
+            p { "Cut to the events nearest to the proof: " code { "timeline.txt" } " has " (count((rows.len() - displayed.len()) as u64, "more line")) "." }
         }
         div.events {
             form autocomplete="off" hidden {
@@ -51,7 +51,7 @@ pub(super) fn events(checked: &dyn AnyJudged, trace: &str, name: &str) -> Markup
                 output {}
             }
             div.rows tabindex="0" role="group" aria-label="Messages, faults and logs in order of time" {
-                @for chunk in shown.chunks(CHUNK_ROWS) {
+                @for chunk in displayed.chunks(CHUNK_ROWS) {
                     div.chunk {
                         @for (at, line) in chunk {
                             @let row = &rows[*at];
@@ -88,7 +88,7 @@ fn select(rows: &[Row]) -> Vec<(usize, String)> {
         bytes += line.len();
         bytes <= MAX_BYTES
     });
-    let mut shown: Vec<_> = fitting.collect();
-    shown.order_by_key(|(at, _)| *at);
-    shown
+    let mut displayed: Vec<_> = fitting.collect();
+    displayed.order_by_key(|(at, _)| *at);
+    displayed
 }

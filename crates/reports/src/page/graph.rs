@@ -102,7 +102,7 @@ fn edge(replaced: &Replaced, places: &[(i32, i32)], wrong: &[usize], is_labelled
         from * (WIDTH + ACROSS) + 4 + WIDTH,
         to * (WIDTH + ACROSS) + 1,
     );
-    let (kind, told) = match (replaced.by_context, replaced.by_clock) {
+    let (kind, label) = match (replaced.by_context, replaced.by_clock) {
         (true, true) => ("both", "replaced by"),
         (true, false) => ("context", "by context"),
         (false, _) => ("clock", "by clock only"),
@@ -114,8 +114,8 @@ fn edge(replaced: &Replaced, places: &[(i32, i32)], wrong: &[usize], is_labelled
         g class={ "replaced " (kind) @if is_wrong { " wrong" } } {
             path d={ "M" (left) " " (start) "C" (bend) " " (start) " " (bend) " " (end) " " (right) " " (end) }
                 marker-end={ "url(#replaced-" (kind) ")" } {}
-            title { (told) }
-            @if is_labelled { text x=(right - ACROSS / 2 + 2) y=(end - 8) { (told) } }
+            title { (label) }
+            @if is_labelled { text x=(right - ACROSS / 2 + 2) y=(end - 8) { (label) } }
         }
     }
 }

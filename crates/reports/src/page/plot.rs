@@ -43,7 +43,7 @@ pub(super) fn columns(title: &str, columns: &[(String, u64)]) -> Markup {
         .unwrap_or(0)
         .max(1);
     let width = pixels(columns.len()) * WIDTH + 8;
-    let told: Vec<String> = columns
+    let entries: Vec<String> = columns
         .iter()
         .map(|(name, times)| format!("{name}: {times}"))
         .collect();
@@ -51,7 +51,7 @@ pub(super) fn columns(title: &str, columns: &[(String, u64)]) -> Markup {
         figure.plot {
             figcaption { (title) }
             svg viewBox={ "0 0 " (width) " " (HEIGHT + 40) } width=(width) height=(HEIGHT + 40) role="img"
-                aria-label={ (title) ": " (told.join(", ")) } xmlns="http://www.w3.org/2000/svg" {
+                aria-label={ (title) ": " (entries.join(", ")) } xmlns="http://www.w3.org/2000/svg" {
                 @for (at, (name, times)) in columns.iter().enumerate() {
                     @let height = height(*times, most);
                     @let x = pixels(at) * WIDTH + 4;
@@ -105,7 +105,7 @@ fn powers(counts: &BTreeMap<u32, u64>, title: &str) -> Markup {
     let range = first
         .zip(last)
         .map_or(0..0, |(first, last)| *first..*last + 1);
-    let told = |power: u32| {
+    let label = |power: u32| {
         let time = moment(Clock::Nanoseconds, 1 << power);
         let time = time.trim_start_matches("at ").to_owned();
         // Whole numbers are enough.
@@ -117,7 +117,7 @@ fn powers(counts: &BTreeMap<u32, u64>, title: &str) -> Markup {
         }
     };
     let found: Vec<(String, u64)> = range
-        .map(|power| (told(power), counts.get(&power).copied().unwrap_or(0)))
+        .map(|power| (label(power), counts.get(&power).copied().unwrap_or(0)))
         .collect();
     columns(title, &found)
 }

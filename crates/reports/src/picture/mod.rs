@@ -198,7 +198,7 @@ impl Picture {
 
     /// A time as labels have it: `2 ms`.
     pub fn time(&self, at: TimeNs) -> String {
-        let told = moment(self.clock, at);
-        told.strip_prefix("at ").unwrap_or(&told).to_owned()
+        let text = moment(self.clock, at);
+        text.strip_prefix("at ").unwrap_or(&text).to_owned()
     }
 }
