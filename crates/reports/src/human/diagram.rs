@@ -1,5 +1,5 @@
 //! Draws the picture of a small proof as text: a column for each client and node, a row for each event, and beside it
-//! what was asked and answered.
+//! the request or response.
 
 use std::fmt::{self, Write};
 
@@ -71,11 +71,11 @@ struct Row {
 /// The order of events at one time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
-    Answer,
+    Response,
     Fault,
     Request,
     Message,
-    AnswerAtOnce,
+    ImmediateResponse,
 }
 
 /// What a row shows in the lanes.
@@ -255,7 +255,7 @@ impl<'p> Drawing<'p> {
         let mut drawn = vec![false; picture.arrows.len()];
         for (place, bar) in picture.bars.iter().enumerate() {
             rows.extend(self.request(place, bar, &mut drawn));
-            rows.extend(self.answer(place, bar, &mut drawn));
+            rows.extend(self.response(place, bar, &mut drawn));
         }
         for (place, arrow) in picture
             .arrows
@@ -288,8 +288,8 @@ impl<'p> Drawing<'p> {
             label: Some(label),
             drawn,
             text: match bar.end {
-                Some(_) => format!("{key}{}", bar.asked),
-                None => format!("{key}{} {} {}", bar.asked, self.leads_to(), bar.answered),
+                Some(_) => format!("{key}{}", bar.request),
+                None => format!("{key}{} {} {}", bar.request, self.leads_to(), bar.response),
             },
             is_wrong: false,
         };
@@ -310,19 +310,19 @@ impl<'p> Drawing<'p> {
         }
     }
 
-    fn answer(&self, place: usize, bar: &Bar, drawn: &mut [bool]) -> Vec<Row> {
+    fn response(&self, place: usize, bar: &Bar, drawn: &mut [bool]) -> Vec<Row> {
         let mut rows = Vec::new();
         let arrows = &self.picture.arrows;
-        let is_answer = |arrow: &Arrow| arrow.to == bar.lane && arrow.ended == bar.end;
+        let is_response = |arrow: &Arrow| arrow.to == bar.lane && arrow.ended == bar.end;
         let found = arrows
             .iter()
-            .position(|arrow| bar.end.is_some() && is_answer(arrow));
+            .position(|arrow| bar.end.is_some() && is_response(arrow));
         // What was never answered has its outcome beside the request.
         let end = bar.end.unwrap_or(bar.begin);
         let rank = if end == bar.begin {
-            Rank::AnswerAtOnce
+            Rank::ImmediateResponse
         } else {
-            Rank::Answer
+            Rank::Response
         };
         let mut whole = match (bar.node, bar.end) {
             (Some(node), Some(_)) => Drawn::Message(node, bar.lane, Part::Whole, Fate::Delivered),
@@ -348,7 +348,7 @@ impl<'p> Drawing<'p> {
         if bar.end.is_some() {
             add(
                 whole,
-                format!("{} {}", self.leads_to(), bar.answered),
+                format!("{} {}", self.leads_to(), bar.response),
                 false,
             );
         }
@@ -365,7 +365,7 @@ impl<'p> Drawing<'p> {
         rows
     }
 
-    /// A message that is neither a request nor an answer of a step.
+    /// A message that is neither a request nor a response of a step.
     fn alone(&self, place: usize, arrow: &Arrow) -> Vec<Row> {
         let ended = arrow.ended.unwrap_or(arrow.sent);
         let labelled = |mut row: Row| {
@@ -432,7 +432,7 @@ impl<'p> Drawing<'p> {
         rows
     }
 
-    /// The sign between a request and its answer.
+    /// The sign between a request and its response.
     const fn leads_to(&self) -> &'static str {
         if self.canvas.ascii { "->" } else { "→" }
     }

@@ -18,7 +18,7 @@ pub(super) fn write_brief(out: &mut String, result: &Checked, width: usize) -> f
     write_saved_first(result, &mut row)?;
     row("runs", &runs(result))?;
     write_unknown(tally, &mut row)?;
-    row("responses", &answers(tally))?;
+    row("responses", &responses(tally))?;
     write_efficiency(result, &mut row)?;
     row("faults", &faults(result))
 }
@@ -96,7 +96,7 @@ pub(super) fn write_all(
     } else if !result.elapsed.is_zero() {
         row("speed", &speed)?;
     }
-    row("responses", &answers(tally))?;
+    row("responses", &responses(tally))?;
     row("messages", &messages(tally))?;
     write_efficiency(result, &mut row)?;
     row("faults", &faults(result))?;
@@ -175,10 +175,10 @@ pub(crate) fn runs(result: &Checked) -> String {
 }
 
 /// The results of reads and writes, as in `37 of 40 writes ok, 3 refused; 60 of 60 reads ok`.
-pub(crate) fn answers(tally: &Tally) -> String {
-    let describe = |what: &str, answers: Answers, failed: &str| {
-        let (ok, all) = (thousands(answers.ok), count(answers.all(), what));
-        let others = some_of([(answers.failed, failed), (answers.unknown, "unknown")]);
+pub(crate) fn responses(tally: &Tally) -> String {
+    let describe = |what: &str, responses: Answers, failed: &str| {
+        let (ok, all) = (thousands(responses.ok), count(responses.all(), what));
+        let others = some_of([(responses.failed, failed), (responses.unknown, "unknown")]);
         match others {
             None => format!("{ok} of {all} ok"),
             Some(others) => format!("{ok} of {all} ok, {others}"),

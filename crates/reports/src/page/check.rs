@@ -10,7 +10,7 @@ use sibcheck_simulator::simulation::FaultName;
 use crate::{
     Checked, Proof,
     caveats::caveats,
-    human::figures::{answers, messages, runs},
+    human::figures::{messages, responses, runs},
     situations, timeline,
     unchecked::Unchecked,
 };
@@ -95,7 +95,7 @@ fn whole(result: &Checked) -> Markup {
                 tr { th scope="row" { (label) } td { (text) } }
             }
             tr { th scope="row" { "runs" } td { (runs(result)) } }
-            tr { th scope="row" { "responses" } td { (answers(tally)) } }
+            tr { th scope="row" { "responses" } td { (responses(tally)) } }
             tr { th scope="row" { "messages" } td { (messages(tally)) } }
             @if let Some(efficiency) = efficiency {
                 tr { th scope="row" { "costs" } td {
@@ -109,7 +109,7 @@ fn whole(result: &Checked) -> Markup {
             @for caveat in &caveats { tr { th scope="row" { "warning" } td { (caveat) } } }
         } }
         (faults(result))
-        (plot::answers(&tally.latencies))
+        (plot::response_times(&tally.latencies))
         (plot::delays(&tally.delays))
         details {
             summary { "Situations and tests" }

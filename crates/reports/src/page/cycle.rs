@@ -39,9 +39,9 @@ pub(super) fn cycle(checked: &dyn AnyJudged, at: usize, name: &str) -> Option<Ma
                     g.version data-find=(steps) {
                         title { (label(edge.from)) ": " (steps) }
                         rect x=(GAP) y=(y) width=(WIDTH) height=(HEIGHT) rx="6" {}
-                        text.asked x=(GAP + 9) y=(y + 19) { (label(edge.from)) }
+                        text class="asked" x=(GAP + 9) y=(y + 19) { (label(edge.from)) }
                         text.who x=(GAP + WIDTH - 9) y=(y + 19) { (short(&client.to_string(), LINE / 2)) }
-                        text.answered x=(GAP + 9) y=(y + 39) { (short(&steps, LINE)) }
+                        text class="answered" x=(GAP + 9) y=(y + 39) { (short(&steps, LINE)) }
                     }
                     g.message.bad {
                         @let way = if row + 1 < rows {

@@ -25,7 +25,7 @@ pub(super) fn diagram(picture: &Picture, name: &str, label: &str) -> Markup {
             @for (at, lane) in picture.lanes.iter().enumerate() { (self::lane(lane, layout.lanes[at], height, picture.is_script)) }
             @for (span, place) in picture.spans.iter().zip(&layout.spans) { (self::span(span, *place, picture, &layout)) }
             @for bar in &picture.bars { (leader(bar, picture, &layout)) }
-            @for (at, bar) in picture.bars.iter().enumerate() { (asks(at, bar, picture, &layout)) }
+            @for (at, bar) in picture.bars.iter().enumerate() { (request_line(at, bar, picture, &layout)) }
             @for (arrow, place) in picture.arrows.iter().zip(&layout.arrows) {
                 (self::arrow(arrow, *place, picture, &layout, name))
             }
@@ -170,8 +170,8 @@ fn leader(bar: &Bar, picture: &Picture, layout: &Layout) -> Markup {
     }
 }
 
-/// The line from an operation to the node that was asked, where no message shows it.
-fn asks(at: usize, bar: &Bar, picture: &Picture, layout: &Layout) -> Markup {
+/// The line from an operation to the node that got its request, where no message shows it.
+fn request_line(at: usize, bar: &Bar, picture: &Picture, layout: &Layout) -> Markup {
     let has_messages = |node: &usize| {
         let mut arrows = picture.arrows.iter();
         arrows.any(|arrow| arrow.from == bar.lane && arrow.to == *node)
@@ -205,12 +205,12 @@ fn bar(at: usize, bar: &Bar, picture: &Picture, layout: &Layout, name: &str) -> 
         (None, Status::Info, _) => "bar unknown",
     };
     let description = describe(bar, picture);
-    let after = top + INSIDE + LINE * pixels(text.asked.len());
+    let after = top + INSIDE + LINE * pixels(text.request.len());
     let drawn = html! {
         rect x=(left) y=(top) width=(2 * half) height=(bottom - top) rx="6" {}
-        (lines(&text.asked, "asked", left + 7, top + INSIDE))
-        (lines(&text.answered, "answered", left + 7, after + 4))
-        (lines(&text.expected, "expected", left + 7, after + 8 + LINE * pixels(text.answered.len())))
+        (lines(&text.request, "asked", left + 7, top + INSIDE))
+        (lines(&text.response, "answered", left + 7, after + 4))
+        (lines(&text.expected, "expected", left + 7, after + 8 + LINE * pixels(text.response.len())))
     };
     html! {
         g class=(class) data-find=(description) {
@@ -247,8 +247,8 @@ fn describe(bar: &Bar, picture: &Picture) -> String {
     let text = format!(
         "{number}{when} {}{node}{key}: {} → {}{expected}",
         name(bar.lane),
-        bar.asked,
-        bar.answered
+        bar.request,
+        bar.response
     );
     OutsideLines(text).to_string()
 }

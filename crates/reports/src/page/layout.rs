@@ -42,8 +42,8 @@ const NAMES_EVERY: usize = 40;
 /// The text of a bar, in lines.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Text {
-    pub(super) asked: Vec<String>,
-    pub(super) answered: Vec<String>,
+    pub(super) request: Vec<String>,
+    pub(super) response: Vec<String>,
     pub(super) expected: Vec<String>,
 }
 
@@ -54,14 +54,14 @@ impl Text {
         let expected = bar.expected.as_ref();
         let expected = expected.map(|expected| format!("✗ should {expected}"));
         Self {
-            asked: lines(&format!("{key}{}", bar.asked), COLUMNS),
-            answered: lines(&format!("→ {}", bar.answered), COLUMNS),
+            request: lines(&format!("{key}{}", bar.request), COLUMNS),
+            response: lines(&format!("→ {}", bar.response), COLUMNS),
             expected: expected.map_or_else(Vec::new, |expected| lines(&expected, COLUMNS)),
         }
     }
 
     fn height(&self) -> i32 {
-        let lines = self.asked.len() + self.answered.len() + self.expected.len();
+        let lines = self.request.len() + self.response.len() + self.expected.len();
         pixels(lines) * LINE + 2 * INSIDE + 6
     }
 }

@@ -72,8 +72,8 @@ fn picture(
             node: None,
             begin: begin(at),
             end: Some(begin(at) + 1),
-            asked: Outside(&event.text).to_string(),
-            answered: Outside(event.result.as_deref().unwrap_or("ok")).to_string(),
+            request: Outside(&event.text).to_string(),
+            response: Outside(event.result.as_deref().unwrap_or("ok")).to_string(),
             status: Status::Ok,
             expected: None,
             key: None,
@@ -96,7 +96,7 @@ fn picture(
         }
     }
     if let Some(last) = picture.bars.last_mut() {
-        (last.answered, last.expected) = match values {
+        (last.response, last.expected) = match values {
             Some((expected, actual)) => (
                 Outside(actual).to_string(),
                 Some(format!("be {}", Outside(expected))),

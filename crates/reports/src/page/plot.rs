@@ -72,29 +72,29 @@ fn height(times: u64, most: u64) -> i32 {
         .max(i32::from(times > 0) * 2)
 }
 
-/// The fewest answers of which a plot tells more than the table of steps.
+/// The fewest responses of which a plot tells more than the table of steps.
 const FEWEST: u64 = 20;
 
-/// How long clients waited for answers.
+/// How long clients waited for responses.
 pub(super) fn latencies(checked: &dyn AnyJudged) -> Markup {
     let mut by_power: BTreeMap<u32, u64> = BTreeMap::new();
     let first = checked
         .told(&OpId::all(checked.operations().min(1)).collect::<Vec<_>>())
         .pop();
     let in_time = first.is_some_and(|step| step.clock == Clock::Nanoseconds);
-    let answered = OpId::all(checked.operations()).map(|op| checked.operation(op));
-    for power in answered.filter_map(|operation| operation.latency_power()) {
+    let operations = OpId::all(checked.operations()).map(|op| checked.operation(op));
+    for power in operations.filter_map(|operation| operation.latency_power()) {
         *by_power.entry(power).or_default() += 1;
     }
-    html! { @if in_time { (answers(&by_power)) } }
+    html! { @if in_time { (response_times(&by_power)) } }
 }
 
-/// How long answers took, by powers of two nanoseconds.
-pub(super) fn answers(by_power: &BTreeMap<u32, u64>) -> Markup {
-    let answers = by_power.values().sum::<u64>();
+/// How long responses took, by powers of two nanoseconds.
+pub(super) fn response_times(by_power: &BTreeMap<u32, u64>) -> Markup {
+    let responses = by_power.values().sum::<u64>();
     html! {
-        @if answers >= FEWEST {
-            (powers(by_power, &format!("Latency of {} (lower bounds)", count(answers, "response"))))
+        @if responses >= FEWEST {
+            (powers(by_power, &format!("Latency of {} (lower bounds)", count(responses, "response"))))
         }
     }
 }

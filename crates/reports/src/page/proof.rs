@@ -158,8 +158,8 @@ fn steps(
                                 @if let Some(client) = party(bar.lane) { (client) }
                                 @if let Some(node) = bar.node.and_then(party) { " at " (node) }
                             }
-                            td { code { (bar.asked) } }
-                            td { code { (bar.answered) } }
+                            td { code { (bar.request) } }
+                            td { code { (bar.response) } }
                             td { @if let Some(expected) = &bar.expected { (expected) } }
                         }
                     }

@@ -78,7 +78,7 @@ pub(super) fn timeline(checked: &dyn AnyJudged, at: usize, around: &Picture) -> 
                         g.bar.wrong[row.is_wrong].unknown[op.status != Status::Ok] data-find=(text) {
                             title { (around.time(op.invoked)) " " (text) "; " (row.note) }
                             path.leader d={ "M" (LEFT) " " (top + 10) "h" (AXIS) } {}
-                            text.asked x="0" y=(top + 14) { (short(&text, DESCRIPTION)) }
+                            text class="asked" x="0" y=(top + 14) { (short(&text, DESCRIPTION)) }
                             rect x=(from) y=(top + 2) width=((to - from).max(3)) height="16" rx="3" {}
                             @if let Some(point) = row.point { circle.number cx=(x(point)) cy=(top + 10) r="4" {} }
                             text class=(if row.is_wrong { "expected" } else { "answered" }) x=(LEFT + AXIS + 24) y=(top + 14) { (short(&row.note, VALUE)) }

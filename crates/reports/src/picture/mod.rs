@@ -81,19 +81,19 @@ pub struct Bar {
     pub number: Option<usize>,
     /// The lane of its client.
     pub lane: usize,
-    /// The lane of the node that was asked, if the history names nodes.
+    /// The lane of the node that got the request, if the history names nodes.
     pub node: Option<usize>,
     /// When it was invoked.
     pub begin: TimeNs,
     /// When its client learnt the outcome; `None` if it never did.
     pub end: Option<TimeNs>,
     /// The request.
-    pub asked: String,
-    /// The answer.
-    pub answered: String,
+    pub request: String,
+    /// The response.
+    pub response: String,
     /// What the client knows of it.
     pub status: Status,
-    /// What the answer should have been, if the proof says so: what follows "it should".
+    /// What the response should have been, if the proof says so: what follows "it should".
     pub expected: Option<String>,
     /// The key, if the object has several.
     pub key: Option<String>,

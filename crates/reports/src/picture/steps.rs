@@ -24,7 +24,7 @@ pub(super) struct Steps {
     pub(super) shown: Vec<OpId>,
     /// The numbers of those that belong to the proof.
     numbers: BTreeMap<OpId, usize>,
-    /// What answers should have been.
+    /// What responses should have been.
     expected: BTreeMap<OpId, String>,
     /// From the first invocation to the last completion.
     pub(super) span: (TimeNs, TimeNs),
@@ -74,7 +74,7 @@ impl Steps {
     ) -> Vec<Bar> {
         let bar = |&op: &OpId| {
             let operation = checked.operation(op);
-            let [asked, answered] = checked.exchange(op, &|source| self.number(source));
+            let [request, response] = checked.exchange(op, &|source| self.number(source));
             let key = checked.keys().get(operation.key as usize);
             let key = key.filter(|_| checked.has_keys());
             Some(Bar {
@@ -84,8 +84,8 @@ impl Steps {
                 node: place(Party::Node(operation.node)),
                 begin: operation.invoked,
                 end: operation.completed,
-                asked,
-                answered,
+                request,
+                response,
                 status: operation.status,
                 expected: self.expected.get(&op).cloned(),
                 key: key.map(|key| shown::key(key.as_str()).into_owned()),

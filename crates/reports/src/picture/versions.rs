@@ -129,8 +129,8 @@ fn stored(siblings: &Judged, op: OpId, may_be_replaced: bool) -> Stored {
         None => (String::new(), None),
     };
     let returned_by = |read: &Operation| match &read.action {
-        Action::Read(answer) if answer.last && read.key == operation.key => {
-            let returned = answer
+        Action::Read(response) if response.last && read.key == operation.key => {
+            let returned = response
                 .siblings
                 .iter()
                 .any(|sibling| is_of(siblings, op, sibling));
@@ -140,7 +140,7 @@ fn stored(siblings: &Judged, op: OpId, may_be_replaced: bool) -> Stored {
     };
     let kept_at: BTreeSet<String> = history.operations.iter().filter_map(returned_by).collect();
     let is_final = |read: &Operation| {
-        let last = matches!(&read.action, Action::Read(answer) if answer.last);
+        let last = matches!(&read.action, Action::Read(response) if response.last);
         last && read.key == operation.key && read.status == Status::Ok
     };
     let was_read = history.operations.iter().any(is_final);
@@ -174,7 +174,7 @@ fn is_of(siblings: &Judged, op: OpId, sibling: &Sibling) -> bool {
     })
 }
 
-/// Which versions the writer of which had seen, by the answers that its context was made of.
+/// Which versions the writer of which had seen, by the responses that its context was made of.
 fn by_context(siblings: &Judged, writes: &[OpId]) -> Pairs {
     let mut pairs = Pairs::new();
     for (by, op) in writes.iter().enumerate() {

@@ -146,7 +146,7 @@ impl Way {
     }
 }
 
-/// Whether a value is part of a message, apart from the numbers by which answers are matched.
+/// Whether a value is part of a message, apart from the numbers by which responses are matched.
 fn has(message: &Json, value: &Json) -> bool {
     message == value
         || match message {
