@@ -288,7 +288,7 @@ fn arrow(
     );
     let arrives = arrow.fate.arrives();
     let (x, y) = match (arrow.fate, bottom) {
-        (Fate::Lost | Fate::Cut | Fate::UnderWay, ended) => {
+        (Fate::Lost | Fate::Cut | Fate::InFlight, ended) => {
             let down = ended.map_or(7, |ended| (ended - top) / 2);
             let wall = wall_on_the_way(arrow, picture).map(|left| layout.between(left));
             (wall.unwrap_or(i32::midpoint(from, to)), top + down)
@@ -316,7 +316,7 @@ fn arrow(
                 path d={ "M" (from) " " (top) "L" (x) " " (y) } marker-end={ "url(#" (name) "-" (head) ")" } {}
             } @else {
                 path d={ "M" (from) " " (top) "L" (x) " " (y) } {}
-                @if arrow.fate != Fate::UnderWay { path class="end" d=(cross(x, y)) {} }
+                @if arrow.fate != Fate::InFlight { path class="end" d=(cross(x, y)) {} }
             }
         }
     }

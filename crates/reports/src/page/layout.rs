@@ -328,7 +328,7 @@ impl Placer<'_> {
 
     /// Labels a message above its start, or on its node's lane if a client sends or receives it.
     fn message_label(&mut self, sent: Event, arrow: &Arrow, text: &str) {
-        let is_usual = matches!(arrow.fate, Fate::Delivered | Fate::UnderWay);
+        let is_usual = matches!(arrow.fate, Fate::Delivered | Fate::InFlight);
         let kind = if is_usual {
             LabelKind::Message
         } else {

@@ -38,7 +38,7 @@ pub(super) fn of(checked: &dyn AnyJudged, violation: usize, steps: &Steps) -> Ve
         }
     }
     // A proof names the sources of its contexts, too.
-    for &op in &steps.shown {
+    for &op in &steps.drawn {
         for &source in checked.operation(op).sources {
             if let (Some(from), Some(to)) = (steps.number(source), steps.number(op)) {
                 found.insert((to, from, Reason::Context));

@@ -103,23 +103,23 @@ impl SpanKind {
 }
 
 /// A fault of a history that is to be drawn.
-pub(super) struct Shown<'j> {
+pub(super) struct DrawnFault<'j> {
     pub(super) fault: &'j history::Fault,
     label: String,
     text: String,
 }
 
-/// The faults that the proof lists, or those that affected something while these operations were under way.
+/// The faults that the proof lists, or those that affected something while these operations were in flight.
 pub(super) fn of<'j>(
     checked: &'j dyn AnyJudged,
     violation: Option<usize>,
     steps: &Steps,
-) -> Vec<Shown<'j>> {
+) -> Vec<DrawnFault<'j>> {
     if let Some(at) = violation {
         let moments = checked.timeline(at).moments.into_iter();
         return moments
             .filter_map(|moment| match moment.what {
-                What::Fault(at) => Some(Shown {
+                What::Fault(at) => Some(DrawnFault {
                     fault: checked.faults().get(at)?,
                     label: moment.label,
                     text: moment.text,
@@ -130,17 +130,17 @@ pub(super) fn of<'j>(
     }
     let (begin, end) = steps.span;
     let faults = checked.faults().iter();
-    let under_way = faults.filter(|fault| {
+    let overlapping = faults.filter(|fault| {
         fault.may_have_affected()
             && fault.began <= end
             && fault.ended.is_none_or(|ended| ended >= begin)
     });
-    let shown = |fault| Shown {
+    let unlabelled = |fault| DrawnFault {
         fault,
         label: String::new(),
         text: String::new(),
     };
-    under_way.map(shown).take(12).collect()
+    overlapping.map(unlabelled).take(12).collect()
 }
 
 /// What a node lost when it ended, or how wrong its clock was.
@@ -159,7 +159,7 @@ fn detail(fault: &history::Fault) -> String {
     }
 }
 
-impl Shown<'_> {
+impl DrawnFault<'_> {
     /// The nodes that it hit.
     pub(super) fn nodes(&self) -> Vec<u32> {
         match &self.fault.kind {

@@ -11,19 +11,19 @@ use sibcheck_checkers::{
     history::{FaultKind, Name, Party},
 };
 
-use super::{Lane, faults::Shown, steps::Steps, trace::Message};
+use super::{Lane, faults::DrawnFault, steps::Steps, trace::Message};
 
 pub(super) fn of(
     checked: &dyn AnyJudged,
     steps: &Steps,
-    faults: &[Shown<'_>],
+    faults: &[DrawnFault<'_>],
     messages: &[&Message],
 ) -> Vec<Lane> {
     // The first node that each client asked, in the order in which the clients began.
     let mut clients: Vec<(u32, u32)> = Vec::new();
     let mut nodes: BTreeSet<u32> = BTreeSet::new();
     let named = checked.nodes().len();
-    for op in &steps.shown {
+    for op in &steps.drawn {
         let operation = checked.operation(*op);
         if !clients
             .iter()
@@ -40,7 +40,7 @@ pub(super) fn of(
         Party::Node(node) => Some(node),
         Party::Client(_) => None,
     }));
-    nodes.extend(faults.iter().flat_map(Shown::nodes));
+    nodes.extend(faults.iter().flat_map(DrawnFault::nodes));
     nodes.retain(|node| (*node as usize) < named);
     let mut nodes: Vec<u32> = nodes.into_iter().collect();
     // `n2` comes before `n10`.
@@ -81,7 +81,7 @@ fn lane(checked: &dyn AnyJudged, party: Party) -> Lane {
 }
 
 /// The nodes, with those beside each other that the first partition left together.
-fn by_side(mut nodes: Vec<u32>, faults: &[Shown<'_>]) -> Vec<u32> {
+fn by_side(mut nodes: Vec<u32>, faults: &[DrawnFault<'_>]) -> Vec<u32> {
     let cut = faults.iter().find_map(|fault| match &fault.fault.kind {
         FaultKind::Partition(cut) => Some(cut),
         _ => None,

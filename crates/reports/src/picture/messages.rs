@@ -93,8 +93,8 @@ pub(super) fn of<'t>(
             message.sent <= end && message.ended.unwrap_or(message.sent) >= begin
         })
         .collect();
-    let mut shown = of_steps(checked, steps, &all);
-    let responses = shown
+    let mut selected = of_steps(checked, steps, &all);
+    let responses = selected
         .keys()
         .map(|at| &trace.messages[*at])
         .filter(|message| matches!(message.from, Party::Node(_)));
@@ -126,7 +126,7 @@ pub(super) fn of<'t>(
         } else {
             changes(Some(message.sent), message.from)
         };
-        let is_hit = !matches!(fate, Fate::Delivered | Fate::UnderWay);
+        let is_hit = !matches!(fate, Fate::Delivered | Fate::InFlight);
         let is_first_hit = is_hit && hit.insert((from.min(to), from.max(to), fate));
         let rank =
             if triggers.contains(&at) || past.contains(&at) && changes(message.ended, message.to) {
@@ -159,8 +159,8 @@ pub(super) fn of<'t>(
         .iter()
         .filter(|(rank, ..)| takes_all || *rank < Rank::Other)
         .take(scope.messages());
-    shown.extend(chosen.map(|&(.., Reverse(at))| (at, trace.messages[at].kind.clone())));
-    shown
+    selected.extend(chosen.map(|&(.., Reverse(at))| (at, trace.messages[at].kind.clone())));
+    selected
         .into_iter()
         .map(|(at, label)| (&trace.messages[at], label))
         .collect()
@@ -168,7 +168,7 @@ pub(super) fn of<'t>(
 
 /// Whether a message is part of a handshake, and was not lost.
 fn is_routine(message: &Message) -> bool {
-    is_handshake(&message.content) && (message.fate.arrives() || message.fate == Fate::UnderWay)
+    is_handshake(&message.content) && (message.fate.arrives() || message.fate == Fate::InFlight)
 }
 
 const fn number(party: Party) -> u32 {
@@ -193,7 +193,7 @@ fn of_steps(
     all: &[(usize, &Message)],
 ) -> BTreeMap<usize, String> {
     let mut found = BTreeMap::new();
-    for op in &steps.shown {
+    for op in &steps.drawn {
         let operation = checked.operation(*op);
         let client = Party::Client(operation.client);
         let (begun, ended) = (
@@ -255,7 +255,7 @@ fn causal_past(
 ) -> BTreeSet<usize> {
     // Up to which time each node's events belong to that past.
     let mut horizon: BTreeMap<u32, TimeNs> = BTreeMap::new();
-    for op in steps.shown.iter().filter(|op| steps.number(**op).is_some()) {
+    for op in steps.drawn.iter().filter(|op| steps.number(**op).is_some()) {
         let operation = checked.operation(*op);
         let until = horizon.entry(operation.node).or_default();
         *until = operation.completed.unwrap_or(steps.span.1).max(*until);
@@ -279,7 +279,7 @@ fn causal_past(
 /// The positions of the messages by which a later step of the proof could first know of a write.
 fn ways(checked: &dyn AnyJudged, trace: &Trace, steps: &Steps) -> BTreeSet<usize> {
     let proof: Vec<_> = steps
-        .shown
+        .drawn
         .iter()
         .filter(|op| steps.number(**op).is_some())
         .map(|op| checked.operation(*op))

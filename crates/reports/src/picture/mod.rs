@@ -149,8 +149,8 @@ impl Picture {
         // What a fault led to, such as an election, may precede the first step.
         let begins = faults
             .iter()
-            .filter(|shown| !shown.nodes().is_empty())
-            .map(|shown| shown.fault.began);
+            .filter(|drawn| !drawn.nodes().is_empty())
+            .map(|drawn| drawn.fault.began);
         let span = (begins.fold(steps.span.0, TimeNs::min), steps.span.1);
         let states = states.during(checked, &steps, span, scope.messages() * 3 / 2);
         let labelled = messages::of(checked, trace, (&steps, &states), (span, scope));
@@ -178,7 +178,7 @@ impl Picture {
             spans: faults.into_iter().map(|fault| fault.span(&place)).collect(),
             relations: violation.map_or_else(Vec::new, |at| causes::of(checked, at, &steps)),
             left_out: LeftOut {
-                operations: checked.operations() - steps.shown.len(),
+                operations: checked.operations() - steps.drawn.len(),
                 messages: all - messages.into_iter().filter(is_counted).count(),
             },
             lanes,

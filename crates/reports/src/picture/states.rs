@@ -54,7 +54,7 @@ impl States {
     ) -> Changes {
         let keys: BTreeSet<&str> = checked.keys().iter().map(Name::as_str).collect();
         let drawn = steps
-            .shown
+            .drawn
             .iter()
             .filter_map(|op| checked.keys().get(checked.operation(*op).key as usize));
         let drawn: BTreeSet<&str> = drawn.map(Name::as_str).collect();

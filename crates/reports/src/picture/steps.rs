@@ -21,7 +21,7 @@ pub(super) struct Steps {
     /// What their times mean.
     pub(super) clock: Clock,
     /// All of them, in the order of their invocation.
-    pub(super) shown: Vec<OpId>,
+    pub(super) drawn: Vec<OpId>,
     /// The numbers of those that belong to the proof.
     numbers: BTreeMap<OpId, usize>,
     /// What responses should have been.
@@ -43,19 +43,19 @@ impl Steps {
             expected.extend(checked.expected(at));
         }
         let numbers = proof.iter().copied().zip(1..).collect();
-        let mut shown: BTreeSet<OpId> = proof.iter().copied().collect();
+        let mut drawn: BTreeSet<OpId> = proof.iter().copied().collect();
         if violation.is_none() {
-            shown.extend(OpId::all(checked.operations()).take(MOST_WITHOUT_PROOF));
+            drawn.extend(OpId::all(checked.operations()).take(MOST_WITHOUT_PROOF));
         }
-        shown.extend(around(checked, &proof, scope.operations()));
-        shown.extend(violation.map_or_else(Vec::new, |at| differing(checked, at)));
-        shown.extend(other_writes(checked, &proof));
-        let shown: Vec<OpId> = shown.into_iter().collect();
-        let clock = checked.told(&shown[..shown.len().min(1)]).pop();
+        drawn.extend(around(checked, &proof, scope.operations()));
+        drawn.extend(violation.map_or_else(Vec::new, |at| differing(checked, at)));
+        drawn.extend(other_writes(checked, &proof));
+        let drawn: Vec<OpId> = drawn.into_iter().collect();
+        let clock = checked.told(&drawn[..drawn.len().min(1)]).pop();
         Self {
             clock: clock.map_or(Clock::Nanoseconds, |step| step.clock),
-            span: span(checked, &shown),
-            shown,
+            span: span(checked, &drawn),
+            drawn,
             numbers,
             expected,
         }
@@ -91,7 +91,7 @@ impl Steps {
                 key: key.map(|key| shown::key(key.as_str()).into_owned()),
             })
         };
-        self.shown.iter().filter_map(bar).collect()
+        self.drawn.iter().filter_map(bar).collect()
     }
 }
 
@@ -154,8 +154,8 @@ fn around(checked: &dyn AnyJudged, proof: &[OpId], most: usize) -> Vec<OpId> {
 }
 
 /// From the first invocation of these operations to the last time at which something was learnt of them.
-fn span(checked: &dyn AnyJudged, shown: &[OpId]) -> (TimeNs, TimeNs) {
-    let operations = shown.iter().map(|op| checked.operation(*op));
+fn span(checked: &dyn AnyJudged, drawn: &[OpId]) -> (TimeNs, TimeNs) {
+    let operations = drawn.iter().map(|op| checked.operation(*op));
     let ends = operations
         .clone()
         .map(|operation| operation.completed.unwrap_or(operation.invoked));

@@ -30,14 +30,14 @@ pub enum Fate {
     /// It arrived at a node that was down.
     AtDeadNode,
     /// It was on its way at the end.
-    UnderWay,
+    InFlight,
 }
 
 impl Fate {
     /// The word at the arrow; empty for a usual delivery.
     pub const fn name(self) -> &'static str {
         match self {
-            Self::Delivered | Self::UnderWay => "",
+            Self::Delivered | Self::InFlight => "",
             Self::Late => "late",
             Self::Again => "twice",
             Self::Lost => "lost",
@@ -221,7 +221,7 @@ const fn place(party: Party) -> Place {
 impl Reading {
     fn add(&mut self, line: Line, from: Party, to: Party) {
         let fate = match (line.event.as_str(), line.how.as_deref()) {
-            ("sent", _) => Fate::UnderWay,
+            ("sent", _) => Fate::InFlight,
             ("lost", Some("cut")) => Fate::Cut,
             ("lost", _) => Fate::Lost,
             ("at-dead-node", _) => Fate::AtDeadNode,
@@ -245,7 +245,7 @@ impl Reading {
             number: line.number,
         };
         let ends = (place(from), place(to));
-        if fate == Fate::UnderWay {
+        if fate == Fate::InFlight {
             let at = self.messages.len();
             match message.number {
                 Some(number) => drop(self.numbered.insert((ends.0, ends.1, number), at)),
@@ -260,7 +260,7 @@ impl Reading {
             return;
         };
         let earlier = &mut self.messages[at];
-        if earlier.fate == Fate::UnderWay {
+        if earlier.fate == Fate::InFlight {
             earlier.ended = Some(line.ns);
             earlier.fate = fate;
         } else {
