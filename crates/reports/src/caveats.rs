@@ -103,8 +103,8 @@ pub(super) fn weaknesses(result: &Checked) -> Vec<String> {
     caveats
 }
 
-/// How many rungs have few runs on purpose.
-fn lower_rungs(result: &Checked, program: &ProgramFigures) -> usize {
+/// How many levels have few runs on purpose.
+fn lower_levels(result: &Checked, program: &ProgramFigures) -> usize {
     match result.shape.recovery {
         Some(_) => program.rungs.len().saturating_sub(1),
         None => 0,
@@ -125,7 +125,7 @@ fn few_runs(result: &Checked) -> Option<String> {
         }
         Some(program) => {
             // A level has all faults of those below it.
-            let levels = program.rungs.iter().skip(lower_rungs(result, program));
+            let levels = program.rungs.iter().skip(lower_levels(result, program));
             let levels = levels.rev().take_while(|level| level.held < enough);
             let fewest = levels
                 .filter(|level| few(level.held))

@@ -424,7 +424,7 @@ pub struct ProgramFigures {
     pub real_time_because: Option<String>,
     /// Why this number of nodes was chosen, if none was given.
     pub nodes_because: Option<String>,
-    /// The rungs of the ladder, with their results.
+    /// The fault levels, with their results.
     pub rungs: Vec<FaultLevel>,
     /// The number of messages that were delivered to it.
     pub messages: u64,

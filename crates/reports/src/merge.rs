@@ -228,10 +228,10 @@ fn store(parts: &[Read], position: usize, whole: &Report) -> (Json, Exit) {
 impl ProgramFigures {
     /// Adds the figures of a later part; only how many runs it was to have, if they do not count.
     fn add(&mut self, other: &Self, counts: bool) {
-        for (rung, more) in self.rungs.iter_mut().zip(&other.rungs) {
-            rung.planned += more.planned;
+        for (level, more) in self.rungs.iter_mut().zip(&other.rungs) {
+            level.planned += more.planned;
             if counts {
-                rung.add(more.clone());
+                level.add(more.clone());
             }
         }
         if !counts {

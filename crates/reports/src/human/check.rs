@@ -218,7 +218,7 @@ pub(super) fn write_result(
     }
 }
 
-/// The results of an external program, rung by rung.
+/// The results of an external program, level by level.
 fn write_program(
     out: &mut String,
     program: &ProgramFigures,
@@ -242,8 +242,8 @@ fn write_program(
         writeln!(out, "{}", row("files", files, width))?;
     }
     write_time(out, program, &result.shape, width)?;
-    for rung in &program.rungs {
-        writeln!(out, "    {:<21} {}", rung.name, rung_result(rung))?;
+    for level in &program.rungs {
+        writeln!(out, "    {:<21} {}", level.name, level_result(level))?;
     }
 
     let coverage = result.coverage();
@@ -252,7 +252,7 @@ fn write_program(
         && program
             .rungs
             .iter()
-            .any(|rung| coverage.has_nothing_to_affect(rung))
+            .any(|level| coverage.has_nothing_to_affect(level))
     {
         let text =
             "network faults had no effect: the nodes send each other no messages, and need none";
@@ -413,23 +413,23 @@ pub(super) fn first_failure(result: &Checked) -> Option<String> {
     }
     // A crash loses the node's state, even if it affects no message.
     let is_faultless = |proof: &Proof| proof.is_faultless() && proof.shrunk.plan.faults.is_empty();
-    first_failed_rung(
+    first_failed_level(
         &program.rungs,
         result.proof.as_ref().is_some_and(is_faultless),
     )
 }
 
-/// The rung on which a program first failed, unless there is one rung with all faults. `faultless` is true if the shrunk plan
+/// The level on which a program first failed, unless there is one level with all faults. `faultless` is true if the shrunk plan
 /// fails without any fault.
-fn first_failed_rung(rungs: &[FaultLevel], faultless: bool) -> Option<String> {
-    if matches!(rungs, [only] if !only.faults.is_empty()) {
+fn first_failed_level(levels: &[FaultLevel], faultless: bool) -> Option<String> {
+    if matches!(levels, [only] if !only.faults.is_empty()) {
         return None;
     }
-    let first = rungs.iter().position(|rung| rung.failed)?;
-    let name = rungs[first].name;
-    let passed = rungs[..first].iter().filter(|rung| rung.held > 0);
-    let below: Vec<_> = passed.map(|rung| format!("\"{}\"", rung.name)).collect();
-    let faultless = faultless && !rungs[first].bursts;
+    let first = levels.iter().position(|level| level.failed)?;
+    let name = levels[first].name;
+    let passed = levels[..first].iter().filter(|level| level.held > 0);
+    let below: Vec<_> = passed.map(|level| format!("\"{}\"", level.name)).collect();
+    let faultless = faultless && !levels[first].bursts;
     Some(match (below.join(", "), faultless) {
         _ if first == 0 => format!("first failed at the lowest fault level, {name}"),
         (_, true) => format!("found with {name}, but it needs no fault"),
@@ -470,23 +470,23 @@ fn kinds_not_taken(not_taken: &[UnsupportedKind]) -> String {
     reactions.collect::<Vec<_>>().join(", ")
 }
 
-/// The result of a rung. Runs that held, inconclusive ones, and those in which the rung's faults affected
+/// The result of a level. Runs that held, inconclusive ones, and those in which the level's faults affected
 /// nothing are counted separately.
-fn rung_result(rung: &FaultLevel) -> String {
-    if rung.failed {
-        return format!("failed in run {}", rung.done() + 1);
+fn level_result(level: &FaultLevel) -> String {
+    if level.failed {
+        return format!("failed in run {}", level.done() + 1);
     }
     let mut results = Vec::new();
-    if rung.held > 0 {
-        results.push(format!("passed {}", count(rung.held, "run")));
+    if level.held > 0 {
+        results.push(format!("passed {}", count(level.held, "run")));
     }
-    if rung.inconclusive > 0 {
-        results.push(format!("inconclusive in {}", thousands(rung.inconclusive)));
+    if level.inconclusive > 0 {
+        results.push(format!("inconclusive in {}", thousands(level.inconclusive)));
     }
-    if rung.not_exercised > 0 {
+    if level.not_exercised > 0 {
         results.push(format!(
             "not exercised in {}",
-            thousands(rung.not_exercised)
+            thousands(level.not_exercised)
         ));
     }
     if results.is_empty() {
@@ -501,27 +501,29 @@ mod tests {
 
     #[test]
     fn a_fault_is_named_only_if_it_takes_one() {
-        let rung = |name, failed: bool| FaultLevel {
+        let level = |name, failed: bool| FaultLevel {
             failed,
             held: (!failed).into(),
             ..FaultLevel::new(name, Vec::new(), Vec::new())
         };
-        let rungs = [rung("no faults", false), rung("partitions", true)];
-        let sentence = |rungs: &[FaultLevel], faultless| {
-            first_failed_rung(rungs, faultless).unwrap_or_default()
+        let levels = [level("no faults", false), level("partitions", true)];
+        let sentence = |levels: &[FaultLevel], faultless| {
+            first_failed_level(levels, faultless).unwrap_or_default()
         };
-        assert!(sentence(&rungs, false).starts_with("first failed with partitions; passed the"));
-        assert!(sentence(&rungs, true).starts_with("found with partitions, but it needs no fault"));
-        assert!(sentence(&rungs[1..], true).starts_with("first failed at the lowest"));
-        assert_eq!(first_failed_rung(&rungs[..1], false), None);
+        assert!(sentence(&levels, false).starts_with("first failed with partitions; passed the"));
+        assert!(
+            sentence(&levels, true).starts_with("found with partitions, but it needs no fault")
+        );
+        assert!(sentence(&levels[1..], true).starts_with("first failed at the lowest"));
+        assert_eq!(first_failed_level(&levels[..1], false), None);
         let untested = FaultLevel::new("no faults", Vec::new(), Vec::new());
         assert_eq!(
-            sentence(&[untested, rungs[1].clone()], false),
+            sentence(&[untested, levels[1].clone()], false),
             "first failed with partitions"
         );
-        let mut only = rung("all at once", true);
+        let mut only = level("all at once", true);
         only.faults
             .push(sibcheck_simulator::simulation::FaultName::Loss);
-        assert_eq!(first_failed_rung(&[only], false), None);
+        assert_eq!(first_failed_level(&[only], false), None);
     }
 }

@@ -86,7 +86,7 @@ fn whole(result: &Checked) -> Markup {
         h2 { "The check as a whole: " (result.subject()) }
         @if let Some(program) = &result.program {
             p.command { code { (Outside(&program.command_line)) } " (dialect " (program.dialect) ")" }
-            (levels(&program.rungs))
+            (level_table(&program.rungs))
             @if let Some(refused) = &program.refused { pre { (OutsideLines(refused)) } }
         }
         table.figures { tbody {
@@ -120,7 +120,7 @@ fn whole(result: &Checked) -> Markup {
 }
 
 /// The levels of faults, with what held on each and what was not exercised.
-fn levels(rungs: &[FaultLevel]) -> Markup {
+fn level_table(levels: &[FaultLevel]) -> Markup {
     html! {
         table.levels {
             caption { "Each level adds a kind of fault to those above" }
@@ -128,14 +128,14 @@ fn levels(rungs: &[FaultLevel]) -> Markup {
                 th scope="col" { "Faults" } th scope="col" { "Result" } th scope="col" { "Held" }
                 th scope="col" { "Inconclusive" } th scope="col" { "Not exercised" }
             } }
-            tbody { @for rung in rungs {
-                @let result = if rung.failed { "✗ failed" } else if rung.held > 0 { "✓ held" } else { "– not tested" };
-                tr class=[rung.failed.then_some("wrong")] {
-                    th scope="row" { (rung.name) }
+            tbody { @for level in levels {
+                @let result = if level.failed { "✗ failed" } else if level.held > 0 { "✓ held" } else { "– not tested" };
+                tr class=[level.failed.then_some("wrong")] {
+                    th scope="row" { (level.name) }
                     td { (result) }
-                    td { (thousands(rung.held)) }
-                    td { (thousands(rung.inconclusive)) }
-                    td { (thousands(rung.not_exercised)) }
+                    td { (thousands(level.held)) }
+                    td { (thousands(level.inconclusive)) }
+                    td { (thousands(level.not_exercised)) }
                 }
             } }
         }
