@@ -17,7 +17,7 @@ use super::{
 const WIDTH: usize = 100;
 
 /// The most lines of a proof. One that was not shrunk may have hundreds.
-const MOST_LINES: usize = 40;
+const MAX_LINES: usize = 40;
 
 /// How something ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,14 +93,14 @@ pub(super) fn items(content: ReportContent<'_>) -> Vec<Item> {
 fn verdict(checked: &dyn AnyJudged) -> String {
     let text = uncoloured(&human::verdict(checked, WIDTH));
     let lines = text.lines().count();
-    if lines <= MOST_LINES {
+    if lines <= MAX_LINES {
         return text;
     }
-    let first: Vec<&str> = text.lines().take(MOST_LINES).collect();
+    let first: Vec<&str> = text.lines().take(MAX_LINES).collect();
     format!(
         "{}\n  and {}\n",
         first.join("\n"),
-        count((lines - MOST_LINES) as u64, "more line")
+        count((lines - MAX_LINES) as u64, "more line")
     )
 }
 

@@ -15,13 +15,13 @@ use crate::{
 use super::text::{color, wrapped};
 
 /// The most operations that are drawn.
-const MOST: usize = 12;
+const MAX_OPERATIONS: usize = 12;
 
 /// The fewest columns for the text beside the lanes.
-const NARROWEST: usize = 28;
+const MIN_TEXT_COLUMNS: usize = 28;
 
 /// The longest name above a lane.
-const LONGEST_NAME: usize = 8;
+const MAX_NAME_LENGTH: usize = 8;
 
 /// Draws the first violation, with an empty line below it. It is empty unless diagrams are wanted, and this one fits.
 pub(super) fn picture(checked: &dyn AnyJudged, trace: &str, canvas: Option<Canvas>) -> String {
@@ -39,8 +39,8 @@ pub(super) fn picture(checked: &dyn AnyJudged, trace: &str, canvas: Option<Canva
 /// Writes the picture, if it is small enough and the terminal is wide enough for it.
 fn write_diagram(out: &mut String, picture: &Picture, canvas: Canvas) -> fmt::Result {
     let drawing = Drawing::of(picture, canvas);
-    let fits = drawing.left() + NARROWEST <= canvas.columns;
-    if picture.is_empty() || picture.bars.len() > MOST || !fits {
+    let fits = drawing.left() + MIN_TEXT_COLUMNS <= canvas.columns;
+    if picture.is_empty() || picture.bars.len() > MAX_OPERATIONS || !fits {
         return Ok(());
     }
     drawing.write(out)?;
@@ -469,9 +469,12 @@ fn lasts(span: &Span, at: TimeNs) -> bool {
 /// A name that fits above its lane.
 fn name(name: &str) -> String {
     let name = Outside(name).to_string();
-    let end = name.char_indices().nth(LONGEST_NAME);
+    let end = name.char_indices().nth(MAX_NAME_LENGTH);
     end.map_or(name.clone(), |_| {
-        name.chars().take(LONGEST_NAME - 1).chain(['.']).collect()
+        name.chars()
+            .take(MAX_NAME_LENGTH - 1)
+            .chain(['.'])
+            .collect()
     })
 }
 

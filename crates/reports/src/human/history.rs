@@ -228,11 +228,11 @@ impl Others {
         if self == Self::Names {
             return Ok(());
         }
-        for violation in others.iter().take(MOST_OTHERS) {
+        for violation in others.iter().take(MAX_OTHER_VIOLATIONS) {
             let line = format!("{}. {}", invariant(violation), violation.explanation());
             writeln!(out, "{}", wrapped(&line, "  also: ", "    ", width))?;
         }
-        match others.len().saturating_sub(MOST_OTHERS) {
+        match others.len().saturating_sub(MAX_OTHER_VIOLATIONS) {
             0 => Ok(()),
             more => writeln!(
                 out,
@@ -251,7 +251,7 @@ pub(super) fn write_unknown(
 ) -> fmt::Result {
     let all = checked.unknown();
     // A history may have thousands of keys, for each of which the same is lacking.
-    for unknown in all.iter().take(MOST_UNKNOWN) {
+    for unknown in all.iter().take(MAX_UNKNOWN_REASONS) {
         let more = match unknown.reason {
             Reason::Steps { .. } => "; raise --budget-steps",
             Reason::Memory { .. } => "; raise --budget-bytes",
@@ -260,14 +260,14 @@ pub(super) fn write_unknown(
         let line = format!("not tested: {}{more}", checked.why(unknown));
         writeln!(out, "{}", wrapped(&line, "  ", "    ", width))?;
     }
-    match all.len().saturating_sub(MOST_UNKNOWN) {
+    match all.len().saturating_sub(MAX_UNKNOWN_REASONS) {
         0 => Ok(()),
         more => writeln!(out, "  and {more} more; --format json lists them"),
     }
 }
 
 /// The most violations after the first that get a sentence.
-const MOST_OTHERS: usize = 20;
+const MAX_OTHER_VIOLATIONS: usize = 20;
 
 /// The most reasons for which something was not tested that are listed.
-const MOST_UNKNOWN: usize = 5;
+const MAX_UNKNOWN_REASONS: usize = 5;

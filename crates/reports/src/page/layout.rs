@@ -25,7 +25,7 @@ pub(super) const HEAD: i32 = 58;
 /// The characters of a line in a bar.
 const COLUMNS: usize = 24;
 /// The most lines of each text in a bar.
-const MOST_LINES: usize = 3;
+const MAX_LINES: usize = 3;
 /// The room between steps that begin at once, for their numbers.
 const STEP: i32 = 26;
 /// The room between two relations.
@@ -73,10 +73,10 @@ fn lines(text: &str, columns: usize) -> Vec<String> {
     let wrapped = textwrap::wrap(text, options);
     let mut lines: Vec<String> = wrapped
         .iter()
-        .take(MOST_LINES)
+        .take(MAX_LINES)
         .map(ToString::to_string)
         .collect();
-    if wrapped.len() > MOST_LINES
+    if wrapped.len() > MAX_LINES
         && let Some(last) = lines.last_mut()
     {
         while textwrap::core::display_width(last) >= columns {
@@ -524,7 +524,7 @@ mod tests {
     fn long_text_is_cut_and_says_so() {
         let text = "word ".repeat(40);
         let lines = lines(&text, COLUMNS);
-        assert_eq!(lines.len(), MOST_LINES);
+        assert_eq!(lines.len(), MAX_LINES);
         assert!(
             lines[2].ends_with('…') && lines.iter().all(|line| line.chars().count() <= COLUMNS)
         );

@@ -73,7 +73,7 @@ fn height(times: u64, most: u64) -> i32 {
 }
 
 /// The fewest responses of which a plot tells more than the table of steps.
-const FEWEST: u64 = 20;
+const MIN_RESPONSES: u64 = 20;
 
 /// How long clients waited for responses.
 pub(super) fn latencies(checked: &dyn AnyJudged) -> Markup {
@@ -93,7 +93,7 @@ pub(super) fn latencies(checked: &dyn AnyJudged) -> Markup {
 pub(super) fn response_times(by_power: &BTreeMap<u32, u64>) -> Markup {
     let responses = by_power.values().sum::<u64>();
     html! {
-        @if responses >= FEWEST {
+        @if responses >= MIN_RESPONSES {
             (powers(by_power, &format!("Latency of {} (lower bounds)", count(responses, "response"))))
         }
     }

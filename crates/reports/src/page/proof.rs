@@ -28,7 +28,7 @@ use super::{
 };
 
 /// The most violations that get a picture of their own.
-const MOST_PICTURES: usize = 6;
+const MAX_PICTURES: usize = 6;
 
 /// What a trace adds to a history.
 struct Run {
@@ -229,7 +229,7 @@ fn others(checked: &dyn AnyJudged, violations: &[Violated<'_>], run: &Run, at: u
             @for (place, other) in others {
                 details {
                     summary { (other.explanation()) }
-                    @if place <= MOST_PICTURES {
+                    @if place <= MAX_PICTURES {
                         (violation(checked, place, run, &format!("p{at}v{place}")))
                     } @else {
                         p { "Only the first violations are drawn." }

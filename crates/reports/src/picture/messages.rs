@@ -42,7 +42,7 @@ pub struct Arrow {
 }
 
 /// The longest content that an arrow keeps, in characters.
-const LONGEST: usize = 400;
+const MAX_CONTENT_LENGTH: usize = 400;
 
 impl Arrow {
     pub(super) fn of(message: &Message, place: &impl Fn(Party) -> Option<usize>) -> Option<Self> {
@@ -58,7 +58,7 @@ impl Arrow {
             sent: message.sent,
             ended: message.ended,
             fate: message.fate,
-            content: shortened(content, LONGEST),
+            content: shortened(content, MAX_CONTENT_LENGTH),
         })
     }
 }

@@ -9,7 +9,7 @@ use sibcheck_checkers::{
     shown,
 };
 
-use super::{steps::Steps, trace::MOST_LINES};
+use super::{steps::Steps, trace::MAX_LINES};
 
 /// The part of a Raft node's state that is dropped first, since it changes with every write.
 const LOG: &str = "log";
@@ -35,7 +35,7 @@ impl States {
     pub(crate) fn read(trace: &str) -> Self {
         let lines = trace
             .lines()
-            .take(MOST_LINES)
+            .take(MAX_LINES)
             .filter(|line| line.contains(r#""event":"state""#));
         Self(
             lines

@@ -14,7 +14,7 @@ use sibcheck_checkers::{
 use super::{Bar, Scope};
 
 /// The most operations that are drawn of a history without a violation.
-const MOST_WITHOUT_PROOF: usize = 100;
+const MAX_WITHOUT_PROOF: usize = 100;
 
 /// The operations to draw.
 pub(super) struct Steps {
@@ -45,7 +45,7 @@ impl Steps {
         let numbers = proof.iter().copied().zip(1..).collect();
         let mut drawn: BTreeSet<OpId> = proof.iter().copied().collect();
         if violation.is_none() {
-            drawn.extend(OpId::all(checked.operations()).take(MOST_WITHOUT_PROOF));
+            drawn.extend(OpId::all(checked.operations()).take(MAX_WITHOUT_PROOF));
         }
         drawn.extend(around(checked, &proof, scope.operations()));
         drawn.extend(violation.map_or_else(Vec::new, |at| differing(checked, at)));
@@ -96,7 +96,7 @@ impl Steps {
 }
 
 /// The most writes that are drawn because two reads differ in them.
-const MOST_DIFFERING: usize = 4;
+const MAX_DIFFERING: usize = 4;
 
 /// The writes of which only one of two reads knows, if that is what is wrong. They are no part of the proof, but tell
 /// how the difference came about.
@@ -107,7 +107,7 @@ fn differing(checked: &dyn AnyJudged, violation: usize) -> Vec<OpId> {
         Some(Finding::Diverged {
             difference: Difference::Siblings { only },
             ..
-        }) => only.concat().into_iter().take(MOST_DIFFERING).collect(),
+        }) => only.concat().into_iter().take(MAX_DIFFERING).collect(),
         _ => Vec::new(),
     }
 }

@@ -113,7 +113,7 @@ struct Line {
 }
 
 /// The most lines that are read; a picture shows far fewer messages.
-pub(super) const MOST_LINES: usize = 200_000;
+pub(super) const MAX_LINES: usize = 200_000;
 
 impl Trace {
     /// Reads the first lines of a trace. If it has no messages, those that the history's faults name are used.
@@ -121,7 +121,7 @@ impl Trace {
     pub fn read(text: &str, checked: &dyn AnyJudged) -> Self {
         let parties = Parties::of(checked);
         let mut reading = Reading::default();
-        for line in annotation::events(text).take(MOST_LINES) {
+        for line in annotation::events(text).take(MAX_LINES) {
             // A line that is cut off or of a later version tells nothing.
             let Ok(line) = serde_json::from_str::<Line>(line) else {
                 continue;

@@ -10,7 +10,7 @@ use sibcheck_checkers::{
 };
 
 /// The most versions that are drawn.
-const MOST: usize = 16;
+const MAX_VERSIONS: usize = 16;
 
 /// The versions of a key of siblings.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -84,11 +84,11 @@ impl Versions {
         let writes = writes.filter(|(_, operation)| operation.key == key && operation.is_write());
         let mut writes: Vec<OpId> = writes.map(|(op, _)| op).collect();
         let all = writes.len();
-        if all > MOST {
+        if all > MAX_VERSIONS {
             let of_proof: BTreeSet<OpId> = found.evidence.iter().copied().collect();
             let first = writes.iter().filter(|op| of_proof.contains(op));
             let others = writes.iter().filter(|op| !of_proof.contains(op));
-            let few: BTreeSet<OpId> = first.chain(others).take(MOST).copied().collect();
+            let few: BTreeSet<OpId> = first.chain(others).take(MAX_VERSIONS).copied().collect();
             writes = few.into_iter().collect();
         }
         let contexts = by_context(siblings, &writes);
