@@ -33,7 +33,6 @@ mod job_of_command;
 pub mod json;
 #[cfg(feature = "command-line")]
 mod junit;
-mod kept;
 mod levels;
 #[cfg(feature = "command-line")]
 mod library;
@@ -52,9 +51,10 @@ mod shards;
 #[cfg(feature = "command-line")]
 mod summary;
 pub mod timeline;
-mod unchecked;
+mod unchecked_invariants;
 #[cfg(feature = "command-line")]
 mod verified;
+mod weaker_claims;
 pub mod words;
 
 #[cfg(feature = "command-line")]
@@ -70,7 +70,7 @@ use checked::situations;
 pub use checked::{Checked, ProgramFigures, Proof, Report, SCHEMA_VERSION};
 pub use covers::{Aspect, Row, RowState};
 pub use human::verdict;
-pub use kept::{kept, kept_by_both};
+pub use weaker_claims::{kept, kept_by_both};
 #[cfg(feature = "command-line")]
 pub use {
     format::{FORMATS, Format},

@@ -31,7 +31,7 @@ pub struct Merged {
 }
 
 /// A report, and what it says of its part.
-struct Read {
+struct ShardReport {
     path: PathBuf,
     part: Part,
     report: Json,
@@ -44,7 +44,7 @@ struct Read {
 /// When a report is not one on a part, or they do not make up one whole.
 pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<Merged, String> {
     let shards = Shards::of(&reports);
-    let read = reports.into_iter().map(|(path, mut report)| {
+    let parsed = reports.into_iter().map(|(path, mut report)| {
         let part = report.get_mut("part").map(Json::take);
         let part = part.ok_or("it has no \"part\"".to_owned());
         let part = part.and_then(|part| {
@@ -55,7 +55,7 @@ pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<Merged, String> {
                 "{}: this shard was interrupted; run it again",
                 outside::path(&path)
             )),
-            Ok(part) => Ok(Read { path, part, report }),
+            Ok(part) => Ok(ShardReport { path, part, report }),
             Err(why) => Err(format!(
                 "{} is not the report of a shard: {why}; such reports are written by --shard K/N --format json, and read by the \
                  same version",
@@ -63,8 +63,8 @@ pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<Merged, String> {
             )),
         }
     });
-    let mut parts: Vec<Read> = read.collect::<Result<_, _>>()?;
-    parts.order_by_key(|read| read.part.shard.number());
+    let mut parts: Vec<ShardReport> = parsed.collect::<Result<_, _>>()?;
+    parts.order_by_key(|shard| shard.part.shard.number());
     are_alike(&parts)?;
     if let Some(missing) = shards?.missing.first() {
         return Err(format!("shard {missing} is missing"));
@@ -83,7 +83,7 @@ pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<Merged, String> {
 }
 
 /// Refuses parts whose runs are not those of one whole.
-fn are_alike(parts: &[Read]) -> Result<(), String> {
+fn are_alike(parts: &[ShardReport]) -> Result<(), String> {
     for [one, other] in parts.array_windows() {
         let mut pairs = one.part.checked.iter().zip(&other.part.checked);
         if one.part.command != other.part.command
@@ -102,9 +102,11 @@ fn exit(code: u8) -> Exit {
     Exit::of_code(code).unwrap_or(Exit::Machine)
 }
 
-fn replay(parts: &[Read]) -> (Json, Exit) {
+fn replay(parts: &[ShardReport]) -> (Json, Exit) {
     let all = |name: &str| -> Json {
-        let lists = parts.iter().filter_map(|read| read.report[name].as_array());
+        let lists = parts
+            .iter()
+            .filter_map(|shard| shard.report[name].as_array());
         lists.flatten().cloned().collect()
     };
     let mut report = parts[0].report.clone();
@@ -124,16 +126,16 @@ fn replay(parts: &[Read]) -> (Json, Exit) {
     } else {
         Exit::Holds
     };
-    let codes = parts.iter().map(|read| exit(read.part.exit));
+    let codes = parts.iter().map(|shard| exit(shard.part.exit));
     (report, codes.fold(initial, Exit::and))
 }
 
-fn check(parts: &[Read], command: &str) -> (Json, Exit) {
+fn check(parts: &[ShardReport], command: &str) -> (Json, Exit) {
     let report = &parts[0].report;
     let job = Job::deserialize(&report["job"]).ok();
     let account = Account::default();
-    for read in parts {
-        for work in Vec::<Work>::deserialize(&read.report["work"]).unwrap_or_default() {
+    for shard in parts {
+        for work in Vec::<Work>::deserialize(&shard.report["work"]).unwrap_or_default() {
             let elapsed = Duration::try_from_secs_f64(work.elapsed_s).unwrap_or_default();
             account.add(&work.name, work.runs, elapsed);
         }
@@ -159,7 +161,7 @@ fn check(parts: &[Read], command: &str) -> (Json, Exit) {
         library::merge(
             parts
                 .iter()
-                .filter_map(|read| json::libraries(&read.report).get(at)),
+                .filter_map(|shard| json::libraries(&shard.report).get(at)),
         )
     });
     let (libraries, more): (Vec<Json>, Vec<Exit>) = libraries.unzip();
@@ -168,17 +170,17 @@ fn check(parts: &[Read], command: &str) -> (Json, Exit) {
 }
 
 /// The object of a store in the report on the whole.
-fn store(parts: &[Read], position: usize, whole: &Report) -> (Json, Exit) {
-    let object_in = |read: &Read| read.report["stores"][position].clone();
-    let has_finding = |read: &Read| {
-        let object = object_in(read);
+fn store(parts: &[ShardReport], position: usize, whole: &Report) -> (Json, Exit) {
+    let object_in = |shard: &ShardReport| shard.report["stores"][position].clone();
+    let has_finding = |shard: &ShardReport| {
+        let object = object_in(shard);
         !object["violation"].is_null() || !object["failure"].is_null()
     };
     let found = parts.iter().position(has_finding);
     let found = found.or_else(|| {
         parts
             .iter()
-            .position(|read| !object_in(read)["conditional"].is_null())
+            .position(|shard| !object_in(shard)["conditional"].is_null())
     });
     let end = found.map_or(parts.len(), |found| found + 1);
     let of = |at: usize| &parts[at].part.checked[position];

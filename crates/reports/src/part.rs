@@ -20,12 +20,12 @@ pub(super) struct Part {
     /// The command line of the whole; none for a replay.
     pub(super) command: Option<String>,
     #[serde(default)]
-    pub(super) checked: Vec<Counted>,
+    pub(super) checked: Vec<SubjectCounts>,
 }
 
 /// The counts of a store or program.
 #[derive(Debug, Deserialize)]
-pub(super) struct Counted {
+pub(super) struct SubjectCounts {
     pub(super) shape: Shape,
     pub(super) runs: u64,
     pub(super) tally: Tally,

@@ -10,7 +10,8 @@ use crate::exit::Exit;
 
 use super::{
     Checked, CheckedLibrary, Found, LibraryFinding, Replayed, Report, Verified, caveats::caveats,
-    conform, human, levels::Levels, unchecked::Unchecked, writer::ReportContent,
+    conform, human, levels::Levels, unchecked_invariants::UncheckedInvariants,
+    writer::ReportContent,
 };
 
 /// The width of proofs in columns.
@@ -176,7 +177,7 @@ pub(super) fn check(result: &Checked, report: &Report) -> Item {
             reasons.join("\n"),
         ),
         _ => {
-            let unchecked = Unchecked::of_runs(result)
+            let unchecked = UncheckedInvariants::of_runs(result)
                 .summary()
                 .map(|names| format!("; not checked: {names}"));
             let line = held + &unchecked.unwrap_or_default();

@@ -25,7 +25,7 @@ use crate::{Checked, Oddity, ProgramFigures, Proof, Report, caveats::warnings, w
 
 use crate::{
     levels::Levels,
-    unchecked::{Unchecked, sibling_remedy},
+    unchecked_invariants::{UncheckedInvariants, sibling_remedy},
 };
 
 use super::{
@@ -157,7 +157,7 @@ pub(super) fn write_headline(
         let runs = count(result.runs, "run");
         write!(out, ", interrupted after {} of {runs}", thousands(after))?;
     }
-    let unchecked = Unchecked::of_runs(result).headline(sibling_remedy(result));
+    let unchecked = UncheckedInvariants::of_runs(result).headline(sibling_remedy(result));
     writeln!(out, "){scope}{unchecked}")
 }
 
@@ -171,7 +171,7 @@ pub(super) fn write_result(
 ) -> fmt::Result {
     let shape = &result.shape;
     write_headline(out, result, report, "")?;
-    if let Some(unchecked) = Unchecked::of_runs(result).summary() {
+    if let Some(unchecked) = UncheckedInvariants::of_runs(result).summary() {
         writeln!(out, "{}", row("not checked", &unchecked, width))?;
     }
     if let Some(because) = result.claim_because() {

@@ -3,7 +3,7 @@
 use std::fmt::{self, Write};
 
 use super::{
-    check, conform, finding, history::Others, library, passed, replay, text::wrapped, verify,
+    check, conform, finding, history::Others, library, replay, success, text::wrapped, verify,
 };
 use crate::writer::{Canvas, Page, ReportContent, Writer};
 use crate::{Report, exit::Exit};
@@ -66,7 +66,7 @@ fn write_search(
     if report.checked.is_empty() && !report.libraries.is_empty() {
         Ok(())
     } else if !verbose && report.exit() == Exit::Holds {
-        passed::write_passed(out, report, width)
+        success::write_success(out, report, width)
     } else if !verbose && report.checked.iter().any(|result| result.proof.is_some()) {
         finding::write_findings(out, report, (canvas, width))
     } else {

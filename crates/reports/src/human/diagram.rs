@@ -58,12 +58,12 @@ struct Drawing<'p> {
 }
 
 /// An event.
-struct Row {
+struct DiagramRow {
     /// When it is shown, and its place among events at one time.
     at: (TimeNs, Rank, usize),
     /// The number of a step or the label of a fault, which get their time, too.
     label: Option<String>,
-    drawn: Drawn,
+    drawn: LaneMark,
     text: String,
     is_wrong: bool,
 }
@@ -80,9 +80,9 @@ enum Rank {
 
 /// What a row shows in the lanes.
 #[derive(Clone, Copy)]
-enum Drawn {
+enum LaneMark {
     /// A message from one lane to another, or its first or last part if something else happened in between.
-    Message(usize, usize, Part, Fate),
+    Message(usize, usize, MessagePart, Fate),
     /// A sign on a lane.
     Sign(usize, char),
     /// Nothing but the lanes.
@@ -90,7 +90,7 @@ enum Drawn {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Part {
+enum MessagePart {
     Whole,
     First,
     Last,
@@ -136,7 +136,7 @@ impl<'p> Drawing<'p> {
         rows.iter().try_for_each(|row| self.write_row(out, row))
     }
 
-    fn write_row(&self, out: &mut String, row: &Row) -> fmt::Result {
+    fn write_row(&self, out: &mut String, row: &DiagramRow) -> fmt::Result {
         let at = row.at.0;
         let (mut time, number) = match &row.label {
             Some(label) => (self.picture.time(at), label.as_str()),
@@ -163,13 +163,13 @@ impl<'p> Drawing<'p> {
                 writeln!(out, "{left} {line}")?;
             }
             time.clear();
-            drawn = Drawn::Lanes;
+            drawn = LaneMark::Lanes;
         }
         Ok(())
     }
 
     /// The lanes at a time, with what happens in them.
-    fn lanes(&self, at: TimeNs, drawn: Drawn) -> String {
+    fn lanes(&self, at: TimeNs, drawn: LaneMark) -> String {
         let lanes = self.picture.lanes.len();
         let mut cells = vec![' '; lanes * self.pitch];
         for lane in 0..lanes {
@@ -186,11 +186,11 @@ impl<'p> Drawing<'p> {
             }
         }
         match drawn {
-            Drawn::Message(from, to, part, fate) => {
+            LaneMark::Message(from, to, part, fate) => {
                 self.message(&mut cells, (from, to), part, fate);
             }
-            Drawn::Sign(lane, sign) => cells[self.middle(lane)] = sign,
-            Drawn::Lanes => {}
+            LaneMark::Sign(lane, sign) => cells[self.middle(lane)] = sign,
+            LaneMark::Lanes => {}
         }
         let sign = |cell| if self.canvas.ascii { plain(cell) } else { cell };
         cells.into_iter().map(sign).collect()
@@ -201,7 +201,13 @@ impl<'p> Drawing<'p> {
         self.middle(left) + self.pitch / 2
     }
 
-    fn message(&self, cells: &mut [char], (from, to): (usize, usize), part: Part, fate: Fate) {
+    fn message(
+        &self,
+        cells: &mut [char],
+        (from, to): (usize, usize),
+        part: MessagePart,
+        fate: Fate,
+    ) {
         let right = from < to;
         let (begin, end) = (self.middle(from), self.middle(to));
         let half = usize::midpoint(begin, end);
@@ -215,14 +221,14 @@ impl<'p> Drawing<'p> {
         };
         let lost_at = lost_at.unwrap_or(half);
         let (begin, end) = match part {
-            Part::First => (begin, half),
-            Part::Last if arrives => (half, end),
-            Part::Last => (half, lost_at),
-            Part::Whole if arrives => (begin, end),
-            Part::Whole => (begin, lost_at),
+            MessagePart::First => (begin, half),
+            MessagePart::Last if arrives => (half, end),
+            MessagePart::Last => (half, lost_at),
+            MessagePart::Whole if arrives => (begin, end),
+            MessagePart::Whole => (begin, lost_at),
         };
         cells[begin] = match (part, right) {
-            (Part::Last, _) => '╌',
+            (MessagePart::Last, _) => '╌',
             (_, true) => '├',
             (_, false) => '┤',
         };
@@ -241,7 +247,7 @@ impl<'p> Drawing<'p> {
             end + 1
         };
         match part {
-            Part::First => cells[end] = '╌',
+            MessagePart::First => cells[end] = '╌',
             _ if !arrives => cells[end] = '╳',
             _ if fate == Fate::AtDeadNode => cells[towards] = '╳',
             _ => cells[towards] = if right { '▶' } else { '◀' },
@@ -249,7 +255,7 @@ impl<'p> Drawing<'p> {
     }
 
     /// All events, not yet in order.
-    fn rows(&self) -> Vec<Row> {
+    fn rows(&self) -> Vec<DiagramRow> {
         let picture = self.picture;
         let mut rows = Vec::new();
         let mut drawn = vec![false; picture.arrows.len()];
@@ -271,19 +277,19 @@ impl<'p> Drawing<'p> {
         rows
     }
 
-    fn request(&self, place: usize, bar: &Bar, drawn: &mut [bool]) -> Vec<Row> {
+    fn request(&self, place: usize, bar: &Bar, drawn: &mut [bool]) -> Vec<DiagramRow> {
         let is_request = |arrow: &Arrow| arrow.from == bar.lane && arrow.sent == bar.begin;
         let found = self.picture.arrows.iter().position(is_request);
         let sent = |part, fate| match bar.node {
-            Some(node) => Drawn::Message(bar.lane, node, part, fate),
-            None => Drawn::Sign(bar.lane, '●'),
+            Some(node) => LaneMark::Message(bar.lane, node, part, fate),
+            None => LaneMark::Sign(bar.lane, '●'),
         };
         let label = bar
             .number
             .map_or_else(String::new, |number| number.to_string());
         let key = bar.key.as_ref().filter(|_| self.picture.has_several_keys());
         let key = key.map_or(String::new(), |key| format!("{key}: "));
-        let row = |drawn| Row {
+        let row = |drawn| DiagramRow {
             at: (bar.begin, Rank::Request, place),
             label: Some(label),
             drawn,
@@ -294,7 +300,7 @@ impl<'p> Drawing<'p> {
             is_wrong: false,
         };
         let Some(at) = found else {
-            return vec![row(sent(Part::Whole, Fate::Delivered))];
+            return vec![row(sent(MessagePart::Whole, Fate::Delivered))];
         };
         drawn[at] = true;
         let arrow = &self.picture.arrows[at];
@@ -302,15 +308,15 @@ impl<'p> Drawing<'p> {
             .ended
             .filter(|ended| self.is_busy(arrow.to, arrow.sent, *ended, at))
         {
-            None => vec![row(sent(Part::Whole, arrow.fate))],
+            None => vec![row(sent(MessagePart::Whole, arrow.fate))],
             Some(ended) => vec![
-                row(sent(Part::First, arrow.fate)),
-                part(ended, at, arrow, Part::Last),
+                row(sent(MessagePart::First, arrow.fate)),
+                part(ended, at, arrow, MessagePart::Last),
             ],
         }
     }
 
-    fn response(&self, place: usize, bar: &Bar, drawn: &mut [bool]) -> Vec<Row> {
+    fn response(&self, place: usize, bar: &Bar, drawn: &mut [bool]) -> Vec<DiagramRow> {
         let mut rows = Vec::new();
         let arrows = &self.picture.arrows;
         let is_response = |arrow: &Arrow| arrow.to == bar.lane && arrow.ended == bar.end;
@@ -325,19 +331,21 @@ impl<'p> Drawing<'p> {
             Rank::Response
         };
         let mut whole = match (bar.node, bar.end) {
-            (Some(node), Some(_)) => Drawn::Message(node, bar.lane, Part::Whole, Fate::Delivered),
-            _ => Drawn::Lanes,
+            (Some(node), Some(_)) => {
+                LaneMark::Message(node, bar.lane, MessagePart::Whole, Fate::Delivered)
+            }
+            _ => LaneMark::Lanes,
         };
         if let Some(at) = found {
             drawn[at] = true;
             let arrow = &arrows[at];
             if self.is_busy(arrow.from, arrow.sent, end, at) {
-                rows.push(part(arrow.sent, at, arrow, Part::First));
-                whole = Drawn::Message(arrow.from, arrow.to, Part::Last, arrow.fate);
+                rows.push(part(arrow.sent, at, arrow, MessagePart::First));
+                whole = LaneMark::Message(arrow.from, arrow.to, MessagePart::Last, arrow.fate);
             }
         }
         let mut add = |drawn, text, is_wrong| {
-            rows.push(Row {
+            rows.push(DiagramRow {
                 at: (end, rank, place),
                 label: None,
                 drawn,
@@ -354,30 +362,33 @@ impl<'p> Drawing<'p> {
         }
         if let Some(expected) = &bar.expected {
             let sign = if self.canvas.ascii { "x" } else { "✗" };
-            add(Drawn::Lanes, format!("{sign} should {expected}"), true);
+            add(LaneMark::Lanes, format!("{sign} should {expected}"), true);
         }
         let relations = self.picture.relations.iter();
         let relations = relations.filter(|relation| Some(relation.to) == bar.number);
         let reasons: Vec<String> = relations.map(Relation::told).collect();
         if !reasons.is_empty() {
-            add(Drawn::Lanes, format!("({})", reasons.join("; ")), false);
+            add(LaneMark::Lanes, format!("({})", reasons.join("; ")), false);
         }
         rows
     }
 
     /// A message that is neither a request nor a response of a step.
-    fn alone(&self, place: usize, arrow: &Arrow) -> Vec<Row> {
+    fn alone(&self, place: usize, arrow: &Arrow) -> Vec<DiagramRow> {
         let ended = arrow.ended.unwrap_or(arrow.sent);
-        let labelled = |mut row: Row| {
+        let labelled = |mut row: DiagramRow| {
             let text = format!("{} {}", Outside(&self.picture.labels[place]), row.text);
             text.trim().clone_into(&mut row.text);
             row
         };
         if self.is_busy(arrow.to, arrow.sent, ended, place) && arrow.ended.is_some() {
-            let first = part(arrow.sent, place, arrow, Part::First);
-            return vec![first, labelled(part(ended, place, arrow, Part::Last))];
+            let first = part(arrow.sent, place, arrow, MessagePart::First);
+            return vec![
+                first,
+                labelled(part(ended, place, arrow, MessagePart::Last)),
+            ];
         }
-        vec![labelled(part(arrow.sent, place, arrow, Part::Whole))]
+        vec![labelled(part(arrow.sent, place, arrow, MessagePart::Whole))]
     }
 
     /// Whether anything else happened on a lane between two times.
@@ -395,7 +406,7 @@ impl<'p> Drawing<'p> {
         busy || spans.any(|span| between(span.begin) || span.end.is_some_and(between))
     }
 
-    fn fault(&self, place: usize, span: &Span) -> Vec<Row> {
+    fn fault(&self, place: usize, span: &Span) -> Vec<DiagramRow> {
         let (first, last) = self.ends();
         let (name, detail) = (span.kind.name(), span.detail.as_str());
         let text = match detail {
@@ -403,10 +414,10 @@ impl<'p> Drawing<'p> {
             detail => format!("{name}, {detail}"),
         };
         let begins = match (span.kind.restarts(), span.lanes.first()) {
-            (true, Some(lane)) => Drawn::Sign(*lane, '╳'),
-            _ => Drawn::Lanes,
+            (true, Some(lane)) => LaneMark::Sign(*lane, '╳'),
+            _ => LaneMark::Lanes,
         };
-        let mut rows = vec![Row {
+        let mut rows = vec![DiagramRow {
             at: (span.begin.max(first), Rank::Fault, place),
             label: Some(span.label.clone()),
             drawn: begins,
@@ -418,10 +429,10 @@ impl<'p> Drawing<'p> {
             .filter(|end| *end <= last && !span.lanes.is_empty())
         {
             let (drawn, text) = match (span.kind.restarts(), span.lanes.first()) {
-                (true, Some(lane)) => (Drawn::Sign(*lane, '○'), "restart".to_owned()),
-                _ => (Drawn::Lanes, format!("end of the {name}")),
+                (true, Some(lane)) => (LaneMark::Sign(*lane, '○'), "restart".to_owned()),
+                _ => (LaneMark::Lanes, format!("end of the {name}")),
             };
-            rows.push(Row {
+            rows.push(DiagramRow {
                 at: (end, Rank::Fault, place),
                 label: None,
                 drawn,
@@ -447,16 +458,16 @@ impl<'p> Drawing<'p> {
 }
 
 /// A row for a message or a part of it.
-fn part(at: TimeNs, place: usize, arrow: &Arrow, part: Part) -> Row {
-    let text = if part == Part::First {
+fn part(at: TimeNs, place: usize, arrow: &Arrow, part: MessagePart) -> DiagramRow {
+    let text = if part == MessagePart::First {
         ""
     } else {
         arrow.fate.name()
     };
-    Row {
+    DiagramRow {
         at: (at, Rank::Message, place),
         label: None,
-        drawn: Drawn::Message(arrow.from, arrow.to, part, arrow.fate),
+        drawn: LaneMark::Message(arrow.from, arrow.to, part, arrow.fate),
         text: text.to_owned(),
         is_wrong: false,
     }

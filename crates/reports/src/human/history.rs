@@ -9,7 +9,7 @@ use sibcheck_checkers::{
 use crate::levels::{self, Levels};
 
 use super::text::{color, count, first_lines, row, thousands, verdict_word, wrapped};
-use crate::{kept::kept, unchecked::Unchecked};
+use crate::{unchecked_invariants::UncheckedInvariants, weaker_claims::kept};
 
 /// Writes the verdict, which `scope` follows, the violations with the picture if there is one, and what was tested.
 pub(super) fn write_history(
@@ -25,7 +25,7 @@ pub(super) fn write_history(
     } else {
         ""
     };
-    let unchecked = Unchecked::of_history(checked);
+    let unchecked = UncheckedInvariants::of_history(checked);
     let note = match checked.header().model {
         ObjectModel::Context => levels::caveat(checked).unwrap_or_default(),
         ObjectModel::Replica => unchecked.headline(None),

@@ -18,13 +18,13 @@ mod history;
 #[cfg(feature = "command-line")]
 mod library;
 #[cfg(feature = "command-line")]
-mod passed;
-#[cfg(feature = "command-line")]
 mod proof;
 #[cfg(feature = "command-line")]
 mod replay;
 #[cfg(feature = "command-line")]
 mod strongest;
+#[cfg(feature = "command-line")]
+mod success;
 mod text;
 #[cfg(feature = "command-line")]
 mod verify;

@@ -21,7 +21,7 @@ use crate::{
     basis::Basis,
     cases::{self, CaseFile},
     exit::{Exit, Failure},
-    unchecked::Unchecked,
+    unchecked_invariants::UncheckedInvariants,
 };
 
 use crate::levels::Levels;
@@ -247,7 +247,7 @@ pub(super) fn store(result: &Checked, report: &Report) -> Json {
         too_much: result.exceeded(),
         untested: result.untested(),
         advice: result.advice(),
-        not_checked: Unchecked::of_runs(result).names(),
+        not_checked: UncheckedInvariants::of_runs(result).names(),
         caveats: caveats(result),
         covers: result.covers(&report.kept),
         exercised: result

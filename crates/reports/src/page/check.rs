@@ -12,7 +12,7 @@ use crate::{
     caveats::caveats,
     human::figures::{messages, responses, runs},
     situations, timeline,
-    unchecked::Unchecked,
+    unchecked_invariants::UncheckedInvariants,
 };
 
 use crate::levels::Levels;
@@ -102,7 +102,7 @@ fn whole(result: &Checked) -> Markup {
                     (format!("{:.1}", efficiency.messages)) " messages between nodes for each request"
                 } }
             }
-            @if let Some(names) = Unchecked::of_runs(result).summary() { tr { th scope="row" { "not checked" } td { (names) } } }
+            @if let Some(names) = UncheckedInvariants::of_runs(result).summary() { tr { th scope="row" { "not checked" } td { (names) } } }
             @for untested in result.untested() { tr.wrong { th scope="row" { "not tested" } td { (untested) } } }
             @for exceeded in result.exceeded() { tr.wrong { th scope="row" { "over limit" } td { (exceeded) } } }
             @if let Some(advice) = result.advice() { tr { th scope="row" { "hint" } td { (advice) } } }

@@ -4,7 +4,7 @@ use sibcheck_base::sorting::Order;
 
 use maud::{Markup, html};
 
-use crate::picture::{Replaced, Stored, Versions};
+use crate::picture::{Replaced, StoredVersion, Versions};
 
 use super::{diagram::short, layout::pixels};
 
@@ -70,7 +70,7 @@ pub(super) fn graph(versions: &Versions) -> Markup {
 }
 
 /// What became of a version.
-fn kept(stored: &Stored) -> String {
+fn kept(stored: &StoredVersion) -> String {
     match stored.kept_at.join(", ").as_str() {
         "" if stored.is_lost => "✗ lost: in no final read".to_owned(),
         "" => "in no final read".to_owned(),

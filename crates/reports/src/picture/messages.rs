@@ -20,7 +20,7 @@ use super::{
     states::Changes,
     steps::Steps,
     trace::{Fate, Message, Trace, is_handshake},
-    ways::Reached,
+    ways::Propagation,
 };
 use crate::words::shortened;
 
@@ -286,7 +286,7 @@ fn ways(checked: &dyn AnyJudged, trace: &Trace, steps: &Steps) -> BTreeSet<usize
         .collect();
     let mut found = BTreeSet::new();
     for (at, write) in proof.iter().enumerate().filter(|(_, step)| step.is_write) {
-        let reached = Reached::from(trace, write.node, write.invoked, |message| {
+        let reached = Propagation::from(trace, write.node, write.invoked, |message| {
             !is_routine(message)
         });
         for later in &proof[at + 1..] {

@@ -18,7 +18,7 @@ pub struct Versions {
     /// The key.
     pub key: String,
     /// The versions, in the order in which they were written.
-    pub stored: Vec<Stored>,
+    pub stored: Vec<StoredVersion>,
     /// Which of them replaced which. What follows from others is left out.
     pub replaced: Vec<Replaced>,
     /// The first place where contexts and clocks disagree, if a checker found one.
@@ -29,7 +29,7 @@ pub struct Versions {
 
 /// A version of a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Stored {
+pub struct StoredVersion {
     /// Its write.
     pub op: OpId,
     /// The value.
@@ -118,7 +118,7 @@ impl Versions {
     }
 }
 
-fn stored(siblings: &Judged, op: OpId, may_be_replaced: bool) -> Stored {
+fn stored(siblings: &Judged, op: OpId, may_be_replaced: bool) -> StoredVersion {
     let history = &siblings.history;
     let operation = &history.operations[op.at()];
     let node = |node: u32| history.nodes.get(node as usize).map(Name::to_string);
@@ -145,7 +145,7 @@ fn stored(siblings: &Judged, op: OpId, may_be_replaced: bool) -> Stored {
     };
     let was_read = history.operations.iter().any(is_final);
     let is_known = operation.status == Status::Ok && !may_be_replaced;
-    Stored {
+    StoredVersion {
         op,
         value,
         who: match node(operation.node) {

@@ -13,9 +13,9 @@ use sibcheck_checkers::{
 use super::trace::{Fate, Message, Trace};
 
 /// The nodes that could know of something, each with when it first could, and by which message.
-pub(super) struct Reached(BTreeMap<u32, (TimeNs, Option<usize>)>);
+pub(super) struct Propagation(BTreeMap<u32, (TimeNs, Option<usize>)>);
 
-impl Reached {
+impl Propagation {
     /// What started at a node at this time, and spread by messages that may carry it. O(messages · log).
     pub(super) fn from(
         trace: &Trace,
@@ -107,7 +107,7 @@ impl Way {
         if !trace.messages.iter().any(shows) {
             return None;
         }
-        let reached = Reached::from(trace, operation.node, operation.invoked, carries);
+        let reached = Propagation::from(trace, operation.node, operation.invoked, carries);
         let name = |node: u32| {
             let name = checked.nodes().get(node as usize);
             name.map_or("?", Name::as_str).to_owned()

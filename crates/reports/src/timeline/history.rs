@@ -12,7 +12,7 @@ use sibcheck_checkers::{
 use super::{Category, FROM, Row, TO};
 
 /// A row, after so many rows of the trace.
-type Placed = (usize, Row);
+type PlacedRow = (usize, Row);
 
 /// Merges the rows of a history into those of its trace.
 pub(super) fn merge(checked: &dyn AnyJudged, traced: Vec<Row>) -> Vec<Row> {
@@ -20,7 +20,7 @@ pub(super) fn merge(checked: &dyn AnyJudged, traced: Vec<Row>) -> Vec<Row> {
         .faults()
         .iter()
         .flat_map(|fault| of_fault(fault, checked.nodes()));
-    let mut placed: Vec<Placed> = faults.map(|row| (first_at(&traced, row.ns), row)).collect();
+    let mut placed: Vec<PlacedRow> = faults.map(|row| (first_at(&traced, row.ns), row)).collect();
     if !checked.violations().is_empty() {
         placed.extend(steps(checked, &traced));
     }
@@ -84,7 +84,7 @@ fn of_fault(fault: &Fault, nodes: &[Name]) -> Vec<Row> {
 }
 
 /// The steps of the leading violation. An operation has a row before its request, and one after its response.
-fn steps(checked: &dyn AnyJudged, traced: &[Row]) -> Vec<Placed> {
+fn steps(checked: &dyn AnyJudged, traced: &[Row]) -> Vec<PlacedRow> {
     let moments = checked.timeline(checked.lead()).moments;
     let expected: BTreeMap<OpId, String> = checked.expected(checked.lead()).into_iter().collect();
     let number = |op| {
@@ -95,7 +95,7 @@ fn steps(checked: &dyn AnyJudged, traced: &[Row]) -> Vec<Placed> {
             .parse()
             .ok()
     };
-    let mut placed: Vec<Placed> = Vec::new();
+    let mut placed: Vec<PlacedRow> = Vec::new();
     let mut previous = 0;
     for (step, moment) in moments.iter().enumerate() {
         let row = |at: TimeNs, place, text| {
@@ -155,7 +155,7 @@ fn steps(checked: &dyn AnyJudged, traced: &[Row]) -> Vec<Placed> {
 }
 
 /// Places a row before what its client sent at its time, or after what that received.
-fn beside_message(traced: &[Row], arrow: &str, row: Row) -> Placed {
+fn beside_message(traced: &[Row], arrow: &str, row: Row) -> PlacedRow {
     let first = first_at(traced, row.ns);
     let mut simultaneous = traced[first..]
         .iter()

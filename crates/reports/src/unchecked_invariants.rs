@@ -10,9 +10,9 @@ use sibcheck_simulator::workloads::{AnySchema, Dialect, siblings::Contexts};
 use crate::Checked;
 
 /// The invariants that a valid result says nothing about. Empty for other outcomes.
-pub(super) struct Unchecked(Vec<Invariant>);
+pub(super) struct UncheckedInvariants(Vec<Invariant>);
 
-impl Unchecked {
+impl UncheckedInvariants {
     fn new(
         outcome: Outcome,
         promise: Promise,

@@ -15,11 +15,11 @@ use crate::{
     Checked, ProgramFigures, Report,
     caveats::{RANDOM_ADDRESSES, weaknesses},
     levels::Levels,
-    unchecked::Unchecked,
+    unchecked_invariants::UncheckedInvariants,
 };
 
 /// Writes a line for each subject, more for a single one, and the command that repeats the check.
-pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> fmt::Result {
+pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> fmt::Result {
     for result in &report.checked {
         let mut scope = String::new();
         if let Some(program) = &result.program {
@@ -64,7 +64,7 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
         if let Some(broken) = &result.basis.broken_promises {
             writeln!(text, "{}", row("allowed", broken, width))?;
         }
-        if let Some(unchecked) = Unchecked::of_runs(result).short_summary() {
+        if let Some(unchecked) = UncheckedInvariants::of_runs(result).short_summary() {
             writeln!(text, "{}", row("not checked", &unchecked, width))?;
         }
         if let Some(files) = result.provided_files() {
