@@ -3,7 +3,7 @@
 use sibcheck_checkers::Outcome;
 
 use super::{
-    summary::{End, Item, items},
+    summary::{Item, ItemOutcome, items},
     writer::{ReportContent, Writer},
 };
 
@@ -29,13 +29,13 @@ fn annotation(item: &Item) -> String {
         details,
     } = item;
     let level = match end {
-        End::Checked(Outcome::Valid) => {
+        ItemOutcome::Checked(Outcome::Valid) => {
             let line = format!("sibcheck: {name}: valid; {line}\n");
             // Two colons are a command at the beginning of a line only, and this anywhere in it.
             return line.replace("##[", "## [");
         }
-        End::Checked(Outcome::Unknown) | End::Skipped => "warning",
-        End::Checked(Outcome::Violated) | End::Failed => "error",
+        ItemOutcome::Checked(Outcome::Unknown) | ItemOutcome::Skipped => "warning",
+        ItemOutcome::Checked(Outcome::Violated) | ItemOutcome::Failed => "error",
     };
     let title = escaped(&format!("{name}: {}", end.word()));
     let title = title.replace(':', "%3A").replace(',', "%2C");
@@ -63,7 +63,7 @@ mod tests {
             details: String::new(),
         };
         assert_eq!(
-            annotation(&item(End::Failed)),
+            annotation(&item(ItemOutcome::Failed)),
             "::error title=a%2Cb%3A%0Ac%3A failed::50 %25%0A::error::x\n"
         );
     }

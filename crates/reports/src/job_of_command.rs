@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use serde_json::Value as Json;
 use sibcheck_engine::Mode;
 
-use crate::json::objects::Job;
+use crate::json::objects::JobRecord;
 
 /// What a report's printed command and its `part` tell of its job. A replay has only the latter.
-pub(crate) fn job_of(report: &Json) -> Job {
+pub(crate) fn job_of(report: &Json) -> JobRecord {
     let words =
         shell_words::split(report["command"].as_str().unwrap_or_default()).unwrap_or_default();
     let given = |flag: &str| {
@@ -27,7 +27,7 @@ pub(crate) fn job_of(report: &Json) -> Job {
     let subject =
         subject.filter_map(|flag| Some(format!(" {flag} {}", shell_words::quote(given(flag)?))));
     let results = Path::new(given("--results").unwrap_or("sibcheck-results"));
-    Job {
+    JobRecord {
         mode: match words
             .iter()
             .find(|word| matches!(word.as_str(), "fuzz" | "check"))
@@ -40,6 +40,6 @@ pub(crate) fn job_of(report: &Json) -> Job {
             .and_then(|shard| shard.parse().ok())
             .unwrap_or_default(),
         corpus: Some(given("--corpus").map_or(results.join("corpus"), PathBuf::from)),
-        ..Job::default()
+        ..JobRecord::default()
     }
 }

@@ -24,7 +24,7 @@ use super::{
     caveats::caveats,
     conform::{self, CaseResult},
     levels::Levels,
-    summary::{self, End, Item},
+    summary::{self, Item, ItemOutcome},
     writer::{ReportContent, Writer},
 };
 
@@ -431,9 +431,9 @@ fn of_items(name: &str, items: Vec<Item>) -> TestSuite {
     {
         let all = format!("{line}\n{details}");
         suite.add_test_case(match end {
-            End::Checked(Outcome::Valid) => passed(&name),
-            End::Skipped => skipped(&name, &line),
-            End::Checked(Outcome::Violated) => {
+            ItemOutcome::Checked(Outcome::Valid) => passed(&name),
+            ItemOutcome::Skipped => skipped(&name, &line),
+            ItemOutcome::Checked(Outcome::Violated) => {
                 unsuccessful(&name, NonSuccessKind::Failure, "verdict", &all)
             }
             _ => unsuccessful(&name, NonSuccessKind::Error, end.word(), &all),

@@ -74,7 +74,7 @@ pub use weaker_claims::{kept, kept_by_both};
 #[cfg(feature = "command-line")]
 pub use {
     format::{FORMATS, Format},
-    json::objects::Job as JobRecord,
+    json::objects::JobRecord,
     library::{CheckedLibrary, LibraryFinding},
     merge::{Merged, merge},
     replayed::{Replayed, ReplayedRun},

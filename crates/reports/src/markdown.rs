@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use sibcheck_checkers::Outcome;
 
 use super::{
-    summary::{End, Item, items},
+    summary::{Item, ItemOutcome, items},
     writer::{ReportContent, Writer},
 };
 
@@ -31,7 +31,7 @@ impl Writer for MarkdownReport {
             // Writing to a string cannot fail.
             let _ = writeln!(text, "| {name} | {} | {line} |", end.word());
         }
-        let open = |item: &&Item| item.end != End::Checked(Outcome::Valid);
+        let open = |item: &&Item| item.end != ItemOutcome::Checked(Outcome::Valid);
         for item in self.items.iter().filter(open) {
             if !item.details.is_empty() {
                 let _ = write!(text, "\n{}:\n\n{}", code(&item.name), block(&item.details));

@@ -15,11 +15,11 @@ use sibcheck_engine::{Account, Work};
 
 use crate::{
     exit::Exit,
-    json::objects::Job,
+    json::objects::JobRecord,
     shards::{Shards, mismatch},
 };
 
-use super::{Checked, Oddity, ProgramFigures, Report, json, library, part::Part};
+use super::{Checked, Oddity, ProgramFigures, Report, json, library, part::ShardCounts};
 
 /// The report on a whole.
 #[derive(Debug)]
@@ -33,7 +33,7 @@ pub struct Merged {
 /// A report, and what it says of its part.
 struct ShardReport {
     path: PathBuf,
-    part: Part,
+    part: ShardCounts,
     report: Json,
 }
 
@@ -132,7 +132,7 @@ fn replay(parts: &[ShardReport]) -> (Json, Exit) {
 
 fn check(parts: &[ShardReport], command: &str) -> (Json, Exit) {
     let report = &parts[0].report;
-    let job = Job::deserialize(&report["job"]).ok();
+    let job = JobRecord::deserialize(&report["job"]).ok();
     let account = Account::default();
     for shard in parts {
         for work in Vec::<Work>::deserialize(&shard.report["work"]).unwrap_or_default() {
@@ -142,7 +142,7 @@ fn check(parts: &[ShardReport], command: &str) -> (Json, Exit) {
     }
     let whole = Report {
         work: account.entries(),
-        job: job.map(|job| Job {
+        job: job.map(|job| JobRecord {
             shard: Shard::WHOLE,
             ..job
         }),

@@ -12,7 +12,7 @@ use super::{Basis, Checked, ProgramFigures, Replayed, Report};
 
 /// What the report on a part has besides.
 #[derive(Debug, Deserialize)]
-pub(super) struct Part {
+pub(super) struct ShardCounts {
     #[serde(with = "as_text")]
     pub(super) shard: Shard,
     /// How the command would have ended.

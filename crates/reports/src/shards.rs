@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 use sibcheck_base::outside;
 use sibcheck_engine::Mode;
 
-use crate::json::objects::Job;
+use crate::json::objects::JobRecord;
 
 /// The most missing shards that are listed.
 const MAX_LISTED: usize = 100;
@@ -16,7 +16,7 @@ const MAX_LISTED: usize = 100;
 #[derive(Debug)]
 pub struct Shards {
     /// The job of each report. One that ended with an error has none.
-    pub jobs: Vec<Option<Job>>,
+    pub jobs: Vec<Option<JobRecord>>,
     /// The shards without a result, as in `2/3`.
     pub missing: Vec<String>,
 }
@@ -80,8 +80,8 @@ pub(super) fn mismatch(problem: &str, reports: [(&Path, &Json); 2]) -> String {
     )
 }
 
-fn job(report: &Json) -> Option<Job> {
-    let recorded = Job::deserialize(&report["job"]).ok();
+fn job(report: &Json) -> Option<JobRecord> {
+    let recorded = JobRecord::deserialize(&report["job"]).ok();
     let is_result = report["command"].is_string() || report["part"].is_object();
     recorded.or_else(|| is_result.then(|| crate::job_of_command::job_of(report)))
 }

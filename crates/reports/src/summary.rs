@@ -22,7 +22,7 @@ const MAX_LINES: usize = 40;
 
 /// How something ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum End {
+pub(super) enum ItemOutcome {
     /// It was checked.
     Checked(Outcome),
     /// It could not be checked, since a node, the machine or the command line was at fault.
@@ -31,7 +31,7 @@ pub(super) enum End {
     Skipped,
 }
 
-impl End {
+impl ItemOutcome {
     pub(super) const fn word(self) -> &'static str {
         match self {
             Self::Checked(Outcome::Valid) => "valid",
@@ -47,7 +47,7 @@ impl End {
 #[derive(Debug)]
 pub(super) struct Item {
     pub(super) name: String,
-    pub(super) end: End,
+    pub(super) end: ItemOutcome,
     /// The result in a line.
     pub(super) line: String,
     /// The proof or the reasons, in several lines; may be empty.
@@ -72,7 +72,7 @@ pub(super) fn items(content: ReportContent<'_>) -> Vec<Item> {
             items.extend(kept(report));
             items.extend(report.interrupted.map(|signal| Item {
                 name: "all that was asked for".to_owned(),
-                end: End::Checked(Outcome::Unknown),
+                end: ItemOutcome::Checked(Outcome::Unknown),
                 line: format!("interrupted by {}", signal.name()),
                 details: String::new(),
             }));
@@ -83,7 +83,7 @@ pub(super) fn items(content: ReportContent<'_>) -> Vec<Item> {
         ReportContent::Verify(verified) => vec![verify(verified)],
         ReportContent::Failure(failure) => vec![Item {
             name: "sibcheck".to_owned(),
-            end: End::Failed,
+            end: ItemOutcome::Failed,
             line: first_line(&failure.message),
             details: OutsideLines(&failure.message).to_string(),
         }],
@@ -157,22 +157,26 @@ pub(super) fn check(result: &Checked, report: &Report) -> Item {
             let checked = &*proof.judged.told;
             let line = headline(checked).unwrap_or_default();
             let text = verdict(checked);
-            (End::Checked(Outcome::Violated), line, text)
+            (ItemOutcome::Checked(Outcome::Violated), line, text)
         }
         (_, Some(breach), _) => {
             let text = breach.to_string();
             (
                 match breach.log_violation() {
-                    Some(_) => End::Checked(Outcome::Violated),
-                    None => End::Failed,
+                    Some(_) => ItemOutcome::Checked(Outcome::Violated),
+                    None => ItemOutcome::Failed,
                 },
                 first_line(&text),
                 OutsideLines(text).to_string(),
             )
         }
-        (_, _, Some(why)) => (End::Failed, first_line(&why), OutsideLines(why).to_string()),
+        (_, _, Some(why)) => (
+            ItemOutcome::Failed,
+            first_line(&why),
+            OutsideLines(why).to_string(),
+        ),
         _ if !result.exceeded().is_empty() => (
-            End::Checked(Outcome::Violated),
+            ItemOutcome::Checked(Outcome::Violated),
             "a performance limit was exceeded".to_owned(),
             reasons.join("\n"),
         ),
@@ -182,7 +186,7 @@ pub(super) fn check(result: &Checked, report: &Report) -> Item {
                 .map(|names| format!("; not checked: {names}"));
             let line = held + &unchecked.unwrap_or_default();
             (
-                End::Checked(report.outcome_of(result)),
+                ItemOutcome::Checked(report.outcome_of(result)),
                 line,
                 reasons.join("\n"),
             )
@@ -193,7 +197,7 @@ pub(super) fn check(result: &Checked, report: &Report) -> Item {
     }
     if result.basis.is_conditional() {
         (end, line) = (
-            End::Checked(Outcome::Unknown),
+            ItemOutcome::Checked(Outcome::Unknown),
             format!("only under an undeclared promise: {line}"),
         );
         details += &result.basis.text();
@@ -216,11 +220,11 @@ pub(super) fn kept(report: &Report) -> Vec<Item> {
     let item = |(state, name, line)| Item {
         name,
         end: match state {
-            KeptState::Passed => End::Checked(Outcome::Valid),
-            KeptState::Known | KeptState::Inconclusive => End::Skipped,
-            KeptState::Stale | KeptState::Untested => End::Checked(Outcome::Unknown),
-            KeptState::Violated | KeptState::Fixed => End::Checked(Outcome::Violated),
-            KeptState::Failed => End::Failed,
+            KeptState::Passed => ItemOutcome::Checked(Outcome::Valid),
+            KeptState::Known | KeptState::Inconclusive => ItemOutcome::Skipped,
+            KeptState::Stale | KeptState::Untested => ItemOutcome::Checked(Outcome::Unknown),
+            KeptState::Violated | KeptState::Fixed => ItemOutcome::Checked(Outcome::Violated),
+            KeptState::Failed => ItemOutcome::Failed,
         },
         line,
         details: String::new(),
@@ -237,9 +241,9 @@ pub(super) fn library(result: &CheckedLibrary, report: &Report) -> Vec<Item> {
     let item = |found: &LibraryFinding| Item {
         name: format!("{name} ({})", Outside(found.finding.cause())),
         end: if found.finding.is_violation() {
-            End::Checked(Outcome::Violated)
+            ItemOutcome::Checked(Outcome::Violated)
         } else {
-            End::Failed
+            ItemOutcome::Failed
         },
         line: found.finding.headline(),
         details: found.details(true) + &repeat,
@@ -254,7 +258,9 @@ pub(super) fn library(result: &CheckedLibrary, report: &Report) -> Vec<Item> {
         .collect();
     vec![Item {
         name: name.to_string(),
-        end: result.outcome(report).map_or(End::Failed, End::Checked),
+        end: result
+            .outcome(report)
+            .map_or(ItemOutcome::Failed, ItemOutcome::Checked),
         line: rows.join("; "),
         details: repeat,
     }]
@@ -267,7 +273,7 @@ fn verify(verified: &Verified) -> Item {
         Err(failure) => {
             return Item {
                 name,
-                end: End::Failed,
+                end: ItemOutcome::Failed,
                 line: first_line(&failure.message),
                 details: OutsideLines(&failure.message).to_string(),
             };
@@ -279,7 +285,7 @@ fn verify(verified: &Verified) -> Item {
         let fault = fault.to_string();
         return Item {
             name,
-            end: End::Failed,
+            end: ItemOutcome::Failed,
             line: first_line(&fault),
             details: OutsideLines(fault).to_string(),
         };
@@ -298,7 +304,7 @@ fn verify(verified: &Verified) -> Item {
     };
     Item {
         name,
-        end: End::Checked(verification.found.outcome()),
+        end: ItemOutcome::Checked(verification.found.outcome()),
         line,
         details,
     }
@@ -332,7 +338,7 @@ fn replay(replayed: &Replayed) -> Vec<Item> {
         let evidence = result.evidence.as_deref();
         Item {
             name: path(&case.path).to_string(),
-            end: End::Checked(match (&result.expected, result.outcome) {
+            end: ItemOutcome::Checked(match (&result.expected, result.outcome) {
                 (None, Outcome::Unknown) => Outcome::Unknown,
                 _ => Outcome::Violated,
             }),
@@ -342,13 +348,13 @@ fn replay(replayed: &Replayed) -> Vec<Item> {
     });
     let unreadable = replayed.unreadable.iter().map(|(file, failure)| Item {
         name: path(file).to_string(),
-        end: End::Failed,
+        end: ItemOutcome::Failed,
         line: first_line(&failure.message),
         details: String::new(),
     });
     let kept = (!kept.is_empty()).then(|| Item {
         name: "saved cases".to_owned(),
-        end: End::Checked(Outcome::Valid),
+        end: ItemOutcome::Checked(Outcome::Valid),
         line: format!("{} as expected", thousands(kept.len() as u64)),
         details: String::new(),
     });
@@ -371,10 +377,10 @@ fn conform(report: &conform::Report) -> Item {
     Item {
         name: format!("conform {}", Outside(dialect)),
         end: match (report.exit(), failed) {
-            (Exit::Holds, _) => End::Checked(Outcome::Valid),
-            (Exit::Violation, _) => End::Checked(Outcome::Violated),
-            (Exit::Inconclusive, _) => End::Checked(Outcome::Unknown),
-            _ => End::Failed,
+            (Exit::Holds, _) => ItemOutcome::Checked(Outcome::Valid),
+            (Exit::Violation, _) => ItemOutcome::Checked(Outcome::Violated),
+            (Exit::Inconclusive, _) => ItemOutcome::Checked(Outcome::Unknown),
+            _ => ItemOutcome::Failed,
         },
         line: format!(
             "{} of {} met",

@@ -194,7 +194,7 @@ fn verify_report(verification: &Judgement) -> objects::VerifyReport {
 }
 
 fn replay(replayed: &Replayed) -> Json {
-    let case = |(case, result): &(CaseFile, cases::Judged)| objects::Case {
+    let case = |(case, result): &(CaseFile, cases::Judged)| objects::CaseRecord {
         path: case.path.to_string_lossy().into_owned(),
         kind: case.kind.to_string(),
         expected: result.expected.clone(),
@@ -235,7 +235,7 @@ pub(super) fn store(result: &Checked, report: &Report) -> Json {
         let proof = result.proof.as_ref().filter(|proof| is_wanted(proof))?;
         (result.basis.is_conditional() == is_conditional).then(|| finding(proof, &result.basis))
     };
-    let store = objects::Store {
+    let store = objects::StoreRecord {
         store: result.subject(),
         outcome: report.outcome_of(result).name(),
         claim: result.claim_name(),
@@ -380,7 +380,7 @@ const fn outcomes(
     }
 }
 
-fn program(program: &ProgramFigures, result: &Checked) -> objects::Program {
+fn program(program: &ProgramFigures, result: &Checked) -> objects::ProgramRecord {
     let levels = program.rungs.iter().map(|level| objects::FaultLevel {
         name: level.name.to_string(),
         faults: level.faults.iter().map(|fault| fault.name()).collect(),
@@ -395,7 +395,7 @@ fn program(program: &ProgramFigures, result: &Checked) -> objects::Program {
         .as_ref()
         .filter(|proof| proof.is_of_a_failure());
     let node_failure = failed.and_then(|proof| proof.breach.as_ref());
-    objects::Program {
+    objects::ProgramRecord {
         command_line: program.command_line.clone(),
         dialect: program.dialect.name().to_owned(),
         time: program.time.name(),
@@ -454,9 +454,9 @@ pub fn verdict_of_run(run: &CheckedRun, breach: Option<&Breach>) -> Json {
     verdict
 }
 
-fn finding(proof: &Proof, basis: &Basis) -> objects::Finding {
+fn finding(proof: &Proof, basis: &Basis) -> objects::FindingRecord {
     let saved = proof.saved.as_ref();
-    objects::Finding {
+    objects::FindingRecord {
         seed: proof.seed,
         command: proof.command.clone(),
         verdict: verdict_of_run(&proof.judged, proof.breach.as_ref()),

@@ -25,7 +25,7 @@ pub(crate) struct CheckReport {
     /// The command that repeats all runs.
     pub(crate) command: String,
     /// What was asked for.
-    pub(crate) job: Option<Job>,
+    pub(crate) job: Option<JobRecord>,
     /// The kept cases, which ran first.
     pub(crate) kept: Vec<KeptResult>,
     /// Whether a signal ended the command.
@@ -40,7 +40,7 @@ pub(crate) struct CheckReport {
     /// The runs and the time of each source of plans, of probes and of shrinking. The times add up to that of the search.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) work: Option<Vec<Work>>,
-    /// A [`Store`] for each store, and for each dialect of a program.
+    /// A [`StoreRecord`] for each store, and for each dialect of a program.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) stores: Option<Vec<Json>>,
     /// A [`Library`] for each adapter, if there are several subjects.
@@ -53,7 +53,7 @@ pub(crate) struct CheckReport {
 
 /// What was asked for, which is enough to print the command line.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Job {
+pub struct JobRecord {
     /// The command.
     pub mode: Mode,
     /// The flags that select the subjects, each after a space.
@@ -73,7 +73,7 @@ pub struct Job {
 
 /// The result for a store or a program.
 #[derive(Serialize)]
-pub(crate) struct Store {
+pub(crate) struct StoreRecord {
     /// The name of the store, or `program`.
     pub(crate) store: String,
     /// `valid`, `violated` or `unknown`.
@@ -85,11 +85,11 @@ pub(crate) struct Store {
     /// The isolation levels, if none was claimed.
     pub(crate) isolation: Option<Isolation>,
     /// The first violation.
-    pub(crate) violation: Option<Finding>,
+    pub(crate) violation: Option<FindingRecord>,
     /// The failure of a node, if nothing was violated.
-    pub(crate) failure: Option<Finding>,
+    pub(crate) failure: Option<FindingRecord>,
     /// A finding that needs an undeclared promise.
-    pub(crate) conditional: Option<Finding>,
+    pub(crate) conditional: Option<FindingRecord>,
     /// The limits that were exceeded, a sentence each.
     pub(crate) too_much: Vec<String>,
     /// What was requested but not exercised, a sentence each.
@@ -145,7 +145,7 @@ pub(crate) struct Store {
     /// For a program, the figures that Maelstrom would report.
     pub(crate) maelstrom: Option<Maelstrom>,
     /// How a program was run.
-    pub(crate) program: Option<Program>,
+    pub(crate) program: Option<ProgramRecord>,
 }
 
 /// The results for isolation levels.
@@ -161,7 +161,7 @@ pub(crate) struct Isolation {
 
 /// A failing run, after shrinking.
 #[derive(Serialize)]
-pub(crate) struct Finding {
+pub(crate) struct FindingRecord {
     /// The seed of the run.
     pub(crate) seed: u64,
     /// The command that repeats only this run.
@@ -267,7 +267,7 @@ pub(crate) struct Maelstrom {
 
 /// How a program was run.
 #[derive(Serialize)]
-pub(crate) struct Program {
+pub(crate) struct ProgramRecord {
     /// The command of a node.
     pub(crate) command_line: String,
     /// The name of its dialect.
@@ -402,7 +402,7 @@ pub(crate) struct ReplayReport {
     /// The version of this layout.
     pub(crate) schema_version: u32,
     /// The cases that were run.
-    pub(crate) cases: Vec<Case>,
+    pub(crate) cases: Vec<CaseRecord>,
     /// The `path` and the `error` of each case that could not be checked.
     pub(crate) unreadable: Vec<BTreeMap<&'static str, String>>,
     /// What limits the result, a sentence each.
@@ -411,7 +411,7 @@ pub(crate) struct ReplayReport {
 
 /// A replayed case.
 #[derive(Serialize)]
-pub(crate) struct Case {
+pub(crate) struct CaseRecord {
     /// Its file.
     pub(crate) path: String,
     /// The kind of that file.

@@ -17,10 +17,10 @@ use crate::{
 
 use crate::levels::Levels;
 
-use super::{Part, log_title, plot, proof, text, title};
+use super::{Section, log_title, plot, proof, text, title};
 
 /// A store or program: what was found, and how it was checked.
-pub(super) fn subject_section(result: &Checked, outcome: Outcome, at: usize) -> Part {
+pub(super) fn subject_section(result: &Checked, outcome: Outcome, at: usize) -> Section {
     let subject = result.subject();
     let proof = result.proof.as_ref();
     let sentence =
@@ -34,7 +34,7 @@ pub(super) fn subject_section(result: &Checked, outcome: Outcome, at: usize) -> 
         Outcome::Violated => format!("{subject} is violated"),
         Outcome::Unknown => format!("{subject}: inconclusive, since not everything was exercised"),
     });
-    Part {
+    Section {
         subject: result.program.as_ref().map_or(subject, |program| {
             Outside(&program.command_line).to_string()
         }),

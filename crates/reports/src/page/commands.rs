@@ -1,4 +1,4 @@
-//! The results of commands as parts of a page.
+//! The results of commands as sections of a page.
 
 use maud::html;
 use sibcheck_base::{
@@ -9,7 +9,7 @@ use sibcheck_checkers::Outcome;
 use sibcheck_engine::KeptState;
 use sibcheck_importers::import::Remark;
 
-use super::{Part, check, document, library, proof, text, title};
+use super::{Section, check, document, library, proof, text, title};
 use crate::{
     CheckedLibrary, Found, Report, Verified,
     conform::{self, CaseResult},
@@ -20,28 +20,28 @@ use crate::{
 /// The report as a page.
 #[derive(Default)]
 pub struct HtmlReport {
-    parts: Vec<Part>,
+    sections: Vec<Section>,
 }
 
 impl Writer for HtmlReport {
     fn add(&mut self, content: ReportContent<'_>) -> String {
         match content {
-            ReportContent::Check(report) => self.parts.extend(of_report(report)),
-            ReportContent::Conform(report) => self.parts.push(of_conformance(report)),
+            ReportContent::Check(report) => self.sections.extend(of_report(report)),
+            ReportContent::Conform(report) => self.sections.push(of_conformance(report)),
             ReportContent::Replay(replayed) => {
                 for (case, result) in &replayed.judged {
                     if let Some(finding) = replayed.scripts.get(&case.path) {
-                        self.parts.push(library::part(
+                        self.sections.push(library::section(
                             &case.path.to_string_lossy(),
                             finding,
-                            self.parts.len(),
+                            self.sections.len(),
                         ));
                         continue;
                     }
                     let content = html! {
                         @for caveat in replayed.caveats() { p { "Warning: " (caveat) } }
                         @if let Some(evidence) = &result.evidence {
-                            (proof::checked_history(&**evidence, &result.trace, self.parts.len()))
+                            (proof::checked_history(&**evidence, &result.trace, self.sections.len()))
                         }
                         p.file { (case.kind) ": " (Outside(&result.found)) }
                     };
@@ -50,7 +50,7 @@ impl Writer for HtmlReport {
                         .evidence
                         .as_ref()
                         .and_then(|evidence| title(&**evidence));
-                    self.parts.push(Part {
+                    self.sections.push(Section {
                         subject: path(),
                         title: sentence.unwrap_or_else(path),
                         outcome: Some(result.outcome),
@@ -58,17 +58,18 @@ impl Writer for HtmlReport {
                     });
                 }
                 let unreadable = replayed.unreadable.iter();
-                self.parts.extend(unreadable.map(|(path, failure)| Part {
-                    subject: String::new(),
-                    title: outside::path(path).to_string(),
-                    outcome: None,
-                    content: text(&failure.message),
-                }));
+                self.sections
+                    .extend(unreadable.map(|(path, failure)| Section {
+                        subject: String::new(),
+                        title: outside::path(path).to_string(),
+                        outcome: None,
+                        content: text(&failure.message),
+                    }));
             }
             ReportContent::Verify(verified) => {
-                self.parts.push(of_file(verified, self.parts.len()));
+                self.sections.push(of_file(verified, self.sections.len()));
             }
-            ReportContent::Failure(failure) => self.parts.push(Part {
+            ReportContent::Failure(failure) => self.sections.push(Section {
                 subject: String::new(),
                 title: "sibcheck could not finish".to_owned(),
                 outcome: None,
@@ -79,7 +80,7 @@ impl Writer for HtmlReport {
     }
 
     fn end(&mut self) -> String {
-        document(&std::mem::take(&mut self.parts))
+        document(&std::mem::take(&mut self.sections))
     }
 }
 
@@ -101,30 +102,30 @@ pub fn of_findings(report: &Report) -> Vec<(std::path::PathBuf, String)> {
     pages
 }
 
-fn of_report(report: &Report) -> Vec<Part> {
+fn of_report(report: &Report) -> Vec<Section> {
     let mut results: Vec<_> = report.checked.iter().collect();
     // What was found comes first: a page is read from the top.
     results.order_by_key(|result| result.proof.is_none() && !result.failed());
-    let parts = results.into_iter().enumerate();
-    let mut parts: Vec<Part> = parts
+    let sections = results.into_iter().enumerate();
+    let mut sections: Vec<Section> = sections
         .map(|(at, result)| check::subject_section(result, report.outcome_of(result), at))
         .collect();
     for library in &report.libraries {
-        add_library(&mut parts, library, report);
+        add_library(&mut sections, library, report);
     }
     if report
         .kept
         .iter()
         .any(|case| case.state == KeptState::Fixed)
     {
-        parts.push(Part {
+        sections.push(Section {
             subject: String::new(),
             title: "A known bug passes now".to_owned(),
             outcome: None,
             content: html! {},
         });
     }
-    if let Some(last) = parts.last_mut() {
+    if let Some(last) = sections.last_mut() {
         let content = html! {
             (last.content)
             @for case in summary::kept(report) { p { (case.name) ": " (case.line) } }
@@ -135,14 +136,18 @@ fn of_report(report: &Report) -> Vec<Part> {
         };
         last.content = content;
     }
-    parts
+    sections
 }
 
-fn add_library(parts: &mut Vec<Part>, result: &CheckedLibrary, report: &Report) {
+fn add_library(sections: &mut Vec<Section>, result: &CheckedLibrary, report: &Report) {
     for found in &result.findings {
-        parts.push(library::part(&result.adapter, &found.finding, parts.len()));
+        sections.push(library::section(
+            &result.adapter,
+            &found.finding,
+            sections.len(),
+        ));
     }
-    parts.push(Part {
+    sections.push(Section {
         subject: Outside(&result.adapter).to_string(),
         title: format!("A library of the model {}", result.contract.model),
         outcome: result.outcome(report),
@@ -152,12 +157,12 @@ fn add_library(parts: &mut Vec<Part>, result: &CheckedLibrary, report: &Report) 
     });
 }
 
-fn of_file(verified: &Verified, at: usize) -> Part {
+fn of_file(verified: &Verified, at: usize) -> Section {
     let file = outside::path(&verified.file).to_string();
     let verification = match &verified.judgement {
         Ok(verification) => verification,
         Err(failure) => {
-            return Part {
+            return Section {
                 subject: String::new(),
                 title: file,
                 outcome: None,
@@ -199,14 +204,14 @@ fn of_file(verified: &Verified, at: usize) -> Part {
     };
     let outcome = verification.found.outcome();
     if let Some(fault) = fault.filter(|_| outcome != Outcome::Violated) {
-        return Part {
+        return Section {
             subject: file,
             title: "Only a part of the file can be read".to_owned(),
             outcome: None,
             content: html! { (text(&fault.to_string())) (source) },
         };
     }
-    Part {
+    Section {
         subject: file,
         title: title.unwrap_or_else(|| match outcome {
             Outcome::Valid => "No violation was found".to_owned(),
@@ -224,10 +229,10 @@ fn of_file(verified: &Verified, at: usize) -> Part {
     }
 }
 
-fn of_conformance(report: &conform::Report) -> Part {
+fn of_conformance(report: &conform::Report) -> Section {
     let met = |result: &CaseResult| if result.is_met() { "met" } else { "NOT MET" };
     let all = report.cases.iter().all(|case| case.result.is_met());
-    Part {
+    Section {
         subject: String::new(),
         title: "Conformance".to_owned(),
         outcome: Some(if all {

@@ -9,7 +9,7 @@ use sibcheck_base::sorting::Order;
 use sibcheck_checkers::AnyJudged;
 
 use crate::{
-    timeline::{self, Category, Row},
+    timeline::{self, Category, TimelineRow},
     words::{count, shortened},
 };
 
@@ -33,7 +33,7 @@ pub(super) fn events(checked: &dyn AnyJudged, trace: &str, name: &str) -> Markup
     categories.remove(&Category::Proof);
     let position = |name: &str| checked.nodes().iter().position(|node| node == name);
     // The row of a client or of a service belongs to the node at its other end.
-    let node = |row: &Row| position(&row.place).or_else(|| position(&row.peer.as_ref()?.1));
+    let node = |row: &TimelineRow| position(&row.place).or_else(|| position(&row.peer.as_ref()?.1));
     html! {
         h2 { "Timeline" }
         @if displayed.len() < rows.len() {
@@ -65,7 +65,7 @@ pub(super) fn events(checked: &dyn AnyJudged, trace: &str, name: &str) -> Markup
 }
 
 /// The positions and lines of the rows that fit, in order. Those nearest to the proof, or else to the end, are preferred.
-fn select(rows: &[Row]) -> Vec<(usize, String)> {
+fn select(rows: &[TimelineRow]) -> Vec<(usize, String)> {
     let mut nearest: Vec<usize> = (0..rows.len()).collect();
     let proof: Vec<usize> = nearest
         .iter()

@@ -9,7 +9,7 @@ use std::{collections::BTreeMap, ops::Range};
 use sibcheck_base::{outside::Outside, sorting::Order};
 use sibcheck_checkers::history::TimeNs;
 
-use super::rows::{Event, Phase, Rows};
+use super::rows::{EventPhase, LayoutEvent, Rows};
 use crate::picture::{Arrow, Bar, Fate, Picture, Relation, Span};
 
 /// The width of a client's lane.
@@ -41,13 +41,13 @@ const NAMES_EVERY: usize = 40;
 
 /// The text of a bar, in lines.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Text {
+pub(super) struct BarText {
     pub(super) request: Vec<String>,
     pub(super) response: Vec<String>,
     pub(super) expected: Vec<String>,
 }
 
-impl Text {
+impl BarText {
     fn of(bar: &Bar, with_key: bool) -> Self {
         let key = bar.key.as_ref().filter(|_| with_key);
         let key = key.map_or(String::new(), |key| format!("{key}: "));
@@ -121,7 +121,7 @@ pub(super) struct Label {
     pub(super) anchor: Anchor,
     /// The top of its first line.
     pub(super) y: i32,
-    event: Event,
+    event: LayoutEvent,
 }
 
 /// The places of a picture's parts.
@@ -132,7 +132,7 @@ pub(super) struct Layout {
     /// The middle of each lane.
     pub(super) lanes: Vec<i32>,
     /// The text of each bar.
-    pub(super) texts: Vec<Text>,
+    pub(super) texts: Vec<BarText>,
     /// The top and the bottom of each bar, arrow and fault. An arrow that ended at once has no bottom.
     pub(super) bars: Vec<(i32, i32)>,
     pub(super) arrows: Vec<(i32, Option<i32>)>,
@@ -149,10 +149,10 @@ pub(super) struct Layout {
 impl Layout {
     pub(super) fn of(picture: &Picture) -> Self {
         let with_keys = picture.has_several_keys();
-        let texts: Vec<Text> = picture
+        let texts: Vec<BarText> = picture
             .bars
             .iter()
-            .map(|bar| Text::of(bar, with_keys))
+            .map(|bar| BarText::of(bar, with_keys))
             .collect();
         let relations = &picture.relations;
         let tracks = tracks(relations);
@@ -188,7 +188,7 @@ impl Layout {
             .collect();
         for (lane, at, state) in &picture.states {
             placer.on_lane(
-                (*at, Phase::State, 0),
+                (*at, EventPhase::State, 0),
                 *lane,
                 LabelKind::State,
                 &state.join("\n"),
@@ -204,8 +204,9 @@ impl Layout {
         for label in &mut labels {
             label.y += heights[&label.event];
         }
-        let span =
-            |(begin, end): (Event, Option<Event>)| (heights[&begin], end.map(|end| heights[&end]));
+        let span = |(begin, end): (LayoutEvent, Option<LayoutEvent>)| {
+            (heights[&begin], end.map(|end| heights[&end]))
+        };
         let bars = bars.into_iter().map(span).zip(&texts);
         let bars: Vec<_> = bars
             .map(|((top, end), text)| (top, end.unwrap_or(top).max(top + text.height() - 4)))
@@ -249,10 +250,10 @@ struct Placer<'p> {
 }
 
 impl Placer<'_> {
-    fn bars(&mut self, texts: &[Text]) -> Vec<(Event, Option<Event>)> {
+    fn bars(&mut self, texts: &[BarText]) -> Vec<(LayoutEvent, Option<LayoutEvent>)> {
         let bars = self.picture.bars.iter().zip(texts).enumerate();
         bars.map(|(at, (bar, text))| {
-            let begin = (bar.begin, Phase::Request, at);
+            let begin = (bar.begin, EventPhase::Request, at);
             let margin = bar
                 .number
                 .map_or(LINE + 2, |number| room(&self.picture.relations, number));
@@ -262,7 +263,7 @@ impl Placer<'_> {
             let end = bar
                 .end
                 .filter(|end| *end > bar.begin)
-                .map(|end| (end, Phase::Arrival, 0));
+                .map(|end| (end, EventPhase::Arrival, 0));
             if let Some(end) = end {
                 self.rows.separate(begin, end, text.height());
             }
@@ -271,7 +272,7 @@ impl Placer<'_> {
         .collect()
     }
 
-    fn arrows(&mut self, labels: &[String]) -> Vec<(Event, Option<Event>)> {
+    fn arrows(&mut self, labels: &[String]) -> Vec<(LayoutEvent, Option<LayoutEvent>)> {
         let picture = self.picture;
         // Messages that one node sends at once, and that have the same label, share their event.
         let mut groups: BTreeMap<_, (usize, [bool; 2])> = BTreeMap::new();
@@ -288,8 +289,8 @@ impl Placer<'_> {
                 .entry((arrow.sent, arrow.from, is_to_node, text.clone()))
                 .or_insert((at, [false; 2]));
             let sent = match picture.bars.iter().position(is_first_request) {
-                Some(bar) if text.is_empty() => (arrow.sent, Phase::Request, bar),
-                _ => (arrow.sent, Phase::Send, *group),
+                Some(bar) if text.is_empty() => (arrow.sent, EventPhase::Request, bar),
+                _ => (arrow.sent, EventPhase::Send, *group),
             };
             self.rows.add(sent);
             let was_labelled = std::mem::replace(
@@ -302,7 +303,7 @@ impl Placer<'_> {
             let ended = arrow
                 .ended
                 .filter(|ended| *ended > arrow.sent)
-                .map(|ended| (ended, Phase::Arrival, 0));
+                .map(|ended| (ended, EventPhase::Arrival, 0));
             if let Some(ended) = ended {
                 self.rows.separate(sent, ended, 14);
             }
@@ -314,7 +315,7 @@ impl Placer<'_> {
                     .filter(|(_, lane)| lane.is_node())
                 {
                     self.on_lane(
-                        (arrow.sent, Phase::Names, at),
+                        (arrow.sent, EventPhase::Names, at),
                         lane,
                         LabelKind::Name,
                         &node.name,
@@ -327,7 +328,7 @@ impl Placer<'_> {
     }
 
     /// Labels a message above its start, or on its node's lane if a client sends or receives it.
-    fn message_label(&mut self, sent: Event, arrow: &Arrow, text: &str) {
+    fn message_label(&mut self, sent: LayoutEvent, arrow: &Arrow, text: &str) {
         let is_usual = matches!(arrow.fate, Fate::Delivered | Fate::InFlight);
         let kind = if is_usual {
             LabelKind::Message
@@ -348,21 +349,21 @@ impl Placer<'_> {
     }
 
     /// Adds a fault. One that ends after `last` is drawn to the bottom.
-    fn span(&mut self, at: usize, span: &Span, last: TimeNs) -> (Event, Option<Event>) {
+    fn span(&mut self, at: usize, span: &Span, last: TimeNs) -> (LayoutEvent, Option<LayoutEvent>) {
         let stops_a_node = span.lanes.len() == 1 && span.end != Some(span.begin);
         let begin = (
             span.begin,
             if stops_a_node {
-                Phase::LateFault
+                EventPhase::LateFault
             } else {
-                Phase::Fault
+                EventPhase::Fault
             },
             2 * at,
         );
         let end = span
             .end
             .filter(|end| *end <= last)
-            .map(|end| (end, Phase::Fault, 2 * at + 1));
+            .map(|end| (end, EventPhase::Fault, 2 * at + 1));
         self.rows.separate(begin, end.unwrap_or(begin), 18);
         let (name, detail) = (span.kind.name(), span.detail.as_str());
         let name = format!("{} {name}", span.label);
@@ -392,7 +393,7 @@ impl Placer<'_> {
         (begin, end)
     }
 
-    fn on_lane(&mut self, event: Event, lane: usize, kind: LabelKind, text: &str) {
+    fn on_lane(&mut self, event: LayoutEvent, lane: usize, kind: LabelKind, text: &str) {
         self.label(
             event,
             (columns(lane), self.lanes[lane], Anchor::Middle),
@@ -405,7 +406,7 @@ impl Placer<'_> {
     /// Adds a label: a state or a restart below its event, all else above. `clearance` is the space kept free on the other side.
     fn label(
         &mut self,
-        event: Event,
+        event: LayoutEvent,
         (columns, x, anchor): (Range<usize>, i32, Anchor),
         kind: LabelKind,
         text: &str,

@@ -10,18 +10,18 @@ use sibcheck_checkers::{
 };
 use sibcheck_libraries::Finding;
 
-use super::{Part, diagram::diagram, document, text};
+use super::{Section, diagram::diagram, document, text};
 use crate::picture::{Arrow, Bar, Fate, Lane, Picture};
 
 /// The page that is saved with a finding in a library.
 pub fn of_script(subject: &str, finding: &Finding) -> String {
-    document(&[part(subject, finding, 0)])
+    document(&[section(subject, finding, 0)])
 }
 
-/// A finding as the part of a page at this position.
-pub(super) fn part(subject: &str, finding: &Finding, position: usize) -> Part {
+/// A finding as the section of a page at this position.
+pub(super) fn section(subject: &str, finding: &Finding, position: usize) -> Section {
     let (name, label) = (format!("script{position}"), "The steps of each replica");
-    Part {
+    Section {
         subject: Outside(subject).to_string(),
         title: finding.headline(),
         outcome: finding.is_violation().then_some(Outcome::Violated),

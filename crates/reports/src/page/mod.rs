@@ -35,8 +35,8 @@ const SCRIPT: &str = include_str!("script.js");
 /// What the page may load and run, with the hashes of its style sheet and script.
 const POLICY: &str = include_str!("policy.txt");
 
-/// A part of a page with its own heading.
-struct Part {
+/// A section of a page with its own heading.
+struct Section {
     /// The store, program or file that it is about.
     subject: String,
     title: String,
@@ -65,7 +65,7 @@ pub fn of_run(observed: &Observed) -> String {
         @for note in notes.iter().filter(|note| !causes.contains(note)) { p { (note) } }
         (message_statistics(&observed.judged))
     };
-    document(&[Part {
+    document(&[Section {
         subject: String::new(),
         title: title(checked)
             .or(observed.log_violation().map(log_title))
@@ -98,8 +98,10 @@ fn text(text: &str) -> Markup {
 }
 
 /// A whole page.
-fn document(parts: &[Part]) -> String {
-    let first = parts.first().map_or("sibcheck", |part| &part.title);
+fn document(sections: &[Section]) -> String {
+    let first = sections
+        .first()
+        .map_or("sibcheck", |section| &section.title);
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -122,14 +124,14 @@ fn document(parts: &[Part]) -> String {
                     }
                 }
                 main {
-                    @for (at, part) in parts.iter().enumerate() {
+                    @for (at, section) in sections.iter().enumerate() {
                         section {
-                            @if let Some(outcome) = part.outcome {
+                            @if let Some(outcome) = section.outcome {
                                 p class={ "outcome " (outcome.name()) } { (outcome.name()) }
                             }
-                            span.checked { (part.subject) }
-                            @if at == 0 { h1 { (part.title) } } @else { h1.next { (part.title) } }
-                            (part.content)
+                            span.checked { (section.subject) }
+                            @if at == 0 { h1 { (section.title) } } @else { h1.next { (section.title) } }
+                            (section.content)
                         }
                     }
                 }

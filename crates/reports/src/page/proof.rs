@@ -31,7 +31,7 @@ use super::{
 const MAX_PICTURES: usize = 6;
 
 /// What a trace adds to a history.
-struct Run {
+struct RunTrace {
     trace: Trace,
     states: States,
     /// Whether there is no trace, because the history comes from a file.
@@ -40,7 +40,7 @@ struct Run {
     linked_proof: Option<String>,
 }
 
-impl Run {
+impl RunTrace {
     fn read(checked: &dyn AnyJudged, trace: &str) -> Self {
         Self {
             trace: Trace::read(trace, checked),
@@ -55,11 +55,11 @@ impl Run {
     }
 }
 
-/// A checked history: its violations, or what was tested. `at` tells apart the parts of a page.
+/// A checked history: its violations, or what was tested. `at` tells apart the sections of a page.
 pub(super) fn checked_history(checked: &dyn AnyJudged, text: &str, at: usize) -> Markup {
-    let run = Run {
+    let run = RunTrace {
         linked_proof: (!text.is_empty()).then(|| format!("p{at}")),
-        ..Run::read(checked, text)
+        ..RunTrace::read(checked, text)
     };
     let (violations, lead) = (checked.violations(), checked.lead());
     html! {
@@ -83,7 +83,7 @@ pub(super) fn checked_history(checked: &dyn AnyJudged, text: &str, at: usize) ->
 }
 
 /// The details of a violation, its pictures and its steps.
-fn violation(checked: &dyn AnyJudged, at: usize, run: &Run, name: &str) -> Markup {
+fn violation(checked: &dyn AnyJudged, at: usize, run: &RunTrace, name: &str) -> Markup {
     let violations = checked.violations();
     let Some(violated) = violations.get(at) else {
         return html! {};
@@ -218,7 +218,12 @@ fn origins(checked: &dyn AnyJudged, trace: &Trace) -> Markup {
     }
 }
 
-fn others(checked: &dyn AnyJudged, violations: &[Violated<'_>], run: &Run, at: usize) -> Markup {
+fn others(
+    checked: &dyn AnyJudged,
+    violations: &[Violated<'_>],
+    run: &RunTrace,
+    at: usize,
+) -> Markup {
     let others = violations
         .iter()
         .enumerate()
@@ -240,7 +245,7 @@ fn others(checked: &dyn AnyJudged, violations: &[Violated<'_>], run: &Run, at: u
     }
 }
 
-fn without_violation(checked: &dyn AnyJudged, run: &Run, at: usize) -> Markup {
+fn without_violation(checked: &dyn AnyJudged, run: &RunTrace, at: usize) -> Markup {
     let picture = run.picture(checked, None, Scope::Proof);
     html! {
         p.subject { "claim " (checked.claim_name()) }
@@ -293,7 +298,7 @@ pub(super) fn by_claim<A: Object>(
             h2 { "fails: " (verdict.claim) " (" (A::summary(verdict.claim)) ")" }
             @if checked.outcome() == Outcome::Violated {
                 @if let Some(title) = title { p { (title) } }
-                (violation(&checked, checked.lead(), &Run::read(&checked, ""), &format!("p{at}s{place}")))
+                (violation(&checked, checked.lead(), &RunTrace::read(&checked, ""), &format!("p{at}s{place}")))
             }
         }
     }

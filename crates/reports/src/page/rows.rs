@@ -10,7 +10,7 @@ use sibcheck_checkers::history::TimeNs;
 
 /// The kinds of events, in the order in which those of one time are drawn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Phase {
+pub(super) enum EventPhase {
     Arrival,
     Fault,
     State,
@@ -22,7 +22,7 @@ pub(super) enum Phase {
 }
 
 /// An event: its time, its kind, and a number that tells it from others with the same.
-pub(super) type Event = (TimeNs, Phase, usize);
+pub(super) type LayoutEvent = (TimeNs, EventPhase, usize);
 
 /// The least distance between two events.
 const MIN_DISTANCE: i32 = 4;
@@ -31,18 +31,24 @@ const MIN_DISTANCE: i32 = 4;
 #[derive(Default)]
 pub(super) struct Rows {
     /// For each event its labels: their columns, and the space that they need above and below it.
-    labels: BTreeMap<Event, Vec<(Range<usize>, i32, i32)>>,
-    distances: Vec<(Event, Event, i32)>,
+    labels: BTreeMap<LayoutEvent, Vec<(Range<usize>, i32, i32)>>,
+    distances: Vec<(LayoutEvent, LayoutEvent, i32)>,
 }
 
 impl Rows {
     /// Adds an event without a label.
-    pub(super) fn add(&mut self, event: Event) {
+    pub(super) fn add(&mut self, event: LayoutEvent) {
         self.labels.entry(event).or_default();
     }
 
     /// Adds a label. Those of one event must have different columns.
-    pub(super) fn reserve(&mut self, event: Event, columns: Range<usize>, above: i32, below: i32) {
+    pub(super) fn reserve(
+        &mut self,
+        event: LayoutEvent,
+        columns: Range<usize>,
+        above: i32,
+        below: i32,
+    ) {
         self.labels
             .entry(event)
             .or_default()
@@ -50,17 +56,17 @@ impl Rows {
     }
 
     /// Requires a distance between two events, if the second is the later one.
-    pub(super) fn separate(&mut self, first: Event, second: Event, distance: i32) {
+    pub(super) fn separate(&mut self, first: LayoutEvent, second: LayoutEvent, distance: i32) {
         self.add(first);
         self.add(second);
         self.distances.push((first, second, distance));
     }
 
     /// The height of each event, and the bottom of the lowest label. O((events + constraints) · log).
-    pub(super) fn solve(self, top: i32) -> (BTreeMap<Event, i32>, i32) {
-        let events: Vec<Event> = self.labels.keys().copied().collect();
+    pub(super) fn solve(self, top: i32) -> (BTreeMap<LayoutEvent, i32>, i32) {
+        let events: Vec<LayoutEvent> = self.labels.keys().copied().collect();
         // Position 0 is the top, and the last one the bottom.
-        let position = |event: &Event| events.partition_point(|other| other <= event);
+        let position = |event: &LayoutEvent| events.partition_point(|other| other <= event);
         let bottom = events.len() + 1;
         let distances = self.distances.iter();
         let mut constraints: Vec<_> = distances
@@ -117,7 +123,7 @@ mod tests {
 
     #[test]
     fn only_labels_that_share_a_column_push_each_other_apart() {
-        let event = |at| (at, Phase::State, 0);
+        let event = |at| (at, EventPhase::State, 0);
         let mut rows = Rows::default();
         rows.reserve(event(1), 0..2, 10, 30);
         rows.reserve(event(2), 2..4, 0, 100);

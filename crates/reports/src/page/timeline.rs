@@ -26,7 +26,7 @@ const LEFT: i32 = 350;
 const AXIS: i32 = 520;
 const WIDTH: i32 = LEFT + AXIS + 210;
 
-struct Row {
+struct OperationRow {
     op: OpId,
     /// When it takes effect in the valid order, if it is part of that.
     point: Option<TimeNs>,
@@ -39,7 +39,7 @@ struct Row {
 pub(super) fn timeline(checked: &dyn AnyJudged, at: usize, around: &Picture) -> Markup {
     let (rows, caption) =
         longest_order(checked, at).unwrap_or_else(|| (nearest(around), String::new()));
-    let interval = |row: &Row| {
+    let interval = |row: &OperationRow| {
         let op = checked.operation(row.op);
         (
             op.invoked,
@@ -93,7 +93,7 @@ pub(super) fn timeline(checked: &dyn AnyJudged, at: usize, around: &Picture) -> 
 
 /// The end of the longest valid order and the operations that cannot follow it, with a caption. `None` unless a
 /// register or a model is not linearizable.
-fn longest_order(checked: &dyn AnyJudged, at: usize) -> Option<(Vec<Row>, String)> {
+fn longest_order(checked: &dyn AnyJudged, at: usize) -> Option<(Vec<OperationRow>, String)> {
     let (last, length, refused, is_longest) = if let Some(model) = checked.of::<Exchange>() {
         let end = model.verdict.violations.get(at)?.finding.clone();
         (end.order, end.length, end.refused, true)
@@ -133,7 +133,7 @@ fn longest_order(checked: &dyn AnyJudged, at: usize) -> Option<(Vec<Row>, String
     let mut point = 0;
     let ordered = last.into_iter().map(|(op, note)| {
         point = checked.operation(op).invoked.max(point);
-        Row {
+        OperationRow {
             op,
             point: Some(point),
             note: Outside(note).to_string(),
@@ -141,7 +141,7 @@ fn longest_order(checked: &dyn AnyJudged, at: usize) -> Option<(Vec<Row>, String
         }
     });
     let rejected = refused.into_iter().take(MAX_ROWS);
-    let rejected = rejected.map(|(op, reason)| Row {
+    let rejected = rejected.map(|(op, reason)| OperationRow {
         op,
         point: None,
         note: format!("✗ {}", Outside(reason)),
@@ -151,7 +151,7 @@ fn longest_order(checked: &dyn AnyJudged, at: usize) -> Option<(Vec<Row>, String
 }
 
 /// The steps of the proof, and the operations just before its last one.
-fn nearest(around: &Picture) -> Vec<Row> {
+fn nearest(around: &Picture) -> Vec<OperationRow> {
     let last = around
         .bars
         .iter()
@@ -159,7 +159,7 @@ fn nearest(around: &Picture) -> Vec<Row> {
         .unwrap_or(0);
     let bars = around.bars.iter().enumerate().take(last + 1);
     let bars = bars.filter(|(at, bar)| bar.number.is_some() || last - at < MAX_ROWS);
-    bars.map(|(_, bar)| Row {
+    bars.map(|(_, bar)| OperationRow {
         op: bar.op,
         point: None,
         note: bar

@@ -16,7 +16,7 @@ const LOG: &str = "log";
 
 /// A new state of one part of a replica: a key, a role or a log.
 #[derive(Clone, Debug, Deserialize)]
-struct Change {
+struct StateChange {
     ns: TimeNs,
     node: String,
     part: String,
@@ -25,7 +25,7 @@ struct Change {
 
 /// All state changes of a run, in order.
 #[derive(Debug, Default)]
-pub struct States(Vec<Change>);
+pub struct States(Vec<StateChange>);
 
 /// What changed, a line for each part, by time and node.
 pub(super) type Changes = BTreeMap<(TimeNs, u32), Vec<String>>;

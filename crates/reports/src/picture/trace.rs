@@ -99,7 +99,7 @@ pub struct Trace {
 
 /// A line of the trace. Lines about nodes have other fields, and are left out.
 #[derive(Deserialize)]
-struct Line {
+struct MessageLine {
     ns: TimeNs,
     event: String,
     how: Option<String>,
@@ -120,24 +120,24 @@ impl Trace {
     /// O(length).
     pub fn read(text: &str, checked: &dyn AnyJudged) -> Self {
         let parties = Parties::of(checked);
-        let mut reading = Reading::default();
+        let mut reader = TraceReader::default();
         for line in annotation::events(text).take(MAX_LINES) {
             // A line that is cut off or of a later version tells nothing.
-            let Ok(line) = serde_json::from_str::<Line>(line) else {
+            let Ok(line) = serde_json::from_str::<MessageLine>(line) else {
                 continue;
             };
             let ends = (line.from.as_deref(), line.to.as_deref());
             if let (Some(from), Some(to)) = ends
                 && let (Some(from), Some(to)) = (parties.named(from), parties.named(to))
             {
-                reading.add(line, from, to);
+                reader.add(line, from, to);
             }
         }
-        if reading.messages.is_empty() {
+        if reader.messages.is_empty() {
             return Self::of_faults(checked);
         }
         Self {
-            messages: reading.messages,
+            messages: reader.messages,
         }
     }
 
@@ -200,26 +200,26 @@ impl<'j> Parties<'j> {
 }
 
 #[derive(Default)]
-struct Reading {
+struct TraceReader {
     messages: Vec<Message>,
     /// The positions of messages by their link and number.
-    numbered: BTreeMap<(Place, Place, u32), usize>,
+    numbered: BTreeMap<(PartyKey, PartyKey, u32), usize>,
     /// Of messages without a number, those that are still on their way, by their link.
-    open: BTreeMap<(Place, Place), Vec<usize>>,
+    open: BTreeMap<(PartyKey, PartyKey), Vec<usize>>,
 }
 
 /// A party in an order.
-type Place = (bool, u32);
+type PartyKey = (bool, u32);
 
-const fn place(party: Party) -> Place {
+const fn party_key(party: Party) -> PartyKey {
     match party {
         Party::Client(client) => (false, client),
         Party::Node(node) => (true, node),
     }
 }
 
-impl Reading {
-    fn add(&mut self, line: Line, from: Party, to: Party) {
+impl TraceReader {
+    fn add(&mut self, line: MessageLine, from: Party, to: Party) {
         let fate = match (line.event.as_str(), line.how.as_deref()) {
             ("sent", _) => Fate::InFlight,
             ("lost", Some("cut")) => Fate::Cut,
@@ -244,7 +244,7 @@ impl Reading {
             content,
             number: line.number,
         };
-        let ends = (place(from), place(to));
+        let ends = (party_key(from), party_key(to));
         if fate == Fate::InFlight {
             let at = self.messages.len();
             match message.number {
@@ -274,7 +274,7 @@ impl Reading {
     }
 
     /// The position of the message that arrives or is lost on its way.
-    fn sent(&mut self, link: (Place, Place), arriving: &Message) -> Option<usize> {
+    fn sent(&mut self, link: (PartyKey, PartyKey), arriving: &Message) -> Option<usize> {
         if let Some(number) = arriving.number {
             return self.numbered.get(&(link.0, link.1, number)).copied();
         }

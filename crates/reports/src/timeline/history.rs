@@ -9,13 +9,13 @@ use sibcheck_checkers::{
     history::{Fault, FaultKind, Name, OpId, TimeNs},
 };
 
-use super::{Category, FROM, Row, TO};
+use super::{Category, FROM, TO, TimelineRow};
 
 /// A row, after so many rows of the trace.
-type PlacedRow = (usize, Row);
+type PlacedRow = (usize, TimelineRow);
 
 /// Merges the rows of a history into those of its trace.
-pub(super) fn merge(checked: &dyn AnyJudged, traced: Vec<Row>) -> Vec<Row> {
+pub(super) fn merge(checked: &dyn AnyJudged, traced: Vec<TimelineRow>) -> Vec<TimelineRow> {
     let faults = checked
         .faults()
         .iter()
@@ -36,12 +36,12 @@ pub(super) fn merge(checked: &dyn AnyJudged, traced: Vec<Row>) -> Vec<Row> {
 }
 
 /// The position of the first row that is not before a time.
-fn first_at(rows: &[Row], ns: i64) -> usize {
+fn first_at(rows: &[TimelineRow], ns: i64) -> usize {
     rows.partition_point(|row| row.ns < ns)
 }
 
 /// The beginning and the end of a fault, unless the trace has them.
-fn of_fault(fault: &Fault, nodes: &[Name]) -> Vec<Row> {
+fn of_fault(fault: &Fault, nodes: &[Name]) -> Vec<TimelineRow> {
     let name = |node: u32| nodes.get(node as usize).map_or("", Name::as_str);
     let (place, event, detail) = match &fault.kind {
         FaultKind::Partition(links) => {
@@ -69,7 +69,7 @@ fn of_fault(fault: &Fault, nodes: &[Name]) -> Vec<Row> {
         _ => return Vec::new(),
     };
     let row = |at: TimeNs, edge| {
-        Row::new(
+        TimelineRow::new(
             at.cast_signed(),
             Category::Fault,
             place,
@@ -84,7 +84,7 @@ fn of_fault(fault: &Fault, nodes: &[Name]) -> Vec<Row> {
 }
 
 /// The steps of the leading violation. An operation has a row before its request, and one after its response.
-fn steps(checked: &dyn AnyJudged, traced: &[Row]) -> Vec<PlacedRow> {
+fn steps(checked: &dyn AnyJudged, traced: &[TimelineRow]) -> Vec<PlacedRow> {
     let moments = checked.timeline(checked.lead()).moments;
     let expected: BTreeMap<OpId, String> = checked.expected(checked.lead()).into_iter().collect();
     let number = |op| {
@@ -99,7 +99,7 @@ fn steps(checked: &dyn AnyJudged, traced: &[Row]) -> Vec<PlacedRow> {
     let mut previous = 0;
     for (step, moment) in moments.iter().enumerate() {
         let row = |at: TimeNs, place, text| {
-            Row::new(
+            TimelineRow::new(
                 at.cast_signed(),
                 Category::Proof,
                 place,
@@ -116,7 +116,7 @@ fn steps(checked: &dyn AnyJudged, traced: &[Row]) -> Vec<PlacedRow> {
                 placed.push(beside_message(
                     traced,
                     TO,
-                    Row {
+                    TimelineRow {
                         step: Some(step),
                         ..row(operation.invoked, client, request)
                     },
@@ -142,7 +142,7 @@ fn steps(checked: &dyn AnyJudged, traced: &[Row]) -> Vec<PlacedRow> {
                 );
                 placed.push((
                     first_at(traced, row.ns),
-                    Row {
+                    TimelineRow {
                         step: Some(step),
                         ..row
                     },
@@ -155,7 +155,7 @@ fn steps(checked: &dyn AnyJudged, traced: &[Row]) -> Vec<PlacedRow> {
 }
 
 /// Places a row before what its client sent at its time, or after what that received.
-fn beside_message(traced: &[Row], arrow: &str, row: Row) -> PlacedRow {
+fn beside_message(traced: &[TimelineRow], arrow: &str, row: TimelineRow) -> PlacedRow {
     let first = first_at(traced, row.ns);
     let mut simultaneous = traced[first..]
         .iter()

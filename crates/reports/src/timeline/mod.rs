@@ -47,7 +47,7 @@ impl Category {
 
 /// One event. Its texts are untrusted; it displays as one line that is safe to print.
 #[derive(Debug)]
-pub(crate) struct Row {
+pub(crate) struct TimelineRow {
     /// The time since the clients began.
     ns: i64,
     pub(crate) category: Category,
@@ -66,7 +66,7 @@ pub(crate) struct Row {
 const TO: &str = "->";
 const FROM: &str = "<-";
 
-impl Row {
+impl TimelineRow {
     fn new(ns: i64, category: Category, place: &str, event: &str, text: String) -> Self {
         Self {
             ns,
@@ -80,7 +80,7 @@ impl Row {
     }
 }
 
-impl fmt::Display for Row {
+impl fmt::Display for TimelineRow {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (sign, micros) = (
             if self.ns < 0 { "-" } else { "" },
@@ -100,7 +100,7 @@ impl fmt::Display for Row {
 }
 
 /// The rows of a run. O(length of the trace + operations · log).
-pub(crate) fn rows(checked: &dyn AnyJudged, trace: &str) -> Vec<Row> {
+pub(crate) fn rows(checked: &dyn AnyJudged, trace: &str) -> Vec<TimelineRow> {
     let rows = trace
         .lines()
         .filter_map(|line| trace::row(line, checked.nodes()));

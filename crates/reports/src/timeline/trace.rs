@@ -5,7 +5,7 @@ use serde_json::{Value as Json, value::RawValue};
 use sibcheck_campaign::annotation::{Annotation, Kind};
 use sibcheck_checkers::history::Name;
 
-use super::{Category, FROM, Row, TO};
+use super::{Category, FROM, TO, TimelineRow};
 use crate::{picture::is_handshake, words::shortened};
 
 /// How many characters of a message are repeated at its arrival.
@@ -14,7 +14,7 @@ const REPEATED_LENGTH: usize = 500;
 /// A line about a message or a node.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Line<'t> {
+struct TraceLine<'t> {
     ns: i64,
     event: &'t str,
     how: &'t str,
@@ -48,11 +48,11 @@ struct Label {
 }
 
 /// The row of a line, if it has one.
-pub(super) fn row(line: &str, nodes: &[Name]) -> Option<Row> {
+pub(super) fn row(line: &str, nodes: &[Name]) -> Option<TimelineRow> {
     if let Some(annotation) = Annotation::parse(line) {
         return of_annotation(annotation);
     }
-    let line: Line<'_> = serde_json::from_str(line).ok()?;
+    let line: TraceLine<'_> = serde_json::from_str(line).ok()?;
     let (category, text) = match (line.message, line.event) {
         (Some(message), _) => return Some(of_message(&line, message.get(), nodes)),
         (None, "state") => (Category::Log, format!("{}: {}", line.part, line.state)),
@@ -60,7 +60,9 @@ pub(super) fn row(line: &str, nodes: &[Name]) -> Option<Row> {
         (None, "clock") => return None,
         (None, _) => (Category::Fault, String::new()),
     };
-    Some(Row::new(line.ns, category, &line.node, line.event, text))
+    Some(TimelineRow::new(
+        line.ns, category, &line.node, line.event, text,
+    ))
 }
 
 fn of_annotation(
@@ -71,7 +73,7 @@ fn of_annotation(
         sender,
         text,
     }: Annotation,
-) -> Option<Row> {
+) -> Option<TimelineRow> {
     let (event, (category, text)) = match kind {
         Kind::Log => ("log", (Category::Log, text)),
         Kind::Files => ("files", (Category::Fault, text)),
@@ -82,13 +84,13 @@ fn of_annotation(
         ),
         Kind::Packet => return None,
     };
-    Some(Row {
+    Some(TimelineRow {
         peer: sender.map(|sender| (FROM, sender)),
-        ..Row::new(ns, category, &node, event, text)
+        ..TimelineRow::new(ns, category, &node, event, text)
     })
 }
 
-fn of_message(line: &Line<'_>, message: &str, nodes: &[Name]) -> Row {
+fn of_message(line: &TraceLine<'_>, message: &str, nodes: &[Name]) -> TimelineRow {
     let envelope = serde_json::from_str(message).unwrap_or_default();
     let (category, content) = content(message, &envelope, &line.kind);
     let is_client = |name: &str| !nodes.iter().any(|node| node == name);
@@ -125,9 +127,9 @@ fn of_message(line: &Line<'_>, message: &str, nodes: &[Name]) -> Row {
             format!("#{number} {}", shortened(content, REPEATED_LENGTH)),
         ),
     };
-    Row {
+    TimelineRow {
         peer: Some(peer),
-        ..Row::new(line.ns, category, &place, event, text)
+        ..TimelineRow::new(line.ns, category, &place, event, text)
     }
 }
 
