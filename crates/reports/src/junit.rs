@@ -64,7 +64,7 @@ impl Writer for JunitReport {
                 if let Some(signal) = report.interrupted {
                     let why = format!("interrupted by {}", signal.name());
                     let mut suite = TestSuite::new("interrupted");
-                    suite.add_test_case(open("all that was asked for", &why));
+                    suite.add_test_case(inconclusive("all that was asked for", &why));
                     self.suites.push(suite);
                 }
             }
@@ -124,7 +124,7 @@ fn unsuccessful(name: &str, kind: NonSuccessKind, words: &str, all: &str) -> Tes
 }
 
 /// A test case that could not be decided.
-fn open(name: &str, why: &str) -> TestCase {
+fn inconclusive(name: &str, why: &str) -> TestCase {
     unsuccessful(name, NonSuccessKind::Error, "inconclusive", why)
 }
 
@@ -174,11 +174,11 @@ fn invariants(
     let of = |(invariant, times): (Invariant, u64)| {
         let name = invariant.name();
         let violations = found.into_iter().flatten();
-        let mine = violations.filter(|violation| violation.invariant == invariant);
-        if let Some(first) = mine.clone().next() {
+        let of_invariant = violations.filter(|violation| violation.invariant == invariant);
+        if let Some(first) = of_invariant.clone().next() {
             let (name, all) = (
                 first.anomaly.name,
-                mine.map(describe).collect::<Vec<_>>().join("\n\n"),
+                of_invariant.map(describe).collect::<Vec<_>>().join("\n\n"),
             );
             return unsuccessful(name, NonSuccessKind::Failure, name, &all);
         }
@@ -247,7 +247,7 @@ fn check(result: &Checked, report: &Report) -> TestSuite {
     }
     if result.basis.is_conditional() {
         let item = crate::summary::check(result, report);
-        suite.add_test_case(open(
+        suite.add_test_case(inconclusive(
             "undeclared promise",
             &format!("{}\n{}", item.line, item.details),
         ));
@@ -296,14 +296,14 @@ fn shortcomings(result: &Checked) -> Vec<TestCase> {
         ));
     }
     for untested in result.untested() {
-        cases.push(open(&format!("exercised: {untested}"), &untested));
+        cases.push(inconclusive(&format!("exercised: {untested}"), &untested));
     }
     for (reason, runs) in &result.tally.unknown {
         let why = format!("{}: {reason}", count(*runs, "run"));
-        cases.push(open(&format!("decided: {reason}"), &why));
+        cases.push(inconclusive(&format!("decided: {reason}"), &why));
     }
     if cases.is_empty() && result.outcome() == Outcome::Unknown {
-        cases.push(open("outcome", "nothing was decided"));
+        cases.push(inconclusive("outcome", "nothing was decided"));
     }
     cases
 }
@@ -325,7 +325,7 @@ fn add_verification(suite: &mut TestSuite, verification: &Judgement) {
         Found::Judged(checked) => {
             suite.add_property(property("claim", &checked.claim_name()));
             suite.add_properties(levels(Levels::of_history(&**checked)));
-            suite.add_test_cases(one(&**checked));
+            suite.add_test_cases(cases_of_history(&**checked));
             if let Some(caveat) = crate::levels::caveat(&**checked) {
                 let name = format!("{}{caveat}", checked.claim_name());
                 let proofs = crate::levels::failures(&**checked)
@@ -361,13 +361,13 @@ fn add_verification(suite: &mut TestSuite, verification: &Judgement) {
     for remark in &source.remarks {
         suite.add_property(property(remark.label, &remark.text));
     }
-    if let Some(fault) = &source.fault {
-        suite.add_test_case(open("whole file", &fault.to_string()));
+    if let Some(error) = &source.fault {
+        suite.add_test_case(inconclusive("whole file", &error.to_string()));
     }
 }
 
 /// Test cases for the promised invariants, and for what was not decided.
-fn one(checked: &dyn AnyJudged) -> Vec<TestCase> {
+fn cases_of_history(checked: &dyn AnyJudged) -> Vec<TestCase> {
     let violations = checked.violations();
     let mut cases = invariants(
         checked.promise(),
@@ -375,7 +375,7 @@ fn one(checked: &dyn AnyJudged) -> Vec<TestCase> {
         Some(&violations),
     );
     let unknown = checked.unknown().iter();
-    cases.extend(unknown.map(|unknown| open("decided", &checked.why(unknown))));
+    cases.extend(unknown.map(|unknown| inconclusive("decided", &checked.why(unknown))));
     cases
 }
 
@@ -400,7 +400,7 @@ fn claims<A: Object>(history: &Arc<History<A>>, verdicts: &ByClaim<A>) -> Vec<Te
                 unsuccessful(&name, NonSuccessKind::Failure, "fails", &all)
             }
             (Outcome::Violated, _) => skipped(&name, &format!("fails: {all}")),
-            (Outcome::Unknown, Outcome::Unknown) => open(&name, &why),
+            (Outcome::Unknown, Outcome::Unknown) => inconclusive(&name, &why),
             (Outcome::Unknown, _) => skipped(&name, &format!("undecided: {why}")),
         }
     };
@@ -466,7 +466,7 @@ fn replay(replayed: &Replayed) -> TestSuite {
         suite.add_test_case(match (result.as_expected, &result.expected) {
             (true, _) if is_unchecked => skipped(&name, &result.found),
             (true, _) => passed(&name),
-            (false, None) if result.outcome == Outcome::Unknown => open(&name, &all),
+            (false, None) if result.outcome == Outcome::Unknown => inconclusive(&name, &all),
             (false, _) => unsuccessful(&name, NonSuccessKind::Failure, "verdict", &all),
         });
     }

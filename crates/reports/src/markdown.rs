@@ -31,8 +31,8 @@ impl Writer for MarkdownReport {
             // Writing to a string cannot fail.
             let _ = writeln!(text, "| {name} | {} | {line} |", end.word());
         }
-        let open = |item: &&Item| item.end != ItemOutcome::Checked(Outcome::Valid);
-        for item in self.items.iter().filter(open) {
+        let needs_details = |item: &&Item| item.end != ItemOutcome::Checked(Outcome::Valid);
+        for item in self.items.iter().filter(needs_details) {
             if !item.details.is_empty() {
                 let _ = write!(text, "\n{}:\n\n{}", code(&item.name), block(&item.details));
             }

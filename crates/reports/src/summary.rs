@@ -280,14 +280,14 @@ fn verify(verified: &Verified) -> Item {
         }
     };
     let source = verification.source.as_ref();
-    let fault = source.and_then(|source| source.fault.as_ref());
-    if let Some(fault) = fault.filter(|_| verification.found.outcome() != Outcome::Violated) {
-        let fault = fault.to_string();
+    let error = source.and_then(|source| source.fault.as_ref());
+    if let Some(error) = error.filter(|_| verification.found.outcome() != Outcome::Violated) {
+        let error = error.to_string();
         return Item {
             name,
             end: ItemOutcome::Failed,
-            line: first_line(&fault),
-            details: OutsideLines(fault).to_string(),
+            line: first_line(&error),
+            details: OutsideLines(error).to_string(),
         };
     }
     let (line, details) = match &verification.found {

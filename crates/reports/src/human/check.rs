@@ -292,8 +292,8 @@ fn write_program(
     }
     // If a node fails on every request, all kinds of values seem not to be accepted, and only the failure is
     // worth reporting.
-    let tried_in_vain = program.not_taken.len() == Kind::ALL.len() && result.failed();
-    for (label, kinds) in kinds_left_out(program).filter(|_| !tried_in_vain) {
+    let fails_on_everything = program.not_taken.len() == Kind::ALL.len() && result.failed();
+    for (label, kinds) in kinds_left_out(program).filter(|_| !fails_on_everything) {
         writeln!(out, "{}", row(label, &kinds_not_taken(&kinds), width))?;
     }
     if !verbose {

@@ -45,7 +45,7 @@ pub(super) fn write_verified(
     }
     write!(out, "  read as {}", source.format)?;
     match &source.fault {
-        Some(fault) => writeln!(out, ", but only up to the error in line {}", fault.line)?,
+        Some(error) => writeln!(out, ", but only up to the error in line {}", error.line)?,
         None => writeln!(out)?,
     }
     for Remark { label, text, .. } in rest {
@@ -67,12 +67,12 @@ fn write_verification(
     match &verification.found {
         Found::Judged(checked) => {
             let picture = picture(&**checked, "", canvas);
-            let fault = verification
+            let error = verification
                 .source
                 .as_ref()
                 .and_then(|source| source.fault.as_ref());
             let scope =
-                fault.map(|fault| format!(" only before line {}, which has an error", fault.line));
+                error.map(|error| format!(" only before line {}, which has an error", error.line));
             let scope = scope.filter(|_| checked.outcome() == Outcome::Valid);
             write_history(
                 out,

@@ -171,10 +171,10 @@ fn verify_report(verification: &Judgement) -> objects::VerifyReport {
     let import = verification.source.as_ref().map(|source| objects::Import {
         format: source.format.name(),
         notes: source.remarks.iter().map(note).collect(),
-        fault: source.fault.as_ref().map(|fault| objects::InputError {
-            line: fault.line,
-            problem: fault.problem.clone(),
-            remedy: fault.remedy,
+        fault: source.fault.as_ref().map(|error| objects::InputError {
+            line: error.line,
+            problem: error.problem.clone(),
+            remedy: error.remedy,
         }),
     });
     let (verdict, strongest) = if import.is_some() || matches!(verification.found, Found::Judged(_))

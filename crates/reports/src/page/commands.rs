@@ -170,7 +170,7 @@ fn of_file(verified: &Verified, at: usize) -> Section {
             };
         }
     };
-    let fault = verification
+    let error = verification
         .source
         .as_ref()
         .and_then(|source| source.fault.as_ref());
@@ -203,12 +203,12 @@ fn of_file(verified: &Verified, at: usize) -> Section {
         Found::CallsByClaim { history, verdicts } => (None, proof::by_claim(history, verdicts, at)),
     };
     let outcome = verification.found.outcome();
-    if let Some(fault) = fault.filter(|_| outcome != Outcome::Violated) {
+    if let Some(error) = error.filter(|_| outcome != Outcome::Violated) {
         return Section {
             subject: file,
             title: "Only a part of the file can be read".to_owned(),
             outcome: None,
-            content: html! { (text(&fault.to_string())) (source) },
+            content: html! { (text(&error.to_string())) (source) },
         };
     }
     Section {
