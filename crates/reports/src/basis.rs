@@ -108,7 +108,8 @@ impl Basis {
 
     /// A phrase on these, if any file operation was recorded.
     pub(super) fn crash_coverage(&self) -> Option<String> {
-        let (hit, all) = (self.crash_sites_hit(), self.crash_sites.len());
+        let hit = self.crash_sites_hit();
+        let all = self.crash_sites.len();
         (all > 0).then(|| {
             format!(
                 "hit {hit} of {}",

@@ -47,7 +47,8 @@ pub(super) fn warnings(result: &Checked) -> Vec<String> {
 
 /// Why a VALID verdict is weaker than it seems, in a few words each. Other outcomes get only the warnings of their basis.
 pub(super) fn weaknesses(result: &Checked) -> Vec<String> {
-    let (shape, tally) = (&result.shape, &result.tally);
+    let shape = &result.shape;
+    let tally = &result.tally;
     if tally.outcome() != Outcome::Valid {
         return result.basis.warnings.clone();
     }

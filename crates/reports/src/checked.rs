@@ -202,10 +202,12 @@ impl Checked {
 
     /// Why the store promises the claim, if that follows from its quorums.
     pub fn claim_because(&self) -> Option<String> {
-        let (store, nodes, claim) = (self.store?, self.shape.nodes, self.shape.claim);
-        let because = store
-            .claim_because(nodes)
-            .filter(|_| self.shape.program.is_none())?;
+        if self.shape.program.is_some() {
+            return None;
+        }
+        let store = self.store?;
+        let Shape { nodes, claim, .. } = self.shape;
+        let because = store.claim_because(nodes)?;
         if claim == store.claim(nodes) {
             return Some(because);
         }
@@ -503,10 +505,8 @@ impl Proof {
     /// How many operations shrinking has removed, and in how many runs.
     #[cfg(feature = "command-line")]
     pub(super) fn how_far_shrunk(&self) -> String {
-        let (before, runs) = (
-            crate::words::count(self.original as u64, "operation"),
-            crate::words::count(self.shrunk.tries, "run"),
-        );
+        let before = crate::words::count(self.original as u64, "operation");
+        let runs = crate::words::count(self.shrunk.tries, "run");
         match self.shrunk.plan.operations() {
             after if after == self.original => format!("not below {before} in {runs}"),
             after => format!("from {before} to {after} in {runs}"),
@@ -545,10 +545,10 @@ impl Proof {
     /// The command that keeps the shrunk plan as a regression test of a program.
     #[cfg(feature = "command-line")]
     pub(super) fn keep_command(&self, result: &Checked) -> Option<String> {
-        let program = result
-            .program
-            .as_ref()
-            .filter(|_| !result.basis.is_of_kept_plan)?;
+        if result.basis.is_of_kept_plan {
+            return None;
+        }
+        let program = result.program.as_ref()?;
         let bin = || format!(" --bin {}", shell_words::quote(&program.command_line));
         self.command_on_plan("keep", &result.basis.profile.clone().unwrap_or_else(bin))
     }

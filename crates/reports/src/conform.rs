@@ -100,7 +100,8 @@ impl Ran {
 fn client_message(line: &str) -> Option<(String, String, Json)> {
     let mut event: Json = serde_json::from_str(line).ok()?;
     let text = |field: &str| Some(event.get(field)?.as_str()?.to_owned());
-    let (from, to) = (text("from")?, text("to")?);
+    let from = text("from")?;
+    let to = text("to")?;
     let mut message = event.get_mut("message")?.take();
     let of_client = message.get("dest").is_none() || from.starts_with('c');
     let body = message.get_mut("body")?.take();

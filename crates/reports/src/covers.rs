@@ -185,7 +185,8 @@ impl Checked {
 
     /// The row of an aspect that the runs were to exercise, but did not.
     fn idle_row(&self, aspect: Aspect) -> Row {
-        let (name, coverage) = (aspect.name(), self.coverage());
+        let name = aspect.name();
+        let coverage = self.coverage();
         let is_silent = coverage.has_no_peer_traffic();
         let no_messages = "no node sent a message to another";
         let has_outage = |fault: &FaultName| {

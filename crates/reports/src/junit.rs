@@ -155,7 +155,8 @@ fn levels(levels: Option<Levels>) -> impl Iterator<Item = Property> {
 
 /// A violation as text: a sentence, the operations that prove it, and their relations.
 fn describe(violation: &Violated<'_>) -> String {
-    let (explanation, timeline) = (violation.explanation(), violation.timeline());
+    let explanation = violation.explanation();
+    let timeline = violation.timeline();
     let mut lines = vec![explanation.to_string()];
     lines.extend(explanation.details);
     lines.extend(timeline.moments.iter().map(Moment::line));
@@ -176,10 +177,8 @@ fn invariants(
         let violations = found.into_iter().flatten();
         let of_invariant = violations.filter(|violation| violation.invariant == invariant);
         if let Some(first) = of_invariant.clone().next() {
-            let (name, all) = (
-                first.anomaly.name,
-                of_invariant.map(describe).collect::<Vec<_>>().join("\n\n"),
-            );
+            let name = first.anomaly.name;
+            let all = of_invariant.map(describe).collect::<Vec<_>>().join("\n\n");
             return unsuccessful(name, NonSuccessKind::Failure, name, &all);
         }
         if found.is_some_and(|violations| !violations.is_empty()) {
@@ -212,7 +211,8 @@ fn invariants(
 }
 
 fn check(result: &Checked, report: &Report) -> TestSuite {
-    let (shape, tally) = (&result.shape, &result.tally);
+    let shape = &result.shape;
+    let tally = &result.tally;
     let mut suite = TestSuite::new(report.name_of(result));
     suite.set_time(result.elapsed);
     let proof = result.proof.as_ref();

@@ -61,10 +61,8 @@ impl Levels {
         if tally.writes.ok == 0 {
             return None;
         }
-        let (kept, violated) = (
-            &tally.situations.kept_levels,
-            &tally.situations.violated_levels,
-        );
+        let kept = &tally.situations.kept_levels;
+        let violated = &tally.situations.violated_levels;
         let outcome = |&level: &Level| {
             if violated.has(level) {
                 (level, Outcome::Violated)

@@ -209,7 +209,9 @@ impl CheckedLibrary {
 
 /// Combines the objects of a library in the reports of all parts, up to the first finding.
 pub(super) fn merge<'a>(parts: impl Iterator<Item = &'a Json>) -> (Json, Exit) {
-    let (mut whole, mut statistics, mut found) = (json!({}), Statistics::default(), None);
+    let mut whole = json!({});
+    let mut statistics = Statistics::default();
+    let mut found = None;
     for part in parts {
         for field in [
             "seed",

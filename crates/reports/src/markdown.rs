@@ -27,7 +27,8 @@ impl Writer for MarkdownReport {
             name, end, line, ..
         } in &self.items
         {
-            let (name, line) = (in_a_cell(name), in_a_cell(line));
+            let name = in_a_cell(name);
+            let line = in_a_cell(line);
             // Writing to a string cannot fail.
             let _ = writeln!(text, "| {name} | {} | {line} |", end.word());
         }

@@ -234,10 +234,8 @@ pub(super) fn kept(report: &Report) -> Vec<Item> {
 
 /// An item for each finding, or one if there is none.
 pub(super) fn library(result: &CheckedLibrary, report: &Report) -> Vec<Item> {
-    let (name, repeat) = (
-        Outside(&result.adapter),
-        format!("repeat with: {}", Outside(&report.command)),
-    );
+    let name = Outside(&result.adapter);
+    let repeat = format!("repeat with: {}", Outside(&report.command));
     let item = |found: &LibraryFinding| Item {
         name: format!("{name} ({})", Outside(found.finding.cause())),
         end: if found.finding.is_violation() {
@@ -281,7 +279,9 @@ fn verify(verified: &Verified) -> Item {
     };
     let source = verification.source.as_ref();
     let error = source.and_then(|source| source.fault.as_ref());
-    if let Some(error) = error.filter(|_| verification.found.outcome() != Outcome::Violated) {
+    if let Some(error) = error
+        && verification.found.outcome() != Outcome::Violated
+    {
         let error = error.to_string();
         return Item {
             name,
@@ -373,7 +373,8 @@ fn conform(report: &conform::Report) -> Item {
         .filter(|case| !case.result.is_met())
         .map(|case| Outside(&case.name).to_string())
         .collect();
-    let (all, failed) = (report.cases.len() as u64, unmet.len() as u64);
+    let all = report.cases.len() as u64;
+    let failed = unmet.len() as u64;
     Item {
         name: format!("conform {}", Outside(dialect)),
         end: match (report.exit(), failed) {

@@ -10,7 +10,8 @@ pub fn kept(checked: &dyn AnyJudged, which: &str) -> Option<String> {
 /// The same for the claims that both the first run with a finding and its shrunk run keep. Shrinking may turn a finding
 /// into a graver one.
 pub fn kept_by_both(first: &dyn AnyJudged, shrunk: &dyn AnyJudged) -> Option<String> {
-    let (first, shrunk) = (first.keeps(), shrunk.keeps());
+    let first = first.keeps();
+    let shrunk = shrunk.keeps();
     let holds = |claim: Claim| {
         let implied = |kept: &Vec<(Claim, &str)>| kept.iter().any(|(kept, _)| kept.implies(claim));
         implied(&first) && implied(&shrunk)

@@ -77,16 +77,13 @@ pub(super) fn write_check(
 /// Writes that a signal has ended the check, unless a headline says so.
 pub(super) fn write_interruption(out: &mut String, report: &Report) -> fmt::Result {
     let has_it_in_headline = |result: &Checked| result.interrupted_after(report).is_some();
-    match report
-        .interrupted
-        .filter(|_| !report.checked.iter().any(has_it_in_headline))
-    {
-        Some(signal) => writeln!(
+    match report.interrupted {
+        Some(signal) if !report.checked.iter().any(has_it_in_headline) => writeln!(
             out,
             "\ninterrupted by {}: the check is incomplete",
             signal.name()
         ),
-        None => Ok(()),
+        _ => Ok(()),
     }
 }
 
@@ -293,8 +290,10 @@ fn write_program(
     // If a node fails on every request, all kinds of values seem not to be accepted, and only the failure is
     // worth reporting.
     let fails_on_everything = program.not_taken.len() == Kind::ALL.len() && result.failed();
-    for (label, kinds) in kinds_left_out(program).filter(|_| !fails_on_everything) {
-        writeln!(out, "{}", row(label, &kinds_not_taken(&kinds), width))?;
+    if !fails_on_everything {
+        for (label, kinds) in kinds_left_out(program) {
+            writeln!(out, "{}", row(label, &kinds_not_taken(&kinds), width))?;
+        }
     }
     if !verbose {
         return Ok(());
@@ -310,7 +309,8 @@ fn write_program(
 
 /// What a program did wrong without failing: how often, where first, and the remedy.
 pub(super) fn tolerated(oddity: &Oddity) -> String {
-    let (count, name) = (thousands(oddity.count), oddity.deviation.name());
+    let count = thousands(oddity.count);
+    let name = oddity.deviation.name();
     format!(
         "{count} {name} ({}): {}",
         oddity.first,

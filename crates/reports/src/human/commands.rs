@@ -21,7 +21,8 @@ impl Writer for Human {
     }
 
     fn add(&mut self, content: ReportContent<'_>) -> String {
-        let (Page { width, verbose }, canvas) = (self.page, self.canvas);
+        let Page { width, verbose } = self.page;
+        let canvas = self.canvas;
         let mut text = String::new();
         // Writing to a string cannot fail.
         let _ = match content {

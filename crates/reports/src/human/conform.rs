@@ -132,7 +132,8 @@ fn write_difference(out: &mut String, difference: &Difference, width: usize) -> 
                     json.as_ref()
                         .map_or_else(|| "nothing".to_owned(), |json| Outside(json).to_string())
                 };
-                let (expected, got) = (describe(&field.expected), describe(&field.got));
+                let expected = describe(&field.expected);
+                let got = describe(&field.got);
                 let text = format!(
                     "at {}: expected {expected}, got {got}",
                     Outside(&field.pointer)

@@ -26,9 +26,12 @@ const MAX_NAME_LENGTH: usize = 8;
 /// Draws the first violation, with an empty line below it. It is empty unless diagrams are wanted, and this one fits.
 pub(super) fn picture(checked: &dyn AnyJudged, trace: &str, canvas: Option<Canvas>) -> String {
     let mut text = String::new();
-    let Some(canvas) = canvas.filter(|_| !checked.violations().is_empty()) else {
+    let Some(canvas) = canvas else {
         return text;
     };
+    if checked.violations().is_empty() {
+        return text;
+    }
     let run = (&Trace::read(trace, checked), &States::read(trace));
     let picture = Picture::of(checked, Some(checked.lead()), run, Scope::Proof);
     // Writing to a string cannot fail.
@@ -209,7 +212,8 @@ impl<'p> Drawing<'p> {
         fate: Fate,
     ) {
         let right = from < to;
-        let (begin, end) = (self.middle(from), self.middle(to));
+        let begin = self.middle(from);
+        let end = self.middle(to);
         let half = usize::midpoint(begin, end);
         let arrives = fate.arrives() || fate == Fate::AtDeadNode;
         // A message that is lost ends at the first wall on its way, or in the middle.
@@ -287,8 +291,10 @@ impl<'p> Drawing<'p> {
         let label = bar
             .number
             .map_or_else(String::new, |number| number.to_string());
-        let key = bar.key.as_ref().filter(|_| self.picture.has_several_keys());
-        let key = key.map_or(String::new(), |key| format!("{key}: "));
+        let key = match &bar.key {
+            Some(key) if self.picture.has_several_keys() => format!("{key}: "),
+            _ => String::new(),
+        };
         let row = |drawn| DiagramRow {
             at: (bar.begin, Rank::Request, place),
             label: Some(label),
@@ -408,7 +414,8 @@ impl<'p> Drawing<'p> {
 
     fn fault(&self, place: usize, span: &Span) -> Vec<DiagramRow> {
         let (first, last) = self.ends();
-        let (name, detail) = (span.kind.name(), span.detail.as_str());
+        let name = span.kind.name();
+        let detail = span.detail.as_str();
         let text = match detail {
             "" => name.to_owned(),
             detail => format!("{name}, {detail}"),

@@ -29,7 +29,9 @@ pub(super) fn write_efficiency(
     row: &mut impl FnMut(&str, &str) -> fmt::Result,
 ) -> fmt::Result {
     let efficiency = result.tally.efficiency();
-    if let Some(Efficiency { messages, delays }) = efficiency.filter(|_| result.program.is_some()) {
+    if let Some(Efficiency { messages, delays }) = efficiency
+        && result.program.is_some()
+    {
         let mut text = format!("{messages:.1} messages between nodes for each request");
         if let Some(delays) = delays {
             let Delays {
@@ -59,7 +61,8 @@ pub(super) fn write_all(
     threads: usize,
     width: usize,
 ) -> fmt::Result {
-    let (shape, tally) = (&result.shape, &result.tally);
+    let shape = &result.shape;
+    let tally = &result.tally;
     let mut row = |name: &str, text: &str| writeln!(out, "{}", row(name, text, width));
     write_saved_first(result, &mut row)?;
     let cluster = format!(
@@ -85,7 +88,8 @@ pub(super) fn write_all(
     // The time also has that of the runs whose operations are not counted.
     if result.basis.other_runs > 0 {
         let runs = result.basis.other_runs + tally.outcomes.values().sum::<u64>();
-        let (runs, threads) = (count(runs, "run"), count(threads as u64, "thread"));
+        let runs = count(runs, "run");
+        let threads = count(threads as u64, "thread");
         row(
             "speed",
             &format!(
@@ -177,7 +181,8 @@ pub(crate) fn runs(result: &Checked) -> String {
 /// The results of reads and writes, as in `37 of 40 writes ok, 3 refused; 60 of 60 reads ok`.
 pub(crate) fn responses(tally: &Tally) -> String {
     let describe = |what: &str, responses: Answers, failed: &str| {
-        let (ok, all) = (thousands(responses.ok), count(responses.all(), what));
+        let ok = thousands(responses.ok);
+        let all = count(responses.all(), what);
         let others = some_of([(responses.failed, failed), (responses.unknown, "unknown")]);
         match others {
             None => format!("{ok} of {all} ok"),

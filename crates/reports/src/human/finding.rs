@@ -65,7 +65,9 @@ fn write_finding(
     report: &Report,
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
-    let (mut headline, mut end, checked) = (String::new(), String::new(), &*proof.judged.told);
+    let mut headline = String::new();
+    let mut end = String::new();
+    let checked = &*proof.judged.told;
     write_headline(&mut headline, result, report, &dialect_of(result))?;
     write_context(&mut end, result, proof, width)?;
     if let Some(files) = result.provided_files() {
@@ -128,7 +130,7 @@ fn write_context(out: &mut String, result: &Checked, proof: &Proof, width: usize
     );
     if let Some(program) = &result.program {
         if let Some(text) = first_failure(result)
-            .filter(|_| program.rungs.first().is_some_and(|lowest| !lowest.failed))
+            && program.rungs.first().is_some_and(|lowest| !lowest.failed)
         {
             add("faults", &text)?;
         }

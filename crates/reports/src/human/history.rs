@@ -60,7 +60,9 @@ pub(super) fn write_history(
     if let Some(unchecked) = unchecked.summary() {
         writeln!(out, "{}", row("not checked", &unchecked, width))?;
     }
-    if let Some(how) = checked.how_decided().filter(|_| !is_brief) {
+    if let Some(how) = checked.how_decided()
+        && !is_brief
+    {
         writeln!(out, "{}", row("method", &how, width))?;
     }
     for (label, text) in Levels::of_history(checked).iter().flat_map(Levels::rows) {
@@ -136,7 +138,8 @@ pub(super) fn paragraphs(
     width: usize,
 ) -> Vec<Paragraph> {
     let explanation = violation.explanation();
-    let (name, red) = (explanation.kind.name, color(Outcome::Violated));
+    let name = explanation.kind.name;
+    let red = color(Outcome::Violated);
     // The literature on isolation knows these only by their codes, such as G2-item.
     let code = match violation.anomaly.name {
         code if code.starts_with('G') => format!(" Its code is {code}."),

@@ -43,7 +43,9 @@ pub(super) fn write_replay(
             (None, false) => (result.outcome, "BAD"),
         };
         let style = color(outcome);
-        let (kind, path, found) = (case.kind, path(case), Outside(&result.found));
+        let kind = case.kind;
+        let path = path(case);
+        let found = Outside(&result.found);
         write!(
             out,
             "{style}{mark:4}{style:#}  {kind:<15}  {path:<widest$}  {found}"
@@ -58,11 +60,8 @@ pub(super) fn write_replay(
         if let Some(evidence) = &result.evidence
             && (!result.as_expected || cases.len() == 1)
         {
-            let picture = picture(
-                &**evidence,
-                &result.trace,
-                canvas.filter(|_| cases.len() == 1),
-            );
+            let canvas = if cases.len() == 1 { canvas } else { None };
+            let picture = picture(&**evidence, &result.trace, canvas);
             write_violations(out, &**evidence, &picture, others, width)?;
             write_unknown(out, &**evidence, width)?;
         }

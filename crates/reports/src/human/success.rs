@@ -25,7 +25,8 @@ pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> 
         if let Some(program) = &result.program {
             write!(scope, ", dialect {}", program.dialect)?;
         }
-        let (runs, nodes) = (result.tally.outcomes.values().sum(), result.shape.nodes);
+        let runs = result.tally.outcomes.values().sum();
+        let nodes = result.shape.nodes;
         write!(
             scope,
             ", {} on {}",
@@ -74,7 +75,9 @@ pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> 
             .program
             .as_ref()
             .and_then(|program| program.nodes_because.as_ref());
-        if let Some(because) = because.filter(|_| nodes == 1) {
+        if let Some(because) = because
+            && nodes == 1
+        {
             writeln!(text, "{}", row("nodes", because, width))?;
         }
         write_logs(&mut text, result, width)?;

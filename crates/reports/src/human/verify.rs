@@ -71,16 +71,13 @@ fn write_verification(
                 .source
                 .as_ref()
                 .and_then(|source| source.fault.as_ref());
-            let scope =
-                error.map(|error| format!(" only before line {}, which has an error", error.line));
-            let scope = scope.filter(|_| checked.outcome() == Outcome::Valid);
-            write_history(
-                out,
-                &**checked,
-                (&picture, &scope.unwrap_or_default()),
-                others,
-                width,
-            )?;
+            let scope = match error {
+                Some(error) if checked.outcome() == Outcome::Valid => {
+                    format!(" only before line {}, which has an error", error.line)
+                }
+                _ => String::new(),
+            };
+            write_history(out, &**checked, (&picture, &scope), others, width)?;
         }
         Found::Strongest { history, strongest } => {
             write_strongest(out, history, strongest, others, width)?;

@@ -230,7 +230,8 @@ pub fn line(json: &Json) -> String {
 }
 
 pub(super) fn store(result: &Checked, report: &Report) -> Json {
-    let (shape, tally) = (&result.shape, &result.tally);
+    let shape = &result.shape;
+    let tally = &result.tally;
     let finding = |is_wanted: fn(&Proof) -> bool, is_conditional: bool| {
         let proof = result.proof.as_ref().filter(|proof| is_wanted(proof))?;
         (result.basis.is_conditional() == is_conditional).then(|| finding(proof, &result.basis))

@@ -203,7 +203,9 @@ fn of_file(verified: &Verified, at: usize) -> Section {
         Found::CallsByClaim { history, verdicts } => (None, proof::by_claim(history, verdicts, at)),
     };
     let outcome = verification.found.outcome();
-    if let Some(error) = error.filter(|_| outcome != Outcome::Violated) {
+    if let Some(error) = error
+        && outcome != Outcome::Violated
+    {
         return Section {
             subject: file,
             title: "Only a part of the file can be read".to_owned(),

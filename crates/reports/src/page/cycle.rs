@@ -22,7 +22,9 @@ pub(super) fn cycle(checked: &dyn AnyJudged, at: usize, name: &str) -> Option<Ma
     let label = |op: OpId| Transaction::label(violation, op).unwrap_or_default();
     let top = |row: i32| GAP / 2 + row * (HEIGHT + GAP);
     let rows = i32::try_from(edges.len()).ok()?;
-    let (width, height, middle) = (GAP + WIDTH + 4, top(rows) + 4, GAP + 60);
+    let width = GAP + WIDTH + 4;
+    let height = top(rows) + 4;
+    let middle = GAP + 60;
     let marker = format!("{name}-precedes");
     Some(html! {
         figure {
@@ -33,7 +35,8 @@ pub(super) fn cycle(checked: &dyn AnyJudged, at: usize, name: &str) -> Option<Ma
                         markerUnits="userSpaceOnUse" markerWidth="10" markerHeight="10" orient="auto" { path d="M0 0L8 4L0 8z" {} }
                 }
                 @for (row, edge) in (0..).zip(edges) {
-                    @let (y, bottom) = (top(row), top(row) + HEIGHT);
+                    @let y = top(row);
+                    @let bottom = y + HEIGHT;
                     @let [steps, _] = checked.exchange(edge.from, &|_| None);
                     @let client = &checked.clients()[checked.operation(edge.from).client as usize];
                     g.version data-find=(steps) {

@@ -15,7 +15,8 @@ use super::layout::{
 /// rows of its table.
 pub(super) fn diagram(picture: &Picture, name: &str, label: &str) -> Markup {
     let layout = Layout::of(picture);
-    let (width, height) = (layout.width, layout.height);
+    let width = layout.width;
+    let height = layout.height;
     // Style sheets cannot compute with attributes, so each width has a class.
     let class = format!("diagram w{}", (width / 100).clamp(3, 20));
     html! {
@@ -84,11 +85,12 @@ fn span(span: &Span, (top, end): (i32, Option<i32>), picture: &Picture, layout: 
     let bottom = end.unwrap_or(layout.height - 8);
     let description = Outside(&span.text).to_string();
     let walls: Vec<_> = span.walls(picture.lanes.len()).collect();
+    let banded_lanes: &[usize] = if walls.is_empty() { &span.lanes } else { &[] };
     html! {
         g class="fault" data-find={ (names(span, picture)) " " (description) } {
             title { (description) }
             @for (left, ..) in &walls { path class="wall" d={ "M" (layout.between(*left)) " " (top) "V" (bottom) } {} }
-            @for x in span.lanes.iter().filter(|_| walls.is_empty()).map(|lane| layout.lanes[*lane]) {
+            @for x in banded_lanes.iter().map(|lane| layout.lanes[*lane]) {
                 rect class={ "band " (class(&span.kind)) } x=(x - 9) y=(top) width="18" height=(bottom - top) {}
                 @if span.kind.restarts() { path class="end" d=(cross(x, top + 2)) {} }
                 @if span.kind.restarts() && end.is_some() { circle class="back" cx=(x) cy=(bottom + 2) r="4" {} }
@@ -147,9 +149,14 @@ fn names(span: &Span, picture: &Picture) -> String {
 
 /// The lane after which a partition stopped a message.
 fn wall_on_the_way(arrow: &Arrow, picture: &Picture) -> Option<usize> {
+    if arrow.fate != Fate::Cut {
+        return None;
+    }
     let between = arrow.from.min(arrow.to)..arrow.from.max(arrow.to);
-    let walls = picture.spans.iter().filter(|_| arrow.fate == Fate::Cut);
-    let mut walls = walls.flat_map(|span| span.walls(picture.lanes.len()));
+    let mut walls = picture
+        .spans
+        .iter()
+        .flat_map(|span| span.walls(picture.lanes.len()));
     walls.find_map(|(left, ..)| between.contains(&left).then_some(left))
 }
 
@@ -182,7 +189,8 @@ fn request_line(at: usize, bar: &Bar, picture: &Picture, layout: &Layout) -> Mar
     let sent = layout.bars[at].0 + INSIDE;
     html! {
         @if let Some(node) = node {
-            @let (from, to) = (layout.lanes[bar.lane], layout.lanes[node]);
+            @let from = layout.lanes[bar.lane];
+            @let to = layout.lanes[node];
             path class="asks" d={ "M" (from) " " (sent) "H" (to) } {}
             circle class="asks" cx=(to) cy=(sent) r="4" {}
         }
@@ -191,11 +199,9 @@ fn request_line(at: usize, bar: &Bar, picture: &Picture, layout: &Layout) -> Mar
 
 fn bar(at: usize, bar: &Bar, picture: &Picture, layout: &Layout, name: &str) -> Markup {
     let (top, bottom) = layout.bars[at];
-    let (middle, half, text) = (
-        layout.lanes[bar.lane],
-        Layout::half_a_bar(),
-        &layout.texts[at],
-    );
+    let middle = layout.lanes[bar.lane];
+    let half = Layout::half_a_bar();
+    let text = &layout.texts[at];
     let left = middle - half;
     let class = match (&bar.expected, bar.status, bar.number) {
         (Some(_), ..) => "bar wrong",
@@ -272,7 +278,8 @@ fn arrow(
     layout: &Layout,
     name: &str,
 ) -> Markup {
-    let (from, to) = (layout.lanes[arrow.from], layout.lanes[arrow.to]);
+    let from = layout.lanes[arrow.from];
+    let to = layout.lanes[arrow.to];
     let towards = (to - from).signum();
     // Messages of clients begin and end at their bars.
     let edge = |lane: usize| {
@@ -282,10 +289,8 @@ fn arrow(
             Layout::half_a_bar()
         }
     };
-    let (from, to) = (
-        from + towards * edge(arrow.from),
-        to - towards * edge(arrow.to),
-    );
+    let from = from + towards * edge(arrow.from);
+    let to = to - towards * edge(arrow.to);
     let arrives = arrow.fate.arrives();
     let (x, y) = match (arrow.fate, bottom) {
         (Fate::Lost | Fate::Cut | Fate::InFlight, ended) => {

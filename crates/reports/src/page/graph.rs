@@ -26,10 +26,8 @@ pub(super) fn graph(versions: &Versions) -> Markup {
         .max()
         .unwrap_or(1);
     let rows = places.iter().map(|(_, row)| row + 1).max().unwrap_or(1);
-    let (width, height) = (
-        columns * (WIDTH + ACROSS) - ACROSS + 8,
-        rows * (HEIGHT + DOWN) + 4,
-    );
+    let width = columns * (WIDTH + ACROSS) - ACROSS + 8;
+    let height = rows * (HEIGHT + DOWN) + 4;
     let wrong = versions
         .disagreement
         .as_ref()
@@ -52,7 +50,8 @@ pub(super) fn graph(versions: &Versions) -> Markup {
             }
             @for (at, stored) in versions.stored.iter().enumerate() {
                 @let (column, row) = places[at];
-                @let (x, y) = (column * (WIDTH + ACROSS) + 4, row * (HEIGHT + DOWN) + 4);
+                @let x = column * (WIDTH + ACROSS) + 4;
+                @let y = row * (HEIGHT + DOWN) + 4;
                 @let kept = kept(stored);
                 @let version = stored.version.clone().unwrap_or_else(|| "no clock reported".to_owned());
                 g class={ "version" @if wrong.contains(&at) { " wrong" } @if stored.kept_at.is_empty() { " gone" } @if stored.is_lost { " lost" } }
@@ -96,19 +95,19 @@ fn places(versions: &Versions) -> Vec<(i32, i32)> {
 }
 
 fn edge(replaced: &Replaced, places: &[(i32, i32)], wrong: &[usize], is_labelled: bool) -> Markup {
-    let ((from, above), (to, below)) = (places[replaced.old], places[replaced.by]);
+    let (from, above) = places[replaced.old];
+    let (to, below) = places[replaced.by];
     let middle = |row: i32| row * (HEIGHT + DOWN) + 4 + HEIGHT / 2;
-    let (left, right) = (
-        from * (WIDTH + ACROSS) + 4 + WIDTH,
-        to * (WIDTH + ACROSS) + 1,
-    );
+    let left = from * (WIDTH + ACROSS) + 4 + WIDTH;
+    let right = to * (WIDTH + ACROSS) + 1;
     let (kind, label) = match (replaced.by_context, replaced.by_clock) {
         (true, true) => ("both", "replaced by"),
         (true, false) => ("context", "by context"),
         (false, _) => ("clock", "by clock only"),
     };
     let is_wrong = wrong.contains(&replaced.old) && wrong.contains(&replaced.by);
-    let (start, end) = (middle(above), middle(below));
+    let start = middle(above);
+    let end = middle(below);
     let bend = i32::midpoint(left, right);
     html! {
         g class={ "replaced " (kind) @if is_wrong { " wrong" } } {

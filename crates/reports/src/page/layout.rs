@@ -49,8 +49,10 @@ pub(super) struct BarText {
 
 impl BarText {
     fn of(bar: &Bar, with_key: bool) -> Self {
-        let key = bar.key.as_ref().filter(|_| with_key);
-        let key = key.map_or(String::new(), |key| format!("{key}: "));
+        let key = match &bar.key {
+            Some(key) if with_key => format!("{key}: "),
+            _ => String::new(),
+        };
         let expected = bar.expected.as_ref();
         let expected = expected.map(|expected| format!("✗ should {expected}"));
         Self {
@@ -335,9 +337,8 @@ impl Placer<'_> {
         } else {
             LabelKind::Fault
         };
-        let (x, is_node) = (self.lanes[arrow.from], |lane: usize| {
-            self.picture.lanes[lane].is_node()
-        });
+        let x = self.lanes[arrow.from];
+        let is_node = |lane: usize| self.picture.lanes[lane].is_node();
         let place = match (is_node(arrow.from), is_node(arrow.to)) {
             (true, true) if arrow.from < arrow.to => (gap(arrow.from), x + 12, Anchor::Start),
             (true, true) if arrow.from > arrow.to => (gap(arrow.from - 1), x - 12, Anchor::End),
@@ -365,7 +366,8 @@ impl Placer<'_> {
             .filter(|end| *end <= last)
             .map(|end| (end, EventPhase::Fault, 2 * at + 1));
         self.rows.separate(begin, end.unwrap_or(begin), 18);
-        let (name, detail) = (span.kind.name(), span.detail.as_str());
+        let name = span.kind.name();
+        let detail = span.detail.as_str();
         let name = format!("{} {name}", span.label);
         if let Some((left, there, back)) = span.walls(self.lanes.len()).next() {
             let direction = [" ↚", " ↛", ""][usize::from(there) + usize::from(there && back)];
@@ -386,7 +388,9 @@ impl Placer<'_> {
                 &format!("{name}\n{detail}"),
                 8,
             );
-            if let Some(end) = end.filter(|_| span.kind.restarts()) {
+            if let Some(end) = end
+                && span.kind.restarts()
+            {
                 self.label(end, place, LabelKind::Restart, "restart", 2);
             }
         }

@@ -20,7 +20,8 @@ pub fn of_script(subject: &str, finding: &Finding) -> String {
 
 /// A finding as the section of a page at this position.
 pub(super) fn section(subject: &str, finding: &Finding, position: usize) -> Section {
-    let (name, label) = (format!("script{position}"), "The steps of each replica");
+    let name = format!("script{position}");
+    let label = "The steps of each replica";
     Section {
         subject: Outside(subject).to_string(),
         title: finding.headline(),
@@ -49,10 +50,8 @@ fn picture(
         .map(|event| event.replica)
         .chain(sources)
         .collect();
-    let (lane, begin) = (
-        |replica| replicas.range(..replica).count(),
-        |step| 2 * step as TimeNs,
-    );
+    let lane = |replica| replicas.range(..replica).count();
+    let begin = |step| 2 * step as TimeNs;
     let mut picture = Picture {
         clock: Clock::Positions,
         is_script: true,

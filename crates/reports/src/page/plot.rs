@@ -101,7 +101,8 @@ pub(super) fn response_times(by_power: &BTreeMap<u32, u64>) -> Markup {
 
 /// A column for each power of two nanoseconds from the first to the last that occurred.
 fn powers(counts: &BTreeMap<u32, u64>, title: &str) -> Markup {
-    let (first, last) = (counts.keys().next(), counts.keys().next_back());
+    let first = counts.keys().next();
+    let last = counts.keys().next_back();
     let range = first
         .zip(last)
         .map_or(0..0, |(first, last)| *first..*last + 1);

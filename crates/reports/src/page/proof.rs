@@ -61,7 +61,8 @@ pub(super) fn checked_history(checked: &dyn AnyJudged, text: &str, at: usize) ->
         linked_proof: (!text.is_empty()).then(|| format!("p{at}")),
         ..RunTrace::read(checked, text)
     };
-    let (violations, lead) = (checked.violations(), checked.lead());
+    let violations = checked.violations();
+    let lead = checked.lead();
     html! {
         @if lead < violations.len() {
             (violation(checked, lead, &run, &format!("p{at}")))

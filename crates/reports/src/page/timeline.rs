@@ -41,10 +41,12 @@ pub(super) fn timeline(checked: &dyn AnyJudged, at: usize, around: &Picture) -> 
         longest_order(checked, at).unwrap_or_else(|| (nearest(around), String::new()));
     let interval = |row: &OperationRow| {
         let op = checked.operation(row.op);
-        (
-            op.invoked,
-            op.completed.filter(|_| op.status != Status::Info),
-        )
+        let completed = if op.status == Status::Info {
+            None
+        } else {
+            op.completed
+        };
+        (op.invoked, completed)
     };
     // An operation with an unknown outcome may have begun long before the others.
     let begins = rows.iter().map(|row| match (interval(row), row.point) {
@@ -74,7 +76,8 @@ pub(super) fn timeline(checked: &dyn AnyJudged, at: usize, around: &Picture) -> 
                         @let op = checked.operation(row.op);
                         @let [request, response] = checked.exchange(row.op, &|_| None);
                         @let text = format!("{}: {request} → {response}", Outside(&checked.clients()[op.client as usize]));
-                        @let (from, to) = (x(op.invoked), x(interval(row).1.unwrap_or(end)));
+                        @let from = x(op.invoked);
+                        @let to = x(interval(row).1.unwrap_or(end));
                         g.bar.wrong[row.is_wrong].unknown[op.status != Status::Ok] data-find=(text) {
                             title { (around.time(op.invoked)) " " (text) "; " (row.note) }
                             path.leader d={ "M" (LEFT) " " (top + 10) "h" (AXIS) } {}

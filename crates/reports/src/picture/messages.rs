@@ -116,10 +116,14 @@ pub(super) fn of<'t>(
     for (_, message) in &between {
         *frequency.entry(&message.kind).or_default() += 1;
     }
-    let (mut previous, mut missed, mut hit) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
+    let mut previous = BTreeMap::new();
+    let mut missed = BTreeSet::new();
+    let mut hit = BTreeSet::new();
     let mut ranked = Vec::new();
     for &(at, message) in &between {
-        let (from, to, fate) = (number(message.from), number(message.to), message.fate);
+        let from = number(message.from);
+        let to = number(message.to);
+        let fate = message.fate;
         let has_news = if states.is_empty() {
             let body = without_ids(&message.content);
             previous.insert((from, to, &message.kind), body.clone()) != Some(body)
@@ -196,10 +200,8 @@ fn of_steps(
     for op in &steps.drawn {
         let operation = checked.operation(*op);
         let client = Party::Client(operation.client);
-        let (begun, ended) = (
-            operation.invoked,
-            operation.completed.unwrap_or(TimeNs::MAX),
-        );
+        let begun = operation.invoked;
+        let ended = operation.completed.unwrap_or(TimeNs::MAX);
         let mut last_request: Option<&Message> = None;
         for &(at, message) in all {
             // A client may send its next request at the moment of a response.

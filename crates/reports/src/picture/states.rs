@@ -71,7 +71,9 @@ impl States {
                 let node = (0..)
                     .zip(checked.nodes())
                     .find(|(_, name)| name.as_str() == change.node);
-                if let Some((node, _)) = node.filter(|_| is_wanted) {
+                if let Some((node, _)) = node
+                    && is_wanted
+                {
                     // Logs matter only once there are operations.
                     let from = if part == LOG {
                         steps.span.0.saturating_sub(1).max(begin)

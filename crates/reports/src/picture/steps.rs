@@ -75,8 +75,11 @@ impl Steps {
         let bar = |&op: &OpId| {
             let operation = checked.operation(op);
             let [request, response] = checked.exchange(op, &|source| self.number(source));
-            let key = checked.keys().get(operation.key as usize);
-            let key = key.filter(|_| checked.has_keys());
+            let key = if checked.has_keys() {
+                checked.keys().get(operation.key as usize)
+            } else {
+                None
+            };
             Some(Bar {
                 op,
                 number: self.number(op),

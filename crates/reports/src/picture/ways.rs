@@ -25,7 +25,7 @@ impl Propagation {
     ) -> Self {
         let arrived = |(at, message): (usize, &Message)| {
             let arrives = message.fate.arrives() && message.is_between_nodes();
-            message.ended.filter(|_| arrives).map(|ended| (ended, at))
+            arrives.then_some((message.ended?, at))
         };
         let messages = trace.messages.iter().enumerate();
         let mut arrivals: Vec<(TimeNs, usize)> = messages.filter_map(arrived).collect();
@@ -96,8 +96,11 @@ impl Way {
             history.tables.model,
             calls::Model::Broadcast | calls::Model::GSet
         );
+        if !is_set {
+            return None;
+        }
         let violations = checked.violations();
-        let evidence = violations.get(violation).filter(|_| is_set)?.evidence;
+        let evidence = violations.get(violation)?.evidence;
         let is_write = |op: &&OpId| checked.operation(**op).is_write;
         let write = *evidence.iter().find(is_write)?;
         let operation = checked.operation(write);

@@ -25,7 +25,9 @@ pub(super) fn merge(checked: &dyn AnyJudged, traced: Vec<TimelineRow>) -> Vec<Ti
         placed.extend(steps(checked, &traced));
     }
     placed.order_by_key(|(position, row)| (*position, row.ns));
-    let (mut rows, mut traced, mut taken) = (Vec::new(), traced.into_iter(), 0);
+    let mut rows = Vec::new();
+    let mut traced = traced.into_iter();
+    let mut taken = 0;
     for (position, row) in placed {
         rows.extend(traced.by_ref().take(position - taken));
         taken = position;

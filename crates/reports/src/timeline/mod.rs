@@ -82,10 +82,8 @@ impl TimelineRow {
 
 impl fmt::Display for TimelineRow {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (sign, micros) = (
-            if self.ns < 0 { "-" } else { "" },
-            self.ns.unsigned_abs() / 1_000,
-        );
+        let sign = if self.ns < 0 { "-" } else { "" };
+        let micros = self.ns.unsigned_abs() / 1_000;
         let time = format!("{sign}{}.{:03}", micros / 1_000, micros % 1_000);
         let place = match &self.peer {
             Some((arrow, peer)) => format!("{} {arrow} {peer}", self.place),

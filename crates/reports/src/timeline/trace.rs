@@ -112,12 +112,12 @@ fn of_message(line: &TraceLine<'_>, message: &str, nodes: &[Name]) -> TimelineRo
         Category::Message
     };
     // A service has no address of its own.
-    let end = |address: &String, named: Option<String>| {
-        named
-            .filter(|_| line.from == line.to)
-            .unwrap_or_else(|| address.clone())
+    let end = |address: &String, named: Option<String>| match named {
+        Some(name) if line.from == line.to => name,
+        _ => address.clone(),
     };
-    let (from, to) = (end(&line.from, envelope.src), end(&line.to, envelope.dest));
+    let from = end(&line.from, envelope.src);
+    let to = end(&line.to, envelope.dest);
     let (place, peer, text) = match line.number {
         None => (from, (TO, to), content),
         Some(number) if line.event == "sent" => (from, (TO, to), format!("#{number} {content}")),
@@ -136,10 +136,11 @@ fn of_message(line: &TraceLine<'_>, message: &str, nodes: &[Name]) -> TimelineRo
 /// The type and the body of a message, or the connection and the payload of a socket's.
 fn content(message: &str, envelope: &Envelope<'_>, kind: &str) -> (Category, String) {
     let text = envelope.body.map_or(message, RawValue::get);
-    let label: Label = serde_json::from_str(text)
-        .ok()
-        .filter(|_| text.starts_with('{'))
-        .unwrap_or_default();
+    let label: Label = if text.starts_with('{') {
+        serde_json::from_str(text).unwrap_or_default()
+    } else {
+        Label::default()
+    };
     let kind = label.kind.as_str().unwrap_or(kind);
     if envelope.src.is_some() || envelope.dest.is_some() || label.port.is_null() {
         return (
