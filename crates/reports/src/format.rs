@@ -1,7 +1,7 @@
 //! The formats of reports. Each has its own file, and an entry here.
 
-use super::junit::JunitReport;
-use super::{
+use crate::junit::JunitReport;
+use crate::{
     github::GithubReport,
     human::Human,
     json::JsonReport,

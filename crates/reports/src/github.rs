@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::Outcome;
 
-use super::{
+use crate::{
     summary::{Item, ItemOutcome, items},
     writer::{ReportContent, Writer},
 };

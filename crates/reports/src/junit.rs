@@ -4,7 +4,19 @@
 //! case or a demand. What was not exercised never passes: an invariant that had nothing to test is skipped,
 //! and if this makes the outcome inconclusive, there is an error.
 
-use crate::words::count;
+use crate::results::{
+    Checked, CheckedLibrary, Found, Judgement, Proof, Replayed, Report, Verified,
+    caveats::caveats,
+    conform::{self, CaseResult},
+    exit::Failure,
+};
+use crate::{
+    levels::Levels,
+    phrases,
+    summary::{self, Item, ItemOutcome},
+    words::count,
+    writer::{ReportContent, Writer},
+};
 use sibcheck_base::outside::{Outside, OutsideLines, path};
 use sibcheck_checkers::{
     AnyJudged, History, Invariant, Judged, Object, Outcome, Promise, Verdict, by_claim::ByClaim,
@@ -15,17 +27,6 @@ use std::sync::Arc;
 
 use quick_junit::{
     NonSuccessKind, Property, Report as Document, TestCase, TestCaseStatus, TestSuite,
-};
-
-use crate::exit::Failure;
-
-use super::{
-    Checked, CheckedLibrary, Found, Judgement, Proof, Replayed, Report, Verified,
-    caveats::caveats,
-    conform::{self, CaseResult},
-    levels::Levels,
-    summary::{self, Item, ItemOutcome},
-    writer::{ReportContent, Writer},
 };
 
 /// The report: one XML document for all results.
@@ -213,7 +214,7 @@ fn invariants(
 fn check(result: &Checked, report: &Report) -> TestSuite {
     let shape = &result.shape;
     let tally = &result.tally;
-    let mut suite = TestSuite::new(report.name_of(result));
+    let mut suite = TestSuite::new(phrases::name_of(report, result));
     suite.set_time(result.elapsed);
     let proof = result.proof.as_ref();
     let repeat = proof.map_or(&report.command, |proof| &proof.command);
@@ -411,8 +412,7 @@ fn library(result: &CheckedLibrary, report: &Report) -> TestSuite {
     let mut suite = of_items(&result.adapter, summary::library(result, report));
     suite.add_property(property("model", &result.contract.model));
     suite.add_properties(
-        result
-            .rows()
+        crate::library::rows(result)
             .iter()
             .map(|(label, text)| property(label, text)),
     );
@@ -501,7 +501,7 @@ fn conform(report: &conform::Report) -> TestSuite {
         suite.add_property(property("not demanded", &note));
     }
     if let Some(nodes) = report.silent_nodes() {
-        suite.add_property(property("cause", &conform::silence(nodes)));
+        suite.add_property(property("cause", &phrases::silence(nodes)));
     }
     suite
 }

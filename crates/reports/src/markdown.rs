@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use sibcheck_checkers::Outcome;
 
-use super::{
+use crate::{
     summary::{Item, ItemOutcome, items},
     writer::{ReportContent, Writer},
 };

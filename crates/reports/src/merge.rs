@@ -4,31 +4,19 @@
 //! What a report tells is derived from counts, and cannot be added up. So the report on a part has the counts, too
 //! (`part.rs`). Runs after the first finding do not count, as if the parts had been made one after the other.
 
-use std::{collections::BTreeMap, path::PathBuf, time::Duration};
+use std::{path::PathBuf, time::Duration};
 
 use serde::Deserialize;
 use serde_json::Value as Json;
 use sibcheck_base::{outside, sorting::Order};
-use sibcheck_campaign::{Shard, Tally, add_counts};
-
+use sibcheck_campaign::Shard;
 use sibcheck_engine::{Account, Work};
 
+use crate::results::{JobRecord, Merged, Report, ShardCounts, SubjectCounts, exit::Exit};
 use crate::{
-    exit::Exit,
-    json::objects::JobRecord,
+    json, library,
     shards::{Shards, mismatch},
 };
-
-use super::{Checked, Oddity, ProgramFigures, Report, json, library, part::ShardCounts};
-
-/// The report on a whole.
-#[derive(Debug)]
-pub struct Merged {
-    /// The report in JSON.
-    pub report: String,
-    /// How the process should exit.
-    pub exit: Exit,
-}
 
 /// A report, and what it says of its part.
 struct ShardReport {
@@ -85,7 +73,7 @@ pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<Merged, String> {
 /// Refuses parts whose runs are not those of one whole.
 fn are_alike(parts: &[ShardReport]) -> Result<(), String> {
     for [one, other] in parts.array_windows() {
-        let mut pairs = one.part.checked.iter().zip(&other.part.checked);
+        let mut pairs = one.part.subjects.iter().zip(&other.part.subjects);
         if one.part.command != other.part.command
             || pairs.any(|(one, other)| one.shape != other.shape)
         {
@@ -155,7 +143,7 @@ fn check(parts: &[ShardReport], command: &str) -> (Json, Exit) {
             .map_or(1, |threads| usize::try_from(threads).unwrap_or(1)),
         ..Report::default()
     };
-    let stores = (0..parts[0].part.checked.len()).map(|position| store(parts, position, &whole));
+    let stores = (0..parts[0].part.subjects.len()).map(|position| store(parts, position, &whole));
     let (stores, exits): (Vec<Json>, Vec<Exit>) = stores.unzip();
     let libraries = (0..json::libraries(report).len()).map(|at| {
         library::merge(
@@ -182,37 +170,14 @@ fn store(parts: &[ShardReport], position: usize, whole: &Report) -> (Json, Exit)
             .iter()
             .position(|shard| !object_in(shard)["conditional"].is_null())
     });
-    let end = found.map_or(parts.len(), |found| found + 1);
-    let of = |at: usize| &parts[at].part.checked[position];
-    let first = of(0);
-    let mut result = Checked {
-        store: object_in(&parts[0])["store"]
-            .as_str()
-            .and_then(|name| name.parse().ok()),
-        shape: first.shape.clone(),
-        runs: 0,
-        tally: Tally::default(),
-        elapsed: Duration::ZERO,
-        saved_first: None,
-        program: first.program.clone(),
-        proof: None,
-        asked: first.asked.clone(),
-        limits: first.limits,
-        basis: of(found.unwrap_or(0)).basis.clone(),
-    };
-    result.basis.log_patterns.clear();
-    for at in 0..parts.len() {
-        let part = of(at);
-        result.runs += part.runs;
-        if at < end {
-            result.tally.add(&part.tally);
-            result.elapsed += part.elapsed;
-            result.basis.add(&part.basis);
-        }
-        if let (Some(figures), Some(more), true) = (&mut result.program, &part.program, at > 0) {
-            figures.add(more, at < end);
-        }
-    }
+    let counts: Vec<_> = parts
+        .iter()
+        .map(|shard| &shard.part.subjects[position])
+        .collect();
+    let store = object_in(&parts[0])["store"]
+        .as_str()
+        .and_then(|name| name.parse().ok());
+    let result = SubjectCounts::add_up(store, &counts, found);
     let mut object = json::store(&result, whole);
     let Some(found) = found else {
         return (object, result.exit());
@@ -224,43 +189,5 @@ fn store(parts: &[ShardReport], position: usize, whole: &Report) -> (Json, Exit)
     if result.program.is_some() {
         object["program"]["failure"] = with_finding["program"]["failure"].clone();
     }
-    (object, exit(of(found).exit))
-}
-
-impl ProgramFigures {
-    /// Adds the figures of a later part; only how many runs it was to have, if they do not count.
-    fn add(&mut self, other: &Self, counts: bool) {
-        for (level, more) in self.rungs.iter_mut().zip(&other.rungs) {
-            level.planned += more.planned;
-            if counts {
-                level.add(more.clone());
-            }
-        }
-        if !counts {
-            return;
-        }
-        self.leaks.add(&other.leaks);
-        self.messages += other.messages;
-        add_counts(&mut self.sent, &other.sent);
-        let text = |one: &mut Option<String>, other: &Option<String>| {
-            *one = one.take().or_else(|| other.clone());
-        };
-        text(&mut self.first_error, &other.first_error);
-        text(&mut self.real_time_because, &other.real_time_because);
-        text(&mut self.refused, &other.refused);
-
-        let mut tolerated: BTreeMap<_, Oddity> = BTreeMap::new();
-        for oddity in self
-            .tolerated
-            .drain(..)
-            .chain(other.tolerated.iter().cloned())
-        {
-            let count = oddity.count;
-            let known = tolerated
-                .entry(oddity.deviation)
-                .or_insert(Oddity { count: 0, ..oddity });
-            known.count += count;
-        }
-        self.tolerated = tolerated.into_values().collect();
-    }
+    (object, exit(counts[found].exit))
 }

@@ -1,42 +1,8 @@
 //! What the JSON report on a part of a check or a replay has besides: the counts from which the rest is derived.
 
-use std::time::Duration;
-
-use serde::Deserialize;
 use serde_json::{Value as Json, json};
-use sibcheck_base::names::as_text;
-use sibcheck_campaign::{Limits, Shard, Tally};
-use sibcheck_simulator::{plans::Shape, simulation::FaultName};
 
-use super::{Basis, Checked, ProgramFigures, Replayed, Report};
-
-/// What the report on a part has besides.
-#[derive(Debug, Deserialize)]
-pub(super) struct ShardCounts {
-    #[serde(with = "as_text")]
-    pub(super) shard: Shard,
-    /// How the command would have ended.
-    pub(super) exit: u8,
-    /// The command line of the whole; none for a replay.
-    pub(super) command: Option<String>,
-    #[serde(default)]
-    pub(super) checked: Vec<SubjectCounts>,
-}
-
-/// The counts of a store or program.
-#[derive(Debug, Deserialize)]
-pub(super) struct SubjectCounts {
-    pub(super) shape: Shape,
-    pub(super) runs: u64,
-    pub(super) tally: Tally,
-    pub(super) elapsed: Duration,
-    pub(super) program: Option<ProgramFigures>,
-    pub(super) asked: Vec<FaultName>,
-    pub(super) limits: Limits,
-    #[serde(default)]
-    pub(super) basis: Basis,
-    pub(super) exit: u8,
-}
+use crate::results::{Checked, Replayed, Report};
 
 /// What the report on a part of a check has besides.
 pub(super) fn of_check(report: &Report) -> Json {

@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 use sibcheck_base::outside;
 use sibcheck_engine::Mode;
 
-use crate::json::objects::JobRecord;
+use crate::results::JobRecord;
 
 /// The most missing shards that are listed.
 const MAX_LISTED: usize = 100;

@@ -1,18 +1,21 @@
 //! The results of a command in short, for the formats that show them beside other things.
 
-use crate::words::{count, thousands, uncoloured};
+use crate::results::{
+    Checked, CheckedLibrary, Found, LibraryFinding, Replayed, Report, Verified, caveats::caveats,
+    conform, exit::Exit,
+};
+use crate::{
+    human,
+    levels::Levels,
+    phrases,
+    unchecked_invariants::UncheckedInvariants,
+    words::{count, thousands, uncoloured},
+    writer::ReportContent,
+};
 use sibcheck_base::outside::{Outside, OutsideLines, path};
 use sibcheck_checkers::{AnyJudged, Object, Outcome, by_claim::ByClaim};
 
 use sibcheck_engine::KeptState;
-
-use crate::exit::Exit;
-
-use super::{
-    Checked, CheckedLibrary, Found, LibraryFinding, Replayed, Report, Verified, caveats::caveats,
-    conform, human, levels::Levels, unchecked_invariants::UncheckedInvariants,
-    writer::ReportContent,
-};
 
 /// The width of proofs in columns.
 const WIDTH: usize = 100;
@@ -137,7 +140,7 @@ fn headline(checked: &dyn AnyJudged) -> Option<String> {
 
 pub(super) fn check(result: &Checked, report: &Report) -> Item {
     let program = result.program.as_ref();
-    let name = report.name_of(result);
+    let name = phrases::name_of(report, result);
     let proof = result.proof.as_ref();
     let command = proof.map_or(&report.command, |proof| &proof.command);
     let repeat = format!("repeat with: {}", Outside(command));
@@ -200,9 +203,9 @@ pub(super) fn check(result: &Checked, report: &Report) -> Item {
             ItemOutcome::Checked(Outcome::Unknown),
             format!("only under an undeclared promise: {line}"),
         );
-        details += &result.basis.text();
+        details += &phrases::conditions_text(&result.basis);
     }
-    if let Some(replay) = proof.and_then(|proof| proof.replay_command(result)) {
+    if let Some(replay) = proof.and_then(|proof| phrases::replay_command(proof, result)) {
         details = format!("{details}replay with: {}\n", Outside(replay));
     }
     details += &repeat;
@@ -229,7 +232,7 @@ pub(super) fn kept(report: &Report) -> Vec<Item> {
         line,
         details: String::new(),
     };
-    report.kept_rows().into_iter().map(item).collect()
+    phrases::kept_rows(report).into_iter().map(item).collect()
 }
 
 /// An item for each finding, or one if there is none.
@@ -244,13 +247,12 @@ pub(super) fn library(result: &CheckedLibrary, report: &Report) -> Vec<Item> {
             ItemOutcome::Failed
         },
         line: found.finding.headline(),
-        details: found.details(true) + &repeat,
+        details: crate::library::details(found, true) + &repeat,
     };
     if !result.findings.is_empty() {
         return result.findings.iter().map(item).collect();
     }
-    let rows: Vec<_> = result
-        .rows()
+    let rows: Vec<_> = crate::library::rows(result)
         .iter()
         .map(|(label, text)| format!("{label}: {text}"))
         .collect();
@@ -343,7 +345,7 @@ fn replay(replayed: &Replayed) -> Vec<Item> {
                 _ => Outcome::Violated,
             }),
             line: first_line(&format!("{}{expected}", result.found)),
-            details: evidence.map_or_else(|| replayed.script_proof(case), verdict),
+            details: evidence.map_or_else(|| phrases::script_proof(replayed, case), verdict),
         }
     });
     let unreadable = replayed.unreadable.iter().map(|(file, failure)| Item {

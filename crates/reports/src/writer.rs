@@ -1,8 +1,6 @@
 //! The interface between commands and the formats of reports.
 
-use crate::exit::Failure;
-
-use super::{Replayed, Report, Verified, conform};
+use crate::results::{Replayed, Report, Verified, conform, exit::Failure};
 
 /// The content of a report: the result of a command.
 #[derive(Clone, Copy, Debug)]

@@ -8,24 +8,26 @@ use std::{
     time::Duration,
 };
 
+use crate::results::{
+    Checked, Oddity, ProgramFigures, Proof, Report, UnknownRequest, UnsupportedKind,
+    caveats::warnings,
+};
+use crate::{
+    levels::Levels,
+    phrases,
+    unchecked_invariants::{UncheckedInvariants, sibling_remedy},
+    writer::Canvas,
+};
 use sibcheck_base::{
     outside::{Outside, OutsideLines},
     sorting::Order,
 };
 use sibcheck_campaign::FaultLevel;
 use sibcheck_checkers::Outcome;
-use sibcheck_driver::driver::{UnknownRequest, UnsupportedKind};
 use sibcheck_engine::Work;
 use sibcheck_simulator::{
     facts::Fact,
     plans::{Kind, Shape, Time},
-};
-
-use crate::{Checked, Oddity, ProgramFigures, Proof, Report, caveats::warnings, writer::Canvas};
-
-use crate::{
-    levels::Levels,
-    unchecked_invariants::{UncheckedInvariants, sibling_remedy},
 };
 
 use super::{
@@ -68,7 +70,7 @@ pub(super) fn write_check(
         write_result(out, result, report, verbose, (canvas, width))?;
     }
     write_interruption(out, report)?;
-    if let Some(line) = report.longer_search() {
+    if let Some(line) = phrases::longer_search(report) {
         writeln!(out, "{line}")?;
     }
     last.map_or(Ok(()), |last| writeln!(out, "{last}"))
@@ -258,11 +260,11 @@ fn write_program(
     for text in first_failure(result)
         .as_deref()
         .into_iter()
-        .chain(result.lacks_peer_traffic())
+        .chain(phrases::lacks_peer_traffic(result))
     {
         writeln!(out, "{}", wrapped(text, "    ", "      ", width))?;
     }
-    if let Some(text) = result.basis.crash_coverage() {
+    if let Some(text) = phrases::crash_coverage(&result.basis) {
         writeln!(out, "{}", row("crashes", &text, width))?;
     }
     if let Some(text) = &result.basis.broken_promises {

@@ -5,8 +5,11 @@ use std::fmt::{self, Write};
 use super::{
     check, conform, finding, history::Others, library, replay, success, text::wrapped, verify,
 };
-use crate::writer::{Canvas, Page, ReportContent, Writer};
-use crate::{Report, exit::Exit};
+use crate::results::{Report, exit::Exit};
+use crate::{
+    phrases,
+    writer::{Canvas, Page, ReportContent, Writer},
+};
 
 /// The writer of reports as text.
 pub(crate) struct Human {
@@ -56,7 +59,7 @@ fn write_search(
     verbose: bool,
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
-    for (_, name, line) in report.kept_rows() {
+    for (_, name, line) in phrases::kept_rows(report) {
         writeln!(
             out,
             "{}",

@@ -8,7 +8,8 @@ use sibcheck_base::outside::{Outside, OutsideLines};
 use sibcheck_checkers::Outcome;
 use sibcheck_simulator::protocol::{Compared, Difference};
 
-use crate::conform::{CaseResult, Conformed, Ran, Report, silence};
+use crate::phrases;
+use crate::results::conform::{CaseResult, Conformed, Ran, Report};
 
 use super::{
     history::{Others, write_violations},
@@ -53,7 +54,11 @@ pub(super) fn write_conform(out: &mut String, report: &Report, width: usize) -> 
             // cause.
             CaseResult::Run(ran) if !ran.is_met() && std::mem::take(&mut first) => {
                 if let Some(nodes) = report.silent_nodes() {
-                    writeln!(out, "{}", filled(&silence(nodes), "  ", "    ", width))?;
+                    writeln!(
+                        out,
+                        "{}",
+                        filled(&phrases::silence(nodes), "  ", "    ", width)
+                    )?;
                 }
                 write_ran(out, ran, width)?;
             }

@@ -3,7 +3,7 @@
 use std::fmt::{self, Write};
 
 use super::text::{count, wrapped};
-use crate::{Checked, Row, RowState, covers::grouped};
+use crate::results::{Checked, Row, RowState, grouped};
 
 /// Writes a labelled line, which may be wrapped.
 fn write_line(out: &mut String, label: &str, text: &str, width: usize) -> fmt::Result {

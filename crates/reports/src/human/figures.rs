@@ -7,7 +7,8 @@ use sibcheck_campaign::{Answers, Delays, Efficiency, Tally};
 use sibcheck_checkers::{Outcome, Promise};
 use sibcheck_simulator::simulation::FaultName;
 
-use crate::{Checked, situations};
+use crate::phrases;
+use crate::results::Checked;
 
 use super::text::{count, row, thousands, wrapped};
 
@@ -117,7 +118,7 @@ pub(super) fn write_all(
     write_counts(
         out,
         "situations",
-        &situations(tally).collect::<Vec<_>>(),
+        &phrases::situations(tally).collect::<Vec<_>>(),
         width,
     )?;
     let load = tally.load.iter();
@@ -174,7 +175,7 @@ pub(crate) fn runs(result: &Checked) -> String {
         count(tally.operations, "operation"),
         count(tally.final_reads, "final read"),
         count(result.shape.nodes.into(), "node"),
-        result.basis.and_other_runs(),
+        phrases::and_other_runs(&result.basis),
     )
 }
 

@@ -2,9 +2,10 @@
 
 use std::fmt::{self, Write};
 
+use crate::results::{Checked, Deviation, Proof, Report, caveats::RANDOM_ADDRESSES};
+use crate::{phrases, timeline, writer::Canvas};
 use sibcheck_base::{outside::Outside, traceback};
 use sibcheck_checkers::Outcome;
-use sibcheck_driver::driver::Deviation;
 
 use super::{
     check::{
@@ -16,7 +17,6 @@ use super::{
     proof::{fitted, write_commands, write_failure, write_notes, write_repeats},
     text::{height, row},
 };
-use crate::{Checked, Proof, Report, caveats::RANDOM_ADDRESSES, timeline, writer::Canvas};
 
 /// The lines that a finding should fit in. Long steps are shortened for that.
 const MAX_LINES: usize = 20;
@@ -114,7 +114,7 @@ fn write_context(out: &mut String, result: &Checked, proof: &Proof, width: usize
             .iter()
             .filter(is_new)
             .cloned()
-            .chain(proof.slow_links()),
+            .chain(phrases::slow_links(proof)),
         width,
     )?;
     let mut add = |label: &str, text: &str| writeln!(out, "{}", row(label, text, width));
@@ -134,7 +134,7 @@ fn write_context(out: &mut String, result: &Checked, proof: &Proof, width: usize
         {
             add("faults", &text)?;
         }
-        if let Some(text) = result.lacks_peer_traffic() {
+        if let Some(text) = phrases::lacks_peer_traffic(result) {
             add("hint", text)?;
         }
         warnings.extend(notes_on_time(program));

@@ -6,7 +6,7 @@ use sibcheck_base::outside::Outside;
 use sibcheck_checkers::Outcome;
 
 use super::text::{BOLD, color, row, verdict_word, wrapped};
-use crate::{CheckedLibrary, Report};
+use crate::results::{CheckedLibrary, Report};
 
 /// Writes the results of all libraries, and the end of the report if it has no others.
 pub(super) fn write_libraries(
@@ -54,7 +54,7 @@ fn write_library(
         result.contract.model
     )?;
     if verbose || result.findings.is_empty() {
-        for (label, text) in result.rows() {
+        for (label, text) in crate::library::rows(result) {
             writeln!(out, "{}", row(label, &text, width))?;
         }
     }
@@ -64,7 +64,7 @@ fn write_library(
             out,
             "{}\n{}",
             wrapped(&found.finding.headline(), "", "  ", width),
-            found.details(verbose)
+            crate::library::details(found, verbose)
         )?;
     }
     Ok(())

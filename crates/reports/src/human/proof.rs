@@ -3,11 +3,14 @@
 use std::fmt::{self, Write};
 
 use sibcheck_base::outside::{self, Outside, OutsideLines};
-use sibcheck_campaign::Repeats;
-use sibcheck_campaign::annotation::{self, Kind};
+use sibcheck_campaign::{
+    Repeats,
+    annotation::{self, Kind},
+};
 use sibcheck_simulator::plans::Time;
 
-use crate::{Basis, Checked, Proof, timeline::last_steps};
+use crate::results::{Checked, Proof};
+use crate::{phrases, timeline::last_steps};
 
 use super::history::{Others, Paragraph, lead_and_others, paragraphs};
 use super::text::{first_lines, height, indented, row, wrapped};
@@ -38,11 +41,15 @@ pub(super) fn write_proof(
     write_notes(
         out,
         "note",
-        proof.notes.iter().cloned().chain(proof.slow_links()),
+        proof
+            .notes
+            .iter()
+            .cloned()
+            .chain(phrases::slow_links(proof)),
         width,
     )?;
     if proof.shrunk.tries > 0 && proof.shrunk.plan.operations() > 0 {
-        writeln!(out, "  shrunk      {}", proof.how_far_shrunk())?;
+        writeln!(out, "  shrunk      {}", phrases::how_far_shrunk(proof))?;
     }
     write_repeats(out, proof, result, width)?;
     write_commands(out, proof, result, width)
@@ -146,18 +153,18 @@ pub(super) fn write_commands(
             {
                 writeln!(out, "  packets     {saved}/traffic.pcap")?;
             }
-            let command = proof.replay_command(result).unwrap_or_default();
+            let command = phrases::replay_command(proof, result).unwrap_or_default();
             writeln!(out, "  replay      {}", Outside(command))?;
-            if let Some(command) = proof.keep_command(result) {
+            if let Some(command) = phrases::keep_command(proof, result) {
                 writeln!(out, "  keep        {}", Outside(command))?;
             }
         }
         Err(why) => writeln!(out, "  not saved: {}", Outside(why))?,
     }
-    for (label, text) in result.basis.rows() {
+    for (label, text) in phrases::condition_rows(&result.basis) {
         // The settings after each sentence are to be copied, so they are not wrapped.
         match label {
-            Basis::UNDECLARED => writeln!(out, "{}", row(label, &text, width))?,
+            phrases::UNDECLARED => writeln!(out, "{}", row(label, &text, width))?,
             _ => writeln!(out, "  {label:<12}{text}")?,
         }
     }

@@ -5,12 +5,12 @@ use std::fmt::{self, Write};
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_checkers::Outcome;
 
-use crate::{
+use crate::results::{
     Replayed,
     cases::{CaseFile, Kind},
     exit::Exit,
-    writer::Canvas,
 };
+use crate::{phrases, writer::Canvas};
 
 use super::{
     diagram::picture,
@@ -56,7 +56,7 @@ pub(super) fn write_replay(
             }
             _ => writeln!(out)?,
         }
-        out.push_str(&replayed.script_proof(case));
+        out.push_str(&phrases::script_proof(replayed, case));
         if let Some(evidence) = &result.evidence
             && (!result.as_expected || cases.len() == 1)
         {

@@ -11,12 +11,11 @@ use super::{
     figures::{write_efficiency, write_saved_first},
     text::{count, row, thousands},
 };
-use crate::{
+use crate::results::{
     Checked, ProgramFigures, Report,
     caveats::{RANDOM_ADDRESSES, weaknesses},
-    levels::Levels,
-    unchecked_invariants::UncheckedInvariants,
 };
+use crate::{levels::Levels, phrases, unchecked_invariants::UncheckedInvariants};
 
 /// Writes a line for each subject, more for a single one, and the command that repeats the check.
 pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> fmt::Result {
@@ -47,7 +46,7 @@ pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> 
         if !result.limits.are_none() || result.shape.conditions.rate.is_some() {
             write_efficiency(result, &mut add)?;
         }
-        if let Some(coverage) = result.basis.crash_coverage() {
+        if let Some(coverage) = phrases::crash_coverage(&result.basis) {
             writeln!(text, "{}", row("crashes", &coverage, width))?;
         }
         let mut warnings: Vec<_> = result.program.iter().flat_map(program_warnings).collect();
@@ -94,7 +93,7 @@ pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> 
     {
         writeln!(out, "{}", row("warning", RANDOM_ADDRESSES, width))?;
     }
-    if let Some(line) = report.longer_search() {
+    if let Some(line) = phrases::longer_search(report) {
         writeln!(out, "{line}")?;
     }
     writeln!(out, "for details: {} --verbose", Outside(&report.command))

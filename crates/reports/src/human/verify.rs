@@ -7,10 +7,8 @@ use sibcheck_base::outside;
 use sibcheck_checkers::Outcome;
 use sibcheck_importers::import::Remark;
 
-use crate::{
-    verified::{Found, Judgement, Verified},
-    writer::Canvas,
-};
+use crate::results::{Found, Judgement, Verified};
+use crate::writer::Canvas;
 
 use super::{
     diagram::picture,

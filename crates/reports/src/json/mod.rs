@@ -17,21 +17,18 @@ use sibcheck_simulator::{
     simulation::Traffic,
 };
 
-use crate::{
-    basis::Basis,
+use crate::results::{
+    Basis, Checked, Found, Judgement, ProgramFigures, Proof, Replayed, Report, Verified,
     cases::{self, CaseFile},
-    exit::{Exit, Failure},
-    unchecked_invariants::UncheckedInvariants,
-};
-
-use crate::levels::Levels;
-
-use super::{
-    Checked, CheckedLibrary, Found, Judgement, ProgramFigures, Proof, Replayed, Report,
-    SCHEMA_VERSION, Verified,
     caveats::caveats,
-    conform::{self, CaseResult, Conformed, silence},
-    part, situations,
+    conform::{self, CaseResult, Conformed},
+    exit::{Exit, Failure},
+};
+use crate::{
+    SCHEMA_VERSION,
+    levels::Levels,
+    part, phrases,
+    unchecked_invariants::UncheckedInvariants,
     writer::{ReportContent, Writer},
 };
 
@@ -88,7 +85,7 @@ fn check(report: &Report) -> Json {
     let libraries: Vec<Json> = report
         .libraries
         .iter()
-        .map(CheckedLibrary::to_json)
+        .map(crate::library::to_json)
         .collect();
     let mut object = check_of(report, report.exit(), &stores, &libraries);
     if report.shard != Shard::WHOLE {
@@ -255,7 +252,7 @@ pub(super) fn store(result: &Checked, report: &Report) -> Json {
             .tested()
             .map(|(invariant, times)| (invariant.name(), times))
             .collect(),
-        situations: situations(tally).collect(),
+        situations: phrases::situations(tally).collect(),
         faults: tally
             .faults
             .iter()
@@ -296,8 +293,8 @@ pub(super) fn store(result: &Checked, report: &Report) -> Json {
 /// What probes saw broken, with the flags that demand it.
 fn broken_promises(result: &Checked) -> Option<String> {
     let mut rows = result.omissions();
-    rows.retain(|row| row.state == crate::RowState::NotPromised);
-    let faults = crate::covers::grouped(&rows)
+    rows.retain(|row| row.state == crate::results::RowState::NotPromised);
+    let faults = crate::results::grouped(&rows)
         .into_iter()
         .map(|(_, text)| text);
     let all: Vec<_> = result
@@ -486,7 +483,7 @@ fn conform(report: &conform::Report) -> Json {
         dialect: report.dialect.clone(),
         cases: report.cases.iter().map(protocol_test).collect(),
         notes: report.notes.clone(),
-        cause: report.silent_nodes().map(silence),
+        cause: report.silent_nodes().map(phrases::silence),
     })
 }
 

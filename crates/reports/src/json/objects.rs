@@ -2,18 +2,14 @@
 
 #![expect(clippy::struct_field_names, reason = "the manual shows the names")]
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    path::PathBuf,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value as Json;
-use sibcheck_base::names::as_text;
-use sibcheck_engine::{KeptResult, Mode, Shard, Work};
+use sibcheck_engine::{KeptResult, Work};
 use sibcheck_libraries::{Event, Statistics};
 
-use crate::{Row, basis::Condition};
+use crate::results::{Condition, JobRecord, Row};
 
 /// The report of `check`, `fuzz` and `test`.
 #[derive(Serialize)]
@@ -49,26 +45,6 @@ pub(crate) struct CheckReport {
     /// The fields of a [`Library`] that is the only subject, instead of `threads`, `work` and `stores`.
     #[serde(flatten)]
     pub(crate) library: Option<Json>,
-}
-
-/// What was asked for, which is enough to print the command line.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct JobRecord {
-    /// The command.
-    pub mode: Mode,
-    /// The flags that select the subjects, each after a space.
-    pub subject: String,
-    /// The other flags that shape the search, each after a space.
-    pub options: String,
-    /// The seed, as it was given.
-    pub seed: u64,
-    /// The number of runs for all stores or fault levels, or for each; empty for the default.
-    pub runs: Vec<u64>,
-    /// Which part of the job this is.
-    #[serde(with = "as_text")]
-    pub shard: Shard,
-    /// The folder of plans that reached new behaviour, if there is one.
-    pub corpus: Option<PathBuf>,
 }
 
 /// The result for a store or a program.

@@ -1,21 +1,18 @@
 //! The check as a whole on the page: levels of faults, what was exercised and what was not, and what it cost.
 
-use crate::words::thousands;
+use crate::results::{Checked, Proof, caveats::caveats};
+use crate::{
+    human::figures::{messages, responses, runs},
+    levels::Levels,
+    phrases, timeline,
+    unchecked_invariants::UncheckedInvariants,
+    words::thousands,
+};
 use maud::{Markup, html};
 use sibcheck_base::outside::{self, Outside, OutsideLines};
 use sibcheck_campaign::FaultLevel;
 use sibcheck_checkers::Outcome;
 use sibcheck_simulator::simulation::FaultName;
-
-use crate::{
-    Checked, Proof,
-    caveats::caveats,
-    human::figures::{messages, responses, runs},
-    situations, timeline,
-    unchecked_invariants::UncheckedInvariants,
-};
-
-use crate::levels::Levels;
 
 use super::{Section, log_title, plot, proof, text, title};
 
@@ -50,18 +47,18 @@ pub(super) fn subject_section(result: &Checked, outcome: Outcome, at: usize) -> 
 fn found(result: &Checked, proof: &Proof, at: usize) -> Markup {
     let causes_of_run = timeline::causes(&*proof.judged.told, &proof.trace);
     html! {
-        @if result.basis.is_conditional() { (text(&result.basis.text())) }
+        @if result.basis.is_conditional() { (text(&phrases::conditions_text(&result.basis))) }
         @if let Some(breach) = &proof.breach { (text(&breach.to_string())) }
-        (super::causes(causes_of_run.iter().cloned().chain(proof.slow_links())))
+        (super::causes(causes_of_run.iter().cloned().chain(phrases::slow_links(proof))))
         (proof::checked_history(&*proof.judged.told, &proof.trace, at))
         h2 { "Reproduce it" }
         p {
             @if proof.shrunk.tries > 0 && proof.shrunk.plan.operations() > 0 {
-                "Shrunk " (proof.how_far_shrunk()) "."
+                "Shrunk " (phrases::how_far_shrunk(proof)) "."
             }
             @if let Some(repeats) = proof.repeats { " Reproduced in " (repeats.failed) " of " (repeats.runs) " replays." }
         }
-        @if let Some(replay) = proof.replay_command(result) {
+        @if let Some(replay) = phrases::replay_command(proof, result) {
             p { "Run the saved plan:" }
             p.command { code { (Outside(replay)) } }
         }
@@ -113,7 +110,7 @@ fn whole(result: &Checked) -> Markup {
         (plot::delays(&tally.delays))
         details {
             summary { "Situations and tests" }
-            (plot::counts("Situations", situations(tally)))
+            (plot::counts("Situations", phrases::situations(tally)))
             (plot::counts("Tests of each invariant", result.tested().map(|(invariant, times)| (invariant.name(), times))))
         }
     }

@@ -10,9 +10,11 @@ use sibcheck_engine::KeptState;
 use sibcheck_importers::import::Remark;
 
 use super::{Section, check, document, library, proof, text, title};
-use crate::{
+use crate::results::{
     CheckedLibrary, Found, Report, Verified,
     conform::{self, CaseResult},
+};
+use crate::{
     summary,
     writer::{ReportContent, Writer},
 };
@@ -152,7 +154,7 @@ fn add_library(sections: &mut Vec<Section>, result: &CheckedLibrary, report: &Re
         title: format!("A library of the model {}", result.contract.model),
         outcome: result.outcome(report),
         content: html! {
-            ul { @for (label, text) in result.rows() { li { (label) ": " (text) } } }
+            ul { @for (label, text) in crate::library::rows(result) { li { (label) ": " (text) } } }
         },
     });
 }

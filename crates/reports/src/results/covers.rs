@@ -6,10 +6,8 @@ use sibcheck_campaign::{Breach, had_no_effect, logs::PatternCount};
 use sibcheck_engine::{KeptResult, KeptState};
 use sibcheck_simulator::{facts::Fact, runner::Shortfall, simulation::FaultName};
 
-use crate::{
-    Checked, Proof,
-    words::{count, thousands},
-};
+use super::{Checked, Proof};
+use crate::words::{count, thousands};
 
 /// Something that every store goes through.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,7 +65,7 @@ pub enum RowState {
 
 impl RowState {
     /// Its label in reports.
-    pub(super) const fn label(self) -> &'static str {
+    const fn label(self) -> &'static str {
         match self {
             Self::Passed => "passed",
             Self::Failed => "failed",
@@ -104,7 +102,7 @@ const ENDED_AT_FINDING: &str = "the search ended at a finding";
 
 impl Checked {
     /// All rows of this result, with those of the kept cases of its report.
-    pub(super) fn covers(&self, kept: &[KeptResult]) -> Vec<Row> {
+    pub fn covers(&self, kept: &[KeptResult]) -> Vec<Row> {
         // Only a program can have internal faults.
         let is_possible = |aspect: &Aspect| {
             self.program.is_some() || !matches!(aspect, Aspect::Fault(fault) if fault.is_internal())
@@ -120,7 +118,7 @@ impl Checked {
     }
 
     /// The rows that weaken its verdict, unless it has a finding. Kept cases have lines of their own.
-    pub(super) fn omissions(&self) -> Vec<Row> {
+    pub fn omissions(&self) -> Vec<Row> {
         let mut rows = if self.proof.is_some() {
             self.basis.other_dialects.clone()
         } else {
@@ -305,7 +303,7 @@ fn row_of_case(case: &KeptResult) -> Row {
 }
 
 /// Rows as pairs of a label and a text. Those with the same state and reason share one, whose flag then adds all their faults.
-pub(super) fn grouped(rows: &[Row]) -> Vec<(&'static str, String)> {
+pub fn grouped(rows: &[Row]) -> Vec<(&'static str, String)> {
     let mut groups: Vec<(_, Vec<&str>)> = Vec::new();
     for row in rows {
         let before_flag = row.detail.strip_suffix(&format!("+{}", row.name));

@@ -8,7 +8,7 @@ use sibcheck_simulator::{
     protocol::{Compared, Difference},
 };
 
-use crate::exit::Exit;
+use super::exit::Exit;
 
 /// The results of `sibcheck conform`.
 #[derive(Debug, Default)]
@@ -50,12 +50,13 @@ pub enum CaseResult {
 /// The run of a demand.
 #[derive(Debug)]
 pub struct Ran {
-    pub(super) run: CheckedRun,
+    /// The run, and the verdict on its history.
+    pub run: CheckedRun,
     denied: Option<Denied>,
     /// The number of refused writes, and the number of all writes.
-    pub(super) refused: (usize, usize),
+    pub refused: (usize, usize),
     /// The messages between clients and nodes: sender, recipient and body.
-    pub(super) client_messages: Vec<(String, String, Json)>,
+    pub client_messages: Vec<(String, String, Json)>,
     /// The number of messages between nodes.
     among_nodes: usize,
 }
@@ -76,12 +77,13 @@ impl Ran {
         }
     }
 
-    pub(super) fn is_met(&self) -> bool {
+    /// Whether no operation was denied and nothing was violated.
+    pub fn is_met(&self) -> bool {
         self.denied.is_none() && self.run.told.outcome() != Outcome::Violated
     }
 
     /// Why the demand is not met.
-    pub(super) fn why_unmet(&self) -> String {
+    pub fn why_unmet(&self) -> String {
         let history = &*self.run.told;
         let violations = history.violations();
         let (op, what) = match (self.denied, violations.first()) {
@@ -119,7 +121,8 @@ fn is_among_nodes(line: &str, nodes: &[Name]) -> bool {
 }
 
 impl CaseResult {
-    pub(super) fn is_met(&self) -> bool {
+    /// Whether the demand or the case is met.
+    pub fn is_met(&self) -> bool {
         match self {
             Self::Run(ran) => ran.is_met(),
             Self::Lines(difference) => difference.is_none(),
@@ -136,7 +139,7 @@ impl Report {
 
     /// A likely reason why demands fail on several nodes: none of them ever sent a message to another.
     /// Returns the number of nodes in that case.
-    pub(super) fn silent_nodes(&self) -> Option<u32> {
+    pub fn silent_nodes(&self) -> Option<u32> {
         let runs = self.cases.iter().filter_map(|case| match &case.result {
             CaseResult::Run(ran) => Some(ran),
             CaseResult::Lines(_) | CaseResult::Failed(_) => None,
@@ -202,12 +205,4 @@ impl Report {
         self.notes
             .push(format!("{sample}: {}", pointers.join("; ")));
     }
-}
-
-/// The explanation for [`Report::silent_nodes`].
-pub(super) fn silence(nodes: u32) -> String {
-    format!(
-        "the cause may be that no node sent a message to its peers, though there were {nodes} nodes \
-         and init names them all: a write to one cannot reach the others"
-    )
 }

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, path::PathBuf};
 use sibcheck_campaign::Shard;
 use sibcheck_libraries::Finding;
 
-use crate::{
+use super::{
     NO_VIRTUAL_TIME,
     cases::{CaseFile, Judged},
     caveats::RANDOM_ADDRESSES,
@@ -49,7 +49,7 @@ pub struct ReplayedRun {
 
 impl Replayed {
     /// Why the verdicts may be weaker than they seem.
-    pub(super) fn caveats(&self) -> Vec<&'static str> {
+    pub fn caveats(&self) -> Vec<&'static str> {
         let mut caveats = Vec::new();
         if self.has_fallen_back {
             caveats.push(NO_VIRTUAL_TIME);
@@ -62,14 +62,6 @@ impl Replayed {
             caveats.push("a plan was saved under other rules of virtual time, so it may miss its bug; its variations ran too, and none failed");
         }
         caveats
-    }
-
-    /// The proof of a script that failed; empty for any other case.
-    pub(super) fn script_proof(&self, case: &CaseFile) -> String {
-        self.scripts
-            .get(&case.path)
-            .map(ToString::to_string)
-            .unwrap_or_default()
     }
 
     /// How the process should exit.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use sibcheck_campaign::{FaultLevel, logs::PatternCount};
 use sibcheck_simulator::simulation::FaultName;
 
-use crate::Row;
+use super::Row;
 
 /// The caveat for plans and profiles that asked for virtual time on a machine without it.
 pub const NO_VIRTUAL_TIME: &str = "there is no virtual time on this machine, so runs do not repeat exactly, and a bug that depends on timing may pass";
@@ -87,9 +87,6 @@ pub struct Setting {
 }
 
 impl Basis {
-    /// The label of the row that explains a condition.
-    pub(super) const UNDECLARED: &str = "undeclared";
-
     /// Adds what another shard has seen and left out.
     pub(super) fn add(&mut self, other: &Self) {
         self.has_random_addresses |= other.has_random_addresses;
@@ -102,57 +99,13 @@ impl Basis {
     }
 
     /// The number of distinct file operations at which a node crashed.
-    pub(super) fn crash_sites_hit(&self) -> usize {
+    pub fn crash_sites_hit(&self) -> usize {
         self.crash_sites.values().filter(|is_hit| **is_hit).count()
-    }
-
-    /// A phrase on these, if any file operation was recorded.
-    pub(super) fn crash_coverage(&self) -> Option<String> {
-        let hit = self.crash_sites_hit();
-        let all = self.crash_sites.len();
-        (all > 0).then(|| {
-            format!(
-                "hit {hit} of {}",
-                crate::words::count(all as u64, "distinct file operation")
-            )
-        })
-    }
-
-    /// A phrase that follows the number of runs, if there were others.
-    pub(super) fn and_other_runs(&self) -> String {
-        match self.other_runs {
-            0 => String::new(),
-            runs => format!(
-                ", plus {} of special scenarios",
-                crate::words::count(runs, "run")
-            ),
-        }
     }
 
     /// Whether the finding needs an undeclared promise.
     pub const fn is_conditional(&self) -> bool {
         !self.conditions.is_empty()
-    }
-
-    /// The conditions as labelled rows.
-    pub(super) fn rows(&self) -> impl Iterator<Item = (&'static str, String)> {
-        let both = |Setting { line, flag }: &Setting| format!("{line} in sibcheck.toml, or {flag}");
-        self.conditions.iter().flat_map(move |condition| {
-            let Condition { needs, evidence, .. } = condition;
-            [
-                (Self::UNDECLARED, format!("this failure needs {needs}, which the store may not promise; it was tried since {evidence}")),
-                ("to declare", both(&condition.declare)),
-                ("to disclaim", both(&condition.disclaim)),
-            ]
-        })
-    }
-
-    /// The conditions as lines of text.
-    pub(super) fn text(&self) -> String {
-        let lines = self
-            .rows()
-            .map(|(label, text)| format!("{label}: {text}\n"));
-        lines.collect::<Vec<_>>().concat()
     }
 }
 
@@ -174,7 +127,7 @@ mod tests {
         let leaving_out = |names: &[&str]| Basis {
             other_dialects: names
                 .iter()
-                .map(|name| crate::RowState::NotTested.row(*name, ""))
+                .map(|name| super::super::RowState::NotTested.row(*name, ""))
                 .collect(),
             ..Basis::default()
         };

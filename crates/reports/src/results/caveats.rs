@@ -13,11 +13,11 @@ use sibcheck_simulator::{
 use super::{Checked, ProgramFigures, RowState, covers::grouped};
 
 /// The caveat for programs in virtual time whose memory addresses could not be fixed.
-pub(super) const RANDOM_ADDRESSES: &str = "runs that use Node.js's random numbers or order by address do not repeat here, since \
+pub const RANDOM_ADDRESSES: &str = "runs that use Node.js's random numbers or order by address do not repeat here, since \
     memory addresses stay random: allow personality(0x40000) in the container's seccomp profile";
 
 /// All caveats of a result, for the formats that have no place for its rows.
-pub(super) fn caveats(result: &Checked) -> Vec<String> {
+pub fn caveats(result: &Checked) -> Vec<String> {
     let mut caveats = warnings(result);
     let mut omissions = result.omissions();
     // What was declared and not tested is already the reason of the verdict.
@@ -34,7 +34,7 @@ pub(super) fn caveats(result: &Checked) -> Vec<String> {
 }
 
 /// The caveats that are no rows.
-pub(super) fn warnings(result: &Checked) -> Vec<String> {
+pub fn warnings(result: &Checked) -> Vec<String> {
     let mut caveats = weaknesses(result);
     caveats.extend(
         result
@@ -46,7 +46,7 @@ pub(super) fn warnings(result: &Checked) -> Vec<String> {
 }
 
 /// Why a VALID verdict is weaker than it seems, in a few words each. Other outcomes get only the warnings of their basis.
-pub(super) fn weaknesses(result: &Checked) -> Vec<String> {
+pub fn weaknesses(result: &Checked) -> Vec<String> {
     let shape = &result.shape;
     let tally = &result.tally;
     if tally.outcome() != Outcome::Valid {

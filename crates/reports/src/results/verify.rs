@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 pub use sibcheck_importers::verify::{Found, Judgement, Source};
 
-use crate::exit::Failure;
+use super::exit::Failure;
 
 /// The result of `sibcheck verify` for one file.
 #[derive(Debug)]

@@ -1,0 +1,50 @@
+//! What searches and commands return, and the exit codes that follow from it.
+//!
+//! A search returns a [`Report`], which has a [`Checked`] for each store or program. That result has the verdict, and a
+//! [`Row`] for all that the verdict covers or leaves out. The other commands have a module each. The formats in
+//! `sibcheck-reports` render these values.
+
+mod basis;
+#[cfg(feature = "command-line")]
+pub mod cases;
+#[cfg(feature = "command-line")]
+pub mod caveats;
+#[cfg(feature = "command-line")]
+pub mod conform;
+mod covers;
+pub mod exit;
+#[cfg(feature = "command-line")]
+mod job;
+#[cfg(feature = "command-line")]
+mod library;
+#[cfg(feature = "command-line")]
+mod merge;
+mod program;
+mod proof;
+#[cfg(feature = "command-line")]
+mod replay;
+mod search;
+mod subject;
+#[cfg(feature = "command-line")]
+mod verify;
+
+pub use basis::{Basis, Condition, NO_VIRTUAL_TIME, Setting};
+pub use covers::{Aspect, Row, RowState, grouped};
+pub use program::ProgramFigures;
+pub use proof::Proof;
+pub use search::Report;
+pub use subject::Checked;
+#[cfg(feature = "command-line")]
+pub use {
+    job::JobRecord,
+    library::{CheckedLibrary, LibraryFinding},
+    merge::{Merged, ShardCounts, SubjectCounts},
+    replay::{Replayed, ReplayedRun},
+    verify::{Found, Judgement, Source, Verified},
+};
+// The figures of a program have values of these types of the driver.
+#[cfg(feature = "programs")]
+pub use {
+    program::Oddity,
+    sibcheck_driver::driver::{Deviation, UnknownRequest, UnsupportedKind},
+};

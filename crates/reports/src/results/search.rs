@@ -1,0 +1,59 @@
+//! The result of a whole search: of `sibcheck check`, `sibcheck fuzz` or a Rust test.
+
+use sibcheck_base::interrupt::EndSignal;
+use sibcheck_campaign::Shard;
+use sibcheck_checkers::Outcome;
+use sibcheck_engine::{KeptResult, Work};
+
+use super::{Checked, exit::Exit};
+#[cfg(feature = "command-line")]
+use super::{CheckedLibrary, JobRecord};
+
+/// The results of `sibcheck check`.
+#[derive(Debug, Default)]
+pub struct Report {
+    /// What was asked for; `None` if merged reports did not record it.
+    #[cfg(feature = "command-line")]
+    pub job: Option<JobRecord>,
+    /// The seed of the first run.
+    pub seed: u64,
+    /// The command line that repeats all runs.
+    pub command: String,
+    /// How many threads there were.
+    pub threads: usize,
+    /// The results for each store and program.
+    pub checked: Vec<Checked>,
+    /// The results for each library.
+    #[cfg(feature = "command-line")]
+    pub libraries: Vec<CheckedLibrary>,
+    /// The results of the kept cases that ran first.
+    pub kept: Vec<KeptResult>,
+    /// Where the runs and the time went.
+    pub work: Vec<Work>,
+    /// The signal that interrupted the command, if any.
+    pub interrupted: Option<EndSignal>,
+    /// Which part of the campaign this is.
+    pub shard: Shard,
+}
+
+impl Report {
+    /// How the process should exit.
+    pub fn exit(&self) -> Exit {
+        let interrupted = self.interrupted.map(Exit::Interrupted);
+        let results = self.checked.iter().map(Checked::exit);
+        #[cfg(feature = "command-line")]
+        let results = results.chain(self.libraries.iter().map(CheckedLibrary::exit));
+        results
+            .chain(self.kept.iter().map(|case| Exit::from(case.state)))
+            .chain(interrupted)
+            .fold(Exit::Holds, Exit::and)
+    }
+
+    /// The verdict on one result. An interrupted check is never valid.
+    pub fn outcome_of(&self, result: &Checked) -> Outcome {
+        match result.outcome() {
+            Outcome::Valid if self.interrupted.is_some() => Outcome::Unknown,
+            outcome => outcome,
+        }
+    }
+}
