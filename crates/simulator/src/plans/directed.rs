@@ -154,12 +154,12 @@ pub fn slow_writer(shape: &Shape, seed: u64) -> Option<Plan> {
     if shape.nodes < 2 || shape.clients < 2 || rate.is_some() || latency.is_some() {
         return None;
     }
-    let (factor, most) = SLOW_WRITER_OPERATIONS;
+    let (factor, max_operations) = SLOW_WRITER_OPERATIONS;
     // Each client keeps about half of its steps.
     let mut plan = plain_plan(
         shape,
         seed,
-        2 * shape.operations.saturating_mul(factor).min(most),
+        2 * shape.operations.saturating_mul(factor).min(max_operations),
     );
     let slow = narrow(seed % u64::from(plan.nodes));
     plan.network.client_latency = Latency::Constant { ns: FAST };

@@ -1,6 +1,6 @@
 //! Shapes the writes of a program's plan, so that what an outage has lost still shows at its end.
 
-use super::{Kind, Plan, Shape, rotation::in_order_of_time, validation::MOST_KEYS, vocabulary};
+use super::{Kind, Plan, Shape, rotation::in_order_of_time, validation::MAX_PLAN_KEYS, vocabulary};
 use crate::{
     choices::narrow,
     simulation::FaultName::{Crash, PowerLoss, Stop},
@@ -38,7 +38,7 @@ impl Plan {
     pub(super) fn add_key(&mut self) -> Option<u32> {
         let has_keys = with_words!(self.program.as_ref()?.words(), W, schema => schema.has_keys());
         let position =
-            Some(narrow(self.keys.len() as u64)).filter(|at| has_keys && *at < MOST_KEYS)?;
+            Some(narrow(self.keys.len() as u64)).filter(|at| has_keys && *at < MAX_PLAN_KEYS)?;
         // An unusual key may look like a plain one.
         let mut plain = (self.keys.len()..).map(|at| self.plain_key(at));
         let key = plain.find(|key| !self.keys.contains(key))?;
@@ -54,7 +54,7 @@ fn add_cold_keys(plan: &mut Plan) {
     let writes = in_order_of_time(&mut plan.clients)
         .filter(|step| step.act.values().len() == 1 && step.act.operations() == 1);
     for (number, step) in (1..).zip(writes) {
-        if number == next && keys < MOST_KEYS {
+        if number == next && keys < MAX_PLAN_KEYS {
             step.act = step.act.alone().unwrap_or(step.act);
             step.map_keys(|_, _| keys);
             keys += 1;

@@ -42,7 +42,7 @@ pub(super) fn faults(
             [0, 0, 1, 1, 2]
         };
         let drawn = counts[usize::try_from(choices.below(Purpose::Faults, 5)).unwrap_or(0)];
-        for _ in 0..drawn.min(most_of(name, shape, &faults)) {
+        for _ in 0..drawn.min(max_faults_of(name, shape, &faults)) {
             // Most disks are lost early and briefly: to reuse a dot, a node must take writes before and after.
             // The others are drawn like any fault, since some mistakes need a late loss or a long one.
             let (begin, span) = if forgets && choices.percent(Purpose::Faults, 75) {
@@ -85,7 +85,7 @@ pub(super) fn one(
 
 /// The most faults of a kind that are drawn beside these. Disks may only be lost while another disk still has
 /// each acknowledged write, even with the fewest members.
-fn most_of(name: FaultName, shape: &Shape, beside: &[Fault]) -> u32 {
+fn max_faults_of(name: FaultName, shape: &Shape, beside: &[Fault]) -> u32 {
     match (name, shape.store) {
         (FaultName::OldDisk, Some(store)) if !store.notices_old_disks() => 0,
         (FaultName::DiskLoss | FaultName::OldDisk, Some(store)) => {
@@ -298,7 +298,7 @@ fn power_losses(
     let node = narrow(choices.below(Purpose::Faults, nodes.into()));
     let at_a_file_operation = choices.percent(Purpose::Faults, 50);
     let nth = at_a_file_operation
-        .then(|| narrow(choices.between(Purpose::Faults, 1, MOST_FILE_OPERATIONS)));
+        .then(|| narrow(choices.between(Purpose::Faults, 1, MAX_FILE_OPERATIONS)));
     push(node, nth, 0);
 }
 
@@ -306,22 +306,22 @@ fn power_losses(
 /// than the rest of the run.
 fn crashes_in_turn(nodes: u32, shape: &Shape, choices: &mut impl Choices) -> u64 {
     let nodes = u64::from(nodes);
-    let most = if shape.program.is_some() {
-        (2 * nodes).min(MOST_STARTS_IN_TURN).max(nodes)
+    let max_starts = if shape.program.is_some() {
+        (2 * nodes).min(MAX_STARTS_IN_TURN).max(nodes)
     } else {
         4 * nodes
     };
-    choices.between(Purpose::Faults, nodes, most)
+    choices.between(Purpose::Faults, nodes, max_starts)
 }
 
 /// The most processes that successive crashes start, unless there are more nodes.
-const MOST_STARTS_IN_TURN: u64 = 6;
+const MAX_STARTS_IN_TURN: u64 = 6;
 
 /// The most file changes that a crash waits for.
-pub(super) const MOST_FILE_OPERATIONS: u64 = 5;
+pub(super) const MAX_FILE_OPERATIONS: u64 = 5;
 
 /// The most that a clock drifts, in parts per million. Several drifts may add up.
-const MOST_DRIFT_PPM: u64 = 200_000;
+const MAX_DRIFT_PPM: u64 = 200_000;
 
 /// Draws a fault of this kind, unless it is an internal one.
 pub(super) fn fault(
@@ -382,7 +382,7 @@ fn crash(nodes: u32, shape: &Shape, choices: &mut impl Choices) -> FaultKind {
     let is_aimed = shape.time == Time::Virtual && choices.percent(Purpose::Faults, 75);
     let node = narrow(choices.below(Purpose::Faults, u64::from(nodes)));
     if is_aimed {
-        let nth = narrow(choices.between(Purpose::Faults, 1, MOST_FILE_OPERATIONS));
+        let nth = narrow(choices.between(Purpose::Faults, 1, MAX_FILE_OPERATIONS));
         FaultKind::CrashAtFileOperation { node, nth }
     } else {
         FaultKind::Crash { node }
@@ -418,13 +418,13 @@ fn wrong_clock(nodes: u32, length: Nanos, choices: &mut impl Choices) -> FaultKi
     let jump = i64::try_from(jump).unwrap_or(i64::MAX);
     let back = choices.percent(Purpose::Faults, 50);
     let drift = if choices.percent(Purpose::Faults, 50) {
-        choices.between(Purpose::Faults, 0, 2 * MOST_DRIFT_PPM)
+        choices.between(Purpose::Faults, 0, 2 * MAX_DRIFT_PPM)
     } else {
-        MOST_DRIFT_PPM
+        MAX_DRIFT_PPM
     };
     FaultKind::Clock {
         node,
         jump_ns: if back { -jump } else { jump },
-        drift_ppm: narrow(drift).cast_signed() - narrow(MOST_DRIFT_PPM).cast_signed(),
+        drift_ppm: narrow(drift).cast_signed() - narrow(MAX_DRIFT_PPM).cast_signed(),
     }
 }

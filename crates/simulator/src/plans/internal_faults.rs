@@ -3,7 +3,7 @@
 use sibcheck_base::{disk_error::DiskError, sorting::Order};
 
 use super::{
-    Plan, Shape, faults::MOST_FILE_OPERATIONS, generate::expected_length, restarts::DOWNTIME,
+    Plan, Shape, faults::MAX_FILE_OPERATIONS, generate::expected_length, restarts::DOWNTIME,
 };
 use crate::{
     choices::narrow,
@@ -60,7 +60,7 @@ impl Plan {
                 let what = FaultKind::DiskError {
                     node,
                     error,
-                    nth: narrow(1 + random.below(MOST_FILE_OPERATIONS)),
+                    nth: narrow(1 + random.below(MAX_FILE_OPERATIONS)),
                     duration_ns,
                     outage: outage(random),
                 };
@@ -105,7 +105,7 @@ impl Plan {
             actions.push(Fault::at(begin_ns, what));
             if let Some(outage) = pick(&outages, random).filter(|_| random.below(3) == 0) {
                 self.faults.push(Fault {
-                    what: outage.of(node, Some(narrow(1 + random.below(MOST_FILE_OPERATIONS)))),
+                    what: outage.of(node, Some(narrow(1 + random.below(MAX_FILE_OPERATIONS)))),
                     begin_ns,
                     end_ns: begin_ns + Nanos(length / 8),
                 });

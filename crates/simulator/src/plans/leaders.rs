@@ -25,10 +25,10 @@ pub(super) const RECOVERIES_TO_START: u64 = 2;
 const SHARES: [u64; 4] = [10, 8, 6, 4];
 
 /// The longest faults, in recoveries.
-const LONGEST: [u64; 2] = [2, 4];
+const MAX_FAULT_LENGTHS: [u64; 2] = [2, 4];
 
 /// The most moments that are repeated in a certain order.
-const MOST_MOMENTS: u64 = 3;
+const MAX_MOMENTS: u64 = 3;
 
 /// The moments from which they are drawn.
 const MOMENTS: [Moment; 3] = [Moment::Request, Moment::Answer, Moment::Takeover];
@@ -168,7 +168,7 @@ pub(super) fn replace_leaders(
         } else {
             &MOMENTS
         };
-        let moments: Vec<Moment> = (0..choices.between(Purpose::Faults, 1, MOST_MOMENTS))
+        let moments: Vec<Moment> = (0..choices.between(Purpose::Faults, 1, MAX_MOMENTS))
             .filter_map(|_| choices.pick(Purpose::Faults, pool).copied())
             .collect();
         relay(&moments, &kinds, (start, end), recovery, choices)
@@ -222,7 +222,7 @@ fn outvote(
         Fault {
             what: FaultKind::Leader(LeaderFault::Partition),
             begin_ns: dies,
-            end_ns: dies + recovery.times(LONGEST[1]),
+            end_ns: dies + recovery.times(MAX_FAULT_LENGTHS[1]),
         },
     ]);
     true
@@ -254,7 +254,7 @@ fn relay(
         drawn.push(Fault {
             what: FaultKind::LeaderAt(*moment, kind),
             begin_ns: at,
-            end_ns: at + recovery.times(LONGEST[1]),
+            end_ns: at + recovery.times(MAX_FAULT_LENGTHS[1]),
         });
         at = at + Nanos(recovery.0 / 4 + choices.below(Purpose::Faults, pause.0));
         if kind != LeaderFault::Partition {
@@ -277,7 +277,7 @@ fn one_by_one(
     let mut drawn = Vec::new();
     let mut one_of = |numbers: &[u64]| choices.pick(Purpose::Faults, numbers).copied();
     let of_ten = one_of(&SHARES).unwrap_or(SHARES[0]);
-    let longest = recovery.times(one_of(&LONGEST).unwrap_or(LONGEST[0]));
+    let longest = recovery.times(one_of(&MAX_FAULT_LENGTHS).unwrap_or(MAX_FAULT_LENGTHS[0]));
     // Without a pause between the faults, a leader is cut off at the moment when the one before it is back,
     // with all that the latter wrote meanwhile.
     let pause = if choices.percent(Purpose::Faults, 50) {

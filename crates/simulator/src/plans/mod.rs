@@ -228,10 +228,10 @@ impl Plan {
         const EACH_NODE: u64 = 500_000;
         const EACH_OPERATION: u64 = 2_000;
         /// Some minutes.
-        const MOST: u64 = 500_000_000;
+        const MAX_EVENTS: u64 = 500_000_000;
         let operations = EACH_OPERATION.saturating_mul(self.operations() as u64);
         let each_node = operations.saturating_add(EACH_NODE);
-        each_node.saturating_mul(self.nodes.into()).min(MOST)
+        each_node.saturating_mul(self.nodes.into()).min(MAX_EVENTS)
     }
 
     /// Whether its clients send the requests of tasks 12 to 14 of The Store.

@@ -3,7 +3,7 @@
 
 use sibcheck_base::sorting::Order;
 
-use super::{Plan, Step, validation::MOST_KEYS};
+use super::{Plan, Step, validation::MAX_PLAN_KEYS};
 use crate::{choices::narrow, simulation::Nanos};
 
 /// The number of keys that may last for very few writes, and the fewest writes of later ones. By then the clients have drifted
@@ -39,7 +39,7 @@ pub(super) fn rotate_keys(
         step.map_keys(|old, is_write| {
             let (key, writes) = &mut active[slot(old) as usize];
             if is_write {
-                if *writes >= limit(keys) && keys < MOST_KEYS {
+                if *writes >= limit(keys) && keys < MAX_PLAN_KEYS {
                     (*key, *writes) = (keys, 0);
                     keys += 1;
                 }

@@ -5,7 +5,7 @@
 use super::{
     LONG_TIMEOUT, Plan, Shape, Step, Time,
     leaders::{RECOVERIES_TO_START, hold},
-    validation::MOST_KEYS,
+    validation::MAX_PLAN_KEYS,
 };
 use crate::{
     choices::narrow,
@@ -132,7 +132,7 @@ pub fn race_for_new_keys(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     );
     for race in steps
         .chunks_mut(shape.clients.clamp(1, RACERS) as usize)
-        .take((MOST_KEYS / RACED_KEYS) as usize)
+        .take((MAX_PLAN_KEYS / RACED_KEYS) as usize)
     {
         // Most races invite write skew: each transaction writes one key, and reads the other.
         let is_crosswise = random.below(4) > 0;

@@ -176,7 +176,7 @@ fn draw_faults(
 fn spread(plan: &mut Plan, (length, groups): (Nanos, u32), choices: &mut impl Choices) {
     let size = plan.clients.len().div_ceil(groups.max(1) as usize);
     for group in plan.clients.chunks_mut(size.max(1)) {
-        let most_steps = group.iter().map(Vec::len).max().unwrap_or(0);
+        let max_steps = group.iter().map(Vec::len).max().unwrap_or(0);
         // No weight is zero, so any steps have a sum.
         let weight = |_| {
             choices
@@ -184,7 +184,7 @@ fn spread(plan: &mut Plan, (length, groups): (Nanos, u32), choices: &mut impl Ch
                 .saturating_sub(1_000_000)
                 + 1
         };
-        let weights: Vec<u64> = (0..most_steps).map(weight).collect();
+        let weights: Vec<u64> = (0..max_steps).map(weight).collect();
         for steps in group {
             let total = u128::from(weights[..steps.len()].iter().sum::<u64>());
             for (step, weight) in steps.iter_mut().zip(&weights) {

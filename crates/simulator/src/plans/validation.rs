@@ -6,20 +6,20 @@ use super::{Plan, Time, WorkloadName, equal_values, error::PlanError, shape::cla
 use crate::simulation::FaultKind;
 
 /// The most nodes, keys or operations; no machine could finish larger runs.
-const MOST_NODES: u32 = 100;
-pub(super) const MOST_KEYS: u32 = 10_000;
+const MAX_NODES: u32 = 100;
+pub(super) const MAX_PLAN_KEYS: u32 = 10_000;
 /// The longest key, and the longest JSON text of a value, in bytes. Programs should not have to read longer
 /// lines.
-const LONGEST_KEY: usize = 10_000;
-const LONGEST_VALUE: usize = 1_000_000;
+const MAX_KEY_BYTES: usize = 10_000;
+const MAX_VALUE_BYTES: usize = 1_000_000;
 /// The longest time, an hour of virtual time. A longer one is probably a mistake.
-const LONGEST_NS: u64 = 3_600_000_000_000;
+const MAX_TIME_NS: u64 = 3_600_000_000_000;
 
 /// The most that a clock may drift, in parts per million.
-const MOST_DRIFT_PPM: u64 = 500_000;
+const MAX_DRIFT_PPM: u64 = 500_000;
 /// The shortest time between two rounds of anti-entropy. With more frequent rounds, a run would do little
 /// else.
-const SHORTEST_ANTI_ENTROPY_NS: u64 = 100_000;
+const MIN_ANTI_ENTROPY_NS: u64 = 100_000;
 
 impl Plan {
     /// Checks whether [`Plan::read`] would accept the plan. O(plan).
@@ -112,18 +112,18 @@ fn check_claim(plan: &Plan) -> Result<(), PlanError> {
 
 /// Checks that all values of a plan are valid.
 fn validate(plan: &Plan) -> Result<(), PlanError> {
-    check("nodes".into(), plan.nodes.into(), 1, MOST_NODES.into())?;
+    check("nodes".into(), plan.nodes.into(), 1, MAX_NODES.into())?;
     let keys = plan.keys.len() as u64;
-    check("the number of keys".into(), keys, 1, MOST_KEYS.into())?;
+    check("the number of keys".into(), keys, 1, MAX_PLAN_KEYS.into())?;
     check_table(
         "keys",
         plan.keys.iter().map(|key| key.as_str().to_owned()),
-        LONGEST_KEY,
+        MAX_KEY_BYTES,
     )?;
     check_table(
         "values",
         plan.values.iter().map(ToString::to_string),
-        LONGEST_VALUE,
+        MAX_VALUE_BYTES,
     )?;
     if plan.program.is_none() && plan.store.is_none() {
         return Err(PlanError::Subject);
@@ -146,19 +146,19 @@ fn validate(plan: &Plan) -> Result<(), PlanError> {
     }
     check_claim(plan)?;
     let last_node = u64::from(plan.nodes) - 1;
-    check("timeout_ns".into(), plan.timeout_ns.0, 1, LONGEST_NS)?;
+    check("timeout_ns".into(), plan.timeout_ns.0, 1, MAX_TIME_NS)?;
     check(
         "anti_entropy_ns".into(),
         plan.anti_entropy_ns.0,
-        SHORTEST_ANTI_ENTROPY_NS,
-        LONGEST_NS,
+        MIN_ANTI_ENTROPY_NS,
+        MAX_TIME_NS,
     )?;
-    check("settle_ns".into(), plan.settle_ns.0, 0, LONGEST_NS)?;
+    check("settle_ns".into(), plan.settle_ns.0, 0, MAX_TIME_NS)?;
     check(
         "network's longest latency".into(),
         plan.network.longest().0,
         0,
-        LONGEST_NS,
+        MAX_TIME_NS,
     )?;
     for (index, link) in plan.network.links.iter().enumerate() {
         for node in [link.from, link.to] {
@@ -207,7 +207,7 @@ fn check_steps(plan: &Plan, last_node: u64) -> Result<(), PlanError> {
                     dialect: dialect.to_string(),
                 });
             }
-            check(place("think_ns"), step.think_ns.0, 0, LONGEST_NS)?;
+            check(place("think_ns"), step.think_ns.0, 0, MAX_TIME_NS)?;
         }
     }
     Ok(())
@@ -232,29 +232,34 @@ fn why_impossible(plan: &Plan, fault: &FaultKind) -> Option<&'static str> {
 fn check_faults(plan: &Plan, last_node: u64) -> Result<(), PlanError> {
     for (index, fault) in plan.faults.iter().enumerate() {
         let place = |field| format!("faults[{index}].{field}");
-        check(place("begin_ns"), fault.begin_ns.0, 0, LONGEST_NS)?;
+        check(place("begin_ns"), fault.begin_ns.0, 0, MAX_TIME_NS)?;
         check(
             place("end_ns"),
             fault.end_ns.0,
             fault.begin_ns.0,
-            LONGEST_NS,
+            MAX_TIME_NS,
         )?;
         if let FaultKind::Clock {
             jump_ns, drift_ppm, ..
         } = fault.what
         {
-            check(place("what.jump_ns"), jump_ns.unsigned_abs(), 0, LONGEST_NS)?;
+            check(
+                place("what.jump_ns"),
+                jump_ns.unsigned_abs(),
+                0,
+                MAX_TIME_NS,
+            )?;
             let drift = drift_ppm.unsigned_abs().into();
-            check(place("what.drift_ppm"), drift, 0, MOST_DRIFT_PPM)?;
+            check(place("what.drift_ppm"), drift, 0, MAX_DRIFT_PPM)?;
         }
         if let FaultKind::OldDisk { age_ns, .. } = fault.what {
-            check(place("what.age_ns"), age_ns.0, 0, LONGEST_NS)?;
+            check(place("what.age_ns"), age_ns.0, 0, MAX_TIME_NS)?;
         }
         for node in fault.what.nodes() {
             check(place("what"), node.into(), 0, last_node)?;
         }
         if let FaultKind::DiskError { duration_ns, .. } = fault.what {
-            check(place("what.duration_ns"), duration_ns.0, 0, LONGEST_NS)?;
+            check(place("what.duration_ns"), duration_ns.0, 0, MAX_TIME_NS)?;
         }
         if fault.what.name().is_internal()
             && let Some(what) = why_impossible(plan, &fault.what)

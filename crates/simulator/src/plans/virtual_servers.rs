@@ -262,7 +262,7 @@ mod tests {
 
     #[test]
     fn the_seed_varies_the_writes_of_a_key() {
-        let most_writes = |seed| {
+        let max_writes = |seed| {
             let steps = plan(&Dialect::LinKv, &[], seed).clients.concat();
             let writes = |key| {
                 steps
@@ -273,7 +273,7 @@ mod tests {
             (0..Shape::KEYS).map(writes).max().unwrap()
         };
         assert_eq!(
-            (7..12).map(most_writes).collect::<BTreeSet<_>>(),
+            (7..12).map(max_writes).collect::<BTreeSet<_>>(),
             [1, 2, 4, 16].into()
         );
     }

@@ -347,7 +347,7 @@ const WILD_VALUES: (u64, u64) = (3, 7);
 const WILD_VALUE_PERCENT: u64 = 75;
 
 /// The most kinds that one table of a plan draws from.
-const MOST_KINDS: u64 = 3;
+const MAX_KINDS: u64 = 3;
 
 /// Replaces the plain keys and values of a new plan by unusual ones, or leaves them. `always` makes every
 /// plan unusual. With consecutive seeds the kinds take turns, so that few runs cover many. O(values · log
@@ -447,7 +447,7 @@ impl Deck {
             return deck;
         };
         deck.add(kinds, first, choices);
-        for _ in 0..choices.below(Purpose::Names, MOST_KINDS) {
+        for _ in 0..choices.below(Purpose::Names, MAX_KINDS) {
             let another = choices.below(Purpose::Names, count);
             deck.add(kinds, another, choices);
         }

@@ -27,7 +27,7 @@ use super::{
     Expected, Guarantee, InvariantName, LocalhostPorts, LogPattern, Machine, NetworkKind, Plan,
     PlanError, Setup, Step, Time, by_name,
     machine::REVISION,
-    validation::{MOST_KEYS, check},
+    validation::{MAX_PLAN_KEYS, check},
     workload_of,
 };
 use crate::{
@@ -308,7 +308,7 @@ enum Version1Act {
 /// Reads a plan of version 1. It has a number of keys, which are `k1`, `k2` and so on, and no table of values.
 fn read_version_1(text: &str) -> Result<Plan, PlanError> {
     let mut stored: Stored<Version1Act, u32, Option<()>> = parse(text)?;
-    check("keys".into(), stored.keys.into(), 1, MOST_KEYS.into())?;
+    check("keys".into(), stored.keys.into(), 1, MAX_PLAN_KEYS.into())?;
     let keys = (1..=stored.keys).map(|key| format_compact!("k{key}").into());
     let steps = stored.clients.iter().flatten();
     let numbers = steps.filter_map(|step| match step.act {

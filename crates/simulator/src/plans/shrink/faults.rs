@@ -113,7 +113,7 @@ pub(super) fn gentler(script: &Script) -> Vec<FaultEdit> {
 
 /// Smaller errors of a clock: without drift, without a jump, or with half of the jump.
 fn less_wrong(jump_ns: i64, drift_ppm: i32) -> impl Iterator<Item = (i64, i32)> {
-    let far = jump_ns.unsigned_abs() > SHORTEST_JUMP_NS;
+    let far = jump_ns.unsigned_abs() > MIN_JUMP_NS;
     [
         (drift_ppm != 0 && jump_ns != 0).then_some((jump_ns, 0)),
         (drift_ppm != 0 && jump_ns != 0).then_some((0, drift_ppm)),
@@ -140,7 +140,7 @@ fn spans(moments: &[Nanos], fault: &Fault) -> impl Iterator<Item = (Nanos, Nanos
 }
 
 /// Jumps of clocks that are no longer than this are not halved, in nanoseconds.
-const SHORTEST_JUMP_NS: u64 = 1_000_000;
+const MIN_JUMP_NS: u64 = 1_000_000;
 
 /// Certainty, in parts per million.
 pub(super) const CERTAIN: u32 = 1_000_000;

@@ -298,7 +298,7 @@ fn patience(operations: usize) -> usize {
 }
 
 /// Random changes end after this many plans in a row that were seen before.
-const MOST_REPETITIONS: usize = 100;
+const MAX_REPETITIONS: usize = 100;
 
 impl Shrinker {
     /// Starts with a failing plan.
@@ -365,7 +365,7 @@ impl Shrinker {
             return None;
         }
         let mut repetitions = 0;
-        while self.wandered < patience(self.best.operations()) && repetitions < MOST_REPETITIONS {
+        while self.wandered < patience(self.best.operations()) && repetitions < MAX_REPETITIONS {
             let varied = self.wanderer.vary(&self.script).to_plan();
             if varied.operations() <= self.best.operations() && self.take_up(varied) {
                 self.wandered += 1;

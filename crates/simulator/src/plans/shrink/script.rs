@@ -167,8 +167,9 @@ impl Script {
     /// Moves each operation, and the beginning and the end of each fault, by up to a quarter of the time for which
     /// clients wait.
     pub(super) fn shake(&mut self, random: &mut Random) {
-        let most = self.plan.timeout_ns.0 / 4;
-        let mut moved = |moment: Nanos| (moment + Nanos(random.below(2 * most))).since(Nanos(most));
+        let max_shift = self.plan.timeout_ns.0 / 4;
+        let mut moved =
+            |moment: Nanos| (moment + Nanos(random.below(2 * max_shift))).since(Nanos(max_shift));
         for line in &mut self.lines {
             line.at = moved(line.at);
         }

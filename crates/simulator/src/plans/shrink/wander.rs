@@ -24,7 +24,7 @@ pub(super) struct Wanderer {
 }
 
 /// The most changes in one variation.
-const MOST_CHANGES: usize = 3;
+const MAX_CHANGES: usize = 3;
 
 impl Wanderer {
     pub(super) fn new(seed: u64) -> Self {
@@ -57,7 +57,7 @@ impl Wanderer {
             let line = self.below(varied.lines.len());
             varied.lines.remove(line);
         }
-        for _ in 0..=self.below(MOST_CHANGES) {
+        for _ in 0..=self.below(MAX_CHANGES) {
             if varied.plan.faults.is_empty() || self.below(5) < 3 {
                 self.vary_line(&mut varied);
             } else {
