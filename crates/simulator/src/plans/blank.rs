@@ -35,9 +35,9 @@ impl Plan {
             expect: None,
             violated: None,
         };
-        plan.be_patient();
+        plan.fit_timeouts_to_network();
         if let Some(period) = store.period() {
-            plan.outlast(period, plan.time);
+            plan.fit_timeouts_to_period(period, plan.time);
         }
         plan
     }

@@ -162,9 +162,9 @@ fn plan<W: Workload>(
         expect: None,
         violated: None,
     };
-    plan.be_patient();
+    plan.fit_timeouts_to_network();
     if let Some(period) = shape.period {
-        plan.outlast(period, shape.time);
+        plan.fit_timeouts_to_period(period, shape.time);
     }
     plan
 }

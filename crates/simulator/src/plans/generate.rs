@@ -195,10 +195,10 @@ fn add_faults<W: Workload>(
         ));
     }
     last_writes::partition(shape, length, clients, &mut faults, choices);
-    let patience = shape.recovery.map_or(Nanos::ZERO, |recovery| {
+    let extra_timeout = shape.recovery.map_or(Nanos::ZERO, |recovery| {
         leaders::replace_leaders(shape, (recovery, length), clients, &mut faults, choices)
     });
-    (faults, patience)
+    (faults, extra_timeout)
 }
 
 /// Replaces plain keys and values by unusual ones.
@@ -237,7 +237,7 @@ fn generate_of<W: Workload>(
         habits.push(group);
     }
     let mut clients = clients(shape, (nodes, keys), &habits, &mut values, choices);
-    let (faults, patience) = add_faults::<W>(shape, &mut clients, &mut network, choices);
+    let (faults, extra_timeout) = add_faults::<W>(shape, &mut clients, &mut network, choices);
     let mut plan = Plan {
         setup: Setup::default(),
         origin,
@@ -267,7 +267,7 @@ fn generate_of<W: Workload>(
         rotation::rotate_each_key(&mut plan, limit.unwrap_or(u32::MAX));
     }
     plan.wait_for(shape);
-    plan.timeout_ns = plan.timeout_ns + patience;
+    plan.timeout_ns = plan.timeout_ns + extra_timeout;
     if shape.has_splits() {
         // A commit across regions takes a round of consensus for each, and waits for locks.
         plan.timeout_ns = plan.timeout_ns.times(3);
@@ -291,9 +291,9 @@ fn generate_of<W: Workload>(
 impl Plan {
     /// Lets clients and the end of the run wait for what nodes do in their own time.
     fn wait_for(&mut self, shape: &Shape) {
-        self.be_patient();
+        self.fit_timeouts_to_network();
         if let Some(period) = shape.period {
-            self.outlast(period, shape.time);
+            self.fit_timeouts_to_period(period, shape.time);
         }
         if let Some(recovery) = shape.recovery {
             self.settle_ns = self.settle_ns + recovery.times(leaders::RECOVERIES_TO_START);
@@ -375,14 +375,14 @@ const PERIODS_TO_ANSWER: u64 = 2;
 
 impl Plan {
     /// Lengthens the timeout and the time to settle for nodes with timers of this period.
-    pub(super) fn outlast(&mut self, period: Nanos, time: Time) {
+    pub(super) fn fit_timeouts_to_period(&mut self, period: Nanos, time: Time) {
         self.settle_ns = self.settle_ns + period.times(periods_to_settle(self.nodes, time));
         self.timeout_ns = self.timeout_ns + period.times(PERIODS_TO_ANSWER);
     }
 
     /// Sets the timeout of clients and the time to settle as the network needs them. If they were shorter,
     /// correct stores would seem to have lost writes that are still on their way.
-    pub(super) fn be_patient(&mut self) {
+    pub(super) fn fit_timeouts_to_network(&mut self) {
         let longest = self.network.longest();
         self.timeout_ns = VIRTUAL_TIMEOUT + self.network.usually_longest().times(2);
         // Programs may be slow, and virtual time is free. Under faults, clients of stores give up early all the same, so

@@ -109,7 +109,7 @@ const HIDING: [Moment; 3] = [Moment::Write, Moment::Write, Moment::Answer];
 const READS_INSTEAD_PERCENT: u64 = 50;
 
 /// How much longer clients then wait for an answer, in recoveries, so that they hear what the next leader says.
-const PATIENCE: u64 = 2;
+const EXTRA_TIMEOUT_RECOVERIES: u64 = 2;
 
 /// Draws faults for a cluster that needs the time `recovery` to go on without its leader, and whose clients are
 /// busy for about `length`. Clients and the faults drawn so far begin when there is a leader. Returns how much longer clients
@@ -154,7 +154,7 @@ pub(super) fn replace_leaders(
     if kinds.contains(&cut[0]) && nodes > 2 && choices.percent(Purpose::Faults, HIDDEN_PERCENT) {
         faults.extend(relay(&HIDING, &cut, (start, end), recovery, choices));
         mostly_read(clients, choices);
-        return recovery.times(PATIENCE);
+        return recovery.times(EXTRA_TIMEOUT_RECOVERIES);
     }
     let drawn = if choices.percent(Purpose::Faults, 70) {
         // A node that restarts at once may have forgotten a promise that others still rely on.

@@ -172,12 +172,12 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             .unwrap_or_default()
             .min(self.healed)
             .times(2);
-        let patience = backoff.max(self.plan.settle_ns.times(SILENT_SETTLING_TIMES));
+        let silence_timeout = backoff.max(self.plan.settle_ns.times(SILENT_SETTLING_TIMES));
         self.round.is_silent
             && self.round.overlaps
             && self.round.reads > 1
             && !self.nodes.have_relayed_sockets()
-            && self.simulation.now() >= self.healed + patience
+            && self.simulation.now() >= self.healed + silence_timeout
     }
 
     /// Ends the run if all nodes returned the same values, or if more time would not help. Otherwise repeats the final

@@ -691,9 +691,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
     /// How long a client waits for a response. The final reads of a program and the check of recovery are never cut short.
     fn timeout(&self) -> Nanos {
-        let is_patient = self.stage == Stage::Recovery
+        let needs_long_timeout = self.stage == Stage::Recovery
             || self.stage == Stage::FinalReads && self.plan.program.is_some();
-        if is_patient && self.plan.time != Time::Real {
+        if needs_long_timeout && self.plan.time != Time::Real {
             return self.plan.timeout_ns.max(LONG_TIMEOUT);
         }
         self.plan.timeout_ns

@@ -41,7 +41,7 @@ type Node = Dynamo<Value>;
 type Answer = SiblingAnswer<Value, DottedVersionVector>;
 
 /// The number of steps after which a client stops waiting for an answer.
-const PATIENCE: usize = 400;
+const TIMEOUT_STEPS: usize = 400;
 
 /// An operation and its result, as seen by its client.
 struct ClientOperation {
@@ -239,10 +239,10 @@ impl World {
     }
 
     /// Ends requests that have waited too long.
-    fn lose_patience(&mut self, patience: usize) {
+    fn time_out_requests(&mut self, timeout: usize) {
         for client in 0..self.clients.len() {
             if let Some(op) = self.clients[client].waiting
-                && self.operations[op].invoked + patience <= self.now
+                && self.operations[op].invoked + timeout <= self.now
             {
                 self.answered(op, SiblingAnswer::Unknown);
             }
@@ -317,7 +317,7 @@ impl World {
             }
             _ => {}
         }
-        self.lose_patience(PATIENCE);
+        self.time_out_requests(TIMEOUT_STEPS);
     }
 
     /// Lets time pass without faults.
@@ -340,7 +340,7 @@ impl World {
             self.tell(node, Change::Join);
         }
         self.settle();
-        self.lose_patience(0);
+        self.time_out_requests(0);
         for node in 0..self.nodes.len() {
             let seen = self.nodes[node].as_ref().unwrap().inspected(&"x".into());
             assert_eq!(

@@ -29,7 +29,7 @@ use sibcheck_stores::{
 };
 
 /// The number of steps after which a client stops waiting for an answer.
-const PATIENCE: usize = 600;
+const TIMEOUT_STEPS: usize = 600;
 
 /// A client's operation.
 struct ClientOperation {
@@ -220,7 +220,7 @@ impl World {
         }
         for client in 0..self.clients.len() {
             if let Some(op) = self.clients[client]
-                && self.operations[op].invoked + PATIENCE <= self.now
+                && self.operations[op].invoked + TIMEOUT_STEPS <= self.now
             {
                 self.answered(op, RegisterAnswer::Unknown);
             }

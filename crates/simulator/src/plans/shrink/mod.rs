@@ -288,7 +288,7 @@ impl Edit {
 /// How many random variations of a plan with this many operations are tried without success before
 /// shrinking ends. Few failures need more than four operations, and chance hardly ever reduces
 /// three to two.
-fn patience(operations: usize) -> usize {
+fn max_failed_variations(operations: usize) -> usize {
     match operations {
         0..=3 => 0,
         4 => 100,
@@ -365,7 +365,9 @@ impl Shrinker {
             return None;
         }
         let mut repetitions = 0;
-        while self.wandered < patience(self.best.operations()) && repetitions < MAX_REPETITIONS {
+        while self.wandered < max_failed_variations(self.best.operations())
+            && repetitions < MAX_REPETITIONS
+        {
             let varied = self.wanderer.vary(&self.script).to_plan();
             if varied.operations() <= self.best.operations() && self.take_up(varied) {
                 self.wandered += 1;

@@ -160,7 +160,7 @@ impl Script {
         self.plan.network.node_latency = latency;
         self.plan.network.links.clear();
         if self.plan.time == Time::Lockstep && !has_store_tasks {
-            self.plan.be_patient();
+            self.plan.fit_timeouts_to_network();
         }
     }
 
