@@ -38,7 +38,7 @@ use crate::{
     nodes::{InProcess, Next, Nodes, Output, Progress, Serves, StoreUnderTest},
     plans::{LONG_TIMEOUT, Plan, Time},
     simulation::{
-        self, Address, Death, Event, Fault, FaultKind, FaultName, FaultRecord, Nanos, Purpose,
+        self, Address, Death, Event, Fault, FaultEffects, FaultKind, FaultName, Nanos, Purpose,
         Random, Simulation, Traffic, Transition,
     },
     workloads::{
@@ -69,7 +69,7 @@ pub struct Run {
     /// The message counts of the network.
     pub traffic: Traffic,
     /// When each fault really began and ended, and what it affected, by its position in the plan.
-    pub faults: Vec<FaultRecord>,
+    pub faults: Vec<FaultEffects>,
     /// The number of simulated events after which the run was cut short, if it was.
     pub cut_short: Option<u64>,
     /// Whether the run was aborted because other programs starved the nodes of CPU time.
@@ -507,7 +507,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             self.simulation.advance_to(now);
         }
         for (node, files) in self.nodes.take_fallen() {
-            self.simulation.fall(node);
+            self.simulation.note_crash_point_reached(node);
             if let Some(files) = files {
                 self.simulation
                     .note_unsynced(node, FaultName::PowerLoss, files);
@@ -734,13 +734,13 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 self.flush(node);
             }
             Event::Die { node, death } => self.kill(node, death),
-            Event::Doom { node, nth, death } => {
+            Event::SetCrashPoint { node, nth, death } => {
                 if !self.nodes.doom(node, Some((nth, death))) {
-                    self.simulation.fall(node);
+                    self.simulation.note_crash_point_reached(node);
                     self.kill(node, death);
                 }
             }
-            Event::Spare(node) => {
+            Event::ClearCrashPoint(node) => {
                 self.nodes.doom(node, None);
             }
             Event::BackUp(node) => self.nodes.back_up(node),
@@ -1130,7 +1130,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
 /// Converts a fault for a history with `nodes` nodes. Returns `None` if it never began, or if its node does
 /// not exist.
-fn history_fault(nodes: u32, fault: &Fault, record: &FaultRecord) -> Option<history::Fault> {
+fn history_fault(nodes: u32, fault: &Fault, record: &FaultEffects) -> Option<history::Fault> {
     let existing = |node: u32| (node < nodes).then_some(node);
     let party = |address| match address {
         Address::Client(identity) => Party::Client(identity),
@@ -1186,7 +1186,7 @@ fn history_fault(nodes: u32, fault: &Fault, record: &FaultRecord) -> Option<hist
         },
         began: record.began?.0,
         ended: record.ended.map(|ended| ended.0),
-        messages: record.messages + u64::from(record.clock_used) + u64::from(record.told),
+        messages: record.messages + u64::from(record.clock_used) + u64::from(record.was_triggered),
         first: record.first.iter().map(affected).collect(),
         unsynced: record.unsynced,
     })

@@ -25,7 +25,7 @@ pub use faults::{Death, Fault, FaultKind, LeaderFault, Moment, PartitionShape};
 pub use latency::{Distribution, Latency, UnknownDistribution};
 pub use leader::Leadership;
 pub(crate) use moments::FaultPoint;
-pub use nemesis::{AffectedMessage, FaultRecord};
+pub use nemesis::{AffectedMessage, FaultEffects};
 pub use network::{Link, NetworkPlan, Traffic};
 pub use outage::Outage;
 pub use packets::Packets;
@@ -86,7 +86,7 @@ pub enum Event<M> {
         death: Death,
     },
     /// Sets a crash point: a node must die just before its n-th file operation from now.
-    Doom {
+    SetCrashPoint {
         /// The node's position.
         node: u32,
         /// Which file operation, counted from 1.
@@ -94,8 +94,8 @@ pub enum Event<M> {
         /// How it dies.
         death: Death,
     },
-    /// Clears the crash point ([`Event::Doom`]) of a node that has not reached it.
-    Spare(u32),
+    /// Clears the crash point ([`Event::SetCrashPoint`]) of a node that has not reached it.
+    ClearCrashPoint(u32),
     /// A node's disk is backed up, for a later [`Death::OldDisk`].
     BackUp(u32),
     /// A node must shut down cleanly.
@@ -321,7 +321,7 @@ impl<M: Clone> Simulation<M> {
     }
 
     /// What each fault of the plan has affected so far, by its position in the plan.
-    pub fn fault_records(&self) -> Vec<FaultRecord> {
+    pub fn fault_records(&self) -> Vec<FaultEffects> {
         self.nemesis.records()
     }
 
@@ -716,7 +716,7 @@ impl<M: Clone> Simulation<M> {
                 return None;
             }
             state.pending_crash = Some(index);
-            return Some(Event::Doom { node, nth, death });
+            return Some(Event::SetCrashPoint { node, nth, death });
         }
         if state.crashed_by == Some(index) {
             state.crashed_by = None;
@@ -727,11 +727,11 @@ impl<M: Clone> Simulation<M> {
             return None;
         }
         state.pending_crash = None;
-        Some(Event::Spare(node))
+        Some(Event::ClearCrashPoint(node))
     }
 
-    /// Records that a node has died at its crash point; see [`Event::Doom`].
-    pub fn fall(&mut self, node: u32) {
+    /// Records that a node has died at its crash point; see [`Event::SetCrashPoint`].
+    pub fn note_crash_point_reached(&mut self, node: u32) {
         let Some(state) = self.nodes.get_mut(node as usize) else {
             return;
         };
@@ -954,7 +954,7 @@ mod tests {
         ];
         assert_eq!(changes, expected);
         let used = simulation.fault_records();
-        let used: Vec<u64> = used.iter().map(FaultRecord::affected).collect();
+        let used: Vec<u64> = used.iter().map(FaultEffects::affected).collect();
         assert_eq!(used, [0, 1], "only the one that was active then");
     }
 

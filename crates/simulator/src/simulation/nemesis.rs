@@ -21,7 +21,7 @@ use super::{
 
 /// The effects of one fault of a plan in a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct FaultRecord {
+pub struct FaultEffects {
     /// When it actually began; `None` when the run was over before.
     pub began: Option<Nanos>,
     /// When it actually ended; `None` when it never began, or the run was aborted before.
@@ -29,26 +29,28 @@ pub struct FaultRecord {
     /// The number of messages it affected: lost, dropped at a cut link, overtaken, delivered twice, held
     /// back, or sent to a node that was down.
     pub messages: u64,
-    /// The first of these messages, at most [`FaultRecord::SHOWN`].
+    /// The first of these messages, at most [`FaultEffects::MAX_FIRST_MESSAGES`].
     pub first: Vec<AffectedMessage>,
     /// Whether it killed a node at a crash point, that is, at a file operation.
-    pub fell: bool,
+    pub reached_crash_point: bool,
     /// Whether a node used its clock while this fault skewed it.
     pub clock_used: bool,
     /// Whether a node was requested to leave the cluster, or an internal fault has struck.
-    pub told: bool,
+    pub was_triggered: bool,
     /// The number of unsynced records that a crash lost, of unsynced files that a power loss rolled back, or of both
     /// that are newer than a restored backup. `None` where that is not known, and for other faults.
     pub unsynced: Option<u64>,
 }
 
-impl FaultRecord {
-    /// The number of messages kept in [`FaultRecord::first`].
-    pub const SHOWN: usize = 100;
+impl FaultEffects {
+    /// The number of messages kept in [`FaultEffects::first`].
+    pub const MAX_FIRST_MESSAGES: usize = 100;
 
     /// The number of its effects. 0 means that the fault was not exercised, however long it lasted.
     pub fn affected(&self) -> u64 {
-        let others = u64::from(self.fell) + u64::from(self.clock_used) + u64::from(self.told);
+        let others = u64::from(self.reached_crash_point)
+            + u64::from(self.clock_used)
+            + u64::from(self.was_triggered);
         self.messages + self.unsynced.unwrap_or(0) + others
     }
 }
@@ -81,7 +83,7 @@ struct TrackedFault {
     fault: Fault,
     /// The first epoch in which it is active, and the first in which it is no longer.
     active: std::ops::Range<Epoch>,
-    record: FaultRecord,
+    record: FaultEffects,
 }
 
 const NEVER: Epoch = Epoch(u32::MAX);
@@ -104,7 +106,7 @@ impl Nemesis {
         self.faults.push(TrackedFault {
             fault,
             active: NEVER..NEVER,
-            record: FaultRecord::default(),
+            record: FaultEffects::default(),
         });
         self.faults.len() - 1
     }
@@ -184,13 +186,13 @@ impl Nemesis {
     pub(super) fn note_crash(&mut self, index: usize, now: Nanos) -> Option<Death> {
         let TrackedFault { fault, record, .. } = &mut self.faults[index];
         record.began = Some(now);
-        record.fell = true;
+        record.reached_crash_point = true;
         fault.what.death()
     }
 
     /// Records that a fault made a node leave the cluster.
     pub(super) fn note_leave_requested(&mut self, index: usize) {
-        self.faults[index].record.told = true;
+        self.faults[index].record.was_triggered = true;
     }
 
     /// Records that an internal fault has struck.
@@ -198,7 +200,7 @@ impl Nemesis {
         let record = &mut self.faults[index].record;
         record.began = Some(now);
         record.ended = Some(now);
-        record.told = true;
+        record.was_triggered = true;
     }
 
     /// Records that a fault never took effect, as if it had not begun.
@@ -223,7 +225,7 @@ impl Nemesis {
         {
             if active.contains(&epoch) && could_cause(&fault.what) {
                 record.messages += count;
-                if record.first.len() < FaultRecord::SHOWN {
+                if record.first.len() < FaultEffects::MAX_FIRST_MESSAGES {
                     record.first.push(message);
                 }
             }
@@ -253,7 +255,7 @@ impl Nemesis {
     }
 
     /// The effects of each fault, by its position in the plan.
-    pub(super) fn records(&self) -> Vec<FaultRecord> {
+    pub(super) fn records(&self) -> Vec<FaultEffects> {
         let records = self.faults.iter().map(|tracked| tracked.record.clone());
         records.collect()
     }
@@ -314,7 +316,7 @@ mod tests {
     /// How many messages each fault affected.
     fn affected(simulation: &Simulation<u32>) -> Vec<u64> {
         let records = simulation.fault_records();
-        records.iter().map(FaultRecord::affected).collect()
+        records.iter().map(FaultEffects::affected).collect()
     }
 
     fn cut() -> FaultKind {
@@ -513,7 +515,7 @@ mod tests {
         simulation.note_unsynced(1, FaultName::PowerLoss, 3);
         assert_eq!(affected(&simulation), [0, 3, 0]);
         // Two faults wait for a file operation; the first of them kills the node.
-        simulation.fall(1);
+        simulation.note_crash_point_reached(1);
         simulation.note_unsynced(1, FaultName::Crash, 1);
         assert_eq!(affected(&simulation), [2, 3, 0]);
     }
@@ -528,7 +530,7 @@ mod tests {
         let records = simulation.fault_records();
         assert_eq!(records[0].began, Some(Nanos(5)));
         assert_eq!(records[0].ended, Some(Nanos(30)));
-        assert_eq!(records[1], FaultRecord::default());
+        assert_eq!(records[1], FaultEffects::default());
     }
 
     #[test]
@@ -538,6 +540,6 @@ mod tests {
         run(&mut simulation, &sends);
         let record = &simulation.fault_records()[0];
         assert_eq!(record.messages, 300);
-        assert_eq!(record.first.len(), FaultRecord::SHOWN);
+        assert_eq!(record.first.len(), FaultEffects::MAX_FIRST_MESSAGES);
     }
 }
