@@ -45,11 +45,11 @@ pub enum Denied {
 impl Demand {
     /// The first operation that was refused or not answered. With a custom dialect, a write may be refused if
     /// the key was written before.
-    pub fn denied(&self, judged: &dyn AnyJudged) -> Option<Denied> {
-        let mut denied = OpId::all(judged.operations()).filter_map(|op| {
-            let operation = judged.operation(op);
+    pub fn denied(&self, checked: &dyn AnyJudged) -> Option<Denied> {
+        let mut denied = OpId::all(checked.operations()).filter_map(|op| {
+            let operation = checked.operation(op);
             let written = |key| {
-                let mut earlier = OpId::all(op.at()).map(|earlier| judged.operation(earlier));
+                let mut earlier = OpId::all(op.at()).map(|earlier| checked.operation(earlier));
                 earlier
                     .any(|other| other.key == key && other.is_write && other.status == Status::Ok)
             };
@@ -66,9 +66,9 @@ impl Demand {
     }
 
     /// The number of refused writes, and the number of all writes.
-    pub fn refused(judged: &dyn AnyJudged) -> (usize, usize) {
-        let writes = OpId::all(judged.operations())
-            .map(|op| judged.operation(op))
+    pub fn refused(checked: &dyn AnyJudged) -> (usize, usize) {
+        let writes = OpId::all(checked.operations())
+            .map(|op| checked.operation(op))
             .filter(|op| op.is_write);
         let statuses: Vec<Status> = writes.map(|write| write.status).collect();
         let refused = statuses.iter().filter(|status| **status == Status::Fail);

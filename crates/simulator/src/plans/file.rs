@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_in_files_are_told_with_their_place() {
+    fn errors_in_files_name_their_place() {
         let good = text();
         let cut: String = good.lines().take(9).collect::<Vec<_>>().join("\n");
         assert!(
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_in_tables_are_told_with_their_place_and_what_to_do() {
+    fn errors_in_tables_name_their_place_and_a_remedy() {
         let read = |edit: &dyn Fn(&mut Plan)| {
             let mut plan = Plan::read(&text()).unwrap();
             edit(&mut plan);

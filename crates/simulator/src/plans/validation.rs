@@ -128,12 +128,12 @@ fn validate(plan: &Plan) -> Result<(), PlanError> {
     if plan.program.is_none() && plan.store.is_none() {
         return Err(PlanError::Subject);
     }
-    let only_values_tell = plan.workload() == WorkloadName::Siblings;
+    let values_identify_writes = plan.workload() == WorkloadName::Siblings;
     let has_versions = plan
         .program
         .as_ref()
         .is_some_and(equal_values::are_distinguished);
-    if plan.program.is_some() && only_values_tell && !has_versions {
+    if plan.program.is_some() && values_identify_writes && !has_versions {
         check_unique_values(plan)?;
     }
     if plan.setup.client_retries

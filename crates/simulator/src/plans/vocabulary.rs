@@ -512,7 +512,7 @@ mod tests {
     }
 
     #[test]
-    fn sets_of_kinds_are_told_as_they_are_read() {
+    fn sets_of_kinds_are_displayed_as_they_are_parsed() {
         for text in [
             "none",
             "all",

@@ -90,11 +90,11 @@ impl<M: Clone> Trace<M> {
                     let kind = kind.map_or(String::new(), |kind| {
                         format!(r#","type":{}"#, Json::from(kind))
                     });
-                    let shown = abridged(nodes.shown(message), text.len());
+                    let json = abridged(nodes.shown(message), text.len());
                     // Writing to a string cannot fail.
                     let _ = writeln!(
                         text,
-                        r#"{{"ns":{},"event":"{}"{how},"from":{},"to":{}{number}{kind},"message":{shown}}}"#,
+                        r#"{{"ns":{},"event":"{}"{how},"from":{},"to":{}{number}{kind},"message":{json}}}"#,
                         at.0,
                         fate.name(),
                         name(*from),
@@ -128,7 +128,7 @@ mod tests {
         let long = Json::from("x".repeat(998)).to_string();
         assert_eq!(abridged(long.clone(), FULL_TEXT_BYTES), long);
         assert_eq!(abridged("{}".into(), usize::MAX), "{}");
-        let line = |event, shown| format!("{{\"event\":\"{event}\",\"message\":{shown}}}\n");
+        let line = |event, json| format!("{{\"event\":\"{event}\",\"message\":{json}}}\n");
         let omitted = abridged(long, usize::MAX);
         assert!(omitted.starts_with(r#""(1000 bytes omitted)""#));
         assert!(sends_omitted_message(&line("sent", omitted.as_str())));

@@ -9,7 +9,7 @@ use crate::nodes::{Cluster, key};
 /// A coordinator that owns the key exchanges messages with the N − 1 other owners; for a read at any other
 /// node, it asks all N. A write at a node that is no owner is forwarded to one.
 #[test]
-fn a_put_and_a_get_take_as_many_messages_as_told() {
+fn a_put_and_a_get_take_the_documented_number_of_messages() {
     for owners in 1..=5u32 {
         let enough = owners / 2 + 1;
         let mut cluster = Cluster::new(&format!("dynamo:{owners}-{enough}-{enough}"), 7);
@@ -23,17 +23,17 @@ fn a_put_and_a_get_take_as_many_messages_as_told() {
                 } else {
                     2 * u64::from(owners)
                 };
-                let told = format!("N = {owners}, node {node}, owners {owning:?}");
+                let case = format!("N = {owners}, node {node}, owners {owning:?}");
                 let value = Some(format!("{number}-{node}"));
                 let put = cluster.put(node, key.clone(), None, value);
-                assert!(matches!(put, Some(SiblingAnswer::Written { .. })), "{told}");
-                assert_eq!(cluster.take_sent().messages, expected, "put: {told}");
+                assert!(matches!(put, Some(SiblingAnswer::Written { .. })), "{case}");
+                assert_eq!(cluster.take_sent().messages, expected, "put: {case}");
                 let got = cluster.get(node, key.clone());
                 assert!(
                     matches!(got, Some(SiblingAnswer::Siblings { .. })),
-                    "{told}"
+                    "{case}"
                 );
-                assert_eq!(cluster.take_sent().messages, expected, "get: {told}");
+                assert_eq!(cluster.take_sent().messages, expected, "get: {case}");
             }
         }
     }
@@ -88,17 +88,22 @@ fn clocks_grow_with_replicas_and_epochs_and_not_with_clients() {
 #[test]
 fn what_is_forwarded_after_a_restart_is_done() {
     let mut cluster = Cluster::new("dynamo:3-2-2", 5);
-    for lives in 1..=3 {
+    for incarnation in 1..=3 {
         for node in 0..5 {
-            cluster.restart(node, lives);
+            cluster.restart(node, incarnation);
         }
         for number in 0..30 {
             let key = key(number);
             for node in 0..5 {
-                let put = cluster.put(node, key.clone(), None, Some(format!("{lives}-{node}")));
+                let put = cluster.put(
+                    node,
+                    key.clone(),
+                    None,
+                    Some(format!("{incarnation}-{node}")),
+                );
                 assert!(
                     matches!(put, Some(SiblingAnswer::Written { .. })),
-                    "{put:?} after {lives} restarts"
+                    "{put:?} after {incarnation} restarts"
                 );
             }
         }

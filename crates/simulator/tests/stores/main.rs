@@ -28,13 +28,13 @@ fn answers_of<N: StoreNode>(
     node: &mut N,
     at: u32,
     disk: &mut Disk<N::Place, N::Record>,
-    under_way: &mut Vec<(u32, u32, N::Message)>,
+    in_flight: &mut Vec<(u32, u32, N::Message)>,
     act: impl FnOnce(&mut N, &mut EffectsOf<N>),
 ) -> Vec<(RequestId, N::Answer)> {
     let (mut effects, mut answers) = (Vec::new(), Vec::new());
     act(node, &mut effects);
     let mut leaves = |outgoing| match outgoing {
-        Outgoing::Send(to, message) => under_way.push((at, to, message)),
+        Outgoing::Send(to, message) => in_flight.push((at, to, message)),
         Outgoing::Reply(id, answer) => answers.push((id, answer)),
         Outgoing::SetTimer(..) => {}
     };
@@ -45,23 +45,23 @@ fn answers_of<N: StoreNode>(
 /// Takes a message from those under way, usually the oldest one. If the network is faulty, it may be lost, or stay for
 /// another time.
 fn next_message<M: Clone>(
-    under_way: &mut Vec<M>,
+    in_flight: &mut Vec<M>,
     random: &mut SplitMix64,
     is_faulty: bool,
 ) -> Option<M> {
-    if under_way.is_empty() {
+    if in_flight.is_empty() {
         return None;
     }
     let late = is_faulty && random.below(4) == 0;
     let at = if late {
-        usize::try_from(random.below(under_way.len() as u64)).unwrap_or(0)
+        usize::try_from(random.below(in_flight.len() as u64)).unwrap_or(0)
     } else {
         0
     };
     let fate = if is_faulty { random.below(40) } else { 2 };
     if fate == 1 {
-        return under_way.get(at).cloned();
+        return in_flight.get(at).cloned();
     }
-    let message = under_way.remove(at);
+    let message = in_flight.remove(at);
     (fate > 0).then_some(message)
 }

@@ -80,8 +80,8 @@ impl Cluster {
     }
 
     /// Restarts a node. Its disk has nothing but the number of its starts.
-    pub(crate) fn restart(&mut self, node: u32, lives: u64) {
-        let identity = serde_json::json!({"identity": {"life": lives, "epoch": lives}});
+    pub(crate) fn restart(&mut self, node: u32, incarnation: u64) {
+        let identity = serde_json::json!({"identity": {"life": incarnation, "epoch": incarnation}});
         let identity: Record<Value> = serde_json::from_value(identity).unwrap();
         self.nodes[node as usize] = self.new_node(node);
         self.act(node, |node, effects| {
@@ -136,7 +136,7 @@ impl Cluster {
         }
     }
 
-    fn ask(&mut self, node: u32, request: SiblingRequest<Value>) -> Option<Answer> {
+    fn send_request(&mut self, node: u32, request: SiblingRequest<Value>) -> Option<Answer> {
         self.act(node, |node, effects| {
             node.request(1, request, &mut || 0, effects);
         });
@@ -159,12 +159,12 @@ impl Cluster {
             value: Value(value),
             quorum: None,
         };
-        self.ask(node, request)
+        self.send_request(node, request)
     }
 
     /// Reads a key.
     pub(crate) fn get(&mut self, node: u32, key: Key) -> Option<Answer> {
-        self.ask(node, SiblingRequest::Get { key, quorum: None })
+        self.send_request(node, SiblingRequest::Get { key, quorum: None })
     }
 
     /// Writes a value of 100 bytes to each of `keys` keys, through an owner.

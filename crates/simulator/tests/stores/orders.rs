@@ -57,7 +57,7 @@ struct ClientOperation {
 
 #[derive(Default)]
 struct Client {
-    lives: u32,
+    incarnation: u32,
     waiting: Option<usize>,
     /// The last successful read of each key, and its context.
     read: BTreeMap<usize, (usize, VectorClock)>,
@@ -70,15 +70,15 @@ struct World {
     /// `None` while a node is down.
     nodes: Vec<Option<Node>>,
     disks: Vec<Disk<Place, Record<Value>>>,
-    under_way: Vec<(u32, u32, Message<Value>)>,
-    /// The last change of membership that each node was told.
-    told: Vec<Change>,
+    in_flight: Vec<(u32, u32, Message<Value>)>,
+    /// The last change of membership that was requested of each node.
+    requested_changes: Vec<Change>,
     /// Earlier copies of their disks.
     copies: Vec<Option<Disk<Place, Record<Value>>>>,
     /// How many more nodes may be removed by force or get an old copy of their disk.
     spare: u32,
     claim: Claim,
-    /// The number of the last start, if nodes are told these numbers.
+    /// The number of the last start, if nodes get these numbers.
     starts: Option<u64>,
     clients: Vec<Client>,
     operations: Vec<ClientOperation>,
@@ -100,8 +100,8 @@ impl World {
             nodes: (0..nodes).map(|_| None).collect(),
             disks: (0..nodes).map(|_| Disk::default()).collect(),
             copies: vec![None; nodes as usize],
-            under_way: Vec::new(),
-            told: vec![Change::Join; nodes as usize],
+            in_flight: Vec::new(),
+            requested_changes: vec![Change::Join; nodes as usize],
             clients: (0..4).map(|_| Client::default()).collect(),
             operations: Vec::new(),
             now: 0,
@@ -143,14 +143,14 @@ impl World {
         let Some(node) = &mut self.nodes[at] else {
             return;
         };
-        let (disk, under_way) = (&mut self.disks[at], &mut self.under_way);
-        for (id, answer) in answers_of(node, at as u32, disk, under_way, act) {
-            self.answered(id as usize, answer);
+        let (disk, in_flight) = (&mut self.disks[at], &mut self.in_flight);
+        for (id, answer) in answers_of(node, at as u32, disk, in_flight, act) {
+            self.record_response(id as usize, answer);
         }
     }
 
     /// Sends a request from an idle client to a node that is up.
-    fn ask(&mut self, client: usize, last: Option<(usize, usize)>) {
+    fn send_request(&mut self, client: usize, last: Option<(usize, usize)>) {
         let (key, node) = last.unwrap_or((self.below(KEYS.len()), self.below(self.nodes.len())));
         if self.clients[client].waiting.is_some() || self.nodes[node].is_none() {
             return;
@@ -187,7 +187,7 @@ impl World {
             ((if deleted { "delete" } else { "write" }, write), put)
         };
         self.operations.push(ClientOperation {
-            client: format!("c{client}.{}", self.clients[client].lives),
+            client: format!("c{client}.{}", self.clients[client].incarnation),
             node,
             key,
             invoked: self.now,
@@ -200,17 +200,17 @@ impl World {
         });
     }
 
-    fn answered(&mut self, op: usize, answer: Answer) {
+    fn record_response(&mut self, op: usize, answer: Answer) {
         let waits = |client: &&mut Client| client.waiting == Some(op);
         let Some(client) = self.clients.iter_mut().find(waits) else {
             return;
         };
         client.waiting = None;
-        let asked = &mut self.operations[op];
+        let operation = &mut self.operations[op];
         let status = match answer {
             SiblingAnswer::Written { stamp, .. } => {
                 let dot = stamp.dot();
-                asked.action.1["dot"] = json!([dot.actor().as_str(), dot.counter()]);
+                operation.action.1["dot"] = json!([dot.actor().as_str(), dot.counter()]);
                 "ok"
             }
             SiblingAnswer::Siblings { siblings, told, .. } => {
@@ -223,19 +223,19 @@ impl World {
                         json!({"value": value.tag, "tag": value.tag, "dot": dot})
                     }
                 };
-                asked.action.1["siblings"] = siblings.iter().map(sibling).collect();
+                operation.action.1["siblings"] = siblings.iter().map(sibling).collect();
                 let context = told.unwrap_or_default();
-                client.read.insert(asked.key, (op, context));
+                client.read.insert(operation.key, (op, context));
                 "ok"
             }
             SiblingAnswer::Refused(_) => "fail",
-            SiblingAnswer::Unknown if asked.action.0 == "read" => "fail",
+            SiblingAnswer::Unknown if operation.action.0 == "read" => "fail",
             SiblingAnswer::Unknown => {
-                client.lives += 1;
+                client.incarnation += 1;
                 "info"
             }
         };
-        asked.ended = Some((self.now, status));
+        operation.ended = Some((self.now, status));
     }
 
     /// Ends requests that have waited too long.
@@ -244,14 +244,14 @@ impl World {
             if let Some(op) = self.clients[client].waiting
                 && self.operations[op].invoked + timeout <= self.now
             {
-                self.answered(op, SiblingAnswer::Unknown);
+                self.record_response(op, SiblingAnswer::Unknown);
             }
         }
     }
 
     /// Delivers a message, usually the oldest one. It may be lost, or delivered twice.
     fn deliver(&mut self, faulty: bool) {
-        let next = next_message(&mut self.under_way, &mut self.random, faulty);
+        let next = next_message(&mut self.in_flight, &mut self.random, faulty);
         let Some((from, to, message)) = next else {
             return;
         };
@@ -260,9 +260,9 @@ impl World {
         });
     }
 
-    fn tell(&mut self, at: usize, change: Change) {
+    fn request_change(&mut self, at: usize, change: Change) {
         if self.nodes[at].is_some() {
-            self.told[at] = change;
+            self.requested_changes[at] = change;
             self.act(at, |node, effects| node.change_members(change, effects));
         }
     }
@@ -272,7 +272,7 @@ impl World {
         let by = self.below(self.nodes.len());
         if by != node && self.nodes[by].is_some() {
             self.spare -= 1;
-            self.told[node] = Change::Leave;
+            self.requested_changes[node] = Change::Leave;
             self.act(by, |by, effects| by.remove_member(node as u32, effects));
         }
     }
@@ -294,7 +294,7 @@ impl World {
             0..720 => self.deliver(true),
             720..850 => {
                 let client = self.below(self.clients.len());
-                self.ask(client, None);
+                self.send_request(client, None);
             }
             850..984 => self.act(node, |node, effects| node.timer(0, effects)),
             984 => self.copies[node] = Some(self.disks[node].clone()),
@@ -311,9 +311,9 @@ impl World {
             }
             995.. if self.spare > 0 && self.below(2) == 0 => self.remove(node),
             995.. => {
-                let leaves = self.told[node] == Change::Join;
+                let leaves = self.requested_changes[node] == Change::Join;
                 let change = if leaves { Change::Leave } else { Change::Join };
-                self.tell(node, change);
+                self.request_change(node, change);
             }
             _ => {}
         }
@@ -337,7 +337,7 @@ impl World {
             if self.nodes[node].is_none() {
                 self.start(node);
             }
-            self.tell(node, Change::Join);
+            self.request_change(node, Change::Join);
         }
         self.settle();
         self.time_out_requests(0);
@@ -350,8 +350,8 @@ impl World {
             );
             for key in 0..KEYS.len() {
                 self.now += 1;
-                self.ask(0, Some((key, node)));
-                while !self.under_way.is_empty() {
+                self.send_request(0, Some((key, node)));
+                while !self.in_flight.is_empty() {
                     self.deliver(false);
                 }
             }
@@ -368,20 +368,20 @@ impl World {
             "operations": self.operations.len(),
         });
         let mut text = format!("{header}\n");
-        for (op, asked) in self.operations.iter().enumerate() {
-            let (ended, status) = asked.ended.unwrap_or((0, "info"));
+        for (op, operation) in self.operations.iter().enumerate() {
+            let (ended, status) = operation.ended.unwrap_or((0, "info"));
             let mut line = json!({
                 "op": op,
-                "client": asked.client,
-                "node": self.names[asked.node].as_str(),
-                "key": KEYS[asked.key],
-                "invoked_ns": asked.invoked,
+                "client": operation.client,
+                "node": self.names[operation.node].as_str(),
+                "key": KEYS[operation.key],
+                "invoked_ns": operation.invoked,
                 "status": status,
             });
             if status != "info" {
                 line["completed_ns"] = ended.into();
             }
-            line[asked.action.0] = asked.action.1.clone();
+            line[operation.action.0] = operation.action.1.clone();
             writeln!(text, "{line}").unwrap();
         }
         text
@@ -463,7 +463,7 @@ impl World {
     }
 
     fn deliver_all(&mut self) {
-        while !self.under_way.is_empty() {
+        while !self.in_flight.is_empty() {
             self.deliver(false);
         }
     }
@@ -472,7 +472,7 @@ impl World {
     fn values(&mut self, node: usize, key: usize) -> Vec<u64> {
         self.heal();
         let reads = self.operations.iter().rev();
-        let mut reads = reads.filter(|asked| (asked.node, asked.key) == (node, key));
+        let mut reads = reads.filter(|operation| (operation.node, operation.key) == (node, key));
         let siblings = reads.next().unwrap().action.1["siblings"].clone();
         let siblings = siblings.as_array().unwrap().iter();
         siblings
@@ -531,7 +531,7 @@ fn a_copy_from_before_the_members_changed_brings_nothing_back() {
     let written = world.put(0, 0, Vec::new());
     let copy = world.disks[0].clone();
     for change in [Change::Leave, Change::Join] {
-        world.tell(3, change);
+        world.request_change(3, change);
         world.settle();
     }
     world.disks[0] = copy;
@@ -553,7 +553,7 @@ fn the_context_of_another_key_makes_no_write_vanish() {
 
 #[test]
 fn a_node_is_heard_although_its_disk_seems_older_than_the_one_before() {
-    cov_mark::check!(others_know_a_later_life);
+    cov_mark::check!(others_know_a_later_incarnation);
     let mut world = World::new("dynamo:3-2-2", 3, 1);
     world.deliver_all();
     for _ in 0..3 {

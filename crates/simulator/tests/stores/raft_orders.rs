@@ -50,7 +50,7 @@ struct World {
     disks: Vec<Disk<GroupPlace, GroupRecord>>,
     /// The numbers of the disks.
     numbers: Vec<u64>,
-    under_way: Vec<(u32, u32, Envelope)>,
+    in_flight: Vec<(u32, u32, Envelope)>,
     /// How many more disks may be lost, or nodes be removed by force.
     spare: u32,
     /// Whether members leave and join.
@@ -79,7 +79,7 @@ impl World {
             nodes: (0..nodes).map(|_| None).collect(),
             disks: (0..nodes).map(|_| Disk::default()).collect(),
             numbers: vec![first_disk; nodes],
-            under_way: Vec::new(),
+            in_flight: Vec::new(),
             clients: vec![None; 4],
             operations: Vec::new(),
             now: 0,
@@ -113,14 +113,14 @@ impl World {
         let Some(node) = &mut self.nodes[at] else {
             return;
         };
-        let (disk, under_way) = (&mut self.disks[at], &mut self.under_way);
-        for (id, answer) in answers_of(node, at as u32, disk, under_way, act) {
-            self.answered(id as usize, Answered::from(answer).answer);
+        let (disk, in_flight) = (&mut self.disks[at], &mut self.in_flight);
+        for (id, answer) in answers_of(node, at as u32, disk, in_flight, act) {
+            self.record_response(id as usize, Answered::from(answer).answer);
         }
     }
 
     /// Sends a request from an idle client to a node that is up.
-    fn ask(&mut self, client: usize, node: usize, reads: bool) {
+    fn send_request(&mut self, client: usize, node: usize, reads: bool) {
         if self.clients[client].is_some() || self.nodes[node].is_none() {
             return;
         }
@@ -146,15 +146,15 @@ impl World {
         });
     }
 
-    fn answered(&mut self, op: usize, answer: RegisterAnswer) {
+    fn record_response(&mut self, op: usize, answer: RegisterAnswer) {
         let Some(client) = self.clients.iter_mut().find(|client| **client == Some(op)) else {
             return;
         };
         *client = None;
-        let asked = &mut self.operations[op];
-        asked.status = match answer {
+        let operation = &mut self.operations[op];
+        operation.status = match answer {
             RegisterAnswer::Value(value) => {
-                asked.what.1["value"] = value.unwrap_or_default();
+                operation.what.1["value"] = value.unwrap_or_default();
                 "ok"
             }
             RegisterAnswer::Done | RegisterAnswer::Mismatch(_) | RegisterAnswer::Each { .. } => {
@@ -163,12 +163,12 @@ impl World {
             RegisterAnswer::Unavailable => "fail",
             RegisterAnswer::Unknown => "info",
         };
-        asked.ended = (asked.status != "info").then_some(self.now);
+        operation.ended = (operation.status != "info").then_some(self.now);
     }
 
     /// Delivers a message, usually the oldest one. It may be lost, or delivered twice.
     fn deliver(&mut self, faulty: bool) {
-        let next = next_message(&mut self.under_way, &mut self.random, faulty);
+        let next = next_message(&mut self.in_flight, &mut self.random, faulty);
         let Some((from, to, message)) = next else {
             return;
         };
@@ -195,7 +195,7 @@ impl World {
             0..1_500 => self.deliver(true),
             1_500..1_600 => {
                 let (client, reads) = (self.below(self.clients.len()), self.below(2) == 0);
-                self.ask(client, node, reads);
+                self.send_request(client, node, reads);
             }
             1_600..1_980 => self.act(node, |node, effects| node.timer(0, effects)),
             1_980..1_985 if self.nodes[node].is_some() => self.crash(node),
@@ -222,7 +222,7 @@ impl World {
             if let Some(op) = self.clients[client]
                 && self.operations[op].invoked + TIMEOUT_STEPS <= self.now
             {
-                self.answered(op, RegisterAnswer::Unknown);
+                self.record_response(op, RegisterAnswer::Unknown);
             }
         }
     }
@@ -233,7 +233,7 @@ impl World {
             for node in 0..self.nodes.len() {
                 self.now += 1;
                 self.act(node, |node, effects| node.timer(0, effects));
-                while !self.under_way.is_empty() {
+                while !self.in_flight.is_empty() {
                     self.deliver(false);
                 }
             }
@@ -252,18 +252,18 @@ impl World {
 
     fn read(&mut self, node: usize) -> serde_json::Value {
         assert!(self.can_read(node), "a read at node {node}");
-        let asked = self.operations.last().unwrap();
-        asked.what.1["value"].clone()
+        let operation = self.operations.last().unwrap();
+        operation.what.1["value"].clone()
     }
 
     /// Whether a read at this node is answered.
     fn can_read(&mut self, node: usize) -> bool {
         self.clients[0] = None;
-        self.ask(0, node, true);
+        self.send_request(0, node, true);
         self.settle(10);
         self.operations
             .last()
-            .is_some_and(|asked| asked.status == "ok")
+            .is_some_and(|operation| operation.status == "ok")
     }
 
     /// Ends all faults, and reads at each node. Whether the cluster goes on, which it need not if most of the members
@@ -295,19 +295,19 @@ impl World {
             "operations": self.operations.len(),
         });
         let mut text = format!("{header}\n");
-        for (op, asked) in self.operations.iter().enumerate() {
+        for (op, operation) in self.operations.iter().enumerate() {
             let mut line = json!({
                 "op": op,
-                "client": asked.client,
-                "node": self.names[asked.node].as_str(),
+                "client": operation.client,
+                "node": self.names[operation.node].as_str(),
                 "key": "x",
-                "invoked_ns": asked.invoked,
-                "status": asked.status,
+                "invoked_ns": operation.invoked,
+                "status": operation.status,
             });
-            if let Some(ended) = asked.ended {
+            if let Some(ended) = operation.ended {
                 line["completed_ns"] = ended.into();
             }
-            line[asked.what.0] = asked.what.1.clone();
+            line[operation.what.0] = operation.what.1.clone();
             writeln!(text, "{line}").unwrap();
         }
         text
@@ -354,14 +354,14 @@ fn orders(seeds: std::ops::Range<u64>) {
     ] {
         for seed in seeds.clone() {
             let (outcome, goes_on) = play(store, nodes, first_disk, seed);
-            let told = format!("{store} on {nodes} nodes, disks from {first_disk}, seed {seed}");
+            let case = format!("{store} on {nodes} nodes, disks from {first_disk}, seed {seed}");
             // A cluster that ends leaves many writes of which nobody knows whether they took effect.
             assert!(
                 outcome == Outcome::Valid || outcome == Outcome::Unknown && !goes_on,
-                "{told}: {outcome:?}"
+                "{case}: {outcome:?}"
             );
             // With few members left, a lost disk can be one too many.
-            assert!(goes_on || seed % 3 == 2, "{told} does not go on");
+            assert!(goes_on || seed % 3 == 2, "{case} does not go on");
         }
     }
 }
@@ -404,7 +404,7 @@ fn a_lost_disk_is_replaced_and_a_lost_majority_ends_everything() {
     let mut world = World::new("raft", 3, 100, 1);
     world.settle(20);
     for node in 0..3 {
-        world.ask(0, node, false);
+        world.send_request(0, node, false);
         world.settle(10);
         let written = world.operations.len() - 1;
         world.crash(node);
@@ -420,7 +420,7 @@ fn a_lost_disk_is_replaced_and_a_lost_majority_ends_everything() {
     }
     (0..2).for_each(|node| world.start(node));
     world.settle(60);
-    world.ask(0, 2, true);
+    world.send_request(0, 2, true);
     world.settle(40);
     assert_eq!(world.operations.last().unwrap().status, "fail");
 }

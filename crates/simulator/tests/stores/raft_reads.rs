@@ -19,7 +19,7 @@ const TICK: Nanos = Nanos::from_millis(20);
 /// Some nodes, one of which may be cut off.
 struct Cluster {
     nodes: Vec<(RegionNode, Disk<GroupPlace, GroupRecord>)>,
-    under_way: Vec<(u32, u32, Envelope)>,
+    in_flight: Vec<(u32, u32, Envelope)>,
     cut_off: Option<u32>,
     wall: Nanos,
     answers: Vec<Answered>,
@@ -43,7 +43,7 @@ impl Cluster {
         };
         let mut cluster = Self {
             nodes: (0..nodes).map(node).collect(),
-            under_way: Vec::new(),
+            in_flight: Vec::new(),
             cut_off: None,
             wall: Nanos(0),
             answers: Vec::new(),
@@ -59,7 +59,7 @@ impl Cluster {
 
     fn act(&mut self, at: u32, act: impl FnOnce(&mut RegionNode, &mut EffectsOf<RegionNode>)) {
         let (node, disk) = &mut self.nodes[at as usize];
-        let answers = answers_of(node, at, disk, &mut self.under_way, act);
+        let answers = answers_of(node, at, disk, &mut self.in_flight, act);
         self.answers.extend(
             answers
                 .into_iter()
@@ -69,7 +69,7 @@ impl Cluster {
 
     /// Delivers what can arrive.
     fn deliver(&mut self) {
-        while let Some((from, to, message)) = self.under_way.pop() {
+        while let Some((from, to, message)) = self.in_flight.pop() {
             if self.cut_off != Some(from) && self.cut_off != Some(to) {
                 self.act(to, |node, effects| node.message(from, &message, effects));
             }
@@ -88,7 +88,12 @@ impl Cluster {
     }
 
     /// Makes a request, and returns the answer if there is one at once or within some ticks.
-    fn ask(&mut self, node: u32, act: RegisterAct, fresh: Option<Freshness>) -> Option<Answered> {
+    fn send_request(
+        &mut self,
+        node: u32,
+        act: RegisterAct,
+        fresh: Option<Freshness>,
+    ) -> Option<Answered> {
         self.answers.clear();
         let request = RegisterRequest {
             fresh,
@@ -106,13 +111,13 @@ impl Cluster {
     }
 
     fn write(&mut self, node: u32, value: u64) -> u64 {
-        let written = self.ask(node, RegisterAct::Write(value.into()), None);
+        let written = self.send_request(node, RegisterAct::Write(value.into()), None);
         written.unwrap().basis.unwrap().index
     }
 
     /// Reads what is at most so old: the value, who has it, and why it is new enough.
     fn read(&mut self, node: u32, fresh: Freshness) -> Option<(u64, u32, Because)> {
-        let answered = self.ask(node, RegisterAct::Read, Some(fresh))?;
+        let answered = self.send_request(node, RegisterAct::Read, Some(fresh))?;
         let RegisterAnswer::Value(Some(value)) = answered.answer else {
             return None;
         };
@@ -125,7 +130,10 @@ impl Cluster {
 fn roles(cluster: &mut Cluster) -> (u32, u32) {
     let index = cluster.write(0, 1);
     assert!(index > 0);
-    let basis = cluster.ask(0, RegisterAct::Read, None).unwrap().basis;
+    let basis = cluster
+        .send_request(0, RegisterAct::Read, None)
+        .unwrap()
+        .basis;
     let leader = basis.unwrap().node;
     (leader, (leader + 1) % 3)
 }

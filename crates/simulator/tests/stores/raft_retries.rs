@@ -18,7 +18,7 @@ fn plan(shape: &Shape, seed: u64) -> Plan {
 }
 
 /// The outcome of a run, and the invariants that it violates.
-fn judged<A: Object>(plan: &Plan, recorded: &Recorded<A>) -> (Outcome, Vec<Invariant>) {
+fn check_run<A: Object>(plan: &Plan, recorded: &Recorded<A>) -> (Outcome, Vec<Invariant>) {
     let verdict = A::judge(&recorded.history, plan.promise()).unwrap();
     let violated = verdict.violations.iter().map(|found| found.invariant);
     (verdict.outcome, violated.collect())
@@ -31,7 +31,7 @@ fn run(store: Store, plan: &Plan) -> (Outcome, Vec<Invariant>) {
         unreachable!("{store} takes transactions");
     };
     let history = from_calls(&history, None, false).unwrap();
-    judged(plan, &Recorded { history, run })
+    check_run(plan, &Recorded { history, run })
 }
 
 #[test]
@@ -44,7 +44,7 @@ fn transactions_of_the_correct_store_are_whole() {
 }
 
 #[test]
-fn what_clients_send_again_is_carried_out_once() {
+fn retried_requests_are_applied_once() {
     let store: Store = "raft".parse().unwrap();
     let shape = Shape::new(store);
     let mut runs_with_retries = 0;
@@ -53,7 +53,7 @@ fn what_clients_send_again_is_carried_out_once() {
         let mut nodes =
             InProcess::<Registers, SimulatedRegionNode>::of_store(store, &plan).asked_again();
         let recorded = drive(&plan, &mut nodes);
-        let (outcome, violated) = judged(&plan, &recorded);
+        let (outcome, violated) = check_run(&plan, &recorded);
         assert_eq!(outcome, Outcome::Valid, "seed {seed}: {violated:?}");
         runs_with_retries += u32::from(recorded.run.facts.has(Fact::RetriedWrite));
     }

@@ -208,27 +208,27 @@ impl TransactionOptions {
         let mut response = body.get("txn").cloned().ok_or("it has no \"txn\"")?;
         make_numbers_exact(&mut response);
         let request = self.encode(operations);
-        let asked = request["txn"].as_array().map_or(&[][..], Vec::as_slice);
-        let answered = response
+        let requested = request["txn"].as_array().map_or(&[][..], Vec::as_slice);
+        let returned = response
             .as_array()
             .filter(|steps| steps.iter().all(Json::is_array));
-        let answered = answered.ok_or("its \"txn\" should be the request's list of micro-operations, with the reads filled in")?;
+        let returned = returned.ok_or("its \"txn\" should be the request's list of micro-operations, with the reads filled in")?;
         let text = |value: &Json| {
             value
                 .as_str()
                 .map_or_else(|| value.to_string(), str::to_owned)
         };
-        let matches = |(asked, answered): (&Json, &Json)| {
-            let fields = if asked[0] == "r" { 0..2 } else { 0..3 };
+        let matches = |(requested, returned): (&Json, &Json)| {
+            let fields = if requested[0] == "r" { 0..2 } else { 0..3 };
             fields
                 .into_iter()
-                .all(|at| text(&asked[at]) == text(&answered[at]))
+                .all(|at| text(&requested[at]) == text(&returned[at]))
         };
-        if asked.len() != answered.len() || !asked.iter().zip(answered).all(matches) {
+        if requested.len() != returned.len() || !requested.iter().zip(returned).all(matches) {
             return Ok(json!({MISMATCHED: response}));
         }
         let has_lists = self.messages == Messages::ListAppend;
-        let results = answered.iter().map(|step| match &step[2] {
+        let results = returned.iter().map(|step| match &step[2] {
             _ if step[0] != "r" => Ok(Json::Null),
             Json::Null => Ok(if has_lists { json!([]) } else { Json::Null }),
             value if value.is_array() == has_lists && !value.is_object() => Ok(value.clone()),
