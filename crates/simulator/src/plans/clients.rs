@@ -13,7 +13,7 @@ use crate::{
 const REAL_PERIODS: u64 = 2;
 
 /// The behaviour of the clients in one plan.
-pub(super) struct Ways {
+pub(super) struct ClientStyle {
     /// The percentage of operations that a client sends to another node than its own.
     roaming_percent: u64,
     /// The percentage of operations on the hot key.
@@ -27,7 +27,7 @@ pub(super) struct Ways {
     passing_on_percent: u64,
 }
 
-impl Ways {
+impl ClientStyle {
     fn draw(choices: &mut impl Choices) -> Self {
         let mut weight = |low, high| choices.between(Purpose::Shape, low, high);
         Self {
@@ -83,7 +83,7 @@ impl Ways {
     /// Lengthens the pauses of clients so that several leaders follow one another during their operations, and
     /// each client does something while there are two. In between, requests come so close together that the
     /// next one arrives while nodes still agree on the one before.
-    fn keep_on(&mut self, recovery: Nanos) {
+    fn stretch_over_leaders(&mut self, recovery: Nanos) {
         self.in_a_row_ns = Some(recovery.0 / 30);
         self.think_ns = match self.think_ns {
             200_000 => recovery.0 / 2,
@@ -95,7 +95,7 @@ impl Ways {
 
 /// The behaviour of a group of clients.
 pub(super) struct Group<W: Workload> {
-    pub(super) ways: Ways,
+    pub(super) style: ClientStyle,
     drawing: W::Drawing,
 }
 
@@ -107,33 +107,33 @@ impl<W: Workload> Group<W> {
         choices: &mut impl Choices,
     ) -> Self {
         let mut drawing = W::Drawing::draw(choices);
-        let mut ways = Ways::draw(choices);
-        ways.impose(stratum);
+        let mut style = ClientStyle::draw(choices);
+        style.impose(stratum);
         // Maelstrom binds each client to one node, and programs for its workloads rely on that.
         let program = shape.program.as_ref();
         if program.is_some_and(Dialect::is_maelstrom_workload) {
-            ways.impose(Stratum::Staying);
+            style.impose(Stratum::Staying);
             // Only a stronger claim says what a read at another node shows right after a write.
             if shape.claim == Claim::Eventual {
-                ways.passing_on_percent = 0;
+                style.passing_on_percent = 0;
             }
         }
-        if let Some(habit) = stratum.habit() {
-            drawing.lay_down(habit);
+        if let Some(profile) = stratum.client_profile() {
+            drawing.apply_profile(profile);
         }
         if balanced {
             drawing.balance();
-            ways.passing_on_percent = 0;
+            style.passing_on_percent = 0;
         }
         if let Some(words) = words {
-            drawing.leave_out(words, shape.claim);
+            drawing.restrict_to(words, shape.claim);
         }
         match (shape.recovery, shape.period) {
-            (Some(recovery), _) => ways.keep_on(recovery),
+            (Some(recovery), _) => style.stretch_over_leaders(recovery),
             (None, Some(period)) if shape.time == Time::Real => {
-                ways.span(period.times(REAL_PERIODS), shape);
+                style.span(period.times(REAL_PERIODS), shape);
             }
-            (None, Some(period)) => ways.stretch(period),
+            (None, Some(period)) => style.stretch(period),
             (None, None) => {}
         }
         // Without failovers to outlast, long pauses only cost a program many timer events.
@@ -144,16 +144,16 @@ impl<W: Workload> Group<W> {
                 .iter()
                 .all(|fault| *fault == FaultName::Reorder)
         {
-            ways.think_ns /= 4;
+            style.think_ns /= 4;
         }
         if let Some(rate) = shape.conditions.rate {
             // Each client pauses for half of this on average.
             let between = 1_000_000_000 / u64::from(rate.max(1));
-            (ways.think_ns, ways.in_a_row_ns) = (2 * between * u64::from(shape.clients), None);
+            (style.think_ns, style.in_a_row_ns) = (2 * between * u64::from(shape.clients), None);
             // What follows at once would come on top.
-            ways.passing_on_percent = 0;
+            style.passing_on_percent = 0;
         }
-        Self { ways, drawing }
+        Self { style, drawing }
     }
 }
 
@@ -179,7 +179,7 @@ pub(super) fn clients<W: Workload>(
     (0..clients)
         .map(|client| {
             let group = (client as usize * groups.len()) / clients as usize;
-            let Group { ways, drawing } = &groups[group];
+            let Group { style, drawing } = &groups[group];
             let keys = begin(group)..begin(group + 1);
             let home = (u64::from(client) + choices.below(Purpose::Shape, 2)) % u64::from(nodes);
             let mut left =
@@ -189,9 +189,9 @@ pub(super) fn clients<W: Workload>(
                 let act = drawing.act(client, left, values, choices);
                 left -= act.operations();
                 let mut step = Step {
-                    think_ns: ways.think(choices),
+                    think_ns: style.think(choices),
                     node: narrow(
-                        if choices.percent(Purpose::Operations, ways.roaming_percent) {
+                        if choices.percent(Purpose::Operations, style.roaming_percent) {
                             choices.below(Purpose::Operations, u64::from(nodes))
                         } else {
                             home
@@ -202,7 +202,7 @@ pub(super) fn clients<W: Workload>(
                 };
                 step.map_keys(|_, _| {
                     narrow(
-                        if choices.percent(Purpose::Operations, ways.hot_key_percent) {
+                        if choices.percent(Purpose::Operations, style.hot_key_percent) {
                             hot_keys[group]
                         } else {
                             keys.start + choices.below(Purpose::Operations, keys.end - keys.start)
@@ -211,25 +211,27 @@ pub(super) fn clients<W: Workload>(
                 });
                 if let (true, Act::Calls(act)) = (is_interactive, &mut step.act) {
                     // Clients spend their time within transactions, so that these overlap.
-                    act.pause_ns = Some(Nanos(ways.think(choices).0 / 3));
+                    act.pause_ns = Some(Nanos(style.think(choices).0 / 3));
                     step.think_ns = Nanos(step.think_ns.0 / 4);
                 }
                 let act = step.act.try_into().unwrap_or(act);
                 steps.push(step.clone());
                 // Choices are only drawn if they can have an effect, so that other plans stay the same.
                 let passes_on = left > 0
-                    && ways.passing_on_percent > 0
-                    && drawing.passed_on(act, 0).is_some()
-                    && choices.percent(Purpose::Operations, ways.passing_on_percent);
+                    && style.passing_on_percent > 0
+                    && drawing.follow_up_act(act, 0).is_some()
+                    && choices.percent(Purpose::Operations, style.passing_on_percent);
                 let value = passes_on
                     .then(|| values.position(choices.below(Purpose::Operations, u64::MAX)));
-                if let Some(passed_on) = value.and_then(|value| drawing.passed_on(act, value)) {
+                if let Some(follow_up_act) =
+                    value.and_then(|value| drawing.follow_up_act(act, value))
+                {
                     left -= 1;
                     let further = choices.between(Purpose::Operations, 1, u64::from(nodes) - 1);
                     steps.push(Step {
                         think_ns: Nanos::ZERO,
                         node: narrow((u64::from(step.node) + further) % u64::from(nodes)),
-                        act: passed_on.into(),
+                        act: follow_up_act.into(),
                         ..step
                     });
                 }

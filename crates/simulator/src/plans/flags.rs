@@ -48,8 +48,8 @@ impl Flags {
 
     /// Adds a time.
     pub fn time(self, name: &str, time: Option<impl Into<Duration>>) -> Self {
-        let words = time.map(|time| humantime::format_duration(time.into()).to_string());
-        self.value(name, words.map(|words| words.replace(' ', "")))
+        let text = time.map(|time| humantime::format_duration(time.into()).to_string());
+        self.value(name, text.map(|text| text.replace(' ', "")))
     }
 
     /// Adds a flag that is only turned on.

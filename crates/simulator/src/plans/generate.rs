@@ -75,7 +75,7 @@ pub(super) fn generate_mix(
             generate_of::<W>((shape, balanced), Some(fewer.as_ref().unwrap_or(words)), choices, origin)
         }),
         None => with_workload!(shape.workload(), W => {
-            generate_of::<W>((shape, balanced), W::words_in_process().as_ref(), choices, origin)
+            generate_of::<W>((shape, balanced), W::in_process_schema().as_ref(), choices, origin)
         }),
     };
     variant.apply(given, &mut plan);
@@ -229,14 +229,14 @@ fn generate_of<W: Workload>(
     } else {
         Values::shared()
     };
-    let mut habits = vec![first];
+    let mut groups_drawn = vec![first];
     for &stratum in &strata[1..] {
         let mut group = Group::draw((stratum, balanced), shape, words, choices);
         // All groups are active during the whole run, so that all of them meet its faults.
-        group.ways.think_ns = habits[0].ways.think_ns;
-        habits.push(group);
+        group.style.think_ns = groups_drawn[0].style.think_ns;
+        groups_drawn.push(group);
     }
-    let mut clients = clients(shape, (nodes, keys), &habits, &mut values, choices);
+    let mut clients = clients(shape, (nodes, keys), &groups_drawn, &mut values, choices);
     let (faults, extra_timeout) = add_faults::<W>(shape, &mut clients, &mut network, choices);
     let mut plan = Plan {
         setup: Setup::default(),

@@ -89,14 +89,14 @@ pub(super) fn claims(store: Option<Store>, program: Option<&Dialect>, nodes: u32
 }
 
 /// What a store promises, or a program of which nothing else is said.
-fn promised(store: Option<Store>, program: Option<&Dialect>, nodes: u32) -> Claim {
+fn default_claim(store: Option<Store>, program: Option<&Dialect>, nodes: u32) -> Claim {
     if let (Some(store), None) = (store, program) {
         return store.claim(nodes);
     }
-    let by_words =
+    let of_dialect =
         program.and_then(|dialect| with_words!(dialect.words(), W, words => words.usual_claim()));
     let claims = claims(store, program, nodes);
-    by_words.unwrap_or_else(|| claims.first().copied().unwrap_or(Claim::Eventual))
+    of_dialect.unwrap_or_else(|| claims.first().copied().unwrap_or(Claim::Eventual))
 }
 
 impl Shape {
@@ -127,7 +127,7 @@ impl Shape {
 
     fn usual(store: Option<Store>, program: Option<Dialect>, nodes: u32) -> Self {
         Self {
-            claim: promised(store, program.as_ref(), nodes),
+            claim: default_claim(store, program.as_ref(), nodes),
             store,
             program,
             time: Time::Lockstep,
@@ -163,7 +163,7 @@ impl Shape {
             {
                 Claim::Eventual
             }
-            _ => promised(self.store, self.program.as_ref(), self.nodes),
+            _ => default_claim(self.store, self.program.as_ref(), self.nodes),
         }
     }
 

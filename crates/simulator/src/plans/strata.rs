@@ -53,12 +53,12 @@ impl Stratum {
     /// be used: other nodes need a cluster, contexts need a dialect that has them, and deletes need a dialect
     /// that has them and must not leave linearizability undecided.
     pub fn of(seed: u64, shape: &Shape) -> Self {
-        let suits = |habit| match &shape.program {
+        let suits = |profile| match &shape.program {
             Some(dialect) => with_words!(dialect.words(), W, words => {
-                <W as Workload>::Drawing::suits(habit, Some(words), shape.claim)
+                <W as Workload>::Drawing::suits(profile, Some(words), shape.claim)
             }),
             None => with_workload!(shape.workload(), W => {
-                <W as Workload>::Drawing::suits(habit, None, shape.claim)
+                <W as Workload>::Drawing::suits(profile, None, shape.claim)
             }),
         };
         match seed % STRATA {
@@ -74,8 +74,8 @@ impl Stratum {
         }
     }
 
-    /// The habit that it prescribes for the clients' operations, if any.
-    pub(super) const fn habit(self) -> Option<ClientProfile> {
+    /// The profile that it prescribes for the clients' operations, if any.
+    pub(super) const fn client_profile(self) -> Option<ClientProfile> {
         match self {
             Self::Free | Self::Staying | Self::Roaming | Self::HotKey => None,
             Self::Outrunning => Some(ClientProfile::Outrunning),

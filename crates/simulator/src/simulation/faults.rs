@@ -231,7 +231,7 @@ impl LeaderFault {
     }
 
     /// The next milder fault; `None` for the mildest of their kind.
-    pub const fn gentler(self) -> Option<Self> {
+    pub const fn milder(self) -> Option<Self> {
         match self {
             Self::Crash => Some(Self::Stop),
             Self::Stop => Some(Self::Pause),

@@ -20,7 +20,7 @@ pub enum Outage {
 
 impl Outage {
     /// The next milder outage, if there is one.
-    pub(crate) const fn gentler(self) -> Option<Self> {
+    pub(crate) const fn milder(self) -> Option<Self> {
         match self {
             Self::Torn | Self::PowerLoss => Some(Self::Crash),
             Self::Crash => Some(Self::Stop),

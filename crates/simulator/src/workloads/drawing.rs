@@ -14,10 +14,10 @@ pub trait Drawing<W: Workload> {
     fn suits(profile: ClientProfile, schema: Option<&W::Words>, claim: Claim) -> bool;
 
     /// Applies a client profile.
-    fn lay_down(&mut self, profile: ClientProfile);
+    fn apply_profile(&mut self, profile: ClientProfile);
 
     /// Excludes acts that a program's dialect does not support, or that make its claim undecidable.
-    fn leave_out(&mut self, schema: &W::Words, claim: Claim);
+    fn restrict_to(&mut self, schema: &W::Words, claim: Claim);
 
     /// Replaces the drawn mix by the one under which costs are compared: half of the requests are reads.
     fn balance(&mut self) {}
@@ -33,7 +33,7 @@ pub trait Drawing<W: Workload> {
 
     /// Returns the act that follows up `act` at another node, and may write `value`. `None` if the response to `act`
     /// holds nothing to follow up.
-    fn passed_on(&self, act: W::Act, value: u32) -> Option<W::Act>;
+    fn follow_up_act(&self, act: W::Act, value: u32) -> Option<W::Act>;
 }
 
 /// A behaviour that a plan can impose on all its clients, so that it is not left to chance.

@@ -97,7 +97,7 @@ pub trait Workload: Copy + Debug + 'static {
     }
 
     /// Returns the schema that selects the requests for in-process stores, if there is a choice.
-    fn words_in_process() -> Option<Self::Words> {
+    fn in_process_schema() -> Option<Self::Words> {
         None
     }
 
@@ -136,7 +136,7 @@ pub trait Acts: Copy + Debug + Eq + Serialize + DeserializeOwned {
     fn alone(self) -> Option<Self>;
 
     /// Returns a write of `value` to replace the act, if the act is a delete.
-    fn written_instead(self, value: u32) -> Option<Self>;
+    fn write_in_place_of_delete(self, value: u32) -> Option<Self>;
 
     /// Returns a variant of the act, selected by `random`.
     #[must_use]
@@ -539,8 +539,8 @@ impl Act {
     }
 
     /// Returns a write of `value` to replace the act, if the act is a delete.
-    pub fn written_instead(self, value: u32) -> Option<Self> {
-        with_act!(self, act => act.written_instead(value).map(Into::into))
+    pub fn write_in_place_of_delete(self, value: u32) -> Option<Self> {
+        with_act!(self, act => act.write_in_place_of_delete(value).map(Into::into))
     }
 
     /// Returns a variant of the act, selected by `random`.

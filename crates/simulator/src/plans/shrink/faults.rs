@@ -55,10 +55,10 @@ pub(super) fn first_cuts(script: &Script) -> Vec<FaultEdit> {
 }
 
 /// One edit shortens a fault to no less than one part in this many of its span.
-const FINEST: usize = 16;
+const MAX_SHORTENING_FACTOR: usize = 16;
 
 /// Edits that make the remaining faults milder, more certain and shorter.
-pub(super) fn gentler(script: &Script) -> Vec<FaultEdit> {
+pub(super) fn milder(script: &Script) -> Vec<FaultEdit> {
     let moments = script.moments();
     let mut edits = Vec::new();
     for (fault, held) in script.plan.faults.iter().enumerate() {
@@ -81,13 +81,13 @@ pub(super) fn gentler(script: &Script) -> Vec<FaultEdit> {
             }
             FaultKind::Clock {
                 jump_ns, drift_ppm, ..
-            } => edits.extend(
-                less_wrong(*jump_ns, *drift_ppm).map(|(jump_ns, drift_ppm)| FaultEdit::Clock {
+            } => edits.extend(smaller_clock_errors(*jump_ns, *drift_ppm).map(
+                |(jump_ns, drift_ppm)| FaultEdit::Clock {
                     fault,
                     jump_ns,
                     drift_ppm,
-                }),
-            ),
+                },
+            )),
             FaultKind::Partition { cut, .. } => {
                 let parts = chunks(cut.len()).skip(1);
                 edits.extend(parts.map(|(from, count)| FaultEdit::DropLinks {
@@ -112,7 +112,7 @@ pub(super) fn gentler(script: &Script) -> Vec<FaultEdit> {
 }
 
 /// Smaller errors of a clock: without drift, without a jump, or with half of the jump.
-fn less_wrong(jump_ns: i64, drift_ppm: i32) -> impl Iterator<Item = (i64, i32)> {
+fn smaller_clock_errors(jump_ns: i64, drift_ppm: i32) -> impl Iterator<Item = (i64, i32)> {
     let far = jump_ns.unsigned_abs() > MIN_JUMP_NS;
     [
         (drift_ppm != 0 && jump_ns != 0).then_some((jump_ns, 0)),
@@ -132,7 +132,7 @@ fn spans(moments: &[Nanos], fault: &Fault) -> impl Iterator<Item = (Nanos, Nanos
         .saturating_sub(1);
     let moments = moments.to_vec();
     let length = last.saturating_sub(first);
-    let parts = chunks(length).filter(move |(_, count)| count * FINEST >= length);
+    let parts = chunks(length).filter(move |(_, count)| count * MAX_SHORTENING_FACTOR >= length);
     let sides = (length > 2).then(|| [(1, length - 1), (0, length - 1)]);
     parts
         .chain(sides.into_iter().flatten())
@@ -186,7 +186,7 @@ impl FaultEdit {
                 if let FaultKind::DiskError { outage, .. } | FaultKind::Corruption { outage, .. } =
                     what
                 {
-                    *outage = outage.gentler()?;
+                    *outage = outage.milder()?;
                     return Some(());
                 }
                 *what = match *what {
@@ -200,9 +200,9 @@ impl FaultEdit {
                     FaultKind::Remove { node } => FaultKind::Leave { node },
                     FaultKind::Crash { node } => FaultKind::Stop { node },
                     FaultKind::Stop { node } => FaultKind::Pause { node },
-                    FaultKind::Leader(fault) => FaultKind::Leader(fault.gentler()?),
+                    FaultKind::Leader(fault) => FaultKind::Leader(fault.milder()?),
                     FaultKind::LeaderAt(moment, fault) => {
-                        FaultKind::LeaderAt(moment, fault.gentler()?)
+                        FaultKind::LeaderAt(moment, fault.milder()?)
                     }
                     _ => return None,
                 };

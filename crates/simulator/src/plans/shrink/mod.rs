@@ -141,9 +141,9 @@ const SERVER_STAGES: [Stage; 7] = [
 const STAGES: [Stage; 15] = [
     |shrinker| {
         let suspects = 0..shrinker.sighting.suspects.len();
-        let ways = [None, Some(Spacing::ALL[0]), Some(Spacing::ALL[1])];
+        let style = [None, Some(Spacing::ALL[0]), Some(Spacing::ALL[1])];
         suspects
-            .flat_map(|which| ways.map(|way| Edit::Suspects(which, way)))
+            .flat_map(|which| style.map(|way| Edit::Suspects(which, way)))
             .collect()
     },
     |shrinker| race::seeds(&shrinker.best).map(Edit::Race).collect(),
@@ -184,7 +184,7 @@ const STAGES: [Stage; 15] = [
         )
     },
     |shrinker| Spacing::ALL.map(Edit::Respace)[..shrinker.spacing_rank()].to_vec(),
-    |shrinker| all(faults::gentler(&shrinker.script), Edit::Faults),
+    |shrinker| all(faults::milder(&shrinker.script), Edit::Faults),
     |shrinker| all(operations::pairs(&shrinker.script), Edit::Operations),
     |shrinker| {
         let is_open = shrinker.best.operations() > FEW && !shrinker.best.network.steady;
@@ -277,7 +277,7 @@ impl Edit {
                 network.seed = network.seed.wrapping_add(seed);
                 if seed > 0 {
                     let random = &mut Random::new(network.seed, Purpose::Shape);
-                    edited.shake(random);
+                    edited.jitter_times(random);
                 }
             }
         }
@@ -347,7 +347,7 @@ impl Shrinker {
             if let Some(edit) = self.edits.get(self.next) {
                 self.next += 1;
                 if let Some(edited) = edit.apply(self)
-                    && self.take_up(edited.to_plan())
+                    && self.propose_if_new(edited.to_plan())
                 {
                     return self.candidate.as_ref();
                 }
@@ -369,7 +369,7 @@ impl Shrinker {
             && repetitions < MAX_REPETITIONS
         {
             let varied = self.wanderer.vary(&self.script).to_plan();
-            if varied.operations() <= self.best.operations() && self.take_up(varied) {
+            if varied.operations() <= self.best.operations() && self.propose_if_new(varied) {
                 self.wandered += 1;
                 return self.candidate.as_ref();
             }
@@ -414,7 +414,7 @@ impl Shrinker {
     }
 
     /// Proposes a plan, if it was not proposed before and a correct store can pass it.
-    fn take_up(&mut self, plan: Plan) -> bool {
+    fn propose_if_new(&mut self, plan: Plan) -> bool {
         let new = !loses_too_many_disks(&plan, &self.best) && self.seen.insert(digest(&plan));
         self.candidate = new.then_some(plan);
         new
@@ -502,7 +502,7 @@ mod tests {
     fn deletes(plan: &Plan) -> usize {
         let steps = plan.clients.iter().flatten();
         steps
-            .filter(|step| step.act.written_instead(0).is_some())
+            .filter(|step| step.act.write_in_place_of_delete(0).is_some())
             .count()
     }
 

@@ -93,7 +93,7 @@ pub(super) fn plainer_acts(script: &Script) -> Vec<OperationEdit> {
             .map(move |act| OperationEdit::Replace { line, act })
     };
     let acts = || script.lines.iter().map(|line| line.step.act).enumerate();
-    let deletes = || acts().filter(|(_, act)| act.written_instead(0).is_some());
+    let deletes = || acts().filter(|(_, act)| act.write_in_place_of_delete(0).is_some());
     let mut edits = Vec::new();
     // In a program, only the value identifies a write, so values must stay unique.
     if script.plan.program.is_none() && deletes().next().is_some() {
@@ -196,13 +196,13 @@ impl OperationEdit {
             Self::ChangeKey { line, key } => lines.get_mut(line)?.step.map_keys(|_, _| key),
             Self::WriteInstead { line } => {
                 let act = &mut lines.get_mut(line)?.step.act;
-                act.written_instead(0)?;
-                *act = act.written_instead(plan.add_plain_value())?;
+                act.write_in_place_of_delete(0)?;
+                *act = act.write_in_place_of_delete(plan.add_plain_value())?;
             }
             Self::WriteEverywhere => {
                 let value = plan.add_plain_value();
                 for act in lines.iter_mut().map(|line| &mut line.step.act) {
-                    *act = act.written_instead(value).unwrap_or(*act);
+                    *act = act.write_in_place_of_delete(value).unwrap_or(*act);
                 }
             }
             Self::DistinctValue { line } => {

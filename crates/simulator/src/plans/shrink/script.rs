@@ -166,7 +166,7 @@ impl Script {
 
     /// Moves each operation, and the beginning and the end of each fault, by up to a quarter of the time for which
     /// clients wait.
-    pub(super) fn shake(&mut self, random: &mut Random) {
+    pub(super) fn jitter_times(&mut self, random: &mut Random) {
         let max_shift = self.plan.timeout_ns.0 / 4;
         let mut moved =
             |moment: Nanos| (moment + Nanos(random.below(2 * max_shift))).since(Nanos(max_shift));

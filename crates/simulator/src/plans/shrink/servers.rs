@@ -19,7 +19,7 @@ use crate::{
 const LEAD_TIME: Nanos = Nanos::from_millis(500);
 
 /// A fault that ended this long before the first operation may still have an effect: TCP backs off while a link is cut.
-const AFTERMATH: Nanos = Nanos::from_millis(3_000);
+const FAULT_AFTER_EFFECT: Nanos = Nanos::from_millis(3_000);
 
 /// The latency that stands in for the load of the removed operations.  
 const LAG: Nanos = Nanos::from_millis(100);
@@ -106,7 +106,7 @@ impl Excerpt {
         let first = script.lines.first()?.at;
         let end = script.lines.iter().map(|line| line.at + line.took).max()?;
         let since = match self.timing {
-            Timing::Recent => first.since(AFTERMATH),
+            Timing::Recent => first.since(FAULT_AFTER_EFFECT),
             Timing::Earlier | Timing::WholeKeys => Nanos::ZERO,
             _ => first,
         };

@@ -193,7 +193,7 @@ impl Acts for Act {
         self.call.is_write().then_some(self)
     }
 
-    fn written_instead(self, _value: u32) -> Option<Self> {
+    fn write_in_place_of_delete(self, _value: u32) -> Option<Self> {
         None
     }
 
@@ -276,9 +276,9 @@ impl Drawing<Calls> for Mix {
         }
     }
 
-    fn lay_down(&mut self, _profile: ClientProfile) {}
+    fn apply_profile(&mut self, _profile: ClientProfile) {}
 
-    fn leave_out(&mut self, schema: &Schema, _claim: Claim) {
+    fn restrict_to(&mut self, schema: &Schema, _claim: Claim) {
         let spec = spec(schema.model);
         let factors = self.factors.iter().copied().cycle();
         let requests = schema.requests().zip(factors);
@@ -340,7 +340,7 @@ impl Drawing<Calls> for Mix {
     }
 
     /// A write at one node is followed by a read at another, and a split by a write.
-    fn passed_on(&self, act: Act, _value: u32) -> Option<Act> {
+    fn follow_up_act(&self, act: Act, _value: u32) -> Option<Act> {
         let next = |(verb, key)| {
             (
                 if verb == Verb::Split {

@@ -174,7 +174,7 @@ impl Workload for Calls {
         Self::claims_of(&IN_PROCESS, nodes)
     }
 
-    fn words_in_process() -> Option<Schema> {
+    fn in_process_schema() -> Option<Schema> {
         Some(IN_PROCESS)
     }
 

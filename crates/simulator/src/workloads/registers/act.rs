@@ -118,7 +118,7 @@ impl Acts for Act {
         }
     }
 
-    fn written_instead(self, value: u32) -> Option<Self> {
+    fn write_in_place_of_delete(self, value: u32) -> Option<Self> {
         (self == Self::Delete).then_some(Self::Write { value })
     }
 

@@ -35,7 +35,7 @@ struct Session {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SentRequest {
     /// The kind of the request.
-    pub question: RequestKind,
+    pub kind: RequestKind,
     /// The number of the client.
     pub client: u32,
 }
@@ -82,7 +82,7 @@ impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
     }
 
     fn kind(&self, sent: &SentRequest) -> &str {
-        match sent.question {
+        match sent.kind {
             RequestKind::Read => self.schema.read.request.kind(),
             other => other.write_schema(self.schema).request.kind(),
         }
@@ -121,7 +121,7 @@ impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
         (
             body,
             SentRequest {
-                question: request_kind,
+                kind: request_kind,
                 client,
             },
         )
@@ -130,7 +130,7 @@ impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
     fn understand(
         &mut self,
         SentRequest {
-            question: request_kind,
+            kind: request_kind,
             client,
         }: &SentRequest,
         body: &Map<String, Json>,
@@ -235,7 +235,7 @@ mod tests {
             panic!("a body is an object");
         };
         let sent = SentRequest {
-            question: request_kind,
+            kind: request_kind,
             client: 0,
         };
         Codec::new(schema, &[], 1, &[]).understand(&sent, &body)

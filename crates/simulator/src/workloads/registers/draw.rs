@@ -55,7 +55,7 @@ impl Drawing<Registers> for Mix {
         }
     }
 
-    fn lay_down(&mut self, profile: ClientProfile) {
+    fn apply_profile(&mut self, profile: ClientProfile) {
         match profile {
             ClientProfile::Outrunning => {}
             ClientProfile::Alike => self.repeat_percent = 40,
@@ -65,7 +65,7 @@ impl Drawing<Registers> for Mix {
         }
     }
 
-    fn leave_out(&mut self, schema: &Schema, _claim: Claim) {
+    fn restrict_to(&mut self, schema: &Schema, _claim: Claim) {
         if schema.delete.is_none() {
             self.delete = 0;
         }
@@ -102,7 +102,7 @@ impl Drawing<Registers> for Mix {
     }
 
     /// A value that was read is replaced at the other node; a value that was written is read there.
-    fn passed_on(&self, act: Act, value: u32) -> Option<Act> {
+    fn follow_up_act(&self, act: Act, value: u32) -> Option<Act> {
         Some(match act {
             Act::Read if self.cas > 0 => Act::Cas {
                 from: Expectation::LastSeen,

@@ -138,7 +138,7 @@ impl Acts for Act {
         }
     }
 
-    fn written_instead(self, value: u32) -> Option<Self> {
+    fn write_in_place_of_delete(self, value: u32) -> Option<Self> {
         match self {
             Self::Delete { context } => Some(Self::Write { value, context }),
             Self::Read | Self::Write { .. } | Self::Resolve { .. } => None,

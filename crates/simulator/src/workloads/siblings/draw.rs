@@ -72,7 +72,7 @@ impl Drawing<Siblings> for Mix {
         }
     }
 
-    fn lay_down(&mut self, profile: ClientProfile) {
+    fn apply_profile(&mut self, profile: ClientProfile) {
         match profile {
             ClientProfile::Outrunning => {}
             ClientProfile::Alike => self.equal_values_percent = 60,
@@ -88,7 +88,7 @@ impl Drawing<Siblings> for Mix {
         }
     }
 
-    fn leave_out(&mut self, schema: &Schema, claim: Claim) {
+    fn restrict_to(&mut self, schema: &Schema, claim: Claim) {
         // Equal values for programs are drawn with the whole plan.
         self.equal_values_percent = 0;
         if schema.delete.is_none() {
@@ -141,7 +141,7 @@ impl Drawing<Siblings> for Mix {
         }
     }
 
-    fn passed_on(&self, act: Act, value: u32) -> Option<Act> {
+    fn follow_up_act(&self, act: Act, value: u32) -> Option<Act> {
         let context = match act {
             Act::Read => ContextChoice::LastRead,
             Act::Write { .. } | Act::Resolve { .. } => ContextChoice::LastWrite,
