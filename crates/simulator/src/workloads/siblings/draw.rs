@@ -16,12 +16,34 @@ pub struct Mix {
     resolve: u64,
     delete: u64,
     write: u64,
-    /// In the order of [`CONTEXTS`].
-    contexts: [u64; 5],
+    contexts: ContextWeights,
     /// The percentage of writes whose value other clients write too.
     equal_values_percent: u64,
     /// Whether clients pass back the clock of one sibling instead of joining two reads.
     clocks_apart: bool,
+}
+
+/// The weight of each context that a write or a delete may pass.
+#[derive(Clone, Copy, Debug, Default)]
+struct ContextWeights {
+    blind: u64,
+    last_read: u64,
+    last_write: u64,
+    stale: u64,
+    two_reads: u64,
+}
+
+impl ContextWeights {
+    /// The weights in the order of [`CONTEXTS`].
+    const fn to_array(self) -> [u64; 5] {
+        [
+            self.blind,
+            self.last_read,
+            self.last_write,
+            self.stale,
+            self.two_reads,
+        ]
+    }
 }
 
 const CONTEXTS: [ContextChoice; 5] = [
@@ -46,13 +68,13 @@ impl Drawing<Siblings> for Mix {
             write: weight(2, 8),
             resolve: weight(0, 4),
             delete: weight(0, 2),
-            contexts: [
-                weight(1, 4),
-                weight(1, 6),
-                weight(0, 3),
-                weight(0, 3),
-                weight(0, 2),
-            ],
+            contexts: ContextWeights {
+                blind: weight(1, 4),
+                last_read: weight(1, 6),
+                last_write: weight(0, 3),
+                stale: weight(0, 3),
+                two_reads: weight(0, 2),
+            },
             equal_values_percent: weight(0, 30),
             clocks_apart: false,
         }
@@ -78,12 +100,23 @@ impl Drawing<Siblings> for Mix {
             ClientProfile::Alike => self.equal_values_percent = 60,
             ClientProfile::Deleting => {
                 self.delete = self.write.div_ceil(2);
-                // In the order of [`CONTEXTS`].
-                self.contexts = [1, 1, 5, 2, 0];
+                self.contexts = ContextWeights {
+                    blind: 1,
+                    last_read: 1,
+                    last_write: 5,
+                    stale: 2,
+                    two_reads: 0,
+                };
             }
             ClientProfile::Emptying => {
                 self.delete = self.write;
-                self.contexts = [1, 8, 1, 0, 0];
+                self.contexts = ContextWeights {
+                    blind: 1,
+                    last_read: 8,
+                    last_write: 1,
+                    stale: 0,
+                    two_reads: 0,
+                };
             }
         }
     }
@@ -97,22 +130,23 @@ impl Drawing<Siblings> for Mix {
             // Whether keys with deletes are linearizable often cannot be decided then, so deletes are rarer.
             self.delete = self.delete.saturating_sub(1);
         }
-        let [_, _, _, _, two_reads] = &mut self.contexts;
         match schema.contexts() {
             Contexts::Absent => {
                 // A blind write may supersede nearly anything, which hides earlier losses. But a read may repair.
-                self.contexts = match self.contexts[0] {
-                    1 | 2 => [0, 1, 0, 0, 0],
-                    3 => [1, 1, 0, 0, 0],
-                    _ => [1, 0, 0, 0, 0],
+                // The drawn weight of blind writes serves as a die: they are absent, half of the writes, or all of them.
+                let die = self.contexts.blind;
+                self.contexts = ContextWeights {
+                    blind: u64::from(!matches!(die, 1 | 2)),
+                    last_read: u64::from(matches!(die, 1..=3)),
+                    ..ContextWeights::default()
                 };
                 self.resolve = 0;
             }
             Contexts::Carried if schema.has_clocks_apart() => {
                 self.clocks_apart = true;
-                *two_reads = (*two_reads).max(1) * 3;
+                self.contexts.two_reads = self.contexts.two_reads.max(1) * 3;
             }
-            Contexts::Carried if schema.is_opaque() => *two_reads = 0,
+            Contexts::Carried if schema.is_opaque() => self.contexts.two_reads = 0,
             Contexts::Carried | Contexts::Made => {}
         }
     }
@@ -162,7 +196,7 @@ impl Mix {
     }
 
     fn context(&self, choices: &mut impl Choices) -> ContextChoice {
-        let chosen = CONTEXTS[choices.weighted(Purpose::Operations, &self.contexts)];
+        let chosen = CONTEXTS[choices.weighted(Purpose::Operations, &self.contexts.to_array())];
         let mut small = |low, high| {
             let drawn = choices.between(Purpose::Operations, low, high);
             u32::try_from(drawn).unwrap_or(u32::MAX)
