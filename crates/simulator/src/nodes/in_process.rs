@@ -158,7 +158,7 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
 
     /// Makes clients retry a request at another node after a timeout.
     #[must_use]
-    pub fn asked_again(mut self) -> Self {
+    pub fn with_retries(mut self) -> Self {
         self.clients_retry = true;
         self
     }
@@ -268,7 +268,7 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
                     clock.wall(self.now.0)
                 };
                 let store_request = if self.clients_retry {
-                    N::asked_again(request)
+                    N::retryable_request(request)
                 } else {
                     N::asked(request)
                 };
@@ -352,7 +352,7 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
     fn behaviour(&self) -> W::Behaviour {
         let nodes = u32::try_from(self.nodes.len()).unwrap_or(u32::MAX);
         if self.clients_retry {
-            N::behaviour_if_asked_again(nodes)
+            N::behaviour_with_retries(nodes)
         } else {
             N::behaviour(nodes)
         }

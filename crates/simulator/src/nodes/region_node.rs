@@ -105,14 +105,14 @@ impl Serves<Registers> for SimulatedRegionNode {
         regions::Request::Register(RegisterRequest::new(request.key, request.ask))
     }
 
-    fn behaviour_if_asked_again(_: u32) -> registers::Behaviour {
+    fn behaviour_with_retries(_: u32) -> registers::Behaviour {
         registers::Behaviour {
             repeats: true,
             ..registers::Behaviour::default()
         }
     }
 
-    fn asked_again(request: Request<Registers>) -> regions::Request {
+    fn retryable_request(request: Request<Registers>) -> regions::Request {
         regions::Request::Register(numbered_request(request))
     }
 

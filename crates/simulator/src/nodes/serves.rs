@@ -33,12 +33,12 @@ pub trait Serves<W: Workload>: StoreNode {
     fn asked(request: Request<W>) -> Self::Request;
 
     /// The client profile for clients that retry a request after a timeout.
-    fn behaviour_if_asked_again(nodes: u32) -> W::Behaviour {
+    fn behaviour_with_retries(nodes: u32) -> W::Behaviour {
         Self::behaviour(nodes)
     }
 
     /// Converts the request of a client that retries, so that the store can deduplicate it.
-    fn asked_again(request: Request<W>) -> Self::Request {
+    fn retryable_request(request: Request<W>) -> Self::Request {
         Self::asked(request)
     }
 
@@ -165,14 +165,14 @@ where
         RegisterRequest::new(request.key, request.ask)
     }
 
-    fn behaviour_if_asked_again(_: u32) -> registers::Behaviour {
+    fn behaviour_with_retries(_: u32) -> registers::Behaviour {
         registers::Behaviour {
             repeats: true,
             ..registers::Behaviour::default()
         }
     }
 
-    fn asked_again(request: Request<Registers>) -> RegisterRequest {
+    fn retryable_request(request: Request<Registers>) -> RegisterRequest {
         numbered_request(request)
     }
 

@@ -107,7 +107,7 @@ fn built_in<W: Workload, N: Serves<W>>(store: StoreUnderTest, plan: &Plan) -> In
     let mut nodes = InProcess::of_store(store.store, plan);
     nodes.checks_recovery = store.checks_recovery;
     if plan.setup.client_retries {
-        nodes.asked_again()
+        nodes.with_retries()
     } else {
         nodes
     }

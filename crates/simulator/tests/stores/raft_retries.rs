@@ -51,7 +51,7 @@ fn retried_requests_are_applied_once() {
     for seed in 0..60 {
         let plan = plan(&shape, seed);
         let mut nodes =
-            InProcess::<Registers, SimulatedRegionNode>::of_store(store, &plan).asked_again();
+            InProcess::<Registers, SimulatedRegionNode>::of_store(store, &plan).with_retries();
         let recorded = drive(&plan, &mut nodes);
         let (outcome, violated) = check_run(&plan, &recorded);
         assert_eq!(outcome, Outcome::Valid, "seed {seed}: {violated:?}");
