@@ -16,12 +16,12 @@ mod cluster;
 
 use std::time::{Duration, Instant};
 
-use cluster::{Cluster, key};
+use cluster::{DynamoCluster, key};
 use sibcheck_stores::{Change, StoreNode};
 
 /// Lets the last node of five leave and join again.
 fn rebalance(keys: u32) {
-    let mut cluster = Cluster::new("dynamo:3-2-2", 5);
+    let mut cluster = DynamoCluster::new("dynamo:3-2-2", 5);
     cluster.fill(keys);
     for change in [Change::Leave, Change::Join] {
         // One pass measures the time; a second one, from the same state, counts the bytes.
@@ -55,7 +55,7 @@ fn rebalance(keys: u32) {
 
 /// Three nodes own all keys, and one has missed ten writes. Measures the anti-entropy until it has them.
 fn differences(keys: u32) {
-    let mut cluster = Cluster::new("dynamo:3-2-2-background", 3);
+    let mut cluster = DynamoCluster::new("dynamo:3-2-2-background", 3);
     cluster.fill(keys);
     cluster.cut_off.insert(2);
     let missed: Vec<u32> = (0..10).map(|number| number * (keys / 10)).collect();
@@ -70,7 +70,7 @@ fn differences(keys: u32) {
     cluster.sent.clear();
     cluster.sized = true;
     let (mut rounds, mut slowest) = (0, Duration::ZERO);
-    let lacks = |cluster: &Cluster| {
+    let lacks = |cluster: &DynamoCluster| {
         let lacks = |number: &&u32| cluster.seen(2, &key(**number)).siblings.len() < 2;
         missed.iter().filter(lacks).count()
     };
@@ -90,7 +90,7 @@ fn differences(keys: u32) {
 
 /// Measures the median and the slowest timer round of a node, and how long it takes to adopt a new view.
 fn looks(keys: u32) {
-    let mut cluster = Cluster::new("dynamo:3-2-2", 5);
+    let mut cluster = DynamoCluster::new("dynamo:3-2-2", 5);
     cluster.fill(keys);
     let mut measure = |spans: &mut Vec<Duration>| {
         let begin = Instant::now();
@@ -117,7 +117,7 @@ fn looks(keys: u32) {
 fn sizes() {
     let mut spans = Vec::new();
     for sized in [false, true] {
-        let mut cluster = Cluster::new("dynamo:3-2-2", 5);
+        let mut cluster = DynamoCluster::new("dynamo:3-2-2", 5);
         cluster.sized = sized;
         let begin = Instant::now();
         cluster.fill(20_000);

@@ -35,7 +35,7 @@ type Response = Option<Vec<Vec<Json>>>;
 
 /// A transaction in progress.
 #[derive(Debug)]
-struct Running {
+struct OpenTransaction {
     id: RequestId,
     steps: Vec<MicroOp>,
     /// The timestamp of the last commit before it began.
@@ -53,7 +53,7 @@ pub(super) struct TransactionStore {
     last_commit: u64,
     locked: BTreeSet<Key>,
     /// By the number of their timer.
-    running: BTreeMap<u32, Running>,
+    running: BTreeMap<u32, OpenTransaction>,
     next_timer: u32,
 }
 
@@ -76,7 +76,7 @@ impl TransactionStore {
     }
 
     /// Executes the next micro-operation. Returns false if the transaction has to abort.
-    fn execute(&mut self, transaction: &mut Running) -> bool {
+    fn execute(&mut self, transaction: &mut OpenTransaction) -> bool {
         let Some((key, value)) = transaction.steps.get(transaction.results.len()).cloned() else {
             return true;
         };
@@ -111,8 +111,8 @@ impl TransactionStore {
     }
 
     /// Commits a transaction that has executed all its micro-operations and passes validation, or else aborts it.
-    fn finish(&mut self, transaction: Running, effects: &mut EffectsOf<Self>) {
-        let Running {
+    fn finish(&mut self, transaction: OpenTransaction, effects: &mut EffectsOf<Self>) {
+        let OpenTransaction {
             id,
             steps,
             snapshot,
@@ -181,7 +181,7 @@ impl StoreNode for TransactionStore {
         effects: &mut EffectsOf<Self>,
     ) {
         self.next_timer += 1;
-        let transaction = Running {
+        let transaction = OpenTransaction {
             id,
             steps,
             snapshot: self.last_commit,

@@ -54,10 +54,10 @@ pub struct Field {
 impl Difference {
     /// Compares the lines. An expected error without a text matches any text, and an abort without a reason any reason.
     pub fn new(expected: &[Json], got: &[Json]) -> Self {
-        let mut lines: BTreeMap<String, (Vec<Expected<'_>>, Vec<Actual<'_>>)> = BTreeMap::new();
+        let mut lines: BTreeMap<String, (Vec<ExpectedLine<'_>>, Vec<Actual<'_>>)> = BTreeMap::new();
         for line in expected {
             let (expected, _) = lines.entry(destination(line)).or_default();
-            expected.push(Expected(line));
+            expected.push(ExpectedLine(line));
         }
         for line in got {
             // Lines to other destinations are ignored.
@@ -150,18 +150,18 @@ fn line_matches(expected: &Json, got: &Json) -> bool {
 }
 
 /// An expected line: equal to every line that matches it.
-struct Expected<'a>(&'a Json);
+struct ExpectedLine<'a>(&'a Json);
 
 /// An actual line.
 struct Actual<'a>(&'a Json);
 
-impl PartialEq<Expected<'_>> for Actual<'_> {
-    fn eq(&self, expected: &Expected<'_>) -> bool {
+impl PartialEq<ExpectedLine<'_>> for Actual<'_> {
+    fn eq(&self, expected: &ExpectedLine<'_>) -> bool {
         line_matches(expected.0, self.0)
     }
 }
 
-fn align(expected: &[Expected<'_>], got: &[Actual<'_>]) -> Vec<Compared> {
+fn align(expected: &[ExpectedLine<'_>], got: &[Actual<'_>]) -> Vec<Compared> {
     let mut steps = Replace::new(Capture::new());
     let Ok(()) = lcs::diff(&mut steps, expected, 0..expected.len(), got, 0..got.len());
     let mut lines = Vec::new();

@@ -8,7 +8,7 @@ use sibcheck_base::random::mixed;
 use super::Trace;
 use crate::{
     nodes::Nodes,
-    simulation::{Address, Fate, Happening, Traced},
+    simulation::{Address, Fate, TraceEntry, TraceEvent},
     workloads::Workload,
 };
 
@@ -58,9 +58,9 @@ impl<M: Clone> Trace<M> {
     ) -> Behaviours {
         let mut behaviours = Behaviours::default();
         let mut recent = vec![0; cluster_size as usize];
-        for Traced { what, .. } in &self.0 {
+        for TraceEntry { what, .. } in &self.0 {
             let (node, event) = match what {
-                Happening::Message {
+                TraceEvent::Message {
                     fate,
                     from,
                     to,
@@ -77,12 +77,12 @@ impl<M: Clone> Trace<M> {
                     let how = 2 * *fate as u64 + u64::from(matches!(peer, Address::Client(_)));
                     (node, mixed(nodes.message_class(message), how))
                 }
-                Happening::Death(node, _) | Happening::Stop(node) => (node, 1),
-                Happening::Restart(node) => (node, 2),
-                Happening::Pause(node) | Happening::Resume(node) => (node, 3),
-                Happening::Clock(node) => (node, 4),
-                Happening::Leave(node) => (node, 5),
-                Happening::Join(node) => (node, 6),
+                TraceEvent::Death(node, _) | TraceEvent::Stop(node) => (node, 1),
+                TraceEvent::Restart(node) => (node, 2),
+                TraceEvent::Pause(node) | TraceEvent::Resume(node) => (node, 3),
+                TraceEvent::Clock(node) => (node, 4),
+                TraceEvent::Leave(node) => (node, 5),
+                TraceEvent::Join(node) => (node, 6),
             };
             if let Some(last) = recent.get_mut(*node as usize)
                 && *last != event

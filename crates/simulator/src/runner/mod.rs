@@ -42,7 +42,8 @@ use crate::{
         Random, Simulation, Traffic, Transition,
     },
     workloads::{
-        Act, Call, Clients, Heard, Invocation, Request, RetryTarget, RunSetup, Workload, calls,
+        Act, Call, CausalKnowledge, Clients, Invocation, Request, RetryTarget, RunSetup, Workload,
+        calls,
     },
 };
 
@@ -319,11 +320,11 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     internal: InternalFaults,
 }
 
-/// Implements [`Heard`] with the simulation's upper bounds on what each node knows of the others.
+/// Implements [`CausalKnowledge`] with the simulation's upper bounds on what each node knows of the others.
 struct SimulatedKnowledge<'s, M>(&'s Simulation<M>);
 
-impl<M: Clone> Heard for SimulatedKnowledge<'_, M> {
-    fn heard_of(&self, node: u32, other: u32) -> Option<Nanos> {
+impl<M: Clone> CausalKnowledge for SimulatedKnowledge<'_, M> {
+    fn latest_known(&self, node: u32, other: u32) -> Option<Nanos> {
         self.0.knows(node, other)
     }
 

@@ -7,7 +7,7 @@ use sibcheck_checkers::history::Name;
 
 use crate::{
     nodes::{Nodes, StateChange},
-    simulation::{Address, Happening, Traced},
+    simulation::{Address, TraceEntry, TraceEvent},
     workloads::Workload,
 };
 
@@ -37,7 +37,7 @@ pub fn sends_omitted_message(line: &str) -> bool {
 
 /// A trace of all messages, and of all starts and stops of nodes.
 #[derive(Clone, Debug)]
-pub struct Trace<M>(pub(super) Vec<Traced<M>>);
+pub struct Trace<M>(pub(super) Vec<TraceEntry<M>>);
 
 impl<M: Clone> Trace<M> {
     /// Formats the trace as one JSON object per line. The names and the nodes must be those of the run.
@@ -70,12 +70,12 @@ impl<M: Clone> Trace<M> {
                 at.0
             );
         };
-        for Traced { at, what } in &self.0 {
+        for TraceEntry { at, what } in &self.0 {
             while let Some(change) = changes.next_if(|change| change.at < *at) {
                 write_change(&mut text, change);
             }
             let (event, node) = match what {
-                Happening::Message {
+                TraceEvent::Message {
                     fate,
                     number,
                     from,
@@ -102,14 +102,14 @@ impl<M: Clone> Trace<M> {
                     );
                     continue;
                 }
-                Happening::Death(node, death) => (death.name().name(), node),
-                Happening::Stop(node) => ("stop", node),
-                Happening::Restart(node) => ("restart", node),
-                Happening::Pause(node) => ("pause", node),
-                Happening::Resume(node) => ("resume", node),
-                Happening::Clock(node) => ("clock", node),
-                Happening::Leave(node) => ("leave", node),
-                Happening::Join(node) => ("join", node),
+                TraceEvent::Death(node, death) => (death.name().name(), node),
+                TraceEvent::Stop(node) => ("stop", node),
+                TraceEvent::Restart(node) => ("restart", node),
+                TraceEvent::Pause(node) => ("pause", node),
+                TraceEvent::Resume(node) => ("resume", node),
+                TraceEvent::Clock(node) => ("clock", node),
+                TraceEvent::Leave(node) => ("leave", node),
+                TraceEvent::Join(node) => ("join", node),
             };
             let node = name(Address::Node(*node));
             let _ = writeln!(text, r#"{{"ns":{},"event":"{event}","node":{node}}}"#, at.0);

@@ -2,7 +2,7 @@
 
 use std::num::NonZeroU32;
 
-use super::{Event, Fault, FaultKind, Nanos, NodeState, Scheduled, Simulation};
+use super::{Event, Fault, FaultKind, Nanos, NodeState, ScheduledEvent, Simulation};
 
 /// How long a server may take to shut down before it is restarted all the same.
 const STOP_GRACE: Nanos = Nanos::from_millis(5_000);
@@ -103,7 +103,7 @@ impl<M: Clone> Simulation<M> {
             end_ns: end.unwrap_or(Nanos(u64::MAX)),
         });
         match end {
-            Some(end) => self.queue.push(end, Scheduled::FaultEnds(index)),
+            Some(end) => self.queue.push(end, ScheduledEvent::FaultEnds(index)),
             None => self.lasting_outage = Some(index),
         }
         self.apply_fault(index, true)
@@ -121,8 +121,10 @@ impl<M: Clone> Simulation<M> {
             && state.transition == Some(Transition::Stopping)
             && (state.paused > 0 || self.now < state.grace_began + STOP_GRACE);
         if waits {
-            self.queue
-                .push(self.now + STOP_POLL_INTERVAL, Scheduled::FaultEnds(index));
+            self.queue.push(
+                self.now + STOP_POLL_INTERVAL,
+                ScheduledEvent::FaultEnds(index),
+            );
         }
         waits
     }

@@ -36,7 +36,7 @@ pub use sibcheck_base::{
     random::{Purpose, Random},
     time::Nanos,
 };
-pub use trace::{Fate, Happening, Traced};
+pub use trace::{Fate, TraceEntry, TraceEvent};
 
 use self::{
     knowledge::{Knowledge, Snapshot},
@@ -131,7 +131,7 @@ pub enum Event<M> {
 /// The delay before a join request is retried if the node is down or paused.
 const JOIN_RETRY_DELAY: Nanos = Nanos::from_millis(1);
 
-enum Scheduled<M> {
+enum ScheduledEvent<M> {
     Message {
         from: Address,
         to: Address,
@@ -176,7 +176,7 @@ struct NodeState<M> {
     /// The active faults that made it leave the cluster.
     leave_faults: Vec<usize>,
     /// Messages and timers held back during a pause, in order.
-    backlog: Vec<Scheduled<M>>,
+    backlog: Vec<ScheduledEvent<M>>,
 }
 
 impl<M> Default for NodeState<M> {
@@ -204,7 +204,7 @@ pub struct Simulation<M> {
     now: Nanos,
     /// The number of events so far.
     events: u64,
-    queue: Queue<Scheduled<M>>,
+    queue: Queue<ScheduledEvent<M>>,
     network: Network,
     knowledge: Knowledge,
     leadership: Leadership,
@@ -224,7 +224,7 @@ pub struct Simulation<M> {
     /// Set by [`Simulation::heal`]: no more faults begin.
     healed: bool,
     /// The message trace, if it is being recorded.
-    trace: Option<Vec<Traced<M>>>,
+    trace: Option<Vec<TraceEntry<M>>>,
 }
 
 impl<M: Clone> Simulation<M> {
@@ -241,12 +241,12 @@ impl<M: Clone> Simulation<M> {
                 && node < nodes
             {
                 let at = fault.begin_ns.0.saturating_sub(age_ns.0);
-                queue.push(Nanos(at), Scheduled::BackUp(node));
+                queue.push(Nanos(at), ScheduledEvent::BackUp(node));
             }
-            queue.push(fault.begin_ns, Scheduled::FaultBegins(index));
+            queue.push(fault.begin_ns, ScheduledEvent::FaultBegins(index));
             if !matches!(fault.what, FaultKind::LeaderAt(..)) {
                 let end = fault.end_ns.max(fault.begin_ns);
-                queue.push(end, Scheduled::FaultEnds(index));
+                queue.push(end, ScheduledEvent::FaultEnds(index));
             }
         }
         Self {
@@ -275,13 +275,13 @@ impl<M: Clone> Simulation<M> {
     }
 
     /// Takes the trace recorded since [`Simulation::record`], and stops recording.
-    pub fn take_trace(&mut self) -> Vec<Traced<M>> {
+    pub fn take_trace(&mut self) -> Vec<TraceEntry<M>> {
         self.trace.take().unwrap_or_default()
     }
 
-    fn note(&mut self, what: Happening<M>) {
+    fn note(&mut self, what: TraceEvent<M>) {
         if let Some(trace) = &mut self.trace {
-            trace.push(Traced { at: self.now, what });
+            trace.push(TraceEntry { at: self.now, what });
         }
     }
 
@@ -294,7 +294,7 @@ impl<M: Clone> Simulation<M> {
     ) {
         if self.trace.is_some() {
             let message = message.clone();
-            self.note(Happening::Message {
+            self.note(TraceEvent::Message {
                 fate,
                 number: tag.map(MessageTag::number),
                 from,
@@ -378,7 +378,7 @@ impl<M: Clone> Simulation<M> {
                 self.note_message((Fate::Sent, Some(tag)), from, to, &message);
                 if let Some(at) = second {
                     let message = message.clone();
-                    let copy = Scheduled::Message {
+                    let copy = ScheduledEvent::Message {
                         from,
                         to,
                         tag,
@@ -387,7 +387,7 @@ impl<M: Clone> Simulation<M> {
                     };
                     self.queue.push(at, copy);
                 }
-                let message = Scheduled::Message {
+                let message = ScheduledEvent::Message {
                     from,
                     to,
                     tag,
@@ -435,7 +435,7 @@ impl<M: Clone> Simulation<M> {
         let incarnation = self.nodes[node as usize].incarnation;
         self.queue.push(
             self.now + after,
-            Scheduled::Timer {
+            ScheduledEvent::Timer {
                 node,
                 timer,
                 incarnation,
@@ -445,7 +445,8 @@ impl<M: Clone> Simulation<M> {
 
     /// Sets an alarm of the runner.
     pub fn set_alarm(&mut self, at: Nanos, token: u64) {
-        self.queue.push(at.max(self.now), Scheduled::Alarm(token));
+        self.queue
+            .push(at.max(self.now), ScheduledEvent::Alarm(token));
     }
 
     /// Ends all active faults now and prevents all later ones.
@@ -456,7 +457,7 @@ impl<M: Clone> Simulation<M> {
             .active()
             .filter(|index| Some(*index) != self.lasting_outage)
         {
-            self.queue.push(self.now, Scheduled::FaultEnds(index));
+            self.queue.push(self.now, ScheduledEvent::FaultEnds(index));
         }
     }
 
@@ -468,7 +469,7 @@ impl<M: Clone> Simulation<M> {
     /// The token of the next event if that is an alarm, else `None`.
     pub fn next_alarm(&self) -> Option<u64> {
         match self.queue.peek()? {
-            Scheduled::Alarm(token) => Some(*token),
+            ScheduledEvent::Alarm(token) => Some(*token),
             _ => None,
         }
     }
@@ -510,16 +511,16 @@ impl<M: Clone> Simulation<M> {
         }
     }
 
-    fn dispatch(&mut self, scheduled: Scheduled<M>) -> Option<Event<M>> {
+    fn dispatch(&mut self, scheduled: ScheduledEvent<M>) -> Option<Event<M>> {
         match scheduled {
-            Scheduled::Message {
+            ScheduledEvent::Message {
                 from,
                 to,
                 tag,
                 snapshot,
                 message,
             } => self.arrive(from, to, (tag, snapshot), message),
-            Scheduled::Timer {
+            ScheduledEvent::Timer {
                 node,
                 timer,
                 incarnation,
@@ -534,15 +535,15 @@ impl<M: Clone> Simulation<M> {
                 }
                 Some(Event::Timer { node, timer })
             }
-            Scheduled::Alarm(token) => Some(Event::Alarm(token)),
-            Scheduled::BackUp(node) => Some(Event::BackUp(node)),
-            Scheduled::FaultBegins(index) => self.switch_fault(index, true),
-            Scheduled::FaultEnds(index) if self.postpones_restart(index) => None,
-            Scheduled::FaultEnds(index) => self.switch_fault(index, false),
-            Scheduled::Join(node) => {
+            ScheduledEvent::Alarm(token) => Some(Event::Alarm(token)),
+            ScheduledEvent::BackUp(node) => Some(Event::BackUp(node)),
+            ScheduledEvent::FaultBegins(index) => self.switch_fault(index, true),
+            ScheduledEvent::FaultEnds(index) if self.postpones_restart(index) => None,
+            ScheduledEvent::FaultEnds(index) => self.switch_fault(index, false),
+            ScheduledEvent::Join(node) => {
                 let event = self.join(node);
                 if event.is_some() {
-                    self.note(Happening::Join(node));
+                    self.note(TraceEvent::Join(node));
                 }
                 event
             }
@@ -577,7 +578,7 @@ impl<M: Clone> Simulation<M> {
                 return None;
             }
             if state.paused > 0 {
-                state.backlog.push(Scheduled::Message {
+                state.backlog.push(ScheduledEvent::Message {
                     from,
                     to,
                     tag,
@@ -686,16 +687,16 @@ impl<M: Clone> Simulation<M> {
             _ => None,
         };
         match event {
-            Some(Event::Die { node, death }) => self.note(Happening::Death(node, death)),
-            Some(Event::Stop(node)) => self.note(Happening::Stop(node)),
-            Some(Event::Restart(node)) => self.note(Happening::Restart(node)),
-            Some(Event::Pause(node)) => self.note(Happening::Pause(node)),
-            Some(Event::Resume(node)) => self.note(Happening::Resume(node)),
-            Some(Event::Clock { node, .. }) => self.note(Happening::Clock(node)),
+            Some(Event::Die { node, death }) => self.note(TraceEvent::Death(node, death)),
+            Some(Event::Stop(node)) => self.note(TraceEvent::Stop(node)),
+            Some(Event::Restart(node)) => self.note(TraceEvent::Restart(node)),
+            Some(Event::Pause(node)) => self.note(TraceEvent::Pause(node)),
+            Some(Event::Resume(node)) => self.note(TraceEvent::Resume(node)),
+            Some(Event::Clock { node, .. }) => self.note(TraceEvent::Clock(node)),
             Some(Event::Leave(node) | Event::Remove { node, .. }) => {
-                self.note(Happening::Leave(node));
+                self.note(TraceEvent::Leave(node));
             }
-            Some(Event::Join(node)) => self.note(Happening::Join(node)),
+            Some(Event::Join(node)) => self.note(TraceEvent::Join(node)),
             _ => {}
         }
         event
@@ -741,7 +742,7 @@ impl<M: Clone> Simulation<M> {
         state.crashed_by = Some(index);
         let death = self.nemesis.note_crash(index, self.now);
         if let Some(Event::Die { node, death }) = self.stop_or_restart(node, true, death) {
-            self.note(Happening::Death(node, death));
+            self.note(TraceEvent::Death(node, death));
         }
     }
 
@@ -760,7 +761,7 @@ impl<M: Clone> Simulation<M> {
             state.grace_began = self.now;
             state.incarnation += u32::from(first);
             for held in std::mem::take(&mut state.backlog) {
-                if let Scheduled::Message {
+                if let ScheduledEvent::Message {
                     from,
                     to,
                     tag,
@@ -860,7 +861,7 @@ impl<M: Clone> Simulation<M> {
         }
         if state.crashed > 0 || state.paused > 0 {
             let retry_at = self.now + JOIN_RETRY_DELAY;
-            self.queue.push(retry_at, Scheduled::Join(node));
+            self.queue.push(retry_at, ScheduledEvent::Join(node));
             return None;
         }
         Some(Event::Join(node))
@@ -1030,7 +1031,7 @@ mod tests {
         let lines: Vec<String> = trace
             .iter()
             .map(|traced| match &traced.what {
-                Happening::Message { fate, message, .. } => {
+                TraceEvent::Message { fate, message, .. } => {
                     format!("{} {fate:?} {message}", traced.at.0)
                 }
                 other => format!("{} {other:?}", traced.at.0),

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Address, Moment, Scheduled, Simulation};
+use super::{Address, Moment, ScheduledEvent, Simulation};
 
 /// A point within a commit or a split, which take several rounds of messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -108,12 +108,12 @@ impl<M: Clone> Simulation<M> {
         let ending = self
             .nemesis
             .active_leader_capable()
-            .map(Scheduled::FaultEnds);
-        for event in ending.chain([Scheduled::FaultBegins(index)]) {
+            .map(ScheduledEvent::FaultEnds);
+        for event in ending.chain([ScheduledEvent::FaultBegins(index)]) {
             self.queue.push_before(self.now, event);
         }
         let end = self.now + self.nemesis.duration(index);
-        self.queue.push(end, Scheduled::FaultEnds(index));
+        self.queue.push(end, ScheduledEvent::FaultEnds(index));
     }
 }
 

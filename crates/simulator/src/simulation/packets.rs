@@ -1,7 +1,7 @@
 //! Accounts for packets that nodes send over their own sockets. The simulation does not carry them, but counts each as a
 //! message: for the effects of faults, and to find the leader.
 
-use super::{Address, AffectedMessage, FaultKind, Scheduled, Simulation};
+use super::{Address, AffectedMessage, FaultKind, ScheduledEvent, Simulation};
 
 /// The packets that one node has sent to another since they were last counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ impl<M: Clone> Simulation<M> {
     pub(crate) fn is_fault_next(&self) -> bool {
         matches!(
             self.queue.peek(),
-            Some(Scheduled::FaultBegins(_) | Scheduled::FaultEnds(_))
+            Some(ScheduledEvent::FaultBegins(_) | ScheduledEvent::FaultEnds(_))
         )
     }
 

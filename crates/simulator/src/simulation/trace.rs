@@ -20,16 +20,16 @@ impl<M> Simulation<M> {
 
 /// An entry of the trace.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Traced<M> {
+pub struct TraceEntry<M> {
     /// The time of the event.
     pub at: Nanos,
     /// The event.
-    pub what: Happening<M>,
+    pub what: TraceEvent<M>,
 }
 
 /// An event in the trace.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Happening<M> {
+pub enum TraceEvent<M> {
     /// A message was sent, lost or delivered.
     Message {
         /// What happened to it.

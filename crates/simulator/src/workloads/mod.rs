@@ -257,9 +257,9 @@ pub struct Invocation<W: Workload> {
 }
 
 /// What each node can know of the others through the messages delivered so far.
-pub trait Heard {
+pub trait CausalKnowledge {
     /// Returns the latest time at node `other` that can have causally affected `node`.
-    fn heard_of(&self, node: u32, other: u32) -> Option<Nanos>;
+    fn latest_known(&self, node: u32, other: u32) -> Option<Nanos>;
 
     /// Returns the current time.
     fn now(&self) -> Nanos;
@@ -320,10 +320,16 @@ pub trait Clients<W: Workload> {
     }
 
     /// Records that the request of an operation has reached its node.
-    fn arrived(&mut self, _op: OpId, _log: &[Operation<W::Object>], _knowledge: &impl Heard) {}
+    fn arrived(
+        &mut self,
+        _op: OpId,
+        _log: &[Operation<W::Object>],
+        _knowledge: &impl CausalKnowledge,
+    ) {
+    }
 
     /// Records that a node sends a message to the client that waits for this operation.
-    fn on_response_sent(&mut self, _op: OpId, _node: u32, _knowledge: &impl Heard) {}
+    fn on_response_sent(&mut self, _op: OpId, _node: u32, _knowledge: &impl CausalKnowledge) {}
 
     /// Returns the read with which the node is to be inspected around this act, if any.
     fn inspecting_read(&self, _act: W::Act) -> Option<W::Act> {

@@ -4,7 +4,7 @@
 
 use sibcheck_stores::{Change, SiblingAnswer, StoreNode as _};
 
-use crate::nodes::{Cluster, key};
+use crate::nodes::{DynamoCluster, key};
 
 /// A coordinator that owns the key exchanges messages with the N − 1 other owners; for a read at any other
 /// node, it asks all N. A write at a node that is no owner is forwarded to one.
@@ -12,7 +12,7 @@ use crate::nodes::{Cluster, key};
 fn a_put_and_a_get_take_the_documented_number_of_messages() {
     for owners in 1..=5u32 {
         let enough = owners / 2 + 1;
-        let mut cluster = Cluster::new(&format!("dynamo:{owners}-{enough}-{enough}"), 7);
+        let mut cluster = DynamoCluster::new(&format!("dynamo:{owners}-{enough}-{enough}"), 7);
         for number in 0..20 {
             let key = key(number);
             let owning = cluster.seen(0, &key).owners;
@@ -44,13 +44,13 @@ fn a_put_and_a_get_take_the_documented_number_of_messages() {
 /// source.
 #[test]
 fn clocks_grow_with_replicas_and_epochs_and_not_with_clients() {
-    let longest = |cluster: &Cluster| {
+    let longest = |cluster: &DynamoCluster| {
         let load = cluster.nodes.iter().map(sibcheck_stores::StoreNode::load);
         load.map(|load| load.number("the most entries of a clock"))
             .max()
     };
-    let mut cluster = Cluster::new("dynamo:3-2-2", 5);
-    let write = |cluster: &mut Cluster, client: u32| {
+    let mut cluster = DynamoCluster::new("dynamo:3-2-2", 5);
+    let write = |cluster: &mut DynamoCluster, client: u32| {
         let key = key(client % 3);
         let read = cluster.get(client % 5, key.clone());
         let Some(SiblingAnswer::Siblings { told, .. }) = read else {
@@ -87,7 +87,7 @@ fn clocks_grow_with_replicas_and_epochs_and_not_with_clients() {
 /// one of them forwards to another succeeds. A forwarded write is only valid for one such life of a node.
 #[test]
 fn what_is_forwarded_after_a_restart_is_done() {
-    let mut cluster = Cluster::new("dynamo:3-2-2", 5);
+    let mut cluster = DynamoCluster::new("dynamo:3-2-2", 5);
     for incarnation in 1..=3 {
         for node in 0..5 {
             cluster.restart(node, incarnation);
@@ -115,11 +115,11 @@ fn what_is_forwarded_after_a_restart_is_done() {
 #[test]
 fn a_change_goes_on_once_a_dead_member_is_removed() {
     for dead in [0, 3] {
-        let mut cluster = Cluster::new("dynamo:3-2-2", 5);
+        let mut cluster = DynamoCluster::new("dynamo:3-2-2", 5);
         cluster.change(4, Change::Leave);
         cluster.fill(60);
         cluster.cut_off.insert(dead);
-        let pass = |cluster: &mut Cluster| (0..100).for_each(|_| cluster.round());
+        let pass = |cluster: &mut DynamoCluster| (0..100).for_each(|_| cluster.round());
         cluster.act(4, |node, effects| {
             node.change_members(Change::Join, effects);
         });
@@ -143,7 +143,7 @@ fn a_change_goes_on_once_a_dead_member_is_removed() {
         pass(&mut cluster);
         let notices = cluster.nodes[dead as usize].take_notices();
         assert!(notices[0].contains("was removed"), "{notices:?}");
-        let has = |cluster: &Cluster| {
+        let has = |cluster: &DynamoCluster| {
             let has = |number: &u32| !cluster.seen(dead, &key(*number)).siblings.is_empty();
             (0..60).filter(has).count()
         };

@@ -18,33 +18,33 @@ use sibcheck_stores::{
 
 /// A value; `None` is a tombstone.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Value(pub(crate) Option<String>);
+pub(crate) struct TextValue(pub(crate) Option<String>);
 
-impl MaybeTombstone for Value {
+impl MaybeTombstone for TextValue {
     fn is_tombstone(&self) -> bool {
         self.0.is_none()
     }
 }
 
-pub(crate) type Node = Dynamo<Value>;
-pub(crate) type Answer = SiblingAnswer<Value, DottedVersionVector>;
+pub(crate) type DynamoNode = Dynamo<TextValue>;
+pub(crate) type DynamoResponse = SiblingAnswer<TextValue, DottedVersionVector>;
 
 /// The number of messages and of their bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Sent {
+pub(crate) struct MessageCounts {
     pub(crate) messages: u64,
     pub(crate) bytes: u64,
 }
 
 /// The nodes of a cluster.
-pub(crate) struct Cluster {
+pub(crate) struct DynamoCluster {
     store: Store,
     names: Arc<[Actor]>,
-    pub(crate) nodes: Vec<Node>,
-    queue: VecDeque<(u32, u32, Message<Value>)>,
-    answers: VecDeque<Answer>,
+    pub(crate) nodes: Vec<DynamoNode>,
+    queue: VecDeque<(u32, u32, Message<TextValue>)>,
+    answers: VecDeque<DynamoResponse>,
     /// Counts of the sent messages by kind.
-    pub(crate) sent: BTreeMap<&'static str, Sent>,
+    pub(crate) sent: BTreeMap<&'static str, MessageCounts>,
     /// Nodes that cannot exchange messages with any other.
     pub(crate) cut_off: BTreeSet<u32>,
     /// Whether bytes are counted.
@@ -56,7 +56,7 @@ pub(crate) fn key(number: u32) -> Key {
     format!("key-{number:06}").as_str().into()
 }
 
-impl Cluster {
+impl DynamoCluster {
     /// Starts `nodes` nodes of a store.
     pub(crate) fn new(store: &str, nodes: u32) -> Self {
         let store: Store = store.parse().unwrap();
@@ -82,7 +82,7 @@ impl Cluster {
     /// Restarts a node. Its disk has nothing but the number of its starts.
     pub(crate) fn restart(&mut self, node: u32, incarnation: u64) {
         let identity = serde_json::json!({"identity": {"life": incarnation, "epoch": incarnation}});
-        let identity: Record<Value> = serde_json::from_value(identity).unwrap();
+        let identity: Record<TextValue> = serde_json::from_value(identity).unwrap();
         self.nodes[node as usize] = self.new_node(node);
         self.act(node, |node, effects| {
             let mut found = std::iter::once((Place::Identity, identity));
@@ -91,18 +91,22 @@ impl Cluster {
         self.settle();
     }
 
-    fn new_node(&self, position: u32) -> Node {
+    fn new_node(&self, position: u32) -> DynamoNode {
         let setting = Setting {
             position,
             cluster: Arc::clone(&self.names),
             disk: 0,
             anti_entropy: Nanos::from_millis(48),
         };
-        Node::build(self.store, setting)
+        DynamoNode::build(self.store, setting)
     }
 
     /// Lets a node do something, and queues the messages that it sends.
-    pub(crate) fn act(&mut self, node: u32, act: impl FnOnce(&mut Node, &mut EffectsOf<Node>)) {
+    pub(crate) fn act(
+        &mut self,
+        node: u32,
+        act: impl FnOnce(&mut DynamoNode, &mut EffectsOf<DynamoNode>),
+    ) {
         let mut effects = Vec::new();
         act(&mut self.nodes[node as usize], &mut effects);
         for effect in effects {
@@ -136,7 +140,11 @@ impl Cluster {
         }
     }
 
-    fn send_request(&mut self, node: u32, request: SiblingRequest<Value>) -> Option<Answer> {
+    fn send_request(
+        &mut self,
+        node: u32,
+        request: SiblingRequest<TextValue>,
+    ) -> Option<DynamoResponse> {
         self.act(node, |node, effects| {
             node.request(1, request, &mut || 0, effects);
         });
@@ -151,19 +159,19 @@ impl Cluster {
         key: Key,
         context: Option<VectorClock>,
         value: Option<String>,
-    ) -> Option<Answer> {
+    ) -> Option<DynamoResponse> {
         let request = SiblingRequest::Put {
             client: "c1".into(),
             key,
             parents: context.into_iter().collect(),
-            value: Value(value),
+            value: TextValue(value),
             quorum: None,
         };
         self.send_request(node, request)
     }
 
     /// Reads a key.
-    pub(crate) fn get(&mut self, node: u32, key: Key) -> Option<Answer> {
+    pub(crate) fn get(&mut self, node: u32, key: Key) -> Option<DynamoResponse> {
         self.send_request(node, SiblingRequest::Get { key, quorum: None })
     }
 
@@ -179,7 +187,7 @@ impl Cluster {
     }
 
     /// The state of a key at a node.
-    pub(crate) fn seen(&self, node: u32, key: &Key) -> Inspected<Value> {
+    pub(crate) fn seen(&self, node: u32, key: &Key) -> Inspected<TextValue> {
         self.nodes[node as usize].inspected(key)
     }
 
@@ -208,14 +216,14 @@ impl Cluster {
     }
 
     /// The count of sent messages of one kind.
-    pub(crate) fn of(&self, kind: &str) -> Sent {
+    pub(crate) fn of(&self, kind: &str) -> MessageCounts {
         self.sent.get(kind).copied().unwrap_or_default()
     }
 
     /// The count of all messages sent since the last call.
-    pub(crate) fn take_sent(&mut self) -> Sent {
+    pub(crate) fn take_sent(&mut self) -> MessageCounts {
         let all = std::mem::take(&mut self.sent).into_values();
-        all.fold(Sent::default(), |all, sent| Sent {
+        all.fold(MessageCounts::default(), |all, sent| MessageCounts {
             messages: all.messages + sent.messages,
             bytes: all.bytes + sent.bytes,
         })

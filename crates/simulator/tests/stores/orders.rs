@@ -26,19 +26,19 @@ use sibcheck_stores::{
 
 /// A value, tagged with the operation that wrote it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-struct Value {
+struct TaggedWrite {
     tag: u64,
     deleted: bool,
 }
 
-impl MaybeTombstone for Value {
+impl MaybeTombstone for TaggedWrite {
     fn is_tombstone(&self) -> bool {
         self.deleted
     }
 }
 
-type Node = Dynamo<Value>;
-type Answer = SiblingAnswer<Value, DottedVersionVector>;
+type TaggedNode = Dynamo<TaggedWrite>;
+type TaggedResponse = SiblingAnswer<TaggedWrite, DottedVersionVector>;
 
 /// The number of steps after which a client stops waiting for an answer.
 const TIMEOUT_STEPS: usize = 400;
@@ -56,7 +56,7 @@ struct ClientOperation {
 }
 
 #[derive(Default)]
-struct Client {
+struct RandomClient {
     incarnation: u32,
     waiting: Option<usize>,
     /// The last successful read of each key, and its context.
@@ -68,19 +68,19 @@ struct World {
     names: Arc<[Actor]>,
     random: SplitMix64,
     /// `None` while a node is down.
-    nodes: Vec<Option<Node>>,
-    disks: Vec<Disk<Place, Record<Value>>>,
-    in_flight: Vec<(u32, u32, Message<Value>)>,
+    nodes: Vec<Option<TaggedNode>>,
+    disks: Vec<Disk<Place, Record<TaggedWrite>>>,
+    in_flight: Vec<(u32, u32, Message<TaggedWrite>)>,
     /// The last change of membership that was requested of each node.
     requested_changes: Vec<Change>,
     /// Earlier copies of their disks.
-    copies: Vec<Option<Disk<Place, Record<Value>>>>,
+    copies: Vec<Option<Disk<Place, Record<TaggedWrite>>>>,
     /// How many more nodes may be removed by force or get an old copy of their disk.
     spare: u32,
     claim: Claim,
     /// The number of the last start, if nodes get these numbers.
     starts: Option<u64>,
-    clients: Vec<Client>,
+    clients: Vec<RandomClient>,
     operations: Vec<ClientOperation>,
     now: usize,
 }
@@ -102,7 +102,7 @@ impl World {
             copies: vec![None; nodes as usize],
             in_flight: Vec::new(),
             requested_changes: vec![Change::Join; nodes as usize],
-            clients: (0..4).map(|_| Client::default()).collect(),
+            clients: (0..4).map(|_| RandomClient::default()).collect(),
             operations: Vec::new(),
             now: 0,
         };
@@ -123,7 +123,7 @@ impl World {
             disk: 0,
             anti_entropy: Nanos::from_millis(48),
         };
-        let node = self.nodes[at].insert(Node::build(self.store, setting));
+        let node = self.nodes[at].insert(TaggedNode::build(self.store, setting));
         if let Some(starts) = &mut self.starts {
             *starts += 1;
             node.mark_start(*starts);
@@ -138,7 +138,7 @@ impl World {
     fn act(
         &mut self,
         at: usize,
-        act: impl FnOnce(&mut Node, &mut sibcheck_stores::EffectsOf<Node>),
+        act: impl FnOnce(&mut TaggedNode, &mut sibcheck_stores::EffectsOf<TaggedNode>),
     ) {
         let Some(node) = &mut self.nodes[at] else {
             return;
@@ -174,7 +174,7 @@ impl World {
                 client: "c".into(),
                 key: name,
                 parents,
-                value: Value {
+                value: TaggedWrite {
                     tag: op as u64,
                     deleted,
                 },
@@ -200,8 +200,8 @@ impl World {
         });
     }
 
-    fn record_response(&mut self, op: usize, answer: Answer) {
-        let waits = |client: &&mut Client| client.waiting == Some(op);
+    fn record_response(&mut self, op: usize, answer: TaggedResponse) {
+        let waits = |client: &&mut RandomClient| client.waiting == Some(op);
         let Some(client) = self.clients.iter_mut().find(waits) else {
             return;
         };
@@ -214,15 +214,16 @@ impl World {
                 "ok"
             }
             SiblingAnswer::Siblings { siblings, told, .. } => {
-                let sibling = |sibling: &sibcheck_stores::Sibling<Value, DottedVersionVector>| {
-                    let (value, dot) = (&sibling.value, sibling.stamp.dot());
-                    let dot = json!([dot.actor().as_str(), dot.counter()]);
-                    if value.deleted {
-                        json!({"tombstone": true, "tag": value.tag, "dot": dot})
-                    } else {
-                        json!({"value": value.tag, "tag": value.tag, "dot": dot})
-                    }
-                };
+                let sibling =
+                    |sibling: &sibcheck_stores::Sibling<TaggedWrite, DottedVersionVector>| {
+                        let (value, dot) = (&sibling.value, sibling.stamp.dot());
+                        let dot = json!([dot.actor().as_str(), dot.counter()]);
+                        if value.deleted {
+                            json!({"tombstone": true, "tag": value.tag, "dot": dot})
+                        } else {
+                            json!({"value": value.tag, "tag": value.tag, "dot": dot})
+                        }
+                    };
                 operation.action.1["siblings"] = siblings.iter().map(sibling).collect();
                 let context = told.unwrap_or_default();
                 client.read.insert(operation.key, (op, context));
@@ -442,7 +443,7 @@ impl World {
             action: ("write", json!({})),
         });
         self.clients[0].waiting = Some(op);
-        let value = Value {
+        let value = TaggedWrite {
             tag: op as u64,
             deleted: false,
         };

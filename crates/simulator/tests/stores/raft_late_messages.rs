@@ -14,19 +14,19 @@ use sibcheck_stores::{
 use crate::answers_of;
 
 /// The sender, the receiver and the message.
-type Sent = (u32, u32, Envelope);
+type InFlightMessage = (u32, u32, Envelope);
 
 const ALL: [u32; 3] = [0, 1, 2];
 
 /// Three nodes whose clocks and network the test controls.
 #[derive(Default)]
-struct Cluster {
+struct ManualCluster {
     nodes: Vec<(RegionNode, Disk<GroupPlace, GroupRecord>)>,
     /// The nodes that can reach each other. Messages from or to others are lost.
     connected: Vec<u32>,
-    in_flight: Vec<Sent>,
+    in_flight: Vec<InFlightMessage>,
     /// Every message so far, delivered or lost.
-    sent: Vec<Sent>,
+    sent: Vec<InFlightMessage>,
     responses: Vec<RegisterAnswer>,
     requests: u64,
 }
@@ -41,7 +41,7 @@ fn new_node(position: u32, disk: u64) -> (RegionNode, Disk<GroupPlace, GroupReco
     (RegionNode::create(setting), Disk::default())
 }
 
-impl Cluster {
+impl ManualCluster {
     /// A cluster in which node 0 leads and the value is 1.
     fn new() -> Self {
         let mut cluster = Self {
@@ -75,7 +75,7 @@ impl Cluster {
         }
     }
 
-    fn deliver(&mut self, (from, to, message): &Sent) {
+    fn deliver(&mut self, (from, to, message): &InFlightMessage) {
         self.step(*to, |node, effects| node.message(*from, message, effects));
     }
 
@@ -125,7 +125,11 @@ impl Cluster {
     }
 
     /// The latest message of the consensus protocol from one node to another that matches.
-    fn last_sent(&self, link: (u32, u32), matches: fn(&Consensus<Json, Json>) -> bool) -> Sent {
+    fn last_sent(
+        &self,
+        link: (u32, u32),
+        matches: fn(&Consensus<Json, Json>) -> bool,
+    ) -> InFlightMessage {
         let found = self.sent.iter().rfind(|(from, to, message)| {
             let message: Message<Json, Json, Json> =
                 from_value(json!(message)["told"].take()).unwrap();
@@ -137,7 +141,7 @@ impl Cluster {
 }
 
 /// Node 0 leads for many heartbeat rounds, steps down and is elected again. Returns a heartbeat of its first term.
-fn reelect(cluster: &mut Cluster) -> Sent {
+fn reelect(cluster: &mut ManualCluster) -> InFlightMessage {
     cluster.tick(&ALL, 100);
     let heartbeat = cluster.last_sent((0, 1), |body| matches!(body, Consensus::Append { .. }));
     cluster.time_out(&ALL);
@@ -146,7 +150,7 @@ fn reelect(cluster: &mut Cluster) -> Sent {
 }
 
 /// Replaces node 0 as the leader without its knowledge. It cannot confirm a read then.
-fn assert_no_stale_read(cluster: &mut Cluster) {
+fn assert_no_stale_read(cluster: &mut ManualCluster) {
     cluster.time_out(&[1, 2]);
     cluster.elect(1);
     cluster.write(1, 2);
@@ -156,7 +160,7 @@ fn assert_no_stale_read(cluster: &mut Cluster) {
 
 #[test]
 fn a_rejected_heartbeat_of_an_earlier_term_confirms_no_read() {
-    let mut cluster = Cluster::new();
+    let mut cluster = ManualCluster::new();
     let heartbeat = reelect(&mut cluster);
     cluster.deliver(&heartbeat);
     assert_no_stale_read(&mut cluster);
@@ -168,7 +172,7 @@ fn a_rejected_heartbeat_of_an_earlier_term_confirms_no_read() {
 
 #[test]
 fn the_old_round_in_a_rejection_by_an_earlier_release_is_ignored() {
-    let mut cluster = Cluster::new();
+    let mut cluster = ManualCluster::new();
     reelect(&mut cluster);
     let rejection: Message<Json, Json, Json> = Message::Consensus {
         term: 2,
@@ -185,7 +189,7 @@ fn the_old_round_in_a_rejection_by_an_earlier_release_is_ignored() {
 /// A vote names its term, but not the candidate's disk.
 #[test]
 fn a_vote_for_a_lost_disk_does_not_elect_its_replacement() {
-    let mut cluster = Cluster::new();
+    let mut cluster = ManualCluster::new();
     // While the leader of term 1 is paused, node 1 wins term 2 and commits a write.
     cluster.time_out(&[1, 2]);
     cluster.elect(1);

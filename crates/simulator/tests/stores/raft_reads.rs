@@ -17,7 +17,7 @@ use crate::answers_of;
 const TICK: Nanos = Nanos::from_millis(20);
 
 /// Some nodes, one of which may be cut off.
-struct Cluster {
+struct ReadCluster {
     nodes: Vec<(RegionNode, Disk<GroupPlace, GroupRecord>)>,
     in_flight: Vec<(u32, u32, Envelope)>,
     cut_off: Option<u32>,
@@ -25,7 +25,7 @@ struct Cluster {
     answers: Vec<Answered>,
 }
 
-impl Cluster {
+impl ReadCluster {
     fn new() -> Self {
         Self::of(3)
     }
@@ -127,7 +127,7 @@ impl Cluster {
 }
 
 /// The position of the leader and of another node.
-fn roles(cluster: &mut Cluster) -> (u32, u32) {
+fn roles(cluster: &mut ReadCluster) -> (u32, u32) {
     let index = cluster.write(0, 1);
     assert!(index > 0);
     let basis = cluster
@@ -140,7 +140,7 @@ fn roles(cluster: &mut Cluster) -> (u32, u32) {
 
 #[test]
 fn a_follower_answers_while_it_knows_how_new_its_state_is() {
-    let mut cluster = Cluster::new();
+    let mut cluster = ReadCluster::new();
     let (leader, follower) = roles(&mut cluster);
     let within = |ticks| Freshness::Within(TICK.times(ticks));
     let by_leader = Some((1, leader, Because::Confirmed));
@@ -166,7 +166,7 @@ fn a_follower_answers_while_it_knows_how_new_its_state_is() {
 /// A node that stands still has no ticks, but finds that its wall clock has gone on. If that was set back, it asks.
 #[test]
 fn time_in_which_a_node_stood_still_counts() {
-    let mut cluster = Cluster::new();
+    let mut cluster = ReadCluster::new();
     let (leader, follower) = roles(&mut cluster);
     let within = Freshness::Within(TICK.times(10));
     cluster.read(follower, within).unwrap();
@@ -180,7 +180,7 @@ fn time_in_which_a_node_stood_still_counts() {
 
 #[test]
 fn a_client_finds_its_own_write_at_a_node_that_gets_it_later() {
-    let mut cluster = Cluster::new();
+    let mut cluster = ReadCluster::new();
     let (leader, follower) = roles(&mut cluster);
     let reached = Some((1, follower, Because::Reached));
     assert_eq!(cluster.read(follower, Freshness::After(1)), reached);
@@ -201,7 +201,7 @@ fn a_client_finds_its_own_write_at_a_node_that_gets_it_later() {
 /// It has no ticks, so it must not wait for one.
 #[test]
 fn a_node_without_others_answers_at_once() {
-    let mut cluster = Cluster::of(1);
+    let mut cluster = ReadCluster::of(1);
     cluster.write(0, 7);
     let before = cluster.wall;
     let found = cluster.read(0, Freshness::After(1_000));

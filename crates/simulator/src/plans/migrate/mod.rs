@@ -46,7 +46,7 @@ pub(super) const VERSION: u32 = 5;
 /// A plan as a file of any version has it, with acts of type `A`, and keys and values of the types `K` and `V`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, expecting = "a plan")]
-struct Stored<A, K = Vec<Key>, V = Vec<Json>> {
+struct StoredPlan<A, K = Vec<Key>, V = Vec<Json>> {
     sibcheck_plan: u32,
     origin: String,
     #[serde(default, with = "by_name")]
@@ -224,7 +224,7 @@ pub(super) fn read(text: &str) -> Result<Plan, PlanError> {
         found if (2..=VERSION.into()).contains(&found) => {
             let Subject { store, program } = parse(text)?;
             with_workload!(workload_of(store, program.as_ref()), W => {
-                let mut stored: Stored<<W as Workload>::Act> = parse(text)?;
+                let mut stored: StoredPlan<<W as Workload>::Act> = parse(text)?;
                 let keys = std::mem::take(&mut stored.keys);
                 let values = std::mem::take(&mut stored.values);
                 stored.into_plan(keys, values, Act::from)
@@ -245,7 +245,7 @@ fn parse<T: DeserializeOwned>(text: &str) -> Result<T, PlanError> {
     })
 }
 
-impl<A, K, V> Stored<A, K, V> {
+impl<A, K, V> StoredPlan<A, K, V> {
     /// Today's plan with these tables. `convert` is applied to each act.
     fn into_plan(
         self,
@@ -307,7 +307,7 @@ enum Version1Act {
 
 /// Reads a plan of version 1. It has a number of keys, which are `k1`, `k2` and so on, and no table of values.
 fn read_version_1(text: &str) -> Result<Plan, PlanError> {
-    let mut stored: Stored<Version1Act, u32, Option<()>> = parse(text)?;
+    let mut stored: StoredPlan<Version1Act, u32, Option<()>> = parse(text)?;
     check("keys".into(), stored.keys.into(), 1, MAX_PLAN_KEYS.into())?;
     let keys = (1..=stored.keys).map(|key| format_compact!("k{key}").into());
     let steps = stored.clients.iter().flatten();

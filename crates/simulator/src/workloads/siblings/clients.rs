@@ -22,7 +22,7 @@ use super::{
 use crate::{
     simulation::Nanos,
     workloads::{
-        self, AnySchema, Call, Channels, Dialect, Heard, Inspection, Invocation, RunSetup,
+        self, AnySchema, Call, CausalKnowledge, Channels, Dialect, Inspection, Invocation, RunSetup,
     },
 };
 
@@ -140,7 +140,7 @@ impl workloads::Clients<Siblings> for Clients {
         values.join("\n")
     }
 
-    fn arrived(&mut self, op: OpId, log: &[Operation], knowledge: &impl Heard) {
+    fn arrived(&mut self, op: OpId, log: &[Operation], knowledge: &impl CausalKnowledge) {
         self.arrival_times[op.at()] = Some(knowledge.now());
         let operation = &log[op.at()];
         if let (true, Action::Write(write)) = (self.nodes > 1, &operation.action) {
@@ -162,7 +162,7 @@ impl workloads::Clients<Siblings> for Clients {
         violations.map(|violation| violation.invariant).collect()
     }
 
-    fn on_response_sent(&mut self, op: OpId, node: u32, knowledge: &impl Heard) {
+    fn on_response_sent(&mut self, op: OpId, node: u32, knowledge: &impl CausalKnowledge) {
         if let Some(observations) = &mut self.observations {
             observations.add_response(op, node, knowledge);
         }
@@ -312,13 +312,19 @@ impl Clients {
     }
 
     /// Whether the context in the response to `source` depends on a write that `node` cannot know of.
-    fn is_ahead(&self, node: u32, source: OpId, log: &[Operation], knowledge: &impl Heard) -> bool {
+    fn is_ahead(
+        &self,
+        node: u32,
+        source: OpId,
+        log: &[Operation],
+        knowledge: &impl CausalKnowledge,
+    ) -> bool {
         let is_unknown = |write: OpId| {
             let coordinator = log[write.at()].node;
             let arrival = self.arrival_times[write.at()];
             coordinator != node
                 && arrival.is_some()
-                && knowledge.heard_of(node, coordinator) < arrival
+                && knowledge.latest_known(node, coordinator) < arrival
         };
         let operation = &log[source.at()];
         match &operation.action {

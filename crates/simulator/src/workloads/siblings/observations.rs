@@ -10,7 +10,7 @@ use sibcheck_checkers::history::{
     Action, History, Observation, OpId, Operation, ReportedClock, Sibling, Sources, Status,
 };
 
-use crate::workloads::{Channels, Heard, Inspection};
+use crate::workloads::{CausalKnowledge, Channels, Inspection};
 
 /// The observations of one run.
 #[derive(Debug)]
@@ -33,12 +33,14 @@ impl Observations {
     }
 
     /// Records that `node` sends a message that may be the response to `op`.
-    pub(super) fn add_response(&mut self, op: OpId, node: u32, knowledge: &impl Heard) {
+    pub(super) fn add_response(&mut self, op: OpId, node: u32, knowledge: &impl CausalKnowledge) {
         let horizon = self.horizons.entry(op).or_default();
         horizon.resize(self.nodes as usize, 0);
         for (other, limit) in (0..).zip(horizon) {
-            let heard = knowledge.heard_of(node, other);
-            *limit = heard.map_or(0, |time| time.0.saturating_add(1)).max(*limit);
+            let latest = knowledge.latest_known(node, other);
+            *limit = latest
+                .map_or(0, |time| time.0.saturating_add(1))
+                .max(*limit);
         }
         if let Some(inspection) = self.inspections.get_mut(&op) {
             inspection.responded_at_once = false;
