@@ -19,7 +19,7 @@ const LATENCY: Nanos = Nanos::from_millis(1);
 const TIMEOUT: Nanos = Nanos::from_millis(60_000);
 
 #[derive(Debug)]
-enum Event {
+enum ClusterEvent {
     Message { to: u32, envelope: Envelope },
     Timer(u32),
 }
@@ -32,7 +32,7 @@ pub struct RegionCluster {
     nodes: Vec<Option<RegionNode>>,
     disks: Vec<Disk<GroupPlace, GroupRecord>>,
     /// By time and then by number, each with the node that caused it.
-    events: BTreeMap<(Nanos, u64), (u32, Event)>,
+    events: BTreeMap<(Nanos, u64), (u32, ClusterEvent)>,
     /// The last number of an event or a request.
     last: u64,
     now: Nanos,
@@ -133,10 +133,12 @@ impl RegionCluster {
                         self.responses.insert(id, response);
                         return;
                     }
-                    Outgoing::Send(to, envelope) => (LATENCY, Event::Message { to, envelope }),
-                    Outgoing::SetTimer(after, timer) => (after, Event::Timer(timer)),
+                    Outgoing::Send(to, envelope) => {
+                        (LATENCY, ClusterEvent::Message { to, envelope })
+                    }
+                    Outgoing::SetTimer(after, timer) => (after, ClusterEvent::Timer(timer)),
                 };
-                self.messages += u64::from(matches!(event, Event::Message { .. }));
+                self.messages += u64::from(matches!(event, ClusterEvent::Message { .. }));
                 self.last += 1;
                 self.events
                     .insert((self.now + after, self.last), (at, event));
@@ -156,10 +158,12 @@ impl RegionCluster {
         };
         self.now = next.key().0;
         match next.remove() {
-            (from, Event::Message { to, envelope }) => {
+            (from, ClusterEvent::Message { to, envelope }) => {
                 self.act(to, |node, effects| node.message(from, &envelope, effects));
             }
-            (at, Event::Timer(timer)) => self.act(at, |node, effects| node.timer(timer, effects)),
+            (at, ClusterEvent::Timer(timer)) => {
+                self.act(at, |node, effects| node.timer(timer, effects))
+            }
         }
         true
     }

@@ -69,7 +69,7 @@ impl From<Store> for StoreUnderTest {
 pub struct InProcess<W: Workload, N: Serves<W>> {
     store: Store,
     settings: Vec<Setting>,
-    nodes: Vec<Node<N>>,
+    nodes: Vec<HostedNode<N>>,
     now: Nanos,
     effects: EffectsOf<N>,
     /// The client of each request that has arrived, by request id.
@@ -90,7 +90,7 @@ pub struct InProcess<W: Workload, N: Serves<W>> {
     states: Option<StateLog>,
 }
 
-struct Node<N: StoreNode> {
+struct HostedNode<N: StoreNode> {
     store: N,
     disk: Disk<N::Place, N::Record>,
     /// The latest backup of its disk, and the number of changes that had reached the disk by then.
@@ -130,7 +130,7 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
             anti_entropy: plan.anti_entropy_ns,
         };
         let settings: Vec<Setting> = (0..plan.nodes).map(setting).collect();
-        let node = |setting: &Setting| Node {
+        let node = |setting: &Setting| HostedNode {
             store: N::build(store, setting.clone()),
             disk: Disk::default(),
             backup: (Disk::default(), 0),
@@ -211,7 +211,7 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
     type Message = PacketOf<W, N>;
 
     fn start(&mut self, node: u32, out: &mut Vec<Output<Self::Message>>) {
-        let Node {
+        let HostedNode {
             store,
             disk,
             starts,
@@ -249,7 +249,7 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
         message: Self::Message,
         out: &mut Vec<Output<Self::Message>>,
     ) {
-        let Node {
+        let HostedNode {
             store,
             clock,
             clock_used,
@@ -315,7 +315,7 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
     }
 
     fn back_up(&mut self, node: u32) {
-        let Node { disk, backup, .. } = &mut self.nodes[node as usize];
+        let HostedNode { disk, backup, .. } = &mut self.nodes[node as usize];
         *backup = (disk.durable_copy(), disk.changes());
     }
 

@@ -6,7 +6,7 @@ use super::{Shape, Step, Stratum, Time};
 use crate::{
     choices::{Choices, narrow},
     simulation::{FaultName, Nanos, Purpose},
-    workloads::{Act, Acts, Dialect, Drawing, Values, Workload, calls::TransactionOptions},
+    workloads::{Act, Acts, Dialect, Drawing, PlanValues, Workload, calls::TransactionOptions},
 };
 
 /// How many periods the operations of a plan take in real time. Some of them then follow a round of gossip.
@@ -162,7 +162,7 @@ pub(super) fn clients<W: Workload>(
     shape: &Shape,
     (nodes, keys): (u32, u32),
     groups: &[Group<W>],
-    values: &mut Values,
+    values: &mut PlanValues,
     choices: &mut impl Choices,
 ) -> Vec<Vec<Step>> {
     let clients = shape.clients.max(1);

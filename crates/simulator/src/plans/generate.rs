@@ -12,8 +12,8 @@ use crate::{
         Distribution, Fault, FaultKind, FaultName, Latency, Link, Nanos, NetworkPlan, Purpose,
     },
     workloads::{
-        Act, Dialect, Schema, Values, Workload, calls::TransactionOptions, siblings, with_words,
-        with_workload,
+        Act, Dialect, PlanValues, Schema, Workload, calls::TransactionOptions, siblings,
+        with_words, with_workload,
     },
 };
 
@@ -225,9 +225,9 @@ fn generate_of<W: Workload>(
     let first = Group::<W>::draw((stratum, balanced), shape, words, choices);
     let mut network = network_for::<W>(shape, stratum, choices);
     let mut values = if words.is_some() {
-        Values::unique(|at| W::plain_value(at, true))
+        PlanValues::unique(|at| W::plain_value(at, true))
     } else {
-        Values::shared()
+        PlanValues::shared()
     };
     let mut groups_drawn = vec![first];
     for &stratum in &strata[1..] {

@@ -55,11 +55,11 @@ enum Requests {
 
 /// A phase of a plan: the leader, how it begins, who takes part, the requests, and the length in failovers. With
 /// a length of 0 it ends after a few messages, while the leader is still replicating its log.
-struct Phase(Leader, Election, Reach, Requests, u64);
+struct LeaderPhase(Leader, Election, Reach, Requests, u64);
 
 /// A sequence of phases that a plan repeats.
 struct Pattern {
-    phases: &'static [Phase],
+    phases: &'static [LeaderPhase],
     /// If messages are held: for how many failovers at most, and which share of them in parts per million. Many late
     /// heartbeats keep nodes from voting.
     hold: Option<(u64, u32)>,
@@ -78,8 +78,8 @@ const PATTERNS: [Pattern; 5] = {
         // A leader returns after its long uncommitted log was replaced by a short one.
         Pattern {
             phases: &[
-                Phase(Recurring, Forced, Minority, Any(&[3, 10]), 8),
-                Phase(Other, Forced, All, Any(&[0, 1, 2]), 1),
+                LeaderPhase(Recurring, Forced, Minority, Any(&[3, 10]), 8),
+                LeaderPhase(Other, Forced, All, Any(&[0, 1, 2]), 1),
             ],
             hold: Some((20, FAULTY_PPM)),
             isolation_percent: 25,
@@ -87,10 +87,10 @@ const PATTERNS: [Pattern; 5] = {
         // Entries of an earlier term reach a majority, and are replaced all the same (figure 8 of the Raft paper).
         Pattern {
             phases: &[
-                Phase(Recurring, Forced, Minority, Any(&[4, 8]), 1),
-                Phase(Other, Forced, Minority, Any(&[2]), 1),
-                Phase(Recurring, Forced, Majority, Reads(&[3]), 0),
-                Phase(Other, Forced, All, Reads(&[3]), 1),
+                LeaderPhase(Recurring, Forced, Minority, Any(&[4, 8]), 1),
+                LeaderPhase(Other, Forced, Minority, Any(&[2]), 1),
+                LeaderPhase(Recurring, Forced, Majority, Reads(&[3]), 0),
+                LeaderPhase(Other, Forced, All, Reads(&[3]), 1),
             ],
             hold: None,
             isolation_percent: 100,
@@ -98,13 +98,13 @@ const PATTERNS: [Pattern; 5] = {
         // A leader is re-elected after a long term, replaced while it is paused, and then gets requests.
         Pattern {
             phases: &[
-                Phase(Recurring, Forced, All, Any(&[2, 8]), 6),
-                Phase(Recurring, Forced, All, Any(&[0, 1]), 2),
-                Phase(Other, Free, Majority, Any(&[0]), 2),
-                Phase(Other, Free, Majority, Any(&[12]), 1),
-                Phase(Recurring, Free, Minority, Reads(&[4]), 1),
+                LeaderPhase(Recurring, Forced, All, Any(&[2, 8]), 6),
+                LeaderPhase(Recurring, Forced, All, Any(&[0, 1]), 2),
+                LeaderPhase(Other, Free, Majority, Any(&[0]), 2),
+                LeaderPhase(Other, Free, Majority, Any(&[12]), 1),
+                LeaderPhase(Recurring, Free, Minority, Reads(&[4]), 1),
                 // It has to catch up before it can be elected again.
-                Phase(Other, Free, All, Any(&[0]), 2),
+                LeaderPhase(Other, Free, All, Any(&[0]), 2),
             ],
             hold: Some((10, FAULTY_PPM / 5)),
             isolation_percent: 100,
@@ -112,8 +112,8 @@ const PATTERNS: [Pattern; 5] = {
         // Two candidates compete for the same votes.
         Pattern {
             phases: &[
-                Phase(Recurring, Forced, All, Any(&[3]), 2),
-                Phase(Other, SplitVote, All, Any(&[3, 6]), 4),
+                LeaderPhase(Recurring, Forced, All, Any(&[3]), 2),
+                LeaderPhase(Other, SplitVote, All, Any(&[3, 6]), 4),
             ],
             hold: Some((2, FAULTY_PPM)),
             isolation_percent: 0,
@@ -123,14 +123,14 @@ const PATTERNS: [Pattern; 5] = {
         // in its next term.
         Pattern {
             phases: &[
-                Phase(Recurring, Forced, Minority, Any(&[6, 10]), 1),
-                Phase(Other, Forced, Minority, Any(&[1]), 1),
-                Phase(Recurring, Forced, Majority, Any(&[0]), 4),
-                Phase(Recurring, Free, Minority, Any(&[0, 1, 1]), 3),
-                Phase(Other, Forced, All, Any(&[0, 1]), 1),
-                Phase(Recurring, Forced, Minority, Any(&[4, 10]), 6),
-                Phase(Other, Forced, All, Reads(&[3]), 1),
-                Phase(Recurring, Forced, All, Reads(&[3]), 1),
+                LeaderPhase(Recurring, Forced, Minority, Any(&[6, 10]), 1),
+                LeaderPhase(Other, Forced, Minority, Any(&[1]), 1),
+                LeaderPhase(Recurring, Forced, Majority, Any(&[0]), 4),
+                LeaderPhase(Recurring, Free, Minority, Any(&[0, 1, 1]), 3),
+                LeaderPhase(Other, Forced, All, Any(&[0, 1]), 1),
+                LeaderPhase(Recurring, Forced, Minority, Any(&[4, 10]), 6),
+                LeaderPhase(Other, Forced, All, Reads(&[3]), 1),
+                LeaderPhase(Recurring, Forced, All, Reads(&[3]), 1),
             ],
             hold: Some((20, FAULTY_PPM)),
             isolation_percent: 25,
@@ -152,7 +152,7 @@ const FAULTY_PPM: u32 = 300_000;
 const INSTANT: Nanos = Nanos(2);
 
 /// The faults and clients of a plan, up to some time.
-struct Script {
+struct LeaderScript {
     nodes: u32,
     /// The time that the nodes need to go on without their leader.
     recovery: Nanos,
@@ -166,7 +166,7 @@ struct Script {
     choices: SeededChoices,
 }
 
-impl Script {
+impl LeaderScript {
     /// Adds a fault that begins now.
     fn add(&mut self, what: FaultKind, length: Nanos) {
         self.faults.push(Fault {
@@ -264,7 +264,7 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, turn: u64, random: &mut 
     };
     // Requests get new times, so keys that replace each other would seldom be read after they were written.
     rotation::fold_keys(plan, shape.keys.max(1));
-    let mut script = Script {
+    let mut script = LeaderScript {
         nodes: plan.nodes,
         recovery,
         latency: Nanos(recovery.0 / 50),
@@ -308,7 +308,7 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, turn: u64, random: &mut 
         }
         let mut from_recurring = shuffled(plan.nodes, &mut script.choices);
         from_recurring.sort_by_key(|node| *node != recurring);
-        for &Phase(leader, election, reach, requests, length) in pattern.phases {
+        for &LeaderPhase(leader, election, reach, requests, length) in pattern.phases {
             let mut order = from_recurring.clone();
             if leader == Leader::Other {
                 order.reverse();

@@ -43,17 +43,17 @@ impl LogRule {
 
 /// A rule with a valid regular expression.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(try_from = "Source", into = "Source")]
+#[serde(try_from = "StoredPattern", into = "StoredPattern")]
 pub struct LogPattern {
-    source: Source,
+    source: StoredPattern,
     #[cfg(feature = "programs")]
     regex: Regex,
 }
 
 /// A pattern as files have it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Source {
+#[serde(deny_unknown_fields, expecting = "struct Source")]
+struct StoredPattern {
     rule: LogRule,
     pattern: String,
 }
@@ -89,7 +89,7 @@ impl LogPattern {
         Ok(Self {
             #[cfg(feature = "programs")]
             regex: compile(rule, pattern)?,
-            source: Source {
+            source: StoredPattern {
                 rule,
                 pattern: pattern.to_owned(),
             },
@@ -210,15 +210,15 @@ impl fmt::Display for LogPattern {
     }
 }
 
-impl TryFrom<Source> for LogPattern {
+impl TryFrom<StoredPattern> for LogPattern {
     type Error = String;
 
-    fn try_from(Source { rule, pattern }: Source) -> Result<Self, String> {
+    fn try_from(StoredPattern { rule, pattern }: StoredPattern) -> Result<Self, String> {
         Self::of_saved(rule, &pattern).map_err(|why| format!("{}: {why}", rule.name()))
     }
 }
 
-impl From<LogPattern> for Source {
+impl From<LogPattern> for StoredPattern {
     fn from(pattern: LogPattern) -> Self {
         pattern.source
     }

@@ -109,7 +109,7 @@ impl Ending {
     }
 
     /// Adds a crash that is aimed at a file operation, between a write and a read of a key of its own. Returns when that is over.
-    fn add_further(self, plan: &mut Plan, aim: Aim, at: Nanos, spare: &mut Spare) -> Nanos {
+    fn add_further(self, plan: &mut Plan, aim: Aim, at: Nanos, spare: &mut SpareRequests) -> Nanos {
         let (node, key) = (aim.node, plan.add_key().unwrap_or(0));
         let wait = Nanos(plan.timeout_ns.0 / 4);
         add_client(plan, [spare.writes.pop_front(), None], node, key, at);
@@ -144,7 +144,7 @@ impl Ending {
         plan.faults.clear();
         let keys = narrow(plan.keys.len().min(MAX_KEYS) as u64);
         let keys: Vec<u32> = (0..keys.min(shape.keys.max(1))).collect();
-        let mut spare = Spare::split_off(plan, |_| steps);
+        let mut spare = SpareRequests::split_off(plan, |_| steps);
         // A write at once has to outlast the start and an election.
         plan.timeout_ns = plan.timeout_ns.max(
             shape
@@ -168,7 +168,7 @@ impl Ending {
         node: u32,
         mut begin_ns: Nanos,
         keys: &[u32],
-        spare: &mut Spare,
+        spare: &mut SpareRequests,
     ) -> Nanos {
         let is_repeated = self.after_restart == AfterRestart::SecondOutage;
         // A read shows what a write would replace. But it may also repair a forgotten version, so some plans have none.
@@ -205,7 +205,7 @@ pub(super) fn cut_at(
     plan: &Plan,
     begun: &[(Nanos, Position)],
     point: CrashPoint,
-) -> (Plan, Vec<u32>, Spare) {
+) -> (Plan, Vec<u32>, SpareRequests) {
     let mut plan = plan.clone();
     plan.faults.retain(|fault| fault.begin_ns <= point.at);
     let mut reached = vec![0; plan.clients.len()];
@@ -214,17 +214,17 @@ pub(super) fn cut_at(
         reached[client] = reached[client].max(step + 1);
         earlier.push(plan.clients[client][step].clone());
     }
-    let spare = Spare::split_off(&mut plan, |client| reached[client]);
+    let spare = SpareRequests::split_off(&mut plan, |client| reached[client]);
     (plan, latest_keys(&earlier, point.node), spare)
 }
 
 /// Requests that a plan's dialect can express, with values that it does not write.
-pub(super) struct Spare {
+pub(super) struct SpareRequests {
     pub(super) read: Option<Step>,
     pub(super) writes: VecDeque<Step>,
 }
 
-impl Spare {
+impl SpareRequests {
     /// Takes the steps of each client beyond the number that it `keeps`.
     fn split_off(plan: &mut Plan, keeps: impl Fn(usize) -> usize) -> Self {
         let read = plan

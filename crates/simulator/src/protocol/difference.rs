@@ -32,7 +32,7 @@ pub enum Compared {
         /// The actual line.
         got: Json,
         /// Where they differ.
-        fields: Vec<Field>,
+        fields: Vec<FieldDifference>,
     },
     /// The expected line is missing.
     Missing(Json),
@@ -42,7 +42,7 @@ pub enum Compared {
 
 /// A field in which two lines differ.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Field {
+pub struct FieldDifference {
     /// A JSON pointer (RFC 6901).
     pub pointer: String,
     /// The expected value; `None` if there should be none.
@@ -199,7 +199,12 @@ fn mismatch(expected: &Json, got: &Json) -> Compared {
     }
 }
 
-fn compare(expected: Option<&Json>, got: Option<&Json>, pointer: String, fields: &mut Vec<Field>) {
+fn compare(
+    expected: Option<&Json>,
+    got: Option<&Json>,
+    pointer: String,
+    fields: &mut Vec<FieldDifference>,
+) {
     match (expected, got) {
         (Some(Json::Object(wanted)), Some(Json::Object(actual))) => {
             let extra = actual.keys().filter(|name| !wanted.contains_key(*name));
@@ -215,7 +220,7 @@ fn compare(expected: Option<&Json>, got: Option<&Json>, pointer: String, fields:
                 compare(wanted.get(index), actual.get(index), pointer, fields);
             }
         }
-        (expected, got) if expected != got => fields.push(Field {
+        (expected, got) if expected != got => fields.push(FieldDifference {
             pointer,
             expected: expected.cloned(),
             got: got.cloned(),

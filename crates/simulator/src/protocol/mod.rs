@@ -12,7 +12,7 @@ mod template;
 #[cfg(feature = "programs")]
 pub use conformance::{Case, CaseError};
 #[cfg(feature = "programs")]
-pub use difference::{Compared, Difference, Field};
+pub use difference::{Compared, Difference, FieldDifference};
 pub use error_code::ErrorCode;
 pub use message::{Envelope, Malformed, error_body, object, parse_line};
 pub use template::{Pointer, StatusSchema, Template, kind};

@@ -2,7 +2,7 @@
 //!
 //! The history is checked whenever the cost has doubled. So a run costs at most twice as much as up to its violation.
 
-use super::{Runner, Stage};
+use super::{RunStage, Runner};
 use crate::{
     nodes::Nodes,
     plans::Time,
@@ -33,7 +33,11 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     /// Checks the history if that is due, and returns whether the run should end.
     pub(super) fn fails_periodic_check(&mut self) -> bool {
-        let Some(usage) = self.nodes.usage().filter(|_| self.stage != Stage::Recovery) else {
+        let Some(usage) = self
+            .nodes
+            .usage()
+            .filter(|_| self.stage != RunStage::Recovery)
+        else {
             return false;
         };
         let cost = self.simulation.events() + usage.timers + usage.bytes / BYTES_PER_EVENT;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use sibcheck_checkers::{Claim, history::Status};
 
-use super::{Alarm, Runner, Stage, Work, index};
+use super::{Alarm, RunStage, Runner, Work, index};
 use crate::{
     nodes::{Grace, Nodes, Output},
     plans::Time,
@@ -81,7 +81,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     fn end_without_final_reads(&mut self) {
         self.demote_final_reads();
         self.first_final_read = self.history.operations.len();
-        self.stage = Stage::Done;
+        self.stage = RunStage::Done;
     }
 
     pub(super) fn begin_final_reads(&mut self) {
@@ -93,7 +93,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             self.quiet_period = None;
             return self.settle_again(grace);
         }
-        self.stage = Stage::FinalReads;
+        self.stage = RunStage::FinalReads;
         self.was_quiescent = if self.reads_once() {
             // Flushing buffered updates to a service just after the last request does not indicate a polling
             // timer.
@@ -131,7 +131,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// If the first read of a round times out in virtual time, sends all others within one more timeout. They are spread over it,
     /// so that they do not block each other.
     pub(super) fn overlap_silent_reads(&mut self) {
-        if self.stage != Stage::FinalReads
+        if self.stage != RunStage::FinalReads
             || !self.round.is_silent
             || !self.nodes.fault_rules().in_virtual_time
             || std::mem::replace(&mut self.round.overlaps, true)
@@ -187,7 +187,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             return self.end_without_final_reads();
         }
         if !self.nodes.live_in_real_time() || self.is_hung() {
-            self.stage = Stage::Done;
+            self.stage = RunStage::Done;
             return;
         }
         let results = self.final_read_results();
@@ -197,7 +197,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             self.quiet_period.is_some()
         };
         if is_decisive && results.are_complete() {
-            self.stage = Stage::Done;
+            self.stage = RunStage::Done;
             return;
         }
         let simulated = self.nodes.wall_time().is_none();
@@ -207,7 +207,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
                 && self.previous_results.is_none()
                 && self.client_state.misses_writes(&self.history))
         {
-            self.stage = Stage::Done;
+            self.stage = RunStage::Done;
             return;
         }
         // After a long run, waiting for convergence takes even longer.
@@ -238,7 +238,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
                 self.settle(self.plan.settle_ns);
                 self.between_before_settling = None;
             }
-            None => self.stage = Stage::Done,
+            None => self.stage = RunStage::Done,
         }
     }
 
@@ -273,7 +273,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     }
 
     fn settle(&mut self, span: Nanos) {
-        self.stage = Stage::Settling;
+        self.stage = RunStage::Settling;
         self.sent_before_settling = self.simulation.traffic().sent;
         self.between_before_settling = Some(self.simulation.traffic().between);
         let settled = self.simulation.now() + span;
@@ -290,7 +290,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// Turns the last round of final reads into ordinary reads.
     pub(super) fn demote_final_reads(&mut self) {
         let first = self.first_final_read.min(self.history.operations.len());
-        if self.stage == Stage::FinalReads || self.previous_results.is_some() {
+        if self.stage == RunStage::FinalReads || self.previous_results.is_some() {
             self.client_state
                 .take_back(&mut self.history.operations[first..]);
         }

@@ -5,7 +5,7 @@
 use sibcheck_base::disk_error::DiskError;
 use sibcheck_checkers::history::Status;
 
-use super::{Alarm, Runner, Stage, index};
+use super::{Alarm, RunStage, Runner, index};
 use crate::{
     nodes::{FaultEvent, FaultRequest, Nodes},
     plans::restarts::DOWNTIME,
@@ -57,7 +57,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// Begins the fault at this position of the plan, unless the operations are over.
     pub(super) fn begin_internal_fault(&mut self, position: usize) {
         self.internal.waiting.retain(|other| *other != position);
-        if self.stage == Stage::Working {
+        if self.stage == RunStage::Working {
             self.begin(position);
         }
     }

@@ -38,8 +38,8 @@ use crate::{
     nodes::{InProcess, Next, Nodes, Output, Progress, Serves, StoreUnderTest},
     plans::{LONG_TIMEOUT, Plan, Time},
     simulation::{
-        self, Address, Death, Event, Fault, FaultEffects, FaultKind, FaultName, Nanos, Purpose,
-        Random, Simulation, Traffic, Transition,
+        self, Address, Death, Fault, FaultEffects, FaultKind, FaultName, Nanos, Purpose, Random,
+        Simulation, SimulationEvent, Traffic, Transition,
     },
     workloads::{
         Act, Call, CausalKnowledge, Clients, Invocation, Request, RetryTarget, RunSetup, Workload,
@@ -178,7 +178,7 @@ pub fn drive_recorded<W: Workload, N: Nodes<W>>(
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stage {
+enum RunStage {
     /// Clients execute the plan.
     Working,
     /// All faults have healed.
@@ -275,7 +275,7 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     plan: &'a Plan,
     nodes: &'a mut N,
     simulation: Simulation<N::Message>,
-    stage: Stage,
+    stage: RunStage,
     clients: Vec<Client<W>>,
     /// The clients' state, which belongs to the workload.
     client_state: W::Clients,
@@ -359,7 +359,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             quiet_period: nodes.quiet_period(),
             nodes,
             simulation: Simulation::new(plan.nodes, &plan.network, &plan.faults),
-            stage: Stage::Working,
+            stage: RunStage::Working,
             clients: Vec::new(),
             client_state,
             identity_owners: Vec::new(),
@@ -403,7 +403,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
     /// Handles events until the last stage is done, or the run has to end.
     fn handle_events(&mut self) {
-        while self.stage != Stage::Done && !self.nodes.failed() {
+        while self.stage != RunStage::Done && !self.nodes.failed() {
             if self.cost() >= self.max_events
                 || self.reached_stop_time()
                 || self.fails_periodic_check()
@@ -443,7 +443,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
     /// Takes what is scheduled next, but nothing later: nodes with timers of their own may have to act before that. The start
     /// of a partition, for one, is no event for the runner, and neither is a lost message.
-    fn next_scheduled_event(&mut self) -> Option<Event<N::Message>> {
+    fn next_scheduled_event(&mut self) -> Option<SimulationEvent<N::Message>> {
         let simulation = &mut self.simulation;
         for node in 0..self.plan.nodes {
             simulation.set_transition(node, self.nodes.transition(node));
@@ -537,7 +537,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
     fn finish(mut self) -> (Recorded<W::Object>, Trace<N::Message>) {
         let mut cut_short = None;
-        if self.stage != Stage::Done {
+        if self.stage != RunStage::Done {
             // A failed node, a violation or the limit has ended the run before its last final read.
             self.demote_final_reads();
             self.planned = self.steps.len();
@@ -667,14 +667,14 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     /// Whether nodes are read one after the other. Leaderless nodes that need consensus before they respond would block
     /// each other if all got a request at the same time, and again in each round of final reads.
     fn reads_sequentially(&self) -> bool {
-        self.stage == Stage::FinalReads && W::AGREES_FIRST && !self.round.overlaps
+        self.stage == RunStage::FinalReads && W::AGREES_FIRST && !self.round.overlaps
     }
 
     fn end_stage(&mut self) {
         match self.stage {
             // Operations may still be added to the plan, so the run does not continue to the final reads.
-            Stage::Working if self.until.is_some() => {}
-            Stage::Working => {
+            RunStage::Working if self.until.is_some() => {}
+            RunStage::Working => {
                 if let Some(end) = self.end_of_server_faults() {
                     return self.simulation.set_alarm(end, Alarm::Settled.pack());
                 }
@@ -684,16 +684,16 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 self.heal_internal_faults();
                 self.begin_settling();
             }
-            Stage::FinalReads => self.end_final_reads(),
-            Stage::Recovery => self.stage = Stage::Done,
-            Stage::Settling | Stage::Done => {}
+            RunStage::FinalReads => self.end_final_reads(),
+            RunStage::Recovery => self.stage = RunStage::Done,
+            RunStage::Settling | RunStage::Done => {}
         }
     }
 
     /// How long a client waits for a response. The final reads of a program and the check of recovery are never cut short.
     fn timeout(&self) -> Nanos {
-        let needs_long_timeout = self.stage == Stage::Recovery
-            || self.stage == Stage::FinalReads && self.plan.program.is_some();
+        let needs_long_timeout = self.stage == RunStage::Recovery
+            || self.stage == RunStage::FinalReads && self.plan.program.is_some();
         if needs_long_timeout && self.plan.time != Time::Real {
             return self.plan.timeout_ns.max(LONG_TIMEOUT);
         }
@@ -712,9 +712,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         self.flush(node);
     }
 
-    fn handle(&mut self, event: Event<N::Message>) {
+    fn handle(&mut self, event: SimulationEvent<N::Message>) {
         match event {
-            Event::Deliver {
+            SimulationEvent::Deliver {
                 from,
                 to: Address::Node(node),
                 message,
@@ -725,36 +725,36 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 self.nodes.deliver(node, from, message, &mut self.out);
                 self.flush(node);
             }
-            Event::Deliver {
+            SimulationEvent::Deliver {
                 to: Address::Client(identity),
                 message,
                 ..
             } => self.handle_response(identity, message),
-            Event::Timer { node, timer } => {
+            SimulationEvent::Timer { node, timer } => {
                 self.nodes.timer(node, timer, &mut self.out);
                 self.flush(node);
             }
-            Event::Die { node, death } => self.kill(node, death),
-            Event::SetCrashPoint { node, nth, death } => {
+            SimulationEvent::Die { node, death } => self.kill(node, death),
+            SimulationEvent::SetCrashPoint { node, nth, death } => {
                 if !self.nodes.doom(node, Some((nth, death))) {
                     self.simulation.note_crash_point_reached(node);
                     self.kill(node, death);
                 }
             }
-            Event::ClearCrashPoint(node) => {
+            SimulationEvent::ClearCrashPoint(node) => {
                 self.nodes.doom(node, None);
             }
-            Event::BackUp(node) => self.nodes.back_up(node),
-            Event::Stop(node) => {
+            SimulationEvent::BackUp(node) => self.nodes.back_up(node),
+            SimulationEvent::Stop(node) => {
                 self.nodes.stop(node, &mut self.out);
                 self.flush(node);
             }
-            Event::Pause(node) => self.nodes.pause(node),
-            Event::Resume(node) => {
+            SimulationEvent::Pause(node) => self.nodes.pause(node),
+            SimulationEvent::Resume(node) => {
                 self.nodes.resume(node, &mut self.out);
                 self.flush(node);
             }
-            Event::Clock {
+            SimulationEvent::Clock {
                 node,
                 jump_ns,
                 drift_ppm,
@@ -763,17 +763,17 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 self.nodes.clock_was_used(node);
                 self.nodes.change_clock(node, jump_ns, drift_ppm);
             }
-            Event::Leave(node) => self.change_members(node, Change::Leave),
-            Event::Remove { node, by } => {
+            SimulationEvent::Leave(node) => self.change_members(node, Change::Leave),
+            SimulationEvent::Remove { node, by } => {
                 self.nodes.remove_member(by, node, &mut self.out);
                 self.flush(by);
             }
-            Event::Join(node) => self.change_members(node, Change::Join),
-            Event::Restart(node) => {
+            SimulationEvent::Join(node) => self.change_members(node, Change::Join),
+            SimulationEvent::Restart(node) => {
                 self.nodes.start(node, &mut self.out);
                 self.flush(node);
             }
-            Event::Alarm(token) => self.handle_alarm(Alarm::unpack(token)),
+            SimulationEvent::Alarm(token) => self.handle_alarm(Alarm::unpack(token)),
         }
     }
 
@@ -789,7 +789,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             }
             Alarm::InternalFault(position) => self.begin_internal_fault(position as usize),
             Alarm::DiskErrorEnds => self.restart_after_error(),
-            Alarm::Settled if matches!(self.stage, Stage::Working | Stage::Recovery) => {
+            Alarm::Settled if matches!(self.stage, RunStage::Working | RunStage::Recovery) => {
                 self.end_stage();
             }
             Alarm::Settled => self.begin_final_reads(),
@@ -1002,7 +1002,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         let step = self
             .steps
             .get(op.at())
-            .filter(|_| self.stage == Stage::Working);
+            .filter(|_| self.stage == RunStage::Working);
         let pause = step.and_then(
             |(client, step)| match self.plan.clients[*client][*step].act {
                 Act::Calls(act) => act.pause_ns,

@@ -10,7 +10,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_stores::Key;
 
-use super::{Alarm, Run, Runner, Stage, Work, index};
+use super::{Alarm, Run, RunStage, Runner, Work, index};
 use crate::{
     facts::Fact,
     nodes::Nodes,
@@ -114,12 +114,12 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             }
             let is_late =
                 attempt + 1 >= MIN_ATTEMPTS * self.plan.nodes && self.simulation.now() >= deadline;
-            if is_late || self.stage != Stage::Done {
+            if is_late || self.stage != RunStage::Done {
                 break;
             }
             let resume = self.simulation.now() + Nanos(span.0 / PAUSES);
             self.simulation.set_alarm(resume, Alarm::Settled.pack());
-            self.stage = Stage::Recovery;
+            self.stage = RunStage::Recovery;
             self.handle_events();
         }
         false
@@ -145,7 +145,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     /// Begins an operation, waits for its end, and returns whether it has succeeded.
     fn succeeds(&mut self, begin: impl FnOnce(&mut Self)) -> bool {
-        self.stage = Stage::Recovery;
+        self.stage = RunStage::Recovery;
         begin(self);
         self.handle_events();
         self.history

@@ -2,7 +2,7 @@
 
 use std::num::NonZeroU32;
 
-use super::{Event, Fault, FaultKind, Nanos, NodeState, ScheduledEvent, Simulation};
+use super::{Fault, FaultKind, Nanos, NodeState, ScheduledEvent, Simulation, SimulationEvent};
 
 /// How long a server may take to shut down before it is restarted all the same.
 const STOP_GRACE: Nanos = Nanos::from_millis(5_000);
@@ -96,7 +96,11 @@ impl<M: Clone> Simulation<M> {
     }
 
     /// Begins an outage that the plan does not have, even after the healing. Without an end, the node stays down.
-    pub(crate) fn begin_outage(&mut self, what: FaultKind, end: Option<Nanos>) -> Option<Event<M>> {
+    pub(crate) fn begin_outage(
+        &mut self,
+        what: FaultKind,
+        end: Option<Nanos>,
+    ) -> Option<SimulationEvent<M>> {
         let index = self.nemesis.add(Fault {
             what,
             begin_ns: self.now,

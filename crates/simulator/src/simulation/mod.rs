@@ -1,7 +1,7 @@
 //! The simulation: virtual time, one event queue, the network and the nemesis.
 //!
 //! It depends neither on the store under test nor on whether nodes run in this process: it handles only messages,
-//! timers and faults. The runner takes the next [`Event`] and passes back the messages and timers that result from it.
+//! timers and faults. The runner takes the next [`SimulationEvent`] and passes back the messages and timers that result from it.
 //! A run is a function of its plan: time is a counter, events at the same time come in the order in which they were
 //! scheduled, and randomness is seeded by purpose.
 
@@ -59,7 +59,7 @@ pub enum Address {
 
 /// Something that happens now, which the runner must handle.
 #[derive(Debug)]
-pub enum Event<M> {
+pub enum SimulationEvent<M> {
     /// A message arrives.
     Deliver {
         /// The sender.
@@ -94,7 +94,7 @@ pub enum Event<M> {
         /// How it dies.
         death: Death,
     },
-    /// Clears the crash point ([`Event::SetCrashPoint`]) of a node that has not reached it.
+    /// Clears the crash point ([`SimulationEvent::SetCrashPoint`]) of a node that has not reached it.
     ClearCrashPoint(u32),
     /// A node's disk is backed up, for a later [`Death::OldDisk`].
     BackUp(u32),
@@ -492,12 +492,12 @@ impl<M: Clone> Simulation<M> {
     }
 
     /// Advances to the next event and returns it; `None` when none is scheduled.
-    pub fn next_event(&mut self) -> Option<Event<M>> {
+    pub fn next_event(&mut self) -> Option<SimulationEvent<M>> {
         self.next_event_by(Nanos(u64::MAX))
     }
 
     /// Like [`Simulation::next_event`], but only for events up to `until`; `None` when there is none.
-    pub fn next_event_by(&mut self, until: Nanos) -> Option<Event<M>> {
+    pub fn next_event_by(&mut self, until: Nanos) -> Option<SimulationEvent<M>> {
         loop {
             if self.next_time()? > until {
                 return None;
@@ -511,7 +511,7 @@ impl<M: Clone> Simulation<M> {
         }
     }
 
-    fn dispatch(&mut self, scheduled: ScheduledEvent<M>) -> Option<Event<M>> {
+    fn dispatch(&mut self, scheduled: ScheduledEvent<M>) -> Option<SimulationEvent<M>> {
         match scheduled {
             ScheduledEvent::Message {
                 from,
@@ -533,10 +533,10 @@ impl<M: Clone> Simulation<M> {
                     state.backlog.push(scheduled);
                     return None;
                 }
-                Some(Event::Timer { node, timer })
+                Some(SimulationEvent::Timer { node, timer })
             }
-            ScheduledEvent::Alarm(token) => Some(Event::Alarm(token)),
-            ScheduledEvent::BackUp(node) => Some(Event::BackUp(node)),
+            ScheduledEvent::Alarm(token) => Some(SimulationEvent::Alarm(token)),
+            ScheduledEvent::BackUp(node) => Some(SimulationEvent::BackUp(node)),
             ScheduledEvent::FaultBegins(index) => self.switch_fault(index, true),
             ScheduledEvent::FaultEnds(index) if self.postpones_restart(index) => None,
             ScheduledEvent::FaultEnds(index) => self.switch_fault(index, false),
@@ -558,7 +558,7 @@ impl<M: Clone> Simulation<M> {
         to: Address,
         (tag, snapshot): (MessageTag, Snapshot),
         message: M,
-    ) -> Option<Event<M>> {
+    ) -> Option<SimulationEvent<M>> {
         let epoch = self.nemesis.epoch();
         if let Address::Node(node) = to {
             if self.network.is_cut(from, to) {
@@ -611,7 +611,7 @@ impl<M: Clone> Simulation<M> {
         if arrival.is_duplicate {
             self.attribute(tag.epoch, from, to, FaultKind::duplicates);
         }
-        Some(Event::Deliver { from, to, message })
+        Some(SimulationEvent::Deliver { from, to, message })
     }
 
     /// Records that a message was lost because its receiver is down.
@@ -622,7 +622,7 @@ impl<M: Clone> Simulation<M> {
         self.attribute(epoch, from, to, |fault| fault.takes_down(to));
     }
 
-    fn switch_fault(&mut self, index: usize, begins: bool) -> Option<Event<M>> {
+    fn switch_fault(&mut self, index: usize, begins: bool) -> Option<SimulationEvent<M>> {
         if begins && self.healed {
             return None;
         }
@@ -651,7 +651,7 @@ impl<M: Clone> Simulation<M> {
     }
 
     /// Begins or ends a fault, whatever the rules say.
-    fn apply_fault(&mut self, index: usize, begins: bool) -> Option<Event<M>> {
+    fn apply_fault(&mut self, index: usize, begins: bool) -> Option<SimulationEvent<M>> {
         let fault = self.nemesis.switch(index, begins, self.now)?;
         self.network.apply(fault, begins);
         let event = match *fault {
@@ -687,16 +687,16 @@ impl<M: Clone> Simulation<M> {
             _ => None,
         };
         match event {
-            Some(Event::Die { node, death }) => self.note(TraceEvent::Death(node, death)),
-            Some(Event::Stop(node)) => self.note(TraceEvent::Stop(node)),
-            Some(Event::Restart(node)) => self.note(TraceEvent::Restart(node)),
-            Some(Event::Pause(node)) => self.note(TraceEvent::Pause(node)),
-            Some(Event::Resume(node)) => self.note(TraceEvent::Resume(node)),
-            Some(Event::Clock { node, .. }) => self.note(TraceEvent::Clock(node)),
-            Some(Event::Leave(node) | Event::Remove { node, .. }) => {
+            Some(SimulationEvent::Die { node, death }) => self.note(TraceEvent::Death(node, death)),
+            Some(SimulationEvent::Stop(node)) => self.note(TraceEvent::Stop(node)),
+            Some(SimulationEvent::Restart(node)) => self.note(TraceEvent::Restart(node)),
+            Some(SimulationEvent::Pause(node)) => self.note(TraceEvent::Pause(node)),
+            Some(SimulationEvent::Resume(node)) => self.note(TraceEvent::Resume(node)),
+            Some(SimulationEvent::Clock { node, .. }) => self.note(TraceEvent::Clock(node)),
+            Some(SimulationEvent::Leave(node) | SimulationEvent::Remove { node, .. }) => {
                 self.note(TraceEvent::Leave(node));
             }
-            Some(Event::Join(node)) => self.note(TraceEvent::Join(node)),
+            Some(SimulationEvent::Join(node)) => self.note(TraceEvent::Join(node)),
             _ => {}
         }
         event
@@ -707,7 +707,7 @@ impl<M: Clone> Simulation<M> {
         index: usize,
         (node, nth, death): (u32, u32, Death),
         begins: bool,
-    ) -> Option<Event<M>> {
+    ) -> Option<SimulationEvent<M>> {
         let state = self.nodes.get_mut(node as usize)?;
         if begins {
             if state.pending_crash.is_some()
@@ -717,7 +717,7 @@ impl<M: Clone> Simulation<M> {
                 return None;
             }
             state.pending_crash = Some(index);
-            return Some(Event::SetCrashPoint { node, nth, death });
+            return Some(SimulationEvent::SetCrashPoint { node, nth, death });
         }
         if state.crashed_by == Some(index) {
             state.crashed_by = None;
@@ -728,10 +728,10 @@ impl<M: Clone> Simulation<M> {
             return None;
         }
         state.pending_crash = None;
-        Some(Event::ClearCrashPoint(node))
+        Some(SimulationEvent::ClearCrashPoint(node))
     }
 
-    /// Records that a node has died at its crash point; see [`Event::SetCrashPoint`].
+    /// Records that a node has died at its crash point; see [`SimulationEvent::SetCrashPoint`].
     pub fn note_crash_point_reached(&mut self, node: u32) {
         let Some(state) = self.nodes.get_mut(node as usize) else {
             return;
@@ -741,7 +741,8 @@ impl<M: Clone> Simulation<M> {
         };
         state.crashed_by = Some(index);
         let death = self.nemesis.note_crash(index, self.now);
-        if let Some(Event::Die { node, death }) = self.stop_or_restart(node, true, death) {
+        if let Some(SimulationEvent::Die { node, death }) = self.stop_or_restart(node, true, death)
+        {
             self.note(TraceEvent::Death(node, death));
         }
     }
@@ -752,7 +753,7 @@ impl<M: Clone> Simulation<M> {
         node: u32,
         stops: bool,
         death: Option<Death>,
-    ) -> Option<Event<M>> {
+    ) -> Option<SimulationEvent<M>> {
         let state = self.nodes.get_mut(node as usize)?;
         if stops {
             state.crashed += 1;
@@ -774,10 +775,12 @@ impl<M: Clone> Simulation<M> {
                 }
             }
             self.note_down();
-            first.then_some(death.map_or(Event::Stop(node), |death| Event::Die { node, death }))
+            first.then_some(death.map_or(SimulationEvent::Stop(node), |death| {
+                SimulationEvent::Die { node, death }
+            }))
         } else {
             state.crashed = state.crashed.saturating_sub(1);
-            (state.crashed == 0).then_some(Event::Restart(node))
+            (state.crashed == 0).then_some(SimulationEvent::Restart(node))
         }
     }
 
@@ -786,7 +789,7 @@ impl<M: Clone> Simulation<M> {
         node: u32,
         begins: bool,
         (jump_ns, drift_ppm): (i64, i32),
-    ) -> Option<Event<M>> {
+    ) -> Option<SimulationEvent<M>> {
         let state = self.nodes.get_mut(node as usize)?;
         let drift_ppm = i64::from(drift_ppm);
         let (jump_ns, drift_ppm) = if begins {
@@ -798,7 +801,7 @@ impl<M: Clone> Simulation<M> {
         };
         state.drift_ppm += drift_ppm;
         let drift_ppm = state.drift_ppm.clamp(-MAX_DRIFT_PPM, MAX_DRIFT_PPM);
-        Some(Event::Clock {
+        Some(SimulationEvent::Clock {
             node,
             jump_ns,
             drift_ppm: i32::try_from(drift_ppm).unwrap_or_default(),
@@ -816,7 +819,12 @@ impl<M: Clone> Simulation<M> {
         self.nemesis.attribute_clock_use(node);
     }
 
-    fn leave_or_join(&mut self, index: usize, node: u32, leaves: bool) -> Option<Event<M>> {
+    fn leave_or_join(
+        &mut self,
+        index: usize,
+        node: u32,
+        leaves: bool,
+    ) -> Option<SimulationEvent<M>> {
         let state = self.nodes.get_mut(node as usize)?;
         if leaves {
             if state.crashed > 0 || state.paused > 0 {
@@ -825,7 +833,7 @@ impl<M: Clone> Simulation<M> {
             }
             state.leave_faults.push(index);
             self.nemesis.note_leave_requested(index);
-            return (state.leave_faults.len() == 1).then_some(Event::Leave(node));
+            return (state.leave_faults.len() == 1).then_some(SimulationEvent::Leave(node));
         }
         let before = state.leave_faults.len();
         state.leave_faults.retain(|fault| *fault != index);
@@ -840,7 +848,7 @@ impl<M: Clone> Simulation<M> {
     }
 
     /// Requests that the first other node that is neither down nor paused remove a node.
-    fn remove(&mut self, index: usize, node: u32) -> Option<Event<M>> {
+    fn remove(&mut self, index: usize, node: u32) -> Option<SimulationEvent<M>> {
         let is_running = |state: &NodeState<M>| state.crashed == 0 && state.paused == 0;
         let mut others = (0..).zip(&self.nodes).filter(|(other, _)| *other != node);
         let Some((by, _)) = others.find(|(_, state)| is_running(state)) else {
@@ -849,11 +857,11 @@ impl<M: Clone> Simulation<M> {
         };
         self.nodes.get_mut(node as usize)?.leave_faults.push(index);
         self.nemesis.note_leave_requested(index);
-        Some(Event::Remove { node, by })
+        Some(SimulationEvent::Remove { node, by })
     }
 
     /// Requests that a node rejoin; if it is down or paused, retries later.
-    fn join(&mut self, node: u32) -> Option<Event<M>> {
+    fn join(&mut self, node: u32) -> Option<SimulationEvent<M>> {
         let state = self.nodes.get_mut(node as usize)?;
         if !state.leave_faults.is_empty() {
             // Another fault has made it leave in the meantime.
@@ -864,14 +872,14 @@ impl<M: Clone> Simulation<M> {
             self.queue.push(retry_at, ScheduledEvent::Join(node));
             return None;
         }
-        Some(Event::Join(node))
+        Some(SimulationEvent::Join(node))
     }
 
-    fn pause_or_resume(&mut self, node: u32, pauses: bool) -> Option<Event<M>> {
+    fn pause_or_resume(&mut self, node: u32, pauses: bool) -> Option<SimulationEvent<M>> {
         let state = self.nodes.get_mut(node as usize)?;
         if pauses {
             state.paused += 1;
-            return (state.paused == 1).then_some(Event::Pause(node));
+            return (state.paused == 1).then_some(SimulationEvent::Pause(node));
         }
         state.paused = state.paused.saturating_sub(1);
         state.grace_began = self.now;
@@ -880,7 +888,7 @@ impl<M: Clone> Simulation<M> {
             for held in state.backlog.drain(..) {
                 self.queue.push_before(self.now, held);
             }
-            Event::Resume(node)
+            SimulationEvent::Resume(node)
         })
     }
 }
@@ -933,7 +941,7 @@ mod tests {
             simulation(&[fault(clock(-7, 100), 5, 20), fault(clock(3, -40), 10, 30)]);
         let mut changes = Vec::new();
         while let Some(event) = simulation.next_event() {
-            let Event::Clock {
+            let SimulationEvent::Clock {
                 node: 1,
                 jump_ns,
                 drift_ppm,
@@ -1001,8 +1009,11 @@ mod tests {
             simulation.send(from, to, 0);
         }
         let crashed = std::iter::from_fn(|| simulation.next_event())
-            .find(|event| matches!(event, Event::Die { .. }));
-        assert!(matches!(crashed, Some(Event::Die { node: 1, .. })));
+            .find(|event| matches!(event, SimulationEvent::Die { .. }));
+        assert!(matches!(
+            crashed,
+            Some(SimulationEvent::Die { node: 1, .. })
+        ));
         let kinds: Vec<_> = simulation
             .faults()
             .map(|fault| fault.what.clone())
@@ -1024,7 +1035,10 @@ mod tests {
         let mut simulation = simulation(&[fault(FaultKind::Crash { node: 1 }, 15, 40)]);
         simulation.record();
         simulation.send(Address::Node(0), Address::Node(1), 1);
-        while !matches!(simulation.next_event(), Some(Event::Die { node: 1, .. })) {}
+        while !matches!(
+            simulation.next_event(),
+            Some(SimulationEvent::Die { node: 1, .. })
+        ) {}
         simulation.send(Address::Node(0), Address::Node(1), 2);
         while simulation.next_event().is_some() {}
         let trace = simulation.take_trace();
@@ -1074,10 +1088,10 @@ mod tests {
         let mut simulation = simulation(&[fault(FaultKind::Pause { node: 1 }, 5, 50)]);
         simulation.send(Address::Node(0), Address::Node(1), 1);
         simulation.set_alarm(Nanos(40), 0);
-        while !matches!(simulation.next_event(), Some(Event::Alarm(0))) {}
+        while !matches!(simulation.next_event(), Some(SimulationEvent::Alarm(0))) {}
         simulation.send(Address::Node(0), Address::Node(1), 2);
         let messages = std::iter::from_fn(|| simulation.next_event()).filter_map(|event| {
-            let Event::Deliver { message, .. } = event else {
+            let SimulationEvent::Deliver { message, .. } = event else {
                 return None;
             };
             Some(message)
@@ -1106,7 +1120,7 @@ mod tests {
         ]);
         assert!(matches!(
             simulation.next_event(),
-            Some(Event::Die { node: 0, .. })
+            Some(SimulationEvent::Die { node: 0, .. })
         ));
         simulation.heal();
         assert_eq!(trace(&mut simulation), [(5, "Restart(0)".to_owned())]);

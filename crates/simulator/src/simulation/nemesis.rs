@@ -264,7 +264,7 @@ impl Nemesis {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::simulation::{Event, Latency, NetworkPlan, PartitionShape, Simulation};
+    use crate::simulation::{Latency, NetworkPlan, PartitionShape, Simulation, SimulationEvent};
 
     const CERTAIN: u32 = 1_000_000;
     const N1: Address = Address::Node(0);
@@ -301,12 +301,12 @@ mod tests {
         let mut delivered = Vec::new();
         while let Some(event) = simulation.next_event() {
             match event {
-                Event::Alarm(index) => {
+                SimulationEvent::Alarm(index) => {
                     let index = u32::try_from(index).unwrap();
                     let (_, from, to) = sends[index as usize];
                     simulation.send(from, to, index);
                 }
-                Event::Deliver { message, .. } => delivered.push(message),
+                SimulationEvent::Deliver { message, .. } => delivered.push(message),
                 _ => {}
             }
         }
@@ -481,7 +481,10 @@ mod tests {
             (FaultKind::Crash { node: 1 }, 200, 300),
         ];
         let mut simulation = simulation(10, &faults);
-        while !matches!(simulation.next_event(), Some(Event::Die { node: 1, .. })) {}
+        while !matches!(
+            simulation.next_event(),
+            Some(SimulationEvent::Die { node: 1, .. })
+        ) {}
         simulation.note_unsynced(1, FaultName::Crash, 2);
         let unsynced = simulation.fault_records();
         assert_eq!(unsynced[0].unsynced, Some(2));
@@ -502,10 +505,10 @@ mod tests {
             (power_loss(Some(2)), 200, 300),
         ];
         let mut simulation = simulation(10, &faults);
-        let is_power_loss = |event: &Option<Event<u32>>| {
+        let is_power_loss = |event: &Option<SimulationEvent<u32>>| {
             matches!(
                 event,
-                Some(Event::Die {
+                Some(SimulationEvent::Die {
                     node: 1,
                     death: Death::PowerLoss { keeps_names: true }
                 })
@@ -524,7 +527,10 @@ mod tests {
     fn healing_ends_active_faults_early_and_leaves_later_ones_without_times() {
         let mut simulation = simulation(10, &[(loss(), 5, 90), (loss(), 50, 60)]);
         simulation.set_alarm(Nanos(30), 0);
-        assert!(matches!(simulation.next_event(), Some(Event::Alarm(0))));
+        assert!(matches!(
+            simulation.next_event(),
+            Some(SimulationEvent::Alarm(0))
+        ));
         simulation.heal();
         while simulation.next_event().is_some() {}
         let records = simulation.fault_records();

@@ -8,7 +8,7 @@ use slab::Slab;
 /// Entries ordered by time, then by the order in which they were pushed. The heap holds indices into
 /// `items`, so that reordering it moves little data.
 pub(super) struct Queue<T> {
-    heap: BinaryHeap<Reverse<Entry>>,
+    heap: BinaryHeap<Reverse<QueueEntry>>,
     items: Slab<T>,
     /// The sequence number of the next ordinary entry.
     next: u64,
@@ -21,7 +21,7 @@ const FIRST_ORDINARY_SEQUENCE: u64 = 1 << 32;
 
 /// Ordered by its fields from first to last. Sequence numbers are unique.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Entry {
+struct QueueEntry {
     at: Nanos,
     sequence: u64,
     item: usize,
@@ -56,7 +56,7 @@ impl<T> Queue<T> {
 
     fn insert(&mut self, at: Nanos, sequence: u64, item: T) {
         let item = self.items.insert(item);
-        self.heap.push(Reverse(Entry { at, sequence, item }));
+        self.heap.push(Reverse(QueueEntry { at, sequence, item }));
     }
 
     /// The entry that [`Queue::pop`] would return. O(1).

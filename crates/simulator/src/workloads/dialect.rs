@@ -355,7 +355,7 @@ impl Dialect {
     #[cfg(feature = "programs")]
     pub fn from_toml(text: &str) -> Result<Self, DialectError> {
         #[derive(Deserialize)]
-        struct Object {
+        struct ObjectField {
             #[serde(default)]
             object: Option<String>,
         }
@@ -363,7 +363,7 @@ impl Dialect {
             // The text of the error contains the line of the file.
             DialectError::Syntax(outside::OutsideLines(error.to_string().trim_end()).to_string())
         };
-        let Object { object } = toml::from_str(text).map_err(syntax)?;
+        let ObjectField { object } = toml::from_str(text).map_err(syntax)?;
         let workload = WorkloadName::of_object(object.as_deref())?;
         let schema =
             toml::Deserializer::parse(text).and_then(|parsed| AnySchema::read(workload, parsed));

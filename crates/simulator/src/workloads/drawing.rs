@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::Claim;
 
-use super::{Values, Workload};
+use super::{PlanValues, Workload};
 use crate::choices::Choices;
 
 /// How acts are generated for one plan.
@@ -27,7 +27,7 @@ pub trait Drawing<W: Workload> {
         &self,
         client: u32,
         remaining: u32,
-        values: &mut Values,
+        values: &mut PlanValues,
         choices: &mut impl Choices,
     ) -> W::Act;
 

@@ -35,10 +35,10 @@ pub use inspection::{Channels, Inspection};
 pub use membership::MembershipSchema;
 pub use registers::Registers;
 pub use retry::RetryTarget;
-pub use script::{Line, Script};
+pub use script::{Script, ScriptLine};
 pub use siblings::Siblings;
 pub use topology::{Topology, UnknownTopology};
-pub use values::Values;
+pub use values::PlanValues;
 
 use std::fmt::Debug;
 

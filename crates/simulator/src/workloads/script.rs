@@ -4,7 +4,7 @@
 #[derive(Clone, Debug)]
 pub struct Script<A> {
     /// The steps.
-    pub lines: Vec<Line<A>>,
+    pub lines: Vec<ScriptLine<A>>,
     /// The number of values that the steps refer to.
     pub values: u32,
     /// Whether the next step begins concurrently with the last one.
@@ -13,7 +13,7 @@ pub struct Script<A> {
 
 /// One step of a script.
 #[derive(Clone, Copy, Debug)]
-pub struct Line<A> {
+pub struct ScriptLine<A> {
     /// The client that takes the step.
     pub client: u32,
     /// The key's index.
@@ -38,7 +38,7 @@ impl<A> Script<A> {
     /// Adds a step, which begins when all before it have ended: a client does something with a key.
     #[must_use]
     pub fn act(mut self, client: u32, key: u32, act: A) -> Self {
-        self.lines.push(Line {
+        self.lines.push(ScriptLine {
             client,
             key,
             act,

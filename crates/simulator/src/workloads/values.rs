@@ -11,14 +11,14 @@ type Positions = std::collections::HashMap<u64, u32>;
 
 /// The values of a plan while it is generated.
 #[derive(Debug)]
-pub struct Values {
+pub struct PlanValues {
     /// The index of each number in the table. `None` if every write has a value of its own.
     positions: Option<Positions>,
     generate: fn(usize) -> Json,
     table: Vec<Json>,
 }
 
-impl Values {
+impl PlanValues {
     /// Creates a table of numbers, in which drawing the same number again gives the same value.
     pub fn shared() -> Self {
         Self {

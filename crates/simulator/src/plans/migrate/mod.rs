@@ -208,21 +208,23 @@ fn upgrade_machine(plan: &mut Plan) -> Result<(), PlanError> {
 /// Reads a plan of any version. It is not validated yet.
 pub(super) fn read(text: &str) -> Result<Plan, PlanError> {
     #[derive(Deserialize)]
-    struct Version {
+    #[serde(expecting = "struct Version")]
+    struct FileVersion {
         sibcheck_plan: u64,
     }
     #[derive(Deserialize)]
-    struct Subject {
+    #[serde(expecting = "struct Subject")]
+    struct FileSubject {
         #[serde(default, with = "by_name")]
         store: Option<Store>,
         program: Option<Dialect>,
     }
     // The version is read first, since a later format may have unknown fields. Then the store or the program is
     // read, which determines the workload of the steps.
-    match parse::<Version>(text)?.sibcheck_plan {
+    match parse::<FileVersion>(text)?.sibcheck_plan {
         1 => read_version_1(text),
         found if (2..=VERSION.into()).contains(&found) => {
-            let Subject { store, program } = parse(text)?;
+            let FileSubject { store, program } = parse(text)?;
             with_workload!(workload_of(store, program.as_ref()), W => {
                 let mut stored: StoredPlan<<W as Workload>::Act> = parse(text)?;
                 let keys = std::mem::take(&mut stored.keys);

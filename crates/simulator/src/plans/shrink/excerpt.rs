@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use super::{
     Position,
-    script::{Line, Script},
+    script::{TimedLine, TimedScript},
 };
 use crate::{
     simulation::{Fault, FaultKind, Moment, Nanos, Purpose, Random},
@@ -24,7 +24,7 @@ const SPLIT_TIME: Nanos = Nanos::from_millis(100);
 /// The most operations that are kept besides the evidence and splits.
 const MAX_OTHERS: usize = 4;
 
-fn act(line: &mut Line) -> Option<&mut calls::Act> {
+fn act(line: &mut TimedLine) -> Option<&mut calls::Act> {
     match &mut line.step.act {
         Act::Calls(act) => Some(act),
         _ => None,
@@ -32,9 +32,13 @@ fn act(line: &mut Line) -> Option<&mut calls::Act> {
 }
 
 /// Replaces a script by the excerpt that a seed selects. Returns `None` unless that has fewer operations.
-pub(super) fn excerpt(script: &mut Script, evidence: &BTreeSet<Position>, seed: u64) -> Option<()> {
+pub(super) fn excerpt(
+    script: &mut TimedScript,
+    evidence: &BTreeSet<Position>,
+    seed: u64,
+) -> Option<()> {
     let random = &mut Random::new(seed, Purpose::Shape);
-    let (mut kept, rest): (Vec<Line>, Vec<Line>) = script
+    let (mut kept, rest): (Vec<TimedLine>, Vec<TimedLine>) = script
         .lines
         .iter()
         .cloned()
@@ -59,7 +63,7 @@ pub(super) fn excerpt(script: &mut Script, evidence: &BTreeSet<Position>, seed: 
     }
     let count = random.below(MAX_OTHERS as u64 + 1);
     kept.extend((0..count).filter_map(|_| take_any(&mut others, random)));
-    let mut splits: Vec<Line> = (0..random.below(3))
+    let mut splits: Vec<TimedLine> = (0..random.below(3))
         .filter_map(|_| take_any(&mut splits, random))
         .collect();
     let (first, mut start) = (kept.iter().map(|line| line.at).min()?, START);

@@ -3,7 +3,7 @@
 use crate::simulation::{Fault, FaultKind, LeaderFault, Nanos};
 
 use super::operations::chunks;
-use super::script::Script;
+use super::script::TimedScript;
 
 /// An edit that removes faults or makes one milder or plainer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,7 +39,7 @@ pub(super) enum FaultEdit {
 }
 
 /// Removes faults: halves first, then quarters, down to single ones.
-pub(super) fn cuts(script: &Script) -> Vec<FaultEdit> {
+pub(super) fn cuts(script: &TimedScript) -> Vec<FaultEdit> {
     chunks(script.plan.faults.len())
         .map(|(from, count)| FaultEdit::Drop { from, count })
         .collect()
@@ -47,7 +47,7 @@ pub(super) fn cuts(script: &Script) -> Vec<FaultEdit> {
 
 /// The edits of faults that are worth trying before most operations are gone: the large cuts, and each of several simultaneous
 /// outages alone.
-pub(super) fn first_cuts(script: &Script) -> Vec<FaultEdit> {
+pub(super) fn first_cuts(script: &TimedScript) -> Vec<FaultEdit> {
     let length = script.plan.faults.len();
     let large = chunks(length).filter(|(_, count)| count * 4 >= length);
     let large = large.map(|(from, count)| FaultEdit::Drop { from, count });
@@ -58,7 +58,7 @@ pub(super) fn first_cuts(script: &Script) -> Vec<FaultEdit> {
 const MAX_SHORTENING_FACTOR: usize = 16;
 
 /// Edits that make the remaining faults milder, more certain and shorter.
-pub(super) fn milder(script: &Script) -> Vec<FaultEdit> {
+pub(super) fn milder(script: &TimedScript) -> Vec<FaultEdit> {
     let moments = script.moments();
     let mut edits = Vec::new();
     for (fault, held) in script.plan.faults.iter().enumerate() {
@@ -158,7 +158,7 @@ pub(super) fn probability(what: &mut FaultKind) -> Option<&mut u32> {
 
 impl FaultEdit {
     /// Applies the edit to a script. Returns `None` if that changes nothing.
-    pub(super) fn apply(self, script: &mut Script) -> Option<()> {
+    pub(super) fn apply(self, script: &mut TimedScript) -> Option<()> {
         match self {
             Self::Drop { from, count } => {
                 let faults = &mut script.plan.faults;

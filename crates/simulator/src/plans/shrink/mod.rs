@@ -39,7 +39,7 @@ use crate::simulation::{Nanos, Purpose, Random};
 use self::{
     faults::FaultEdit,
     operations::OperationEdit,
-    script::{Script, Spacing},
+    script::{Spacing, TimedScript},
     wander::Wanderer,
 };
 use super::{NetworkKind, Plan, Time, faults::loses_too_many_disks};
@@ -68,13 +68,13 @@ pub struct Shrinker {
     network: NetworkKind,
     best: Plan,
     /// The plan that is edited: the best one, or during random changes the last one that failed.
-    script: Script,
+    script: TimedScript,
     /// What the last failed run showed.
     sighting: ShrinkHints,
     candidate: Option<Plan>,
     /// Digests of the plans that were proposed before.
     seen: BTreeSet<u64>,
-    stages: &'static [Stage],
+    stages: &'static [ShrinkStage],
     stage: usize,
     edits: Vec<Edit>,
     /// The next edit to try.
@@ -109,10 +109,10 @@ enum Edit {
 }
 
 /// Lists the edits of one kind.
-type Stage = fn(&Shrinker) -> Vec<Edit>;
+type ShrinkStage = fn(&Shrinker) -> Vec<Edit>;
 
 /// The stages for real servers. Other edits squeeze time, or need hundreds of tries.
-const SERVER_STAGES: [Stage; 7] = [
+const SERVER_STAGES: [ShrinkStage; 7] = [
     |shrinker| all(servers::excerpts(shrinker.best.time), Edit::ServerExcerpt),
     first_fault_cuts,
     |shrinker| {
@@ -138,7 +138,7 @@ const SERVER_STAGES: [Stage; 7] = [
 ];
 
 /// The stages, the most promising first.
-const STAGES: [Stage; 15] = [
+const STAGES: [ShrinkStage; 15] = [
     |shrinker| {
         let suspects = 0..shrinker.sighting.suspects.len();
         let style = [None, Some(Spacing::ALL[0]), Some(Spacing::ALL[1])];
@@ -234,7 +234,7 @@ fn all<T>(edits: Vec<T>, edit: fn(T) -> Edit) -> Vec<Edit> {
 
 impl Edit {
     /// The edited script, or `None` if the edit does not apply.
-    fn apply(self, shrinker: &Shrinker) -> Option<Script> {
+    fn apply(self, shrinker: &Shrinker) -> Option<TimedScript> {
         let mut edited = shrinker.script.clone();
         match self {
             Self::Suspects(which, spacing) => {
@@ -310,7 +310,7 @@ impl Shrinker {
     pub fn on(network: NetworkKind, failing: Plan, sighting: &ShrinkHints) -> Self {
         let mut shrinker = Self {
             network,
-            script: Script::new(&failing, sighting),
+            script: TimedScript::new(&failing, sighting),
             sighting: sighting.clone(),
             candidate: None,
             seen: BTreeSet::from([digest(&failing)]),
@@ -383,7 +383,7 @@ impl Shrinker {
         let Some(plan) = self.candidate.take() else {
             return;
         };
-        self.script = Script::new(&plan, sighting);
+        self.script = TimedScript::new(&plan, sighting);
         self.sighting.clone_from(sighting);
         if self.stage < self.stages.len() {
             self.best = plan;

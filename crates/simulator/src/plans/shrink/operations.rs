@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use sibcheck_base::sorting::Order;
 
 use super::super::{Act, Plan};
-use super::script::{Line, Script};
+use super::script::{TimedLine, TimedScript};
 
 /// An edit that removes operations or makes them plainer. Operations are numbered by time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,7 +56,7 @@ pub(super) fn chunks(length: usize) -> impl Iterator<Item = (usize, usize)> {
 }
 
 /// The clients that do something, in order.
-fn clients(script: &Script) -> Vec<usize> {
+fn clients(script: &TimedScript) -> Vec<usize> {
     let mut clients: Vec<usize> = script.lines.iter().map(|line| line.client).collect();
     clients.order();
     clients.dedup();
@@ -64,7 +64,7 @@ fn clients(script: &Script) -> Vec<usize> {
 }
 
 /// Removes whole clients first, then stretches of time, the longest first.
-pub(super) fn cuts(script: &Script) -> Vec<OperationEdit> {
+pub(super) fn cuts(script: &TimedScript) -> Vec<OperationEdit> {
     let clients = clients(script).into_iter().map(OperationEdit::DropClient);
     let stretches =
         chunks(script.lines.len()).map(|(from, count)| OperationEdit::Drop { from, count });
@@ -75,7 +75,7 @@ pub(super) fn cuts(script: &Script) -> Vec<OperationEdit> {
 const FEW: usize = 12;
 
 /// Removes two operations at a time, for failures that need both or neither.
-pub(super) fn pairs(script: &Script) -> Vec<OperationEdit> {
+pub(super) fn pairs(script: &TimedScript) -> Vec<OperationEdit> {
     let lines = script.lines.len();
     if lines > FEW {
         return Vec::new();
@@ -86,7 +86,7 @@ pub(super) fn pairs(script: &Script) -> Vec<OperationEdit> {
 }
 
 /// Replaces operations by plainer ones.
-pub(super) fn plainer_acts(script: &Script) -> Vec<OperationEdit> {
+pub(super) fn plainer_acts(script: &TimedScript) -> Vec<OperationEdit> {
     let plainer = |(line, act): (usize, Act)| {
         act.plainer()
             .into_iter()
@@ -108,7 +108,7 @@ pub(super) fn plainer_acts(script: &Script) -> Vec<OperationEdit> {
 }
 
 /// Makes equal values distinct. Replaces keys and values by plain ones: all at once, then one by one.
-pub(super) fn plainer_names(script: &Script) -> Vec<OperationEdit> {
+pub(super) fn plainer_names(script: &TimedScript) -> Vec<OperationEdit> {
     let Plan { keys, values, .. } = &script.plan;
     let each = |length: usize| {
         let few = if length > FEW { 0 } else { length };
@@ -125,7 +125,7 @@ pub(super) fn plainer_names(script: &Script) -> Vec<OperationEdit> {
 }
 
 /// Reduces the number of nodes, keys and clients.
-pub(super) fn plainer_places(script: &Script) -> Vec<OperationEdit> {
+pub(super) fn plainer_places(script: &TimedScript) -> Vec<OperationEdit> {
     let nodes = script.plan.nodes;
     let keys = u32::try_from(script.plan.keys.len()).unwrap_or(u32::MAX);
     let mut edits = Vec::new();
@@ -156,8 +156,8 @@ pub(super) fn plainer_places(script: &Script) -> Vec<OperationEdit> {
 
 impl OperationEdit {
     /// Applies the edit to a script. Returns `None` if that changes nothing.
-    pub(super) fn apply(self, script: &mut Script) -> Option<()> {
-        let Script { plan, lines } = script;
+    pub(super) fn apply(self, script: &mut TimedScript) -> Option<()> {
+        let TimedScript { plan, lines } = script;
         match self {
             Self::Drop { from, count } => {
                 lines.drain(from..(from + count).min(lines.len()));
@@ -207,7 +207,7 @@ impl OperationEdit {
             }
             Self::DistinctValue { line } => {
                 let act = lines.get(line)?.step.act;
-                let is_equal = |earlier: &Line| earlier.step.act.values() == act.values();
+                let is_equal = |earlier: &TimedLine| earlier.step.act.values() == act.values();
                 if !matches!(act, Act::Siblings(_))
                     || act.values().is_empty()
                     || !lines[..line].iter().any(is_equal)
@@ -236,7 +236,7 @@ impl OperationEdit {
 }
 
 /// Lets one node do what two did, and removes the links and faults that had only to do with both.
-fn merge_nodes(Script { plan, lines }: &mut Script, from: u32, into: u32) {
+fn merge_nodes(TimedScript { plan, lines }: &mut TimedScript, from: u32, into: u32) {
     let kept = |node: u32| match node {
         node if node == from => into,
         node => node - u32::from(node > from),
@@ -257,7 +257,7 @@ fn merge_nodes(Script { plan, lines }: &mut Script, from: u32, into: u32) {
 
 /// Keeps only the writes and deletes, each without a context and by its own client. Returns `None` if there
 /// is nothing else.
-fn scatter(lines: &mut Vec<Line>) -> Option<()> {
+fn scatter(lines: &mut Vec<TimedLine>) -> Option<()> {
     let alone = |act: Act| act.alone() == Some(act);
     if lines.iter().all(|line| alone(line.step.act)) {
         return None;

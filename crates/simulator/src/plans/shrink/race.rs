@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::{
     Position,
-    script::{Line, Script},
+    script::{TimedLine, TimedScript},
 };
 use crate::{plans::Plan, workloads::Dialect};
 
@@ -25,10 +25,14 @@ pub(super) fn seeds(plan: &Plan) -> std::ops::Range<u64> {
 }
 
 /// Keeps the evidence and, for odd seeds, the writes to its keys that overlap it. Returns `None` unless that halves the script.
-pub(super) fn isolate(script: &mut Script, evidence: &BTreeSet<Position>, seed: u64) -> Option<()> {
+pub(super) fn isolate(
+    script: &mut TimedScript,
+    evidence: &BTreeSet<Position>,
+    seed: u64,
+) -> Option<()> {
     let mut proof = script.lines.clone();
     proof.retain(|line| evidence.contains(&line.origin));
-    let is_rival = |line: &Line| {
+    let is_rival = |line: &TimedLine| {
         line.step.act.alone().is_some()
             && proof.iter().any(|other| {
                 line.step.key == other.step.key

@@ -16,7 +16,7 @@ use super::ShrinkHints;
 
 /// An operation of a script.
 #[derive(Clone, Debug)]
-pub(super) struct Line {
+pub(super) struct TimedLine {
     /// When the operation begins.
     pub(super) at: Nanos,
     /// How long it takes until its client is free again.
@@ -31,11 +31,11 @@ pub(super) struct Line {
 
 /// A plan whose operations have absolute times.
 #[derive(Clone, Debug)]
-pub(super) struct Script {
+pub(super) struct TimedScript {
     /// Everything but the clients.
     pub(super) plan: Plan,
     /// The operations in the order of their times.
-    pub(super) lines: Vec<Line>,
+    pub(super) lines: Vec<TimedLine>,
 }
 
 /// A way to spread operations over time, evenly and in their old order.
@@ -76,7 +76,7 @@ fn legs(act: Act) -> u64 {
     2 * u64::from(act.operations())
 }
 
-impl Script {
+impl TimedScript {
     /// Converts a plan into a script. O(steps × log steps).
     pub(super) fn new(plan: &Plan, sighting: &ShrinkHints) -> Self {
         let leg = Nanos(plan.network.client_latency.round_trip().0 / 2);
@@ -99,7 +99,7 @@ impl Script {
                     until.max(began.since(next.think_ns))
                 });
                 free = until;
-                lines.push(Line {
+                lines.push(TimedLine {
                     at,
                     took: until.since(at),
                     client,
@@ -120,7 +120,7 @@ impl Script {
     /// operations and unused keys and values are dropped. An operation that would begin before its client's
     /// last one has ended begins late.
     pub(super) fn to_plan(&self) -> Plan {
-        let mut lines: Vec<&Line> = self.lines.iter().collect();
+        let mut lines: Vec<&TimedLine> = self.lines.iter().collect();
         lines.order_by_key(|line| line.at);
         let mut places: BTreeMap<usize, usize> = BTreeMap::new();
         let mut clients: Vec<(Nanos, Vec<Step>)> = Vec::new();
@@ -291,14 +291,14 @@ mod tests {
     use super::*;
     use sibcheck_stores::Store;
 
-    fn script(seed: u64) -> Script {
+    fn script(seed: u64) -> TimedScript {
         let shape = Shape::new(Store::DOTTED);
         let plan = generate(&shape, &mut SeededChoices::new(seed), String::new());
-        Script::new(&plan, &ShrinkHints::default())
+        TimedScript::new(&plan, &ShrinkHints::default())
     }
 
-    fn read_again(script: &Script) -> Script {
-        Script::new(&script.to_plan(), &ShrinkHints::default())
+    fn read_again(script: &TimedScript) -> TimedScript {
+        TimedScript::new(&script.to_plan(), &ShrinkHints::default())
     }
 
     #[test]
@@ -310,7 +310,7 @@ mod tests {
                 position += 1;
                 position % 3 != 0
             });
-            let moments = |script: &Script| -> Vec<Nanos> {
+            let moments = |script: &TimedScript| -> Vec<Nanos> {
                 script.lines.iter().map(|line| line.at).collect()
             };
             assert_eq!(moments(&read_again(&script)), moments(&script));
@@ -319,7 +319,7 @@ mod tests {
 
     #[test]
     fn spreading_keeps_what_comes_before_what() {
-        let met = |script: &Script| -> Vec<[usize; 2]> {
+        let met = |script: &TimedScript| -> Vec<[usize; 2]> {
             let begun = |moment| script.lines.partition_point(|line| line.at < moment);
             let faults = script.plan.faults.iter();
             faults

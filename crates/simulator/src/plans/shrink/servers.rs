@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use super::{
     Position,
-    script::{Line, Script},
+    script::{TimedLine, TimedScript},
 };
 use crate::{
     plans::Time,
@@ -100,7 +100,11 @@ pub(super) fn excerpts(time: Time) -> Vec<Excerpt> {
 
 impl Excerpt {
     /// Replaces a script by this excerpt. Returns `None` unless that has fewer operations.
-    pub(super) fn apply(self, script: &mut Script, evidence: &BTreeSet<Position>) -> Option<()> {
+    pub(super) fn apply(
+        self,
+        script: &mut TimedScript,
+        evidence: &BTreeSet<Position>,
+    ) -> Option<()> {
         let before = script.lines.len();
         self.select(&mut script.lines, evidence)?;
         let first = script.lines.first()?.at;
@@ -160,8 +164,8 @@ impl Excerpt {
     }
 
     /// Keeps the evidence, and the latest writes to its keys that began before its last operation.
-    fn select(self, lines: &mut Vec<Line>, evidence: &BTreeSet<Position>) -> Option<()> {
-        let is_evidence = |line: &Line| evidence.contains(&line.origin);
+    fn select(self, lines: &mut Vec<TimedLine>, evidence: &BTreeSet<Position>) -> Option<()> {
+        let is_evidence = |line: &TimedLine| evidence.contains(&line.origin);
         let last = lines.iter().rposition(is_evidence)?;
         let of_evidence = lines.iter().filter(|line| is_evidence(line));
         let keys: BTreeSet<u32> = of_evidence.flat_map(|line| line.step.keys()).collect();
@@ -238,7 +242,7 @@ mod tests {
         };
         let plan = schedule.generate(&shape, &mut SeededChoices::new(1), String::new());
         let fault = plan.faults[2].clone();
-        let lines = Script::new(&plan, &ShrinkHints::default()).lines;
+        let lines = TimedScript::new(&plan, &ShrinkHints::default()).lines;
         let line = lines.iter().find(|line| line.at > fault.begin_ns).unwrap();
         let hints = ShrinkHints {
             suspects: vec![[line.origin].into()],
@@ -251,7 +255,7 @@ mod tests {
             panic!("{:?}", excerpt.faults)
         };
         assert_eq!(kept.what, fault.what);
-        let moved = Script::new(&excerpt, &ShrinkHints::default()).lines;
+        let moved = TimedScript::new(&excerpt, &ShrinkHints::default()).lines;
         assert_eq!(moved[0].at.min(kept.begin_ns), LEAD_TIME);
         let offset = moved[moved.len() - 1].at.since(kept.begin_ns);
         assert_eq!(offset, line.at.since(fault.begin_ns));

@@ -12,7 +12,7 @@ use crate::simulation::{FaultKind, Purpose};
 
 use super::super::{Choices, SeededChoices};
 use super::faults::{CERTAIN, probability};
-use super::script::{Line, Script, Spacing};
+use super::script::{Spacing, TimedLine, TimedScript};
 
 /// The number of variations of an action.
 const VARIATIONS: u32 = 3;
@@ -51,7 +51,7 @@ impl Wanderer {
     }
 
     /// Returns a random variation of a script, with no more operations or faults.
-    pub(super) fn vary(&mut self, script: &Script) -> Script {
+    pub(super) fn vary(&mut self, script: &TimedScript) -> TimedScript {
         let mut varied = script.clone();
         if varied.lines.len() > 1 && self.below(2) == 0 {
             let line = self.below(varied.lines.len());
@@ -74,10 +74,10 @@ impl Wanderer {
     }
 
     /// Changes the time, the client or the action of one operation.
-    fn vary_line(&mut self, script: &mut Script) -> Option<()> {
+    fn vary_line(&mut self, script: &mut TimedScript) -> Option<()> {
         let chosen = self.below(script.lines.len());
         let other = self.below(script.lines.len());
-        let Line {
+        let TimedLine {
             at,
             client,
             ref step,
@@ -109,7 +109,7 @@ impl Wanderer {
     }
 
     /// Changes the time or the target of one fault.
-    fn vary_fault(&mut self, script: &mut Script) -> Option<()> {
+    fn vary_fault(&mut self, script: &mut TimedScript) -> Option<()> {
         let moments = script.moments();
         let (one, other) = (self.pick(&moments)?, self.pick(&moments)?);
         let chosen = self.below(script.plan.faults.len());

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     choices::{Choices, narrow},
     simulation::{FaultPoint, Nanos, Purpose},
-    workloads::{Acts, ClientProfile, Drawing, Values},
+    workloads::{Acts, ClientProfile, Drawing, PlanValues},
 };
 
 /// What a client does in one step: it makes a request.
@@ -297,7 +297,7 @@ impl Drawing<Calls> for Mix {
         &self,
         client: u32,
         remaining: u32,
-        values: &mut Values,
+        values: &mut PlanValues,
         choices: &mut impl Choices,
     ) -> Act {
         if let Some(options) = self.transactions {

@@ -14,14 +14,14 @@ use sibcheck_stores::Key;
 use super::{
     Act, Ask, Calls, Messages, RequestState,
     micro_ops::Verb,
-    mixed::Session,
+    mixed::MixedSession,
     spec,
     store_tasks::{Conversation, LAST_TIMESTAMP},
 };
 use crate::workloads::{self, Dialect, Invocation, RunSetup};
 
 /// One operation, as it is recorded.
-type Operation = history::Operation<Action>;
+type CallOperation = history::Operation<Action>;
 
 /// How often a client repeats final polls that brought nothing new. Maelstrom's clients also poll until they
 /// have caught up, and a node that reads from `seq-kv` may need many attempts.
@@ -72,7 +72,7 @@ pub struct Clients {
     /// The number of operations so far, without the final reads.
     begun: u32,
     /// By client, in `store-mixed`.
-    sessions: BTreeMap<usize, Session>,
+    sessions: BTreeMap<usize, MixedSession>,
     /// The timestamps at which each key was written.
     timestamps: BTreeSet<(u16, u32)>,
 }
@@ -141,7 +141,12 @@ impl workloads::Clients<Calls> for Clients {
         Tables { model: self.model }
     }
 
-    fn begin(&mut self, call: workloads::Call, act: Act, _log: &[Operation]) -> Invocation<Calls> {
+    fn begin(
+        &mut self,
+        call: workloads::Call,
+        act: Act,
+        _log: &[CallOperation],
+    ) -> Invocation<Calls> {
         self.begun = call.op.0 + 1;
         if !act.txn.is_empty() {
             return self.transaction(call.client, act, false);
@@ -199,7 +204,7 @@ impl workloads::Clients<Calls> for Clients {
         violated(&history)
     }
 
-    fn take_back(&mut self, final_reads: &mut [Operation]) {
+    fn take_back(&mut self, final_reads: &mut [CallOperation]) {
         for operation in final_reads {
             operation.action.last = false;
         }
@@ -253,7 +258,7 @@ impl workloads::Clients<Calls> for Clients {
         &mut self,
         call: workloads::Call,
         status: Status,
-        log: &[Operation],
+        log: &[CallOperation],
     ) -> Option<Invocation<Calls>> {
         let polled = &log.get(call.op.at())?.action;
         if polled.last && polled.call == Call::TxnRead && self.refused == Some(call.op) {

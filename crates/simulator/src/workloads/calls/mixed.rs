@@ -45,7 +45,7 @@ pub(super) fn draw(steps: MicroOps, choices: &mut impl Choices) -> (Interface, M
 
 /// What one client remembers between its operations.
 #[derive(Debug, Default)]
-pub(super) struct Session {
+pub(super) struct MixedSession {
     /// The number of its latest numbered write.
     seq: u64,
     /// That write, unless it was refused.
@@ -56,7 +56,7 @@ pub(super) struct Session {
     snapshot_before: Option<u32>,
 }
 
-impl Session {
+impl MixedSession {
     /// Returns the first request of an operation, and records the interface in `operations`. Where they do not fit the
     /// `wanted` one, it is `txn_execute`. Returns `None` for a split or a collection.
     pub(super) fn begin(

@@ -245,7 +245,7 @@ pub(super) fn probe(messages: Messages) -> Option<[Map<String, Json>; 2]> {
 }
 
 /// A message, with the name, type and meaning of each field.
-type Message = (
+type MessageDoc = (
     &'static str,
     &'static [(&'static str, &'static str, &'static str)],
 );
@@ -255,7 +255,7 @@ const VALUE: (&str, &str, &str) = ("value", "any JSON", "the value; null if a re
 const TXN_ID: (&str, &str, &str) = ("txn_id", "any JSON", "names the transaction");
 const REGION_ID: (&str, &str, &str) = ("region_id", "any JSON", "names the region");
 
-const OCC: &[Message] = &[
+const OCC: &[MessageDoc] = &[
     ("occ_begin", &[]),
     ("occ_begin_ok", &[TXN_ID]),
     ("occ_read", &[TXN_ID, KEY]),
@@ -284,12 +284,12 @@ const OCC: &[Message] = &[
     ),
 ];
 
-const SNAPSHOT_BEGIN: &[Message] = &[
+const SNAPSHOT_BEGIN: &[MessageDoc] = &[
     ("occ_begin", &[("isolation", "string", "\"snapshot\"")]),
     ("occ_begin_ok", &[TXN_ID]),
 ];
 
-const MVCC: &[Message] = &[
+const MVCC: &[MessageDoc] = &[
     (
         "mvcc_put",
         &[
@@ -317,7 +317,7 @@ const MVCC: &[Message] = &[
     ("mvcc_get_ok", &[VALUE]),
 ];
 
-const REGIONS: &[Message] = &[
+const REGIONS: &[MessageDoc] = &[
     ("region_put", &[KEY, VALUE]),
     (
         "region_put_ok",

@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// One operation, as it is recorded.
-type Operation = history::Operation<Action>;
+type RegisterOperation = history::Operation<Action>;
 
 /// A node's reply.
 #[derive(Clone, Debug, PartialEq)]
@@ -90,7 +90,7 @@ impl workloads::Clients<Registers> for Clients {
         }
     }
 
-    fn begin(&mut self, call: Call, act: Act, _log: &[Operation]) -> Invocation<Registers> {
+    fn begin(&mut self, call: Call, act: Act, _log: &[RegisterOperation]) -> Invocation<Registers> {
         match act {
             Act::Read => self.read(call),
             Act::Write { value } => self.write(value),
@@ -114,7 +114,7 @@ impl workloads::Clients<Registers> for Clients {
         self.read(call)
     }
 
-    fn take_back(&mut self, _final_reads: &mut [Operation]) {
+    fn take_back(&mut self, _final_reads: &mut [RegisterOperation]) {
         self.final_reads.clear();
     }
 
@@ -209,7 +209,7 @@ impl workloads::Clients<Registers> for Clients {
         &mut self,
         call: Call,
         status: Status,
-        log: &[Operation],
+        log: &[RegisterOperation],
     ) -> Option<Invocation<Registers>> {
         let value = self.updating.remove(&call.client)?;
         let read = log.get(call.op.at())?;

@@ -18,12 +18,12 @@ pub struct Codec<'p> {
     nodes: Vec<Actor>,
     values: &'p [Json],
     /// By client.
-    sessions: BTreeMap<u32, Session>,
+    sessions: BTreeMap<u32, WriteSession>,
 }
 
 /// The state of its earlier writes that a client sends to the store.
 #[derive(Clone, Copy, Debug, Default)]
-struct Session {
+struct WriteSession {
     /// The request id of the last write, whose number is `sequence`. A retry keeps that number.
     last_write_id: Option<u32>,
     sequence: u64,

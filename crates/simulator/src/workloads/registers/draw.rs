@@ -6,7 +6,7 @@ use super::{Act, Expectation, Registers, Schema};
 use crate::{
     choices::Choices,
     simulation::Purpose,
-    workloads::{ClientProfile, Drawing, Values},
+    workloads::{ClientProfile, Drawing, PlanValues},
 };
 
 /// The operation mix of one plan: the weight of each kind of operation.
@@ -78,7 +78,7 @@ impl Drawing<Registers> for Mix {
         &self,
         client: u32,
         remaining: u32,
-        values: &mut Values,
+        values: &mut PlanValues,
         choices: &mut impl Choices,
     ) -> Act {
         let update = if remaining >= 2 { self.update } else { 0 };
@@ -115,7 +115,7 @@ impl Drawing<Registers> for Mix {
 }
 
 impl Mix {
-    fn value(&self, client: u32, values: &mut Values, choices: &mut impl Choices) -> u32 {
+    fn value(&self, client: u32, values: &mut PlanValues, choices: &mut impl Choices) -> u32 {
         if choices.percent(Purpose::Operations, self.repeat_percent)
             && let Some(recent) = recent(values, choices)
         {
@@ -125,7 +125,7 @@ impl Mix {
         values.position(number)
     }
 
-    fn expectation(&self, values: &Values, choices: &mut impl Choices) -> Expectation {
+    fn expectation(&self, values: &PlanValues, choices: &mut impl Choices) -> Expectation {
         match choices.weighted(Purpose::Operations, &self.expectations) {
             0 => Expectation::LastSeen,
             1 => {
@@ -138,7 +138,7 @@ impl Mix {
 }
 
 /// Picks one of the most recently drawn values.
-fn recent(values: &Values, choices: &mut impl Choices) -> Option<u32> {
+fn recent(values: &PlanValues, choices: &mut impl Choices) -> Option<u32> {
     let back = choices.below(Purpose::Operations, RECENT_VALUES.min(values.len() as u64));
     let last = values.len().checked_sub(1)?;
     u32::try_from(last.saturating_sub(usize::try_from(back).ok()?)).ok()

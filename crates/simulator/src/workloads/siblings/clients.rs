@@ -31,11 +31,11 @@ use crate::{
 pub const CONTEXTS_AHEAD: &str = "writes whose context is ahead of their coordinator";
 
 /// One operation, as it is recorded.
-type Operation = history::Operation<Action>;
+type SiblingOperation = history::Operation<Action>;
 
 /// The responses that a client got for one key under its current identity, oldest first.
 #[derive(Debug, Default)]
-struct Session {
+struct KeySession {
     reads: Vec<OpId>,
     writes: Vec<OpId>,
     responses: Vec<OpId>,
@@ -52,7 +52,7 @@ pub struct Clients {
     observations: Option<Observations>,
     values: RecordedValues,
     /// The session state of each client, by key.
-    sessions: Vec<BTreeMap<u32, Session>>,
+    sessions: Vec<BTreeMap<u32, KeySession>>,
     /// The value that a client will write in place of what it is reading.
     resolving: BTreeMap<usize, u32>,
     /// The context in the response to each operation, by operation.
@@ -103,7 +103,7 @@ impl workloads::Clients<Siblings> for Clients {
 
     fn tables(&mut self) {}
 
-    fn begin(&mut self, call: Call, act: Act, log: &[Operation]) -> Invocation<Siblings> {
+    fn begin(&mut self, call: Call, act: Act, log: &[SiblingOperation]) -> Invocation<Siblings> {
         match act {
             Act::Read => self.read(call, false),
             Act::Write { value, .. } if !self.may_write(call, value) => self.read(call, false),
@@ -120,7 +120,7 @@ impl workloads::Clients<Siblings> for Clients {
         self.read(call, true)
     }
 
-    fn take_back(&mut self, final_reads: &mut [Operation]) {
+    fn take_back(&mut self, final_reads: &mut [SiblingOperation]) {
         for operation in final_reads {
             if let Action::Read(read) = &mut operation.action {
                 read.last = false;
@@ -140,7 +140,7 @@ impl workloads::Clients<Siblings> for Clients {
         values.join("\n")
     }
 
-    fn arrived(&mut self, op: OpId, log: &[Operation], knowledge: &impl CausalKnowledge) {
+    fn arrived(&mut self, op: OpId, log: &[SiblingOperation], knowledge: &impl CausalKnowledge) {
         self.arrival_times[op.at()] = Some(knowledge.now());
         let operation = &log[op.at()];
         if let (true, Action::Write(write)) = (self.nodes > 1, &operation.action) {
@@ -242,7 +242,7 @@ impl workloads::Clients<Siblings> for Clients {
         &mut self,
         call: Call,
         status: Status,
-        log: &[Operation],
+        log: &[SiblingOperation],
     ) -> Option<Invocation<Siblings>> {
         let value = self.resolving.remove(&call.client)?;
         let read = call.op;
@@ -300,14 +300,14 @@ fn covers_context(write: &Write) -> bool {
 }
 
 impl Clients {
-    fn session_mut(&mut self, client: usize, key: u32) -> &mut Session {
+    fn session_mut(&mut self, client: usize, key: u32) -> &mut KeySession {
         while self.sessions.len() <= client {
             self.sessions.push(BTreeMap::new());
         }
         self.sessions[client].entry(key).or_default()
     }
 
-    fn session(&self, client: usize, key: u32) -> Option<&Session> {
+    fn session(&self, client: usize, key: u32) -> Option<&KeySession> {
         self.sessions.get(client)?.get(&key)
     }
 
@@ -316,7 +316,7 @@ impl Clients {
         &self,
         node: u32,
         source: OpId,
-        log: &[Operation],
+        log: &[SiblingOperation],
         knowledge: &impl CausalKnowledge,
     ) -> bool {
         let is_unknown = |write: OpId| {
@@ -361,7 +361,7 @@ impl Clients {
         call: Call,
         value: Option<u32>,
         context: ContextChoice,
-        log: &[Operation],
+        log: &[SiblingOperation],
     ) -> Invocation<Siblings> {
         let basis = match context {
             ContextChoice::OneSibling(position) => {
@@ -404,7 +404,7 @@ impl Clients {
         call: Call,
         position: u32,
         deletes: bool,
-        log: &[Operation],
+        log: &[SiblingOperation],
     ) -> (Vec<OpId>, Context) {
         let blind = (Vec::new(), Context::BLIND);
         let session = self.session(call.client, call.key);

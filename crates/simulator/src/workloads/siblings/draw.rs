@@ -6,7 +6,7 @@ use super::{Act, ContextChoice, Contexts, Schema, Siblings};
 use crate::{
     choices::Choices,
     simulation::Purpose,
-    workloads::{ClientProfile, Drawing, Values},
+    workloads::{ClientProfile, Drawing, PlanValues},
 };
 
 /// The operation mix of one plan: the weight of each kind of operation.
@@ -155,7 +155,7 @@ impl Drawing<Siblings> for Mix {
         &self,
         client: u32,
         remaining: u32,
-        values: &mut Values,
+        values: &mut PlanValues,
         choices: &mut impl Choices,
     ) -> Act {
         let resolve = if remaining >= 2 { self.resolve } else { 0 };
