@@ -68,6 +68,14 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
                 .is_some_and(|usage| usage.needs_only_verdict)
     }
 
+    /// Whether the history is violated whatever later reads return.
+    pub(super) fn has_safety_violation(&mut self) -> bool {
+        !self
+            .client_state
+            .safety_violations(&self.history)
+            .is_empty()
+    }
+
     /// Whether the invariant that the plan is known for, or else any, is violated whatever follows. A plan that names its
     /// verdict may expect further violations.
     fn is_violated_for_good(&mut self) -> bool {
@@ -79,7 +87,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
                 .client_state
                 .safety_violations(&self.history)
                 .contains(&name.0),
-            None => self.client_state.has_safety_violation(&self.history),
+            None => self.has_safety_violation(),
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::{
     nodes::{Nodes, Output},
     plans::{Step, Time},
     simulation::{Address, Nanos},
-    workloads::{Channels, Clients, Inspection, Workload},
+    workloads::{Channels, Clients, Inspection, ReplicaObserver, Workload},
 };
 
 /// The minimum time between inspections of one node, which might otherwise give two writes the same timestamp.

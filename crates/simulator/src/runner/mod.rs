@@ -42,8 +42,8 @@ use crate::{
         Simulation, SimulationEvent, Traffic, Transition,
     },
     workloads::{
-        Act, Call, CausalKnowledge, Clients, Invocation, Request, RetryTarget, RunSetup, Workload,
-        calls,
+        Act, Call, CausalKnowledge, Clients, Invocation, ReplicaObserver, Request, RetryTarget,
+        RunSetup, Workload, calls,
     },
 };
 
@@ -338,15 +338,13 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         let capacity = plan.operations() + plan.keys.len() * plan.nodes as usize;
         let setup = RunSetup {
             nodes: plan.nodes,
+            dialect: plan.program.as_ref(),
             keys: &plan.keys,
             values: &plan.values,
             operations: capacity,
             clocks_agree: plan.time != Time::Lockstep,
         };
-        let mut client_state = W::Clients::new(setup, nodes.behaviour());
-        plan.program
-            .iter()
-            .for_each(|dialect| client_state.speak(dialect));
+        let client_state = W::Clients::new(setup, nodes.behaviour());
         let mut header = Header {
             origin: plan.origin.clone(),
             claim: Some(plan.claim),

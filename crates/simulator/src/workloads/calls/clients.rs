@@ -79,34 +79,29 @@ pub struct Clients {
 
 impl workloads::Clients<Calls> for Clients {
     fn new(setup: RunSetup<'_>, model: Model) -> Self {
+        let list_commits = Act::of(Call::ListCommittedOffsets, 0).into();
+        let transactions = setup.dialect.and_then(Dialect::transactions);
         Self {
             model,
             values: setup.values.to_vec(),
             keys: setup.keys.to_vec(),
             next_offsets: BTreeMap::new(),
             committed: BTreeMap::new(),
-            lists_commits: false,
+            lists_commits: setup
+                .dialect
+                .is_some_and(|dialect| dialect.lacks(list_commits).is_none()),
             max_offsets: BTreeMap::new(),
             max_poll_extra_keys: 0,
             max_list_extra_keys: 0,
             stalled_polls: BTreeMap::new(),
             written: vec![0; setup.keys.len()],
             refused: None,
-            messages: Messages::Execute,
+            messages: transactions.map_or(Messages::Execute, |options| options.messages),
             conversations: BTreeMap::new(),
             begun: 0,
             sessions: BTreeMap::new(),
             timestamps: BTreeSet::new(),
         }
-    }
-
-    fn speak(&mut self, dialect: &Dialect) {
-        self.lists_commits = dialect
-            .lacks(Act::of(Call::ListCommittedOffsets, 0).into())
-            .is_none();
-        self.messages = dialect
-            .transactions()
-            .map_or(self.messages, |options| options.messages);
     }
 
     fn add_key(&mut self, key: &Key) {
@@ -310,6 +305,8 @@ impl workloads::Clients<Calls> for Clients {
         renamed
     }
 }
+
+impl workloads::ReplicaObserver<Calls> for Clients {}
 
 /// The invariants of the weakest claim that a history violates.
 fn violated(history: &History) -> Vec<Invariant> {

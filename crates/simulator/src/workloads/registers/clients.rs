@@ -232,6 +232,8 @@ impl workloads::Clients<Registers> for Clients {
     }
 }
 
+impl workloads::ReplicaObserver<Registers> for Clients {}
+
 impl Clients {
     fn read(&mut self, call: Call) -> Invocation<Registers> {
         if self.bounded_reads {

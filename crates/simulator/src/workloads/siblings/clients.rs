@@ -71,10 +71,16 @@ pub struct Clients {
 
 impl workloads::Clients<Siblings> for Clients {
     fn new(setup: RunSetup<'_>, behaviour: ClientBehaviour) -> Self {
+        let observations = match setup.dialect.map(Dialect::words) {
+            Some(AnySchema::Siblings(schema)) if schema.contexts() == Contexts::Absent => {
+                Some(Observations::new(setup.nodes, schema.siblings))
+            }
+            _ => None,
+        };
         Self {
             behaviour,
             nodes: setup.nodes,
-            observations: None,
+            observations,
             values: RecordedValues::of(setup.values),
             sessions: Vec::new(),
             resolving: BTreeMap::new(),
@@ -85,14 +91,6 @@ impl workloads::Clients<Siblings> for Clients {
             contexts_ahead: 0,
             single_sibling_writes: [0; 2],
             foreign_context_writes: 0,
-        }
-    }
-
-    fn speak(&mut self, dialect: &Dialect) {
-        if let AnySchema::Siblings(schema) = dialect.words()
-            && schema.contexts() == Contexts::Absent
-        {
-            self.observations = Some(Observations::new(self.nodes, schema.siblings));
         }
     }
 
@@ -140,18 +138,6 @@ impl workloads::Clients<Siblings> for Clients {
         values.join("\n")
     }
 
-    fn arrived(&mut self, op: OpId, log: &[SiblingOperation], knowledge: &impl CausalKnowledge) {
-        self.arrival_times[op.at()] = Some(knowledge.now());
-        let operation = &log[op.at()];
-        if let (true, Action::Write(write)) = (self.nodes > 1, &operation.action) {
-            let sources = write.sources.iter();
-            let ahead = sources
-                .into_iter()
-                .any(|source| self.is_ahead(operation.node, *source, log, knowledge));
-            self.contexts_ahead += u64::from(ahead);
-        }
-    }
-
     fn safety_violations(&mut self, history: &History) -> Vec<Invariant> {
         let mut history = history.clone();
         self.take_back(&mut history.operations);
@@ -160,31 +146,6 @@ impl workloads::Clients<Siblings> for Clients {
             .into_iter()
             .flat_map(|verdict| verdict.violations);
         violations.map(|violation| violation.invariant).collect()
-    }
-
-    fn on_response_sent(&mut self, op: OpId, node: u32, knowledge: &impl CausalKnowledge) {
-        if let Some(observations) = &mut self.observations {
-            observations.add_response(op, node, knowledge);
-        }
-    }
-
-    fn inspecting_read(&self, act: Act) -> Option<Act> {
-        let (Act::Write { context, .. } | Act::Delete { context }) = act else {
-            return None;
-        };
-        (self.observations.is_some() && context == ContextChoice::LastRead).then_some(Act::Read)
-    }
-
-    fn on_inspection(&mut self, write: OpId, inspection: Inspection) {
-        if let Some(observations) = &mut self.observations {
-            observations.add_inspection(write, inspection);
-        }
-    }
-
-    fn attach_observations(&mut self, history: &mut History, channels: Channels) {
-        if let Some(observations) = self.observations.take() {
-            observations.attach(history, channels, |key, sibling| self.writer(key, sibling));
-        }
     }
 
     fn answered(&mut self, call: Call, reply: Reply, action: &mut Action) -> Option<Status> {
@@ -283,6 +244,45 @@ impl workloads::Clients<Siblings> for Clients {
             ));
         }
         situations
+    }
+}
+
+impl workloads::ReplicaObserver<Siblings> for Clients {
+    fn arrived(&mut self, op: OpId, log: &[SiblingOperation], knowledge: &impl CausalKnowledge) {
+        self.arrival_times[op.at()] = Some(knowledge.now());
+        let operation = &log[op.at()];
+        if let (true, Action::Write(write)) = (self.nodes > 1, &operation.action) {
+            let sources = write.sources.iter();
+            let ahead = sources
+                .into_iter()
+                .any(|source| self.is_ahead(operation.node, *source, log, knowledge));
+            self.contexts_ahead += u64::from(ahead);
+        }
+    }
+
+    fn on_response_sent(&mut self, op: OpId, node: u32, knowledge: &impl CausalKnowledge) {
+        if let Some(observations) = &mut self.observations {
+            observations.add_response(op, node, knowledge);
+        }
+    }
+
+    fn inspecting_read(&self, act: Act) -> Option<Act> {
+        let (Act::Write { context, .. } | Act::Delete { context }) = act else {
+            return None;
+        };
+        (self.observations.is_some() && context == ContextChoice::LastRead).then_some(Act::Read)
+    }
+
+    fn on_inspection(&mut self, write: OpId, inspection: Inspection) {
+        if let Some(observations) = &mut self.observations {
+            observations.add_inspection(write, inspection);
+        }
+    }
+
+    fn attach_observations(&mut self, history: &mut History, channels: Channels) {
+        if let Some(observations) = self.observations.take() {
+            observations.attach(history, channels, |key, sibling| self.writer(key, sibling));
+        }
     }
 }
 
