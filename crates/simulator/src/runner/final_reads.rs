@@ -291,7 +291,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         let first = self.first_final_read.min(self.history.operations.len());
         if self.stage == RunStage::FinalReads || self.previous_results.is_some() {
             self.client_state
-                .take_back(&mut self.history.operations[first..]);
+                .demote_final_reads(&mut self.history.operations[first..]);
         }
     }
 
@@ -299,7 +299,8 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     fn final_read_results(&self) -> FinalReadResults {
         let final_reads = self.history.operations[self.first_final_read..].iter();
         let results = final_reads.map(|read| {
-            let value = (read.status == Status::Ok).then(|| self.client_state.shown(&read.action));
+            let value = (read.status == Status::Ok)
+                .then(|| self.client_state.final_read_result(&read.action));
             ((read.key, read.node), value)
         });
         let mut all = FinalReadResults::default();

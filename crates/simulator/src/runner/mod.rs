@@ -350,7 +350,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             claim: Some(plan.claim),
             ..Header::default()
         };
-        client_state.describe(&mut header);
+        client_state.complete_header(&mut header);
         let names = (0..plan.nodes).map(|node| nodes.name(node)).collect();
         Self {
             plan,
@@ -804,7 +804,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     fn note_request_arrival(&mut self, op: OpId, node: u32) {
         let knowledge = SimulatedKnowledge(&self.simulation);
         self.client_state
-            .arrived(op, &self.history.operations, &knowledge);
+            .on_request_arrival(op, &self.history.operations, &knowledge);
         let step = self.steps.get(op.at());
         let step = step.map(|(client, step)| &self.plan.clients[*client][*step]);
         if let Some(Act::Calls(calls::Act {
@@ -1042,7 +1042,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         }
         self.consecutive_timeouts = 0;
         self.round.is_silent = false;
-        if let Some(target) = self.client_state.sent_on(&reply)
+        if let Some(target) = self.client_state.redirect_target(&reply)
             && self.redirect(owner, op, target)
         {
             return;
@@ -1060,7 +1060,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         let may_be_in_flight = retry.is_some_and(|retry| retry.may_be_in_flight);
         match self
             .client_state
-            .answered(call, reply, &mut operation.action)
+            .record_reply(call, reply, &mut operation.action)
         {
             Some(Status::Fail) if may_be_in_flight => self.complete_indeterminate(owner, op),
             Some(status) => self.complete(call, status),
@@ -1082,7 +1082,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                     .simulation
                     .set_alarm(deadline + Nanos(1), Alarm::Timeout(op).pack());
             }
-            if self.client_state.repeats() && self.retry_at_next_node(client, op) {
+            if self.client_state.retries_after_timeout() && self.retry_at_next_node(client, op) {
                 return;
             }
             self.consecutive_timeouts += 1;
@@ -1100,7 +1100,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             op,
         };
         let writes = operation.action.is_write();
-        if self.client_state.left_open(call, &operation.action) {
+        if self.client_state.on_indeterminate(call, &operation.action) {
             self.clients[client].identity = self.fresh_identity(client);
         }
         self.complete(call, if writes { Status::Info } else { Status::Fail });
@@ -1117,7 +1117,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         self.clients[call.client].pending = None;
         match self
             .client_state
-            .go_on(call, status, &self.history.operations)
+            .next_in_step(call, status, &self.history.operations)
         {
             Some(invocation) => {
                 self.invoke(self.next_call(call.client, call.key), node, invocation);

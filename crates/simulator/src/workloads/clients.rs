@@ -75,7 +75,7 @@ pub trait Clients<W: Workload> {
     }
 
     /// Completes the header of the history.
-    fn describe(&self, header: &mut Header);
+    fn complete_header(&self, header: &mut Header);
 
     /// Returns the tables that the recorded actions refer to by number. Called when the run is over.
     fn tables(&mut self) -> <W::Object as Actions>::Tables;
@@ -87,10 +87,10 @@ pub trait Clients<W: Workload> {
     fn final_read(&mut self, call: Call) -> Invocation<W>;
 
     /// Marks these reads as ordinary ones: they were not the final reads after all.
-    fn take_back(&mut self, final_reads: &mut [Operation<W::Object>]);
+    fn demote_final_reads(&mut self, final_reads: &mut [Operation<W::Object>]);
 
     /// Returns the result of a completed final read, as text that is the same for equal results.
-    fn shown(&self, action: &W::Object) -> String;
+    fn final_read_result(&self, action: &W::Object) -> String;
 
     /// Whether the final reads of this history miss a write. Nodes may agree and still be behind.
     fn misses_writes(&mut self, _history: &History<W::Object>) -> bool {
@@ -103,20 +103,25 @@ pub trait Clients<W: Workload> {
     }
 
     /// Records the reply to a client's operation and returns its status; `None` if the outcome is indeterminate.
-    fn answered(&mut self, call: Call, reply: W::Reply, action: &mut W::Object) -> Option<Status>;
+    fn record_reply(
+        &mut self,
+        call: Call,
+        reply: W::Reply,
+        action: &mut W::Object,
+    ) -> Option<Status>;
 
     /// Returns where the client retries, if this reply is a redirect of a request that was not executed.
-    fn sent_on(&mut self, _reply: &W::Reply) -> Option<RetryTarget> {
+    fn redirect_target(&mut self, _reply: &W::Reply) -> Option<RetryTarget> {
         None
     }
 
     /// Whether clients retry a request that timed out, because nodes deduplicate it.
-    fn repeats(&self) -> bool {
+    fn retries_after_timeout(&self) -> bool {
         false
     }
 
     /// Returns the next operation of a client's step after one has ended, if the step has more.
-    fn go_on(
+    fn next_in_step(
         &mut self,
         call: Call,
         status: Status,
@@ -125,7 +130,7 @@ pub trait Clients<W: Workload> {
 
     /// Handles an operation whose outcome stays indeterminate. Returns true if the client continues under a new name,
     /// with its state cleared.
-    fn left_open(&mut self, call: Call, action: &W::Object) -> bool;
+    fn on_indeterminate(&mut self, call: Call, action: &W::Object) -> bool;
 
     /// Returns how often each situation arose that a history does not show, by name.
     fn situations(&self) -> Vec<(&'static str, u64)> {
@@ -136,7 +141,7 @@ pub trait Clients<W: Workload> {
 /// Records what the runner sees of replicas, and clients do not. Only workloads whose checker can use that override anything.
 pub trait ReplicaObserver<W: Workload> {
     /// Records that the request of an operation has reached its node.
-    fn arrived(
+    fn on_request_arrival(
         &mut self,
         _op: OpId,
         _log: &[Operation<W::Object>],

@@ -130,7 +130,7 @@ impl workloads::Clients<Calls> for Clients {
             .is_none_or(Conversation::is_decisive)
     }
 
-    fn describe(&self, _header: &mut Header) {}
+    fn complete_header(&self, _header: &mut Header) {}
 
     fn tables(&mut self) -> Tables {
         Tables { model: self.model }
@@ -195,18 +195,18 @@ impl workloads::Clients<Calls> for Clients {
     fn safety_violations(&mut self, history: &History) -> Vec<Invariant> {
         let mut history = history.clone();
         history.tables = self.tables();
-        self.take_back(&mut history.operations);
+        self.demote_final_reads(&mut history.operations);
         violated(&history)
     }
 
-    fn take_back(&mut self, final_reads: &mut [CallOperation]) {
+    fn demote_final_reads(&mut self, final_reads: &mut [CallOperation]) {
         for operation in final_reads {
             operation.action.last = false;
         }
     }
 
     /// Sets are equal regardless of the order of their elements. Echoes and ids need not agree.
-    fn shown(&self, action: &Action) -> String {
+    fn final_read_result(&self, action: &Action) -> String {
         if action.call.is_write() {
             return String::new();
         }
@@ -227,7 +227,7 @@ impl workloads::Clients<Calls> for Clients {
         }
     }
 
-    fn answered(
+    fn record_reply(
         &mut self,
         call: workloads::Call,
         reply: Reply,
@@ -249,7 +249,7 @@ impl workloads::Clients<Calls> for Clients {
     }
 
     /// A node may return a long log in parts.
-    fn go_on(
+    fn next_in_step(
         &mut self,
         call: workloads::Call,
         status: Status,
@@ -297,7 +297,7 @@ impl workloads::Clients<Calls> for Clients {
     }
 
     /// Works as in Jepsen: when the outcome of a write is unknown, its client is replaced by a new one.
-    fn left_open(&mut self, call: workloads::Call, action: &Action) -> bool {
+    fn on_indeterminate(&mut self, call: workloads::Call, action: &Action) -> bool {
         let renamed = action.call.is_write();
         if renamed {
             self.next_offsets.remove(&call.client);

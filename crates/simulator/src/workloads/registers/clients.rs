@@ -79,7 +79,7 @@ impl workloads::Clients<Registers> for Clients {
         }
     }
 
-    fn describe(&self, _header: &mut Header) {}
+    fn complete_header(&self, _header: &mut Header) {}
 
     fn tables(&mut self) -> Tables {
         Tables {
@@ -114,7 +114,7 @@ impl workloads::Clients<Registers> for Clients {
         self.read(call)
     }
 
-    fn take_back(&mut self, _final_reads: &mut [RegisterOperation]) {
+    fn demote_final_reads(&mut self, _final_reads: &mut [RegisterOperation]) {
         self.final_reads.clear();
     }
 
@@ -137,14 +137,14 @@ impl workloads::Clients<Registers> for Clients {
         violations.map(|violation| violation.invariant).collect()
     }
 
-    fn shown(&self, action: &Action) -> String {
+    fn final_read_result(&self, action: &Action) -> String {
         match action {
             Action::Read(value) => format!("{value:?}"),
             Action::Write(_) | Action::CompareAndSet { .. } | Action::Append(_) => String::new(),
         }
     }
 
-    fn answered(&mut self, call: Call, reply: Reply, action: &mut Action) -> Option<Status> {
+    fn record_reply(&mut self, call: Call, reply: Reply, action: &mut Action) -> Option<Status> {
         let current = match (reply, action) {
             (Reply::Uncertain, _) => return None,
             (Reply::Value(value), Action::Read(returned)) => {
@@ -178,7 +178,7 @@ impl workloads::Clients<Registers> for Clients {
         Some(Status::Ok)
     }
 
-    fn sent_on(&mut self, reply: &Reply) -> Option<RetryTarget> {
+    fn redirect_target(&mut self, reply: &Reply) -> Option<RetryTarget> {
         let Reply::NotLeading(target) = *reply else {
             return None;
         };
@@ -189,7 +189,7 @@ impl workloads::Clients<Registers> for Clients {
         Some(target)
     }
 
-    fn repeats(&self) -> bool {
+    fn retries_after_timeout(&self) -> bool {
         self.behaviour.repeats
     }
 
@@ -205,7 +205,7 @@ impl workloads::Clients<Registers> for Clients {
         all.into_iter().filter(|(_, times)| *times > 0).collect()
     }
 
-    fn go_on(
+    fn next_in_step(
         &mut self,
         call: Call,
         status: Status,
@@ -223,7 +223,7 @@ impl workloads::Clients<Registers> for Clients {
     }
 
     /// Works as in Jepsen: when the outcome of an operation is unknown, its process is replaced by a new one.
-    fn left_open(&mut self, call: Call, action: &Action) -> bool {
+    fn on_indeterminate(&mut self, call: Call, action: &Action) -> bool {
         let renamed = !matches!(action, Action::Read(_));
         if renamed {
             self.seen_by(call.client).clear();

@@ -94,7 +94,7 @@ impl workloads::Clients<Siblings> for Clients {
         }
     }
 
-    fn describe(&self, header: &mut Header) {
+    fn complete_header(&self, header: &mut Header) {
         header.tombstones = self.behaviour.tombstones;
         header.model = self.behaviour.model;
     }
@@ -118,7 +118,7 @@ impl workloads::Clients<Siblings> for Clients {
         self.read(call, true)
     }
 
-    fn take_back(&mut self, final_reads: &mut [SiblingOperation]) {
+    fn demote_final_reads(&mut self, final_reads: &mut [SiblingOperation]) {
         for operation in final_reads {
             if let Action::Read(read) = &mut operation.action {
                 read.last = false;
@@ -126,7 +126,7 @@ impl workloads::Clients<Siblings> for Clients {
         }
     }
 
-    fn shown(&self, action: &Action) -> String {
+    fn final_read_result(&self, action: &Action) -> String {
         let Action::Read(read) = action else {
             return String::new();
         };
@@ -140,7 +140,7 @@ impl workloads::Clients<Siblings> for Clients {
 
     fn safety_violations(&mut self, history: &History) -> Vec<Invariant> {
         let mut history = history.clone();
-        self.take_back(&mut history.operations);
+        self.demote_final_reads(&mut history.operations);
         let claim = history.header.claim.unwrap_or(Claim::Eventual);
         let violations = judge(&history, claim)
             .into_iter()
@@ -148,7 +148,7 @@ impl workloads::Clients<Siblings> for Clients {
         violations.map(|violation| violation.invariant).collect()
     }
 
-    fn answered(&mut self, call: Call, reply: Reply, action: &mut Action) -> Option<Status> {
+    fn record_reply(&mut self, call: Call, reply: Reply, action: &mut Action) -> Option<Status> {
         let Call { client, key, op } = call;
         let (context, is_write) = match (reply, action) {
             (Reply::Uncertain, _) => return None,
@@ -199,7 +199,7 @@ impl workloads::Clients<Siblings> for Clients {
         Some(Status::Ok)
     }
 
-    fn go_on(
+    fn next_in_step(
         &mut self,
         call: Call,
         status: Status,
@@ -222,7 +222,7 @@ impl workloads::Clients<Siblings> for Clients {
         Some(self.write_from(call, Some(value), basis, true))
     }
 
-    fn left_open(&mut self, call: Call, action: &Action) -> bool {
+    fn on_indeterminate(&mut self, call: Call, action: &Action) -> bool {
         let renamed = matches!(action, Action::Write(_)) && !self.behaviour.clients_make_clocks;
         if renamed && let Some(session) = self.sessions.get_mut(call.client) {
             session.clear();
@@ -248,7 +248,12 @@ impl workloads::Clients<Siblings> for Clients {
 }
 
 impl workloads::ReplicaObserver<Siblings> for Clients {
-    fn arrived(&mut self, op: OpId, log: &[SiblingOperation], knowledge: &impl CausalKnowledge) {
+    fn on_request_arrival(
+        &mut self,
+        op: OpId,
+        log: &[SiblingOperation],
+        knowledge: &impl CausalKnowledge,
+    ) {
         self.arrival_times[op.at()] = Some(knowledge.now());
         let operation = &log[op.at()];
         if let (true, Action::Write(write)) = (self.nodes > 1, &operation.action) {
