@@ -1076,11 +1076,15 @@ mod tests {
         simulation.send(Address::Node(0), Address::Node(1), 1);
         simulation.send(Address::Client(0), Address::Node(1), 2);
         simulation.set_timer(1, Nanos(30), 3);
-        let trace = trace(&mut simulation);
-        let times: Vec<u64> = trace.iter().map(|(at, _)| *at).collect();
-        assert_eq!(times, [5, 50, 50, 50, 50]);
-        assert_eq!(trace[0].1, "Pause(1)");
-        assert_eq!(trace[1].1, "Resume(1)", "before what arrived meanwhile");
+        let expected = [
+            (5, "Pause(1)"),
+            (50, "Resume(1)"),
+            (50, "Deliver { from: Node(0), to: Node(1), message: 1 }"),
+            (50, "Deliver { from: Client(0), to: Node(1), message: 2 }"),
+            (50, "Timer { node: 1, timer: 3 }"),
+        ];
+        let expected = expected.map(|(at, event)| (at, event.to_owned()));
+        assert_eq!(trace(&mut simulation), expected);
     }
 
     #[test]
