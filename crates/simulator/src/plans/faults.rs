@@ -413,7 +413,8 @@ pub(super) fn shuffled(nodes: u32, choices: &mut impl Choices) -> Vec<u32> {
 /// Draws a node whose clock jumps, and half of the time also drifts.
 fn wrong_clock(nodes: u32, length: Nanos, choices: &mut impl Choices) -> FaultKind {
     let node = narrow(choices.below(Purpose::Faults, u64::from(nodes)));
-    let (shortest, longest) = (length.0 / 20, length.0 / 2);
+    let shortest = length.0 / 20;
+    let longest = length.0 / 2;
     let jump = choices.between(Purpose::Faults, shortest, longest);
     let jump = i64::try_from(jump).unwrap_or(i64::MAX);
     let back = choices.percent(Purpose::Faults, 50);

@@ -68,7 +68,8 @@ pub(super) fn generate_mix(
 ) -> Plan {
     let balanced = balanced || shape.conditions.rate.is_some();
     let variant = Variant::draw(shape, choices);
-    let (given, shape) = (shape, &*variant.bounds(shape));
+    let given = shape;
+    let shape = &*variant.bounds(shape);
     let mut plan = match &shape.program {
         Some(dialect) => with_words!(dialect.words(), W, words => {
             let fewer = shape.left_out.has_cas().then(|| words.without_cas());

@@ -36,10 +36,8 @@ impl Plan {
 
     /// Draws faults of these kinds for the disk of one node.
     pub fn add_disk_faults(&mut self, kinds: &[FaultName], shape: &Shape, random: &mut Random) {
-        let (node, length) = (
-            narrow(random.below(self.nodes.into())),
-            self.expected_span(),
-        );
+        let node = narrow(random.below(self.nodes.into()));
+        let length = self.expected_span();
         let outages = outages_after_damage(shape);
         let outage = |random: &mut Random| pick(&outages, random).unwrap_or(Outage::Stop);
         let has_errors = kinds.contains(&FaultName::DiskError);
@@ -89,10 +87,8 @@ impl Plan {
         outages.retain(|outage| *outage != Outage::Stop);
         let count = names.len().min(MAX_ACTION_NAMES)
             + narrow(random.below(MAX_FURTHER_ACTIONS + 1)) as usize;
-        let (length, first) = (
-            self.expected_span(),
-            narrow(random.below(names.len().max(1) as u64)),
-        );
+        let length = self.expected_span();
+        let first = narrow(random.below(names.len().max(1) as u64));
         let mut actions = Vec::new();
         for name in names.into_iter().cycle().skip(first as usize).take(count) {
             let offers: Vec<_> = offered.iter().filter(|(_, own)| own == name).collect();
@@ -103,7 +99,9 @@ impl Plan {
                 name: name.clone(),
             };
             actions.push(Fault::at(begin_ns, what));
-            if let Some(outage) = pick(&outages, random).filter(|_| random.below(3) == 0) {
+            if let Some(outage) = pick(&outages, random)
+                && random.below(3) == 0
+            {
                 self.faults.push(Fault {
                     what: outage.of(node, Some(narrow(1 + random.below(MAX_FILE_OPERATIONS)))),
                     begin_ns,

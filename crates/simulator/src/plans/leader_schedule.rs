@@ -259,7 +259,10 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, turn: u64, random: &mut 
         && shape.conditions.latency.is_none()
         && allows(FaultName::Pause)
         && allows(FaultName::Partition);
-    let Some(recovery) = shape.recovery.filter(|_| is_possible) else {
+    if !is_possible {
+        return;
+    }
+    let Some(recovery) = shape.recovery else {
         return;
     };
     // Requests get new times, so keys that replace each other would seldom be read after they were written.
@@ -288,7 +291,8 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, turn: u64, random: &mut 
         .any(|phase| phase.1 == Election::SplitVote);
     let mut extras = vec![FaultName::Reorder, FaultName::Crash, FaultName::Duplicate];
     extras.retain(|fault| allows(*fault) && (has_split_vote || *fault == FaultName::Reorder));
-    let extra = script.pick(&extras).filter(|_| pattern.hold.is_some());
+    // It is drawn for every pattern, but used only with one that holds messages.
+    let extra = pattern.hold.and(script.pick(&extras));
 
     plan.timeout_ns = recovery.times(10);
     plan.network.links.clear();

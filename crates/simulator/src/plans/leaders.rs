@@ -202,10 +202,10 @@ fn outvote(
         FaultKind::DiskLoss { node } => Some((node, fault)),
         _ => None,
     });
-    let Some((node, fault)) = found.filter(|_| nodes > 2) else {
+    let Some((node, fault)) = found else {
         return false;
     };
-    if choices.percent(Purpose::Faults, 30) {
+    if nodes <= 2 || choices.percent(Purpose::Faults, 30) {
         return false;
     }
     let before = fault.begin_ns;

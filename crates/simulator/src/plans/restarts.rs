@@ -110,7 +110,8 @@ impl Ending {
 
     /// Adds a crash that is aimed at a file operation, between a write and a read of a key of its own. Returns when that is over.
     fn add_further(self, plan: &mut Plan, aim: Aim, at: Nanos, spare: &mut SpareRequests) -> Nanos {
-        let (node, key) = (aim.node, plan.add_key().unwrap_or(0));
+        let node = aim.node;
+        let key = plan.add_key().unwrap_or(0);
         let wait = Nanos(plan.timeout_ns.0 / 4);
         add_client(plan, [spare.writes.pop_front(), None], node, key, at);
         let begin_ns = at + wait;
@@ -184,14 +185,15 @@ impl Ending {
                 });
             }
             for &key in keys {
-                let write = spare
-                    .writes
-                    .pop_front()
-                    .filter(|_| self.after_restart != AfterRestart::Reads || spare.read.is_none());
-                let read = spare
-                    .read
-                    .clone()
-                    .filter(|_| reads_first || write.is_none());
+                let mut write = spare.writes.pop_front();
+                if self.after_restart == AfterRestart::Reads && spare.read.is_some() {
+                    write = None;
+                }
+                let read = if reads_first || write.is_none() {
+                    spare.read.clone()
+                } else {
+                    None
+                };
                 add_client(plan, [read, write], node, key, end_ns + Nanos(1));
             }
             begin_ns = end_ns + plan.timeout_ns;

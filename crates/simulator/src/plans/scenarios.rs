@@ -123,13 +123,11 @@ pub fn race_for_new_keys(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     plan.faults.clear();
     plan.timeout_ns = plan.timeout_ns.max(LONG_TIMEOUT);
     plan.slow_only_sends();
-    let (mut start, mut keys) = (
-        shape
-            .recovery
-            .unwrap_or_default()
-            .times(RECOVERIES_TO_START),
-        0,
-    );
+    let mut start = shape
+        .recovery
+        .unwrap_or_default()
+        .times(RECOVERIES_TO_START);
+    let mut keys = 0;
     for race in steps
         .chunks_mut(shape.clients.clamp(1, RACERS) as usize)
         .take((MAX_PLAN_KEYS / RACED_KEYS) as usize)

@@ -436,7 +436,8 @@ impl Deck {
             _ if count == 0 => None,
             Some(seed) if always => Some(seed / STRATA % count),
             Some(seed) => {
-                let (round, turn) = (seed / of_all, seed % of_all);
+                let round = seed / of_all;
+                let turn = seed % of_all;
                 (turn < some).then(|| (round % count * some + turn) % count)
             }
             None => choices

@@ -166,7 +166,8 @@ fn align(expected: &[ExpectedLine<'_>], got: &[Actual<'_>]) -> Vec<Compared> {
     let Ok(()) = lcs::diff(&mut steps, expected, 0..expected.len(), got, 0..got.len());
     let mut lines = Vec::new();
     for step in steps.into_inner().into_ops() {
-        let (expected_run, actual_run) = (&expected[step.old_range()], &got[step.new_range()]);
+        let expected_run = &expected[step.old_range()];
+        let actual_run = &got[step.new_range()];
         if step.tag() == DiffTag::Equal {
             lines.extend(
                 expected_run

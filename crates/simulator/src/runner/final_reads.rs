@@ -151,10 +151,8 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         self.active_clients = waiting.count() + reads.len();
         let interval = Nanos(self.timeout().0 / reads.len().max(1) as u64);
         for (number, (node, key)) in (0..).zip(reads) {
-            let (client, at) = (
-                index(self.clients.len()),
-                self.simulation.now() + interval.times(number),
-            );
+            let client = index(self.clients.len());
+            let at = self.simulation.now() + interval.times(number);
             self.add_client(Work::FinalReads {
                 node,
                 keys: key..key + 1,

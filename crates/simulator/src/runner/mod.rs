@@ -997,10 +997,11 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
     /// Sends the next request of an operation after a pause, in which the requests of other clients come between.
     fn continue_operation(&mut self, Call { client, op, .. }: Call, request: W::Ask) {
-        let step = self
-            .steps
-            .get(op.at())
-            .filter(|_| self.stage == RunStage::Working);
+        let step = if self.stage == RunStage::Working {
+            self.steps.get(op.at())
+        } else {
+            None
+        };
         let pause = step.and_then(
             |(client, step)| match self.plan.clients[*client][*step].act {
                 Act::Calls(act) => act.pause_ns,

@@ -62,7 +62,8 @@ impl<M: Clone> Trace<M> {
                                 part,
                                 state,
                             }: &StateChange| {
-            let (part, state) = (Json::from(part.as_str()), Json::from(state.as_str()));
+            let part = Json::from(part.as_str());
+            let state = Json::from(state.as_str());
             let node = name(Address::Node(*node));
             let _ = writeln!(
                 text,

@@ -57,7 +57,7 @@ fn clocks_grow_with_replicas_and_epochs_and_not_with_clients() {
             panic!("{read:?}");
         };
         // One in three has seen nothing.
-        let context = told.filter(|_| !client.is_multiple_of(3));
+        let context = if client.is_multiple_of(3) { None } else { told };
         cluster.put(client % 5, key, context, Some(client.to_string()));
     };
     for client in 0..1_000 {

@@ -31,7 +31,8 @@ fn answers_of<N: StoreNode>(
     in_flight: &mut Vec<(u32, u32, N::Message)>,
     act: impl FnOnce(&mut N, &mut EffectsOf<N>),
 ) -> Vec<(RequestId, N::Answer)> {
-    let (mut effects, mut answers) = (Vec::new(), Vec::new());
+    let mut effects = Vec::new();
+    let mut answers = Vec::new();
     act(node, &mut effects);
     let mut leaves = |outgoing| match outgoing {
         Outgoing::Send(to, message) => in_flight.push((at, to, message)),

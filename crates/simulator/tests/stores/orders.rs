@@ -143,7 +143,8 @@ impl World {
         let Some(node) = &mut self.nodes[at] else {
             return;
         };
-        let (disk, in_flight) = (&mut self.disks[at], &mut self.in_flight);
+        let disk = &mut self.disks[at];
+        let in_flight = &mut self.in_flight;
         for (id, answer) in answers_of(node, at as u32, disk, in_flight, act) {
             self.record_response(id as usize, answer);
         }
@@ -158,7 +159,7 @@ impl World {
         let op = self.operations.len();
         let what = if last.is_some() { 0 } else { self.below(10) };
         let seen = self.clients[client].read.get(&key).cloned();
-        let seen = seen.filter(|_| what != 9);
+        let seen = if what == 9 { None } else { seen };
         let name: Key = KEYS[key].into();
         let (action, request) = if what < 4 {
             let read = json!({"siblings": [], "final": last.is_some()});
@@ -216,7 +217,8 @@ impl World {
             SiblingAnswer::Siblings { siblings, told, .. } => {
                 let sibling =
                     |sibling: &sibcheck_stores::Sibling<TaggedWrite, DottedVersionVector>| {
-                        let (value, dot) = (&sibling.value, sibling.stamp.dot());
+                        let value = &sibling.value;
+                        let dot = sibling.stamp.dot();
                         let dot = json!([dot.actor().as_str(), dot.counter()]);
                         if value.deleted {
                             json!({"tombstone": true, "tag": value.tag, "dot": dot})

@@ -113,7 +113,8 @@ impl World {
         let Some(node) = &mut self.nodes[at] else {
             return;
         };
-        let (disk, in_flight) = (&mut self.disks[at], &mut self.in_flight);
+        let disk = &mut self.disks[at];
+        let in_flight = &mut self.in_flight;
         for (id, answer) in answers_of(node, at as u32, disk, in_flight, act) {
             self.record_response(id as usize, Answered::from(answer).answer);
         }
@@ -194,7 +195,8 @@ impl World {
         match self.below(2_000) {
             0..1_500 => self.deliver(true),
             1_500..1_600 => {
-                let (client, reads) = (self.below(self.clients.len()), self.below(2) == 0);
+                let client = self.below(self.clients.len());
+                let reads = self.below(2) == 0;
                 self.send_request(client, node, reads);
             }
             1_600..1_980 => self.act(node, |node, effects| node.timer(0, effects)),

@@ -45,7 +45,8 @@ pub(super) fn excerpt(
         .partition(|line| evidence.contains(&line.origin));
     let end = kept.iter().map(|line| line.at + line.took).max()?;
     let keys: BTreeSet<u32> = kept.iter().flat_map(|line| line.step.keys()).collect();
-    let (mut splits, mut others) = (Vec::new(), Vec::new());
+    let mut splits = Vec::new();
+    let mut others = Vec::new();
     for mut line in rest {
         let overlaps = kept.iter().any(|other| {
             line.at <= other.at + other.took + SPLIT_TIME
@@ -66,11 +67,14 @@ pub(super) fn excerpt(
     let mut splits: Vec<TimedLine> = (0..random.below(3))
         .filter_map(|_| take_any(&mut splits, random))
         .collect();
-    let (first, mut start) = (kept.iter().map(|line| line.at).min()?, START);
+    let first = kept.iter().map(|line| line.at).min()?;
+    let mut start = START;
     for split in &mut splits {
         // A split at a key of the evidence is the most likely to divide its keys.
-        let key =
-            take_any(&mut keys.iter().copied().collect(), random).filter(|_| random.below(2) == 0);
+        let mut key = take_any(&mut keys.iter().copied().collect(), random);
+        if key.is_some() && random.below(2) != 0 {
+            key = None;
+        }
         split.step.map_keys(|own, _| key.unwrap_or(own));
         (split.at, split.took) = (start, Nanos(SPLIT_TIME.0 / 2));
         start = start + SPLIT_TIME;
@@ -79,7 +83,9 @@ pub(super) fn excerpt(
     let redraws_points = random.below(2) == 0;
     for line in &mut kept {
         line.at = moved(line.at);
-        if let Some(point) = act(line)?.fault_point.as_mut().filter(|_| redraws_points) {
+        if let Some(point) = act(line)?.fault_point.as_mut()
+            && redraws_points
+        {
             point.delay = u32::try_from(random.below(calls::MAX_FAULT_DELAY)).ok()?;
         }
     }

@@ -166,7 +166,8 @@ impl FaultEdit {
             }
             Self::Alone(fault) => {
                 let faults = &mut script.plan.faults;
-                let (kept, before) = (faults.get(fault)?.clone(), faults.len());
+                let kept = faults.get(fault)?.clone();
+                let before = faults.len();
                 kept.what.death()?;
                 // An outage at a file operation begins earlier than those that come with it.
                 faults.retain(|other| {

@@ -147,7 +147,8 @@ impl Excerpt {
             line.at = line.at.since(skipped);
         }
         if let Timing::Lagging(shift) = self.timing {
-            let (last, nodes) = (&mut script.lines.last_mut()?.step, script.plan.nodes);
+            let last = &mut script.lines.last_mut()?.step;
+            let nodes = script.plan.nodes;
             last.node = (last.node + shift) % nodes;
             let peers = (0..nodes).filter(|peer| *peer != last.node);
             script.plan.network.links = peers

@@ -111,7 +111,8 @@ impl Wanderer {
     /// Changes the time or the target of one fault.
     fn vary_fault(&mut self, script: &mut TimedScript) -> Option<()> {
         let moments = script.moments();
-        let (one, other) = (self.pick(&moments)?, self.pick(&moments)?);
+        let one = self.pick(&moments)?;
+        let other = self.pick(&moments)?;
         let chosen = self.below(script.plan.faults.len());
         let nodes = script.plan.nodes;
         let node = self.position(nodes);

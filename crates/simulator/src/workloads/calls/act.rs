@@ -364,8 +364,7 @@ impl Drawing<Calls> for Mix {
                 ..act.with_steps(act.txn.iter().map(next).collect())
             });
         }
-        let read = self.final_read.filter(|read| !read.is_write());
-        read.filter(|_| act.call.is_write())
-            .map(|read| Act::of(read, 0))
+        let read = self.final_read?;
+        (act.call.is_write() && !read.is_write()).then(|| Act::of(read, 0))
     }
 }

@@ -161,7 +161,9 @@ impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
             None => true,
         };
         let index = request_kind.write_schema(self.schema).index.as_ref();
-        if let Some(index) = index.filter(|_| applied) {
+        if let Some(index) = index
+            && applied
+        {
             // Without an index, the client has none to send to the other nodes, and may miss its write there.
             let index = index.of(body).and_then(Json::as_u64).unwrap_or(0);
             let session = self.sessions.entry(*client).or_default();
