@@ -1,6 +1,6 @@
 //! Demands: basic requirements that every store of a dialect must meet, as small fixed plans without faults.
 //!
-//! A demand tests only what the protocol requires. The usual checkers judge the result, so a store may name
+//! A demand tests only what the protocol requires. The usual checkers check the result, so a store may name
 //! actors as it likes, count siblings or not, and write clocks in any notation. Operations start ten
 //! milliseconds apart, so that on several nodes a write can reach the others before the next operation;
 //! concurrent operations start together. If nodes have timers, operations are several periods apart, and the

@@ -58,7 +58,7 @@ pub enum PlanError {
         claim: Claim,
         /// The kind of object that the workload uses.
         object: &'static str,
-        /// The claims that it can be judged by.
+        /// The claims that it can be checked against.
         known: String,
     },
     /// The dialect of the program cannot express a step.

@@ -196,7 +196,7 @@ pub(super) fn brief_crashes(
 }
 
 /// Draws a node that leaves and joins again. In half of the plans it joins when other faults end. In the
-/// others, it is told to join while it is still leaving, or it crashes while leaving, if crashes are allowed.
+/// others, it is requested to join while it is still leaving, or it crashes while leaving, if crashes are allowed.
 fn leaves(
     faults: &mut Vec<Fault>,
     span: Range<Nanos>,

@@ -230,14 +230,14 @@ fn generate_of<W: Workload>(
     } else {
         PlanValues::shared()
     };
-    let mut groups_drawn = vec![first];
+    let mut client_groups = vec![first];
     for &stratum in &strata[1..] {
         let mut group = Group::draw((stratum, balanced), shape, words, choices);
         // All groups are active during the whole run, so that all of them meet its faults.
-        group.style.think_ns = groups_drawn[0].style.think_ns;
-        groups_drawn.push(group);
+        group.style.think_ns = client_groups[0].style.think_ns;
+        client_groups.push(group);
     }
-    let mut clients = clients(shape, (nodes, keys), &groups_drawn, &mut values, choices);
+    let mut clients = clients(shape, (nodes, keys), &client_groups, &mut values, choices);
     let (faults, extra_timeout) = add_faults::<W>(shape, &mut clients, &mut network, choices);
     let mut plan = Plan {
         setup: Setup::default(),

@@ -128,7 +128,7 @@ pub struct Plan {
     pub values: Vec<Json>,
     /// Latencies and the seed of the network's randomness.
     pub network: NetworkPlan,
-    /// Who is beside whom, if nodes are told.
+    /// Which nodes are neighbours, if the dialect has a topology request.
     #[serde(skip_serializing_if = "Topology::is_usual")]
     pub topology: Topology,
     /// How long a client waits for an answer.

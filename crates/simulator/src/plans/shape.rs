@@ -80,7 +80,7 @@ pub struct Conditions {
     pub mixes_contexts: bool,
 }
 
-/// The claims by which a store or a program can be judged, the usual one first.
+/// The claims against which a store or a program can be checked, the usual one first.
 pub(super) fn claims(store: Option<Store>, program: Option<&Dialect>, nodes: u32) -> Vec<Claim> {
     match program {
         Some(dialect) => dialect.claims(nodes),
@@ -147,7 +147,7 @@ impl Shape {
         }
     }
 
-    /// The claims by which its runs can be judged.
+    /// The claims against which its runs can be checked.
     pub fn claims(&self) -> Vec<Claim> {
         claims(self.store, self.program.as_ref(), self.nodes)
     }

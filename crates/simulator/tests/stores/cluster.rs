@@ -84,7 +84,7 @@ fn clocks_grow_with_replicas_and_epochs_and_not_with_clients() {
 }
 
 /// A restarted node and its peers tell each other how often they have started, so that the first write that
-/// one of them forwards to another succeeds. A forwarded write is only valid for one such life of a node.
+/// one of them forwards to another succeeds. A forwarded write is only valid for one such incarnation of a node.
 #[test]
 fn what_is_forwarded_after_a_restart_is_done() {
     let mut cluster = DynamoCluster::new("dynamo:3-2-2", 5);

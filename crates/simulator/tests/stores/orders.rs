@@ -1,6 +1,6 @@
 //! Tests the Dynamo-style store under random orders of events. The simulator draws times, so it mostly
 //! produces likely orders. Here the next event itself is drawn: a message arrives, late, twice or never, a
-//! timer fires, a node crashes, leaves, joins or is removed by force. The checkers judge the clients' results.
+//! timer fires, a node crashes, leaves, joins or is removed by force. The checkers check the clients' results.
 
 #![allow(
     clippy::unwrap_used,
@@ -391,7 +391,7 @@ impl World {
     }
 }
 
-/// Runs one random world to its end and judges its history.
+/// Runs one random world to its end and checks its history.
 fn play(store: &str, nodes: u32, seed: u64) -> (String, Verdict) {
     let mut world = World::new(store, nodes, seed);
     // As in the simulator and the server. A node with an old copy of its disk needs them to name its dots.
@@ -563,7 +563,7 @@ fn a_node_is_heard_although_its_disk_seems_older_than_the_one_before() {
         world.start(0);
         world.deliver_all();
     }
-    // An empty disk: its first life counts less than those that the others know.
+    // An empty disk: its first incarnation counts less than those that the others know.
     world.disks[0] = Disk::default();
     world.start(0);
     world.deliver_all();
