@@ -4,7 +4,7 @@ use strum::{IntoStaticStr, VariantArray};
 
 use crate::names::{named, variants};
 
-/// The outcome of judging a history.
+/// The outcome of checking a history.
 ///
 /// A violation takes precedence over an unknown, and an unknown over validity. `Unknown` means:
 /// nothing wrong was seen, but not everything that the claim promises could be tested.

@@ -15,7 +15,7 @@
 //! differ from `{}`, and later operations need no checks. The module `laws` compares each type
 //! with explicit sets of events.
 //!
-//! Checkers that judge a store do not use this crate to decide causality: otherwise a wrong merge could hide
+//! Checkers that check a store do not use this crate to decide causality: otherwise a wrong merge could hide
 //! its own errors.
 
 pub mod contract;

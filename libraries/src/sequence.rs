@@ -5,7 +5,7 @@
 //!   received. The author's reads before and after a removal show which element that was.
 //! - **Order.** Two elements have one order in all reads: the weak list specification of Attiya et al. (2016).
 //!
-//! Only replicas that wait for no update are judged. The elements of a string are its characters. Equal elements cannot be
+//! Only replicas that wait for no update are checked. The elements of a string are its characters. Equal elements cannot be
 //! told apart, so they are counted but not ordered. The cost is O(reads² · elements).
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,7 +1,7 @@
-//! An examination: the result of every invariant on a history, before any claim is judged.
+//! An examination: the result of every invariant on a history, before any claim is checked.
 //!
 //! Invariants are tested once, key by key and independently of each other. The verdict on a promise
-//! selects the results that belong to it, so one examination can judge several claims.
+//! selects the results that belong to it, so one examination can check several claims.
 
 use crate::{
     claim::{Claim, Promise},
@@ -23,7 +23,7 @@ use crate::{
     verdict::{Exercised, Invariant, Outcome, Reason, Unknown, Verdict, Violation},
 };
 
-/// The results that are needed to judge some promises.
+/// The results that are needed to check some promises.
 pub(crate) struct Examination {
     keys: Vec<ExaminedKey>,
     situations: Situations,
@@ -206,6 +206,6 @@ fn no_final_read(view: &KeyView<'_>) -> Option<Reason> {
     let is_final = |place: &usize| ops[*place].kind == Kind::Read && ops[*place].is_final_read;
     let is_sound = |place: &usize| view.reads[ops[*place].slot.at()].sound;
     let finals = (0..ops.len()).filter(is_final);
-    let (judged, left_out): (Vec<_>, Vec<_>) = finals.partition(is_sound);
-    informative::no_final_read((ids, ops), &judged, &left_out)
+    let (sound_reads, left_out): (Vec<_>, Vec<_>) = finals.partition(is_sound);
+    informative::no_final_read((ids, ops), &sound_reads, &left_out)
 }

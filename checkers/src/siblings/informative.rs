@@ -19,19 +19,20 @@ pub(crate) fn follows_two_writes(ops: &[OpRecord], read: usize) -> bool {
 }
 
 /// Why a lost update could go unnoticed: the first acknowledged write that none of the final reads
-/// in `judged` followed, and a read of `left_out` that did follow it. Reads are given by their
-/// places. O(operations · final reads), but O(operations) if one of `judged` follows all writes.
+/// in `sound_reads` followed, and a read of `left_out` that did follow it. Reads are given by their
+/// places. O(operations · final reads), but O(operations) if one of `sound_reads` follows all writes.
 pub(crate) fn no_final_read(
     (ids, ops): (&[OpId], &[OpRecord]),
-    judged: &[usize],
+    sound_reads: &[usize],
     left_out: &[usize],
 ) -> Option<Reason> {
-    let last = judged.iter().map(|read| ops[*read].invoked).max();
+    let last = sound_reads.iter().map(|read| ops[*read].invoked).max();
     let after = |write: usize, reads: &[usize]| {
         let follows = |read: &&usize| ops[write].precedes(&ops[**read], write < **read);
         reads.iter().find(follows).map(|read| ids[*read])
     };
-    let is_followed = |write: usize| Some(ops[write].over) < last || after(write, judged).is_some();
+    let is_followed =
+        |write: usize| Some(ops[write].over) < last || after(write, sound_reads).is_some();
     let open = ops.iter().enumerate().find(|(place, op)| {
         op.kind == Kind::Write && op.status == Status::Ok && !is_followed(*place)
     });

@@ -1,4 +1,4 @@
-//! Judges stores that keep concurrent writes as siblings, in the manner of Dynamo and Riak.
+//! Checks stores that keep concurrent writes as siblings, in the manner of Dynamo and Riak.
 //!
 //! [`Examination`] is the entry: it matches reads with writes ([`provenance`]), computes what each read saw
 //! ([`causality`], [`happens_before`], [`clock_table`]), and lets each of the [`invariants`] compare that with the

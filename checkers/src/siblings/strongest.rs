@@ -1,6 +1,6 @@
 //! The strongest claims that a history of siblings supports, and the weakest that it refutes.
 //!
-//! One examination of the history judges every claim.
+//! One examination of the history checks every claim.
 
 use serde_json::Value as Json;
 
@@ -19,7 +19,7 @@ pub struct Strongest {
     replica_monotonic: Verdict,
 }
 
-/// Judges a history under every claim.
+/// Checks a history under every claim.
 ///
 /// # Errors
 ///

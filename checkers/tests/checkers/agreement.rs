@@ -38,7 +38,7 @@ use sibcheck_checkers::{
 const ENOUGH: u64 = 4_000;
 
 /// So many that everything is drawn under every claim and verdict.
-const JUDGED: u64 = 1_000_000;
+const FULL_COVERAGE_SEEDS: u64 = 1_000_000;
 
 /// So many that everything is drawn everywhere.
 const ALL: u64 = 150_000;
@@ -123,8 +123,8 @@ fn ask(seed: u64) -> Result<Counts, String> {
     let drawn = drawn(seed);
     let history = &drawn.history;
     let asked = agree(history)?;
-    let judged = &asked.judged;
-    for verdict in verdicts(judged) {
+    let all_claims = &asked.all_claims;
+    for verdict in verdicts(all_claims) {
         asked.alone(history, verdict.promise())?;
     }
     asked.alone(history, drawn.promise)?;
@@ -136,15 +136,15 @@ fn ask(seed: u64) -> Result<Counts, String> {
         ..Counts::default()
     };
     let kept = |verdict: &&Verdict| Some(verdict.claim) == drawn.kept;
-    for verdict in judged.verdicts().iter().filter(kept) {
+    for verdict in all_claims.verdicts().iter().filter(kept) {
         unviolated(history, verdict)?;
     }
     for (kind, count) in Corruption::ALL.iter().zip(&mut counts.corrupted) {
         *count += u64::from(drawn.corruptions.contains(kind));
     }
-    counts.tally.add(judged);
-    counts.coverage.add_judged(history, judged);
-    for violation in violations(judged) {
+    counts.tally.add(all_claims);
+    counts.coverage.add_with_verdicts(history, all_claims);
+    for violation in violations(all_claims) {
         if drawn.closely {
             proves(history, violation)?;
             tellable(history, violation)?;
@@ -158,15 +158,15 @@ fn ask(seed: u64) -> Result<Counts, String> {
         if lines(&again) != written {
             return Err(format!("does not read back\n{written}"));
         }
-        let outcomes = |judged: &Strongest| {
-            judged
+        let outcomes = |all_claims: &Strongest| {
+            all_claims
                 .verdicts()
                 .iter()
                 .map(|v| v.outcome)
                 .collect::<Vec<_>>()
         };
         let again = strongest(&again).map_err(|fault| fault.to_string())?;
-        if outcomes(&again) != outcomes(judged) {
+        if outcomes(&again) != outcomes(all_claims) {
             return Err(format!("another verdict after being read\n{written}"));
         }
     }
@@ -254,8 +254,8 @@ fn checkers_agree_with_the_definitions() {
         assert!(total.corrupted.iter().all(|count| *count > 0));
         assert_eq!(total.tally.never_fired(), []);
     }
-    if seeds.end - seeds.start >= JUDGED {
-        assert_eq!(total.coverage.unjudged(), [""; 0]);
+    if seeds.end - seeds.start >= FULL_COVERAGE_SEEDS {
+        assert_eq!(total.coverage.missing_verdicts(), [""; 0]);
     }
 }
 

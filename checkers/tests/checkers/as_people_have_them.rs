@@ -1,4 +1,4 @@
-//! Files as people have them: each is judged as what it is, or refused with the reason.
+//! Files as people have them: each is checked as what it is, or refused with the reason.
 
 use sibcheck_checkers::{
     Outcome,
@@ -10,7 +10,7 @@ use sibcheck_importers::import::{Options, import};
 use crate::search;
 
 /// The verdict on a register, or why there is none.
-fn judged(text: &str) -> Result<Outcome, String> {
+fn register_outcome(text: &str) -> Result<Outcome, String> {
     let imported = import(text.as_bytes(), "given", &Options::default());
     let imported = imported.map_err(|error| error.to_string())?;
     if let Some(fault) = imported.fault {
@@ -25,7 +25,7 @@ fn judged(text: &str) -> Result<Outcome, String> {
 
 #[track_caller]
 fn refused(text: &str, because: &str) {
-    let why = judged(text).unwrap_err();
+    let why = register_outcome(text).unwrap_err();
     assert!(why.contains(because), "{why}");
 }
 
@@ -51,9 +51,9 @@ fn sets_lists_and_transactions_are_no_registers() {
         ("write", "1", "1"),
         ("read", "null", "1"),
     ]);
-    assert_eq!(judged(&begins), Ok(Outcome::Valid));
+    assert_eq!(register_outcome(&begins), Ok(Outcome::Valid));
     let lists = plain(&[("write", "[1]", "[1]"), ("read", "null", "[1]")]);
-    assert_eq!(judged(&lists), Ok(Outcome::Valid));
+    assert_eq!(register_outcome(&lists), Ok(Outcome::Valid));
     let transaction = plain(&[("write", "[[\"w\",\"x\",1]]", "null")]);
     refused(&transaction, "no register");
     let table = "client,op,key,value,start,end\na,put,x,1,1,2\nb,get,x,\"[1, 2]\",5,6\n";
@@ -63,7 +63,7 @@ fn sets_lists_and_transactions_are_no_registers() {
 #[test]
 fn each_preloaded_register_may_begin_with_a_value_of_its_own() {
     let table = "client,op,key,value,start,end\na,get,x,10,1,2\na,get,y,20,3,4\na,put,x,11,5,6\n";
-    assert_eq!(judged(table), Ok(Outcome::Violated));
+    assert_eq!(register_outcome(table), Ok(Outcome::Violated));
     let then = |row: &str| {
         use sibcheck_importers::verify::{Options, verify};
         let options = Options {
@@ -72,7 +72,7 @@ fn each_preloaded_register_may_begin_with_a_value_of_its_own() {
         };
         let verified = verify(&format!("{table}{row}\n").as_bytes(), &options);
         verified
-            .map(|judgement| judgement.found.outcome())
+            .map(|result| result.found.outcome())
             .map_err(|error| error.to_string())
     };
     assert_eq!(then("a,get,x,11,7,8"), Ok(Outcome::Valid));
@@ -80,7 +80,7 @@ fn each_preloaded_register_may_begin_with_a_value_of_its_own() {
     assert_eq!(then("a,get,x,10,7,8"), Ok(Outcome::Violated));
     assert_eq!(then("a,get,y,30,7,8"), Ok(Outcome::Violated));
     let mixed_up = "client,op,key,value,start,end\na,get,x,,1,2\na,put,x,1,3,4\na,get,y,1,5,6\n";
-    assert_eq!(judged(mixed_up), Ok(Outcome::Violated));
+    assert_eq!(register_outcome(mixed_up), Ok(Outcome::Violated));
 }
 
 #[test]
@@ -100,10 +100,18 @@ fn a_refusal_proves_something_only_if_it_speaks_of_the_value() {
         "compare failed",
         "expected version 3, but had 4",
     ] {
-        assert_eq!(judged(&events(silent)), Ok(Outcome::Unknown), "{silent}");
+        assert_eq!(
+            register_outcome(&events(silent)),
+            Ok(Outcome::Unknown),
+            "{silent}"
+        );
     }
     for clear in ["expected 1, but had 3", "current value 3 is not 1"] {
-        assert_eq!(judged(&events(clear)), Ok(Outcome::Violated), "{clear}");
+        assert_eq!(
+            register_outcome(&events(clear)),
+            Ok(Outcome::Violated),
+            "{clear}"
+        );
     }
 }
 
@@ -117,7 +125,10 @@ fn logs_of_several_clients_may_be_joined_in_every_format() {
         + &map(0, "invoke", "read", "nil", 7)
         + &map(0, "ok", "read", "2", 8);
     let second = map(1, "invoke", "write", "2", 3) + &map(1, "ok", "write", "2", 4);
-    assert_eq!(judged(&(first.clone() + &second)), Ok(Outcome::Valid));
+    assert_eq!(
+        register_outcome(&(first.clone() + &second)),
+        Ok(Outcome::Valid)
+    );
     let again = first + &map(0, "invoke", "read", "nil", 5);
     refused(&again, "backwards");
     let line = |second: u32, event: &str| {
@@ -129,12 +140,13 @@ fn logs_of_several_clients_may_be_joined_in_every_format() {
         + &line(50, "0\t:ok\t:read\t2")
         + &line(47, "1\t:invoke\t:write\t2")
         + &line(48, "1\t:ok\t:write\t2");
-    assert_eq!(judged(&log), Ok(Outcome::Valid));
+    assert_eq!(register_outcome(&log), Ok(Outcome::Valid));
 }
 
 #[test]
 fn what_records_say_of_an_end_counts() {
-    let table = |columns: &str, rows: &str| judged(&format!("client,op,key,{columns}\n{rows}"));
+    let table =
+        |columns: &str, rows: &str| register_outcome(&format!("client,op,key,{columns}\n{rows}"));
     let lost = "a,put,x,1,1,2,\na,put,x,2,3,4,connection refused\na,get,x,1,5,6,\n";
     assert_eq!(table("value,start,end,error", lost), Ok(Outcome::Valid));
     let asked = "a,put,x,1,1,2,\nb,get,x,,3,4,timeout\na,get,x,1,5,6,\n";
@@ -151,7 +163,7 @@ fn what_records_say_of_an_end_counts() {
             )
         };
         let writes = record("put", 1, 1, "200") + &record("put", 2, 3, code);
-        judged(&(writes + &record("get", 1, 5, "\"ok\"")))
+        register_outcome(&(writes + &record("get", 1, 5, "\"ok\"")))
     };
     for (code, outcome) in [
         ("200", Outcome::Violated),
@@ -184,7 +196,7 @@ fn the_end_of_an_operation_has_many_names_and_is_needed() {
                 "{{\"process\":{value},\"{function}\":\"{f}\",\"key\":\"x\",\"value\":{value},\"startTime\":{time},\"{end}\":{next}}}\n"
             )
         };
-        judged(&(record("write", 1, 1) + &record("write", 2, 3) + &record("read", 1, 5)))
+        register_outcome(&(record("write", 1, 1) + &record("write", 2, 3) + &record("read", 1, 5)))
     };
     for end in [
         "complete_time",
@@ -256,7 +268,7 @@ fn a_list_inside_an_object_is_the_history() {
                 "{{\n \"command\":\"./bench [\",\"runs\":[{{\"n\":1}}],\n \"operations\": [\n{list}], \"took\":3}}\n"
             ),
         ] {
-            assert_eq!(judged(&text), Ok(Outcome::Violated), "{text}");
+            assert_eq!(register_outcome(&text), Ok(Outcome::Violated), "{text}");
         }
     }
     let cut = format!("{{\n\"history\":[\n{},\n{{\"type\":3}}]}}", lists[1]);

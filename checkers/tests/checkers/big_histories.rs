@@ -1,4 +1,4 @@
-//! Generated histories get the verdict that they were made for, however they are read and judged.
+//! Generated histories get the verdict that they were made for, however they are read and checked.
 
 use std::fmt::Write as _;
 
@@ -90,7 +90,7 @@ fn one_shape_is_one_history_and_shapes_that_cannot_be_are_refused() {
 #[test]
 fn what_is_wrong_among_many_siblings_is_found() {
     cov_mark::check!(siblings_are_too_many_to_compare_in_pairs);
-    let judged = |wrong: &dyn Fn(usize) -> Option<&'static str>| {
+    let verdict_with = |wrong: &dyn Fn(usize) -> Option<&'static str>| {
         let clock = |client| wrong(client).map_or(format!("{{c{client}:1}}"), str::to_owned);
         let mut text = String::new();
         for client in 0..100 {
@@ -101,11 +101,11 @@ fn what_is_wrong_among_many_siblings_is_found() {
         let history = history(&text);
         judge(&history, Claim::Eventual).unwrap()
     };
-    let verdict = judged(&|_| None);
+    let verdict = verdict_with(&|_| None);
     assert_eq!(verdict.outcome, Outcome::Valid);
     let antichain = Invariant::AnswerAntichain;
     assert_eq!(verdict.exercised.count(antichain), 4_950);
-    let verdict = judged(&|client| (client == 70).then_some("{c3:1,c70:1}"));
+    let verdict = verdict_with(&|client| (client == 70).then_some("{c3:1,c70:1}"));
     let mut violations = verdict.violations.iter();
     let violation = violations.find(|violation| violation.invariant == antichain);
     let violation = violation.unwrap();
@@ -165,7 +165,7 @@ fn a_superseded_one_among_many_siblings_is_found() {
     assert_eq!((&violation.finding, violation.more), (&dominated, 0));
 }
 
-/// Long enough to be judged on all threads.
+/// Long enough to be checked on all threads.
 #[test]
 fn the_number_of_threads_changes_nothing() {
     let shape = Shape {

@@ -74,8 +74,8 @@ pub(super) fn of(model: Model, operations: Vec<Operation>) -> History {
     }
 }
 
-/// Judges a history; one of transactions as a file of version 4.
-pub(super) fn judged(history: &History, promise: Promise) -> Box<dyn AnyJudged> {
+/// Checks a history; one of transactions as a file of version 4.
+pub(super) fn check_any(history: &History, promise: Promise) -> Box<dyn AnyJudged> {
     if history.tables.model != Model::Transactions {
         let verdict = judge(history, promise).unwrap();
         let history = history.clone().into();
@@ -84,15 +84,15 @@ pub(super) fn judged(history: &History, promise: Promise) -> Box<dyn AnyJudged> 
     let mut file = Vec::new();
     write_calls(history, &mut file).unwrap();
     match verify(&&file[..], &Options::default()).unwrap().found {
-        Found::Judged(judged) => judged,
+        Found::Judged(checked) => checked,
         other => panic!("{other:?}"),
     }
 }
 
 pub(super) fn violated(history: &History, promise: Promise) -> BTreeSet<Invariant> {
-    let judged = judged(history, promise);
-    assert!(!judged.to_json().is_null());
-    let violations = judged.violations();
+    let checked = check_any(history, promise);
+    assert!(!checked.to_json().is_null());
+    let violations = checked.violations();
     assert!(violations.iter().all(|each| !each.sentence().is_empty()));
     violations.iter().map(|each| each.invariant).collect()
 }
@@ -322,7 +322,7 @@ fn each_invariant_is_broken_by_a_smallest_history_and_kept_by_a_near_miss() {
         let found = violated(&history(model, broken), least);
         assert_eq!(found, BTreeSet::from([invariant]), "{model}:\n{broken}");
         let kept = history(model, kept);
-        let verdict = judged(&kept, BOTH).to_json();
+        let verdict = check_any(&kept, BOTH).to_json();
         assert_eq!(
             violated(&kept, BOTH),
             BTreeSet::new(),
@@ -372,7 +372,7 @@ fn what_was_not_exercised_is_unknown() {
             r#"1-2 n1 txn_execute [{"op":"put","key":"x","value":1}] = [null]"#,
         ),
     ] {
-        let outcome = judged(&history(model, text), Claim::Eventual.into()).outcome();
+        let outcome = check_any(&history(model, text), Claim::Eventual.into()).outcome();
         assert_eq!(outcome, Outcome::Unknown, "{model}: {text}");
     }
     let odd = history(Model::GCounter, "1-2 n1 add \"x\"");

@@ -1,9 +1,9 @@
 //! Small scopes, completely: every history of a few operations by two clients through two nodes,
-//! with every outcome, every overlap and every answer, judged as the definitions say.
+//! with every outcome, every overlap and every answer, checked as the definitions say.
 //!
 //! Every claim is asked of each history by one examination, and one claim in turn by itself.
 //!
-//! Of histories that differ in names only one is judged: the first operation has the first client,
+//! Of histories that differ in names only one is checked: the first operation has the first client,
 //! node and key. So it is with times: what completes between two invocations does so in the order
 //! of invocation, as nothing asks which of two operations completed first, and what failed completes
 //! at once. Clients need not wait for their answers. Clocks are not reported.
@@ -73,7 +73,7 @@ struct Counts {
     tally: Tally,
 }
 
-/// Judges every history of the scope that is in the sample.
+/// Checks every history of the scope that is in the sample.
 fn enumerate(scope: Scope, sample: Sample) -> Counts {
     let names = |prefix: &str, count| (1..=count).map(|n| format!("{prefix}{n}").into()).collect();
     let header = Header {
@@ -99,14 +99,14 @@ fn enumerate(scope: Scope, sample: Sample) -> Counts {
     let mut begun = Vec::new();
     let shared = Until::Invoked(scope.operations.min(2));
     enumeration.step(shared, &mut |beginning| begun.push(beginning.clone()));
-    let judged: Vec<_> = begun
+    let results: Vec<_> = begun
         .par_iter()
         .enumerate()
-        .map(|(part, beginning)| beginning.judge_all(|number| sample.includes((part, number))))
+        .map(|(part, beginning)| beginning.check_all(|number| sample.includes((part, number))))
         .collect();
     let mut total = Counts::default();
-    for judged in judged {
-        match judged {
+    for result in results {
+        match result {
             Ok(counts) => {
                 total.histories += counts.histories;
                 total.tally += &counts.tally;
@@ -118,8 +118,8 @@ fn enumerate(scope: Scope, sample: Sample) -> Counts {
 }
 
 impl Enumeration {
-    /// Judges every history that begins like this one, if its number is wanted.
-    fn judge_all(&self, is_wanted: impl Fn(u64) -> bool) -> Result<Counts, String> {
+    /// Checks every history that begins like this one, if its number is wanted.
+    fn check_all(&self, is_wanted: impl Fn(u64) -> bool) -> Result<Counts, String> {
         let mut result = Ok(Counts::default());
         let mut number = 0;
         self.clone().step(Until::Completed, &mut |whole| {
@@ -131,7 +131,7 @@ impl Enumeration {
             let history = &whole.history;
             let agreed = agree(history).and_then(|asked| {
                 counts.histories += 1;
-                counts.tally.add(&asked.judged);
+                counts.tally.add(&asked.all_claims);
                 let turn = usize::try_from(counts.histories).unwrap_or(0);
                 let claim = Claim::OF_SIBLINGS[turn % Claim::OF_SIBLINGS.len()];
                 asked.alone(history, claim.into())

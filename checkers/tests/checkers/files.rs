@@ -485,7 +485,7 @@ proptest! {
     }
 
     #[test]
-    fn no_damage_makes_the_reader_or_the_judge_panic(
+    fn no_damage_makes_the_reader_or_the_checker_panic(
         cuts in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..4),
         end in any::<prop::sample::Index>(),
     ) {

@@ -51,7 +51,7 @@ fn json(events: &[&str]) -> String {
 }
 
 #[test]
-fn objects_are_told_apart_and_judged() {
+fn objects_are_detected_and_checked() {
     let add = [
         "0 invoke add 1",
         "0 ok add 1",
@@ -133,7 +133,7 @@ fn only_settled_reads_are_final() {
 }
 
 #[test]
-fn sets_with_keys_are_judged_one_by_one() {
+fn sets_with_keys_are_checked_one_by_one() {
     let lost = (
         Model::GSet,
         Outcome::Violated,
@@ -195,7 +195,7 @@ fn sets_with_keys_are_judged_one_by_one() {
 }
 
 #[test]
-fn queues_with_keys_are_judged_one_by_one() {
+fn queues_with_keys_are_checked_one_by_one() {
     let queues = [
         "0 invoke enqueue [5,1]",
         "0 ok enqueue [5,1]",
@@ -252,7 +252,7 @@ fn other_objects_are_still_refused() {
 }
 
 #[test]
-fn queues_are_judged_once_they_are_drained() {
+fn queues_are_checked_once_they_are_drained() {
     let put = [
         "0 invoke enqueue 1",
         "0 ok enqueue 1",

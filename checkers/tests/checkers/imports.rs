@@ -392,7 +392,7 @@ proptest! {
     #![proptest_config(crate::property_tests::drawing(256))]
 
     #[test]
-    fn no_damage_makes_an_importer_or_a_judge_panic(
+    fn no_damage_makes_an_importer_or_a_checker_panic(
         which in 0..7_usize,
         cuts in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 0..4),
         end in any::<prop::sample::Index>(),

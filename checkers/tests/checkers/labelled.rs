@@ -78,13 +78,13 @@ fn assert_label(path: &Path, linearizable: bool) {
 fn logs_of_etcd() {
     let folder = folder().join("etcd");
     let labels = fs::read_to_string(folder.join("VERDICTS.txt")).unwrap();
-    let mut judged = 0;
+    let mut files_checked = 0;
     for line in labels.lines() {
         let (file, label) = line.split_once(' ').unwrap();
         assert_label(&folder.join(file), label == "linearizable");
-        judged += 1;
+        files_checked += 1;
     }
-    assert!(judged > 40);
+    assert!(files_checked > 40);
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn maps_with_appends() {
 #[ignore = "needs the folder in SIBCHECK_LABELLED"]
 fn registers_of_knossos() {
     let folder = folder();
-    let mut judged = 0;
+    let mut files_checked = 0;
     for (name, linearizable) in [("good", true), ("bad", false)] {
         let mut files: Vec<_> = fs::read_dir(folder.join("knossos").join(name))
             .unwrap()
@@ -109,8 +109,8 @@ fn registers_of_knossos() {
         files.sort();
         for file in files {
             assert_label(&file, linearizable);
-            judged += 1;
+            files_checked += 1;
         }
     }
-    assert!(judged > 20);
+    assert!(files_checked > 20);
 }

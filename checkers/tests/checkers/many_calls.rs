@@ -1,4 +1,4 @@
-//! Long correct histories of each object: they are judged, and the test tells how long that takes.
+//! Long correct histories of each object: they are checked, and the test tells how long that takes.
 //!
 //! `SIBCHECK_OPERATIONS=1000000 cargo test --release -p sibcheck-checkers --test checkers many_calls -- --nocapture`
 
@@ -11,7 +11,7 @@ use sibcheck_checkers::{
     history::Status,
 };
 
-use super::calls::{BOTH, judged, of};
+use super::calls::{BOTH, check_any, of};
 
 /// How many keys logs and transactions have.
 const KEYS: u64 = 10;
@@ -72,7 +72,7 @@ fn last(model: Model, operations: u64) -> Option<(Call, Json, Json)> {
 
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the time is only printed")]
-fn long_histories_are_judged() {
+fn long_histories_are_checked() {
     let operations = std::env::var("SIBCHECK_OPERATIONS");
     let operations = operations.map_or(20_000, |many| many.parse().unwrap());
     for model in Model::ALL {
@@ -95,13 +95,13 @@ fn long_histories_are_judged() {
         let mut history = of(model, all.collect());
         history.clients = vec!["c1".into()];
         let began = Instant::now();
-        let judged = judged(&history, BOTH);
+        let checked = check_any(&history, BOTH);
         println!("{model}: {operations} operations in {:?}", began.elapsed());
         assert_eq!(
-            judged.outcome(),
+            checked.outcome(),
             Outcome::Valid,
             "{model}: {:?}",
-            judged.to_json()
+            checked.to_json()
         );
     }
 }

@@ -115,7 +115,7 @@ fn checkers_and_definitions_agree_on_random_observations() {
             });
         });
         let asked = agree(&history).unwrap_or_else(|error| panic!("seed {seed}: {error}"));
-        for violation in violations(&asked.judged) {
+        for violation in violations(&asked.all_claims) {
             assert!(violation.to_json(&history)["sentence"].is_string());
             fired.insert(violation.invariant);
         }

@@ -1,4 +1,4 @@
-//! Small files as people who test stores have them: each is judged as what it is, or not at all.
+//! Small files as people who test stores have them: each is checked as what it is, or not at all.
 
 use std::{fs, io::Write, path::Path};
 
@@ -24,8 +24,8 @@ fn folder() -> &'static Path {
 /// What is right for a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Right {
-    Judged(Outcome),
-    /// Judged up to a fault in this line.
+    Checked(Outcome),
+    /// Checked up to a fault in this line.
     Fault(Outcome, u64),
     /// Of this object, which is neither a register nor siblings.
     Of(&'static str),
@@ -38,8 +38,8 @@ enum Right {
     Unreadable(String),
 }
 
-const VALID: Right = Right::Judged(Outcome::Valid);
-const VIOLATED: Right = Right::Judged(Outcome::Violated);
+const VALID: Right = Right::Checked(Outcome::Valid);
+const VIOLATED: Right = Right::Checked(Outcome::Violated);
 
 const TABLE: [(&str, Right); 31] = [
     ("bank.edn", Right::Of("transactions")),
@@ -101,7 +101,7 @@ fn found(bytes: &[u8], options: &Options) -> Right {
         }) => Right::Of("transactions"),
         Ok(import) => match &import.fault {
             Some(fault) => Right::Fault(outcome(&import), fault.line),
-            None => Right::Judged(outcome(&import)),
+            None => Right::Checked(outcome(&import)),
         },
         Err(ImportError::OtherObject { line, function }) => Right::OtherObject(function, line),
         Err(ImportError::Unclear { line }) => Right::Unclear(line),
@@ -115,7 +115,7 @@ fn sample(name: &str) -> Vec<u8> {
 }
 
 #[test]
-fn every_file_is_judged_as_what_it_is() {
+fn every_file_is_checked_as_what_it_is() {
     let mut names: Vec<_> = fs::read_dir(folder())
         .unwrap()
         .map(|entry| entry.unwrap().file_name().into_string().unwrap())
@@ -227,7 +227,7 @@ fn whoever_has_the_file_decides_what_is_in_doubt() {
         keyed: Some(keyed),
         ..Options::default()
     };
-    let nothing = Right::Judged(Outcome::Unknown);
+    let nothing = Right::Checked(Outcome::Unknown);
     let doubtful = sample("keyed-or-not.edn");
     assert_eq!(found(&doubtful, &keyed(true)), nothing);
     assert_eq!(found(&doubtful, &keyed(false)), nothing);
@@ -262,7 +262,7 @@ fn tombstones_are_hidden_unless_it_is_said_that_they_are_shown() {
 
 #[test]
 fn another_object_is_noticed_wherever_it_shows() {
-    // After a fault too: what came before would be judged as registers.
+    // After a fault too: what came before would be checked as registers.
     for text in [
         "{:process 0, :type :invoke, :f :read, :value nil}\n{:process 0}\n{:process 1, :type :invoke, :f :juggle}\n",
         "{\"process\":0,\"type\":\"invoke\",\"f\":\"read\"}\n{\"process\":0}\n{\"process\":1,\"type\":\"info\",\"f\":\"juggle\"}\n",

@@ -254,12 +254,12 @@ fn each_case_violates_exactly_what_it_should() {
 fn the_mode_stands_between_the_other_two() {
     let (mut fewer, mut more) = (0, 0);
     for ((name, claim, ..), text) in all() {
-        let judged = |tombstones| {
+        let violated_with = |tombstones| {
             let mut history = history(&text);
             history.header.tombstones = tombstones;
             violated(&verdict(&history, claim))
         };
-        let [shown, hidden, reaped] = Tombstones::ALL.map(judged);
+        let [shown, hidden, reaped] = Tombstones::ALL.map(violated_with);
         assert!(
             reaped.is_subset(&shown),
             "{name}: {reaped:?}, not {shown:?}"
@@ -270,13 +270,13 @@ fn the_mode_stands_between_the_other_two() {
     // Tombstones with tags tell their delete in any mode.
     assert!(fewer > 4 && more == 0, "{fewer} {more}");
     let untagged = "c1@n1 write a\nc2@n1 delete after 0\nc3@n1 read †\nc4@n1 final";
-    let judged = |tombstones| {
+    let violated_with = |tombstones| {
         let mut history = history(untagged);
         history.header.tombstones = tombstones;
         violated(&verdict(&history, Eventual))
     };
     assert_eq!(
-        Tombstones::ALL.map(judged),
+        Tombstones::ALL.map(violated_with),
         [
             BTreeSet::from([NoLostUpdate]),
             BTreeSet::from([NoThinAir]),

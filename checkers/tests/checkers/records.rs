@@ -108,7 +108,7 @@ fn what_ends_when_another_begins_may_overlap_it() {
 }
 
 #[test]
-fn records_that_cannot_be_judged_are_refused_with_the_reason() {
+fn records_that_cannot_be_checked_are_refused_with_the_reason() {
     for (text, reason) in [
         (
             "client,op,value,time\na,write,1,1\n",

@@ -218,7 +218,7 @@ fn read(header: &Json, operation: &Json) -> bool {
     read_history(format!("{header}\n{operation}\n").as_bytes()).is_ok()
 }
 
-/// The examples of the document are read and judged.
+/// The examples of the document are read and checked.
 #[test]
 fn the_documents_examples_are_true() {
     let text = ["history-formats", "foreign-formats"]

@@ -10,7 +10,7 @@ use sibcheck_checkers::{
     history::{Data, Status},
 };
 
-use crate::calls::{Numbers, judged, of};
+use crate::calls::{Numbers, check_any, of};
 
 const KEYS: [&str; 2] = ["x", "y"];
 
@@ -144,7 +144,7 @@ fn random_transactions_agree_with_the_definition() {
         let all: Vec<&Operation> = operations
             .filter(|one| one.status != Status::Fail)
             .collect();
-        let verdict = judged(&history, Claim::Linearizable.into());
+        let verdict = check_any(&history, Claim::Linearizable.into());
         let possible = has_order(&all, &State::new());
         assert_eq!(
             verdict.outcome() == Outcome::Violated,
@@ -161,7 +161,7 @@ fn random_transactions_agree_with_the_definition() {
             let proof = proof
                 .map(|op| history.operations[op.at()].clone())
                 .collect();
-            let proof = judged(&of(Model::Transactions, proof), Claim::Linearizable.into());
+            let proof = check_any(&of(Model::Transactions, proof), Claim::Linearizable.into());
             assert_eq!(
                 proof.outcome(),
                 Outcome::Violated,
@@ -191,7 +191,7 @@ fn keys_may_be_numbers_and_registers_may_hold_lists_and_objects() {
             );
             let history = crate::calls::history(Model::Transactions, &text);
             assert_eq!(
-                judged(&history, Claim::Linearizable.into()).outcome(),
+                check_any(&history, Claim::Linearizable.into()).outcome(),
                 outcome,
                 "{text}"
             );

@@ -1,7 +1,7 @@
 //! What operations show by themselves.
 //!
 //! Some tests need one operation at a time. The operations of a key are far apart in a history, so these tests are made
-//! in the order of the history, before anything is judged by key. Only counts are kept. Where a test failed, its
+//! in the order of the history, before anything is checked by key. Only counts are kept. Where a test failed, its
 //! invariant goes through the operations of the key again to find the evidence. For the same reason, the versions and
 //! contexts of each key are gathered here. O(operations), times the entries of a key's clocks.
 

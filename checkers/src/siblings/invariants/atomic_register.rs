@@ -24,7 +24,7 @@
 //! operations are ordered even if it invokes one at the instant at which the one before completed.
 //! With such clients, several clusters may have to precede each other in a longer cycle. That cycle
 //! is searched for in the graph itself, on keys of up to [`MOST_AT_ONCE`] operations; larger keys
-//! are judged by time alone. An empty answer that may leave out the tombstone of a delete has many
+//! are checked by time alone. An empty answer that may leave out the tombstone of a delete has many
 //! explanations, so a key with such an answer is `Unknown`. Evidence: a conflicting pair of
 //! clusters, reduced to the operations that prove the conflict. Sources: Gibbons & Korach 1997;
 //! Herlihy & Wing 1990; Misra 1986.

@@ -1,4 +1,4 @@
-//! Judges the final reads of a key by the writes that they have to show. There may be many of them, and most are
+//! Checks the final reads of a key by the writes that they have to show. There may be many of them, and most are
 //! alike: after the cluster has settled, a node repeats its answer.
 //!
 //! A write that several final reads lack is one lost write, so it is counted once: in the first read that lacks it.
@@ -36,12 +36,12 @@ pub(super) trait MissingWrites<'h> {
     fn report(&self, read: &ReadView<'h>, missing: &[Self::Missing], found: &mut Findings);
 }
 
-/// Judges every final read, and tells `judged` of each whether something is missing from it.
-pub(super) fn judge<'h, M: MissingWrites<'h>>(
+/// Checks every final read, and calls `on_read` with each and whether it lacks a write.
+pub(super) fn check_all<'h, M: MissingWrites<'h>>(
     view: &KeyView<'h>,
     invariant: &M,
     found: &mut Findings,
-    mut judged: impl FnMut(&ReadView<'h>, bool, &mut Findings),
+    mut on_read: impl FnMut(&ReadView<'h>, bool, &mut Findings),
 ) {
     let all = every_write(view.traced);
     let mut due: Option<Due> = None;
@@ -50,7 +50,7 @@ pub(super) fn judge<'h, M: MissingWrites<'h>>(
     for read in view.final_reads() {
         // In a healthy store, a final read lacks nothing at all. Then it does not matter what is due.
         if invariant.candidates(read, &all).next().is_none() {
-            judged(read, false, found);
+            on_read(read, false, found);
             continue;
         }
         let due = due.get_or_insert_with(|| Due::of(view));
@@ -81,7 +81,7 @@ pub(super) fn judge<'h, M: MissingWrites<'h>>(
         };
         let left = due.later.len();
         answers.insert(read.node, Answer { read, left, lacks });
-        judged(read, lacks, found);
+        on_read(read, lacks, found);
     }
 }
 

@@ -61,7 +61,7 @@ use crate::{
 pub(crate) use alone::Alone;
 use sessions::Before;
 
-/// One key, ready to be judged.
+/// One key, ready to be checked.
 pub(crate) struct Subject<'v, 'h> {
     view: &'v KeyView<'h>,
     clocks: &'v ClockTable<'h>,

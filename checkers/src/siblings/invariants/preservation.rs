@@ -121,7 +121,7 @@ impl<'h> MissingWrites<'h> for Lost<'_, 'h> {
 pub(super) fn sibling_preservation(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     let counts = |missing: Missing| missing.beside.is_some().then_some(missing);
-    final_reads::judge(view, &Lost { view, counts }, found, |read, lacks, found| {
+    final_reads::check_all(view, &Lost { view, counts }, found, |read, lacks, found| {
         if lacks || read.siblings.len() > 1 {
             found.tested();
         }
@@ -137,7 +137,7 @@ pub(super) fn no_lost_update(subject: &Subject<'_, '_>, found: &mut Findings) {
             ..missing
         })
     };
-    final_reads::judge(view, &Lost { view, counts }, found, |read, _, found| {
+    final_reads::check_all(view, &Lost { view, counts }, found, |read, _, found| {
         if follows_a_write(view, read) {
             found.tested();
         }

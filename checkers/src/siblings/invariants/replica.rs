@@ -106,7 +106,7 @@ pub(super) fn no_lost_update(subject: &Subject<'_, '_>, found: &mut Findings) {
         subject,
         only_siblings: false,
     };
-    final_reads::judge(view, &lost, found, |read, _, found| {
+    final_reads::check_all(view, &lost, found, |read, _, found| {
         if follows_a_write(view, read) {
             found.tested();
         }
@@ -118,7 +118,7 @@ pub(super) fn sibling_preservation(subject: &Subject<'_, '_>, found: &mut Findin
         subject,
         only_siblings: true,
     };
-    final_reads::judge(subject.view, &lost, found, |read, lacks, found| {
+    final_reads::check_all(subject.view, &lost, found, |read, lacks, found| {
         // Siblings are no test unless they are known to be concurrent.
         let is_required = |write| concurrent_sibling(subject, read, write).is_some();
         if lacks || read.returned.iter().any(is_required) {

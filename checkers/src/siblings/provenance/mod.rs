@@ -1,6 +1,6 @@
 //! Provenance: checks that a history is consistent, and finds the write of each returned value.
 //!
-//! Both happen before anything is judged. Values are matched by their tag. If a history has no
+//! Both happen before anything is checked. Values are matched by their tag. If a history has no
 //! tags, they are matched by the value itself, which then has to be unique for its key.
 
 mod faults;

@@ -125,7 +125,7 @@ fn checkers_agree_with_the_definition() {
         assert!(share(count.unwrap_or(0)) > 0, "{outcome:?}");
     }
     assert_eq!(total.findings.len(), 8, "kinds of findings");
-    assert_eq!(total.coverage.unjudged(), [""; 0]);
+    assert_eq!(total.coverage.missing_verdicts(), [""; 0]);
 }
 
 #[test]

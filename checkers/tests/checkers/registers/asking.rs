@@ -17,7 +17,7 @@ use sibcheck_oracles::registers::brute_force;
 
 use super::notation::text;
 
-/// Judges a history in every way.
+/// Checks a history in every way.
 ///
 /// The zones and the search say what all orders say; the order in which operations are listed, and
 /// being written and read, change nothing; evidence proves, and can do without no read.
@@ -86,7 +86,7 @@ pub(super) fn written_and_read(history: &History) -> Result<History, String> {
     Err(format!("read back as {after:?}\n{}", written()))
 }
 
-/// What is judged of a history: its operations in some order, and which precede which.
+/// What is checked of a history: its operations in some order, and which precede which.
 #[derive(Debug, PartialEq)]
 struct Ordered {
     operations: Vec<String>,

@@ -259,7 +259,7 @@ impl Coverage {
     }
 
     /// The rows that were not drawn in a violated history, or in one that is not.
-    pub(super) fn unjudged(&self) -> Vec<String> {
+    pub(super) fn missing_verdicts(&self) -> Vec<String> {
         // What repeats, zones leave to the search, and need not be asked of it elsewhere.
         let [violated, _, valid, _] = WAYS;
         let holes = |ruled: (Ruled, Way)| {

@@ -1,8 +1,8 @@
 //! Small scopes, completely: every history of a few operations of a register, with every action and
-//! outcome, in every order in time, listed in every order, judged by zones and search as all orders
+//! outcome, in every order in time, listed in every order, checked by zones and search as all orders
 //! say.
 //!
-//! Of histories that differ in the names of values only one is judged. So it is with times: of those
+//! Of histories that differ in the names of values only one is checked. So it is with times: of those
 //! that let the same operations precede each other, one is, with as many equal times as can be and
 //! in turn with none. Operations that failed and reads that were not answered are left out, as they
 //! are by every checker before anything else.
@@ -121,7 +121,7 @@ impl Scope {
     }
 
     /// True when no other names make these choices come sooner: each history, or one that differs in
-    /// names alone, is judged, since whatever is left out has one that comes sooner.
+    /// names alone, is checked, since whatever is left out has one that comes sooner.
     fn is_first(&self, choices: &[usize], lists: Lists) -> bool {
         self.renamings.iter().all(|renamed| {
             let renamed = choices.iter().map(|choice| renamed[*choice]);
@@ -135,9 +135,9 @@ impl Scope {
         })
     }
 
-    /// Judges every history of so many operations in the sample; returns how many there are, and how
+    /// Checks every history of so many operations in the sample; returns how many there are, and how
     /// many of them are violated.
-    fn judge_all(
+    fn check_all(
         &self,
         operations: usize,
         lists: Lists,
@@ -218,7 +218,7 @@ impl Scope {
                     completed: (status == Status::Ok).then_some(to * 2 + apart),
                 });
             }
-            let verdict = judged(&history)?;
+            let verdict = compare_checkers(&history)?;
             counts[0] += 1;
             counts[1] += u64::from(verdict.0);
             counts[2] += u64::from(verdict.1);
@@ -230,7 +230,7 @@ impl Scope {
     }
 }
 
-/// The orders in which operations are judged.
+/// The orders in which operations are checked.
 struct Orders {
     /// By which of them have unknown outcomes: when each is invoked and completes.
     in_time: Vec<Vec<Vec<(Time, Time)>>>,
@@ -295,7 +295,7 @@ fn renamings(template: &History, choices: &[(Action, Status)]) -> Vec<Vec<Option
 }
 
 /// Whether a history is violated, and whether zones found out, after all checkers agreed.
-fn judged(history: &History) -> Result<(bool, bool), String> {
+fn compare_checkers(history: &History) -> Result<(bool, bool), String> {
     let about = |what: String| format!("{what}\n{}", text(history));
     let expected = brute_force::linearizable(history).map_err(|fault| about(fault.to_string()))?;
     let verdict = judge(history, Budget::default()).map_err(|fault| about(fault.to_string()))?;
@@ -356,7 +356,7 @@ fn enumerate(scope: &Scope, operations: usize, sample: Sample) {
         } else {
             Lists::One
         };
-        let counts = scope.judge_all(operations, lists, sample);
+        let counts = scope.check_all(operations, lists, sample);
         let counts = counts.unwrap_or_else(|what| panic!("{}: {what}", scope.name));
         total = [0, 1, 2].map(|at| total[at] + counts[at]);
     }

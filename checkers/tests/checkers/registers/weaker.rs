@@ -317,11 +317,11 @@ fn a_weaker_claim_that_holds_is_named() {
     assert_eq!(names(all.undecided()), []);
     assert_eq!(all.outcome(), Outcome::Valid);
     let verdict = judge(&history, Budget::default()).unwrap();
-    let judged = Judged {
+    let checked = Judged {
         history: history.into(),
         verdict,
     };
-    let kept = sibcheck_checkers::AnyJudged::keeps(&judged);
+    let kept = sibcheck_checkers::AnyJudged::keeps(&checked);
     assert_eq!(
         kept.first().map(|(claim, _)| *claim),
         Some(Claim::ReadYourWrites)

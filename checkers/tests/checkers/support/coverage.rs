@@ -293,11 +293,11 @@ impl Coverage {
     }
 
     /// Also under which verdicts.
-    pub(crate) fn add_judged(&mut self, history: &History, judged: &Strongest) {
-        self.add_with(history, Some(judged));
+    pub(crate) fn add_with_verdicts(&mut self, history: &History, all_claims: &Strongest) {
+        self.add_with(history, Some(all_claims));
     }
 
-    fn add_with(&mut self, history: &History, judged: Option<&Strongest>) {
+    fn add_with(&mut self, history: &History, all_claims: Option<&Strongest>) {
         if history.operations.len() < 2 {
             return;
         }
@@ -324,7 +324,10 @@ impl Coverage {
             for detail in details {
                 let row = (does, operation.status.into(), detail);
                 self.places.count(row, column);
-                for verdict in judged.iter().flat_map(|judged| judged.verdicts()) {
+                for verdict in all_claims
+                    .iter()
+                    .flat_map(|all_claims| all_claims.verdicts())
+                {
                     let ruled = match verdict.outcome {
                         Outcome::Violated => Ruled::Violated,
                         Outcome::Valid => Ruled::Valid,
@@ -343,8 +346,9 @@ impl Coverage {
     }
 
     /// The rows that were not drawn in a violated history, or in one that is not, for a claim.
-    pub(crate) fn unjudged(&self) -> Vec<String> {
-        self.verdicts.holes(&rows(), &verdicts(), judgeable)
+    pub(crate) fn missing_verdicts(&self) -> Vec<String> {
+        self.verdicts
+            .holes(&rows(), &verdicts(), verdict_is_possible)
     }
 }
 
@@ -353,7 +357,7 @@ fn verdicts() -> Vec<(Claim, Ruled)> {
     Claim::OF_SIBLINGS.into_iter().flat_map(of).collect()
 }
 
-fn judgeable((_, came, detail): Row, (_, ruled): (Claim, Ruled)) -> bool {
+fn verdict_is_possible((_, came, detail): Row, (_, ruled): (Claim, Ruled)) -> bool {
     let seen_though_failed = came == Came::Failed && detail == Detail::Seen;
     ruled == Ruled::Violated || !never_valid(detail) && !seen_though_failed
 }
@@ -485,6 +489,11 @@ impl fmt::Display for Coverage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let columns: Vec<_> = columns().collect();
         writeln!(f, "{}", self.places.told(&rows(), &columns, possible))?;
-        writeln!(f, "{}", self.verdicts.told(&rows(), &verdicts(), judgeable))
+        writeln!(
+            f,
+            "{}",
+            self.verdicts
+                .told(&rows(), &verdicts(), verdict_is_possible)
+        )
     }
 }

@@ -20,23 +20,26 @@ pub(crate) fn lines(history: &History) -> String {
 
 /// A history under every claim, by the checkers and by the definitions.
 pub(crate) struct Comparison {
-    pub(crate) judged: Strongest,
+    pub(crate) all_claims: Strongest,
     answers: Answers,
 }
 
-/// Judges a history under every claim at once, and asks the definitions the same.
+/// Checks a history under every claim at once, and asks the definitions the same.
 ///
 /// # Errors
 ///
 /// Where they do not agree, with the history.
 pub(crate) fn agree(history: &History) -> Result<Comparison, String> {
-    let judged = strongest(history).map_err(|fault| about(history, fault))?;
+    let all_claims = strongest(history).map_err(|fault| about(history, fault))?;
     let answers = Answers::of(history).map_err(|large| about(history, large))?;
-    let asked = Comparison { judged, answers };
-    for verdict in verdicts(&asked.judged) {
+    let asked = Comparison {
+        all_claims,
+        answers,
+    };
+    for verdict in verdicts(&asked.all_claims) {
         asked.compare(history, verdict)?;
     }
-    let all = asked.judged.verdicts();
+    let all = asked.all_claims.verdicts();
     let linearizable = all
         .iter()
         .filter(|verdict| verdict.claim == Claim::Linearizable)
@@ -50,7 +53,7 @@ pub(crate) fn agree(history: &History) -> Result<Comparison, String> {
 }
 
 impl Comparison {
-    /// Judges by one promise alone, which must not differ from judging by all of them at once.
+    /// Checks by one promise alone, which must not differ from checking by all of them at once.
     ///
     /// # Errors
     ///
@@ -58,7 +61,7 @@ impl Comparison {
     pub(crate) fn alone(&self, history: &History, promise: Promise) -> Result<(), String> {
         let alone = judge(history, promise).map_err(|fault| about(history, fault))?;
         self.compare(history, &alone)?;
-        let mut among = verdicts(&self.judged);
+        let mut among = verdicts(&self.all_claims);
         match among.find(|verdict| verdict.promise() == promise) {
             Some(verdict) if *verdict != alone => {
                 Err(about(history, format!("alone {alone:?}, not {verdict:?}")))

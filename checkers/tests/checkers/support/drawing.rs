@@ -55,7 +55,7 @@ pub(crate) struct Drawn {
     pub(crate) corruptions: Vec<Corruption>,
     /// What the history keeps, if it was not to be corrupted.
     pub(crate) kept: Option<Claim>,
-    /// A promise that is judged by itself too.
+    /// A promise that is checked by itself too.
     pub(crate) promise: Promise,
     /// Whether it is looked at from all sides: evidence, and the way to a file and back.
     pub(crate) closely: bool,

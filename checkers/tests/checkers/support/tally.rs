@@ -13,11 +13,11 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
-    pub(crate) fn add(&mut self, judged: &Strongest) {
-        for (verdict, counts) in verdicts(judged).zip(&mut self.verdicts) {
+    pub(crate) fn add(&mut self, all_claims: &Strongest) {
+        for (verdict, counts) in verdicts(all_claims).zip(&mut self.verdicts) {
             counts[verdict.outcome as usize] += 1;
         }
-        for violation in violations(judged) {
+        for violation in violations(all_claims) {
             self.fired[violation.invariant as usize] += 1;
         }
     }
@@ -36,14 +36,14 @@ impl Tally {
 }
 
 /// Every verdict.
-pub(crate) fn verdicts(judged: &Strongest) -> impl Iterator<Item = &Verdict> {
-    let verdicts = judged.verdicts().iter();
-    verdicts.chain([judged.replica_monotonic()])
+pub(crate) fn verdicts(all_claims: &Strongest) -> impl Iterator<Item = &Verdict> {
+    let verdicts = all_claims.verdicts().iter();
+    verdicts.chain([all_claims.replica_monotonic()])
 }
 
 /// Every violation, whichever claims it breaks, once.
-pub(crate) fn violations(judged: &Strongest) -> Vec<&Violation> {
-    let mut violations: Vec<_> = verdicts(judged).flat_map(|v| &v.violations).collect();
+pub(crate) fn violations(all_claims: &Strongest) -> Vec<&Violation> {
+    let mut violations: Vec<_> = verdicts(all_claims).flat_map(|v| &v.violations).collect();
     violations.sort_by_key(|violation| (violation.key, violation.invariant));
     violations.dedup_by_key(|violation| (violation.key, violation.invariant));
     violations

@@ -10,7 +10,7 @@
 //!   transitivity.
 //! - **Clock precision**: `clock(s) < clock(w)` implies `s → w` under `may`. A store that fails
 //!   this has false dominance and will lose a concurrent write. All pairs that are not ordered by
-//!   `may` are judged.
+//!   `may` are checked.
 //! - **Clock advance**: `clock(w)` strictly dominates the context that `w` carried; a dot's past
 //!   includes the context, and the dot is not in the context.
 //! - **Clock identity**: different writes never share a clock (a dot), and a value keeps its

@@ -3,7 +3,7 @@
 //! **Definition.** There is one order of all acknowledged operations and some of those with an
 //! unknown outcome, in which an operation that completed before another was invoked comes first,
 //! and every read returns exactly those writes before it that no other write before it supersedes.
-//! Linearizability is local, so each key is judged by itself. A write must supersede what its
+//! Linearizability is local, so each key is checked by itself. A write must supersede what its
 //! context covers, and may supersede its client's earlier writes (`may`).
 //!
 //! **Criterion.** Draw an edge `a ⇒ b` when `a` completes before `b` is invoked, `w ⇒ r` when `w ∈

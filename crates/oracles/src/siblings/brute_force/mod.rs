@@ -129,7 +129,7 @@ impl Answers {
     }
 
     /// Whether the operations of every key have an order that explains all answers. Keys are not
-    /// judged if it is unknown whether some read saw a delete that it left out.
+    /// checked if it is unknown whether some read saw a delete that it left out.
     ///
     /// # Errors
     ///

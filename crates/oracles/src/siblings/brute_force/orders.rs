@@ -67,7 +67,7 @@ impl Naive<'_> {
     }
 
     /// Whether it is unknown if a read saw some delete that it may leave out. Such keys are not
-    /// judged.
+    /// checked.
     fn is_open(&self, read: usize) -> bool {
         let hidden = self.hidden_from(read);
         if self.is_replica() {
