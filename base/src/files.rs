@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_full_is_told_of_devices_too() {
+    fn a_full_device_is_reported_too() {
         let full = Path::new("/dev/full");
         if !full.exists() {
             return;

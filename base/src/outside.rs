@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_told_in_pieces_is_escaped_as_one() {
+    fn text_written_in_pieces_is_escaped_as_one() {
         struct Pieces;
         impl Display for Pieces {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

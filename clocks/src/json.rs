@@ -230,8 +230,8 @@ mod tests {
             let clock = VectorClock::from_json(&value, &slots).unwrap();
             assert_eq!(clock.to_json(form, &slots), value);
         }
-        for tells_nothing in [json!({}), json!([]), json!(null), json!("opaque")] {
-            assert_eq!(ClockForm::of(&tells_nothing), None);
+        for formless in [json!({}), json!([]), json!(null), json!("opaque")] {
+            assert_eq!(ClockForm::of(&formless), None);
         }
         let two = VectorClock::from_entries([("n1".into(), 1), ("n2".into(), 1)]).unwrap();
         let written = two.to_json(ClockForm::Pair, &slots);

@@ -45,9 +45,9 @@ struct ExaminedKey {
     order_is_open: Option<Reason>,
     /// True when a read was invoked after two writes of the key had completed, or certainly saw two
     /// writes.
-    tells: bool,
+    has_informative_read: bool,
     /// True when this also holds for a read whose visible set is known exactly.
-    tells_in_order: bool,
+    has_exact_informative_read: bool,
 }
 
 impl Examination {
@@ -127,11 +127,11 @@ impl Examination {
         exercised: &Exercised,
         unbroken: bool,
     ) -> impl Iterator<Item = Reason> {
-        let tells = |key: &ExaminedKey| match promise.claim {
-            Claim::Linearizable => key.tells_in_order,
-            _ => key.tells,
+        let has_informative_read = |key: &ExaminedKey| match promise.claim {
+            Claim::Linearizable => key.has_exact_informative_read,
+            _ => key.has_informative_read,
         };
-        let nothing = unbroken && !self.keys.iter().any(tells);
+        let nothing = unbroken && !self.keys.iter().any(has_informative_read);
         let too_many = self.too_many_clients && promise.includes(Invariant::Causality);
         let idle: Vec<_> = promise
             .adds()
@@ -178,7 +178,8 @@ impl ExaminedKey {
         };
         let mut informative_reads = view.sound_reads().filter(is_informative);
         let first = informative_reads.next().map(|read| read.in_order);
-        let tells_in_order = first == Some(true) || informative_reads.any(|read| read.in_order);
+        let has_exact_informative_read =
+            first == Some(true) || informative_reads.any(|read| read.in_order);
         Self {
             exercised,
             lost_beside_versions: report_order::beside_versions(&view, &clocks, &violations),
@@ -186,8 +187,8 @@ impl ExaminedKey {
             situations,
             no_final_read: no_final_read(&view),
             order_is_open: open,
-            tells: first.is_some(),
-            tells_in_order,
+            has_informative_read: first.is_some(),
+            has_exact_informative_read,
         }
     }
 

@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_lacking_most_is_told() {
+    fn the_most_basic_lack_is_reported() {
         assert_eq!(of(&[("ok", false)]), Scarcity::NoWrite);
         let refused = [("fail", true), ("fail", true), ("ok", false)];
         assert_eq!(of(&refused), Scarcity::EveryWriteRefused);

@@ -206,7 +206,7 @@ fn everything_is_drawn() {
 }
 
 /// How many disagreements are told in full.
-const MOST_TOLD: u64 = 10;
+const MAX_PRINTED: u64 = 10;
 
 /// How many seeds are asked between two looks at what came of them.
 const BLOCK: usize = 4_000;
@@ -234,7 +234,7 @@ fn checkers_agree_with_the_definitions() {
                 Ok(counts) => total += counts,
                 Err(what) => {
                     disagreements += 1;
-                    if disagreements <= MOST_TOLD {
+                    if disagreements <= MAX_PRINTED {
                         println!("{what}");
                     }
                 }

@@ -82,8 +82,8 @@ fn one_shape_is_one_history_and_shapes_that_cannot_be_are_refused() {
         operations: 19,
         ..SHAPE
     };
-    let told = fault(short).unwrap().to_string();
-    assert!(told.contains("19 operations are too few"), "{told}");
+    let message = fault(short).unwrap().to_string();
+    assert!(message.contains("19 operations are too few"), "{message}");
 }
 
 /// More siblings than are compared each with each, every one with a clock entry of its own.
@@ -217,8 +217,8 @@ fn histories_are_read_and_written_operation_by_operation() {
     writer.finish().unwrap();
     assert_eq!(copy, whole);
     let writer = HistoryWriter::new(Vec::new(), &history.header, 1).unwrap();
-    let told = writer.finish().unwrap_err().to_string();
-    assert_eq!(told, "announced 1 operations and wrote 0");
+    let message = writer.finish().unwrap_err().to_string();
+    assert_eq!(message, "announced 1 operations and wrote 0");
 }
 
 #[test]

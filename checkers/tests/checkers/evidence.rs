@@ -73,7 +73,7 @@ fn the_read_that_shows_a_hidden_delete_to_have_been_in_time_is_evidence() {
 
 /// That the survivor did not replace the lost write is told by the past of its dot, which the final read leaves out.
 #[test]
-fn the_read_that_tells_the_past_of_a_dot_is_evidence() {
+fn the_read_that_reports_the_past_of_a_dot_is_evidence() {
     let text = r#"{"sibcheck_history":1,"origin":"test","tombstones":"shown","model":"replica","operations":4}
 {"op":0,"client":"c1","node":"n2","key":"x","invoked_ns":0,"status":"info","write":{"value":1}}
 {"op":1,"client":"c1","node":"n2","key":"x","invoked_ns":1,"completed_ns":2,"status":"ok","write":{"value":0,"dot":["n2",1],"past":{}}}
@@ -152,7 +152,7 @@ pub(crate) fn superfluous(history: &History, violation: &Violation) -> Option<Op
     evidence.iter().copied().find(|left_out| {
         let mut rest = evidence.clone();
         rest.remove(left_out);
-        still_violated(history, &rest, violation).contains(&told(violation, history))
+        still_violated(history, &rest, violation).contains(&expectation(violation, history))
     })
 }
 
@@ -176,12 +176,12 @@ pub(crate) fn tellable(history: &History, violation: &Violation) -> Result<(), S
     let evidence = &violation.evidence;
     let links = violation.links(history);
     let mut ends = links.iter().flat_map(|link| [link.from, link.to]);
-    let told = evidence.is_sorted()
+    let is_well_formed = evidence.is_sorted()
         && !evidence.is_empty()
         && !violation.sentence(history).is_empty()
         && violation.steps(history).len() == evidence.len()
         && ends.all(|op| evidence.contains(&op));
-    if told {
+    if is_well_formed {
         return Ok(());
     }
     Err(format!("not told: {violation:?}\n{}", lines(history)))
@@ -218,7 +218,8 @@ fn still_violated(history: &History, kept: &BTreeSet<OpId>, violation: &Violatio
             && (kinds[0] == kinds[1] || other.invariant == Invariant::Linearizability)
     };
     let same = verdict.violations.iter().filter(same);
-    same.map(|violation| told(violation, &part)).collect()
+    same.map(|violation| expectation(violation, &part))
+        .collect()
 }
 
 /// A promise that includes the invariant.
@@ -233,7 +234,7 @@ fn promise_of(invariant: Invariant) -> Promise {
 }
 
 /// What should have been, without the reason: less evidence may show that something else is amiss.
-fn told(violation: &Violation, history: &History) -> String {
+fn expectation(violation: &Violation, history: &History) -> String {
     let expected = <Action as sibcheck_checkers::Object>::expected(history, violation).into_iter();
     let expected = expected.map(|(op, what)| {
         (
@@ -309,7 +310,7 @@ fn a_clock_that_grew_behind_the_back_of_its_write_is_named_before_the_loss() {
 }
 
 #[test]
-fn equal_values_are_told_apart() {
+fn equal_values_are_distinguished() {
     let history = crate::support::notation::history(
         "c1@n1 tag=1 write a\nc2@n1 tag=2 write a\nc3@n1 final a~2",
     );

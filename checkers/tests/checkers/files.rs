@@ -116,9 +116,9 @@ fn faults_are_version_2() {
 }
 
 #[test]
-fn wrong_faults_are_told_with_their_place() {
+fn malformed_fault_records_are_reported_with_their_place() {
     let text = String::from_utf8(bytes(&example_with_faults())).unwrap();
-    for (from, to, told) in [
+    for (from, to, expected) in [
         (
             "\"sibcheck_history\":2",
             "\"sibcheck_history\":1",
@@ -156,7 +156,10 @@ fn wrong_faults_are_told_with_their_place() {
         assert!(text.contains(from), "{from}");
         let error = read_history(text.replacen(from, to, 1).as_bytes());
         let error = error.unwrap_err().to_string();
-        assert!(error.contains(told), "{error:?} does not tell {told:?}");
+        assert!(
+            error.contains(expected),
+            "{error:?} does not tell {expected:?}"
+        );
     }
     let cut: String = text
         .lines()
@@ -192,7 +195,7 @@ fn the_object_model_is_context_unless_it_is_named() {
 }
 
 #[test]
-fn faults_of_a_file_are_told_with_their_place() {
+fn errors_in_a_file_are_reported_with_their_place() {
     let text = String::from_utf8(bytes(&example())).unwrap();
     let header = text.lines().next().unwrap();
     let with = |operation: &str| {
@@ -204,7 +207,7 @@ fn faults_of_a_file_are_told_with_their_place() {
             r#"{{"op":0,"client":"c1","node":"n1","key":"x","invoked_ns":0,"completed_ns":5,{rest}}}"#
         ))
     };
-    for (file, told) in [
+    for (file, expected) in [
         (String::new(), "an empty file"),
         ("noise\n".to_owned(), "line 1: expected a header"),
         (r#"{"op":0}"#.to_owned() + "\n", "found an operation"),
@@ -273,7 +276,10 @@ fn faults_of_a_file_are_told_with_their_place() {
         ),
     ] {
         let error = read_history(file.as_bytes()).unwrap_err().to_string();
-        assert!(error.contains(told), "{error:?} does not tell {told:?}");
+        assert!(
+            error.contains(expected),
+            "{error:?} does not tell {expected:?}"
+        );
     }
     let error =
         read_history(operation(r#""status":"ok","write":{"value":1,"speed":9}"#).as_bytes());

@@ -9,7 +9,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_importers::import::{Imported, Options, import};
 
-use crate::support::remarks::says;
+use crate::support::remarks::has_remark;
 
 fn read(lines: &str) -> Imported {
     import(lines.as_bytes(), "a test", &Options::default())
@@ -28,7 +28,7 @@ fn outcome(import: &Imported) -> Outcome {
     verdict.outcome
 }
 
-fn told(import: &Imported) -> Vec<String> {
+fn sentences(import: &Imported) -> Vec<String> {
     let history = history(import);
     let verdict = registers::judge(history, Budget::default()).unwrap();
     let violations = verdict.violations.iter();
@@ -43,10 +43,10 @@ fn statuses(import: &Imported, client: &str) -> Vec<Status> {
 }
 
 /// The line of what is wrong, and that of all that was read nothing is violated.
-fn astray(lines: &str, says: &str) -> (u64, Imported) {
+fn astray(lines: &str, expected: &str) -> (u64, Imported) {
     let import = read(lines);
     let fault = import.fault.clone().unwrap_or_else(|| panic!("{lines}"));
-    assert!(fault.problem.contains(says), "{fault}");
+    assert!(fault.problem.contains(expected), "{fault}");
     assert!(fault.problem.contains("came late, or twice"), "{fault}");
     assert_ne!(outcome(&import), Outcome::Violated, "{lines}");
     (fault.line, import)
@@ -94,7 +94,7 @@ fn an_answer_to_something_else_is_no_answer() {
     let import = read(&same);
     assert_eq!(import.fault, None);
     assert_eq!(statuses(&import, "c1"), [Status::Info, Status::Ok]);
-    assert!(says(&import, "asked_again", "1 operations"));
+    assert!(has_remark(&import, "asked_again", "1 operations"));
     for log in [
         "0 :invoke :write 5\n0 :ok :read 3\n",
         "{:process 0 :type :invoke :f :write :value 5}\n{:process 0 :type :ok :f :read :value 3}\n",
@@ -122,7 +122,7 @@ fn a_refusal_that_belongs_to_something_else_lets_a_compare_and_set_have_taken_ef
 }
 
 #[test]
-fn answers_of_siblings_that_come_twice_are_told_too() {
+fn duplicate_responses_with_siblings_are_reported_too() {
     let lines = r#"{"type":"invoke","client":"c1","f":"write","key":"x","value":"a"}
 {"type":"ok","client":"c1","tag":1,"clock":{"n1":1}}
 {"type":"invoke","client":"c1","f":"read","key":"x"}
@@ -171,9 +171,9 @@ fn a_failure_that_names_its_cause_is_a_refusal() {
         "[:key-does-not-exist \"not found\"]",
     ] {
         let import = failed_for(error);
-        assert!(says(&import, "refused", ": 1"));
+        assert!(has_remark(&import, "refused", ": 1"));
         assert_eq!(
-            told(&import),
+            sentences(&import),
             [
                 "Stale read: client 1's compare-and-set from 1 to 2 was refused, although key register held 1."
             ]
@@ -188,7 +188,10 @@ fn a_failure_that_names_its_cause_is_a_refusal() {
         "22",
     ] {
         let import = failed_for(error);
-        assert!(says(&import, "failures_say_nothing", ": 1;"), "{error}");
+        assert!(
+            has_remark(&import, "failures_say_nothing", ": 1;"),
+            "{error}"
+        );
         assert_eq!(outcome(&import), Outcome::Valid, "{error}");
     }
     let log = "0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :cas [1 2]\n\
@@ -219,18 +222,18 @@ fn absence_does_not_contradict_a_compare_and_set_from_nothing() {
     };
     let absent = refused(":key-does-not-exist");
     assert_eq!(outcome(&absent), Outcome::Valid);
-    assert!(says(&absent, "failures_say_nothing", ": 1;"));
+    assert!(has_remark(&absent, "failures_say_nothing", ": 1;"));
     let held = refused("[:precondition-failed \"expected nil, but had 3\"]");
     assert_eq!(outcome(&held), Outcome::Violated);
 }
 
 #[test]
-fn deletes_are_told_as_deletes() {
+fn deletes_are_described_as_deletes() {
     let lines = "{:process 0 :type :invoke :f :write :value 1}\n{:process 0 :type :ok :f :write}\n\
          {:process 1 :type :invoke :f :delete}\n{:process 1 :type :ok :f :delete}\n\
          {:process 0 :type :invoke :f :read}\n{:process 0 :type :ok :f :read :value 1}\n";
     assert_eq!(
-        told(&read(lines)),
+        sentences(&read(lines)),
         ["Stale read: client 0 read 1 for key register after client 1's delete was acknowledged."]
     );
 }
@@ -240,7 +243,7 @@ fn a_zero_that_is_found_before_any_write_and_written_by_nobody_was_there_at_firs
     let first = "0 :invoke :read nil\n0 :ok :read 0\n0 :invoke :write 1\n0 :ok :write 1\n";
     let import = read(first);
     assert!(
-        says(&import, "initial", "hold 0 at"),
+        has_remark(&import, "initial", "hold 0 at"),
         "{:?}",
         import.remarks
     );
@@ -277,7 +280,7 @@ fn no_initial_value_is_chosen_to_avoid_a_violation() {
         let import = read(&lines(last));
         assert_eq!(outcome(&import), expected);
         assert!(
-            says(&import, "initial", &format!("hold {initial} at")),
+            has_remark(&import, "initial", &format!("hold {initial} at")),
             "{:?}",
             import.remarks
         );

@@ -52,7 +52,7 @@ fn pairs(keys: &[&str]) -> String {
 }
 
 #[test]
-fn what_is_written_in_several_ways_is_one_key_and_told() {
+fn spellings_of_one_key_are_merged_with_a_remark() {
     for write in [plain, edn, pairs] {
         let (keys, alike) = keys(&write(&["1", "\"x\"", "\"1\"", "2", "1", "\"2\""]));
         assert_eq!(keys, ["1", "x", "2"]);

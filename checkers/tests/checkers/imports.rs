@@ -12,7 +12,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_importers::import::{Format, ImportError, Imported, Options, import, write_registers};
 
-use crate::support::remarks::says;
+use crate::support::remarks::has_remark;
 
 fn sample(name: &str) -> Vec<u8> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/checkers/samples");
@@ -35,13 +35,13 @@ fn outcome(import: &Imported) -> (Outcome, Vec<String>) {
     match &import.history {
         AnyHistory::Registers(history) => {
             let verdict = registers::judge(history, Budget::default()).unwrap();
-            let told = verdict.violations.iter().map(|v| v.sentence(history));
-            (verdict.outcome, told.collect())
+            let sentences = verdict.violations.iter().map(|v| v.sentence(history));
+            (verdict.outcome, sentences.collect())
         }
         AnyHistory::Siblings(history) => {
             let verdict = judge(history, Claim::Eventual).unwrap();
-            let told = verdict.violations.iter().map(|v| v.sentence(history));
-            (verdict.outcome, told.collect())
+            let sentences = verdict.violations.iter().map(|v| v.sentence(history));
+            (verdict.outcome, sentences.collect())
         }
         other => panic!("{other:?}"),
     }
@@ -52,13 +52,13 @@ fn a_register_in_edn() {
     let import = read("register.edn");
     assert_eq!(import.format, Format::JepsenEdn);
     assert_eq!(import.fault, None);
-    assert!(says(&import, "failures_say_nothing", ": 1;"));
-    assert!(says(&import, "skipped", "1 lines"));
+    assert!(has_remark(&import, "failures_say_nothing", ": 1;"));
+    assert!(has_remark(&import, "skipped", "1 lines"));
     assert_eq!(of_registers(&import).operations.len(), 4);
-    let (outcome, told) = outcome(&import);
+    let (outcome, sentences) = outcome(&import);
     assert_eq!(outcome, Outcome::Violated);
     assert_eq!(
-        told,
+        sentences,
         [
             "Stale read: client 0 read 1 for key register after client 1's compare-and-set from 1 to 2 was acknowledged."
         ]
@@ -68,7 +68,7 @@ fn a_register_in_edn() {
 #[test]
 fn keys_in_pairs_and_an_unknown_outcome() {
     let import = read("keyed.edn");
-    assert!(says(&import, "keyed", ""));
+    assert!(has_remark(&import, "keyed", ""));
     let history = of_registers(&import);
     assert_eq!(history.keys, ["x", "y"]);
     assert_eq!(history.operations[1].status, Status::Info);
@@ -79,17 +79,17 @@ fn keys_in_pairs_and_an_unknown_outcome() {
 fn a_map_with_appends() {
     let import = read("map.edn");
 
-    assert!(says(&import, "initial", "hold \"\" at"));
-    let (outcome, told) = outcome(&import);
+    assert!(has_remark(&import, "initial", "hold \"\" at"));
+    let (outcome, sentences) = outcome(&import);
     assert_eq!(outcome, Outcome::Violated);
-    assert!(told[0].contains("\"0 1 \""), "{told:?}");
+    assert!(sentences[0].contains("\"0 1 \""), "{sentences:?}");
 }
 
 #[test]
 fn lines_of_a_log() {
     let import = read("register.log");
     assert_eq!(import.format, Format::JepsenLog);
-    assert!(says(&import, "skipped", "2 lines"));
+    assert!(has_remark(&import, "skipped", "2 lines"));
     assert_eq!(of_registers(&import).operations.len(), 4);
     assert_eq!(outcome(&import), (Outcome::Valid, vec![]));
 }
@@ -183,7 +183,7 @@ fn plain_siblings_get_their_provenance_by_joining_clocks() {
         panic!()
     };
     assert_eq!(*write.sources, [OpId(2)], "the read carried both clocks");
-    assert!(says(
+    assert!(has_remark(
         &import,
         "matched",
         ": 1 contexts were matched to an earlier response that carried them, and 0 to"
@@ -208,7 +208,7 @@ fn a_context_may_join_several_answers() {
         panic!()
     };
     assert_eq!(*write.sources, [OpId(0), OpId(1)]);
-    assert!(says(
+    assert!(has_remark(
         &import,
         "matched",
         ": 0 contexts were matched to an earlier response that carried them, and 1 to"
@@ -221,7 +221,7 @@ fn opaque_contexts_match_and_unknown_ones_leave_their_key_out() {
     let AnyHistory::Siblings(history) = &import.history else {
         panic!()
     };
-    assert!(says(
+    assert!(has_remark(
         &import,
         "left_out",
         "key y was not checked: the context in line 7"
@@ -258,11 +258,11 @@ fn faults_name_their_line_and_what_came_before_is_kept() {
         let import = import(broken.as_slice(), name, &Options::default()).unwrap();
         let fault = import.fault.clone().unwrap();
         assert_eq!(fault.line, lines - 1, "{name}: {fault}");
-        let (outcome, told) = outcome(&import);
+        let (outcome, sentences) = outcome(&import);
         assert_ne!(
             outcome,
             Outcome::Violated,
-            "{name}: the last answer is missing: {told:?}"
+            "{name}: the last answer is missing: {sentences:?}"
         );
     }
     let nowhere = import(
@@ -347,7 +347,7 @@ fn saved_histories_with_integers_beyond_64_bits_are_refused() {
 }
 
 #[test]
-fn formats_are_told_by_their_beginning() {
+fn formats_are_detected_by_their_beginning() {
     let own = br#"{"sibcheck_history":1,"origin":"x"}"#;
     for (beginning, format) in [
         (&own[..], Some(Format::Sibcheck)),

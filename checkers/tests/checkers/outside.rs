@@ -12,7 +12,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_importers::import::{ImportError, Imported, Options, import, write_registers};
 
-use crate::support::remarks::says;
+use crate::support::remarks::has_remark;
 
 fn folder() -> &'static Path {
     Path::new(concat!(
@@ -244,7 +244,7 @@ fn whoever_has_the_file_decides_what_is_in_doubt() {
 fn tombstones_are_hidden_unless_it_is_said_that_they_are_shown() {
     let delete = sample("delete-then-empty.jsonl");
     let assumed = import(delete.as_slice(), "delete", &Options::default()).unwrap();
-    assert!(says(&assumed, "tombstones", ""));
+    assert!(has_remark(&assumed, "tombstones", ""));
     for tombstones in Tombstones::ALL {
         let right = match tombstones {
             Tombstones::Shown => VIOLATED,
@@ -255,8 +255,8 @@ fn tombstones_are_hidden_unless_it_is_said_that_they_are_shown() {
             ..Options::default()
         };
         assert_eq!(found(&delete, options), right, "{tombstones:?}");
-        let told = import(delete.as_slice(), "delete", options).unwrap();
-        assert!(!says(&told, "tombstones", ""));
+        let declared = import(delete.as_slice(), "delete", options).unwrap();
+        assert!(!has_remark(&declared, "tombstones", ""));
     }
 }
 
@@ -291,5 +291,5 @@ fn events_of_others_are_no_events() {
         2023-01-10 10:06:45,020{GMT}\tINFO\t[jepsen worker 0] jepsen.util: 0\t:ok\t:write\t1\n";
     let import = import(text.as_bytes(), "log", &Options::default()).unwrap();
     assert_eq!(import.fault, None);
-    assert!(says(&import, "skipped", "2 lines"));
+    assert!(has_remark(&import, "skipped", "2 lines"));
 }

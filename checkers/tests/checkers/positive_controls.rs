@@ -804,12 +804,17 @@ fn each_control_violates_exactly_what_it_should() {
         let history = history(control.history);
         let verdict = verdict(&history, control.claim);
         let expected: BTreeSet<_> = control.violates.iter().copied().collect();
-        let told: Vec<_> = verdict
+        let sentences: Vec<_> = verdict
             .violations
             .iter()
             .map(|v| v.sentence(&history))
             .collect();
-        assert_eq!(violated(&verdict), expected, "{}: {told:#?}", control.name);
+        assert_eq!(
+            violated(&verdict),
+            expected,
+            "{}: {sentences:#?}",
+            control.name
+        );
     }
 }
 
@@ -831,27 +836,27 @@ fn nodes_are_held_to_their_own_answers_only_when_asked() {
 }
 
 #[test]
-fn the_strongest_claims_are_told() {
+fn the_strongest_claims_are_reported() {
     let names = |verdicts: Vec<&sibcheck_checkers::Verdict>| -> Vec<_> {
         verdicts.iter().map(|v| v.claim.name()).collect()
     };
     // Only c3 goes back.
     let text = "c1@n1 write a\nc1@n1 read a\nc3@n1 read a\nc3@n2 read\nc1@n1 write b after 1\n\
                 c4@n1 final b\nc4@n2 final b";
-    let told = strongest(&history(text)).expect("it makes sense");
+    let all_claims = strongest(&history(text)).expect("it makes sense");
     let held = [
         "read-your-writes",
         "monotonic-writes",
         "writes-follow-reads",
     ];
-    assert_eq!(names(told.holding()), held);
-    assert_eq!(names(told.failing()), ["monotonic-reads", "quorum"]);
-    assert_eq!(names(told.undecided()), [""; 0]);
-    assert_eq!(told.outcome(), Outcome::Valid);
-    for (claim, selected) in Claim::OF_SIBLINGS.into_iter().zip(told.verdicts()) {
+    assert_eq!(names(all_claims.holding()), held);
+    assert_eq!(names(all_claims.failing()), ["monotonic-reads", "quorum"]);
+    assert_eq!(names(all_claims.undecided()), [""; 0]);
+    assert_eq!(all_claims.outcome(), Outcome::Valid);
+    for (claim, selected) in Claim::OF_SIBLINGS.into_iter().zip(all_claims.verdicts()) {
         assert_eq!(verdict(&history(text), claim), *selected, "{claim}");
     }
-    let json = told.to_json(&history(text));
+    let json = all_claims.to_json(&history(text));
     assert_eq!(json["holding"], serde_json::json!(held));
     let one_node = strongest(&history("c1@n1 write a\nc2@n1 write b\nc3@n1 read a b"));
     let one_node = one_node.expect("it makes sense");

@@ -206,8 +206,8 @@ const OPEN: &[&str] = &[
     "reaped\nreplica\nc1@n1 write a\nc2@n1 tag=7 delete\nc3@n1 read",
 ];
 
-/// It is told by what reads show, or by time.
-const TOLD: &[(&str, Outcome)] = &[
+/// Histories in which reads or times identify the delete.
+const IDENTIFIED_DELETES: &[(&str, Outcome)] = &[
     (
         "reaped\nc1@n1 [0..5] write a\nc2@n1 [10..19] tag=7 delete after 0\nc3@n1 [12..18] read †~7",
         Outcome::Valid,
@@ -242,10 +242,12 @@ fn each_case_violates_exactly_what_it_should() {
     for ((name, claim, _, expected), text) in all() {
         let history = history(&text);
         let verdict = verdict(&history, claim);
-        let told = verdict.violations.iter();
-        let told: Vec<_> = told.map(|violation| violation.sentence(&history)).collect();
+        let sentences = verdict.violations.iter();
+        let sentences: Vec<_> = sentences
+            .map(|violation| violation.sentence(&history))
+            .collect();
         let expected: BTreeSet<_> = expected.iter().copied().collect();
-        assert_eq!(violated(&verdict), expected, "{name}: {told:#?}");
+        assert_eq!(violated(&verdict), expected, "{name}: {sentences:#?}");
     }
 }
 
@@ -286,7 +288,7 @@ fn the_mode_stands_between_the_other_two() {
 }
 
 #[test]
-fn linearizability_is_left_open_only_where_a_delete_is_not_told() {
+fn linearizability_is_left_open_only_where_a_delete_is_not_identified() {
     for text in OPEN {
         let history = history(text);
         let verdict = verdict(&history, Linearizable);
@@ -297,7 +299,7 @@ fn linearizability_is_left_open_only_where_a_delete_is_not_told() {
             "{text}"
         );
     }
-    for (text, outcome) in TOLD {
+    for (text, outcome) in IDENTIFIED_DELETES {
         let history = history(text);
         assert_eq!(verdict(&history, Linearizable).outcome, *outcome, "{text}");
     }

@@ -7,7 +7,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_importers::import::{Format, ImportError, Imported, Options, import};
 
-use crate::support::remarks::says;
+use crate::support::remarks::has_remark;
 
 const STALE: &str = "\
 client,op,key,value,start,end
@@ -153,11 +153,11 @@ fn logs_that_were_joined_are_sorted_by_their_times() {
 {"type": "ok", "client": "c2", "time": 4}"#;
     let sorted = read(logs);
     assert_eq!(outcome(&sorted), Outcome::Valid);
-    assert!(says(&sorted, "sorted", ""));
+    assert!(has_remark(&sorted, "sorted", ""));
     // If one event has no time, the order of the file is all there is.
     let as_listed = read(&logs.replace(", \"time\": 4", ""));
     assert_eq!(outcome(&as_listed), Outcome::Violated);
-    assert!(says(&as_listed, "order_only", ""));
+    assert!(has_remark(&as_listed, "order_only", ""));
     let backwards = logs.replace("\"time\": 5", "\"time\": 1.5");
     let error = import(backwards.as_bytes(), "test", &Options::default()).unwrap_err();
     let ImportError::Fault(fault) = error else {
@@ -181,7 +181,7 @@ fn joined_logs_of_siblings_are_sorted_too() {
 {"type":"invoke","client":"c2","f":"write","key":"x","value":"b","context":{"n1":1},"time":5}
 {"type":"ok","client":"c2","clock":{"n1":2},"time":6}"#;
     let import = read(logs);
-    assert!(says(&import, "sorted", ""));
+    assert!(has_remark(&import, "sorted", ""));
     let AnyHistory::Siblings(history) = &import.history else {
         panic!("registers")
     };
@@ -199,8 +199,8 @@ fn users_can_say_what_registers_held_at_first_and_what_null_means() {
 {"type":"ok","client":"c1","value":null}"#;
     let assumed = read(text);
     assert_eq!(outcome(&assumed), Outcome::Violated);
-    assert!(says(&assumed, "nulls", ": 1;"));
-    let told = |initial: i64, null_is_unknown| {
+    assert!(has_remark(&assumed, "nulls", ": 1;"));
+    let outcome_with = |initial: i64, null_is_unknown| {
         let options = Options {
             initial: Some(initial.into()),
             null_is_unknown,
@@ -208,9 +208,9 @@ fn users_can_say_what_registers_held_at_first_and_what_null_means() {
         };
         outcome(&import(text.as_bytes(), "test", &options).unwrap())
     };
-    assert_eq!(told(0, true), Outcome::Valid);
-    assert_eq!(told(0, false), Outcome::Violated);
-    assert_eq!(told(7, true), Outcome::Violated, "nothing wrote 0");
+    assert_eq!(outcome_with(0, true), Outcome::Valid);
+    assert_eq!(outcome_with(0, false), Outcome::Violated);
+    assert_eq!(outcome_with(7, true), Outcome::Violated, "nothing wrote 0");
 }
 
 /// Whatever one reader calls a part of an event, the others know too.

@@ -349,8 +349,8 @@ fn verdicts_of_every_unknown_satisfy_their_schema() {
         }];
         let mut json = verdict.to_json(&history);
         assert!(accepts(&schema, &schema, &json), "{json:#}");
-        let told = json["unknown"][0]["reason"].take();
-        json["unknown"][0]["reason"] = json!({"another": told});
+        let reason_json = json["unknown"][0]["reason"].take();
+        json["unknown"][0]["reason"] = json!({"another": reason_json});
         assert!(!accepts(&schema, &schema, &json), "{json:#}");
         seen += 1;
     }

@@ -12,7 +12,7 @@ use sibcheck_checkers::{
 use crate::support::history;
 
 /// The lines of the first violation's timeline.
-fn told(history: &History) -> Vec<String> {
+fn timeline_lines(history: &History) -> Vec<String> {
     let violation = first(history);
     let timeline = violation.timeline(history);
     timeline.moments.iter().map(Moment::line).collect()
@@ -66,7 +66,7 @@ fn faults_stand_between_the_operations() {
         "2b. at 61 ms n1 crashed and lost what it had not synced (1 record); it restarted at 62 ms and missed 1 message",
         "3. at 100 ms c9 at n1: final read → ok [\"b\" {n2:1}]",
     ];
-    assert_eq!(told(&lost(&faults)), expected);
+    assert_eq!(timeline_lines(&lost(&faults)), expected);
 }
 
 #[test]
@@ -137,12 +137,12 @@ fn each_kind_of_fault_has_its_words() {
     for (fault, words) in cases {
         let history = lost(&[&fault]);
         let timeline = first(&history).timeline(&history);
-        let told = timeline
+        let entry = timeline
             .moments
             .iter()
             .find(|moment| moment.what == What::Fault(0));
-        let told = told.unwrap_or_else(|| panic!("{fault} is not told"));
-        assert_eq!(told.text, words);
+        let entry = entry.unwrap_or_else(|| panic!("{fault} is not told"));
+        assert_eq!(entry.text, words);
     }
 }
 
@@ -155,35 +155,35 @@ fn a_node_that_was_ended_may_have_forgotten_something() {
                 r#""kind":"{kind}","node":"n1","began_ns":{began}000000,"ended_ns":{began}500000,"affected":0"#
             )
         };
-        let told = told(&lost(&[&fault(61), &fault(200)]));
-        assert_eq!(told.len(), 4, "{told:?}");
+        let lines = timeline_lines(&lost(&[&fault(61), &fault(200)]));
+        assert_eq!(lines.len(), 4, "{lines:?}");
         let words = ["shut down cleanly", "was killed"];
         let word = words[usize::from(kind == "crash")];
         assert_eq!(
-            told[2],
+            lines[2],
             format!("2a. at 61 ms n1 {word}; it restarted at 61.5 ms")
         );
     }
 }
 
 #[test]
-fn a_power_loss_is_told_although_all_was_synced() {
+fn a_power_loss_is_listed_although_all_was_synced() {
     let fault = r#""kind":"power-loss","node":"n1","began_ns":61000000,"ended_ns":61500000,"affected":0,"unsynced":0"#;
-    let told = told(&lost(&[fault]));
+    let lines = timeline_lines(&lost(&[fault]));
     assert!(
-        told[2].starts_with("2a. at 61 ms n1 lost power"),
-        "{told:?}"
+        lines[2].starts_with("2a. at 61 ms n1 lost power"),
+        "{lines:?}"
     );
 }
 
 #[test]
-fn what_affected_nothing_or_was_before_or_after_is_not_told() {
+fn faults_without_effect_or_outside_the_proof_are_omitted() {
     let faults = [
         r#""kind":"crash","node":"n1","began_ns":1000000,"ended_ns":2000000,"affected":0,"unsynced":0"#,
         r#""kind":"loss","began_ns":0,"ended_ns":900000000,"affected":1,"messages":[{"ns":300000000,"from":"n1","to":"n2"}]"#,
         r#""kind":"pause","node":"n1","began_ns":200000000,"ended_ns":300000000,"affected":1"#,
     ];
-    assert_eq!(told(&lost(&faults)).len(), 3);
+    assert_eq!(timeline_lines(&lost(&faults)).len(), 3);
     let verdict = |history: &History| judge(history, Claim::Eventual).unwrap();
     assert_eq!(
         verdict(&lost(&faults)),
@@ -202,7 +202,7 @@ fn contexts_are_traced_to_where_they_came_from() {
          c9@n1 final c={n1:3}",
     );
     assert_eq!(
-        told(&history),
+        timeline_lines(&history),
         [
             "1. at 0 ns c1 at n1: write \"a\" with no context → ok {n1:1}",
             "2. at 10 ms c1 at n1: write \"b\" with the context of step 1 → ok {n1:2}",
@@ -221,10 +221,10 @@ fn very_many_operations_are_cut_and_counted() {
         writeln!(text, "c1@n1 write v{op} after {before} -> {{n1:{counter}}}").unwrap();
     }
     text += "c2@n2 write d -> {n2:1}\nc9@n1 final v99={n1:100}";
-    let told = told(&history(&text));
-    assert!(told.len() < 10, "{told:#?}");
-    assert_eq!(told[0], "… 99 more operations");
-    assert!(told[1].contains("write \"v99\" with the context of the write of \"v98\""));
+    let lines = timeline_lines(&history(&text));
+    assert!(lines.len() < 10, "{lines:#?}");
+    assert_eq!(lines[0], "… 99 more operations");
+    assert!(lines[1].contains("write \"v99\" with the context of the write of \"v98\""));
     let json = first(&history(&text)).to_json(&history(&text));
     assert_eq!(json["timeline"][0]["left_out"], 99);
 }
@@ -247,18 +247,18 @@ fn long_answers_and_contexts_are_cut_and_counted() {
     let history = of_many_siblings(2_000);
     let verdict = judge(&history, Claim::Eventual).unwrap();
     assert_eq!(verdict.outcome, Outcome::Violated);
-    let told = told(&history).concat();
+    let rendered = timeline_lines(&history).concat();
     assert!(
-        told.contains("\"v9\" dot (a9, 1), … and 1,990 more] with context {"),
-        "{told}"
+        rendered.contains("\"v9\" dot (a9, 1), … and 1,990 more] with context {"),
+        "{rendered}"
     );
-    assert!(told.contains(", … and 1,980 more}"), "{told}");
+    assert!(rendered.contains(", … and 1,980 more}"), "{rendered}");
     let sentences: usize = verdict
         .violations
         .iter()
         .map(|violation| violation.sentence(&history).len())
         .sum();
-    assert!(told.len() + sentences < 2_000, "{told}");
+    assert!(rendered.len() + sentences < 2_000, "{rendered}");
     let json = verdict.to_json(&history).to_string();
     assert!(json.len() < 5_000, "{}", json.len());
 }

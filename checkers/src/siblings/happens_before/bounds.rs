@@ -140,7 +140,7 @@ impl Bounds {
     }
 
     /// Whether a sound read of this client may have held all that happened before it. If the answer
-    /// is in doubt, the caller has to find the exact one and report it with [`tell`](Self::tell).
+    /// is in doubt, the caller has to find the exact one and report it with [`record_missing`](Self::tell).
     pub(crate) fn test_read(&mut self, session: usize, read: usize, held: &impl Held) -> Answer {
         let own = &mut self.sessions[session];
         if !own.any {
@@ -157,12 +157,12 @@ impl Bounds {
         } else {
             Answer::Lacked
         };
-        self.tell(session, read, lacked);
+        self.record_missing(session, read, lacked);
         answer
     }
 
     /// Records which writes that happened before a read of this client are missing from the read.
-    pub(crate) fn tell(
+    pub(crate) fn record_missing(
         &mut self,
         session: usize,
         read: usize,

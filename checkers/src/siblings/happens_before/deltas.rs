@@ -271,10 +271,10 @@ impl KeyLog {
         }
         of_kind[slot] = number(records.len());
         let starts = if start.is_none() { 0 } else { STARTS };
-        let tells = if self.reads.is_empty() { 0 } else { READS };
-        records.push(number(self.writes.len()) * FLAGS + starts + tells);
+        let reads_flag = if self.reads.is_empty() { 0 } else { READS };
+        records.push(number(self.writes.len()) * FLAGS + starts + reads_flag);
         records.extend(start.map(Slot::number));
-        if tells != 0 {
+        if reads_flag != 0 {
             records.push(number(self.reads.len()));
         }
         records.append(&mut self.writes);

@@ -487,7 +487,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_of_value_tells_its_write() {
+    fn every_kind_of_value_identifies_its_write() {
         let numbers = [write(1, None), write(7, None)];
         let texts = [write("a", None), write("b", None)];
         let large = [write(u64::MAX, None), write(-1, None)];
@@ -501,7 +501,7 @@ mod tests {
             if one == other {
                 continue;
             }
-            let told = origins(&[&one[..], &other[..1]].concat(), &other[1..]);
+            let matched = origins(&[&one[..], &other[..1]].concat(), &other[1..]);
             let late = ThinAir::NotYetWritten { write: OpId(4) };
             let expected = [
                 Origin::Write(OpId(0)),
@@ -509,7 +509,7 @@ mod tests {
                 Origin::Write(OpId(2)),
                 Origin::ThinAir(late),
             ];
-            assert_eq!(told, expected, "{one:?} {other:?}");
+            assert_eq!(matched, expected, "{one:?} {other:?}");
         }
     }
 

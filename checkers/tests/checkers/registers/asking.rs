@@ -99,7 +99,7 @@ impl Ordered {
         let mut listed: Vec<&Operation> = history.operations.iter().collect();
         listed.sort_by_key(|operation| operation.invoked);
         let value = |id| history.value(id).to_string();
-        let tell = |operation: &&Operation| {
+        let describe = |operation: &&Operation| {
             let key = history.key_name(operation.key);
             let action = match operation.action {
                 Action::Read(Some(returned)) if operation.status == Status::Ok => value(returned),
@@ -123,7 +123,7 @@ impl Ordered {
                 }
             }
         }
-        let operations = listed.iter().map(tell).collect();
+        let operations = listed.iter().map(describe).collect();
         Self {
             operations,
             precede,

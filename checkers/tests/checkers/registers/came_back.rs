@@ -30,9 +30,9 @@ fn a_value_that_comes_back_is_said_to_have_been_replaced() {
     };
     let verdict = registers::judge(&history, Budget::default()).unwrap();
     assert_eq!(verdict.outcome, Outcome::Violated);
-    let told = verdict.violations[0].sentence(&history);
+    let sentence = verdict.violations[0].sentence(&history);
     assert!(
-        told.contains("c2 read 33 for key x after it had read 34"),
-        "{told}"
+        sentence.contains("c2 read 33 for key x after it had read 34"),
+        "{sentence}"
     );
 }

@@ -268,9 +268,11 @@ impl Coverage {
                 decidable(*row, ruled) && either.iter().all(|way| !self.verdicts.has(*row, *way))
             })
         };
-        let told =
+        let describe_holes =
             |ruled: (Ruled, Way)| holes(ruled).map(move |row| format!("no {row:?} {:?}", ruled.0));
-        told(violated).chain(told(valid)).collect()
+        describe_holes(violated)
+            .chain(describe_holes(valid))
+            .collect()
     }
 }
 
@@ -463,10 +465,10 @@ impl AddAssign for Coverage {
 impl fmt::Display for Coverage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let columns: Vec<_> = columns().collect();
-        writeln!(f, "{}", self.places.told(&rows(), &columns, possible))?;
-        writeln!(f, "{}", self.verdicts.told(&rows(), &WAYS, decidable))?;
+        writeln!(f, "{}", self.places.render(&rows(), &columns, possible))?;
+        writeln!(f, "{}", self.verdicts.render(&rows(), &WAYS, decidable))?;
         writeln!(f, "chains of unknown outcomes that an answer shows:")?;
-        writeln!(f, "{}", self.chains.told(&chains(), &LISTED, listable))?;
-        writeln!(f, "{}", self.forms.told(&doings(), &FORMS, writable))
+        writeln!(f, "{}", self.chains.render(&chains(), &LISTED, listable))?;
+        writeln!(f, "{}", self.forms.render(&doings(), &FORMS, writable))
     }
 }

@@ -171,7 +171,7 @@ fn the_checker_agrees_with_the_definitions() {
 }
 
 /// A history with nodes and final reads: `1..2 c1@n1 write 1`, and `final` for a final read.
-fn told(lines: &str) -> History {
+fn with_nodes(lines: &str) -> History {
     let mut plain = String::new();
     let mut who = Vec::new();
     for line in lines.lines() {
@@ -220,22 +220,23 @@ fn violated(history: &History, claim: Claim) -> Vec<Invariant> {
 
 #[test]
 fn the_smallest_violations_are_found() {
-    let diverged = told("1..2 c1@n1 write 1\n3..4 c2@n1 final 1\n5..6 c2@n2 final null");
+    let diverged = with_nodes("1..2 c1@n1 write 1\n3..4 c2@n1 final 1\n5..6 c2@n2 final null");
     assert_eq!(
         violated(&diverged, Claim::Convergent),
         [Invariant::Convergence]
     );
 
-    let lost =
-        told("1..2 c1@n1 write 1\n3..4 c1@n1 write 2\n5..6 c2@n1 final 1\n7..8 c2@n2 final 1");
+    let lost = with_nodes(
+        "1..2 c1@n1 write 1\n3..4 c1@n1 write 2\n5..6 c2@n1 final 1\n7..8 c2@n2 final 1",
+    );
     assert_eq!(violated(&lost, Claim::Eventual), [Invariant::NoLostUpdate]);
     assert_eq!(violated(&lost, Claim::Convergent), []);
 
-    let invented = told("1..2 c1@n1 write 1\n3..4 c1@n1 final 7\n5..6 c1@n2 final 7");
+    let invented = with_nodes("1..2 c1@n1 write 1\n3..4 c1@n1 final 7\n5..6 c1@n2 final 7");
     assert_eq!(violated(&invented, Claim::Eventual), [Invariant::NoThinAir]);
 
     let settled = "\n7..8 c3@n1 final 1\n9..10 c3@n2 final 1";
-    let own = told(&format!(
+    let own = with_nodes(&format!(
         "1..2 c1@n1 write 1\n3..4 c1@n2 read null{settled}"
     ));
     assert_eq!(
@@ -244,7 +245,7 @@ fn the_smallest_violations_are_found() {
     );
     assert_eq!(violated(&own, Claim::Eventual), []);
 
-    let of_another = told(&format!(
+    let of_another = with_nodes(&format!(
         "1..2 c1@n1 write 1\n3..4 c2@n2 read null{settled}"
     ));
     assert_eq!(
@@ -270,20 +271,20 @@ fn only_what_a_node_knew_has_to_be_replaced() {
     let unknown = "1..2 c1@n1 write 1\n3..4 c2@n2 write 2\n";
     let finally = "9..10 c3@n1 final 1\n11..12 c3@n2 final 1";
     assert_eq!(
-        violated(&told(&format!("{unknown}{finally}")), Claim::Eventual),
+        violated(&with_nodes(&format!("{unknown}{finally}")), Claim::Eventual),
         []
     );
     let known = "1..2 c1@n1 write 1\n3..4 c2@n2 read 1\n5..6 c2@n2 write 2\n";
-    let lost = told(&format!("{known}{finally}"));
+    let lost = with_nodes(&format!("{known}{finally}"));
     assert_eq!(violated(&lost, Claim::Eventual), [Invariant::NoLostUpdate]);
     let swapped = "1..2 c1@n1 write 1\n3..4 c2@n2 cas 1 2\n";
-    let lost = told(&format!("{swapped}{finally}"));
+    let lost = with_nodes(&format!("{swapped}{finally}"));
     assert_eq!(violated(&lost, Claim::Eventual), [Invariant::NoLostUpdate]);
 }
 
 #[test]
 fn without_final_reads_nothing_is_valid() {
-    let history = told("1..2 c1@n1 write 1\n3..4 c2@n2 read 1");
+    let history = with_nodes("1..2 c1@n1 write 1\n3..4 c2@n2 read 1");
     for claim in CLAIMS {
         let verdict = judge_claim(&history, claim, Budget::default()).unwrap();
         let linearizable = claim == Claim::Linearizable;
@@ -303,8 +304,9 @@ fn without_final_reads_nothing_is_valid() {
 
 #[test]
 fn a_weaker_claim_that_holds_is_named() {
-    let history =
-        told("1..2 c1@n1 write 1\n3..4 c2@n2 read null\n5..6 c1@n1 final 1\n7..8 c1@n2 final 1");
+    let history = with_nodes(
+        "1..2 c1@n1 write 1\n3..4 c2@n2 read null\n5..6 c1@n1 final 1\n7..8 c1@n2 final 1",
+    );
     let all = judge_all_claims(&history, Budget::default()).unwrap();
     let names = |verdicts: Vec<&sibcheck_checkers::registers::Verdict>| {
         verdicts

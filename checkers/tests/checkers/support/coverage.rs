@@ -110,7 +110,7 @@ impl<Row: Copy + Ord + Debug, Column: Copy + Ord + Debug> Table<Row, Column> {
     }
 
     /// The table as text; `-` is what cannot be.
-    pub(crate) fn told(
+    pub(crate) fn render(
         &self,
         rows: &[Row],
         columns: &[Column],
@@ -118,19 +118,19 @@ impl<Row: Copy + Ord + Debug, Column: Copy + Ord + Debug> Table<Row, Column> {
     ) -> String {
         let mut lines = vec![format!("{:42}", "")];
         for column in columns {
-            let told = format!("{column:?}").replace(['(', ')', ','], "");
-            lines[0].extend([format!(" {told:>19}")]);
+            let heading = format!("{column:?}").replace(['(', ')', ','], "");
+            lines[0].extend([format!(" {heading:>19}")]);
         }
         for row in rows {
-            let told = format!("{row:?}").replace(['(', ')', ','], "");
-            let mut line = format!("{told:42}");
+            let label = format!("{row:?}").replace(['(', ')', ','], "");
+            let mut line = format!("{label:42}");
             for column in columns {
                 let count = self.0.get(&(*row, *column)).copied().unwrap_or(0);
-                let told = match count {
+                let cell = match count {
                     0 if !possible(*row, *column) => "-".to_owned(),
                     count => count.to_string(),
                 };
-                line.extend([format!(" {told:>19}")]);
+                line.extend([format!(" {cell:>19}")]);
             }
             lines.push(line);
         }
@@ -488,12 +488,12 @@ impl AddAssign for Coverage {
 impl fmt::Display for Coverage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let columns: Vec<_> = columns().collect();
-        writeln!(f, "{}", self.places.told(&rows(), &columns, possible))?;
+        writeln!(f, "{}", self.places.render(&rows(), &columns, possible))?;
         writeln!(
             f,
             "{}",
             self.verdicts
-                .told(&rows(), &verdicts(), verdict_is_possible)
+                .render(&rows(), &verdicts(), verdict_is_possible)
         )
     }
 }

@@ -3,7 +3,7 @@
 use sibcheck_importers::import::Imported;
 
 /// Whether an import has a remark of a kind that contains a text.
-pub(crate) fn says(import: &Imported, kind: &str, text: &str) -> bool {
+pub(crate) fn has_remark(import: &Imported, kind: &str, text: &str) -> bool {
     let mut remarks = import.remarks.iter();
     remarks.any(|remark| remark.kind == kind && remark.text.contains(text))
 }

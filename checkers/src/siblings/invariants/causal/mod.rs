@@ -152,7 +152,7 @@ impl<'v, 'h> Answers<'v, 'h> {
                     let lacked = past.difference(held).map(number);
                     lacked.take(MOST_MISSING + 1).collect()
                 };
-                self.bounds.tell(session, slot, lacked);
+                self.bounds.record_missing(session, slot, lacked);
                 return answer_of(holds);
             }
             _ => {}
@@ -231,11 +231,15 @@ impl<'v, 'h> Delta<'v, 'h> {
             .reads
             .iter()
             .map(|read| &self.view.reads[*read as usize]);
-        let told = reads.filter(|read| read.sound).flat_map(|read| {
-            let not_told = |write: &usize| !self.before.is_plain(self.view.writes[*write].id);
-            read.returned.iter().filter(not_told)
+        let revealed = reads.filter(|read| read.sound).flat_map(|read| {
+            let is_only_revealed =
+                |write: &usize| !self.before.is_plain(self.view.writes[*write].id);
+            read.returned.iter().filter(is_only_revealed)
         });
-        self.writes.iter().map(|write| *write as usize).chain(told)
+        self.writes
+            .iter()
+            .map(|write| *write as usize)
+            .chain(revealed)
     }
 }
 

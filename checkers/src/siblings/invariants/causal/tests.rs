@@ -210,9 +210,9 @@ impl Rows {
             match view.node_of(record) {
                 Some(Node::Write(number, _)) => is_in[number] = true,
                 Some(Node::Read(_, read)) if read.sound => {
-                    let told =
+                    let is_only_revealed =
                         |write: &usize| !self.is_plain(view.provenance(), view.writes[*write].id);
-                    for write in read.returned.iter().filter(told) {
+                    for write in read.returned.iter().filter(is_only_revealed) {
                         is_in[write] = true;
                     }
                 }
@@ -319,7 +319,7 @@ fn expected(past: &BTreeSet<usize>, read: &ReadView<'_>) -> Answer {
 }
 
 #[test]
-fn pasts_are_what_rows_tell() {
+fn pasts_agree_with_rows() {
     let mut runner = proptest::test_runner::TestRunner::deterministic();
     let cases = std::env::var("SIBCHECK_PASTS").ok();
     let cases = cases

@@ -261,8 +261,8 @@ pub(super) fn reports(subject: &Subject<'_, '_>, read: OpId, write: usize) -> bo
         version.filter(|_| returned == Some(write))
     });
     version.is_some_and(|version| {
-        let tells_past = |version: &Version| !matches!(version, Version::Dotted { past: None, .. });
-        same_version(version, known.version) && (tells_past(version) || !tells_past(known.version))
+        let has_past = |version: &Version| !matches!(version, Version::Dotted { past: None, .. });
+        same_version(version, known.version) && (has_past(version) || !has_past(known.version))
     })
 }
 

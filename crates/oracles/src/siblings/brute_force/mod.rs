@@ -119,12 +119,12 @@ impl Answers {
             }
             None => self.model.has(invariant),
         };
-        let said = |invariant| promise.includes(invariant) && applies(invariant);
-        if said(Invariant::Linearizability) {
+        let is_promised = |invariant| promise.includes(invariant) && applies(invariant);
+        if is_promised(Invariant::Linearizability) {
             self.orders?;
         }
         let mut violated = self.violated.clone();
-        violated.retain(|(_, invariant)| said(*invariant));
+        violated.retain(|(_, invariant)| is_promised(*invariant));
         Ok(violated)
     }
 

@@ -79,8 +79,8 @@ impl Naive<'_> {
                 seen |= self.may[write];
             }
         }
-        let told = |delete| seen.contains(delete) || self.precedes(delete, read);
-        !hidden.that(|delete| !told(delete)).is_empty()
+        let is_known = |delete| seen.contains(delete) || self.precedes(delete, read);
+        !hidden.that(|delete| !is_known(delete)).is_empty()
     }
 
     /// Whether an operation can take effect after those already placed. A read must return only
