@@ -51,11 +51,11 @@ impl Folders {
             return String::new();
         };
         let path = folder.join(format!("case-{:08x}.json", stable_hash(text) >> 32));
-        let is_asked =
+        let is_requested =
             std::env::var_os(KEEP).is_some_and(|value| !value.is_empty() && value != "0");
         // A known violation is found again by each search, and stays known.
         let save = || KeptCase::at(path.clone())?.save(text, original);
-        match is_asked.then(save) {
+        match is_requested.then(save) {
             Some(Ok(())) => format!("\n  it is kept in {}", outside::path(&path)),
             Some(Err(error)) => format!(
                 "\n  failed to keep it in {}: {error}",

@@ -118,16 +118,16 @@ impl AddAssign for Counts {
     }
 }
 
-/// Draws a history and asks everything of it.
-fn ask(seed: u64) -> Result<Counts, String> {
+/// Draws a history and checks it in every way.
+fn check_seed(seed: u64) -> Result<Counts, String> {
     let drawn = drawn(seed);
     let history = &drawn.history;
-    let asked = agree(history)?;
-    let all_claims = &asked.all_claims;
+    let comparison = agree(history)?;
+    let all_claims = &comparison.all_claims;
     for verdict in verdicts(all_claims) {
-        asked.alone(history, verdict.promise())?;
+        comparison.alone(history, verdict.promise())?;
     }
-    asked.alone(history, drawn.promise)?;
+    comparison.alone(history, drawn.promise)?;
     let mut counts = Counts {
         histories: 1,
         uncorrupted: u64::from(drawn.corruptions.is_empty()),
@@ -205,10 +205,10 @@ fn everything_is_drawn() {
     assert_eq!(coverage.holes(), [""; 0]);
 }
 
-/// How many disagreements are told in full.
+/// How many disagreements are printed in full.
 const MAX_PRINTED: u64 = 10;
 
-/// How many seeds are asked between two looks at what came of them.
+/// The number of seeds in one parallel batch.
 const BLOCK: usize = 4_000;
 
 #[test]
@@ -218,19 +218,19 @@ fn checkers_agree_with_the_definitions() {
     let seeds = seeds(ENOUGH);
     for first in seeds.clone().step_by(BLOCK) {
         let block = first..seeds.end.min(first + BLOCK as u64);
-        let asked: Vec<_> = block
+        let results: Vec<_> = block
             .clone()
             .into_par_iter()
-            .map(|seed| match catch_unwind(|| ask(seed)) {
-                Ok(asked) => asked.map_err(|what| format!("seed {seed}: {what}")),
+            .map(|seed| match catch_unwind(|| check_seed(seed)) {
+                Ok(result) => result.map_err(|what| format!("seed {seed}: {what}")),
                 Err(_) => Err(format!(
                     "seed {seed}: a panic\n{}",
                     lines(&drawn(seed).history)
                 )),
             })
             .collect();
-        for asked in asked {
-            match asked {
+        for result in results {
+            match result {
                 Ok(counts) => total += counts,
                 Err(what) => {
                     disagreements += 1;

@@ -31,10 +31,10 @@ fn refused(text: &str, because: &str) {
 
 /// Events in plain JSON: a function with its value, and what was answered.
 fn plain(events: &[(&str, &str, &str)]) -> String {
-    let lines = events.iter().map(|(function, asked, answered)| {
+    let lines = events.iter().map(|(function, request, response)| {
         format!(
-            "{{\"type\":\"invoke\",\"client\":\"a\",\"f\":\"{function}\",\"key\":\"x\",\"value\":{asked}}}\n\
-             {{\"type\":\"ok\",\"client\":\"a\",\"value\":{answered}}}\n"
+            "{{\"type\":\"invoke\",\"client\":\"a\",\"f\":\"{function}\",\"key\":\"x\",\"value\":{request}}}\n\
+             {{\"type\":\"ok\",\"client\":\"a\",\"value\":{response}}}\n"
         )
     });
     lines.collect()
@@ -149,8 +149,11 @@ fn what_records_say_of_an_end_counts() {
         |columns: &str, rows: &str| register_outcome(&format!("client,op,key,{columns}\n{rows}"));
     let lost = "a,put,x,1,1,2,\na,put,x,2,3,4,connection refused\na,get,x,1,5,6,\n";
     assert_eq!(table("value,start,end,error", lost), Ok(Outcome::Valid));
-    let asked = "a,put,x,1,1,2,\nb,get,x,,3,4,timeout\na,get,x,1,5,6,\n";
-    assert_eq!(table("value,start,end,error", asked), Ok(Outcome::Valid));
+    let timed_out = "a,put,x,1,1,2,\nb,get,x,,3,4,timeout\na,get,x,1,5,6,\n";
+    assert_eq!(
+        table("value,start,end,error", timed_out),
+        Ok(Outcome::Valid)
+    );
     let none = "a,put,x,1,1,2,<nil>\na,get,x,5,3,4,<nil>\n";
     assert_eq!(table("value,start,end,error", none), Ok(Outcome::Violated));
     let version = "a,put,x,1,1,2,409\na,get,x,,3,4,1\n";

@@ -22,8 +22,8 @@ pub(super) const BOTH: Promise = Promise {
 pub(super) fn history(model: Model, text: &str) -> History {
     let mut operations = Vec::new();
     for line in text.lines().map(str::trim).filter(|line| !line.is_empty()) {
-        let (asked, answered) = line.split_once(" = ").unwrap_or((line, "null"));
-        let mut words = asked.splitn(3, ' ');
+        let (invocation, answered) = line.split_once(" = ").unwrap_or((line, "null"));
+        let mut words = invocation.splitn(3, ' ');
         let (times, node) = (words.next().unwrap(), words.next().unwrap());
         let (begin, end) = times.split_once('-').unwrap();
         let mut rest = words.next().unwrap();

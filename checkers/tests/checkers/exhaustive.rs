@@ -129,12 +129,12 @@ impl Enumeration {
             }
             let Ok(counts) = &mut result else { return };
             let history = &whole.history;
-            let agreed = agree(history).and_then(|asked| {
+            let agreed = agree(history).and_then(|comparison| {
                 counts.histories += 1;
-                counts.tally.add(&asked.all_claims);
+                counts.tally.add(&comparison.all_claims);
                 let turn = usize::try_from(counts.histories).unwrap_or(0);
                 let claim = Claim::OF_SIBLINGS[turn % Claim::OF_SIBLINGS.len()];
-                asked.alone(history, claim.into())
+                comparison.alone(history, claim.into())
             });
             if let Err(what) = agreed {
                 result = Err(what);

@@ -337,7 +337,7 @@ fn a_log_may_begin_with_the_command_that_wrote_it() {
 }
 
 #[test]
-fn registers_may_name_the_node_that_was_asked() {
+fn registers_may_name_the_node_of_a_request() {
     let lines = r#"{"type":"invoke","client":"c1","node":"n1","f":"write","key":"x","value":1}
 {"type":"ok","client":"c1"}
 {"type":"invoke","client":"c1","node":"n2","f":"read","key":"x"}

@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Claim, Invariant, Outcome,
     calls::{Action, Call, History, Model, Operation, judge},
-    history::{Data, Status},
+    history::{Status},
 };
 
 use super::calls::{BOTH, Numbers, history, of, violated};
@@ -25,24 +25,21 @@ struct Plain<'h> {
 }
 
 fn plain(operation: &Operation) -> Plain<'_> {
-    let Action {
-        call,
-        asked,
-        answered,
-        ..
-    } = &operation.action;
-    let [asked, answered] = [asked, answered].map(Data::to_json);
+    let call = &operation.action.call;
+
+    let request = operation.action.asked.to_json();
+    let response = operation.action.answered.to_json();
     let offset = match call {
-        Call::Send => &answered,
-        Call::ListCommittedOffsets => &answered["k"],
-        _ => &asked["k"],
+        Call::Send => &response,
+        Call::ListCommittedOffsets => &response["k"],
+        _ => &request["k"],
     };
-    let returned = answered["k"].as_array().into_iter().flatten();
+    let returned = response["k"].as_array().into_iter().flatten();
     let number = |json: &Json| json.as_u64().unwrap();
     Plain {
         operation,
         offset: offset.as_u64().unwrap_or(0),
-        message: asked["msg"].as_u64().unwrap_or(0),
+        message: request["msg"].as_u64().unwrap_or(0),
         returned: returned
             .map(|pair| (number(&pair[0]), number(&pair[1])))
             .collect(),
@@ -74,7 +71,7 @@ fn random(seed: u64) -> History {
         ];
         let status = status[numbers.below(5) as usize];
         let offset = numbers.below(3);
-        let asked = match call {
+        let request = match call {
             Call::Send => json!({"key": "k", "msg": numbers.below(3)}),
             Call::ListCommittedOffsets => json!(["k"]),
             _ => json!({"k": offset}),
@@ -103,7 +100,7 @@ fn random(seed: u64) -> History {
             status,
             action: Action {
                 call,
-                asked: asked.into(),
+                asked: request.into(),
                 answered: answered.into(),
                 last: !call.is_write() && numbers.below(2) == 0,
             },

@@ -78,7 +78,7 @@ fn long_histories_are_checked() {
     for model in Model::ALL {
         let all = (0..operations).map(|at| exchange(model, at));
         let all = all.chain(last(model, operations)).zip(0..);
-        let all = all.map(|((call, asked, answered), at): (_, u64)| Operation {
+        let all = all.map(|((call, request, response), at): (_, u64)| Operation {
             client: 0,
             node: 0,
             key: 0,
@@ -87,8 +87,8 @@ fn long_histories_are_checked() {
             status: Status::Ok,
             action: Action {
                 call,
-                asked: asked.into(),
-                answered: answered.into(),
+                asked: request.into(),
+                answered: response.into(),
                 last: at == operations,
             },
         });

@@ -114,8 +114,8 @@ fn checkers_and_definitions_agree_on_random_observations() {
                 ReportedClock::from_entries(nodes.iter().map(limit))
             });
         });
-        let asked = agree(&history).unwrap_or_else(|error| panic!("seed {seed}: {error}"));
-        for violation in violations(&asked.all_claims) {
+        let comparison = agree(&history).unwrap_or_else(|error| panic!("seed {seed}: {error}"));
+        for violation in violations(&comparison.all_claims) {
             assert!(violation.to_json(&history)["sentence"].is_string());
             fired.insert(violation.invariant);
         }

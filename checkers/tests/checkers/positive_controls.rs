@@ -819,17 +819,17 @@ fn each_control_violates_exactly_what_it_should() {
 }
 
 #[test]
-fn nodes_are_held_to_their_own_answers_only_when_asked() {
+fn nodes_are_held_to_their_own_answers_only_if_promised() {
     let backwards = history("c1@n1 write a\nc2@n1 read a\nc3@n1 read");
     let elsewhere = history("c1@n1 write a\nc2@n1 read a\nc3@n1 read a\nc3@n2 read");
     for claim in Claim::OF_SIBLINGS {
-        let asked = Promise {
+        let promise = Promise {
             claim,
             replica_monotonic: true,
         };
-        assert!(violated(&verdict(&backwards, asked)).contains(&ReplicaMonotonicity));
+        assert!(violated(&verdict(&backwards, promise)).contains(&ReplicaMonotonicity));
         assert!(!violated(&verdict(&backwards, claim)).contains(&ReplicaMonotonicity));
-        let kept = verdict(&elsewhere, asked);
+        let kept = verdict(&elsewhere, promise);
         assert!(!violated(&kept).contains(&ReplicaMonotonicity));
         assert_eq!(kept.exercised.count(ReplicaMonotonicity), 1);
     }

@@ -64,8 +64,8 @@ fn can_be_taken(missing: [u64; 3], unknown: usize) -> bool {
 fn by_definition(history: &History) -> BTreeSet<Invariant> {
     let all = &history.operations;
     let of = |call: Call, status: Status| {
-        let asked = all.iter().filter(move |each| each.action.call == call);
-        asked.filter(move |each| each.status == status)
+        let of_call = all.iter().filter(move |each| each.action.call == call);
+        of_call.filter(move |each| each.status == status)
     };
     let taken = |element: u64| {
         let taken = of(Call::Dequeue, Status::Ok);

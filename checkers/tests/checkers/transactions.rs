@@ -18,9 +18,9 @@ const KEYS: [&str; 2] = ["x", "y"];
 type State = BTreeMap<String, Json>;
 
 /// Carries out a transaction, and returns what its gets return.
-fn carry_out(asked: &Json, state: &mut State) -> Vec<Json> {
+fn execute(request: &Json, state: &mut State) -> Vec<Json> {
     let mut results = Vec::new();
-    for operation in asked.as_array().unwrap() {
+    for operation in request.as_array().unwrap() {
         let key = operation["key"].as_str().unwrap().to_owned();
         match operation["op"].as_str().unwrap() {
             "get" => results.push(state.get(&key).cloned().unwrap_or_default()),
@@ -50,7 +50,7 @@ fn random(seed: u64) -> History {
                 _ => json!({"op": "delete", "key": key}),
             }
         });
-        let asked: Json = parts.collect();
+        let request: Json = parts.collect();
         let status = [
             Status::Ok,
             Status::Ok,
@@ -65,7 +65,7 @@ fn random(seed: u64) -> History {
             Status::Fail => false,
         };
         let results = if took_effect {
-            carry_out(&asked, &mut state)
+            execute(&request, &mut state)
         } else {
             Vec::new()
         };
@@ -78,7 +78,7 @@ fn random(seed: u64) -> History {
             status,
             action: Action {
                 call: Call::TxnExecute,
-                asked: asked.into(),
+                asked: request.into(),
                 answered: if status == Status::Ok {
                     Json::from(results).into()
                 } else {
@@ -103,12 +103,12 @@ fn random(seed: u64) -> History {
     of(Model::Transactions, operations)
 }
 
-/// The operations in short: begin, end, what was asked and answered.
+/// The operations in short: begin, end, request and response.
 fn shown(history: &History) -> Vec<Json> {
     let line = |operation: &Operation| {
         let action = &operation.action;
-        let [asked, answered] = [&action.asked, &action.answered].map(Data::to_json);
-        json!([operation.invoked, operation.completed, asked, answered])
+        let [request, response] = [&action.asked, &action.answered].map(Data::to_json);
+        json!([operation.invoked, operation.completed, request, response])
     };
     history.operations.iter().map(line).collect()
 }
@@ -124,7 +124,7 @@ fn has_order(left: &[&Operation], state: &State) -> bool {
             other.status == Status::Ok && other.completed.is_some_and(|end| end < next.invoked)
         });
         let mut state = state.clone();
-        let results = carry_out(&next.action.asked.to_json(), &mut state);
+        let results = execute(&next.action.asked.to_json(), &mut state);
         let fits = next.status == Status::Info || next.action.answered.to_json() == json!(results);
         let mut left = left.to_vec();
         left.remove(at);

@@ -30,7 +30,7 @@ pub(crate) trait Held {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Answer {
     /// The past is empty.
-    NothingAsked,
+    EmptyPast,
     HeldAll,
     Lacked,
     /// The bounds do not decide it: the exact past is needed.
@@ -144,7 +144,7 @@ impl Bounds {
     pub(crate) fn test_read(&mut self, session: usize, read: usize, held: &impl Held) -> Answer {
         let own = &mut self.sessions[session];
         if !own.any {
-            return Answer::NothingAsked;
+            return Answer::EmptyPast;
         }
         if !holds_base(held, read, own.base) {
             return Answer::InDoubt;
@@ -182,7 +182,7 @@ impl Bounds {
     pub(crate) fn test_write(&mut self, write: usize, read: usize, held: &impl Held) -> Answer {
         let bound = self.of_writes[write];
         if !bound.any {
-            return Answer::NothingAsked;
+            return Answer::EmptyPast;
         }
         if !self.may_look_at(bound) || !bound.is_covered && !holds_base(held, read, bound.base) {
             return Answer::InDoubt;

@@ -227,7 +227,7 @@ const MOST_AT_ONCE: usize = 200;
 /// A cycle of clusters that each have to come before the next. It is possible only where a client
 /// invoked an operation at the instant at which its previous one completed.
 fn circle_at_once(view: &KeyView<'_>) -> Option<(Vec<OpId>, Finding)> {
-    if !asks_at_once(view) {
+    if !invokes_without_delay(view) {
         return None;
     }
     let members = members(view);
@@ -277,7 +277,7 @@ fn circle_at_once(view: &KeyView<'_>) -> Option<(Vec<OpId>, Finding)> {
 }
 
 /// Whether a client invoked an operation at the instant at which its previous one completed.
-fn asks_at_once(view: &KeyView<'_>) -> bool {
+fn invokes_without_delay(view: &KeyView<'_>) -> bool {
     let writes = view.writes.iter().map(|write| write.id);
     let mut operations: Vec<OpId> = writes
         .chain(view.reads.iter().map(|read| read.id))
@@ -286,11 +286,11 @@ fn asks_at_once(view: &KeyView<'_>) -> bool {
     let mut over = BTreeSet::new();
     operations.into_iter().any(|op| {
         let operation = view.operation(op);
-        let asks = over.contains(&(operation.client, Some(operation.invoked)));
+        let is_immediate = over.contains(&(operation.client, Some(operation.invoked)));
         if operation.status == Status::Ok {
             over.insert((operation.client, operation.completed));
         }
-        asks
+        is_immediate
     })
 }
 

@@ -453,12 +453,12 @@ mod tests {
     fn history(operations: &[Json]) -> History {
         let header = json!({"sibcheck_history": 1, "origin": "test", "tombstones": "shown", "operations": operations.len()});
         let mut text = header.to_string();
-        for (at, asked) in operations.iter().enumerate() {
+        for (at, fields) in operations.iter().enumerate() {
             let mut line = json!({
                 "op": at, "client": "c1", "node": "n1", "key": "x", "status": "ok",
                 "invoked_ns": 10 * at, "completed_ns": 10 * at + 5,
             });
-            for (field, value) in asked.as_object().unwrap() {
+            for (field, value) in fields.as_object().unwrap() {
                 line[field] = value.clone();
             }
             text = format!("{text}\n{line}");

@@ -33,7 +33,7 @@ struct Counts {
 }
 
 impl Counts {
-    fn ask(&mut self, seed: u64) -> Result<(), String> {
+    fn check_seed(&mut self, seed: u64) -> Result<(), String> {
         let (history, correct) = draw(seed);
         self.histories += 1;
         let verdict = agree(&history)?;
@@ -81,8 +81,9 @@ fn checkers_agree_with_the_definition() {
             .fold(
                 || (Counts::default(), Vec::new()),
                 |(mut counts, mut found), seed| {
-                    let asked = catch_unwind(std::panic::AssertUnwindSafe(|| counts.ask(seed)));
-                    match asked {
+                    let result =
+                        catch_unwind(std::panic::AssertUnwindSafe(|| counts.check_seed(seed)));
+                    match result {
                         Ok(Ok(())) => {}
                         Ok(Err(what)) => found.push((seed, what)),
                         Err(_) => found.push((seed, text(&draw(seed).0))),

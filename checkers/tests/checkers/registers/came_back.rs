@@ -18,9 +18,9 @@ fn a_value_that_comes_back_is_said_to_have_been_replaced() {
         ("c2", "read", "33"),
     ];
     let lines = steps.map(|(client, function, value)| {
-        let asked = if function == "write" { value } else { "null" };
+        let argument = if function == "write" { value } else { "null" };
         format!(
-            "{{\"type\":\"invoke\",\"client\":\"{client}\",\"f\":\"{function}\",\"key\":\"x\",\"value\":{asked}}}\n\
+            "{{\"type\":\"invoke\",\"client\":\"{client}\",\"f\":\"{function}\",\"key\":\"x\",\"value\":{argument}}}\n\
              {{\"type\":\"ok\",\"client\":\"{client}\",\"value\":{value}}}"
         )
     });

@@ -176,8 +176,8 @@ fn with_nodes(lines: &str) -> History {
     let mut who = Vec::new();
     for line in lines.lines() {
         let (times, rest) = line.trim().split_once(' ').unwrap();
-        let (asked, action) = rest.split_once(' ').unwrap();
-        let (client, node) = asked.split_once('@').unwrap();
+        let (client_at_node, action) = rest.split_once(' ').unwrap();
+        let (client, node) = client_at_node.split_once('@').unwrap();
         who.push((
             client.to_owned(),
             node.to_owned(),

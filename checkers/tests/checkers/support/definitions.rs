@@ -32,24 +32,24 @@ pub(crate) struct Comparison {
 pub(crate) fn agree(history: &History) -> Result<Comparison, String> {
     let all_claims = strongest(history).map_err(|fault| about(history, fault))?;
     let answers = Answers::of(history).map_err(|large| about(history, large))?;
-    let asked = Comparison {
+    let comparison = Comparison {
         all_claims,
         answers,
     };
-    for verdict in verdicts(&asked.all_claims) {
-        asked.compare(history, verdict)?;
+    for verdict in verdicts(&comparison.all_claims) {
+        comparison.compare(history, verdict)?;
     }
-    let all = asked.all_claims.verdicts();
+    let all = comparison.all_claims.verdicts();
     let linearizable = all
         .iter()
         .filter(|verdict| verdict.claim == Claim::Linearizable)
         .all(|verdict| !verdict.violations.iter().any(refutes_order));
-    let expected = asked.answers.linearizable();
+    let expected = comparison.answers.linearizable();
     if expected != Ok(linearizable) {
         let what = format!("linearizable: the checkers say {linearizable}, not {expected:?}");
         return Err(about(history, what));
     }
-    Ok(asked)
+    Ok(comparison)
 }
 
 impl Comparison {

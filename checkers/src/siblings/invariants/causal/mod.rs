@@ -157,7 +157,7 @@ impl<'v, 'h> Answers<'v, 'h> {
             }
             _ => {}
         }
-        Answer::NothingAsked
+        Answer::EmptyPast
     }
 
     /// Whether a read may have held all that happened before a write that it returned.
@@ -251,7 +251,7 @@ fn note(
     answer: Answer,
     found: &mut Findings,
 ) {
-    if answer != Answer::NothingAsked {
+    if answer != Answer::EmptyPast {
         found.tested();
     }
     if answer == Answer::Lacked {

@@ -313,7 +313,7 @@ fn nothing_is_missed_by_chain_clocks(view: &KeyView<'_>, clocks: &ChainClocks, r
 
 fn expected(past: &BTreeSet<usize>, read: &ReadView<'_>) -> Answer {
     if past.is_empty() {
-        return Answer::NothingAsked;
+        return Answer::EmptyPast;
     }
     answer_of(past.iter().all(|write| read.visible_may().contains(*write)))
 }

@@ -95,7 +95,7 @@ const THINKING: u64 = 3_000_000;
 const SHORT_LAG: u64 = 1_000_000;
 const LONG_LAG: u64 = 50_000_000;
 /// How long a client waits for an answer.
-const PATIENCE: u64 = 100_000_000;
+const TIMEOUT_NS: u64 = 100_000_000;
 /// One write in this many is never answered.
 const UNANSWERED: u64 = 1_000;
 /// With vector clocks, every client that takes another's place adds a clock entry, so there are at
@@ -434,7 +434,7 @@ impl SiblingHistory {
             idle += self.dice.span(THINKING);
         }
         if unanswered {
-            idle += PATIENCE;
+            idle += TIMEOUT_NS;
             self.replaced += 1;
             let name = number(self.client_names.len());
             self.client_names.push(format!("c{}", name + 1).into());
