@@ -10,17 +10,17 @@ use crate::{
 };
 
 /// The most characters of a value in a message.
-const MAX_SHOWN: usize = 200;
+const MAX_EXCERPT_CHARS: usize = 200;
 
 /// A value as JSON, cut off if it is long.
-pub(crate) fn shown(value: &Json) -> String {
+pub(crate) fn excerpt(value: &Json) -> String {
     shortened(&value.to_string())
 }
 
 /// A text, cut off if it is long.
 pub(crate) fn shortened(text: &str) -> String {
     text.char_indices()
-        .nth(MAX_SHOWN)
+        .nth(MAX_EXCERPT_CHARS)
         .map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
 }
 

@@ -21,7 +21,7 @@ const OPTION_SCRIPTS: u64 = 200;
 const OPTION_FACTOR: u64 = 5;
 
 /// The most steps of a script whose objects are printed.
-const MAX_STEPS_SHOWN: usize = 100;
+const MAX_DISPLAYED_STEPS: usize = 100;
 
 impl Finding {
     /// Shrinks it, replays it in a new process, and explains it.
@@ -152,16 +152,16 @@ impl Finding {
         if is_erratic
             || !contract.has(SHOW)
             || contract.model.is_replicated()
-            || self.script.steps.len() > MAX_STEPS_SHOWN
+            || self.script.steps.len() > MAX_DISPLAYED_STEPS
         {
             return;
         }
         let program = compile(&self.script, &contract);
-        let is_shown = |step: usize| {
+        let is_displayed = |step: usize| {
             has_output(&program, step)
                 && (contract.model.is_clock() || self.script.steps[step].action == Action::Context)
         };
-        let (mut calls, mut shown) = (Vec::new(), Vec::new());
+        let (mut calls, mut displayed) = (Vec::new(), Vec::new());
         for own in program.calls.chunk_by(|one, next| one.step == next.step) {
             let now = own[0].step;
             if now == self.events.len() - 1 && !self.is_violation() {
@@ -178,14 +178,14 @@ impl Finding {
             } else {
                 0
             };
-            for step in (first..=now).filter(|step| is_shown(*step)) {
+            for step in (first..=now).filter(|step| is_displayed(*step)) {
                 calls.push(Call {
                     function: SHOW,
                     target: Target::Report,
                     arguments: vec![Argument::Variable(output_of(step))],
                     step: now,
                 });
-                shown.push((step, now));
+                displayed.push((step, now));
             }
         }
         let texts = machine
@@ -193,7 +193,7 @@ impl Finding {
             .map(|execution| execution.results)
             .unwrap_or_default();
         let mut last = vec![None; self.events.len()];
-        for ((step, now), text) in shown.into_iter().zip(texts) {
+        for ((step, now), text) in displayed.into_iter().zip(texts) {
             let text = shortened(text.as_str().unwrap_or_default());
             match (
                 last[step].replace(text.clone()),

@@ -10,7 +10,7 @@ use sibcheck_engine::{FailureClass, Identity};
 use crate::{
     assertion::{Mismatch, Test, check_distinct, normalize},
     contract::Contract,
-    describe::{event, shown, source},
+    describe::{event, excerpt, source},
     models::{compile, compile_as, name},
     program::{Argument, Call, Crash, Event, LibraryError, Machine, Origin, Program},
     script::Script,
@@ -79,7 +79,7 @@ impl Run {
             if !normalize(machine.contract(), function, &mut results[at]) {
                 return Err(LibraryError::Adapter(format!(
                     "{function} returned {}, but {}",
-                    shown(&results[at]),
+                    excerpt(&results[at]),
                     model.describe(function)
                 )));
             }
@@ -279,7 +279,7 @@ impl Finding {
             if *function == "read_at"
                 || *function == "read" && arguments.get(1).is_none_or(|own| *own == key)
             {
-                events[*step].result = Some(shown(result));
+                events[*step].result = Some(excerpt(result));
             }
         }
         let (summary, values, traceback) = match &failure {
@@ -478,8 +478,8 @@ impl fmt::Display for Finding {
             writeln!(
                 f,
                 "  expected    {}\n  actual      {}",
-                Outside(shown(expected)),
-                Outside(shown(actual))
+                Outside(excerpt(expected)),
+                Outside(excerpt(actual))
             )?;
         }
         for line in self.traceback.lines() {

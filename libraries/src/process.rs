@@ -36,7 +36,7 @@ const POLL_INTERVAL: Timespec = Timespec {
 /// The most bytes of a response, of the end of stderr that is kept, and of what is shown of that.
 const MAX_RESPONSE: usize = 64 << 20;
 const MAX_STDERR: usize = 64 << 10;
-const SHOWN_STDERR: usize = 4 << 10;
+const STDERR_EXCERPT_BYTES: usize = 4 << 10;
 
 /// Why there is no response.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -168,7 +168,7 @@ impl Process {
     }
 
     pub(crate) fn stderr(&self) -> String {
-        let start = self.stderr_tail.len().saturating_sub(SHOWN_STDERR);
+        let start = self.stderr_tail.len().saturating_sub(STDERR_EXCERPT_BYTES);
         String::from_utf8_lossy(&self.stderr_tail[start..])
             .trim()
             .to_owned()

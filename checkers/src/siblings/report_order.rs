@@ -40,9 +40,10 @@ pub(crate) fn beside_versions(
             // The answer may have shown a version that the acknowledgement did not.
             let version = clocks.known(lost).map(|known| known.version);
             let siblings = read.read().siblings.iter();
-            let mut shown = siblings.filter_map(|sibling| sibling.version.as_ref());
+            let mut returned_versions = siblings.filter_map(|sibling| sibling.version.as_ref());
             read.returned.iter().any(pushed_out)
-                || version.is_some_and(|lost| shown.any(|version| covers(version, lost)))
+                || version
+                    .is_some_and(|lost| returned_versions.any(|version| covers(version, lost)))
         }
         Finding::Dominated { superseded, by, .. } => match (place(superseded), place(by)) {
             (Some(lower), Some(upper)) => clocks.below(lower, upper) != Some(true),

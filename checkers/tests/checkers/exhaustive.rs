@@ -263,14 +263,14 @@ impl Enumeration {
             return self.step(until, reached);
         }
         let returned = self.history.header.tombstones.are_returned();
-        let shown = |(at, operation): (usize, &Operation)| match &operation.action {
+        let returnable = |(at, operation): (usize, &Operation)| match &operation.action {
             Action::Write(write) if operation.key == key => {
                 (returned || !write.tombstone).then_some((at, write.tombstone))
             }
             _ => None,
         };
         let operations = self.history.operations.iter().enumerate();
-        let written: Vec<_> = operations.filter_map(shown).collect();
+        let written: Vec<_> = operations.filter_map(returnable).collect();
         for chosen in 0..1_u32 << written.len() {
             let siblings = written.iter().enumerate();
             let siblings = siblings.filter(|(bit, _)| chosen >> bit & 1 == 1);

@@ -146,20 +146,20 @@ fn by_definition(history: &History) -> BTreeSet<Invariant> {
     });
     let sends = of(Call::Send).filter(ok);
     let sends = sends.map(|send| (send.offset, send.message, send));
-    let shown: Vec<(u64, u64, &Plain<'_>)> = sends.chain(polled).collect();
+    let observed: Vec<(u64, u64, &Plain<'_>)> = sends.chain(polled).collect();
     let mut broken = BTreeSet::new();
     let mut demand = |invariant, holds: bool| {
         if !holds {
             broken.insert(invariant);
         }
     };
-    for (offset, message, _) in &shown {
-        let mut same = shown.iter().filter(|(other, ..)| other == offset);
+    for (offset, message, _) in &observed {
+        let mut same = observed.iter().filter(|(other, ..)| other == offset);
         demand(
             Invariant::StableOffsets,
             same.all(|(_, other, _)| other == message),
         );
-        let places = shown.iter().filter(|(_, other, _)| other == message);
+        let places = observed.iter().filter(|(_, other, _)| other == message);
         let places: BTreeSet<u64> = places.map(|(offset, ..)| *offset).collect();
         let sends = of(Call::Send).filter(tried);
         let sends = sends.filter(|send| send.message == *message).count();
@@ -173,7 +173,7 @@ fn by_definition(history: &History) -> BTreeSet<Invariant> {
                 send.message == *message && Some(send.operation.invoked) <= poll.operation.completed
             });
             demand(Invariant::NoThinAir, could);
-            let skipped = shown
+            let skipped = observed
                 .iter()
                 .any(|(other, ..)| (next..*offset).contains(other));
             demand(Invariant::CompletePolls, !skipped && *offset >= next);
@@ -189,7 +189,7 @@ fn by_definition(history: &History) -> BTreeSet<Invariant> {
             let mut all = finals.iter().flat_map(|poll| &poll.returned);
             all.any(|(other, _)| *other == offset)
         };
-        for (offset, _, by) in &shown {
+        for (offset, _, by) in &observed {
             let covers = |poll: &&Plain<'_>| {
                 let last = poll.returned.iter().map(|(at, _)| *at).max();
                 poll.offset <= *offset && last.is_none_or(|last| *offset <= last)

@@ -52,19 +52,21 @@ fn make(mistake: Mistake, history: &mut History) -> bool {
         return false;
     }
     // What its client, or the node, had shown just before is what stays.
-    let shown = (0..last).rev().find(|at| {
+    let previous_read = (0..last).rev().find(|at| {
         let op = &history.operations[*at];
         matches!(op.action, Action::Read(_))
             && op.status == Status::Ok
             && (op.client, op.node) == (client, node)
     });
-    let Some(shown) = shown else { return false };
-    let Action::Read(before) = history.operations[shown].action.clone() else {
+    let Some(previous_read) = previous_read else {
+        return false;
+    };
+    let Action::Read(before) = history.operations[previous_read].action.clone() else {
         return false;
     };
     // By its context, a delete supersedes only what its client had read.
     let covers =
-        history.header.model == ObjectModel::Replica || sources.contains(&OpId::new(shown));
+        history.header.model == ObjectModel::Replica || sources.contains(&OpId::new(previous_read));
     let is_value = |read: &Read| read.siblings.iter().any(|sibling| !sibling.tombstone);
     let keeps = matches!(mistake, Mistake::KeepsReplaced);
     let invents = matches!(mistake, Mistake::Invents);
@@ -89,13 +91,13 @@ fn make(mistake: Mistake, history: &mut History) -> bool {
                 changed = true;
                 continue;
             }
-            let mut shown = before.siblings.to_vec();
+            let mut stale_siblings = before.siblings.to_vec();
             if keeps {
-                shown.extend(read.siblings.iter().cloned());
+                stale_siblings.extend(read.siblings.iter().cloned());
             }
-            let shown = shown.into_iter().collect();
-            changed |= read.siblings != shown;
-            read.siblings = shown;
+            let stale_siblings = stale_siblings.into_iter().collect();
+            changed |= read.siblings != stale_siblings;
+            read.siblings = stale_siblings;
             if !keeps {
                 read.context.clone_from(&before.context);
             }
@@ -105,7 +107,7 @@ fn make(mistake: Mistake, history: &mut History) -> bool {
 }
 
 #[test]
-fn every_mistake_is_found_in_every_model_and_however_tombstones_are_shown() {
+fn every_mistake_is_found_in_every_model_and_tombstone_mode() {
     let mut missed = BTreeSet::new();
     for replica in [false, true] {
         for tombstones in [Tombstones::Shown, Tombstones::Hidden, Tombstones::Reaped] {

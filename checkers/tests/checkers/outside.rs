@@ -241,7 +241,7 @@ fn whoever_has_the_file_decides_what_is_in_doubt() {
 }
 
 #[test]
-fn tombstones_are_hidden_unless_it_is_said_that_they_are_shown() {
+fn tombstones_are_hidden_unless_declared_otherwise() {
     let delete = sample("delete-then-empty.jsonl");
     let assumed = import(delete.as_slice(), "delete", &Options::default()).unwrap();
     assert!(has_remark(&assumed, "tombstones", ""));

@@ -261,12 +261,12 @@ fn the_mode_stands_between_the_other_two() {
             history.header.tombstones = tombstones;
             violated(&verdict(&history, claim))
         };
-        let [shown, hidden, reaped] = Tombstones::ALL.map(violated_with);
+        let [always_returned, hidden, reaped] = Tombstones::ALL.map(violated_with);
         assert!(
-            reaped.is_subset(&shown),
-            "{name}: {reaped:?}, not {shown:?}"
+            reaped.is_subset(&always_returned),
+            "{name}: {reaped:?}, not {always_returned:?}"
         );
-        fewer += u32::from(reaped != shown);
+        fewer += u32::from(reaped != always_returned);
         more += u32::from(!reaped.is_subset(&hidden));
     }
     // Tombstones with tags tell their delete in any mode.

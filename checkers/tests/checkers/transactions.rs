@@ -104,7 +104,7 @@ fn random(seed: u64) -> History {
 }
 
 /// The operations in short: begin, end, request and response.
-fn shown(history: &History) -> Vec<Json> {
+fn summaries(history: &History) -> Vec<Json> {
     let line = |operation: &Operation| {
         let action = &operation.action;
         let [request, response] = [&action.asked, &action.answered].map(Data::to_json);
@@ -151,7 +151,7 @@ fn random_transactions_agree_with_the_definition() {
             !possible,
             "seed {seed}: {:?}: {}",
             verdict.to_json(),
-            serde_json::to_string(&shown(&history)).unwrap()
+            serde_json::to_string(&summaries(&history)).unwrap()
         );
         held += u64::from(possible);
         for violation in verdict.violations() {

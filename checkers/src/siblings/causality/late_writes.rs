@@ -115,7 +115,12 @@ impl LateWrites {
 
     /// The read that proves that `write` took effect before its client's `later` was invoked, where
     /// a read is needed to prove it.
-    pub(super) fn shown_by(&self, view: &KeyView<'_>, write: usize, later: usize) -> Option<OpId> {
+    pub(super) fn order_witness(
+        &self,
+        view: &KeyView<'_>,
+        write: usize,
+        later: usize,
+    ) -> Option<OpId> {
         let (first, second) = (&view.writes[write], &view.writes[later]);
         let one_client = first.client == second.client && first.id < second.id;
         if !one_client || view.precedes(first.id, second.id) {

@@ -567,8 +567,8 @@ impl<'h> KeyView<'h> {
 
     /// The read that proves that `write` took effect before its client's `later` was invoked, where
     /// a read is needed to prove it.
-    pub(crate) fn shown_by(&self, write: usize, later: usize) -> Option<OpId> {
-        self.late.shown_by(self, write, later)
+    pub(crate) fn order_witness(&self, write: usize, later: usize) -> Option<OpId> {
+        self.late.order_witness(self, write, later)
     }
 }
 

@@ -53,7 +53,7 @@ impl<'v, 'h> MissingWrite<'v, 'h> {
     }
 
     /// Adds an earlier read that returned the write.
-    pub(super) fn shown_by(mut self, read: &ReadView<'_>) -> Self {
+    pub(super) fn returned_by(mut self, read: &ReadView<'_>) -> Self {
         self.evidence.push(read.id);
         self.evidence.extend(self.view.ids(&read.returned));
         self
@@ -120,8 +120,12 @@ impl<'v, 'h> MissingWrite<'v, 'h> {
         };
         let later: Vec<_> = writes.clone().filter(covers).collect();
         let held = writes.filter(|write| read.visible_may().contains(*write));
-        let shown = |write| later.iter().filter_map(move |l| view.shown_by(write, *l));
-        held.flat_map(shown).collect()
+        let witnesses = |write| {
+            later
+                .iter()
+                .filter_map(move |l| view.order_witness(write, *l))
+        };
+        held.flat_map(witnesses).collect()
     }
 }
 
@@ -132,7 +136,7 @@ pub(super) fn excused(view: &KeyView<'_>, read: &ReadView<'_>, write: usize) -> 
     let mut returned = read.returned.iter();
     view.hides(write)
         || read.refuted().contains(write)
-        || returned.any(|sibling| view.shown_by(sibling, write).is_some())
+        || returned.any(|sibling| view.order_witness(sibling, write).is_some())
 }
 
 /// The returned sibling that proves that an excusable write is missing after all.

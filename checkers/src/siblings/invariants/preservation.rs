@@ -156,9 +156,9 @@ pub(super) fn no_resurrection(subject: &Subject<'_, '_>, found: &mut Findings) {
     for read in view.final_reads() {
         found.tested();
         for write in read.returned.iter() {
-            let shown = superseded.binary_search_by_key(&write, |(write, _)| *write);
-            let shown = shown.is_ok_and(|at| superseded[at].1 <= read.invoked);
-            if !shown || reported.contains(write) {
+            let was_superseded = superseded.binary_search_by_key(&write, |(write, _)| *write);
+            let was_superseded = was_superseded.is_ok_and(|at| superseded[at].1 <= read.invoked);
+            if !was_superseded || reported.contains(write) {
                 continue;
             }
             let showed = |earlier: &&ReadView<'_>| {

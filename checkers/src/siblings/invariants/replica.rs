@@ -250,8 +250,8 @@ fn evidence(
         by_clock.push(write);
     }
     for write in by_clock {
-        let shown = evidence.iter().any(|op| reports(subject, *op, write));
-        let known = subject.clocks.known(write).filter(|_| !shown);
+        let is_in_evidence = evidence.iter().any(|op| reports(subject, *op, write));
+        let known = subject.clocks.known(write).filter(|_| !is_in_evidence);
         evidence.extend(known.map(|known| known.reported_by));
     }
     evidence

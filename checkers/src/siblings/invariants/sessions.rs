@@ -124,7 +124,7 @@ fn went_back(
             view.precedes(earlier.id, read.id)
                 .then_some((earlier, write))
         })?;
-        let missing_write = MissingWrite::of(view, read, write).shown_by(earlier);
+        let missing_write = MissingWrite::of(view, read, write).returned_by(earlier);
         let finding = Finding::ReadWentBack {
             earlier: earlier.id,
             read: read.id,
@@ -179,7 +179,7 @@ pub(super) fn writes_follow_reads(subject: &Subject<'_, '_>, found: &mut Finding
                 let write = gone.next()?;
                 view.precedes(earlier.id, by.id).then_some((earlier, write))
             })?;
-            let missing_write = MissingWrite::of(view, read, write).shown_by(earlier);
+            let missing_write = MissingWrite::of(view, read, write).returned_by(earlier);
             let finding = Finding::ReadNotFollowed {
                 read: read.id,
                 missed: view.writes[write].id,

@@ -292,11 +292,11 @@ fn chained(dice: &mut Dice, shape: &Shape, names: &mut Interner) -> Vec<Operatio
         actions.push((swap, Status::Info));
         held = new;
     }
-    let shown = names.value(&held);
-    actions.push((Action::Read(Some(shown)), Status::Ok));
+    let observed = names.value(&held);
+    actions.push((Action::Read(Some(observed)), Status::Ok));
     if dice.once_in(3) {
         let swap = Action::CompareAndSet {
-            expected: shown,
+            expected: observed,
             new: names.value(&shape.value(dice, 7)),
             swapped: !dice.once_in(3),
         };

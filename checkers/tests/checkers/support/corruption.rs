@@ -197,20 +197,20 @@ fn add_superseded(dice: &mut Dice, history: &mut History) {
 /// What the writes that an answer shows have superseded: what their contexts cover; in the replica
 /// model, where nothing tells that, what was over before them.
 fn superseded(history: &History, read: usize) -> BTreeSet<usize> {
-    let shown = returned(history, read);
+    let returned_writes = returned(history, read);
     let mut covered = BTreeSet::new();
     if history.header.model == ObjectModel::Replica {
         for (write, op) in history.operations.iter().enumerate() {
-            let over = |shown: &usize| {
-                let shown = &history.operations[*shown];
-                op.key == shown.key && op.completed.is_some_and(|over| over < shown.invoked)
+            let over = |sibling: &usize| {
+                let sibling = &history.operations[*sibling];
+                op.key == sibling.key && op.completed.is_some_and(|over| over < sibling.invoked)
             };
-            if op.is_write() && shown.iter().any(over) {
+            if op.is_write() && returned_writes.iter().any(over) {
                 covered.insert(write);
             }
         }
     }
-    let mut open = shown.clone();
+    let mut open = returned_writes.clone();
     while let Some(op) = open.pop() {
         let sources = write(history, op).map_or(&[][..], |write| &write.sources);
         for source in sources.iter().map(|source| source.at()) {
@@ -221,17 +221,18 @@ fn superseded(history: &History, read: usize) -> BTreeSet<usize> {
             open.extend(revealed.into_iter().filter(|op| covered.insert(*op)));
         }
     }
-    covered.retain(|write| !shown.contains(write));
+    covered.retain(|write| !returned_writes.contains(write));
     covered
 }
 
 /// The writes of what a read returned.
 fn returned(history: &History, read: usize) -> Vec<usize> {
-    let shown = siblings(&history.operations[read]);
-    let is_shown = |op: &usize| {
-        write(history, *op).is_some_and(|write| shown.iter().any(|s| s.value == write.value))
+    let returned_siblings = siblings(&history.operations[read]);
+    let is_returned = |op: &usize| {
+        write(history, *op)
+            .is_some_and(|write| returned_siblings.iter().any(|s| s.value == write.value))
     };
-    (0..history.operations.len()).filter(is_shown).collect()
+    (0..history.operations.len()).filter(is_returned).collect()
 }
 
 /// Adds a written value to an answer.
@@ -406,9 +407,9 @@ fn add_sibling(dice: &mut Dice, history: &mut History) {
     };
     let donor = dice.roll(history.operations.len());
     show(history, at, donor);
-    let shown = siblings(&history.operations[donor]).to_vec();
+    let donated = siblings(&history.operations[donor]).to_vec();
     if let Some(read) = read(history, at) {
-        read.siblings = read.siblings.iter().cloned().chain(shown).collect();
+        read.siblings = read.siblings.iter().cloned().chain(donated).collect();
     }
 }
 

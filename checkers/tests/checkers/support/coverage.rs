@@ -408,10 +408,10 @@ fn answer(history: &History, read: &Operation, siblings: &[Sibling]) -> Vec<Deta
     );
     let twice = |s: &Sibling| siblings.iter().filter(|t| t.value == s.value).count() > 1;
     notes(Twice, siblings.iter().any(twice));
-    let shown: Vec<usize> = all().map(|(at, _, _)| at).collect();
+    let returned_writes: Vec<usize> = all().map(|(at, _, _)| at).collect();
     let superseded = |(at, _, write): (usize, &Operation, &Write)| {
         let reveals = |source: &OpId| {
-            shown
+            returned_writes
                 .iter()
                 .any(|other| *other != at && revealed(history, *source).contains(other))
         };
@@ -427,7 +427,7 @@ fn answer(history: &History, read: &Operation, siblings: &[Sibling]) -> Vec<Deta
         notes(NotYetReaped, siblings.iter().any(|s| s.tombstone));
         let gone = |(at, op, write): (usize, &Operation, &Write)| {
             let before = op.status == Status::Ok && op.completed < Some(read.invoked);
-            before && write.tombstone && !shown.contains(&at)
+            before && write.tombstone && !returned_writes.contains(&at)
         };
         notes(Reaped, writes(history, key).any(gone));
     }

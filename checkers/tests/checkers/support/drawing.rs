@@ -127,7 +127,7 @@ fn depends_on_itself(history: &History) -> bool {
         at_once && in_context || own && (at_once || one.invoked == other.invoked)
     };
     // What is shown before it was asked for by the same client, or with that context, is thin air.
-    let shown_by = |a: usize, b: usize| match (&operations[a].action, &operations[b].action) {
+    let is_returned_by = |a: usize, b: usize| match (&operations[a].action, &operations[b].action) {
         (Action::Write(write), Action::Read(read)) => {
             let at_once = operations[b].completed == Some(operations[a].invoked);
             let shows = |sibling: &Sibling| sibling.value == write.value;
@@ -135,7 +135,7 @@ fn depends_on_itself(history: &History) -> bool {
         }
         _ => false,
     };
-    let comes_before = |a: usize, b: usize| had(a, b) || shown_by(a, b);
+    let comes_before = |a: usize, b: usize| had(a, b) || is_returned_by(a, b);
     let mut left: Vec<usize> = (0..operations.len()).collect();
     loop {
         let before = left.len();

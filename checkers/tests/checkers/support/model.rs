@@ -499,12 +499,12 @@ impl Model<'_> {
         let Action::Write(original) = &self.operations[write.at()].action else {
             return None;
         };
-        let shown = !original.tombstone || self.shape.tombstones.are_returned();
+        let is_returned = !original.tombstone || self.shape.tombstones.are_returned();
         let mut version = self.version(write);
         if let Version::Dotted { past, .. } = &mut version {
             *past = None;
         }
-        shown.then(|| Sibling {
+        is_returned.then(|| Sibling {
             value: original.value.clone(),
             tombstone: original.tombstone,
             version: Some(version),

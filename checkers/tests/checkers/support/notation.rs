@@ -120,9 +120,9 @@ fn operation(history: &mut History, who: &str, mut words: &[&str]) {
             ("with", Action::Write(write)) => write.context = Some(clock(argument())),
             ("->", Action::Write(write)) => write.version = Some(version(argument())),
             ("context", Action::Read(read)) => read.context = Some(clock(argument())),
-            (shown, Action::Read(read)) => {
-                let shown = [sibling(shown)];
-                read.siblings = read.siblings.iter().cloned().chain(shown).collect();
+            (returned, Action::Read(read)) => {
+                let returned = [sibling(returned)];
+                read.siblings = read.siblings.iter().cloned().chain(returned).collect();
             }
             (other, _) => panic!("what is {other:?}?"),
         }
@@ -161,17 +161,23 @@ fn number(names: &mut Vec<Name>, name: &str) -> u32 {
 }
 
 fn sibling(text: &str) -> Sibling {
-    let (shown, reported) = text
+    let (value_text, reported) = text
         .split_once('=')
-        .map_or((text, None), |(shown, v)| (shown, Some(v)));
-    let (shown, tag) = shown
+        .map_or((text, None), |(value_text, v)| (value_text, Some(v)));
+    let (value_text, tag) = value_text
         .split_once('~')
-        .map_or((shown, None), |(shown, tag)| (shown, Some(tag)));
-    let tombstone = shown == "†";
+        .map_or((value_text, None), |(value_text, tag)| {
+            (value_text, Some(tag))
+        });
+    let tombstone = value_text == "†";
     Sibling {
         value: Value {
             tag: tag.map(|tag| tag.parse().expect("a tag")),
-            data: if tombstone { Data::NULL } else { shown.into() },
+            data: if tombstone {
+                Data::NULL
+            } else {
+                value_text.into()
+            },
         },
         tombstone,
         version: reported.map(version),

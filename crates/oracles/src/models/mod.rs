@@ -72,9 +72,10 @@ fn is_linearizable(model: &str, operations: &[Operation]) -> bool {
         };
         for (at, operation) in left().filter(|(_, operation)| operation.start < deadline) {
             for (response, next) in state.execute(model, &operation.request) {
-                let mut shown = operation.response.as_object().into_iter().flatten();
+                let mut observed_fields = operation.response.as_object().into_iter().flatten();
                 let next = (next, placed | 1 << at);
-                if shown.all(|(name, value)| response[name] == *value) && seen.insert(next.clone())
+                if observed_fields.all(|(name, value)| response[name] == *value)
+                    && seen.insert(next.clone())
                 {
                     open.push(next);
                 }

@@ -148,12 +148,12 @@ impl<'h> Naive<'h> {
         if self.writes(value).len() > 1 {
             return false;
         }
-        let shown = self.reads().any(|(read, found)| {
+        let is_observed = self.reads().any(|(read, found)| {
             found == value && self.op(read).node == node && self.op(read).completed < Some(began)
         });
         let swaps = matches!(self.op(by).action, Action::CompareAndSet { expected, new, .. }
             if expected == value && new != value);
-        known && shown || swaps
+        known && is_observed || swaps
     }
 
     /// Whether a final read differs from the first one, and no write of unknown outcome explains it.

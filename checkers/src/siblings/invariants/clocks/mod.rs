@@ -148,8 +148,8 @@ pub(super) fn precision(subject: &Subject<'_, '_>, found: &mut Findings) {
             lower: view.writes[lower].id,
             upper: view.writes[upper].id,
         };
-        let shown_by = view.shown_by(upper, lower);
-        let mut evidence = with_reports(subject, [lower, upper], shown_by);
+        let order_witness = view.order_witness(upper, lower);
+        let mut evidence = with_reports(subject, [lower, upper], order_witness);
         if view.semantics() == Semantics::MultiValue {
             evidence.extend(view.writes[upper].sources);
         }

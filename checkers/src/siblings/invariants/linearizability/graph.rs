@@ -8,7 +8,7 @@
 
 use std::collections::VecDeque;
 
-use super::{Considered, disproof, ignored, show_order};
+use super::{Considered, disproof, ignored, add_order_witnesses};
 use crate::{
     history::OpId,
     siblings::{causality::KeyView, write_set::WriteSet},
@@ -18,8 +18,8 @@ use crate::{
 /// The largest number of operations for which a graph is built.
 const MOST_OPERATIONS: usize = 1_000;
 
-/// The result of examining a graph.
-pub(super) enum Shown {
+/// The result of the search for a cycle.
+pub(super) enum GraphResult {
     /// All operations can be put into one order.
     Acyclic,
     /// They cannot: a shortest proof.
@@ -39,14 +39,14 @@ struct Graph<'v, 'h> {
 }
 
 /// Looks for a cycle in the graph of a key.
-pub(super) fn examine<'h>(view: &KeyView<'h>, reads: &[Considered<'_, 'h>]) -> Shown {
+pub(super) fn find_cycle<'h>(view: &KeyView<'h>, reads: &[Considered<'_, 'h>]) -> GraphResult {
     let returned = reads.iter().flat_map(|read| read.read.returned.iter());
     let returned: WriteSet = returned.collect();
     let placed = |write: &usize| view.writes[*write].acknowledged() || returned.contains(*write);
     let writes: Vec<_> = (0..view.writes.len()).filter(placed).collect();
     let many = writes.len() + reads.len();
     if many > MOST_OPERATIONS {
-        return Shown::Unknown;
+        return GraphResult::Unknown;
     }
     let mut graph = Graph {
         view,
@@ -61,7 +61,7 @@ pub(super) fn examine<'h>(view: &KeyView<'h>, reads: &[Considered<'_, 'h>]) -> S
     graph.after = (0..many).map(after).collect();
     let cycles = (0..many).filter_map(|node| graph.cycle(node));
     let shortest = cycles.min_by_key(Vec::len);
-    shortest.map_or(Shown::Acyclic, |cycle| graph.reason(&cycle))
+    shortest.map_or(GraphResult::Acyclic, |cycle| graph.reason(&cycle))
 }
 
 impl Graph<'_, '_> {
@@ -126,12 +126,12 @@ impl Graph<'_, '_> {
     }
 
     /// The finding and evidence that a cycle proves.
-    fn reason(&self, cycle: &[usize]) -> Shown {
+    fn reason(&self, cycle: &[usize]) -> GraphResult {
         let view = self.view;
         let next = |at: usize| cycle[at % cycle.len()];
         let lacks = |at: &usize| self.lacks(next(*at), next(at + 1));
         let Some(at) = (0..cycle.len()).find(lacks) else {
-            return Shown::Unknown;
+            return GraphResult::Unknown;
         };
         let (lacking, missed) = (next(at), next(at + 1));
         let mut evidence: Vec<_> = cycle.iter().map(|node| self.id(*node)).collect();
@@ -145,7 +145,7 @@ impl Graph<'_, '_> {
                 evidence.extend(disproof(view, read, self.writes[next(at + 1)]));
             }
         }
-        show_order(view, &mut evidence);
+        add_order_witnesses(view, &mut evidence);
         let (read, write) = (self.id(lacking), self.id(missed));
         let refuted = self.read(lacking).and_then(|number| {
             let read = self.reads[number].read;
@@ -178,6 +178,6 @@ impl Graph<'_, '_> {
                 }
             }
         };
-        Shown::Cycle(evidence, finding)
+        GraphResult::Cycle(evidence, finding)
     }
 }

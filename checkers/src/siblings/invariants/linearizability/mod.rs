@@ -85,16 +85,16 @@ pub(super) fn linearizability(subject: &Subject<'_, '_>, found: &mut Findings) {
     }
     let ordered = nested && Ranking::new(view, &reads).sweep(&mut conflicts);
     if !ordered && view.has_open_writes() {
-        match graph::examine(view, &reads) {
-            graph::Shown::Acyclic => {
+        match graph::find_cycle(view, &reads) {
+            graph::GraphResult::Acyclic => {
                 cov_mark::hit!(the_graph_clears_a_conflict);
                 return;
             }
-            graph::Shown::Cycle(evidence, finding) => {
+            graph::GraphResult::Cycle(evidence, finding) => {
                 conflicts.first = None;
                 conflicts.violated(|| (evidence, finding));
             }
-            graph::Shown::Unknown => return found.leave_open(Reason::TooManyOperations),
+            graph::GraphResult::Unknown => return found.leave_open(Reason::TooManyOperations),
         }
     }
     (found.first, found.more) = (conflicts.first, conflicts.more);
@@ -178,7 +178,7 @@ fn report_crossing(
         }
         evidence.extend(disproof(view, larger, one));
         evidence.extend(disproof(view, smaller, other));
-        show_order(view, &mut evidence);
+        add_order_witnesses(view, &mut evidence);
         (
             evidence,
             Finding::ReadsCross {
@@ -259,7 +259,7 @@ impl<'v, 'h> Ranking<'v, 'h> {
                     let mut evidence = vec![earlier.id, read.id];
                     evidence.extend(view.ids(&earlier.returned).chain(view.ids(&read.returned)));
                     evidence.extend(disproof(view, read, write));
-                    show_order(view, &mut evidence);
+                    add_order_witnesses(view, &mut evidence);
                     let finding = Finding::ReadWentBack {
                         earlier: earlier.id,
                         read: read.id,
@@ -289,7 +289,7 @@ impl<'v, 'h> Ranking<'v, 'h> {
                         evidence.extend(disproof(view, read, missed));
                         refuted = ignored(view, read, missed);
                     }
-                    show_order(view, &mut evidence);
+                    add_order_witnesses(view, &mut evidence);
                     let finding = Finding::WritesReordered {
                         read: read.id,
                         missed: missed.id,
@@ -320,7 +320,7 @@ fn missed_write(
             evidence.extend(disproof(view, read, write));
             refuted = ignored(view, read, write);
         }
-        show_order(view, &mut evidence);
+        add_order_witnesses(view, &mut evidence);
         let finding = Finding::WriteMissed {
             read: read.id,
             write: write.id,
@@ -357,8 +357,8 @@ fn show_applied(view: &KeyView<'_>, write: usize, reads: [&ReadView<'_>; 2]) -> 
 
 /// Adds the reads that prove that writes did not take effect after their clients' next writes,
 /// where the evidence depends on that.
-fn show_order(view: &KeyView<'_>, evidence: &mut Vec<OpId>) {
-    let mut shown = Vec::new();
+fn add_order_witnesses(view: &KeyView<'_>, evidence: &mut Vec<OpId>) {
+    let mut witnesses = Vec::new();
     for &first in evidence.iter() {
         for &later in evidence.iter() {
             let (Some(Node::Write(write, _)), Some(Node::Write(next, _))) =
@@ -366,7 +366,7 @@ fn show_order(view: &KeyView<'_>, evidence: &mut Vec<OpId>) {
             else {
                 continue;
             };
-            let Some(shown_by) = view.shown_by(write, next) else {
+            let Some(order_witness) = view.order_witness(write, next) else {
                 continue;
             };
             let returned = |op: &OpId| match view.node(*op) {
@@ -381,11 +381,11 @@ fn show_order(view: &KeyView<'_>, evidence: &mut Vec<OpId>) {
             if !reads.any(|read| view.precedes(read.id, later)) {
                 let covers = &view.writes[next].covers_must;
                 match lacks.returned.iter().find(|w| covers.contains(*w)) {
-                    Some(sibling) => shown.extend(view.proof(sibling, next)),
-                    None => shown.push(shown_by),
+                    Some(sibling) => witnesses.extend(view.proof(sibling, next)),
+                    None => witnesses.push(order_witness),
                 }
             }
         }
     }
-    evidence.extend(shown);
+    evidence.extend(witnesses);
 }

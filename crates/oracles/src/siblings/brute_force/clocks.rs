@@ -41,7 +41,8 @@ impl Naive<'_> {
             siblings.all(|(sibling, origin)| {
                 let known = origin.and_then(|write| self.versions[write]);
                 let versions = known.zip(sibling.version.as_ref());
-                versions.is_none_or(|(known, shown)| same_version(known, shown))
+                versions
+                    .is_none_or(|(known, returned_version)| same_version(known, returned_version))
             })
         })
     }

@@ -176,8 +176,8 @@ impl<'h> Naive<'h> {
         self.write(write)?.version.as_ref().or_else(|| {
             self.answered.into_iter().find_map(|read| {
                 let siblings = self.siblings(read).iter().zip(&self.origins[read]);
-                let mut shown = siblings.filter(|(_, origin)| **origin == Some(write));
-                shown.find_map(|(sibling, _)| sibling.version.as_ref())
+                let mut of_write = siblings.filter(|(_, origin)| **origin == Some(write));
+                of_write.find_map(|(sibling, _)| sibling.version.as_ref())
             })
         })
     }
