@@ -31,7 +31,7 @@ pub enum Kind {
 
 impl Kind {
     /// The size limit in bytes, far above any realistic file.
-    pub const fn most_bytes(self) -> u64 {
+    pub const fn max_bytes(self) -> u64 {
         match self {
             Self::Dialect | Self::Programs => 1 << 20,
             Self::Case | Self::FuzzInput => 16 << 20,
@@ -67,11 +67,11 @@ pub fn read(path: &Path, kind: Kind) -> io::Result<Vec<u8>> {
 /// As [`read`].
 pub fn read_whole(input: impl Read, kind: Kind) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    let most = kind.most_bytes();
-    input.take(most + 1).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > most {
+    let max_bytes = kind.max_bytes();
+    input.take(max_bytes + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > max_bytes {
         let name = kind.name();
-        let what = format!("it exceeds the limit of {most} bytes for {name}");
+        let what = format!("it exceeds the limit of {max_bytes} bytes for {name}");
         return Err(io::Error::new(ErrorKind::FileTooLarge, what));
     }
     Ok(bytes)
@@ -82,12 +82,12 @@ pub fn read_whole(input: impl Read, kind: Kind) -> io::Result<Vec<u8>> {
 /// # Errors
 ///
 /// When it cannot be read.
-pub fn read_end(path: &Path, most: u64) -> io::Result<Vec<u8>> {
+pub fn read_end(path: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
     let mut file = File::open(path)?;
     let length = file.metadata()?.len();
-    file.seek(SeekFrom::Start(length.saturating_sub(most)))?;
+    file.seek(SeekFrom::Start(length.saturating_sub(max_bytes)))?;
     let mut bytes = Vec::new();
-    file.take(most).read_to_end(&mut bytes)?;
+    file.take(max_bytes).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 

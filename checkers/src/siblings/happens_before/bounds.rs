@@ -8,11 +8,11 @@
 use crate::index::number;
 
 /// The largest number of writes missing from a read that is listed one by one.
-pub(crate) const MOST_MISSING: usize = 64;
+pub(crate) const MAX_MISSING: usize = 64;
 
 /// The budget of writes that are examined one by one, per operation. Once it is spent, answers are
 /// in doubt.
-const LOOKS: usize = 16;
+const MAX_COMPARISONS_PER_OPERATION: usize = 16;
 
 /// Tells what the reads of a key may have held. Reads and writes are given by their numbers.
 pub(crate) trait Held {
@@ -83,7 +83,7 @@ impl Bounds {
         Self {
             sessions: Vec::new(),
             of_writes: vec![Bound::default(); writes],
-            looks: LOOKS * (writes + reads),
+            looks: MAX_COMPARISONS_PER_OPERATION * (writes + reads),
         }
     }
 
@@ -170,8 +170,8 @@ impl Bounds {
     ) {
         let own = &mut self.sessions[session];
         own.start = own.others.len();
-        own.others.extend(lacked.into_iter().take(MOST_MISSING + 1));
-        own.base = if own.others.len() - own.start > MOST_MISSING {
+        own.others.extend(lacked.into_iter().take(MAX_MISSING + 1));
+        own.base = if own.others.len() - own.start > MAX_MISSING {
             Base::Everything
         } else {
             Base::Read(number(read))

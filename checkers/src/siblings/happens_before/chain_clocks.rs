@@ -12,7 +12,7 @@
 //!
 //! One answer is exact: whether any write of the operation's own key happened before it.
 //!
-//! O(n × chains) for n operations, with up to [`MOST_CHAINS`] chains.
+//! O(n × chains) for n operations, with up to [`MAX_CHAINS`] chains.
 
 use super::writes_of_origins;
 use crate::{
@@ -23,13 +23,13 @@ use crate::{
 };
 
 /// With more concurrent clients, computing the exact relation is cheaper.
-const MOST_CHAINS: usize = 32;
+const MAX_CHAINS: usize = 32;
 
 /// The length of a clock is a multiple of this.
 const ROW: usize = 4;
 
 /// The maximum size of all sets of keys together, in words.
-const MOST_WORDS: usize = 1 << 22;
+const MAX_KEY_SET_WORDS: usize = 1 << 22;
 
 /// An upper bound on what happened before each operation of a history.
 pub(crate) struct ChainClocks {
@@ -151,7 +151,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
     fn new(provenance: &'p Provenance<'h>) -> Option<Self> {
         let many = provenance.history.operations.len();
         let (of_clients, chains) = chains_of(provenance);
-        if chains > MOST_CHAINS {
+        if chains > MAX_CHAINS {
             return None;
         }
         let width = chains.next_multiple_of(ROW);
@@ -383,7 +383,7 @@ impl KeySets {
         if held as usize == self.keys {
             return Some(Self::ALL);
         }
-        if self.words.len() > MOST_WORDS {
+        if self.words.len() > MAX_KEY_SET_WORDS {
             return None;
         }
         self.words.extend_from_slice(words);

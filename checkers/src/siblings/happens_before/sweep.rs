@@ -19,16 +19,16 @@ use crate::{
 };
 
 /// The most numbers that are stored permanently, of four bytes each.
-const MOST_NUMBERS: usize = 1 << 28;
+const MAX_STORED_NUMBERS: usize = 1 << 28;
 
 /// The most pieces of rows that may exist, of 64 bytes each.
-const MOST_PIECES: f64 = 1e7;
+const MAX_ROW_PIECES: f64 = 1e7;
 
 /// The number of pieces that are allocated between two counts of all pieces.
 const PIECES_BETWEEN: usize = 1 << 22;
 
 /// The most entries that may be visited: about a minute's work.
-const MOST_WORK: usize = 1 << 34;
+const MAX_WORK: usize = 1 << 34;
 
 /// The number of operations whose records are loaded together, ahead of their use.
 const AHEAD: u32 = 64;
@@ -220,8 +220,8 @@ impl<'p, 'h> Sweep<'p, 'h> {
         let key = &mut self.keys[self.operations[op].key as usize];
         let kept = key.kept();
         self.work += key.visit(step, known, knows_others);
-        self.work += (key.kept() - kept) * (MOST_WORK / MOST_NUMBERS);
-        self.is_too_large |= self.work > MOST_WORK;
+        self.work += (key.kept() - kept) * (MAX_WORK / MAX_STORED_NUMBERS);
+        self.is_too_large |= self.work > MAX_WORK;
         if step.record.kind != Kind::Write {
             return;
         }
@@ -262,7 +262,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
             let snapshots = self.snapshots.iter().flatten().map(|kept| &kept.row);
             let rows = self.clients.iter().map(|client| &client.others);
             let pieces: f64 = rows.chain(snapshots).map(Row::pieces).sum();
-            self.is_too_large |= pieces > MOST_PIECES;
+            self.is_too_large |= pieces > MAX_ROW_PIECES;
         }
     }
 

@@ -23,7 +23,7 @@
 //! violation by itself. Equal times do not order operations of different clients. A client's own
 //! operations are ordered even if it invokes one at the instant at which the one before completed.
 //! With such clients, several clusters may have to precede each other in a longer cycle. That cycle
-//! is searched for in the graph itself, on keys of up to [`MOST_AT_ONCE`] operations; larger keys
+//! is searched for in the graph itself, on keys of up to [`MAX_PAIRWISE_OPERATIONS`] operations; larger keys
 //! are checked by time alone. An empty answer that may leave out the tombstone of a delete has many
 //! explanations, so a key with such an answer is `Unknown`. Evidence: a conflicting pair of
 //! clusters, reduced to the operations that prove the conflict. Sources: Gibbons & Korach 1997;
@@ -222,7 +222,7 @@ fn conflicting([one, other]: &[Cluster; 2]) -> bool {
 }
 
 /// The largest number of operations that are compared pairwise.
-const MOST_AT_ONCE: usize = 200;
+const MAX_PAIRWISE_OPERATIONS: usize = 200;
 
 /// A cycle of clusters that each have to come before the next. It is possible only where a client
 /// invoked an operation at the instant at which its previous one completed.
@@ -231,7 +231,7 @@ fn circle_at_once(view: &KeyView<'_>) -> Option<(Vec<OpId>, Finding)> {
         return None;
     }
     let members = members(view);
-    if members.len() > MOST_AT_ONCE {
+    if members.len() > MAX_PAIRWISE_OPERATIONS {
         return None;
     }
     // For each ordered pair of clusters, two operations that prove it: one of the first completed

@@ -71,9 +71,9 @@ struct Packed {
 }
 
 /// The largest number of keys that leaves room for the flags.
-const MOST_KEYS: u32 = 1 << 30;
-const TOMBSTONE: u32 = MOST_KEYS;
-const FAILED: u32 = MOST_KEYS << 1;
+const MAX_KEYS: u32 = 1 << 30;
+const TOMBSTONE: u32 = MAX_KEYS;
+const FAILED: u32 = MAX_KEYS << 1;
 
 impl From<Written> for Packed {
     fn from(written: Written) -> Self {
@@ -108,7 +108,7 @@ impl Dense {
         let packed = self.0.get(usize::try_from(at).ok()?)?;
         packed.op.map(|op| Written {
             op: op.into(),
-            key: packed.key_and_flags % MOST_KEYS,
+            key: packed.key_and_flags % MAX_KEYS,
             tombstone: packed.key_and_flags & TOMBSTONE != 0,
             has_failed: packed.key_and_flags & FAILED != 0,
         })
@@ -122,7 +122,7 @@ impl<'h> WriteIndex<'h> {
             history,
             tags: Tags::Dense(Dense::default()),
             values: Values::Dense(Dense::default()),
-            limit: if history.keys.len() < MOST_KEYS as usize {
+            limit: if history.keys.len() < MAX_KEYS as usize {
                 history.operations.len() as u64 * 4 + 64
             } else {
                 0

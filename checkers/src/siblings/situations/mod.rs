@@ -45,7 +45,7 @@ situations! {
 }
 
 /// When a situation needs a concurrent write of a certain kind, at most this many are examined.
-pub(crate) const MOST_COMPARED: usize = 64;
+pub(crate) const MAX_COMPARED_WRITES: usize = 64;
 
 /// The situations that the context of one write shows.
 #[derive(Clone, Copy, Debug)]

@@ -3,7 +3,7 @@
 
 use hashbrown::HashTable;
 
-use super::{MOST_COMPARED, Situation, Situations, WriteSituations};
+use super::{MAX_COMPARED_WRITES, Situation, Situations, WriteSituations};
 use crate::{
     history::{Status, Value},
     object_model::ObjectModel,
@@ -78,7 +78,7 @@ impl Situations {
         let concurrent = || {
             earlier
                 .missing_in(&write.covers_must, view)
-                .take(MOST_COMPARED)
+                .take(MAX_COMPARED_WRITES)
         };
         let at_its_node = concurrent().any(|other| other.node == write.node);
         let sources = || view.sources(slot).map(|(_, source)| source);

@@ -146,14 +146,14 @@ fn possible((_, outcome, value): Row, (place, meets): Column) -> bool {
 }
 
 /// The longest chains that are told apart.
-const LONGEST: usize = 3;
+const MAX_CHAIN_LENGTH: usize = 3;
 
 /// How long a chain is, and what it begins with.
 fn chains() -> Vec<(usize, Begins)> {
     use Begins::*;
     let begins = [Never, Initial, Ok, UnknownWrite, Several, Circle];
     let of = |length| begins.map(|begins| (length, begins));
-    let mut chains: Vec<_> = (0..=LONGEST).flat_map(of).collect();
+    let mut chains: Vec<_> = (0..=MAX_CHAIN_LENGTH).flat_map(of).collect();
     chains.retain(|(length, begins)| *length > 0 || *begins != UnknownWrite);
     chains
 }
@@ -450,7 +450,7 @@ fn chain(history: &History, at: usize) -> Option<(usize, Begins, Listed)> {
     } else {
         Listed::Mixed
     };
-    Some(((chain.len() - 1).min(LONGEST), begins, listed))
+    Some(((chain.len() - 1).min(MAX_CHAIN_LENGTH), begins, listed))
 }
 
 impl AddAssign for Coverage {

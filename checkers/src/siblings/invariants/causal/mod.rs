@@ -36,7 +36,7 @@ use crate::{
         causality::{KeyView, Node, ReadView},
         happens_before::{
             ChainClocks, HappensBefore,
-            bounds::{Answer, Bounds, Held, MOST_MISSING},
+            bounds::{Answer, Bounds, Held, MAX_MISSING},
         },
         provenance::OpRecord,
     },
@@ -48,7 +48,7 @@ pub(super) fn causality(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     let Some(causes) = subject.causes else { return };
     let chain_clocks = causes.chain_clocks();
-    if let Some(tested) = chain_clocks.and_then(|clocks| held_all_known(view, clocks)) {
+    if let Some(tested) = chain_clocks.and_then(|clocks| test_with_chain_clocks(view, clocks)) {
         return found.tested_times(tested);
     }
     let Some(before) = causes.exactly() else {
@@ -58,13 +58,13 @@ pub(super) fn causality(subject: &Subject<'_, '_>, found: &mut Findings) {
     for (_, record) in view.records() {
         let answer = answers.take(record);
         if let Some(Node::Read(_, read)) = view.node_of(record) {
-            note(view, before, read, answer, found);
+            record_coverage(view, before, read, answer, found);
         }
     }
     for (number, read) in view.reads.iter().enumerate().filter(|(_, read)| read.sound) {
         for write in read.returned.iter() {
             let answer = answers.of_returned(write, number);
-            note(view, before, read, answer, found);
+            record_coverage(view, before, read, answer, found);
         }
     }
     for &(read, write) in before.circular() {
@@ -76,15 +76,16 @@ pub(super) fn causality(subject: &Subject<'_, '_>, found: &mut Findings) {
 }
 
 /// The largest number of missing writes that are compared with chain clocks, per operation.
-const LOOKS: usize = 16;
+const MAX_COMPARISONS_PER_OPERATION: usize = 16;
 
 /// The number of tests, if every sound read may have held all that its chain clock holds, and so
 /// all that happened before it. `None` does not mean that anything is wrong.
-fn held_all_known(view: &KeyView<'_>, clocks: &ChainClocks) -> Option<u64> {
+fn test_with_chain_clocks(view: &KeyView<'_>, clocks: &ChainClocks) -> Option<u64> {
     let place = |op: OpId| view.provenance().place(op);
     let has_past = |op: OpId| u64::from(clocks.has_past(place(op)));
     let (mut earlier, mut tested) = (0, 0);
-    let mut looks = LOOKS * (view.writes.len() + view.reads.len());
+    let mut comparisons_left =
+        MAX_COMPARISONS_PER_OPERATION * (view.writes.len() + view.reads.len());
     for (_, record) in view.records() {
         let read = match view.node_of(record) {
             Some(Node::Read(_, read)) if read.sound => read,
@@ -100,7 +101,7 @@ fn held_all_known(view: &KeyView<'_>, clocks: &ChainClocks) -> Option<u64> {
         // What happened before a read was invoked before it, or before a write that it returned.
         let end = read.returned.iter().fold(earlier, usize::max);
         for write in read.visible_may().missing(end) {
-            looks = looks.checked_sub(1)?;
+            comparisons_left = comparisons_left.checked_sub(1)?;
             let write = &view.writes[write];
             if known.may_hold(place(write.id), write.client) {
                 return None;
@@ -150,10 +151,10 @@ impl<'v, 'h> Answers<'v, 'h> {
                     Vec::new()
                 } else {
                     let lacked = past.difference(held).map(number);
-                    lacked.take(MOST_MISSING + 1).collect()
+                    lacked.take(MAX_MISSING + 1).collect()
                 };
                 self.bounds.record_missing(session, slot, lacked);
-                return answer_of(holds);
+                return coverage_of(holds);
             }
             _ => {}
         }
@@ -166,7 +167,7 @@ impl<'v, 'h> Answers<'v, 'h> {
         match self.bounds.test_write(write, read, view) {
             Answer::InDoubt => {
                 let held = view.reads[read].visible_may();
-                answer_of(self.pasts().of_write(write).is_subset(held))
+                coverage_of(self.pasts().of_write(write).is_subset(held))
             }
             answer => answer,
         }
@@ -194,7 +195,7 @@ impl Held for KeyView<'_> {
     }
 }
 
-const fn answer_of(holds: bool) -> Answer {
+const fn coverage_of(holds: bool) -> Answer {
     if holds {
         Answer::HeldAll
     } else {
@@ -244,7 +245,7 @@ impl<'v, 'h> Delta<'v, 'h> {
 }
 
 /// Counts a test of a read, and reports a violation if the read lacks a cause.
-fn note(
+fn record_coverage(
     view: &KeyView<'_>,
     before: &HappensBefore,
     read: &ReadView<'_>,

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::{prelude::*, strategy::ValueTree as _};
 use sibcheck_oracles::siblings::generate::{Shape, SiblingHistory, Versions};
 
-use super::{Answers, Delta, answer_of, pasts::Pasts};
+use super::{Answers, Delta, coverage_of, pasts::Pasts};
 use crate::{
     format::read_history,
     history::{Action, History, OpId, Status, TimeNs},
@@ -315,7 +315,7 @@ fn expected(past: &BTreeSet<usize>, read: &ReadView<'_>) -> Answer {
     if past.is_empty() {
         return Answer::EmptyPast;
     }
-    answer_of(past.iter().all(|write| read.visible_may().contains(*write)))
+    coverage_of(past.iter().all(|write| read.visible_may().contains(*write)))
 }
 
 #[test]

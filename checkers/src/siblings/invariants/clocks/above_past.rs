@@ -6,7 +6,7 @@
 use crate::siblings::invariants::Subject;
 
 /// The longest run of successive writes without a row that is followed.
-const MOST_LOOKED_THROUGH: usize = 4;
+const MAX_WRITES_WITHOUT_ROW: usize = 4;
 
 /// For each write so far, whether its version is above everything in its past. Writes are taken by
 /// their numbers, so the past of each comes first.
@@ -31,7 +31,7 @@ impl<'s, 'v, 'h> AbovePast<'s, 'v, 'h> {
     pub(super) fn decide_next(&mut self) -> bool {
         let write = self.found.len();
         let is_above = self.subject.clocks.has_row(write)
-            && self.is_above_past_of(write, write, MOST_LOOKED_THROUGH);
+            && self.is_above_past_of(write, write, MAX_WRITES_WITHOUT_ROW);
         self.found.push(is_above);
         is_above
     }

@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// The largest number of operations for which a graph is built.
-const MOST_OPERATIONS: usize = 1_000;
+const MAX_OPERATIONS: usize = 1_000;
 
 /// The result of the search for a cycle.
 pub(super) enum GraphResult {
@@ -45,7 +45,7 @@ pub(super) fn find_cycle<'h>(view: &KeyView<'h>, reads: &[Considered<'_, 'h>]) -
     let placed = |write: &usize| view.writes[*write].acknowledged() || returned.contains(*write);
     let writes: Vec<_> = (0..view.writes.len()).filter(placed).collect();
     let many = writes.len() + reads.len();
-    if many > MOST_OPERATIONS {
+    if many > MAX_OPERATIONS {
         return GraphResult::Unknown;
     }
     let mut graph = Graph {

@@ -100,7 +100,7 @@ const TIMEOUT_NS: u64 = 100_000_000;
 const UNANSWERED: u64 = 1_000;
 /// With vector clocks, every client that takes another's place adds a clock entry, so there are at
 /// most this many.
-const MOST_REPLACED: u32 = 5;
+const MAX_REPLACED_CLIENTS: u32 = 5;
 
 /// A generator that produces a history operation by operation.
 pub struct SiblingHistory {
@@ -407,7 +407,7 @@ impl SiblingHistory {
         let request = std::mem::take(&mut self.clients[client].request);
         let running = matches!(self.phase, Phase::Running);
         let writes = matches!(request.kind, Kind::Write | Kind::Delete);
-        let few = self.shape.versions == Versions::Dots || self.replaced < MOST_REPLACED;
+        let few = self.shape.versions == Versions::Dots || self.replaced < MAX_REPLACED_CLIENTS;
         let unanswered = running && writes && few && self.dice.one_in(UNANSWERED);
         let action = if writes {
             let applied = !unanswered || self.dice.one_in(2);
