@@ -165,7 +165,7 @@ fn check_seed(seed: u64) -> Result<Counts, String> {
                 .map(|v| v.outcome)
                 .collect::<Vec<_>>()
         };
-        let again = strongest(&again).map_err(|fault| fault.to_string())?;
+        let again = strongest(&again).map_err(|error| error.to_string())?;
         if outcomes(&again) != outcomes(all_claims) {
             return Err(format!("another verdict after being read\n{written}"));
         }

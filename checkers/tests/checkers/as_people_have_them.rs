@@ -13,14 +13,14 @@ use crate::search;
 fn register_outcome(text: &str) -> Result<Outcome, String> {
     let imported = import(text.as_bytes(), "given", &Options::default());
     let imported = imported.map_err(|error| error.to_string())?;
-    if let Some(fault) = imported.fault {
-        return Err(fault.to_string());
+    if let Some(error) = imported.fault {
+        return Err(error.to_string());
     }
     let AnyHistory::Registers(history) = imported.history else {
         return Err("no register".to_owned());
     };
     let verdict = registers::judge(&history, Budget::default());
-    Ok(verdict.map_err(|fault| fault.to_string())?.outcome)
+    Ok(verdict.map_err(|error| error.to_string())?.outcome)
 }
 
 #[track_caller]

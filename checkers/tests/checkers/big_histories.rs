@@ -12,7 +12,7 @@ use sibcheck_checkers::{
     judge,
     verdict::Finding,
 };
-use sibcheck_oracles::siblings::generate::{Shape, ShapeFault, SiblingHistory, Versions};
+use sibcheck_oracles::siblings::generate::{Shape, ShapeError, SiblingHistory, Versions};
 
 use crate::support::history;
 
@@ -75,14 +75,14 @@ fn one_shape_is_one_history_and_shapes_that_cannot_be_are_refused() {
     assert_eq!(generated(SHAPE), generated(SHAPE));
     let other = Shape { seed: 2, ..SHAPE };
     assert_ne!(generated(SHAPE).operations, generated(other).operations);
-    let fault = |shape| SiblingHistory::new(shape).err();
+    let error_of = |shape| SiblingHistory::new(shape).err();
     let keyless = Shape { keys: 0, ..SHAPE };
-    assert_eq!(fault(keyless), Some(ShapeFault::Nothing("key")));
+    assert_eq!(error_of(keyless), Some(ShapeError::Nothing("key")));
     let short = Shape {
         operations: 19,
         ..SHAPE
     };
-    let message = fault(short).unwrap().to_string();
+    let message = error_of(short).unwrap().to_string();
     assert!(message.contains("19 operations are too few"), "{message}");
 }
 
@@ -222,7 +222,7 @@ fn histories_are_read_and_written_operation_by_operation() {
 }
 
 #[test]
-fn what_is_before_a_fault_is_kept() {
+fn what_is_before_an_error_is_kept() {
     let mut damaged = bytes(&generated(SHAPE));
     let whole = read_history(damaged.as_slice()).unwrap();
     let starts = (0..damaged.len()).filter(|at| damaged[*at] == b'\n');
@@ -230,9 +230,9 @@ fn what_is_before_a_fault_is_kept() {
     damaged[line] = b'[';
     let read = read_what_is_readable(damaged.as_slice()).unwrap();
     assert!(read.history.operations == whole.operations[..100]);
-    let fault = read.fault.unwrap();
+    let error = read.fault.unwrap();
     assert!(
-        matches!(fault, FormatError::Malformed { line: 102, .. }),
-        "{fault}"
+        matches!(error, FormatError::Malformed { line: 102, .. }),
+        "{error}"
     );
 }

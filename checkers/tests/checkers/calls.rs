@@ -376,10 +376,10 @@ fn what_was_not_exercised_is_unknown() {
         assert_eq!(outcome, Outcome::Unknown, "{model}: {text}");
     }
     let odd = history(Model::GCounter, "1-2 n1 add \"x\"");
-    let fault = judge(&odd, Claim::Eventual.into()).unwrap_err().to_string();
+    let error = judge(&odd, Claim::Eventual.into()).unwrap_err().to_string();
     assert!(
-        fault.starts_with("operation 0: it adds something"),
-        "{fault}"
+        error.starts_with("operation 0: it adds something"),
+        "{error}"
     );
 }
 

@@ -394,21 +394,21 @@ fn a_null_value_is_a_value_and_zeros_are_no_entries() {
 
 #[test]
 fn histories_that_contradict_themselves_are_refused() {
-    let fault = |text: &str| judge(&history(text), Claim::Eventual).unwrap_err();
+    let error_of = |text: &str| judge(&history(text), Claim::Eventual).unwrap_err();
     assert_eq!(
-        fault("c1@n1 [5..6] read\nc1@n1 [4..6] read"),
+        error_of("c1@n1 [5..6] read\nc1@n1 [4..6] read"),
         HistoryFault::NotSorted { op: OpId(1) }
     );
     assert_eq!(
-        fault("c1@n1 [5..4] read"),
+        error_of("c1@n1 [5..4] read"),
         HistoryFault::CompletedTooEarly { op: OpId(0) }
     );
     assert_eq!(
-        fault("c1@n1 [5..] read"),
+        error_of("c1@n1 [5..] read"),
         HistoryFault::NeverCompleted { op: OpId(0) }
     );
     assert_eq!(
-        fault("c1@n1 tag=1 write a\nc1@n1 tag=1 write b"),
+        error_of("c1@n1 tag=1 write a\nc1@n1 tag=1 write b"),
         HistoryFault::TagUsedTwice {
             op: OpId(1),
             first: OpId(0),
@@ -416,7 +416,7 @@ fn histories_that_contradict_themselves_are_refused() {
         }
     );
     assert_eq!(
-        fault("c1@n1 tag=900000 write a\nc1@n1 tag=900000 write b"),
+        error_of("c1@n1 tag=900000 write a\nc1@n1 tag=900000 write b"),
         HistoryFault::TagUsedTwice {
             op: OpId(1),
             first: OpId(0),
@@ -424,35 +424,35 @@ fn histories_that_contradict_themselves_are_refused() {
         }
     );
     assert_eq!(
-        fault("c1@n1 write a\nc1@n1 write a"),
+        error_of("c1@n1 write a\nc1@n1 write a"),
         HistoryFault::ValueUsedTwice {
             op: OpId(1),
             first: OpId(0)
         }
     );
     assert_eq!(
-        fault("c1@n1 write a after 0"),
+        error_of("c1@n1 write a after 0"),
         HistoryFault::SourceNotEarlier {
             op: OpId(0),
             source_op: OpId(0)
         }
     );
     assert_eq!(
-        fault("c1@n1 key=y read\nc1@n1 write a after 0"),
+        error_of("c1@n1 key=y read\nc1@n1 write a after 0"),
         HistoryFault::SourceOfOtherKey {
             op: OpId(1),
             source_op: OpId(0)
         }
     );
     assert_eq!(
-        fault("c1@n1 read fail\nc1@n1 write a after 0"),
+        error_of("c1@n1 read fail\nc1@n1 write a after 0"),
         HistoryFault::SourceWithoutAnswer {
             op: OpId(1),
             source_op: OpId(0)
         }
     );
     assert_eq!(
-        fault("c1@n1 [0..9] read\nc1@n1 [5..9] write a after 0"),
+        error_of("c1@n1 [0..9] read\nc1@n1 [5..9] write a after 0"),
         HistoryFault::SourceTooLate {
             op: OpId(1),
             source_op: OpId(0)

@@ -45,11 +45,11 @@ fn statuses(import: &Imported, client: &str) -> Vec<Status> {
 /// The line of what is wrong, and that of all that was read nothing is violated.
 fn astray(lines: &str, expected: &str) -> (u64, Imported) {
     let import = read(lines);
-    let fault = import.fault.clone().unwrap_or_else(|| panic!("{lines}"));
-    assert!(fault.problem.contains(expected), "{fault}");
-    assert!(fault.problem.contains("came late, or twice"), "{fault}");
+    let error = import.fault.clone().unwrap_or_else(|| panic!("{lines}"));
+    assert!(error.problem.contains(expected), "{error}");
+    assert!(error.problem.contains("came late, or twice"), "{error}");
     assert_ne!(outcome(&import), Outcome::Violated, "{lines}");
-    (fault.line, import)
+    (error.line, import)
 }
 
 /// The second read of `c1` is answered with what came of the first.
@@ -150,9 +150,9 @@ fn duplicate_responses_with_siblings_are_reported_too() {
         "{\"type\":\"ok\",\"client\":\"c1\",\"siblings\":[]}",
         "{\"type\":\"ok\",\"client\":\"c1\",\"f\":\"write\"}",
     );
-    let fault = read(&other).fault.unwrap();
-    assert!(fault.problem.contains("found one to a write"), "{fault}");
-    assert_eq!(fault.line, 4);
+    let error = read(&other).fault.unwrap();
+    assert!(error.problem.contains("found one to a write"), "{error}");
+    assert_eq!(error.line, 4);
 }
 
 /// A compare-and-set from 1 of a register that holds 1 fails for this reason.

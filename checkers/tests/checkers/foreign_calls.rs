@@ -484,12 +484,12 @@ fn fields_are_used_or_named() {
         read(keyed).remarks.last().unwrap().text,
         "these fields were not used: clock, shard"
     );
-    let fault = read(&keyed.replace(r#""value":[5]"#, r#""list":[5]"#))
+    let error = read(&keyed.replace(r#""value":[5]"#, r#""list":[5]"#))
         .fault
         .unwrap();
     assert!(
-        fault.line == 6 && fault.problem.contains("no field"),
-        "{fault}"
+        error.line == 6 && error.problem.contains("no field"),
+        "{error}"
     );
 }
 
@@ -515,7 +515,7 @@ fn events_may_span_the_pieces_of_a_long_file() {
             panic!("a history of another object");
         };
         assert_eq!(history.operations.len(), 30_000);
-        let line = import.fault.map_or(1, |fault| fault.line);
+        let line = import.fault.map_or(1, |error| error.line);
         assert_eq!(line, 60_000 * lines_each + 1);
     }
 }

@@ -1,4 +1,4 @@
-//! Every foreign format is told apart and read, and faults name their line.
+//! Every foreign format is told apart and read, and errors name their line.
 
 use std::{fs, path::Path};
 
@@ -104,12 +104,12 @@ fn a_log_that_is_cut_off_anywhere_is_not_violated() {
     assert_eq!((outcome(&whole).0, whole.fault), (Outcome::Valid, None));
     let line = |end: usize| log[..end].lines().count() as u64;
     for end in 0..log.len() {
-        let fault = match import(&log.as_bytes()[..end], "cut off", &Options::default()) {
+        let error = match import(&log.as_bytes()[..end], "cut off", &Options::default()) {
             Ok(import) => {
                 assert_ne!(outcome(&import).0, Outcome::Violated, "{:?}", &log[..end]);
                 import.fault
             }
-            Err(ImportError::Fault(fault)) => Some(fault),
+            Err(ImportError::Fault(error)) => Some(error),
             Err(ImportError::Unrecognised { .. }) => None,
             Err(error) => panic!("{:?}: {error}", &log[..end]),
         };
@@ -119,9 +119,9 @@ fn a_log_that_is_cut_off_anywhere_is_not_violated() {
             .last()
             .is_some_and(|line| line.contains(":ok :read"));
         if number && answer {
-            let fault = fault.unwrap_or_else(|| panic!("{:?} is taken for whole", &log[..end]));
-            assert_eq!(fault.line, line(end), "{fault}");
-            assert!(fault.to_string().contains("line feed"), "{fault}");
+            let error = error.unwrap_or_else(|| panic!("{:?} is taken for whole", &log[..end]));
+            assert_eq!(error.line, line(end), "{error}");
+            assert!(error.to_string().contains("line feed"), "{error}");
         }
     }
     // Nothing is said of what would be the same with more behind it.
@@ -242,7 +242,7 @@ fn opaque_contexts_match_and_unknown_ones_leave_their_key_out() {
 }
 
 #[test]
-fn faults_name_their_line_and_what_came_before_is_kept() {
+fn errors_name_their_line_and_what_came_before_is_kept() {
     for name in [
         "register.edn",
         "map.edn",
@@ -256,8 +256,8 @@ fn faults_name_their_line_and_what_came_before_is_kept() {
         let end = broken.trim_ascii_end().len() - 5;
         broken.truncate(end);
         let import = import(broken.as_slice(), name, &Options::default()).unwrap();
-        let fault = import.fault.clone().unwrap();
-        assert_eq!(fault.line, lines - 1, "{name}: {fault}");
+        let error = import.fault.clone().unwrap();
+        assert_eq!(error.line, lines - 1, "{name}: {error}");
         let (outcome, sentences) = outcome(&import);
         assert_ne!(
             outcome,
@@ -308,12 +308,12 @@ fn integers_beyond_64_bits_are_never_rounded() {
 {"type":"invoke","client":1,"f":"read"}
 {"type":"ok","client":1,"value":1180591620717411303425}
 "#;
-    let Err(ImportError::Fault(fault)) = import(lines.as_bytes(), "plain", &Options::default())
+    let Err(ImportError::Fault(error)) = import(lines.as_bytes(), "plain", &Options::default())
     else {
         panic!("the integers were rounded");
     };
     assert_eq!(
-        (fault.line, fault.remedy),
+        (error.line, error.remedy),
         (1, "write longer ones as strings")
     );
     let log = |value| {
@@ -335,11 +335,11 @@ fn saved_histories_with_integers_beyond_64_bits_are_refused() {
 {"op":0,"client":"c1","node":"n1","key":"x","invoked_ns":0,"completed_ns":5,"status":"ok","write":{"value":1180591620717411303424,"clock":{"n1":1}}}
 "#;
     for lines in [registers, siblings] {
-        let fault = read_recorded(lines.as_bytes()).unwrap_err().to_string();
-        assert!(fault.contains("line 2"), "{fault}");
+        let error = read_recorded(lines.as_bytes()).unwrap_err().to_string();
+        assert!(error.contains("line 2"), "{error}");
         assert!(
-            fault.contains("at most 64 bits, found 1180591620717411303424"),
-            "{fault}"
+            error.contains("at most 64 bits, found 1180591620717411303424"),
+            "{error}"
         );
         let exact = lines.replace("1180591620717411303424", "18446744073709551615");
         assert!(read_recorded(exact.as_bytes()).is_ok());

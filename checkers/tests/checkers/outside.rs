@@ -25,8 +25,8 @@ fn folder() -> &'static Path {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Right {
     Checked(Outcome),
-    /// Checked up to a fault in this line.
-    Fault(Outcome, u64),
+    /// Checked up to an error in this line.
+    Malformed(Outcome, u64),
     /// Of this object, which is neither a register nor siblings.
     Of(&'static str),
     /// Of an unknown object, for this `f` in this line.
@@ -63,10 +63,13 @@ const TABLE: [(&str, Right); 31] = [
     ("keyed-or-not.edn", Right::Unclear(5)),
     ("keyed-with-a-failed-unkeyed-read.edn", VALID),
     ("keyed.json", VALID),
-    ("missing-read-value.edn", Right::Fault(Outcome::Unknown, 4)),
+    (
+        "missing-read-value.edn",
+        Right::Malformed(Outcome::Unknown, 4),
+    ),
     (
         "missing-read-value.jsonl",
-        Right::Fault(Outcome::Unknown, 4),
+        Right::Malformed(Outcome::Unknown, 4),
     ),
     ("pretty-stale-read.json", VIOLATED),
     ("refused-cas-echoes.jsonl", VALID),
@@ -100,7 +103,7 @@ fn found(bytes: &[u8], options: &Options) -> Right {
             ..
         }) => Right::Of("transactions"),
         Ok(import) => match &import.fault {
-            Some(fault) => Right::Fault(outcome(&import), fault.line),
+            Some(error) => Right::Malformed(outcome(&import), error.line),
             None => Right::Checked(outcome(&import)),
         },
         Err(ImportError::OtherObject { line, function }) => Right::OtherObject(function, line),
@@ -236,8 +239,8 @@ fn whoever_has_the_file_decides_what_is_in_doubt() {
     assert_eq!(found(&array, &keyed(true)), VALID);
     assert_eq!(found(&array, &keyed(false)), VIOLATED);
     let pairs = sample("register-of-pairs.edn");
-    let fault = Right::Fault(Outcome::Violated, 5);
-    assert_eq!(found(&pairs, &keyed(true)), fault);
+    let error = Right::Malformed(Outcome::Violated, 5);
+    assert_eq!(found(&pairs, &keyed(true)), error);
 }
 
 #[test]
@@ -262,7 +265,7 @@ fn tombstones_are_hidden_unless_declared_otherwise() {
 
 #[test]
 fn another_object_is_noticed_wherever_it_shows() {
-    // After a fault too: what came before would be checked as registers.
+    // After an error too: what came before would be checked as registers.
     for text in [
         "{:process 0, :type :invoke, :f :read, :value nil}\n{:process 0}\n{:process 1, :type :invoke, :f :juggle}\n",
         "{\"process\":0,\"type\":\"invoke\",\"f\":\"read\"}\n{\"process\":0}\n{\"process\":1,\"type\":\"info\",\"f\":\"juggle\"}\n",
@@ -277,9 +280,9 @@ fn another_object_is_noticed_wherever_it_shows() {
 }
 
 #[test]
-fn faults_in_what_spans_lines_name_their_line() {
+fn errors_in_what_spans_lines_name_their_line() {
     let broken = "[{\"type\":\"invoke\",\"client\":\"a\",\n\"f\":\"read\"},\n{\"type\":\"ok\",\n\"client\":[]}]";
-    let right = Right::Fault(Outcome::Unknown, 4);
+    let right = Right::Malformed(Outcome::Unknown, 4);
     assert_eq!(found(broken.as_bytes(), &Options::default()), right);
 }
 

@@ -160,13 +160,13 @@ fn logs_that_were_joined_are_sorted_by_their_times() {
     assert!(has_remark(&as_listed, "order_only", ""));
     let backwards = logs.replace("\"time\": 5", "\"time\": 1.5");
     let error = import(backwards.as_bytes(), "test", &Options::default()).unwrap_err();
-    let ImportError::Fault(fault) = error else {
+    let ImportError::Fault(error) = error else {
         panic!("{error}")
     };
-    assert_eq!(fault.line, 3);
+    assert_eq!(error.line, 3);
     assert!(
-        fault.problem.contains("earlier than that in line 2"),
-        "{fault}"
+        error.problem.contains("earlier than that in line 2"),
+        "{error}"
     );
 }
 

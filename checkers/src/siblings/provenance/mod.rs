@@ -3,7 +3,7 @@
 //! Both happen before anything is checked. Values are matched by their tag. If a history has no
 //! tags, they are matched by the value itself, which then has to be unique for its key.
 
-mod faults;
+mod errors;
 mod passes;
 mod values;
 
@@ -14,8 +14,8 @@ use crate::{
     verdict::ThinAir,
 };
 
-pub use faults::HistoryFault;
-use faults::validate;
+pub use errors::HistoryFault;
+use errors::validate;
 use passes::Passes;
 pub(crate) use values::{hash_of, same_value};
 

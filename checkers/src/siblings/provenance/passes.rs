@@ -1,7 +1,7 @@
 //! The passes through a history that match reads to the writes that they returned.
 
 use super::{
-    HistoryFault, Linked, OpRecord, OpSet, Origin, Provenance, faults::validate_source, number,
+    HistoryFault, Linked, OpRecord, OpSet, Origin, Provenance, errors::validate_source, number,
     values::WriteIndex,
 };
 use crate::{

@@ -517,7 +517,7 @@ mod tests {
     fn what_is_used_twice_is_refused_whatever_comes_between() {
         cov_mark::check!(values_outgrow_their_list);
         cov_mark::check!(tags_outgrow_their_list);
-        let fault = |operations: &[Json]| {
+        let error_of = |operations: &[Json]| {
             Provenance::of(&history(operations))
                 .map(|_| ())
                 .unwrap_err()
@@ -525,7 +525,7 @@ mod tests {
         for between in [json!(2), json!("a"), json!(u64::MAX)] {
             let again = || write(1, None);
             assert_eq!(
-                fault(&[again(), write(between, None), again()]),
+                error_of(&[again(), write(between, None), again()]),
                 HistoryFault::ValueUsedTwice {
                     op: OpId(2),
                     first: OpId(0)
@@ -535,7 +535,7 @@ mod tests {
         for between in [2, u64::MAX] {
             let again = |value: &str| write(value, Some(1));
             assert_eq!(
-                fault(&[again("a"), write("c", Some(between)), again("b")]),
+                error_of(&[again("a"), write("c", Some(between)), again("b")]),
                 HistoryFault::TagUsedTwice {
                     op: OpId(2),
                     first: OpId(0),

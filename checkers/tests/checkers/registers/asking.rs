@@ -28,7 +28,7 @@ use super::notation::text;
 pub(super) fn agree(history: &History) -> Result<Verdict, String> {
     let about = |what: &str| format!("{what}\n{}", text(history));
     let linearizable = brute_force::linearizable(history);
-    let verdict = judge(history, Budget::default()).map_err(|fault| about(&fault.to_string()))?;
+    let verdict = judge(history, Budget::default()).map_err(|error| about(&error.to_string()))?;
     let expected = Ok(verdict.violations.is_empty());
     if linearizable != expected {
         return Err(about(&format!("all orders {linearizable:?}: {verdict:?}")));
@@ -38,7 +38,7 @@ pub(super) fn agree(history: &History) -> Result<Verdict, String> {
         return Err(about(&format!("given up, or nothing tested: {verdict:?}")));
     }
     let searched = judge_by_search(history, Budget::default());
-    let searched = searched.map_err(|fault| about(&fault.to_string()))?;
+    let searched = searched.map_err(|error| about(&error.to_string()))?;
     if searched.outcome != verdict.outcome {
         return Err(about(&format!("{verdict:?}, by search {searched:?}")));
     }

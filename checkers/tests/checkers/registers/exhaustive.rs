@@ -297,8 +297,8 @@ fn renamings(template: &History, choices: &[(Action, Status)]) -> Vec<Vec<Option
 /// Whether a history is violated, and whether zones found out, after all checkers agreed.
 fn compare_checkers(history: &History) -> Result<(bool, bool), String> {
     let about = |what: String| format!("{what}\n{}", text(history));
-    let expected = brute_force::linearizable(history).map_err(|fault| about(fault.to_string()))?;
-    let verdict = judge(history, Budget::default()).map_err(|fault| about(fault.to_string()))?;
+    let expected = brute_force::linearizable(history).map_err(|error| about(error.to_string()))?;
+    let verdict = judge(history, Budget::default()).map_err(|error| about(error.to_string()))?;
     let by_zones = verdict.figures.keys_by_zones > 0;
     if verdict.violations.is_empty() != expected {
         return Err(about(format!("all orders {expected}: {verdict:?}")));

@@ -156,9 +156,9 @@ fn histories_that_contradict_themselves_are_refused() {
     let broken = |change: fn(&mut History)| {
         let mut history = good.clone();
         change(&mut history);
-        let fault = judge(&history, Budget::default()).unwrap_err();
-        assert_eq!(Err(fault.clone()), brute_force::linearizable(&history));
-        fault.to_string()
+        let error = judge(&history, Budget::default()).unwrap_err();
+        assert_eq!(Err(error.clone()), brute_force::linearizable(&history));
+        error.to_string()
     };
     assert!(broken(|h| h.operations[0].client = 99).contains("client number 99"));
     assert!(broken(|h| h.operations[0].key = 99).contains("key number 99"));

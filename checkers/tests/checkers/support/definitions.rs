@@ -30,7 +30,7 @@ pub(crate) struct Comparison {
 ///
 /// Where they do not agree, with the history.
 pub(crate) fn agree(history: &History) -> Result<Comparison, String> {
-    let all_claims = strongest(history).map_err(|fault| about(history, fault))?;
+    let all_claims = strongest(history).map_err(|error| about(history, error))?;
     let answers = Answers::of(history).map_err(|large| about(history, large))?;
     let comparison = Comparison {
         all_claims,
@@ -59,7 +59,7 @@ impl Comparison {
     ///
     /// Where it does, or the definitions say something else, with the history.
     pub(crate) fn alone(&self, history: &History, promise: Promise) -> Result<(), String> {
-        let alone = judge(history, promise).map_err(|fault| about(history, fault))?;
+        let alone = judge(history, promise).map_err(|error| about(history, error))?;
         self.compare(history, &alone)?;
         let mut among = verdicts(&self.all_claims);
         match among.find(|verdict| verdict.promise() == promise) {

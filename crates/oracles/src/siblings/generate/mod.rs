@@ -73,7 +73,7 @@ pub enum Versions {
 
 /// Why no history can have a shape.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum ShapeFault {
+pub enum ShapeError {
     /// The number of keys, clients or nodes is zero.
     #[error("a history needs at least one {0}")]
     Nothing(&'static str),
@@ -211,20 +211,20 @@ impl SiblingHistory {
     /// # Errors
     ///
     /// When no history can have this shape.
-    pub fn new(shape: Shape) -> Result<Self, ShapeFault> {
+    pub fn new(shape: Shape) -> Result<Self, ShapeError> {
         for (count, what) in [
             (shape.keys, "key"),
             (shape.clients, "client"),
             (shape.nodes, "node"),
         ] {
             if count == 0 {
-                return Err(ShapeFault::Nothing(what));
+                return Err(ShapeError::Nothing(what));
             }
         }
         let needed = shape.at_the_end() + u64::from(shape.clients);
         if u64::from(shape.operations) < needed {
             let operations = shape.operations;
-            return Err(ShapeFault::TooShort { operations, needed });
+            return Err(ShapeError::TooShort { operations, needed });
         }
         let names = |prefix: char, count: u32| -> Vec<Name> {
             (1..=count)
