@@ -13,8 +13,8 @@ use crate::{
         clock_table::ClockTable,
         happens_before::Causes,
         informative::{self, follows_two_writes},
-        invariants::{self, Alone, Subject},
-        provenance::{HistoryFault, Kind, Provenance},
+        invariants::{self, CheckInput, LocalResults},
+        provenance::{HistoryFault, OpKind, Provenance},
         report_order,
         semantics::Semantics,
         situations::{Situation, Situations},
@@ -25,7 +25,7 @@ use crate::{
 
 /// The results that are needed to check some promises.
 pub(crate) struct Examination {
-    keys: Vec<ExaminedKey>,
+    keys: Vec<KeyResults>,
     situations: Situations,
     semantics: Semantics,
     /// True when causality was promised, but there are too many clients to test it.
@@ -33,7 +33,7 @@ pub(crate) struct Examination {
 }
 
 /// The results of one key.
-struct ExaminedKey {
+struct KeyResults {
     exercised: Exercised,
     violations: Vec<Violation>,
     /// True when something was lost for a reason other than wrong versions.
@@ -57,15 +57,15 @@ impl Examination {
         let over_all_keys = |promise: &Promise| promise.includes(Invariant::Causality);
         let over_all_keys = promises.iter().any(over_all_keys);
         let operations = history.operations.len();
-        let (alone, causes) = both(
+        let (local, causes) = both(
             operations,
-            || Alone::of_keys(&provenance),
+            || LocalResults::of_keys(&provenance),
             || over_all_keys.then(|| Causes::of(&provenance)),
         );
         let causes = causes.as_ref();
         let keys = map_each(operations, 0..number(history.keys.len()), |key| {
-            let alone = &alone[key as usize];
-            ExaminedKey::of(&provenance, key, causes, alone, promises)
+            let local = &local[key as usize];
+            KeyResults::of(&provenance, key, causes, local, promises)
         });
         let mut situations = Situations::default();
         situations.count_up(Situation::UnknownOutcome, provenance.unknown_writes());
@@ -85,15 +85,15 @@ impl Examination {
         let claim = promise.claim;
         let mut exercised = Exercised::default();
         let (mut violations, mut unknown) = (Vec::new(), Vec::new());
-        for (key, examined) in (0..).zip(&self.keys) {
+        for (key, results) in (0..).zip(&self.keys) {
             let promised = |invariant: &Invariant| promise.includes(*invariant);
             for invariant in Invariant::OF_SIBLINGS.into_iter().filter(promised) {
-                exercised.add(invariant, examined.exercised.count(invariant));
+                exercised.add(invariant, results.exercised.count(invariant));
             }
-            let broken = examined.violations.iter();
+            let broken = results.violations.iter();
             let broken = broken.filter(|v| promised(&v.invariant)).cloned();
             violations.extend(broken);
-            unknown.extend(examined.untested(claim).map(|reason| Unknown {
+            unknown.extend(results.untested(claim).map(|reason| Unknown {
                 key: Some(key),
                 reason,
             }));
@@ -127,7 +127,7 @@ impl Examination {
         exercised: &Exercised,
         unbroken: bool,
     ) -> impl Iterator<Item = Reason> {
-        let has_informative_read = |key: &ExaminedKey| match promise.claim {
+        let has_informative_read = |key: &KeyResults| match promise.claim {
             Claim::Linearizable => key.has_exact_informative_read,
             _ => key.has_informative_read,
         };
@@ -147,21 +147,21 @@ impl Examination {
     }
 }
 
-impl ExaminedKey {
+impl KeyResults {
     fn of(
         provenance: &Provenance<'_>,
         key: u32,
         causes: Option<&Causes<'_, '_>>,
-        alone: &Alone<'_>,
+        local: &LocalResults<'_>,
         promises: &[Promise],
     ) -> Self {
         let view = KeyView::new(provenance, key);
-        let clocks = ClockTable::new(&view, &alone.acknowledged);
-        let subject = Subject::new(&view, &clocks, causes, alone);
+        let clocks = ClockTable::new(&view, &local.acknowledged);
+        let input = CheckInput::new(&view, &clocks, causes, local);
         let (situations, tested) = both(
             view.writes.len() + view.reads.len(),
             || Situations::of(&view),
-            || invariants::check(promises, &subject),
+            || invariants::check(promises, &input),
         );
         let mut exercised = Exercised::default();
         let mut violations = Vec::new();
@@ -204,7 +204,7 @@ impl ExaminedKey {
 /// Why a lost update could go unnoticed: some acknowledged write has no sound final read after it.
 fn no_final_read(view: &KeyView<'_>) -> Option<Reason> {
     let (ids, ops) = view.provenance().records(view.key);
-    let is_final = |place: &usize| ops[*place].kind == Kind::Read && ops[*place].is_final_read;
+    let is_final = |place: &usize| ops[*place].kind == OpKind::Read && ops[*place].is_final_read;
     let is_sound = |place: &usize| view.reads[ops[*place].slot.at()].sound;
     let finals = (0..ops.len()).filter(is_final);
     let (sound_reads, left_out): (Vec<_>, Vec<_>) = finals.partition(is_sound);

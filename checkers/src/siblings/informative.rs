@@ -5,14 +5,14 @@
 
 use crate::{
     history::{OpId, Status},
-    siblings::provenance::{Kind, OpRecord},
+    siblings::provenance::{OpKind, OpRecord},
     verdict::Reason,
 };
 
 /// True when two writes had completed before the read at a place was invoked. O(operations before
 /// it).
 pub(crate) fn follows_two_writes(ops: &[OpRecord], read: usize) -> bool {
-    let is_write = |place: &usize| ops[*place].kind == Kind::Write;
+    let is_write = |place: &usize| ops[*place].kind == OpKind::Write;
     let writes = (0..read).filter(is_write);
     let mut followed = writes.filter(|write| ops[*write].precedes(&ops[read], true));
     followed.nth(1).is_some()
@@ -34,7 +34,7 @@ pub(crate) fn no_final_read(
     let is_followed =
         |write: usize| Some(ops[write].over) < last || after(write, sound_reads).is_some();
     let open = ops.iter().enumerate().find(|(place, op)| {
-        op.kind == Kind::Write && op.status == Status::Ok && !is_followed(*place)
+        op.kind == OpKind::Write && op.status == Status::Ok && !is_followed(*place)
     });
     open.map(|(write, _)| Reason::NoFinalRead {
         write: ids[write],

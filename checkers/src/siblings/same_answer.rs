@@ -9,13 +9,13 @@ use crate::{
 };
 
 /// The answer of a read.
-pub(crate) struct Answer<'r> {
+pub(crate) struct ReadResponse<'r> {
     read: &'r Read,
     /// The siblings by the numbers of their writes.
     siblings: BTreeMap<usize, &'r Sibling>,
 }
 
-impl<'r> Answer<'r> {
+impl<'r> ReadResponse<'r> {
     /// `writes` has the number of each sibling's write, in the order of the answer.
     pub(crate) fn new(read: &'r Read, writes: impl Iterator<Item = usize>) -> Self {
         Self {

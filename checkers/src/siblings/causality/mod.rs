@@ -33,7 +33,7 @@
 //! All sets are computed in one sweep by time (`causality/settling.rs`).
 
 mod late_writes;
-mod node;
+mod op_view;
 mod replica;
 mod settling;
 mod siblings;
@@ -44,17 +44,17 @@ use crate::{
     history::{History, OpId, Operation, Read, Status, TimeNs, Write},
     object_model::ObjectModel,
     siblings::{
-        provenance::{Kind, OpRecord, Origin, Provenance},
+        provenance::{OpKind, OpRecord, Provenance, ValueOrigin},
         semantics::Semantics,
         write_set::{NOTHING, WriteSet},
     },
 };
 
 use late_writes::LateWrites;
-pub(crate) use node::Node;
-use settling::Event;
-pub(crate) use siblings::Returned;
-use siblings::Siblings;
+pub(crate) use op_view::OpView;
+use settling::SettlingEvent;
+pub(crate) use siblings::ReturnedWrites;
+use siblings::SiblingWrites;
 
 /// A write that may have been applied.
 pub(crate) struct WriteView<'h> {
@@ -127,9 +127,9 @@ pub(crate) struct ReadView<'h> {
     /// True for a read made after all faults healed and the cluster settled.
     pub(crate) last: bool,
     /// The writes of the siblings, in the order of the answer; `None` for a value out of thin air.
-    pub(crate) siblings: Siblings,
+    pub(crate) siblings: SiblingWrites,
     /// The distinct writes among the siblings.
-    pub(crate) returned: Returned,
+    pub(crate) returned: ReturnedWrites,
     /// The writes that the answering replica certainly held.
     pub(crate) visible_must: WriteSet,
     /// The writes that the answering replica may have held, if these are more.
@@ -238,8 +238,8 @@ impl<'h> KeyView<'h> {
         let mut untraced = Vec::new();
         for (id, record) in operations {
             let (time, is_read) = match record.kind {
-                Kind::Nothing => continue,
-                Kind::Write => {
+                OpKind::Nothing => continue,
+                OpKind::Write => {
                     if record.slot.at() < view.traced {
                         view.push_write(id, record);
                     } else {
@@ -247,12 +247,12 @@ impl<'h> KeyView<'h> {
                     }
                     (record.invoked, false)
                 }
-                Kind::Read => {
+                OpKind::Read => {
                     view.push_read(id, record);
                     (record.over, true)
                 }
             };
-            events.push(Event {
+            events.push(SettlingEvent {
                 time,
                 op: id,
                 slot: record.slot,
@@ -310,29 +310,29 @@ impl<'h> KeyView<'h> {
     /// The operations of the key that can matter, in the order of invocation, as compact records.
     pub(crate) fn records(&self) -> impl Iterator<Item = (OpId, &'h OpRecord)> + use<'h> {
         let all = self.ids.iter().copied().zip(self.ops);
-        all.filter(|(_, record)| record.kind != Kind::Nothing)
+        all.filter(|(_, record)| record.kind != OpKind::Nothing)
     }
 
     /// The writes in the order of invocation.
     pub(crate) fn in_order(&self) -> impl Iterator<Item = usize> + use<'h> {
         let writes = self
             .records()
-            .filter(|(_, record)| record.kind == Kind::Write);
+            .filter(|(_, record)| record.kind == OpKind::Write);
         writes.map(|(_, record)| record.slot.at())
     }
 
     /// The write or read that a record stands for.
-    pub(crate) fn node_of(&self, record: &OpRecord) -> Option<Node<'_, 'h>> {
+    pub(crate) fn op_view_of(&self, record: &OpRecord) -> Option<OpView<'_, 'h>> {
         let slot = record.slot.at();
         match record.kind {
-            Kind::Write => Some(Node::Write(slot, &self.writes[slot])),
-            Kind::Read => Some(Node::Read(slot, &self.reads[slot])),
-            Kind::Nothing => None,
+            OpKind::Write => Some(OpView::Write(slot, &self.writes[slot])),
+            OpKind::Read => Some(OpView::Read(slot, &self.reads[slot])),
+            OpKind::Nothing => None,
         }
     }
 
     /// The origins of a read's siblings, in the order of its answer.
-    pub(crate) fn origins(&self, read: &ReadView<'_>) -> &'h [Origin] {
+    pub(crate) fn origins(&self, read: &ReadView<'_>) -> &'h [ValueOrigin] {
         self.provenance.origins(read.id)
     }
 
@@ -364,7 +364,7 @@ impl<'h> KeyView<'h> {
     /// The returned siblings that another write of the same answer may have to supersede. Any write
     /// that supersedes a sibling was invoked no earlier than the first write that directly covers
     /// the sibling; comparing times rules out nearly all siblings.
-    pub(crate) fn may_be_superseded(&self, returned: &Returned) -> Vec<usize> {
+    pub(crate) fn may_be_superseded(&self, returned: &ReturnedWrites) -> Vec<usize> {
         let last = returned
             .iter()
             .map(|write| self.writes[write].invoked)
@@ -392,25 +392,25 @@ impl<'h> KeyView<'h> {
     }
 
     /// The operations whose answers a write's context was made of.
-    pub(crate) fn sources(&self, write: usize) -> impl Iterator<Item = (OpId, Node<'_, 'h>)> {
+    pub(crate) fn sources(&self, write: usize) -> impl Iterator<Item = (OpId, OpView<'_, 'h>)> {
         let record = self.writes[write].record;
         let places = self.provenance.source_places(self.key, record);
         places.filter_map(|place| {
-            let node = self.node_of(&self.ops[place.at()])?;
+            let node = self.op_view_of(&self.ops[place.at()])?;
             Some((self.ids[place.at()], node))
         })
     }
 
     /// The previous operation of a write's client on this key, among those that can matter.
-    pub(crate) fn before(&self, write: usize) -> Option<Node<'_, 'h>> {
+    pub(crate) fn before(&self, write: usize) -> Option<OpView<'_, 'h>> {
         let previous = self.writes[write].record.previous?;
-        self.node_of(&self.ops[previous.at()])
+        self.op_view_of(&self.ops[previous.at()])
     }
 
     /// The node of an operation of this key: a write that may have been applied, or an answered
     /// read.
-    pub(crate) fn node(&self, op: OpId) -> Option<Node<'_, 'h>> {
-        self.node_of(self.provenance.record(op))
+    pub(crate) fn op_view(&self, op: OpId) -> Option<OpView<'_, 'h>> {
+        self.op_view_of(self.provenance.record(op))
     }
 
     /// True when `a` certainly completed before `b` was invoked: see [`OpRecord::precedes`].
@@ -419,7 +419,10 @@ impl<'h> KeyView<'h> {
     }
 
     /// The operations of the writes that a read returned.
-    pub(crate) fn ids<'a>(&'a self, returned: &'a Returned) -> impl Iterator<Item = OpId> + 'a {
+    pub(crate) fn ids<'a>(
+        &'a self,
+        returned: &'a ReturnedWrites,
+    ) -> impl Iterator<Item = OpId> + 'a {
         returned.iter().map(|write| self.writes[write].id)
     }
 
@@ -451,9 +454,9 @@ impl<'h> KeyView<'h> {
                         queue.push_back(below);
                     }
                 };
-                match self.node(source) {
-                    Some(Node::Write(write, _)) => step(write),
-                    Some(Node::Read(_, read)) => {
+                match self.op_view(source) {
+                    Some(OpView::Write(write, _)) => step(write),
+                    Some(OpView::Read(_, read)) => {
                         read.siblings.writes().for_each(step);
                     }
                     None => {}
@@ -501,7 +504,7 @@ impl<'h> KeyView<'h> {
     fn push_read(&mut self, id: OpId, record: &OpRecord) {
         let returned = self.provenance.returned_places(self.key, record);
         let slots = returned.map(|write| Some(self.ops[write?.at()].slot.number()));
-        let siblings = Siblings::of(slots);
+        let siblings = SiblingWrites::of(slots);
         self.reads.push(ReadView {
             id,
             op: self.operation(id),
@@ -511,7 +514,7 @@ impl<'h> KeyView<'h> {
             completed: record.over,
             last: record.is_final_read,
             siblings,
-            returned: Returned::NOTHING,
+            returned: ReturnedWrites::NOTHING,
             visible_must: WriteSet::EMPTY,
             may: None,
             refuted: None,

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{KeyView, Node};
+use super::{KeyView, OpView};
 use crate::{
     history::{Observation, Status, TimeNs},
     siblings::{semantics::Semantics, write_set::WriteSet},
@@ -34,8 +34,8 @@ impl KeyView<'_> {
             let mut unseen = may.clone();
             for (_, source) in self.sources(write) {
                 unseen.subtract(match source {
-                    Node::Write(_, source) => source.covers_may(),
-                    Node::Read(_, source) => source.visible_may(),
+                    OpView::Write(_, source) => source.covers_may(),
+                    OpView::Read(_, source) => source.visible_may(),
                 });
             }
             may.subtract(&unseen);

@@ -10,7 +10,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Edge, KeyView, Node, Returned, Siblings};
+use super::{Edge, KeyView, OpView, ReturnedWrites, SiblingWrites};
 use crate::{
     history::{OpId, TimeNs},
     index::number,
@@ -24,14 +24,14 @@ const ROUNDS: usize = 3;
 
 /// The moment at which the causal sets of an operation are settled.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Event {
+pub(super) struct SettlingEvent {
     pub(super) time: TimeNs,
     pub(super) op: OpId,
     pub(super) slot: Slot,
     pub(super) is_read: bool,
 }
 
-impl Event {
+impl SettlingEvent {
     fn slot(self) -> usize {
         self.slot.at()
     }
@@ -50,7 +50,11 @@ impl KeyView<'_> {
     ///
     /// `left` is an empty list, which is emptied again: most instants have few operations, and a new list for each
     /// would cost more than settling them.
-    pub(super) fn settle_instant(&mut self, events: &[Event], left: &mut Vec<Event>) {
+    pub(super) fn settle_instant(
+        &mut self,
+        events: &[SettlingEvent],
+        left: &mut Vec<SettlingEvent>,
+    ) {
         if let [event] = events {
             return self.settle(*event);
         }
@@ -71,13 +75,13 @@ impl KeyView<'_> {
         }
         self.settle_in_order(left);
         left.clear();
-        let any_delete = |event: &Event| !event.is_read && self.hides(event.slot());
+        let any_delete = |event: &SettlingEvent| !event.is_read && self.hides(event.slot());
         if events.iter().any(any_delete) {
             while self.widen(events) {}
         }
     }
 
-    fn settle_in_order(&mut self, events: &[Event]) {
+    fn settle_in_order(&mut self, events: &[SettlingEvent]) {
         let mut awaited_by: BTreeMap<OpId, Vec<usize>> = BTreeMap::new();
         let mut waits = vec![0; events.len()];
         // Each is a pair, writes first and reads second: all operations left, and those that are
@@ -113,14 +117,14 @@ impl KeyView<'_> {
     }
 
     /// The operations that `event` depends on and that are not settled yet.
-    fn unsettled(&self, event: Event) -> impl Iterator<Item = OpId> {
+    fn unsettled(&self, event: SettlingEvent) -> impl Iterator<Item = OpId> {
         let slot = event.slot();
-        let write = |write: usize| Node::Write(write, &self.writes[write]);
+        let write = |write: usize| OpView::Write(write, &self.writes[write]);
         let returned = event.is_read.then(|| &self.reads[slot].siblings);
-        let returned = returned.into_iter().flat_map(Siblings::writes);
+        let returned = returned.into_iter().flat_map(SiblingWrites::writes);
         let known = Some(slot).filter(|_| !event.is_read).into_iter();
         let known = known.flat_map(move |slot| {
-            let is_at_once = move |last: &Node<'_, '_>| last.completed() == Some(event.time);
+            let is_at_once = move |last: &OpView<'_, '_>| last.completed() == Some(event.time);
             let last = self.before(slot).filter(is_at_once);
             let sources = self.sources(slot).map(|(_, source)| source);
             let own = self.writes[slot].previous().map(write);
@@ -130,7 +134,7 @@ impl KeyView<'_> {
         all.filter(|node| !node.is_settled()).map(|node| node.id())
     }
 
-    fn settle(&mut self, event: Event) {
+    fn settle(&mut self, event: SettlingEvent) {
         if event.is_read {
             self.settle_read(event.slot());
         } else {
@@ -144,13 +148,13 @@ impl KeyView<'_> {
         let start = edges.len();
         for (source, node) in self.sources(slot) {
             match node {
-                Node::Write(write, view) => {
+                OpView::Write(write, view) => {
                     must.union_with(&view.covers_must);
                     must.insert(write);
                     let lower = number(write);
                     edges.push(Edge { lower, source });
                 }
-                Node::Read(_, view) => {
+                OpView::Read(_, view) => {
                     must.union_with(&view.visible_must);
                     let lowers = view.siblings.writes().map(number);
                     edges.extend(lowers.map(|lower| Edge { lower, source }));
@@ -194,8 +198,8 @@ impl KeyView<'_> {
         let write = &self.writes[slot];
         let mut sources = self.sources(slot);
         sources.all(|(_, source)| match source {
-            Node::Write(_, view) => view.may.is_none(),
-            Node::Read(_, view) => view.may.is_none() && view.refuted.is_none(),
+            OpView::Write(_, view) => view.may.is_none(),
+            OpView::Read(_, view) => view.may.is_none() && view.refuted.is_none(),
         }) && self.late.is_empty()
             && write.previous().is_none_or(|own| {
                 let view = &self.writes[own];
@@ -211,10 +215,10 @@ impl KeyView<'_> {
         let mut may = WriteSet::EMPTY;
         for (_, source) in self.sources(slot) {
             match source {
-                Node::Write(write, view) => {
+                OpView::Write(write, view) => {
                     self.add_past(&mut may, write, view.completed.unwrap_or(TimeNs::MAX));
                 }
-                Node::Read(_, view) => {
+                OpView::Read(_, view) => {
                     may.union_with(view.visible_may());
                     // The context that a client joins from an answer may cover more than the
                     // replica held: a clock entry stands for a whole prefix of a client's writes,
@@ -243,7 +247,7 @@ impl KeyView<'_> {
     pub(super) fn settle_read(&mut self, slot: usize) {
         let view = &mut self.reads[slot];
         view.siblings.keep(|write| self.writes[write].settled);
-        let returned = Returned::of(&view.siblings);
+        let returned = ReturnedWrites::of(&view.siblings);
         let sound = returned.len() == view.siblings.len();
         let mut must = WriteSet::EMPTY;
         for write in returned.iter() {
@@ -300,7 +304,7 @@ impl KeyView<'_> {
 
     /// Extends the `may` sets of writes and reads by what late writes may supersede, until nothing
     /// changes.
-    pub(super) fn let_late_writes_supersede(&mut self, events: &[Event]) {
+    pub(super) fn let_late_writes_supersede(&mut self, events: &[SettlingEvent]) {
         let before: Vec<_> = self
             .reads
             .iter()
@@ -326,7 +330,7 @@ impl KeyView<'_> {
 
     /// Recomputes the `may` sets of these operations from the present sets of the others. True when
     /// anything changed.
-    pub(super) fn widen(&mut self, events: &[Event]) -> bool {
+    pub(super) fn widen(&mut self, events: &[SettlingEvent]) -> bool {
         let mut changed = false;
         for event in events {
             if event.is_read {

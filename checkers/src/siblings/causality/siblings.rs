@@ -9,9 +9,9 @@ use crate::{
 
 /// The writes of an answer's siblings, in the order of the answer; `None` for a value out of thin
 /// air.
-pub(crate) struct Siblings(SmallVec<[Option<Index>; 4]>);
+pub(crate) struct SiblingWrites(SmallVec<[Option<Index>; 4]>);
 
-impl Siblings {
+impl SiblingWrites {
     pub(super) fn of(writes: impl Iterator<Item = Option<u32>>) -> Self {
         Self(writes.map(|write| write.map(Index::new)).collect())
     }
@@ -46,12 +46,12 @@ impl Siblings {
 
 /// The distinct writes that an answer returned, sorted.
 #[derive(PartialEq, Eq)]
-pub(crate) struct Returned(SmallVec<[Index; 4]>);
+pub(crate) struct ReturnedWrites(SmallVec<[Index; 4]>);
 
-impl Returned {
+impl ReturnedWrites {
     pub(super) const NOTHING: Self = Self(SmallVec::new_const());
 
-    pub(super) fn of(siblings: &Siblings) -> Self {
+    pub(super) fn of(siblings: &SiblingWrites) -> Self {
         let mut writes: SmallVec<_> = siblings.0.iter().flatten().copied().collect();
         writes.sort_unstable();
         writes.dedup();

@@ -26,18 +26,18 @@ use crate::{
 use actors::{Actors, parts, position};
 pub(crate) use candidates::Candidates;
 pub(crate) use ranks::Ranks;
-use rows::{Row, Rows};
+use rows::{ClockRow, ClockRows};
 
 /// The versions of a key's writes, indexed by write; or those of an answer's siblings.
 pub(crate) struct ClockTable<'h> {
-    known: Vec<Option<Known<'h>>>,
-    rows: Rows,
+    known: Vec<Option<KnownVersion<'h>>>,
+    rows: ClockRows,
     width: usize,
 }
 
 /// The version of a write and where it was first reported.
 #[derive(Clone, Copy)]
-pub(crate) struct Known<'h> {
+pub(crate) struct KnownVersion<'h> {
     pub(crate) version: &'h Version,
     /// The write itself if its acknowledgement reported the version, else the first read that did.
     pub(crate) reported_by: OpId,
@@ -52,12 +52,12 @@ pub(crate) struct Known<'h> {
 
 /// The versions that the writes of a key reported themselves, collected in the order of the history.
 #[derive(Default)]
-pub(crate) struct Acknowledged<'h> {
+pub(crate) struct AcknowledgedVersions<'h> {
     versions: Vec<Option<&'h Version>>,
     actors: Actors<'h>,
 }
 
-impl<'h> Acknowledged<'h> {
+impl<'h> AcknowledgedVersions<'h> {
     /// Takes the version of the next write that may have been applied.
     pub(crate) fn push(&mut self, version: Option<&'h Version>) {
         self.versions.push(version);
@@ -69,7 +69,7 @@ impl<'h> Acknowledged<'h> {
 
 impl<'h> ClockTable<'h> {
     /// The table of a key. A write whose acknowledgement had no version gets the first that a read reported.
-    pub(crate) fn new(view: &KeyView<'h>, acknowledged: &Acknowledged<'h>) -> Self {
+    pub(crate) fn new(view: &KeyView<'h>, acknowledged: &AcknowledgedVersions<'h>) -> Self {
         let mut actors = acknowledged.actors.clone();
         let mut reported = vec![None; view.writes.len()];
         for (write, version) in view.in_order().zip(&acknowledged.versions) {
@@ -110,7 +110,7 @@ impl<'h> ClockTable<'h> {
         let counters = Counters::of(actors.largest, versions);
         let actors = actors.into_sorted();
         let mut columns = Columns::default();
-        let mut rows = Rows::with_capacity(reported.len());
+        let mut rows = ClockRows::with_capacity(reported.len());
         let mut known = Vec::with_capacity(reported.len());
         for reported in reported {
             let (clock, dot) = reported.map_or((None, None), |(version, _)| parts(version));
@@ -122,7 +122,7 @@ impl<'h> ClockTable<'h> {
                 (*column, counters.number(*counter))
             }));
             let entry = |actor| number(position(&actors, 0, actor));
-            known.push(reported.map(|(version, reported_by)| Known {
+            known.push(reported.map(|(version, reported_by)| KnownVersion {
                 version,
                 reported_by,
                 sum,
@@ -138,7 +138,7 @@ impl<'h> ClockTable<'h> {
     }
 
     /// The version of a write, if any was reported.
-    pub(crate) fn known(&self, write: usize) -> Option<Known<'h>> {
+    pub(crate) fn known(&self, write: usize) -> Option<KnownVersion<'h>> {
         self.known[write]
     }
 
@@ -167,7 +167,7 @@ impl<'h> ClockTable<'h> {
     /// False when all versions certainly differ. O(n log n) on plain numbers.
     pub(crate) fn may_share_versions(&self) -> bool {
         let known = self.known.iter().enumerate();
-        let hash = |(write, known): (usize, &Option<Known<'_>>)| {
+        let hash = |(write, known): (usize, &Option<KnownVersion<'_>>)| {
             let mut hasher = FxHasher::default();
             known.as_ref()?.dot.hash(&mut hasher);
             self.clock(write)
@@ -203,10 +203,10 @@ impl<'h> ClockTable<'h> {
     }
 
     /// The row of a write with a clock; an empty row for a write with a dot.
-    fn clock(&self, write: usize) -> Row<'_> {
+    fn clock(&self, write: usize) -> ClockRow<'_> {
         match self.dot(write) {
             None => self.row(write),
-            Some(_) => Row::EMPTY,
+            Some(_) => ClockRow::EMPTY,
         }
     }
 
@@ -272,7 +272,7 @@ impl<'h> ClockTable<'h> {
 
     /// The writes that have dots, or those that have clocks.
     pub(crate) fn of_kind(&self, dotted: bool) -> WriteSet {
-        let of_kind = |known: &Known<'_>| known.dot.is_some() == dotted;
+        let of_kind = |known: &KnownVersion<'_>| known.dot.is_some() == dotted;
         let known = self.known.iter().enumerate();
         known
             .filter(|(_, known)| known.as_ref().is_some_and(of_kind))
@@ -294,7 +294,7 @@ impl<'h> ClockTable<'h> {
         words
     }
 
-    fn row(&self, write: usize) -> Row<'_> {
+    fn row(&self, write: usize) -> ClockRow<'_> {
         self.rows.get(write)
     }
 }

@@ -13,7 +13,7 @@ const LANES: u32 = 8;
 type Block = [u32; LANES as usize];
 
 /// All rows, numbered in the order in which they were added.
-pub(super) struct Rows {
+pub(super) struct ClockRows {
     /// The start of each row's blocks, and the end of the last row.
     starts: Vec<usize>,
     /// The position of each block within its full row.
@@ -21,7 +21,7 @@ pub(super) struct Rows {
     blocks: Vec<Block>,
 }
 
-impl Rows {
+impl ClockRows {
     pub(super) fn with_capacity(rows: usize) -> Self {
         let mut starts = Vec::with_capacity(rows + 1);
         starts.push(0);
@@ -48,9 +48,9 @@ impl Rows {
         self.starts.push(self.places.len());
     }
 
-    pub(super) fn get(&self, row: usize) -> Row<'_> {
+    pub(super) fn get(&self, row: usize) -> ClockRow<'_> {
         let blocks = self.starts[row]..self.starts[row + 1];
-        Row {
+        ClockRow {
             places: &self.places[blocks.clone()],
             blocks: &self.blocks[blocks],
         }
@@ -64,12 +64,12 @@ fn place(entry: u32) -> (u32, usize) {
 
 /// A row. Rows compare as if all their zeros were written out.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct Row<'r> {
+pub(super) struct ClockRow<'r> {
     places: &'r [u32],
     blocks: &'r [Block],
 }
 
-impl<'r> Row<'r> {
+impl<'r> ClockRow<'r> {
     pub(super) const EMPTY: Self = Self {
         places: &[],
         blocks: &[],
@@ -114,7 +114,7 @@ impl<'r> Row<'r> {
     }
 }
 
-impl Ord for Row<'_> {
+impl Ord for ClockRow<'_> {
     fn cmp(&self, other: &Self) -> Ordering {
         let blocks = |row: &Self| row.places.iter().zip(row.blocks);
         let mut both = blocks(self).zip(blocks(other));
@@ -127,7 +127,7 @@ impl Ord for Row<'_> {
     }
 }
 
-impl PartialOrd for Row<'_> {
+impl PartialOrd for ClockRow<'_> {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
@@ -135,7 +135,7 @@ impl PartialOrd for Row<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::Rows;
+    use super::ClockRows;
 
     #[test]
     fn rows_are_what_they_would_be_with_all_zeros() {
@@ -160,7 +160,7 @@ mod tests {
                     .collect()
             })
             .collect();
-        let mut rows = Rows::with_capacity(full.len());
+        let mut rows = ClockRows::with_capacity(full.len());
         for row in &full {
             rows.push((0..).zip(row.iter().copied()));
         }

@@ -15,7 +15,7 @@ pub(crate) const MAX_MISSING: usize = 64;
 const MAX_COMPARISONS_PER_OPERATION: usize = 16;
 
 /// Tells what the reads of a key may have held. Reads and writes are given by their numbers.
-pub(crate) trait Held {
+pub(crate) trait VisibleSets {
     /// Whether a read may have held a write.
     fn holds(&self, read: usize, write: usize) -> bool;
 
@@ -26,9 +26,9 @@ pub(crate) trait Held {
     fn covers_all(&self, write: usize, read: usize) -> bool;
 }
 
-/// The answer to the question whether a read may have held all of a past.
+/// Whether a read may have held all of a past.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Answer {
+pub(crate) enum PastCoverage {
     /// The past is empty.
     EmptyPast,
     HeldAll,
@@ -50,7 +50,7 @@ enum Base {
 
 /// An upper bound of a past: a base, and further writes that belong to the past.
 #[derive(Clone, Copy, Default)]
-struct Bound {
+struct PastBound {
     any: bool,
     base: Base,
     /// The client whose list holds the further writes, and their range there.
@@ -62,7 +62,7 @@ struct Bound {
 
 /// What a client knows about the key.
 #[derive(Default)]
-struct Session {
+struct SessionBound {
     any: bool,
     base: Base,
     /// The writes that the client has learnt of; those since the base begin at `start`.
@@ -72,8 +72,8 @@ struct Session {
 
 /// The bounds of the pasts of one key's operations, which must be taken in the order of invocation.
 pub(crate) struct Bounds {
-    sessions: Vec<Session>,
-    of_writes: Vec<Bound>,
+    sessions: Vec<SessionBound>,
+    of_writes: Vec<PastBound>,
     /// How many more writes may be examined one by one.
     looks: usize,
 }
@@ -82,7 +82,7 @@ impl Bounds {
     pub(crate) fn new(writes: usize, reads: usize) -> Self {
         Self {
             sessions: Vec::new(),
-            of_writes: vec![Bound::default(); writes],
+            of_writes: vec![PastBound::default(); writes],
             looks: MAX_COMPARISONS_PER_OPERATION * (writes + reads),
         }
     }
@@ -96,7 +96,8 @@ impl Bounds {
         writes: impl Iterator<Item = u32>,
     ) {
         if session >= self.sessions.len() {
-            self.sessions.resize_with(session + 1, Session::default);
+            self.sessions
+                .resize_with(session + 1, SessionBound::default);
         }
         if let Some(write) = as_known_at {
             self.start_from(session, write);
@@ -124,9 +125,9 @@ impl Bounds {
     }
 
     /// Stores the past of a write of this client.
-    pub(crate) fn keep(&mut self, session: usize, write: usize, held: &impl Held) {
+    pub(crate) fn keep(&mut self, session: usize, write: usize, held: &impl VisibleSets) {
         let own = &self.sessions[session];
-        self.of_writes[write] = Bound {
+        self.of_writes[write] = PastBound {
             any: own.any,
             base: own.base,
             session: number(session),
@@ -141,21 +142,26 @@ impl Bounds {
 
     /// Whether a sound read of this client may have held all that happened before it. If the answer
     /// is in doubt, the caller has to find the exact one and report it with [`record_missing`](Self::tell).
-    pub(crate) fn test_read(&mut self, session: usize, read: usize, held: &impl Held) -> Answer {
+    pub(crate) fn test_read(
+        &mut self,
+        session: usize,
+        read: usize,
+        held: &impl VisibleSets,
+    ) -> PastCoverage {
         let own = &mut self.sessions[session];
         if !own.any {
-            return Answer::EmptyPast;
+            return PastCoverage::EmptyPast;
         }
         if !holds_base(held, read, own.base) {
-            return Answer::InDoubt;
+            return PastCoverage::InDoubt;
         }
         let others = own.others[own.start..].iter().copied();
         let lacked = others.filter(|write| !held.holds(read, *write as usize));
         let lacked: Vec<_> = lacked.collect();
         let answer = if lacked.is_empty() {
-            Answer::HeldAll
+            PastCoverage::HeldAll
         } else {
-            Answer::Lacked
+            PastCoverage::Lacked
         };
         self.record_missing(session, read, lacked);
         answer
@@ -179,29 +185,34 @@ impl Bounds {
     }
 
     /// Whether a read may have held all that happened before a write.
-    pub(crate) fn test_write(&mut self, write: usize, read: usize, held: &impl Held) -> Answer {
+    pub(crate) fn test_write(
+        &mut self,
+        write: usize,
+        read: usize,
+        held: &impl VisibleSets,
+    ) -> PastCoverage {
         let bound = self.of_writes[write];
         if !bound.any {
-            return Answer::EmptyPast;
+            return PastCoverage::EmptyPast;
         }
         if !self.may_look_at(bound) || !bound.is_covered && !holds_base(held, read, bound.base) {
-            return Answer::InDoubt;
+            return PastCoverage::InDoubt;
         }
         let mut others = self.others(bound).iter();
         if others.all(|write| held.holds(read, *write as usize)) {
-            Answer::HeldAll
+            PastCoverage::HeldAll
         } else {
-            Answer::Lacked
+            PastCoverage::Lacked
         }
     }
 
-    fn others(&self, bound: Bound) -> &[u32] {
+    fn others(&self, bound: PastBound) -> &[u32] {
         let (first, end) = (bound.others.0 as usize, bound.others.1 as usize);
         &self.sessions[bound.session as usize].others[first..end]
     }
 
     /// Whether the budget allows the further writes of a past to be examined one by one.
-    fn may_look_at(&mut self, bound: Bound) -> bool {
+    fn may_look_at(&mut self, bound: PastBound) -> bool {
         let many = (bound.others.1 - bound.others.0) as usize;
         let left = self.looks.checked_sub(many);
         self.looks = left.unwrap_or(self.looks);
@@ -209,7 +220,7 @@ impl Bounds {
     }
 }
 
-fn holds_base(held: &impl Held, read: usize, base: Base) -> bool {
+fn holds_base(held: &impl VisibleSets, read: usize, base: Base) -> bool {
     match base {
         Base::Nothing => true,
         Base::Read(other) => held.holds_all(read, other as usize),

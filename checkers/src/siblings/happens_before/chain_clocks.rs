@@ -18,7 +18,7 @@ use super::writes_of_origins;
 use crate::{
     history::{OpId, Operation, Status, TimeNs},
     index::{Index, number},
-    siblings::provenance::{Kind, Origin, Provenance},
+    siblings::provenance::{OpKind, Provenance, ValueOrigin},
     sorting::Order,
 };
 
@@ -52,7 +52,7 @@ pub(crate) struct ChainClocks {
 }
 
 /// What a client knows once a read of it has completed.
-pub(crate) struct Known<'c> {
+pub(crate) struct KnownPast<'c> {
     clocks: &'c ChainClocks,
     row: &'c [u32],
 }
@@ -84,15 +84,15 @@ impl ChainClocks {
     }
 
     /// What the client knows when a read has completed.
-    pub(crate) fn known_after(&self, read: usize) -> Known<'_> {
-        Known {
+    pub(crate) fn known_after(&self, read: usize) -> KnownPast<'_> {
+        KnownPast {
             clocks: self,
             row: &self.rows[read * self.width..][..self.width],
         }
     }
 }
 
-impl Known<'_> {
+impl KnownPast<'_> {
     /// False when a write, given by its place and its client, certainly did not happen before.
     pub(crate) fn may_hold(&self, write: usize, client: u32) -> bool {
         let clocks = self.clocks;
@@ -127,12 +127,12 @@ struct Sweep<'p, 'h> {
 struct Chain<'p> {
     client: Option<u32>,
     /// What its current client knows; of its own chain, all completed acknowledged operations.
-    knows: Knowledge,
+    knows: ClientClock,
     open: Option<Open<'p>>,
 }
 
 /// What a client knows: its clock, and the keys of which it knows a write.
-struct Knowledge {
+struct ClientClock {
     row: Vec<u32>,
     /// The number of the set of keys of which it knows a write.
     keys: u32,
@@ -144,7 +144,7 @@ struct Open<'p> {
     key: u32,
     over: TimeNs,
     is_write: bool,
-    origins: &'p [Origin],
+    origins: &'p [ValueOrigin],
 }
 
 impl<'p, 'h> Sweep<'p, 'h> {
@@ -157,7 +157,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
         let width = chains.next_multiple_of(ROW);
         let chain = || Chain {
             client: None,
-            knows: Knowledge::nothing(width),
+            knows: ClientClock::nothing(width),
             open: None,
         };
         Some(Self {
@@ -177,9 +177,14 @@ impl<'p, 'h> Sweep<'p, 'h> {
         })
     }
 
-    fn invoke(&mut self, op: OpId, operation: &Operation, origins: &'p [Origin]) -> Option<()> {
-        let kind = Kind::of(operation);
-        if kind == Kind::Nothing {
+    fn invoke(
+        &mut self,
+        op: OpId,
+        operation: &Operation,
+        origins: &'p [ValueOrigin],
+    ) -> Option<()> {
+        let kind = OpKind::of(operation);
+        if kind == OpKind::Nothing {
             return Some(());
         }
         let place = self.provenance.place(op);
@@ -187,11 +192,11 @@ impl<'p, 'h> Sweep<'p, 'h> {
             place,
             key: operation.key,
             over: operation.completed.unwrap_or(TimeNs::MAX),
-            is_write: kind == Kind::Write,
+            is_write: kind == OpKind::Write,
             origins,
         });
         let Some(at) = self.clocks.of_clients[operation.client as usize] else {
-            if kind == Kind::Write {
+            if kind == OpKind::Write {
                 self.keys_of_writes[op.at()] = Some(Index::new(KeySets::NOTHING));
             } else {
                 self.alone.extend(open);
@@ -208,7 +213,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
         if self.keys.holds(chain.knows.keys, operation.key) {
             self.clocks.have_past[place / 64] |= 1 << (place % 64);
         }
-        if kind == Kind::Write {
+        if kind == OpKind::Write {
             self.keys_of_writes[op.at()] = Some(Index::new(chain.knows.keys));
             self.clocks.keep(place, &chain.knows.row);
         }
@@ -227,7 +232,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
         if open.over > now {
             return None;
         }
-        let mut knows = std::mem::replace(&mut self.chains[at].knows, Knowledge::nothing(0));
+        let mut knows = std::mem::replace(&mut self.chains[at].knows, ClientClock::nothing(0));
         let position = knows.row[at];
         if open.is_write {
             knows.keys = self.keys.with(knows.keys, open.key)?;
@@ -241,7 +246,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
 
     /// Finishes the only operation of a client.
     fn finish_alone(&mut self, read: &Open<'p>) -> Option<()> {
-        let mut knows = Knowledge::nothing(self.clocks.width);
+        let mut knows = ClientClock::nothing(self.clocks.width);
         self.learn(read, &mut knows, None)
     }
 
@@ -250,7 +255,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
     fn learn(
         &mut self,
         read: &Open<'p>,
-        knows: &mut Knowledge,
+        knows: &mut ClientClock,
         position: Option<(u32, u32)>,
     ) -> Option<()> {
         for write in writes_of_origins(read.origins) {
@@ -277,7 +282,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
     }
 }
 
-impl Knowledge {
+impl ClientClock {
     fn nothing(width: usize) -> Self {
         Self {
             row: vec![0; width],

@@ -15,7 +15,7 @@
 use crate::{
     history::OpId,
     index::{Index, number},
-    siblings::provenance::{Kind, OpRecord, Slot},
+    siblings::provenance::{OpKind, OpRecord, Slot},
 };
 
 /// The flags of a record: `STARTS` if it names a write to start from, `READS` if it gives a number
@@ -61,8 +61,8 @@ impl KeyDeltas {
     /// What an operation's client had newly learnt when it invoked the operation.
     pub(crate) fn of(&self, op: &OpRecord) -> Delta<'_> {
         let at = match op.kind {
-            Kind::Write => &self.of_writes,
-            Kind::Read | Kind::Nothing => &self.of_reads,
+            OpKind::Write => &self.of_writes,
+            OpKind::Read | OpKind::Nothing => &self.of_reads,
         };
         let at = at.get(op.slot.at()).map_or(0, |at| *at as usize);
         let mut rest = &self.records[at..];
@@ -80,7 +80,7 @@ impl KeyDeltas {
 }
 
 /// An entry of the log: a write or a read that clients can know of.
-struct Entry {
+struct LogEntry {
     /// A client knows the entry when it knows more than `position` operations of this client.
     client: u32,
     position: u32,
@@ -96,7 +96,7 @@ struct Entry {
 
 /// A client's progress through the log.
 #[derive(Clone, Default)]
-struct Session {
+struct LogCursor {
     /// The number of entries that it has visited.
     visited: u32,
     /// The first entry of each client that it did not know. While it knows of no other client: its
@@ -117,7 +117,7 @@ struct Start {
     unknown: Vec<u32>,
 }
 
-impl Session {
+impl LogCursor {
     /// Takes over the state that another client had at the latest write that this one knows, so that it need not go
     /// through the log before that. Returns the write's entry, if there is one, and how many writes were tried.
     fn catch_up(
@@ -144,9 +144,9 @@ impl Session {
     /// the first unknown one of each other client.
     fn revisit(
         &mut self,
-        entries: &[Entry],
-        is_known: impl Fn(&Entry) -> bool,
-        mut learn: impl FnMut(&Entry),
+        entries: &[LogEntry],
+        is_known: impl Fn(&LogEntry) -> bool,
+        mut learn: impl FnMut(&LogEntry),
     ) {
         let visited = self.visited;
         self.unknown.retain_mut(|at| {
@@ -169,8 +169,8 @@ impl Session {
 /// The log of one key.
 #[derive(Default)]
 pub(super) struct KeyLog {
-    entries: Vec<Entry>,
-    sessions: Vec<Session>,
+    entries: Vec<LogEntry>,
+    sessions: Vec<LogCursor>,
     starts: Vec<Start>,
     pub(super) deltas: KeyDeltas,
     writes: Vec<u32>,
@@ -178,7 +178,7 @@ pub(super) struct KeyLog {
 }
 
 /// An operation with its client.
-pub(super) struct Step<'b> {
+pub(super) struct ClientOperation<'b> {
     pub(super) op: OpId,
     pub(super) record: &'b OpRecord,
     pub(super) client: u32,
@@ -190,19 +190,19 @@ impl KeyLog {
     /// entries were visited.
     pub(super) fn visit(
         &mut self,
-        step: &Step<'_>,
+        step: &ClientOperation<'_>,
         known: impl Fn(u32) -> u32,
         knows_others: bool,
     ) -> usize {
         let at = step.record.session.at();
         if at >= self.sessions.len() {
-            self.sessions.resize_with(at + 1, Session::default);
+            self.sessions.resize_with(at + 1, LogCursor::default);
         }
         let session = &mut self.sessions[at];
         let entries = &self.entries;
-        let is_known = |entry: &Entry| known(entry.client) > entry.position;
+        let is_known = |entry: &LogEntry| known(entry.client) > entry.position;
         let (writes, reads) = (&mut self.writes, &mut self.reads);
-        let mut learn = |entry: &Entry| {
+        let mut learn = |entry: &LogEntry| {
             let of_kind = if entry.is_read {
                 &mut *reads
             } else {
@@ -262,8 +262,8 @@ impl KeyLog {
             return;
         }
         let of_kind = match op.kind {
-            Kind::Write => &mut self.deltas.of_writes,
-            Kind::Read | Kind::Nothing => &mut self.deltas.of_reads,
+            OpKind::Write => &mut self.deltas.of_writes,
+            OpKind::Read | OpKind::Nothing => &mut self.deltas.of_reads,
         };
         let slot = op.slot.at();
         if slot >= of_kind.len() {
@@ -284,7 +284,7 @@ impl KeyLog {
     /// Adds an entry for an operation, given its position among those of its client. If `may_start`
     /// is set, other clients may start from it: whoever knows it knows all that its client did
     /// before.
-    pub(super) fn add(&mut self, step: &Step<'_>, position: u32, may_start: bool) {
+    pub(super) fn add(&mut self, step: &ClientOperation<'_>, position: u32, may_start: bool) {
         let session = &mut self.sessions[step.record.session.at()];
         let at = number(self.entries.len());
         let mut after = 0;
@@ -299,13 +299,13 @@ impl KeyLog {
         if session.visited == 0 {
             session.unknown.push(at);
         }
-        self.entries.push(Entry {
+        self.entries.push(LogEntry {
             client: step.client,
             position,
             after,
             next: None,
             slot: step.record.slot,
-            is_read: step.record.kind == Kind::Read,
+            is_read: step.record.kind == OpKind::Read,
         });
         let last = self.starts.last().map_or(0, |start| start.entry);
         if may_start && session.visited > 0 && at >= last + STRIDE {

@@ -42,7 +42,7 @@ use std::{collections::VecDeque, sync::OnceLock};
 use crate::{
     history::OpId,
     index::typed_index,
-    siblings::provenance::{Kind, OpRecord, Origin, Provenance},
+    siblings::provenance::{OpKind, OpRecord, Provenance, ValueOrigin},
 };
 
 pub(crate) use chain_clocks::ChainClocks;
@@ -205,7 +205,7 @@ fn writes_in_answer<'p>(
     provenance: &'p Provenance<'_>,
     read: &OpRecord,
 ) -> impl Iterator<Item = OpId> + 'p {
-    writes_of_origins(if read.kind == Kind::Read {
+    writes_of_origins(if read.kind == OpKind::Read {
         provenance.origins_of(read)
     } else {
         &[]
@@ -213,10 +213,10 @@ fn writes_in_answer<'p>(
 }
 
 /// The writes in an answer; none if it has a value out of thin air or a duplicate.
-fn writes_of_origins(origins: &[Origin]) -> impl Iterator<Item = OpId> {
-    let write = |origin: &Origin| match origin {
-        Origin::Write(write) => Some(*write),
-        Origin::ThinAir(_) => None,
+fn writes_of_origins(origins: &[ValueOrigin]) -> impl Iterator<Item = OpId> {
+    let write = |origin: &ValueOrigin| match origin {
+        ValueOrigin::Write(write) => Some(*write),
+        ValueOrigin::ThinAir(_) => None,
     };
     let is_sound = match origins {
         few if few.len() <= FEW => {

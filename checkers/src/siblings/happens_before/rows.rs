@@ -15,9 +15,9 @@ type Branch = [Option<Rc<Piece>>; WIDTH];
 
 /// How many acknowledged operations of each client are known. Missing parts stand for zeros.
 #[derive(Clone, Default)]
-pub(super) struct Row(Vec<Option<Rc<Branch>>>);
+pub(super) struct KnowledgeRow(Vec<Option<Rc<Branch>>>);
 
-impl Row {
+impl KnowledgeRow {
     /// True when nothing is known.
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()

@@ -7,15 +7,15 @@ use std::{cmp::Reverse, collections::BinaryHeap};
 
 use super::{
     HappensBefore, Position,
-    deltas::{KeyLog, Step},
+    deltas::{ClientOperation, KeyLog},
     returned,
-    rows::Row,
+    rows::KnowledgeRow,
     writes_in_answer,
 };
 use crate::{
     history::{OpId, Operation, Status, TimeNs},
     index::{Index, number},
-    siblings::provenance::{Kind, OpRecord, Provenance},
+    siblings::provenance::{OpKind, OpRecord, Provenance},
 };
 
 /// The most numbers that are stored permanently, of four bytes each.
@@ -35,25 +35,25 @@ const AHEAD: u32 = 64;
 
 /// The invocation or the completion of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Event {
+struct SweepEvent {
     op: OpId,
     is_completion: bool,
 }
 
 /// What a client knows.
 #[derive(Default)]
-struct Client {
+struct ClientKnowledge {
     /// How many of its own operations it knows.
     own: u32,
     /// How many operations of every other client it knows, and how many of its own the others knew.
-    others: Row,
+    others: KnowledgeRow,
 }
 
 /// What a client learns when a read returns a write to it: all that the write's client knew at its
 /// invocation, and the write itself if counting that client's operations can express it. Kept until
 /// the write has been returned `times` more times.
 struct Snapshot {
-    row: Row,
+    row: KnowledgeRow,
     times: u32,
 }
 
@@ -66,7 +66,7 @@ pub(super) struct Sweep<'p, 'h> {
     own: Vec<Option<Position>>,
     /// The number of each client that has appeared, in the order in which they appear.
     numbers: Vec<Option<Index>>,
-    clients: Vec<Client>,
+    clients: Vec<ClientKnowledge>,
     /// How often each write will be returned after its invocation.
     returns: Vec<u32>,
     snapshots: Vec<Option<Snapshot>>,
@@ -121,7 +121,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
             while let Some((op, record)) = invocations.next_if(|(_, record)| record.invoked == now)
             {
                 let is_completion = false;
-                instant.push(Event { op, is_completion });
+                instant.push(SweepEvent { op, is_completion });
                 if self.positions[op.at()].is_some() {
                     pending.push(Reverse((record.over, op)));
                 }
@@ -130,7 +130,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
                 && time == now
             {
                 let is_completion = true;
-                instant.push(Event { op, is_completion });
+                instant.push(SweepEvent { op, is_completion });
                 pending.pop();
             }
             self.settle_instant(&mut instant);
@@ -147,7 +147,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
     }
 
     /// Settles the events of one instant, each answer after the writes that it returned.
-    fn settle_instant(&mut self, waiting: &mut Vec<Event>) {
+    fn settle_instant(&mut self, waiting: &mut Vec<SweepEvent>) {
         if let &mut [event] = &mut waiting[..]
             && self.is_ready(event)
         {
@@ -180,7 +180,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
     }
 
     /// True when every write that an answer returned has been invoked.
-    fn is_ready(&self, event: Event) -> bool {
+    fn is_ready(&self, event: SweepEvent) -> bool {
         !event.is_completion
             || writes_in_answer(self.provenance, self.provenance.record(event.op))
                 .all(|write| self.is_invoked(write))
@@ -190,9 +190,9 @@ impl<'p, 'h> Sweep<'p, 'h> {
         self.own[write.at()].is_some()
     }
 
-    fn settle(&mut self, event: Event) {
+    fn settle(&mut self, event: SweepEvent) {
         let client = self.number(self.operations[event.op.at()].client);
-        let step = Step {
+        let step = ClientOperation {
             op: event.op,
             record: self.provenance.record(event.op),
             client,
@@ -204,7 +204,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
         }
     }
 
-    fn invoke(&mut self, step: &Step<'_>) {
+    fn invoke(&mut self, step: &ClientOperation<'_>) {
         let op = step.op.at();
         let client = &self.clients[step.client as usize];
         let own = client.own;
@@ -222,7 +222,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
         self.work += key.visit(step, known, knows_others);
         self.work += (key.kept() - kept) * (MAX_WORK / MAX_STORED_NUMBERS);
         self.is_too_large |= self.work > MAX_WORK;
-        if step.record.kind != Kind::Write {
+        if step.record.kind != OpKind::Write {
             return;
         }
         let position = self.positions[op].map(Position::number);
@@ -243,7 +243,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
         }
     }
 
-    fn complete(&mut self, step: &Step<'_>) {
+    fn complete(&mut self, step: &ClientOperation<'_>) {
         let Some(position) = self.positions[step.op.at()].map(Position::number) else {
             return;
         };
@@ -261,7 +261,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
             self.made = 0;
             let snapshots = self.snapshots.iter().flatten().map(|kept| &kept.row);
             let rows = self.clients.iter().map(|client| &client.others);
-            let pieces: f64 = rows.chain(snapshots).map(Row::pieces).sum();
+            let pieces: f64 = rows.chain(snapshots).map(KnowledgeRow::pieces).sum();
             self.is_too_large |= pieces > MAX_ROW_PIECES;
         }
     }
@@ -292,7 +292,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
     /// The number of a client, which is assigned at its first operation.
     fn number(&mut self, client: u32) -> u32 {
         let at = self.numbers[client as usize].get_or_insert_with(|| {
-            self.clients.push(Client::default());
+            self.clients.push(ClientKnowledge::default());
             Index::new(number(self.clients.len() - 1))
         });
         at.number()
@@ -334,7 +334,7 @@ impl Iterator for Invocations<'_, '_> {
             let ops = self.next..end.min(self.next + AHEAD);
             self.next = ops.end;
             let ops = ops.map(|op| (OpId(op), *self.provenance.record(OpId(op))));
-            let ahead: Vec<_> = ops.filter(|(_, op)| op.kind != Kind::Nothing).collect();
+            let ahead: Vec<_> = ops.filter(|(_, op)| op.kind != OpKind::Nothing).collect();
             self.ahead = ahead.into_iter();
         }
     }

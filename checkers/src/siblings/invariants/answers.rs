@@ -22,30 +22,30 @@
 //! one answer. A read that fails either is reported for that and ignored by the other read
 //! invariants. Those of its siblings that do have a write still count as seen by its client.
 
-use super::{Findings, Subject};
+use super::{CheckInput, Findings};
 use crate::{
     history::Sibling,
-    siblings::{mangled::mangled_write, provenance::Origin, write_set::WriteSet},
+    siblings::{mangled::mangled_write, provenance::ValueOrigin, write_set::WriteSet},
     verdict::{Finding, ThinAir},
 };
 
-pub(super) fn no_thin_air(subject: &Subject<'_, '_>, found: &mut Findings) {
-    for read in &subject.view.reads {
+pub(super) fn no_thin_air(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    for read in &input.view.reads {
         if read.sound {
             found.tested_times(read.siblings.len() as u64);
             continue;
         }
-        let origins = subject.view.origins(read).iter().zip(read.siblings.iter());
+        let origins = input.view.origins(read).iter().zip(read.siblings.iter());
         for (sibling, (origin, write)) in origins.enumerate() {
             found.tested();
             let origin = match (write, *origin) {
                 (Some(_), _) => continue,
-                (None, Origin::ThinAir(origin)) => origin,
-                (None, Origin::Write(write)) => ThinAir::NotYetWritten { write },
+                (None, ValueOrigin::ThinAir(origin)) => origin,
+                (None, ValueOrigin::Write(write)) => ThinAir::NotYetWritten { write },
             };
             found.violated(|| {
                 let mut evidence = vec![read.id];
-                let view = subject.view;
+                let view = input.view;
                 let (of_key, _) = view.provenance().records(view.key);
                 let mangled = || mangled_write(view.history(), of_key, read.id, sibling);
                 evidence.extend(origin.write().or_else(mangled));
@@ -62,8 +62,8 @@ pub(super) fn no_thin_air(subject: &Subject<'_, '_>, found: &mut Findings) {
     }
 }
 
-pub(super) fn no_duplicate_sibling(subject: &Subject<'_, '_>, found: &mut Findings) {
-    for read in &subject.view.reads {
+pub(super) fn no_duplicate_sibling(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    for read in &input.view.reads {
         // A single value could have come twice.
         if read.read().siblings.is_empty() {
             continue;

@@ -31,7 +31,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::{Findings, Subject};
+use super::{CheckInput, Findings};
 use crate::{
     history::{OpId, Status, TimeNs},
     siblings::causality::KeyView,
@@ -40,7 +40,7 @@ use crate::{
 
 /// A write and the reads of its value.
 #[derive(Clone, Copy, Default)]
-struct Cluster {
+struct ValueCluster {
     write: Option<OpId>,
     /// The operation that completed first.
     first_done: Option<Span>,
@@ -57,8 +57,8 @@ struct Span {
     end: Option<TimeNs>,
 }
 
-pub(super) fn linearizability(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let view = subject.view;
+pub(super) fn linearizability(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let view = input.view;
     if view.leaves_deletes_open() {
         return found.leave_open(Reason::HiddenTombstones);
     }
@@ -84,8 +84,8 @@ pub(super) fn linearizability(subject: &Subject<'_, '_>, found: &mut Findings) {
 }
 
 /// The clusters that have to be in the order. The empty register comes first.
-fn clusters(view: &KeyView<'_>, found: &mut Findings) -> Vec<Cluster> {
-    let mut clusters = vec![Cluster::default(); view.writes.len() + 1];
+fn clusters(view: &KeyView<'_>, found: &mut Findings) -> Vec<ValueCluster> {
+    let mut clusters = vec![ValueCluster::default(); view.writes.len() + 1];
     for (number, write) in view.writes.iter().enumerate() {
         let cluster = &mut clusters[number + 1];
         cluster.write = Some(write.id);
@@ -112,7 +112,7 @@ fn clusters(view: &KeyView<'_>, found: &mut Findings) -> Vec<Cluster> {
     clusters
 }
 
-impl Cluster {
+impl ValueCluster {
     fn add(&mut self, view: &KeyView<'_>, op: OpId) {
         let operation = view.operation(op);
         let span = Span {
@@ -148,7 +148,11 @@ impl Cluster {
 ///
 /// `first` has the smaller `end`, which is therefore also before its own `start`. That `start` must
 /// then belong to a read, since no write is invoked after a read of it has completed.
-fn conflict(view: &KeyView<'_>, first: &Cluster, second: &Cluster) -> Option<(Vec<OpId>, Finding)> {
+fn conflict(
+    view: &KeyView<'_>,
+    first: &ValueCluster,
+    second: &ValueCluster,
+) -> Option<(Vec<OpId>, Finding)> {
     let mut kept = [*first, *second];
     if !conflicting(&kept) {
         return None;
@@ -159,18 +163,18 @@ fn conflict(view: &KeyView<'_>, first: &Cluster, second: &Cluster) -> Option<(Ve
         let Some(write) = kept[side].write else {
             continue;
         };
-        let mut alone = Cluster {
+        let mut single = ValueCluster {
             write: Some(write),
-            ..Cluster::default()
+            ..ValueCluster::default()
         };
-        alone.add(view, write);
+        single.add(view, write);
         for (done, begun) in [(true, true), (true, false), (false, true)] {
             let mut fewer = kept;
             if done {
-                fewer[side].first_done = alone.first_done;
+                fewer[side].first_done = single.first_done;
             }
             if begun {
-                fewer[side].last_begun = alone.last_begun;
+                fewer[side].last_begun = single.last_begun;
             }
             if conflicting(&fewer) {
                 kept = fewer;
@@ -217,7 +221,7 @@ fn conflict(view: &KeyView<'_>, first: &Cluster, second: &Cluster) -> Option<(Ve
     Some((evidence, finding))
 }
 
-fn conflicting([one, other]: &[Cluster; 2]) -> bool {
+fn conflicting([one, other]: &[ValueCluster; 2]) -> bool {
     one.end() < other.start() && other.end() < one.start()
 }
 

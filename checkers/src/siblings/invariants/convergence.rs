@@ -18,24 +18,25 @@
 //! c2                  final read at n2 ─ ok []
 //! ```
 
-use super::{Findings, Subject};
+use super::{CheckInput, Findings};
 use crate::{
     siblings::{
         causality::ReadView,
-        provenance::{Kind, OpRecord},
-        same_answer::Answer,
+        provenance::{OpKind, OpRecord},
+        same_answer::ReadResponse,
     },
     verdict::{Difference, Finding},
 };
 
-pub(super) fn convergence<'h>(subject: &Subject<'_, 'h>, found: &mut Findings) {
-    let view = subject.view;
+pub(super) fn convergence<'h>(input: &CheckInput<'_, 'h>, found: &mut Findings) {
+    let view = input.view;
     let writes = view.records().map(|(_, record)| record);
-    let writes = writes.filter(|record| record.kind == Kind::Write);
+    let writes = writes.filter(|record| record.kind == OpKind::Write);
     let settled = writes.map(OpRecord::settled_by).max().unwrap_or(0);
     let mut reads = view.final_reads().filter(|read| read.invoked >= settled);
     let Some(first) = reads.next() else { return };
-    let answer = |read: &ReadView<'h>| Answer::new(read.read(), read.siblings.iter().flatten());
+    let answer =
+        |read: &ReadView<'h>| ReadResponse::new(read.read(), read.siblings.iter().flatten());
     let id = |write: usize| view.writes[write].id;
     let hidden = |write| view.hides(write);
     let expected = answer(first);

@@ -30,17 +30,17 @@
 //! ([`WriteChains`]). Sources: Parker et al. 1983; Preguiça et al. 2010; sibling explosion: Riak
 //! `kv#746`.
 
-use super::{Findings, Subject};
+use super::{CheckInput, Findings};
 use crate::{
     siblings::{
-        provenance::Kind,
+        provenance::OpKind,
         write_chains::{BegunChains, WriteChains},
     },
     verdict::Finding,
 };
 
-pub(super) fn dominance(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let view = subject.view;
+pub(super) fn dominance(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let view = input.view;
     for read in view.sound_reads() {
         if read.returned.len() != read.visible_must.len() {
             found.tested();
@@ -69,8 +69,8 @@ pub(super) fn dominance(subject: &Subject<'_, '_>, found: &mut Findings) {
     }
 }
 
-pub(super) fn bounded_siblings(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let view = subject.view;
+pub(super) fn bounded_siblings(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let view = input.view;
     let mut chains: Vec<WriteChains> = Vec::new();
     let mut begun = BegunChains::default();
     for (_, record) in view.records() {
@@ -78,7 +78,7 @@ pub(super) fn bounded_siblings(subject: &Subject<'_, '_>, found: &mut Findings) 
         if session >= chains.len() {
             chains.resize_with(session + 1, WriteChains::default);
         }
-        if record.kind == Kind::Write {
+        if record.kind == OpKind::Write {
             // Nothing supersedes a write that left no trace.
             let write = Some(number).filter(|write| *write < view.traced);
             let covers = &view.writes[number].covers_must;

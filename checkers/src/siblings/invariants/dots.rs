@@ -27,24 +27,24 @@
 
 use std::collections::BTreeMap;
 
-use super::{Findings, Subject};
+use super::{CheckInput, Findings};
 use crate::{
     history::{Name, ReportedClock, Sibling, TimeNs, Version},
     siblings::{
         causality::KeyView,
-        clock_table::Known,
+        clock_table::KnownVersion,
         dot_growth::DotGrowth,
         same_clock::{includes, includes_dot},
     },
     verdict::Finding,
 };
 
-pub(super) fn context_covers(subject: &Subject<'_, '_>, found: &mut Findings) {
-    if !subject.passed(subject.alone.contexts_include, found) {
-        look_for_omitted_dots(subject.view, found);
+pub(super) fn context_covers(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    if !input.passed(input.local.contexts_include, found) {
+        look_for_omitted_dots(input.view, found);
     }
-    if !subject.view.hides_deletes() && subject.view.final_reads().next().is_some() {
-        look_for_shrunk_contexts(subject, found);
+    if !input.view.hides_deletes() && input.view.final_reads().next().is_some() {
+        look_for_shrunk_contexts(input, found);
     }
 }
 
@@ -84,10 +84,10 @@ pub(super) fn includes_returned(context: &ReportedClock, sibling: &Sibling) -> O
     }
 }
 
-fn look_for_shrunk_contexts(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let view = subject.view;
+fn look_for_shrunk_contexts(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let view = input.view;
     // What was joined beforehand includes the contexts of reads that are not sound, if there are any.
-    let early = subject.all_sound.then_some(&subject.alone.early_contexts);
+    let early = input.all_sound.then_some(&input.local.early_contexts);
     let is_joined =
         |completed| early.is_some() && view.provenance().is_before_final_reads(completed);
     let mut contexts: Vec<_> = view
@@ -147,7 +147,7 @@ fn look_for_shrunk_contexts(subject: &Subject<'_, '_>, found: &mut Findings) {
 
 /// The largest counter of each entry of several contexts.
 #[derive(Clone, Default)]
-pub(super) struct Joined<'h> {
+pub(super) struct ContextJoin<'h> {
     /// How many were joined.
     contexts: u64,
     /// The position of each name in `highest`.
@@ -158,7 +158,7 @@ pub(super) struct Joined<'h> {
     positions: Vec<usize>,
 }
 
-impl<'h> Joined<'h> {
+impl<'h> ContextJoin<'h> {
     pub(super) fn add(&mut self, context: &'h ReportedClock) {
         self.contexts += 1;
         let names = context.entries().names();
@@ -186,11 +186,11 @@ impl<'h> Joined<'h> {
     }
 }
 
-pub(super) fn dot_discipline(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let (view, clocks) = (subject.view, subject.clocks);
+pub(super) fn dot_discipline(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let (view, clocks) = (input.view, input.clocks);
     let mut growth = DotGrowth::new(clocks.actors());
     for (number, write) in view.writes.iter().enumerate() {
-        let is_acknowledged = |known: &Known<'_>| known.reported_by == write.id;
+        let is_acknowledged = |known: &KnownVersion<'_>| known.reported_by == write.id;
         let known = clocks.known(number).filter(is_acknowledged);
         let Some(dot) = known.and_then(|_| clocks.dot(number)) else {
             continue;

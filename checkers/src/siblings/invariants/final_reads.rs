@@ -46,7 +46,7 @@ pub(super) fn check_all<'h, M: MissingWrites<'h>>(
     let all = every_write(view.traced);
     let mut due: Option<Due> = None;
     let mut reported = vec![0; all.len()];
-    let mut answers: BTreeMap<u32, Answer<'_, 'h>> = BTreeMap::new();
+    let mut last_reads: BTreeMap<u32, LastFinalRead<'_, 'h>> = BTreeMap::new();
     for read in view.final_reads() {
         // In a healthy store, a final read lacks nothing at all. Then it does not matter what is due.
         if invariant.candidates(read, &all).next().is_none() {
@@ -55,7 +55,7 @@ pub(super) fn check_all<'h, M: MissingWrites<'h>>(
         }
         let due = due.get_or_insert_with(|| Due::of(view));
         due.move_to(read.invoked);
-        let known = answers.get(&read.node);
+        let known = last_reads.get(&read.node);
         let known = known.filter(|known| known.is_repeated_by(read, due, view));
         let lacks = if let Some(known) = known {
             known.lacks
@@ -80,7 +80,7 @@ pub(super) fn check_all<'h, M: MissingWrites<'h>>(
             !lacking.is_empty()
         };
         let left = due.later.len();
-        answers.insert(read.node, Answer { read, left, lacks });
+        last_reads.insert(read.node, LastFinalRead { read, left, lacks });
         on_read(read, lacks, found);
     }
 }
@@ -107,14 +107,14 @@ fn missing<'a, 'h, M: MissingWrites<'h>>(
 }
 
 /// The last final read that a node answered.
-struct Answer<'v, 'h> {
+struct LastFinalRead<'v, 'h> {
     read: &'v ReadView<'h>,
     /// How many writes were not due in it.
     left: usize,
     lacks: bool,
 }
 
-impl<'h> Answer<'_, 'h> {
+impl<'h> LastFinalRead<'_, 'h> {
     /// True when another read returned the same and had to show the same.
     fn is_repeated_by(&self, read: &ReadView<'h>, due: &Due, view: &KeyView<'h>) -> bool {
         self.left == due.later.len()

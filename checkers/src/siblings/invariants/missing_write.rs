@@ -19,7 +19,7 @@
 
 use crate::{
     history::OpId,
-    siblings::causality::{KeyView, Node, ReadView},
+    siblings::causality::{KeyView, OpView, ReadView},
     verdict::Finding,
 };
 
@@ -87,8 +87,8 @@ impl<'v, 'h> MissingWrite<'v, 'h> {
     fn writes(&self) -> impl Iterator<Item = usize> + Clone {
         let of_key = |op: &&OpId| self.view.operation(**op).key == self.view.key;
         let of_key = self.evidence.iter().filter(of_key);
-        of_key.filter_map(|op| match self.view.node(*op) {
-            Some(Node::Write(write, _)) => Some(write),
+        of_key.filter_map(|op| match self.view.op_view(*op) {
+            Some(OpView::Write(write, _)) => Some(write),
             _ => None,
         })
     }

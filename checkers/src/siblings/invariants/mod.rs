@@ -30,7 +30,6 @@
 //! - *monotonic replicas*: a read after another read at its node that saw a write.
 //! - *linearizability*: a read that must be ordered.
 
-mod alone;
 mod answers;
 mod atomic_register;
 mod causal;
@@ -40,6 +39,7 @@ mod dominance;
 mod dots;
 mod final_reads;
 mod linearizability;
+mod local_results;
 mod missing_write;
 mod preservation;
 mod quorum;
@@ -58,36 +58,36 @@ use crate::{
     verdict::{Finding, Invariant, Reason, Violation},
 };
 
-pub(crate) use alone::Alone;
+pub(crate) use local_results::LocalResults;
 use sessions::Before;
 
 /// One key, ready to be checked.
-pub(crate) struct Subject<'v, 'h> {
+pub(crate) struct CheckInput<'v, 'h> {
     view: &'v KeyView<'h>,
     clocks: &'v ClockTable<'h>,
     /// Happens-before over all keys, if the promise includes causality.
     causes: Option<&'v Causes<'v, 'h>>,
     /// What its operations show by themselves.
-    alone: &'v Alone<'h>,
+    local: &'v LocalResults<'h>,
     /// Whether all reads are sound.
     all_sound: bool,
     /// What several session guarantees need. Computed when first asked for.
     before: OnceLock<Before>,
 }
 
-impl<'v, 'h> Subject<'v, 'h> {
+impl<'v, 'h> CheckInput<'v, 'h> {
     /// A key with what its operations show by themselves.
     pub(crate) fn new(
         view: &'v KeyView<'h>,
         clocks: &'v ClockTable<'h>,
         causes: Option<&'v Causes<'v, 'h>>,
-        alone: &'v Alone<'h>,
+        local: &'v LocalResults<'h>,
     ) -> Self {
         Self {
             view,
             clocks,
             causes,
-            alone,
+            local,
             all_sound: view.reads.iter().all(|read| read.sound),
             before: OnceLock::new(),
         }
@@ -95,7 +95,7 @@ impl<'v, 'h> Subject<'v, 'h> {
 }
 
 /// Tests one invariant on one key.
-type Check = fn(&Subject<'_, '_>, &mut Findings);
+type Check = fn(&CheckInput<'_, '_>, &mut Findings);
 
 /// Every check, in the order of [`Invariant::OF_SIBLINGS`].
 const REGISTRY: [(Invariant, Check); Invariant::OF_SIBLINGS.len()] = [
@@ -138,8 +138,11 @@ fn in_replica_model(invariant: Invariant) -> Option<Check> {
 }
 
 /// Tests on one key every invariant that any of the promises includes.
-pub(crate) fn check(promises: &[Promise], subject: &Subject<'_, '_>) -> Vec<(Invariant, Tested)> {
-    let view = subject.view;
+pub(crate) fn check(
+    promises: &[Promise],
+    input: &CheckInput<'_, '_>,
+) -> Vec<(Invariant, InvariantResult)> {
+    let view = input.view;
     let model = view.model();
     let is_promised = |invariant| promises.iter().any(|promise| promise.includes(invariant));
     let mut checks = REGISTRY.to_vec();
@@ -151,7 +154,7 @@ pub(crate) fn check(promises: &[Promise], subject: &Subject<'_, '_>) -> Vec<(Inv
             ObjectModel::Replica => in_replica_model(invariant).unwrap_or(check),
         };
         let mut found = Findings::default();
-        check(subject, &mut found);
+        check(input, &mut found);
         let violation = found.first.map(|(evidence, finding)| Violation {
             invariant,
             key: view.key,
@@ -159,7 +162,7 @@ pub(crate) fn check(promises: &[Promise], subject: &Subject<'_, '_>) -> Vec<(Inv
             more: found.more,
             finding,
         });
-        let tested = Tested {
+        let tested = InvariantResult {
             times: found.tested,
             violation,
             open: found.open,
@@ -169,7 +172,7 @@ pub(crate) fn check(promises: &[Promise], subject: &Subject<'_, '_>) -> Vec<(Inv
 }
 
 /// The result of one invariant on one key.
-pub(crate) struct Tested {
+pub(crate) struct InvariantResult {
     /// How often it had something to test.
     pub(crate) times: u64,
     pub(crate) violation: Option<Violation>,

@@ -41,7 +41,7 @@
 //! aphyr.com/posts/285.
 
 use super::{
-    Findings, Subject,
+    CheckInput, Findings,
     final_reads::{self, MissingWrites},
     missing_write::{MissingWrite, excused},
 };
@@ -85,12 +85,12 @@ impl Missing {
 }
 
 /// The writes that final reads lack, of the kind that one of the two invariants counts.
-struct Lost<'v, 'h> {
+struct LostWrites<'v, 'h> {
     view: &'v KeyView<'h>,
     counts: fn(Missing) -> Option<Missing>,
 }
 
-impl<'h> MissingWrites<'h> for Lost<'_, 'h> {
+impl<'h> MissingWrites<'h> for LostWrites<'_, 'h> {
     type Missing = Missing;
 
     fn candidates<'a>(
@@ -118,18 +118,23 @@ impl<'h> MissingWrites<'h> for Lost<'_, 'h> {
     }
 }
 
-pub(super) fn sibling_preservation(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let view = subject.view;
+pub(super) fn sibling_preservation(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let view = input.view;
     let counts = |missing: Missing| missing.beside.is_some().then_some(missing);
-    final_reads::check_all(view, &Lost { view, counts }, found, |read, lacks, found| {
-        if lacks || read.siblings.len() > 1 {
-            found.tested();
-        }
-    });
+    final_reads::check_all(
+        view,
+        &LostWrites { view, counts },
+        found,
+        |read, lacks, found| {
+            if lacks || read.siblings.len() > 1 {
+                found.tested();
+            }
+        },
+    );
 }
 
-pub(super) fn no_lost_update(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let view = subject.view;
+pub(super) fn no_lost_update(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let view = input.view;
     let counts = |missing: Missing| {
         let is_lost = missing.seen_by.is_none() || missing.beside.is_none();
         is_lost.then_some(Missing {
@@ -137,15 +142,20 @@ pub(super) fn no_lost_update(subject: &Subject<'_, '_>, found: &mut Findings) {
             ..missing
         })
     };
-    final_reads::check_all(view, &Lost { view, counts }, found, |read, _, found| {
-        if follows_a_write(view, read) {
-            found.tested();
-        }
-    });
+    final_reads::check_all(
+        view,
+        &LostWrites { view, counts },
+        found,
+        |read, _, found| {
+            if follows_a_write(view, read) {
+                found.tested();
+            }
+        },
+    );
 }
 
-pub(super) fn no_resurrection(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let view = subject.view;
+pub(super) fn no_resurrection(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let view = input.view;
     let showed_any = |read: &ReadView<'_>| read.visible_must.len() != read.returned.len();
     let returns_any = |read: &ReadView<'_>| read.returned.len() > 0;
     if !view.final_reads().any(returns_any) || !view.sound_reads().any(showed_any) {

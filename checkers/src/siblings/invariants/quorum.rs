@@ -17,26 +17,26 @@
 //! Lamport 1986 (regular registers); `DeCandia` et al. 2007.
 
 use super::{
-    Findings, Subject,
+    CheckInput, Findings,
     missing_write::MissingWrite,
-    required::{Required, acknowledged_before},
+    required::{RequiredWrites, acknowledged_before},
 };
 use crate::siblings::{
-    causality::{Node, ReadView, WriteView},
+    causality::{OpView, ReadView, WriteView},
     pending::{AtOnce, Pending},
 };
 
-pub(super) fn regular_reads(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let view = subject.view;
+pub(super) fn regular_reads(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let view = input.view;
     let mut pending = Pending::default();
-    let mut past = Required::default();
+    let mut past = RequiredWrites::default();
     // Operations of one instant are ordered only if they are of the same client.
     let mut own = AtOnce::default();
     for (_, record) in view.records() {
         let (session, invoked) = (record.session.at(), record.invoked);
-        let (number, read) = match view.node_of(record) {
-            Some(Node::Read(number, read)) => (number, read),
-            Some(Node::Write(write, view)) if view.acknowledged() => {
+        let (number, read) = match view.op_view_of(record) {
+            Some(OpView::Read(number, read)) => (number, read),
+            Some(OpView::Write(write, view)) if view.acknowledged() => {
                 pending.push(record.over, write);
                 own.push(session, record.over, write);
                 continue;

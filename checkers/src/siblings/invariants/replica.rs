@@ -29,7 +29,7 @@
 //! Source: Burckhardt et al. 2014; see [`object_model`](crate::object_model).
 
 use super::{
-    Findings, Subject,
+    CheckInput, Findings,
     clocks::reports,
     final_reads::{self, MissingWrites},
     preservation::{Missing, due, follows_a_write},
@@ -44,13 +44,13 @@ use crate::{
 };
 
 /// The writes that final reads lack.
-struct Lost<'s, 'v, 'h> {
-    subject: &'s Subject<'v, 'h>,
+struct LostWrites<'s, 'v, 'h> {
+    input: &'s CheckInput<'v, 'h>,
     /// Whether only those count that are concurrent with a returned write.
     only_siblings: bool,
 }
 
-impl<'h> MissingWrites<'h> for Lost<'_, '_, 'h> {
+impl<'h> MissingWrites<'h> for LostWrites<'_, '_, 'h> {
     type Missing = Missing;
 
     fn candidates<'a>(
@@ -58,7 +58,7 @@ impl<'h> MissingWrites<'h> for Lost<'_, '_, 'h> {
         read: &'a ReadView<'h>,
         due: &'a [u64],
     ) -> impl Iterator<Item = (usize, u64)> + 'a {
-        let may_hide = hidden_with_their_past(self.subject, read);
+        let may_hide = hidden_with_their_past(self.input, read);
         let all = NOTHING.missing_words_of(due);
         all.filter_map(move |(at, word)| {
             let word = word & !may_hide.word_at(at);
@@ -67,13 +67,13 @@ impl<'h> MissingWrites<'h> for Lost<'_, '_, 'h> {
     }
 
     fn missing(&self, read: &ReadView<'h>, write: usize) -> Option<Missing> {
-        let subject = self.subject;
-        if holds(subject, read, write) {
+        let input = self.input;
+        if holds(input, read, write) {
             return None;
         }
-        let seen_by = due(subject.view, read, write)?;
+        let seen_by = due(input.view, read, write)?;
         let beside = if self.only_siblings {
-            Some(concurrent_sibling(subject, read, write)?)
+            Some(concurrent_sibling(input, read, write)?)
         } else {
             None
         };
@@ -85,10 +85,10 @@ impl<'h> MissingWrites<'h> for Lost<'_, '_, 'h> {
     }
 
     fn report(&self, read: &ReadView<'h>, missing: &[Missing], found: &mut Findings) {
-        let view = self.subject.view;
+        let view = self.input.view;
         for missing in missing {
             found.violated(|| {
-                let mut evidence = evidence(self.subject, read, missing.write, missing.seen_by);
+                let mut evidence = evidence(self.input, read, missing.write, missing.seen_by);
                 let ignored = superseded_sibling(view, read, missing.write);
                 if let Some(ignored) = ignored {
                     evidence.extend(view.proof(ignored, missing.write));
@@ -100,10 +100,10 @@ impl<'h> MissingWrites<'h> for Lost<'_, '_, 'h> {
     }
 }
 
-pub(super) fn no_lost_update(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let view = subject.view;
-    let lost = Lost {
-        subject,
+pub(super) fn no_lost_update(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let view = input.view;
+    let lost = LostWrites {
+        input,
         only_siblings: false,
     };
     final_reads::check_all(view, &lost, found, |read, _, found| {
@@ -113,14 +113,14 @@ pub(super) fn no_lost_update(subject: &Subject<'_, '_>, found: &mut Findings) {
     });
 }
 
-pub(super) fn sibling_preservation(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let lost = Lost {
-        subject,
+pub(super) fn sibling_preservation(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let lost = LostWrites {
+        input,
         only_siblings: true,
     };
-    final_reads::check_all(subject.view, &lost, found, |read, lacks, found| {
+    final_reads::check_all(input.view, &lost, found, |read, lacks, found| {
         // Siblings are no test unless they are known to be concurrent.
-        let is_required = |write| concurrent_sibling(subject, read, write).is_some();
+        let is_required = |write| concurrent_sibling(input, read, write).is_some();
         if lacks || read.returned.iter().any(is_required) {
             found.tested();
         }
@@ -128,22 +128,22 @@ pub(super) fn sibling_preservation(subject: &Subject<'_, '_>, found: &mut Findin
 }
 
 /// Whether the upper bound and the clocks allow `by` to supersede `write`.
-fn may_supersede(subject: &Subject<'_, '_>, by: usize, write: usize) -> bool {
-    let upper = &subject.view.writes[by];
+fn may_supersede(input: &CheckInput<'_, '_>, by: usize, write: usize) -> bool {
+    let upper = &input.view.writes[by];
     upper.covers_must.contains(write)
-        || upper.covers_may().contains(write) && subject.clocks.below(write, by) != Some(false)
+        || upper.covers_may().contains(write) && input.clocks.below(write, by) != Some(false)
 }
 
 /// A returned write that is certainly concurrent with `write`.
 fn concurrent_sibling(
-    subject: &Subject<'_, '_>,
+    input: &CheckInput<'_, '_>,
     read: &ReadView<'_>,
     write: usize,
 ) -> Option<usize> {
     read.returned.iter().find(|&sibling| {
         sibling != write
-            && !may_supersede(subject, sibling, write)
-            && !may_supersede(subject, write, sibling)
+            && !may_supersede(input, sibling, write)
+            && !may_supersede(input, write, sibling)
     })
 }
 
@@ -157,51 +157,51 @@ fn superseded_sibling(view: &KeyView<'_>, read: &ReadView<'_>, write: usize) -> 
 
 /// The returned siblings that a delete replaced, by its clock.
 fn replaced<'r>(
-    subject: &'r Subject<'_, '_>,
+    input: &'r CheckInput<'_, '_>,
     read: &'r ReadView<'_>,
     delete: usize,
 ) -> impl Iterator<Item = usize> + 'r {
-    let below = move |sibling: &usize| subject.clocks.below(*sibling, delete) == Some(true);
+    let below = move |sibling: &usize| input.clocks.below(*sibling, delete) == Some(true);
     read.returned.iter().filter(below)
 }
 
 /// The deletes that a read may leave out.
 fn hidden<'r>(
-    subject: &'r Subject<'_, '_>,
+    input: &'r CheckInput<'_, '_>,
     read: &'r ReadView<'_>,
 ) -> impl Iterator<Item = usize> + 'r {
-    let view = subject.view;
+    let view = input.view;
     view.hidden_deletes().filter(move |&delete| {
         view.may_hide(read, delete)
-            && replaced(subject, read, delete).next().is_none()
+            && replaced(input, read, delete).next().is_none()
             && superseded_sibling(view, read, delete).is_none()
     })
 }
 
 /// The deletes that a read may leave out, and what they may supersede.
-fn hidden_with_their_past(subject: &Subject<'_, '_>, read: &ReadView<'_>) -> WriteSet {
+fn hidden_with_their_past(input: &CheckInput<'_, '_>, read: &ReadView<'_>) -> WriteSet {
     let mut held = WriteSet::EMPTY;
-    for delete in hidden(subject, read) {
-        held.union_with(subject.view.writes[delete].covers_may());
+    for delete in hidden(input, read) {
+        held.union_with(input.view.writes[delete].covers_may());
     }
     held.subtract(read.refuted());
     held
 }
 
 /// Whether the answering replica may have held a write that no omitted delete supersedes.
-fn holds(subject: &Subject<'_, '_>, read: &ReadView<'_>, write: usize) -> bool {
+fn holds(input: &CheckInput<'_, '_>, read: &ReadView<'_>, write: usize) -> bool {
     read.visible_must.contains(write)
-        || superseded_sibling(subject.view, read, write).is_none()
+        || superseded_sibling(input.view, read, write).is_none()
             && (read
                 .returned
                 .iter()
-                .any(|by| may_supersede(subject, by, write))
-                || may_lose_conflict(subject, read, write))
+                .any(|by| may_supersede(input, by, write))
+                || may_lose_conflict(input, read, write))
 }
 
 /// Whether a register may have resolved a conflict against `write`.
-fn may_lose_conflict(subject: &Subject<'_, '_>, read: &ReadView<'_>, write: usize) -> bool {
-    let (view, clocks) = (subject.view, subject.clocks);
+fn may_lose_conflict(input: &CheckInput<'_, '_>, read: &ReadView<'_>, write: usize) -> bool {
+    let (view, clocks) = (input.view, input.clocks);
     let Semantics::Register { is_declared } = view.semantics() else {
         return false;
     };
@@ -217,7 +217,7 @@ fn may_lose_conflict(subject: &Subject<'_, '_>, read: &ReadView<'_>, write: usiz
         !is_older && clocks_allow
     };
     match read.returned.len() {
-        0 => hidden(subject, read).any(may_win),
+        0 => hidden(input, read).any(may_win),
         _ => read.returned.iter().any(may_win),
     }
 }
@@ -225,12 +225,12 @@ fn may_lose_conflict(subject: &Subject<'_, '_>, read: &ReadView<'_>, write: usiz
 /// The operations that prove that a write was lost: the read, what it returned, and the answers
 /// that reported clocks, if the proof depends on clocks.
 fn evidence(
-    subject: &Subject<'_, '_>,
+    input: &CheckInput<'_, '_>,
     read: &ReadView<'_>,
     write: usize,
     seen_by: Option<OpId>,
 ) -> Vec<OpId> {
-    let view = subject.view;
+    let view = input.view;
     let mut evidence: Vec<_> = view.ids(&read.returned).collect();
     evidence.extend([view.writes[write].id, read.id]);
     evidence.extend(seen_by);
@@ -244,14 +244,14 @@ fn evidence(
         .filter(|by| view.writes[*by].covers_may().contains(write))
         .collect();
     if view.hides(write) {
-        by_clock.extend(replaced(subject, read, write));
+        by_clock.extend(replaced(input, read, write));
     }
     if !by_clock.is_empty() {
         by_clock.push(write);
     }
     for write in by_clock {
-        let is_in_evidence = evidence.iter().any(|op| reports(subject, *op, write));
-        let known = subject.clocks.known(write).filter(|_| !is_in_evidence);
+        let is_in_evidence = evidence.iter().any(|op| reports(input, *op, write));
+        let known = input.clocks.known(write).filter(|_| !is_in_evidence);
         evidence.extend(known.map(|known| known.reported_by));
     }
     evidence

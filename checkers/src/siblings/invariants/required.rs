@@ -11,14 +11,14 @@ use crate::{
 
 /// The writes that the next read has to hold.
 #[derive(Default)]
-pub(super) struct Required {
+pub(super) struct RequiredWrites {
     any: bool,
     /// The number of the last read. Everything required of it is in its `V_may`, or in `open`.
     last: Option<usize>,
     open: Vec<usize>,
 }
 
-impl Required {
+impl RequiredWrites {
     pub(super) fn add(&mut self, write: usize) {
         self.any = true;
         self.open.push(write);

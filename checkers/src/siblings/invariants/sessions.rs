@@ -37,11 +37,11 @@ use std::{
     collections::{BTreeMap, BinaryHeap},
 };
 
-use super::{Findings, Subject, missing_write::MissingWrite, required::Required};
+use super::{CheckInput, Findings, missing_write::MissingWrite, required::RequiredWrites};
 use crate::{
     history::{OpId, Status, TimeNs},
     siblings::{
-        causality::{KeyView, Node, ReadView, WriteView},
+        causality::{KeyView, OpView, ReadView, WriteView},
         provenance::OpRecord,
         semantics::Semantics,
         write_set::WriteSet,
@@ -49,15 +49,17 @@ use crate::{
     verdict::Finding,
 };
 
-pub(super) fn read_your_writes(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let view = subject.view;
-    let add = |node: &Node<'_, '_>, past: &mut Required| {
-        if let Node::Write(number, _) = node {
+pub(super) fn read_your_writes(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let view = input.view;
+    let add = |node: &OpView<'_, '_>, past: &mut RequiredWrites| {
+        if let OpView::Write(number, _) = node {
             past.add(*number);
         }
     };
     sweep(view, Of::Client, add, |past, op| {
-        let Node::Read(number, read) = op else { return };
+        let OpView::Read(number, read) = op else {
+            return;
+        };
         if !read.sound || past.is_empty() {
             return;
         }
@@ -71,9 +73,9 @@ pub(super) fn read_your_writes(subject: &Subject<'_, '_>, found: &mut Findings) 
     });
 }
 
-pub(super) fn monotonic_reads(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let view = subject.view;
-    let before = subject.before.get_or_init(|| Before::of(view));
+pub(super) fn monotonic_reads(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let view = input.view;
+    let before = input.before.get_or_init(|| Before::of(view));
     for (read, seen) in view.reads.iter().zip(&before.reads) {
         if read.sound && !seen.is_empty() {
             found.tested();
@@ -84,13 +86,13 @@ pub(super) fn monotonic_reads(subject: &Subject<'_, '_>, found: &mut Findings) {
     }
 }
 
-pub(super) fn monotonic_replicas(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let view = subject.view;
+pub(super) fn monotonic_replicas(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let view = input.view;
     // What a client was told by a node counts for its next request to that node, even at the same
     // instant.
     let mut answered: BTreeMap<(u32, u32), BTreeMap<TimeNs, WriteSet>> = BTreeMap::new();
     sweep(view, Of::Node, seen, |past, op| {
-        let Node::Read(_, read) = op else { return };
+        let OpView::Read(_, read) = op else { return };
         if !read.sound {
             return;
         }
@@ -135,9 +137,9 @@ fn went_back(
     });
 }
 
-pub(super) fn monotonic_writes(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let view = subject.view;
-    let any_before = &subject.before.get_or_init(|| Before::of(view)).wrote;
+pub(super) fn monotonic_writes(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let view = input.view;
+    let any_before = &input.before.get_or_init(|| Before::of(view)).wrote;
     let mut before = None;
     for read in view.sound_reads() {
         for saw in read.returned.iter().filter(|saw| any_before[*saw]) {
@@ -163,9 +165,9 @@ pub(super) fn monotonic_writes(subject: &Subject<'_, '_>, found: &mut Findings) 
     }
 }
 
-pub(super) fn writes_follow_reads(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let view = subject.view;
-    let before = &subject.before.get_or_init(|| Before::of(view)).writes;
+pub(super) fn writes_follow_reads(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let view = input.view;
+    let before = &input.before.get_or_init(|| Before::of(view)).writes;
     for_each_returned(view, before, found, |read, saw, found| {
         if before[saw].is_subset(read.visible_may()) {
             return;
@@ -208,13 +210,13 @@ impl Before {
             writes: vec![WriteSet::EMPTY; view.writes.len()],
             wrote: vec![false; view.writes.len()],
         };
-        let add = |node: &Node<'_, '_>, (past, wrote): &mut (WriteSet, bool)| {
+        let add = |node: &OpView<'_, '_>, (past, wrote): &mut (WriteSet, bool)| {
             seen(node, past);
             *wrote |= node.is_write();
         };
         sweep(view, Of::Client, add, |(past, wrote), op| match op {
-            Node::Read(number, _) => before.reads[number] = past.clone(),
-            Node::Write(number, _) => {
+            OpView::Read(number, _) => before.reads[number] = past.clone(),
+            OpView::Write(number, _) => {
                 before.writes[number] = past.clone();
                 before.wrote[number] = *wrote;
             }
@@ -227,7 +229,7 @@ impl Before {
 fn written_before(view: &KeyView<'_>) -> Vec<WriteSet> {
     let mut before = vec![WriteSet::EMPTY; view.writes.len()];
     sweep(view, Of::Client, written, |past, op| {
-        if let Node::Write(number, _) = op {
+        if let OpView::Write(number, _) = op {
             before[number] = past.clone();
         }
     });
@@ -267,14 +269,14 @@ impl Of {
     }
 }
 
-fn written(node: &Node<'_, '_>, past: &mut WriteSet) {
-    if let Node::Write(number, _) = node {
+fn written(node: &OpView<'_, '_>, past: &mut WriteSet) {
+    if let OpView::Write(number, _) = node {
         past.insert(*number);
     }
 }
 
-fn seen(node: &Node<'_, '_>, past: &mut WriteSet) {
-    if let Node::Read(_, read) = node
+fn seen(node: &OpView<'_, '_>, past: &mut WriteSet) {
+    if let OpView::Read(_, read) = node
         && read.sound
     {
         past.union_with(&read.visible_must);
@@ -283,16 +285,16 @@ fn seen(node: &Node<'_, '_>, past: &mut WriteSet) {
 
 /// The operations of one session.
 #[derive(Default)]
-struct Session<'h, P> {
+struct SessionState<'h, P> {
     /// The acknowledged operations that are not in `past` yet, in the order of completion.
-    pending: BinaryHeap<Reverse<Done<'h>>>,
+    pending: BinaryHeap<Reverse<Completion<'h>>>,
     past: P,
 }
 
 /// An acknowledged operation.
-struct Done<'h>(TimeNs, OpId, &'h OpRecord);
+struct Completion<'h>(TimeNs, OpId, &'h OpRecord);
 
-impl Done<'_> {
+impl Completion<'_> {
     fn order(&self) -> (TimeNs, OpId) {
         (self.0, self.1)
     }
@@ -305,21 +307,21 @@ impl Done<'_> {
     }
 }
 
-impl PartialEq for Done<'_> {
+impl PartialEq for Completion<'_> {
     fn eq(&self, other: &Self) -> bool {
         self.order() == other.order()
     }
 }
 
-impl Eq for Done<'_> {}
+impl Eq for Completion<'_> {}
 
-impl PartialOrd for Done<'_> {
+impl PartialOrd for Completion<'_> {
     fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl Ord for Done<'_> {
+impl Ord for Completion<'_> {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
         self.order().cmp(&other.order())
     }
@@ -330,31 +332,33 @@ impl Ord for Done<'_> {
 fn sweep<'v, 'h, P: Default>(
     view: &'v KeyView<'h>,
     of: Of,
-    add: impl Fn(&Node<'v, 'h>, &mut P),
-    mut visit: impl FnMut(&mut P, Node<'v, 'h>),
+    add: impl Fn(&OpView<'v, 'h>, &mut P),
+    mut visit: impl FnMut(&mut P, OpView<'v, 'h>),
 ) {
-    let mut sessions: Vec<Session<'h, P>> = Vec::new();
+    let mut sessions: Vec<SessionState<'h, P>> = Vec::new();
     for (op, record) in view.records() {
         let number = of.number(record);
         if number >= sessions.len() {
-            sessions.resize_with(number + 1, Session::default);
+            sessions.resize_with(number + 1, SessionState::default);
         }
         let session = &mut sessions[number];
-        let over = |done: &Reverse<Done<'_>>| done.0.precedes(record, of);
+        let over = |done: &Reverse<Completion<'_>>| done.0.precedes(record, of);
         while session.pending.peek().is_some_and(over) {
             let node = session
                 .pending
                 .pop()
-                .and_then(|done| view.node_of(done.0.2));
+                .and_then(|done| view.op_view_of(done.0.2));
             if let Some(node) = node {
                 add(&node, &mut session.past);
             }
         }
-        if let Some(node) = view.node_of(record) {
+        if let Some(node) = view.op_view_of(record) {
             visit(&mut session.past, node);
         }
         if record.status == Status::Ok {
-            session.pending.push(Reverse(Done(record.over, op, record)));
+            session
+                .pending
+                .push(Reverse(Completion(record.over, op, record)));
         }
     }
 }

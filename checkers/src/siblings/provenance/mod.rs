@@ -48,7 +48,7 @@ impl Slot {
 
 /// The write that a returned value comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Origin {
+pub(crate) enum ValueOrigin {
     /// The value was written by this operation.
     Write(OpId),
     /// No write explains the value.
@@ -61,7 +61,7 @@ pub(crate) struct Provenance<'h> {
     pub(crate) semantics: Semantics,
     by_key: Vec<OpId>,
     key_starts: Vec<usize>,
-    origins: Vec<Origin>,
+    origins: Vec<ValueOrigin>,
     sources: Vec<OpId>,
     /// The position of each operation among those sorted by key.
     places: Vec<u32>,
@@ -100,7 +100,7 @@ pub(crate) struct OpRecord {
     /// The only source of a write, or the only write that a read returned. Most operations have
     /// one, which is thus found without looking elsewhere.
     link: Option<Place>,
-    pub(crate) kind: Kind,
+    pub(crate) kind: OpKind,
     pub(crate) status: Status,
     /// Whether it is a read after the cluster has settled.
     pub(crate) is_final_read: bool,
@@ -108,14 +108,14 @@ pub(crate) struct OpRecord {
 }
 
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Kind {
+pub(crate) enum OpKind {
     Write,
     Read,
     /// An operation that failed, or a read that was not answered.
     Nothing,
 }
 
-impl Kind {
+impl OpKind {
     pub(crate) fn of(op: &Operation) -> Self {
         match (&op.action, op.status) {
             (_, Status::Fail) | (Action::Read(_), Status::Info) => Self::Nothing,
@@ -126,7 +126,7 @@ impl Kind {
 }
 
 impl OpRecord {
-    fn of(op: &Operation, linked: Linked, link: Option<Place>) -> Self {
+    fn of(op: &Operation, linked: LinkRange, link: Option<Place>) -> Self {
         Self {
             invoked: op.invoked,
             over: match op.status {
@@ -141,7 +141,7 @@ impl OpRecord {
             previous_write: None,
             linked: (number(linked.0), number(linked.1)),
             link,
-            kind: Kind::of(op),
+            kind: OpKind::of(op),
             status: op.status,
             is_final_read: matches!(&op.action, Action::Read(read) if read.last),
             is_tombstone: matches!(&op.action, Action::Write(write) if write.tombstone),
@@ -189,7 +189,7 @@ impl OpSet {
 }
 
 /// The start and length of a range.
-type Linked = (usize, usize);
+type LinkRange = (usize, usize);
 
 /// The last operation and the last write of a client on a key, and the client's number there.
 #[derive(Clone, Copy, Default)]
@@ -225,7 +225,7 @@ impl<'h> Provenance<'h> {
             previous_write: None,
             linked: (0, 0),
             link: None,
-            kind: Kind::Nothing,
+            kind: OpKind::Nothing,
             status: Status::Fail,
             is_final_read: false,
             is_tombstone: false,
@@ -276,13 +276,13 @@ impl<'h> Provenance<'h> {
             self.traced[key] = many;
             let (mut first, mut last, mut reads) = (0, many, 0);
             let mut sessions = 0;
-            let matter = |op: &&mut OpRecord| op.kind != Kind::Nothing;
+            let matter = |op: &&mut OpRecord| op.kind != OpKind::Nothing;
             let places = (0..).map(Place::of_number).zip(ids);
             for ((place, &id), op) in places.zip(records.iter_mut()).filter(|(_, op)| matter(op)) {
                 let next = match op.kind {
-                    Kind::Write if traced.contains(id) => &mut first,
-                    Kind::Write => &mut last,
-                    Kind::Read | Kind::Nothing => &mut reads,
+                    OpKind::Write if traced.contains(id) => &mut first,
+                    OpKind::Write => &mut last,
+                    OpKind::Read | OpKind::Nothing => &mut reads,
                 };
                 op.slot = Slot(*next);
                 *next += 1;
@@ -294,7 +294,7 @@ impl<'h> Provenance<'h> {
                 (op.previous, op.previous_write) = (last.op, last.write);
                 op.session = SessionNumber(session.number());
                 last.op = Some(place);
-                if op.kind == Kind::Write {
+                if op.kind == OpKind::Write {
                     last.write = last.op;
                 }
             }
@@ -337,7 +337,9 @@ impl<'h> Provenance<'h> {
 
     /// All operations in the order of invocation, with the origins of the siblings that they
     /// returned.
-    pub(crate) fn with_origins(&self) -> impl Iterator<Item = (OpId, &'h Operation, &[Origin])> {
+    pub(crate) fn with_origins(
+        &self,
+    ) -> impl Iterator<Item = (OpId, &'h Operation, &[ValueOrigin])> {
         let mut others = &self.origins[..];
         self.history.numbered().map(move |(id, op)| {
             let many = match &op.action {
@@ -377,19 +379,19 @@ impl<'h> Provenance<'h> {
     }
 
     /// The origins of the siblings that a read returned, in the order of its answer.
-    pub(crate) fn origins(&self, read: OpId) -> &[Origin] {
+    pub(crate) fn origins(&self, read: OpId) -> &[ValueOrigin] {
         self.origins_of(self.record(read))
     }
 
     /// The origins of the siblings that a read returned, in the order of its answer.
-    pub(crate) fn origins_of(&self, read: &OpRecord) -> &[Origin] {
+    pub(crate) fn origins_of(&self, read: &OpRecord) -> &[ValueOrigin] {
         let (start, many) = read.linked;
         &self.origins[start as usize..][..many as usize]
     }
 
     /// The operations whose answers a write's context was made of; none for other operations.
     pub(crate) fn sources_of(&self, op: &OpRecord) -> &[OpId] {
-        if op.kind != Kind::Write {
+        if op.kind != OpKind::Write {
             return &[];
         }
         let (start, many) = op.linked;
@@ -398,7 +400,7 @@ impl<'h> Provenance<'h> {
 
     /// The same operations, by their places among those of the key.
     pub(crate) fn source_places(&self, key: u32, op: &OpRecord) -> impl Iterator<Item = Place> {
-        let only = op.link.filter(|_| op.kind == Kind::Write);
+        let only = op.link.filter(|_| op.kind == OpKind::Write);
         let all = only.map_or_else(|| self.sources_of(op), |_| &[]);
         let places = all.iter().map(move |source| self.place_in(key, *source));
         only.into_iter().chain(places)
@@ -413,8 +415,8 @@ impl<'h> Provenance<'h> {
     ) -> impl Iterator<Item = Option<Place>> {
         let all = read.link.map_or_else(|| self.origins_of(read), |_| &[]);
         let places = all.iter().map(move |origin| match origin {
-            Origin::Write(write) => Some(self.place_in(key, *write)),
-            Origin::ThinAir(_) => None,
+            ValueOrigin::Write(write) => Some(self.place_in(key, *write)),
+            ValueOrigin::ThinAir(_) => None,
         });
         read.link.into_iter().map(Some).chain(places)
     }

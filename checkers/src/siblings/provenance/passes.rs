@@ -1,8 +1,8 @@
 //! The passes through a history that match reads to the writes that they returned.
 
 use super::{
-    HistoryFault, Linked, OpRecord, OpSet, Origin, Provenance, errors::validate_source, number,
-    values::WriteIndex,
+    HistoryFault, LinkRange, OpRecord, OpSet, Provenance, ValueOrigin, errors::validate_source,
+    number, values::WriteIndex,
 };
 use crate::{
     history::{Action, OpId, Operation, Read, Status, TimeNs, Write},
@@ -82,7 +82,12 @@ impl<'h> Passes<'h> {
     }
 
     /// Stores the sources of a write. Returns their range, and the only one.
-    fn take_up_write(&mut self, id: OpId, op: &Operation, write: &Write) -> (Linked, Option<OpId>) {
+    fn take_up_write(
+        &mut self,
+        id: OpId,
+        op: &Operation,
+        write: &Write,
+    ) -> (LinkRange, Option<OpId>) {
         let may_be_applied = op.status != Status::Fail;
         if may_be_applied && (op.status == Status::Ok || write.version.is_some()) {
             self.traced.insert(id);
@@ -103,7 +108,7 @@ impl<'h> Passes<'h> {
         id: OpId,
         op: &'h Operation,
         read: &'h Read,
-    ) -> Result<(Linked, Option<OpId>), HistoryFault> {
+    ) -> Result<(LinkRange, Option<OpId>), HistoryFault> {
         if read.last {
             self.provenance.final_reads_from.get_or_insert(op.invoked);
         }
@@ -115,14 +120,14 @@ impl<'h> Passes<'h> {
                 self.note_until(TimeNs::MAX)?;
                 origin = self.index.origin(id, op, sibling);
             }
-            let origin = origin.unwrap_or(Origin::ThinAir(ThinAir::NeverWritten));
-            if let Origin::Write(write) = origin {
+            let origin = origin.unwrap_or(ValueOrigin::ThinAir(ThinAir::NeverWritten));
+            if let ValueOrigin::Write(write) = origin {
                 self.traced.insert(write);
             }
             self.provenance.origins.push(origin);
         }
         let only = match self.provenance.origins[begin..] {
-            [Origin::Write(only)] => Some(only),
+            [ValueOrigin::Write(only)] => Some(only),
             _ => None,
         };
         Ok(((begin, read.siblings.len()), only))

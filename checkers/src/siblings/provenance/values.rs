@@ -6,7 +6,7 @@ use hashbrown::{HashTable, hash_table::Entry};
 use rustc_hash::FxHasher;
 use serde_json::Value as Json;
 
-use super::{HistoryFault, Origin};
+use super::{HistoryFault, ValueOrigin};
 use crate::{
     history::{Action, Content, Data, History, OpId, Operation, Sibling, Status, Write},
     index::Index,
@@ -18,14 +18,14 @@ pub(super) struct WriteIndex<'h> {
     history: &'h History,
     tags: Tags,
     /// The writes without a tag.
-    values: Values,
+    values: WritesByValue,
     /// Numbers below this count as small.
     limit: u64,
     shows_tombstones: bool,
 }
 
 /// Writes by value.
-enum Values {
+enum WritesByValue {
     /// Used while every value is a small number that was written only once.
     Dense(Dense),
     /// A hash table by key, kind (value or tombstone) and value.
@@ -41,18 +41,18 @@ enum Tags {
 
 /// Writes by a small number, with the properties that are needed when their values are returned.
 #[derive(Default)]
-struct Dense(Vec<Packed>);
+struct Dense(Vec<PackedWrite>);
 
 /// The properties of a write that are needed when its value is returned.
 #[derive(Clone, Copy)]
-struct Written {
+struct WriteSummary {
     op: OpId,
     key: u32,
     tombstone: bool,
     has_failed: bool,
 }
 
-impl Written {
+impl WriteSummary {
     fn of(op: OpId, operation: &Operation, write: &Write) -> Self {
         Self {
             op,
@@ -63,9 +63,9 @@ impl Written {
     }
 }
 
-/// A compact form of [`Written`]; or no write.
+/// A compact form of [`WriteSummary`]; or no write.
 #[derive(Clone, Copy)]
-struct Packed {
+struct PackedWrite {
     op: Option<Index>,
     key_and_flags: u32,
 }
@@ -75,8 +75,8 @@ const MAX_KEYS: u32 = 1 << 30;
 const TOMBSTONE: u32 = MAX_KEYS;
 const FAILED: u32 = MAX_KEYS << 1;
 
-impl From<Written> for Packed {
-    fn from(written: Written) -> Self {
+impl From<WriteSummary> for PackedWrite {
+    fn from(written: WriteSummary) -> Self {
         let tombstone = TOMBSTONE * u32::from(written.tombstone);
         let failed = FAILED * u32::from(written.has_failed);
         Self {
@@ -90,13 +90,13 @@ impl From<Written> for Packed {
 const STEP: usize = 512;
 
 impl Dense {
-    const NONE: Packed = Packed {
+    const NONE: PackedWrite = PackedWrite {
         op: None,
         key_and_flags: 0,
     };
 
     /// Adds a write. Returns the one that already has this number, if there is one.
-    fn insert(&mut self, at: usize, written: Written) -> Option<OpId> {
+    fn insert(&mut self, at: usize, written: WriteSummary) -> Option<OpId> {
         if at >= self.0.len() {
             self.0.resize((at + 1).next_multiple_of(STEP), Self::NONE);
         }
@@ -104,9 +104,9 @@ impl Dense {
         before.op.map(OpId::from)
     }
 
-    fn get(&self, at: u64) -> Option<Written> {
+    fn get(&self, at: u64) -> Option<WriteSummary> {
         let packed = self.0.get(usize::try_from(at).ok()?)?;
-        packed.op.map(|op| Written {
+        packed.op.map(|op| WriteSummary {
             op: op.into(),
             key: packed.key_and_flags % MAX_KEYS,
             tombstone: packed.key_and_flags & TOMBSTONE != 0,
@@ -121,7 +121,7 @@ impl<'h> WriteIndex<'h> {
         Self {
             history,
             tags: Tags::Dense(Dense::default()),
-            values: Values::Dense(Dense::default()),
+            values: WritesByValue::Dense(Dense::default()),
             limit: if history.keys.len() < MAX_KEYS as usize {
                 history.operations.len() as u64 * 4 + 64
             } else {
@@ -163,7 +163,7 @@ impl<'h> WriteIndex<'h> {
     ) -> Option<OpId> {
         if let Tags::Dense(dense) = &mut self.tags {
             if let Some(at) = small(tag, self.limit) {
-                return dense.insert(at, Written::of(op, operation, write));
+                return dense.insert(at, WriteSummary::of(op, operation, write));
             }
             let mut hashed = HashTable::new();
             for (op, _, write) in writes(self.history, op) {
@@ -181,11 +181,11 @@ impl<'h> WriteIndex<'h> {
     /// Adds a write without a tag. Returns the one that already has this value, if there is one.
     fn take_value(&mut self, op: OpId, operation: &Operation, write: &Write) -> Option<OpId> {
         let history = self.history;
-        if let Values::Dense(dense) = &mut self.values {
+        if let WritesByValue::Dense(dense) = &mut self.values {
             let value = write.value.data.as_u64();
             if let Some(at) = value.and_then(|value| small(value, self.limit))
                 && dense
-                    .insert(at, Written::of(op, operation, write))
+                    .insert(at, WriteSummary::of(op, operation, write))
                     .is_none()
             {
                 return None;
@@ -197,11 +197,11 @@ impl<'h> WriteIndex<'h> {
                 }
             }
             cov_mark::hit!(values_outgrow_their_list);
-            self.values = Values::Hashed(hashed);
+            self.values = WritesByValue::Hashed(hashed);
         }
         match &mut self.values {
-            Values::Dense(_) => None,
-            Values::Hashed(hashed) => by_value(hashed, history, op, operation.key, write),
+            WritesByValue::Dense(_) => None,
+            WritesByValue::Hashed(hashed) => by_value(hashed, history, op, operation.key, write),
         }
     }
 
@@ -212,26 +212,26 @@ impl<'h> WriteIndex<'h> {
         reader: OpId,
         read: &Operation,
         sibling: &Sibling,
-    ) -> Option<Origin> {
+    ) -> Option<ValueOrigin> {
         let found = match sibling.value.tag {
             Some(tag) => self.tagged(tag)?,
             None => self.of_value(read.key, sibling)?,
         };
         let write = found.op;
         Some(if found.key != read.key {
-            Origin::ThinAir(ThinAir::OtherKey { write })
+            ValueOrigin::ThinAir(ThinAir::OtherKey { write })
         } else if sibling.value.tag.is_some() && !self.wrote(found, sibling) {
-            Origin::ThinAir(ThinAir::Altered { write })
+            ValueOrigin::ThinAir(ThinAir::Altered { write })
         } else if found.has_failed {
-            Origin::ThinAir(ThinAir::Failed { write })
+            ValueOrigin::ThinAir(ThinAir::Failed { write })
         } else if write > reader && self.is_too_late(write, reader, read) {
-            Origin::ThinAir(ThinAir::NotYetWritten { write })
+            ValueOrigin::ThinAir(ThinAir::NotYetWritten { write })
         } else {
-            Origin::Write(write)
+            ValueOrigin::Write(write)
         })
     }
 
-    fn tagged(&self, tag: u64) -> Option<Written> {
+    fn tagged(&self, tag: u64) -> Option<WriteSummary> {
         match &self.tags {
             Tags::Dense(dense) => dense.get(tag),
             Tags::Hashed(hashed) => {
@@ -241,14 +241,14 @@ impl<'h> WriteIndex<'h> {
         }
     }
 
-    fn of_value(&self, key: u32, sibling: &Sibling) -> Option<Written> {
+    fn of_value(&self, key: u32, sibling: &Sibling) -> Option<WriteSummary> {
         let data = &sibling.value.data;
         match &self.values {
-            Values::Dense(dense) => {
+            WritesByValue::Dense(dense) => {
                 let found = dense.get(data.as_u64()?)?;
                 (found.key == key && found.tombstone == sibling.tombstone).then_some(found)
             }
-            Values::Hashed(hashed) => {
+            WritesByValue::Hashed(hashed) => {
                 let same = |op: &OpId| is_of(self.history, *op, key, sibling.tombstone, data);
                 let found = hashed.find(hash_value(key, sibling.tombstone, data), same);
                 self.written(*found?)
@@ -256,13 +256,13 @@ impl<'h> WriteIndex<'h> {
         }
     }
 
-    fn written(&self, op: OpId) -> Option<Written> {
+    fn written(&self, op: OpId) -> Option<WriteSummary> {
         let (operation, write) = written(self.history, op)?;
-        Some(Written::of(op, operation, write))
+        Some(WriteSummary::of(op, operation, write))
     }
 
     /// True when the write wrote exactly what `sibling` shows. Tombstones have no value to compare.
-    fn wrote(&self, found: Written, sibling: &Sibling) -> bool {
+    fn wrote(&self, found: WriteSummary, sibling: &Sibling) -> bool {
         let is_same = || {
             let written = written(self.history, found.op);
             written.is_some_and(|(_, write)| write.value.data == sibling.value.data)
@@ -445,7 +445,7 @@ mod tests {
     use crate::{
         format::read_history,
         history::{History, OpId},
-        siblings::provenance::{HistoryFault, Origin, Provenance},
+        siblings::provenance::{HistoryFault, Provenance, ValueOrigin},
         verdict::ThinAir,
     };
 
@@ -476,7 +476,7 @@ mod tests {
 
     /// The origins of the values in a read that returns all writes, some of which come before it
     /// and some after.
-    fn origins(before: &[Json], after: &[Json]) -> Vec<Origin> {
+    fn origins(before: &[Json], after: &[Json]) -> Vec<ValueOrigin> {
         let written = before.iter().chain(after);
         let siblings: Vec<_> = written.map(|op| op["write"].clone()).collect();
         let read = json!({"read": {"siblings": siblings}});
@@ -504,10 +504,10 @@ mod tests {
             let matched = origins(&[&one[..], &other[..1]].concat(), &other[1..]);
             let late = ThinAir::NotYetWritten { write: OpId(4) };
             let expected = [
-                Origin::Write(OpId(0)),
-                Origin::Write(OpId(1)),
-                Origin::Write(OpId(2)),
-                Origin::ThinAir(late),
+                ValueOrigin::Write(OpId(0)),
+                ValueOrigin::Write(OpId(1)),
+                ValueOrigin::Write(OpId(2)),
+                ValueOrigin::ThinAir(late),
             ];
             assert_eq!(matched, expected, "{one:?} {other:?}");
         }

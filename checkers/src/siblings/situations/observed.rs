@@ -8,7 +8,7 @@ use crate::{
     history::{Status, Value},
     object_model::ObjectModel,
     siblings::{
-        causality::{KeyView, Node, WriteView},
+        causality::{KeyView, OpView, WriteView},
         provenance::{hash_of, same_value},
         write_set::WriteSet,
     },
@@ -58,7 +58,7 @@ impl Situations {
         if !view.provenance().has_tags || written().all(|write| write.write().value.tag.is_none()) {
             return;
         }
-        let mut values = Values::default();
+        let mut values = WrittenValues::default();
         for write in written() {
             let equal = values.is_of_another(&write.write().value, write.client);
             self.note(Situation::EqualValues, equal);
@@ -85,11 +85,11 @@ impl Situations {
         let is_blind = write.sources.is_empty();
         let is_stale = match view.before(slot) {
             _ if is_blind => false,
-            Some(Node::Read(_, read)) => !read.visible_must.is_subset(&write.covers_must),
-            Some(Node::Write(own, _)) => !write.covers_must.contains(own),
+            Some(OpView::Read(_, read)) => !read.visible_must.is_subset(&write.covers_must),
+            Some(OpView::Write(own, _)) => !write.covers_must.contains(own),
             None => false,
         };
-        let merges = |source| matches!(source, Node::Read(_, read) if read.returned.len() > 1);
+        let merges = |source| matches!(source, OpView::Read(_, read) if read.returned.len() > 1);
         self.note_write(WriteSituations {
             is_concurrent: concurrent().next().is_some(),
             at_one_node: at_its_node,
@@ -139,9 +139,9 @@ impl Earlier {
 
 /// The written values, each with the client that wrote it first.
 #[derive(Default)]
-pub(crate) struct Values<'h>(HashTable<(&'h Value, u32)>);
+pub(crate) struct WrittenValues<'h>(HashTable<(&'h Value, u32)>);
 
-impl<'h> Values<'h> {
+impl<'h> WrittenValues<'h> {
     /// Records a written value. True when another client wrote it first.
     pub(crate) fn is_of_another(&mut self, value: &'h Value, client: u32) -> bool {
         let same = |first: &(&Value, u32)| same_value(&first.0.data, &value.data);

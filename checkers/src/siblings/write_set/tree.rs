@@ -12,21 +12,21 @@ use super::BITS;
 pub(super) enum Slot {
     Empty,
     Full,
-    Node(Arc<Node>),
+    Node(Arc<TreeNode>),
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Node {
+pub(super) struct TreeNode {
     /// The number of writes in it.
     len: u32,
-    kind: Kind,
+    kind: NodeKind,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-enum Kind {
+enum NodeKind {
     Leaf([u64; WIDTH]),
     /// A bit for each full child, and the children that are neither full nor empty.
-    Branch(u8, [Option<Arc<Node>>; WIDTH]),
+    Branch(u8, [Option<Arc<TreeNode>>; WIDTH]),
 }
 
 const WIDTH: usize = 8;
@@ -74,21 +74,21 @@ impl Slot {
         match words.iter().map(|word| word.count_ones()).sum::<u32>() {
             0 => Self::Empty,
             len if len == most(0) => Self::Full,
-            len => Self::Node(Arc::new(Node {
+            len => Self::Node(Arc::new(TreeNode {
                 len,
-                kind: Kind::Leaf(words),
+                kind: NodeKind::Leaf(words),
             })),
         }
     }
 
-    fn branch(full: u8, nodes: [Option<Arc<Node>>; WIDTH], height: u32) -> Self {
+    fn branch(full: u8, nodes: [Option<Arc<TreeNode>>; WIDTH], height: u32) -> Self {
         let partly = nodes.iter().flatten().map(|node| node.len).sum::<u32>();
         match partly + full.count_ones() * most(height - 1) {
             0 => Self::Empty,
             _ if full == u8::MAX => Self::Full,
-            len => Self::Node(Arc::new(Node {
+            len => Self::Node(Arc::new(TreeNode {
                 len,
-                kind: Kind::Branch(full, nodes),
+                kind: NodeKind::Branch(full, nodes),
             })),
         }
     }
@@ -189,7 +189,7 @@ impl Slot {
     }
 }
 
-fn put(full: &mut u8, nodes: &mut [Option<Arc<Node>>; WIDTH], place: usize, child: Slot) {
+fn put(full: &mut u8, nodes: &mut [Option<Arc<TreeNode>>; WIDTH], place: usize, child: Slot) {
     *full &= !(1 << place);
     nodes[place] = None;
     match child {
@@ -199,15 +199,15 @@ fn put(full: &mut u8, nodes: &mut [Option<Arc<Node>>; WIDTH], place: usize, chil
     }
 }
 
-type Children<'a> = (u8, &'a [Option<Arc<Node>>; WIDTH]);
+type Children<'a> = (u8, &'a [Option<Arc<TreeNode>>; WIDTH]);
 
 fn union_of_branches(
     (full, nodes): Children<'_>,
     (other_full, other_nodes): Children<'_>,
     height: u32,
-    other: &Arc<Node>,
+    other: &Arc<TreeNode>,
 ) -> Option<Slot> {
-    let mut changed: Option<(u8, [Option<Arc<Node>>; WIDTH])> = None;
+    let mut changed: Option<(u8, [Option<Arc<TreeNode>>; WIDTH])> = None;
     let mut all_theirs = full & !other_full == 0;
     for place in 0..WIDTH {
         let is = |full: u8| full >> place & 1 == 1;
@@ -242,26 +242,26 @@ fn union_of_branches(
     Some(Slot::branch(full, nodes, height))
 }
 
-impl Node {
+impl TreeNode {
     fn words(&self) -> [u64; WIDTH] {
         match &self.kind {
-            Kind::Leaf(words) => *words,
-            Kind::Branch(..) => [0; WIDTH],
+            NodeKind::Leaf(words) => *words,
+            NodeKind::Branch(..) => [0; WIDTH],
         }
     }
 
-    fn children(&self) -> (u8, [Option<Arc<Node>>; WIDTH]) {
+    fn children(&self) -> (u8, [Option<Arc<TreeNode>>; WIDTH]) {
         match &self.kind {
-            Kind::Leaf(_) => (0, [const { None }; WIDTH]),
-            Kind::Branch(full, nodes) => (*full, nodes.clone()),
+            NodeKind::Leaf(_) => (0, [const { None }; WIDTH]),
+            NodeKind::Branch(full, nodes) => (*full, nodes.clone()),
         }
     }
 
     fn part(&self, place: usize) -> Part<'_> {
         match &self.kind {
-            Kind::Branch(full, _) if full >> place & 1 == 1 => Part::Full,
-            Kind::Branch(_, nodes) => nodes[place].as_ref().map_or(Part::Empty, Part::Node),
-            Kind::Leaf(_) => Part::Empty,
+            NodeKind::Branch(full, _) if full >> place & 1 == 1 => Part::Full,
+            NodeKind::Branch(_, nodes) => nodes[place].as_ref().map_or(Part::Empty, Part::Node),
+            NodeKind::Leaf(_) => Part::Empty,
         }
     }
 
@@ -270,7 +270,7 @@ impl Node {
         if Arc::ptr_eq(self, other) {
             return None;
         }
-        if let (Kind::Branch(full, nodes), Kind::Branch(other_full, other_nodes)) =
+        if let (NodeKind::Branch(full, nodes), NodeKind::Branch(other_full, other_nodes)) =
             (&self.kind, &other.kind)
         {
             let (mine, theirs) = ((*full, nodes), (*other_full, other_nodes));
@@ -296,11 +296,11 @@ impl Node {
             return false;
         }
         match (&self.kind, &other.kind) {
-            (Kind::Leaf(mine), Kind::Leaf(theirs)) => mine
+            (NodeKind::Leaf(mine), NodeKind::Leaf(theirs)) => mine
                 .iter()
                 .zip(theirs)
                 .all(|(mine, theirs)| mine & !theirs == 0),
-            (Kind::Branch(full, nodes), Kind::Branch(other_full, other_nodes)) => {
+            (NodeKind::Branch(full, nodes), NodeKind::Branch(other_full, other_nodes)) => {
                 let children = nodes.iter().zip(other_nodes).enumerate();
                 full & !other_full == 0
                     && children
@@ -317,9 +317,9 @@ impl Node {
 
     fn child(&self, place: usize) -> Slot {
         match &self.kind {
-            Kind::Branch(full, _) if full >> place & 1 == 1 => Slot::Full,
-            Kind::Branch(_, nodes) => nodes[place].clone().map_or(Slot::Empty, Slot::Node),
-            Kind::Leaf(_) => Slot::Empty,
+            NodeKind::Branch(full, _) if full >> place & 1 == 1 => Slot::Full,
+            NodeKind::Branch(_, nodes) => nodes[place].clone().map_or(Slot::Empty, Slot::Node),
+            NodeKind::Leaf(_) => Slot::Empty,
         }
     }
 }
@@ -335,7 +335,7 @@ pub(super) struct Cursor<'a> {
 enum Part<'a> {
     Empty,
     Full,
-    Node(&'a Arc<Node>),
+    Node(&'a Arc<TreeNode>),
 }
 
 impl<'a> Cursor<'a> {
@@ -356,8 +356,8 @@ impl<'a> Cursor<'a> {
                 Part::Empty => return (0, end_of(self.height, at)),
                 Part::Full => return (u64::MAX, end_of(self.height, at)),
                 Part::Node(node) => match &node.kind {
-                    Kind::Leaf(words) => return (words[at % WIDTH], at + 1),
-                    Kind::Branch(full, nodes) => {
+                    NodeKind::Leaf(words) => return (words[at % WIDTH], at + 1),
+                    NodeKind::Branch(full, nodes) => {
                         let place = child_of(self.height, at);
                         self.height -= 1;
                         self.part = match &nodes[place] {
@@ -415,7 +415,7 @@ impl<'a> Cursor<'a> {
         let Part::Node(node) = self.part else {
             return None;
         };
-        let Kind::Branch(_, nodes) = &node.kind else {
+        let NodeKind::Branch(_, nodes) = &node.kind else {
             return None;
         };
         let node = nodes[child_of(self.height, at)].as_ref()?;

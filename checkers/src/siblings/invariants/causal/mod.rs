@@ -28,15 +28,15 @@
 
 mod pasts;
 
-use super::{Findings, Subject, missing_write::MissingWrite};
+use super::{CheckInput, Findings, missing_write::MissingWrite};
 use crate::{
     history::OpId,
     index::number,
     siblings::{
-        causality::{KeyView, Node, ReadView},
+        causality::{KeyView, OpView, ReadView},
         happens_before::{
             ChainClocks, HappensBefore,
-            bounds::{Answer, Bounds, Held, MAX_MISSING},
+            bounds::{Bounds, MAX_MISSING, PastCoverage, VisibleSets},
         },
         provenance::OpRecord,
     },
@@ -44,9 +44,9 @@ use crate::{
 };
 use pasts::Pasts;
 
-pub(super) fn causality(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let view = subject.view;
-    let Some(causes) = subject.causes else { return };
+pub(super) fn causality(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let view = input.view;
+    let Some(causes) = input.causes else { return };
     let chain_clocks = causes.chain_clocks();
     if let Some(tested) = chain_clocks.and_then(|clocks| test_with_chain_clocks(view, clocks)) {
         return found.tested_times(tested);
@@ -54,22 +54,22 @@ pub(super) fn causality(subject: &Subject<'_, '_>, found: &mut Findings) {
     let Some(before) = causes.exactly() else {
         return;
     };
-    let mut answers = Answers::new(view, before);
+    let mut checker = PastChecker::new(view, before);
     for (_, record) in view.records() {
-        let answer = answers.take(record);
-        if let Some(Node::Read(_, read)) = view.node_of(record) {
-            record_coverage(view, before, read, answer, found);
+        let coverage = checker.take(record);
+        if let Some(OpView::Read(_, read)) = view.op_view_of(record) {
+            record_coverage(view, before, read, coverage, found);
         }
     }
     for (number, read) in view.reads.iter().enumerate().filter(|(_, read)| read.sound) {
         for write in read.returned.iter() {
-            let answer = answers.of_returned(write, number);
-            record_coverage(view, before, read, answer, found);
+            let coverage = checker.of_returned(write, number);
+            record_coverage(view, before, read, coverage, found);
         }
     }
     for &(read, write) in before.circular() {
         let here = view.operation(read).key == view.key;
-        if here && matches!(view.node(read), Some(Node::Read(_, read)) if read.sound) {
+        if here && matches!(view.op_view(read), Some(OpView::Read(_, read)) if read.sound) {
             found.violated_if(|| cycle(view, before, read, write));
         }
     }
@@ -87,9 +87,9 @@ fn test_with_chain_clocks(view: &KeyView<'_>, clocks: &ChainClocks) -> Option<u6
     let mut comparisons_left =
         MAX_COMPARISONS_PER_OPERATION * (view.writes.len() + view.reads.len());
     for (_, record) in view.records() {
-        let read = match view.node_of(record) {
-            Some(Node::Read(_, read)) if read.sound => read,
-            Some(Node::Write(write, _)) if write < view.traced => {
+        let read = match view.op_view_of(record) {
+            Some(OpView::Read(_, read)) if read.sound => read,
+            Some(OpView::Write(write, _)) if write < view.traced => {
                 earlier = write + 1;
                 continue;
             }
@@ -111,16 +111,16 @@ fn test_with_chain_clocks(view: &KeyView<'_>, clocks: &ChainClocks) -> Option<u6
     Some(tested)
 }
 
-/// Answers whether reads of the key may have held what happened before: quickly where the bounds
+/// Decides whether reads of the key may have held what happened before: quickly where the bounds
 /// suffice, otherwise with exact sets.
-struct Answers<'v, 'h> {
+struct PastChecker<'v, 'h> {
     view: &'v KeyView<'h>,
     before: &'v HappensBefore,
     bounds: Bounds,
     pasts: Option<Pasts>,
 }
 
-impl<'v, 'h> Answers<'v, 'h> {
+impl<'v, 'h> PastChecker<'v, 'h> {
     fn new(view: &'v KeyView<'h>, before: &'v HappensBefore) -> Self {
         Self {
             view,
@@ -132,17 +132,17 @@ impl<'v, 'h> Answers<'v, 'h> {
 
     /// Processes the next operation, in the order of invocation. If it is a sound read, tells
     /// whether it may have held all that happened before it.
-    fn take(&mut self, op: &OpRecord) -> Answer {
+    fn take(&mut self, op: &OpRecord) -> PastCoverage {
         let (view, session) = (self.view, op.session.at());
         let delta = Delta::of(view, self.before, op);
         let writes = delta.writes().map(number);
         self.bounds.add(session, delta.as_known_at, writes);
-        match view.node_of(op) {
-            Some(Node::Write(write, _)) => self.bounds.keep(session, write, view),
-            Some(Node::Read(slot, read)) if read.sound => {
-                let answer = self.bounds.test_read(session, slot, view);
-                if answer != Answer::InDoubt {
-                    return answer;
+        match view.op_view_of(op) {
+            Some(OpView::Write(write, _)) => self.bounds.keep(session, write, view),
+            Some(OpView::Read(slot, read)) if read.sound => {
+                let coverage = self.bounds.test_read(session, slot, view);
+                if coverage != PastCoverage::InDoubt {
+                    return coverage;
                 }
                 let held = read.visible_may();
                 let past = self.pasts().of_read(slot);
@@ -158,18 +158,18 @@ impl<'v, 'h> Answers<'v, 'h> {
             }
             _ => {}
         }
-        Answer::EmptyPast
+        PastCoverage::EmptyPast
     }
 
     /// Whether a read may have held all that happened before a write that it returned.
-    fn of_returned(&mut self, write: usize, read: usize) -> Answer {
+    fn of_returned(&mut self, write: usize, read: usize) -> PastCoverage {
         let view = self.view;
         match self.bounds.test_write(write, read, view) {
-            Answer::InDoubt => {
+            PastCoverage::InDoubt => {
                 let held = view.reads[read].visible_may();
                 coverage_of(self.pasts().of_write(write).is_subset(held))
             }
-            answer => answer,
+            coverage => coverage,
         }
     }
 
@@ -179,7 +179,7 @@ impl<'v, 'h> Answers<'v, 'h> {
     }
 }
 
-impl Held for KeyView<'_> {
+impl VisibleSets for KeyView<'_> {
     fn holds(&self, read: usize, write: usize) -> bool {
         self.reads[read].visible_may().contains(write)
     }
@@ -195,11 +195,11 @@ impl Held for KeyView<'_> {
     }
 }
 
-const fn coverage_of(holds: bool) -> Answer {
+const fn coverage_of(holds: bool) -> PastCoverage {
     if holds {
-        Answer::HeldAll
+        PastCoverage::HeldAll
     } else {
-        Answer::Lacked
+        PastCoverage::Lacked
     }
 }
 
@@ -249,13 +249,13 @@ fn record_coverage(
     view: &KeyView<'_>,
     before: &HappensBefore,
     read: &ReadView<'_>,
-    answer: Answer,
+    coverage: PastCoverage,
     found: &mut Findings,
 ) {
-    if answer != Answer::EmptyPast {
+    if coverage != PastCoverage::EmptyPast {
         found.tested();
     }
-    if answer == Answer::Lacked {
+    if coverage == PastCoverage::Lacked {
         report(view, before, read, found);
     }
 }
@@ -264,8 +264,8 @@ fn record_coverage(
 /// that the read lacks.
 fn report(view: &KeyView<'_>, before: &HappensBefore, read: &ReadView<'_>, found: &mut Findings) {
     found.violated_if(|| {
-        let missing = |op: OpId| match view.node(op) {
-            Some(Node::Write(number, _)) if !read.visible_may().contains(number) => Some(number),
+        let missing = |op: OpId| match view.op_view(op) {
+            Some(OpView::Write(number, _)) if !read.visible_may().contains(number) => Some(number),
             _ => None,
         };
         let here = |op: OpId| view.operation(op).key == view.key;

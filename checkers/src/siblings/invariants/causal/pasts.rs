@@ -3,7 +3,7 @@
 
 use super::Delta;
 use crate::siblings::{
-    causality::{KeyView, Node},
+    causality::{KeyView, OpView},
     happens_before::HappensBefore,
     write_set::WriteSet,
 };
@@ -35,9 +35,9 @@ impl Pasts {
             for write in delta.writes() {
                 past.insert(write);
             }
-            match view.node_of(record) {
-                Some(Node::Write(number, _)) => pasts.of_writes[number] = past.clone(),
-                Some(Node::Read(number, _)) => pasts.of_reads[number] = past.clone(),
+            match view.op_view_of(record) {
+                Some(OpView::Write(number, _)) => pasts.of_writes[number] = past.clone(),
+                Some(OpView::Read(number, _)) => pasts.of_reads[number] = past.clone(),
                 None => {}
             }
         }

@@ -6,14 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::{prelude::*, strategy::ValueTree as _};
 use sibcheck_oracles::siblings::generate::{Shape, SiblingHistory, Versions};
 
-use super::{Answers, Delta, coverage_of, pasts::Pasts};
+use super::{Delta, PastChecker, coverage_of, pasts::Pasts};
 use crate::{
     format::read_history,
     history::{Action, History, OpId, Status, TimeNs},
     siblings::{
-        causality::{KeyView, Node, ReadView},
-        happens_before::{ChainClocks, HappensBefore, bounds::Answer, returned},
-        provenance::{Kind, Provenance},
+        causality::{KeyView, OpView, ReadView},
+        happens_before::{ChainClocks, HappensBefore, bounds::PastCoverage, returned},
+        provenance::{OpKind, Provenance},
     },
 };
 
@@ -75,7 +75,7 @@ impl Worse {
                 Action::Read(_) => Vec::new(),
             })
             .collect();
-        let mut answers = BTreeMap::new();
+        let mut checker = BTreeMap::new();
         for (id, op) in (0_u32..).zip(&mut history.operations) {
             op.invoked /= self.coarse;
             op.completed = op.completed.map(|completed| completed / self.coarse);
@@ -87,7 +87,7 @@ impl Worse {
                     op.status = Status::Info;
                 }
                 Action::Read(read) if nth(self.swapped) => {
-                    let before = answers.insert(op.key, read.siblings.clone());
+                    let before = checker.insert(op.key, read.siblings.clone());
                     read.siblings = before.unwrap_or_default();
                 }
                 _ => {}
@@ -125,7 +125,7 @@ impl Rows {
         let clients = provenance.history.clients.len();
         let mut events = Vec::new();
         for (id, op) in provenance.history.numbered() {
-            if provenance.record(id).kind != Kind::Nothing {
+            if provenance.record(id).kind != OpKind::Nothing {
                 events.push((op.invoked, id, false));
                 if let (Status::Ok, Some(completed)) = (op.status, op.completed) {
                     events.push((completed, id, true));
@@ -207,9 +207,9 @@ impl Rows {
             if self.positions[other.at()].is_none_or(|position| known <= position) {
                 continue;
             }
-            match view.node_of(record) {
-                Some(Node::Write(number, _)) => is_in[number] = true,
-                Some(Node::Read(_, read)) if read.sound => {
+            match view.op_view_of(record) {
+                Some(OpView::Write(number, _)) => is_in[number] = true,
+                Some(OpView::Read(_, read)) if read.sound => {
                     let is_only_revealed =
                         |write: &usize| !self.is_plain(view.provenance(), view.writes[*write].id);
                     for write in read.returned.iter().filter(is_only_revealed) {
@@ -225,7 +225,7 @@ impl Rows {
 
 /// How often each situation that the tests are about arose.
 #[derive(Default)]
-struct Seen {
+struct SituationCounts {
     missing: u64,
     in_doubt: u64,
     circular: u64,
@@ -234,7 +234,7 @@ struct Seen {
     with_clocks: u64,
 }
 
-fn agrees(worse: &Worse, seen: &mut Seen) {
+fn agrees(worse: &Worse, seen: &mut SituationCounts) {
     let history = worse.history();
     let Ok(provenance) = Provenance::of(&history) else {
         return;
@@ -248,39 +248,39 @@ fn agrees(worse: &Worse, seen: &mut Seen) {
     for key in 0..u32::try_from(history.keys.len()).unwrap() {
         let view = KeyView::new(&provenance, key);
         let sets = Pasts::of(&view, &before);
-        let mut answers = Answers::new(&view, &before);
+        let mut checker = PastChecker::new(&view, &before);
         let mut pasts = vec![BTreeSet::new(); view.writes.len()];
         for (op, record) in view.records() {
             let delta = Delta::of(&view, &before, record);
             seen.starts += u64::from(delta.as_known_at.is_some());
             seen.listed_reads += u64::try_from(delta.reads.len()).unwrap();
             let past = rows.past(&view, op);
-            let answer = answers.take(record);
-            match view.node_of(record).unwrap() {
-                Node::Write(number, _) => {
+            let coverage = checker.take(record);
+            match view.op_view_of(record).unwrap() {
+                OpView::Write(number, _) => {
                     assert!(
                         sets.of_write(number).iter().eq(past.iter().copied()),
                         "{op}"
                     );
                     pasts[number] = past;
                 }
-                Node::Read(number, read) => {
+                OpView::Read(number, read) => {
                     assert!(sets.of_read(number).iter().eq(past.iter().copied()), "{op}");
                     if read.sound {
-                        assert_eq!(answer, expected(&past, read), "{op}");
-                        seen.missing += u64::from(answer == Answer::Lacked);
+                        assert_eq!(coverage, expected(&past, read), "{op}");
+                        seen.missing += u64::from(coverage == PastCoverage::Lacked);
                     }
                 }
             }
         }
         for (number, read) in view.reads.iter().enumerate().filter(|(_, read)| read.sound) {
             for write in read.returned.iter() {
-                let answer = answers.of_returned(write, number);
-                assert_eq!(answer, expected(&pasts[write], read), "{}", read.id);
-                seen.missing += u64::from(answer == Answer::Lacked);
+                let coverage = checker.of_returned(write, number);
+                assert_eq!(coverage, expected(&pasts[write], read), "{}", read.id);
+                seen.missing += u64::from(coverage == PastCoverage::Lacked);
             }
         }
-        seen.in_doubt += u64::from(answers.pasts.is_some());
+        seen.in_doubt += u64::from(checker.pasts.is_some());
         if let Some(clocks) = &clocks {
             nothing_is_missed_by_chain_clocks(&view, clocks, &rows);
         }
@@ -293,7 +293,7 @@ fn nothing_is_missed_by_chain_clocks(view: &KeyView<'_>, clocks: &ChainClocks, r
     for (op, record) in view.records() {
         let mut past = rows.past(view, op);
         assert_eq!(clocks.has_past(place(op)), !past.is_empty(), "{op}");
-        let Some(Node::Read(_, read)) = view.node_of(record) else {
+        let Some(OpView::Read(_, read)) = view.op_view_of(record) else {
             continue;
         };
         for write in read.returned.iter().filter(|_| read.sound) {
@@ -311,9 +311,9 @@ fn nothing_is_missed_by_chain_clocks(view: &KeyView<'_>, clocks: &ChainClocks, r
     }
 }
 
-fn expected(past: &BTreeSet<usize>, read: &ReadView<'_>) -> Answer {
+fn expected(past: &BTreeSet<usize>, read: &ReadView<'_>) -> PastCoverage {
     if past.is_empty() {
-        return Answer::EmptyPast;
+        return PastCoverage::EmptyPast;
     }
     coverage_of(past.iter().all(|write| read.visible_may().contains(*write)))
 }
@@ -325,12 +325,12 @@ fn pasts_agree_with_rows() {
     let cases = cases
         .and_then(|cases| cases.parse().ok())
         .unwrap_or(crate::property_tests::search::quick_or_full(15, 60));
-    let mut seen = Seen::default();
+    let mut seen = SituationCounts::default();
     for _ in 0..cases {
         let worse = worse().new_tree(&mut runner).unwrap().current();
         agrees(&worse, &mut seen);
     }
-    let Seen {
+    let SituationCounts {
         missing,
         in_doubt,
         circular,

@@ -3,7 +3,7 @@
 //! Only direct predecessors are compared: a version that is above another one, which is above its own past, is
 //! above that past too. O(edges · entries).
 
-use crate::siblings::invariants::Subject;
+use crate::siblings::invariants::CheckInput;
 
 /// The longest run of successive writes without a row that is followed.
 const MAX_WRITES_WITHOUT_ROW: usize = 4;
@@ -11,7 +11,7 @@ const MAX_WRITES_WITHOUT_ROW: usize = 4;
 /// For each write so far, whether its version is above everything in its past. Writes are taken by
 /// their numbers, so the past of each comes first.
 pub(super) struct AbovePast<'s, 'v, 'h> {
-    subject: &'s Subject<'v, 'h>,
+    input: &'s CheckInput<'v, 'h>,
     /// Whether the client's previous write belongs to the past.
     with_previous: bool,
     found: Vec<bool>,
@@ -19,18 +19,18 @@ pub(super) struct AbovePast<'s, 'v, 'h> {
 
 impl<'s, 'v, 'h> AbovePast<'s, 'v, 'h> {
     /// Nothing is decided yet.
-    pub(super) fn new(subject: &'s Subject<'v, 'h>, with_previous: bool) -> Self {
+    pub(super) fn new(input: &'s CheckInput<'v, 'h>, with_previous: bool) -> Self {
         Self {
-            subject,
+            input,
             with_previous,
-            found: Vec::with_capacity(subject.view.writes.len()),
+            found: Vec::with_capacity(input.view.writes.len()),
         }
     }
 
     /// Decides it for the next write.
     pub(super) fn decide_next(&mut self) -> bool {
         let write = self.found.len();
-        let is_above = self.subject.clocks.has_row(write)
+        let is_above = self.input.clocks.has_row(write)
             && self.is_above_past_of(write, write, MAX_WRITES_WITHOUT_ROW);
         self.found.push(is_above);
         is_above
@@ -38,7 +38,7 @@ impl<'s, 'v, 'h> AbovePast<'s, 'v, 'h> {
 
     /// True when the version of `upper` is above everything in the past of `write`.
     fn is_above_past_of(&self, upper: usize, write: usize, depth: usize) -> bool {
-        let view = self.subject.view;
+        let view = self.input.view;
         let previous = view.writes[write].previous();
         let previous = previous.filter(|_| self.with_previous);
         let covered = view.edges(write).iter().map(|edge| edge.lower());
@@ -48,7 +48,7 @@ impl<'s, 'v, 'h> AbovePast<'s, 'v, 'h> {
 
     /// True when the version of `upper` is above that of `lower` and above everything in the past of `lower`.
     fn is_above(&self, upper: usize, lower: usize, depth: usize) -> bool {
-        let clocks = self.subject.clocks;
+        let clocks = self.input.clocks;
         if clocks.has_row(lower) {
             let is_decided = self.found.get(lower).is_some_and(|found| *found);
             return is_decided && clocks.is_built_on(upper, lower);

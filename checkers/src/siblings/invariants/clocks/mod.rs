@@ -42,12 +42,12 @@
 
 mod above_past;
 
-use super::{Findings, Subject};
+use super::{CheckInput, Findings};
 use crate::{
     history::{OpId, Read, ReportedClock, Version, Write},
     object_model::ObjectModel,
     siblings::{
-        causality::Node,
+        causality::OpView,
         clock_table::{Candidates, ClockTable},
         same_clock::{includes, includes_dot, same_version},
         semantics::Semantics,
@@ -58,8 +58,8 @@ use crate::{
 };
 use above_past::AbovePast;
 
-pub(super) fn soundness(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let (view, clocks) = (subject.view, subject.clocks);
+pub(super) fn soundness(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let (view, clocks) = (input.view, input.clocks);
     for (upper, write) in view.writes.iter().enumerate() {
         for edge in view.edges(upper) {
             let (source, lower) = (edge.source, edge.lower());
@@ -69,9 +69,9 @@ pub(super) fn soundness(subject: &Subject<'_, '_>, found: &mut Findings) {
             found.tested();
             if !below {
                 found.violated(|| {
-                    let mut evidence = with_reports(subject, [lower, upper], None);
-                    if reports(subject, source, lower) {
-                        evidence.retain(|op| view.node(*op).is_some_and(|node| node.is_write()));
+                    let mut evidence = with_reports(input, [lower, upper], None);
+                    if reports(input, source, lower) {
+                        evidence.retain(|op| view.op_view(*op).is_some_and(|node| node.is_write()));
                         evidence.extend(clocks.known(upper).map(|known| known.reported_by));
                     }
                     evidence.push(source);
@@ -87,14 +87,14 @@ pub(super) fn soundness(subject: &Subject<'_, '_>, found: &mut Findings) {
     }
 }
 
-pub(super) fn precision(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let (view, clocks) = (subject.view, subject.clocks);
+pub(super) fn precision(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let (view, clocks) = (input.view, input.clocks);
     if clocks.actors() == 0 {
         return;
     }
     let kinds = [clocks.of_kind(false), clocks.of_kind(true)];
     let mut candidates = Candidates::new(clocks);
-    let plain = plain_writes(subject, &candidates);
+    let plain = plain_writes(input, &candidates);
     let mut others = Vec::new();
     for upper in (0..view.writes.len()).filter(|write| clocks.has_row(*write)) {
         let may = view.writes[upper].covers_may();
@@ -149,7 +149,7 @@ pub(super) fn precision(subject: &Subject<'_, '_>, found: &mut Findings) {
             upper: view.writes[upper].id,
         };
         let order_witness = view.order_witness(upper, lower);
-        let mut evidence = with_reports(subject, [lower, upper], order_witness);
+        let mut evidence = with_reports(input, [lower, upper], order_witness);
         if view.semantics() == Semantics::MultiValue {
             evidence.extend(view.writes[upper].sources);
         }
@@ -199,14 +199,14 @@ impl<'w> Equals<'w> {
 /// holds for these in turn, then its whole past is among its candidates. If there are no more
 /// candidates than that, they are exactly its past. The same holds for the wider `may` past, where
 /// that consists of the direct past of each write and its client's previous write.
-fn plain_writes(subject: &Subject<'_, '_>, candidates: &Candidates<'_, '_>) -> Vec<bool> {
-    let (view, clocks) = (subject.view, subject.clocks);
+fn plain_writes(input: &CheckInput<'_, '_>, candidates: &Candidates<'_, '_>) -> Vec<bool> {
+    let (view, clocks) = (input.view, input.clocks);
     if view.model() == ObjectModel::Replica {
         return vec![false; view.writes.len()];
     }
     let simple = !view.hides_deletes() && !view.has_late_writes();
     let writes = 0..view.writes.len();
-    let mut must = AbovePast::new(subject, false);
+    let mut must = AbovePast::new(input, false);
     let mut plain: Vec<_> = writes
         .clone()
         .map(|upper| {
@@ -216,7 +216,7 @@ fn plain_writes(subject: &Subject<'_, '_>, candidates: &Candidates<'_, '_>) -> V
         .collect();
     let doubtful = |plain: &[bool]| (0..plain.len()).any(|w| !plain[w] && clocks.has_row(w));
     if simple && doubtful(&plain) {
-        let mut may = AbovePast::new(subject, true);
+        let mut may = AbovePast::new(input, true);
         for upper in writes {
             let covers = view.writes[upper].covers_may().len();
             plain[upper] |= may.decide_next() && candidates.count_below(upper) == covers;
@@ -227,30 +227,30 @@ fn plain_writes(subject: &Subject<'_, '_>, candidates: &Candidates<'_, '_>) -> V
 
 /// Two writes, a read that belongs to the evidence anyway, and the fewest answers that reported the
 /// versions of both writes.
-fn with_reports(subject: &Subject<'_, '_>, writes: [usize; 2], given: Option<OpId>) -> Vec<OpId> {
-    let known = |write| Some((write, subject.clocks.known(write)?.reported_by));
-    let reported_anyhow = |write: usize| given.is_some_and(|read| reports(subject, read, write));
+fn with_reports(input: &CheckInput<'_, '_>, writes: [usize; 2], given: Option<OpId>) -> Vec<OpId> {
+    let known = |write| Some((write, input.clocks.known(write)?.reported_by));
+    let reported_anyhow = |write: usize| given.is_some_and(|read| reports(input, read, write));
     let mut answers: Vec<_> = writes
         .into_iter()
         .filter(|write| !reported_anyhow(*write))
         .filter_map(known)
         .collect();
     if let [(first, by_first), (second, by_second)] = answers[..] {
-        if reports(subject, by_first, second) {
+        if reports(input, by_first, second) {
             answers.truncate(1);
-        } else if reports(subject, by_second, first) {
+        } else if reports(input, by_second, first) {
             answers.remove(0);
         }
     }
-    let ids = writes.map(|write| subject.view.writes[write].id);
+    let ids = writes.map(|write| input.view.writes[write].id);
     let answers = answers.into_iter().map(|(_, by)| by);
     answers.chain(given).chain(ids).collect()
 }
 
 /// Whether a read returned a write with all that is known of its version: a dot alone does not tell its past.
-pub(super) fn reports(subject: &Subject<'_, '_>, read: OpId, write: usize) -> bool {
-    let (Some(Node::Read(_, read)), Some(known)) =
-        (subject.view.node(read), subject.clocks.known(write))
+pub(super) fn reports(input: &CheckInput<'_, '_>, read: OpId, write: usize) -> bool {
+    let (Some(OpView::Read(_, read)), Some(known)) =
+        (input.view.op_view(read), input.clocks.known(write))
     else {
         return false;
     };
@@ -266,11 +266,11 @@ pub(super) fn reports(subject: &Subject<'_, '_>, read: OpId, write: usize) -> bo
     })
 }
 
-pub(super) fn advance(subject: &Subject<'_, '_>, found: &mut Findings) {
-    if subject.passed(subject.alone.advances, found) {
+pub(super) fn advance(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    if input.passed(input.local.advances, found) {
         return;
     }
-    let writes = subject.view.writes.iter();
+    let writes = input.view.writes.iter();
     for write in writes.filter(|write| write.acknowledged()) {
         let Some(advances) = advances(write.write()) else {
             continue;
@@ -298,8 +298,8 @@ pub(super) fn advances(write: &Write) -> Option<bool> {
     })
 }
 
-pub(super) fn identity(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let (view, clocks) = (subject.view, subject.clocks);
+pub(super) fn identity(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let (view, clocks) = (input.view, input.clocks);
     found.tested_times((clocks.len() as u64).saturating_sub(1));
     let writes = if clocks.may_share_versions() {
         clocks.by_identity()
@@ -311,12 +311,12 @@ pub(super) fn identity(subject: &Subject<'_, '_>, found: &mut Findings) {
         if clocks.identical(first, second) {
             let writes = [first, second].map(|write| view.writes[write].id);
             found.violated(|| {
-                let evidence = with_reports(subject, [first, second], None);
+                let evidence = with_reports(input, [first, second], None);
                 (evidence, Finding::SharedVersion { writes })
             });
         }
     }
-    if subject.passed(subject.alone.same_versions, found) {
+    if input.passed(input.local.same_versions, found) {
         return;
     }
     for read in &view.reads {
@@ -342,11 +342,11 @@ pub(super) fn identity(subject: &Subject<'_, '_>, found: &mut Findings) {
     }
 }
 
-pub(super) fn answer_antichain(subject: &Subject<'_, '_>, found: &mut Findings) {
-    if subject.passed(subject.alone.antichains, found) {
+pub(super) fn answer_antichain(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    if input.passed(input.local.antichains, found) {
         return;
     }
-    let reads = subject.view.sound_reads();
+    let reads = input.view.sound_reads();
     for read in reads.filter(|read| read.siblings.len() > 1) {
         let (tested, ordered) = compared(read.read(), read.id);
         found.tested_times(tested);

@@ -8,7 +8,7 @@
 
 use std::collections::VecDeque;
 
-use super::{Considered, disproof, ignored, add_order_witnesses};
+use super::{OrderedRead, disproof, ignored, add_order_witnesses};
 use crate::{
     history::OpId,
     siblings::{causality::KeyView, write_set::WriteSet},
@@ -31,7 +31,7 @@ pub(super) enum GraphResult {
 /// The operations that have to be in the order, and the edges between them.
 struct Graph<'v, 'h> {
     view: &'v KeyView<'h>,
-    reads: &'v [Considered<'v, 'h>],
+    reads: &'v [OrderedRead<'v, 'h>],
     /// The writes that were acknowledged or returned.
     writes: Vec<usize>,
     /// The successors of each operation. Writes are numbered first, then reads.
@@ -39,7 +39,7 @@ struct Graph<'v, 'h> {
 }
 
 /// Looks for a cycle in the graph of a key.
-pub(super) fn find_cycle<'h>(view: &KeyView<'h>, reads: &[Considered<'_, 'h>]) -> GraphResult {
+pub(super) fn find_cycle<'h>(view: &KeyView<'h>, reads: &[OrderedRead<'_, 'h>]) -> GraphResult {
     let returned = reads.iter().flat_map(|read| read.read.returned.iter());
     let returned: WriteSet = returned.collect();
     let placed = |write: &usize| view.writes[*write].acknowledged() || returned.contains(*write);

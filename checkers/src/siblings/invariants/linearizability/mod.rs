@@ -53,21 +53,21 @@ mod graph;
 
 use std::borrow::Cow;
 
-use super::{Findings, Subject};
+use super::{CheckInput, Findings};
 use crate::{
     history::{OpId, Status},
     siblings::{
-        causality::{KeyView, Node, ReadView, WriteView},
+        causality::{KeyView, OpView, ReadView, WriteView},
         pending::AtOnce,
-        provenance::{Kind, Place},
+        provenance::{OpKind, Place},
         ranks::{Ranks, conflicts},
         write_set::WriteSet,
     },
     verdict::{Finding, Reason},
 };
 
-pub(super) fn linearizability(subject: &Subject<'_, '_>, found: &mut Findings) {
-    let view = subject.view;
+pub(super) fn linearizability(input: &CheckInput<'_, '_>, found: &mut Findings) {
+    let view = input.view;
     if view.leaves_deletes_open() {
         return found.leave_open(Reason::HiddenTombstones);
     }
@@ -101,7 +101,7 @@ pub(super) fn linearizability(subject: &Subject<'_, '_>, found: &mut Findings) {
 }
 
 /// A read that has to be in the order, and the writes that it is taken to have seen.
-struct Considered<'v, 'h> {
+struct OrderedRead<'v, 'h> {
     read: &'v ReadView<'h>,
     /// The number of the read.
     number: usize,
@@ -110,7 +110,7 @@ struct Considered<'v, 'h> {
 
 /// The reads that have to be in the order. What they saw excludes writes that may never have
 /// happened.
-fn considered<'v, 'h>(view: &'v KeyView<'h>) -> Vec<Considered<'v, 'h>> {
+fn considered<'v, 'h>(view: &'v KeyView<'h>) -> Vec<OrderedRead<'v, 'h>> {
     let reads = || {
         let numbered = view.reads.iter().enumerate();
         numbered.filter(|(_, read)| read.sound && read.in_order)
@@ -131,7 +131,7 @@ fn considered<'v, 'h>(view: &'v KeyView<'h>) -> Vec<Considered<'v, 'h>> {
         }
         seen
     };
-    let reads = reads().map(|(number, read)| Considered {
+    let reads = reads().map(|(number, read)| OrderedRead {
         read,
         number,
         seen: seen(read),
@@ -146,8 +146,8 @@ fn considered<'v, 'h>(view: &'v KeyView<'h>) -> Vec<Considered<'v, 'h>> {
 /// smaller read returned nothing that the larger one did not see.
 fn report_crossing(
     view: &KeyView<'_>,
-    smaller: &Considered<'_, '_>,
-    larger: &Considered<'_, '_>,
+    smaller: &OrderedRead<'_, '_>,
+    larger: &OrderedRead<'_, '_>,
     found: &mut Findings,
 ) {
     if smaller.read.returned.is_subset(&larger.seen) {
@@ -157,7 +157,7 @@ fn report_crossing(
             return missed_write(&view.writes[missed], larger.read, view, found);
         }
     }
-    let only = |one: &Considered<'_, '_>, other: &Considered<'_, '_>| {
+    let only = |one: &OrderedRead<'_, '_>, other: &OrderedRead<'_, '_>| {
         let returned = one.read.returned.difference(&other.seen).next();
         returned.or_else(|| one.seen.difference(&other.seen).next())
     };
@@ -197,7 +197,7 @@ struct Ranking<'v, 'h> {
 
 impl<'v, 'h> Ranking<'v, 'h> {
     /// Ranks the operations, given the reads in an order in which what they saw nests.
-    fn new(view: &'v KeyView<'h>, ordered: &[Considered<'v, 'h>]) -> Self {
+    fn new(view: &'v KeyView<'h>, ordered: &[OrderedRead<'v, 'h>]) -> Self {
         let ordered = ordered.iter().map(|read| (read.number, &*read.seen));
         let size = [view.writes.len(), view.reads.len()];
         let ranks = Ranks::of(ordered, size, |write| view.writes[write].acknowledged());
@@ -214,9 +214,9 @@ impl<'v, 'h> Ranking<'v, 'h> {
         let rank = |place: Place| {
             let op = &ops[place.at()];
             match op.kind {
-                Kind::Nothing => None,
-                Kind::Write => self.ranks.write(op.slot.at()),
-                Kind::Read => self.ranks.read(op.slot.at()),
+                OpKind::Nothing => None,
+                OpKind::Write => self.ranks.write(op.slot.at()),
+                OpKind::Read => self.ranks.read(op.slot.at()),
             }
         };
         let mut own = AtOnce::default();
@@ -240,14 +240,15 @@ impl<'v, 'h> Ranking<'v, 'h> {
     /// Reports that `first` completed before `second` was invoked, but has the larger rank.
     fn report(&self, first: OpId, second: OpId, found: &mut Findings) {
         let view = self.view;
-        let (Some(first_node), Some(second_node)) = (view.node(first), view.node(second)) else {
+        let (Some(first_node), Some(second_node)) = (view.op_view(first), view.op_view(second))
+        else {
             return;
         };
         match (first_node, second_node) {
-            (Node::Write(_, missed), Node::Read(_, read)) => {
+            (OpView::Write(_, missed), OpView::Read(_, read)) => {
                 missed_write(missed, read, view, found);
             }
-            (Node::Read(_, earlier), Node::Read(_, read)) => {
+            (OpView::Read(_, earlier), OpView::Read(_, read)) => {
                 let gone = || earlier.returned.difference(read.visible_may());
                 let acknowledged = |write: &usize| view.precedes(view.writes[*write].id, read.id);
                 let more = || earlier.visible_may().difference(read.visible_may());
@@ -269,7 +270,7 @@ impl<'v, 'h> Ranking<'v, 'h> {
                     (evidence, finding)
                 });
             }
-            (Node::Write(_, missed), Node::Write(number, saw)) => {
+            (OpView::Write(_, missed), OpView::Write(number, saw)) => {
                 let Some(read) = self.ranks.first_to_see(number) else {
                     return;
                 };
@@ -285,7 +286,7 @@ impl<'v, 'h> Ranking<'v, 'h> {
                     let mut evidence = vec![missed.id, saw, read.id];
                     evidence.extend(view.ids(&read.returned));
                     let mut refuted = None;
-                    if let Some(Node::Write(missed, _)) = view.node(first) {
+                    if let Some(OpView::Write(missed, _)) = view.op_view(first) {
                         evidence.extend(disproof(view, read, missed));
                         refuted = ignored(view, read, missed);
                     }
@@ -300,7 +301,7 @@ impl<'v, 'h> Ranking<'v, 'h> {
                 });
             }
             // A read cannot have seen a write that was invoked after it completed.
-            (Node::Read(..), Node::Write(..)) => {}
+            (OpView::Read(..), OpView::Write(..)) => {}
         }
     }
 }
@@ -316,7 +317,7 @@ fn missed_write(
         let mut evidence = vec![write.id, read.id];
         evidence.extend(view.ids(&read.returned));
         let mut refuted = None;
-        if let Some(Node::Write(write, _)) = view.node(write.id) {
+        if let Some(OpView::Write(write, _)) = view.op_view(write.id) {
             evidence.extend(disproof(view, read, write));
             refuted = ignored(view, read, write);
         }
@@ -361,16 +362,16 @@ fn add_order_witnesses(view: &KeyView<'_>, evidence: &mut Vec<OpId>) {
     let mut witnesses = Vec::new();
     for &first in evidence.iter() {
         for &later in evidence.iter() {
-            let (Some(Node::Write(write, _)), Some(Node::Write(next, _))) =
-                (view.node(first), view.node(later))
+            let (Some(OpView::Write(write, _)), Some(OpView::Write(next, _))) =
+                (view.op_view(first), view.op_view(later))
             else {
                 continue;
             };
             let Some(order_witness) = view.order_witness(write, next) else {
                 continue;
             };
-            let returned = |op: &OpId| match view.node(*op) {
-                Some(Node::Read(_, read)) => Some(read).filter(|r| r.returned.contains(write)),
+            let returned = |op: &OpId| match view.op_view(*op) {
+                Some(OpView::Read(_, read)) => Some(read).filter(|r| r.returned.contains(write)),
                 _ => None,
             };
             let mut reads = evidence.iter().filter_map(returned);

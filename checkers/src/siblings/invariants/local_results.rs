@@ -7,13 +7,13 @@
 
 use std::{collections::BTreeMap, ops::Range};
 
-use super::{Findings, Subject, clocks, dots};
+use super::{CheckInput, Findings, clocks, dots};
 use crate::{
     history::{Action, OpId, Read, Status, Version},
     parallel,
     siblings::{
-        clock_table::Acknowledged,
-        provenance::{Origin, Provenance},
+        clock_table::AcknowledgedVersions,
+        provenance::{Provenance, ValueOrigin},
         same_clock::same_version,
     },
 };
@@ -36,7 +36,7 @@ impl Tally {
 
 /// What the operations of a key show by themselves.
 #[derive(Default)]
-pub(crate) struct Alone<'h> {
+pub(crate) struct LocalResults<'h> {
     /// Whether each write's version is above the context that it carried.
     pub(super) advances: Tally,
     /// Whether each returned write has the version that is known of it.
@@ -46,11 +46,11 @@ pub(crate) struct Alone<'h> {
     /// Whether each context includes the dots that were returned with it.
     pub(super) contexts_include: Tally,
     /// The contexts of the reads that completed before the final reads began.
-    pub(super) early_contexts: dots::Joined<'h>,
-    pub(crate) acknowledged: Acknowledged<'h>,
+    pub(super) early_contexts: dots::ContextJoin<'h>,
+    pub(crate) acknowledged: AcknowledgedVersions<'h>,
 }
 
-impl<'h> Alone<'h> {
+impl<'h> LocalResults<'h> {
     /// Tests every operation. The result has an element for each key.
     pub(crate) fn of_keys(provenance: &Provenance<'h>) -> Vec<Self> {
         let history = provenance.history;
@@ -84,7 +84,7 @@ impl<'h> Alone<'h> {
                 Action::Read(_) => continue,
             };
             for (sibling, origin) in read.siblings.iter().zip(origins) {
-                if let (Some(version), Origin::Write(write)) = (&sibling.version, *origin) {
+                if let (Some(version), ValueOrigin::Write(write)) = (&sibling.version, *origin) {
                     let known = history.operations[write.at()].write().version.as_ref();
                     let known = known.unwrap_or_else(|| reported.entry(write).or_insert(version));
                     own.same_versions.add_all([same_version(version, known)]);
@@ -117,7 +117,7 @@ impl<'h> Alone<'h> {
     }
 }
 
-impl Subject<'_, '_> {
+impl CheckInput<'_, '_> {
     /// Counts the tests that were made of single operations. False when one failed, or when some
     /// reads must not be tested: then nothing is counted.
     pub(super) fn passed(&self, tally: Tally, found: &mut Findings) -> bool {

@@ -4,14 +4,14 @@ use super::{ReadView, WriteView};
 use crate::history::{OpId, TimeNs};
 
 /// An operation that can matter, with its number among the writes or reads of its key.
-pub(crate) enum Node<'v, 'h> {
+pub(crate) enum OpView<'v, 'h> {
     /// A write that may have been applied.
     Write(usize, &'v WriteView<'h>),
     /// An answered read.
     Read(usize, &'v ReadView<'h>),
 }
 
-impl Node<'_, '_> {
+impl OpView<'_, '_> {
     pub(crate) fn is_write(&self) -> bool {
         matches!(self, Self::Write(..))
     }
