@@ -22,7 +22,7 @@ use crate::{
         corruption::Corruption,
         coverage::Coverage,
         definitions::{agree, lines},
-        drawing::{drawn, promises, shape},
+        drawing::{promises, random_case, shape},
         model::{Dice, correct},
         tally::{Tally, verdicts, violations},
         verdict,
@@ -88,7 +88,7 @@ fn unviolated(history: &History, verdict: &Verdict) -> Result<(), String> {
 
 /// What one history, or many, came to.
 #[derive(Default)]
-struct Counts {
+struct AgreementCounts {
     histories: u64,
     uncorrupted: u64,
     corrupted: [u64; Corruption::ALL.len()],
@@ -102,7 +102,7 @@ struct Counts {
     fingerprints: Vec<u64>,
 }
 
-impl AddAssign for Counts {
+impl AddAssign for AgreementCounts {
     fn add_assign(&mut self, other: Self) {
         self.histories += other.histories;
         self.uncorrupted += other.uncorrupted;
@@ -119,8 +119,8 @@ impl AddAssign for Counts {
 }
 
 /// Draws a history and checks it in every way.
-fn check_seed(seed: u64) -> Result<Counts, String> {
-    let drawn = drawn(seed);
+fn check_seed(seed: u64) -> Result<AgreementCounts, String> {
+    let drawn = random_case(seed);
     let history = &drawn.history;
     let comparison = agree(history)?;
     let all_claims = &comparison.all_claims;
@@ -128,12 +128,12 @@ fn check_seed(seed: u64) -> Result<Counts, String> {
         comparison.alone(history, verdict.promise())?;
     }
     comparison.alone(history, drawn.promise)?;
-    let mut counts = Counts {
+    let mut counts = AgreementCounts {
         histories: 1,
         uncorrupted: u64::from(drawn.corruptions.is_empty()),
         closely: u64::from(drawn.closely),
         fingerprints: vec![fingerprint(history)],
-        ..Counts::default()
+        ..AgreementCounts::default()
     };
     let kept = |verdict: &&Verdict| Some(verdict.claim) == drawn.kept;
     for verdict in all_claims.verdicts().iter().filter(kept) {
@@ -174,8 +174,8 @@ fn check_seed(seed: u64) -> Result<Counts, String> {
 }
 
 fn fingerprint(history: &History) -> u64 {
-    struct Hashed(DefaultHasher);
-    impl std::io::Write for Hashed {
+    struct HashWriter(DefaultHasher);
+    impl std::io::Write for HashWriter {
         fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
             self.0.write(bytes);
             Ok(bytes.len())
@@ -184,7 +184,7 @@ fn fingerprint(history: &History) -> u64 {
             Ok(())
         }
     }
-    let mut hashed = Hashed(DefaultHasher::new());
+    let mut hashed = HashWriter(DefaultHasher::new());
     write_history(history, &mut hashed).expect("it can be written");
     hashed.0.finish()
 }
@@ -193,7 +193,7 @@ fn fingerprint(history: &History) -> u64 {
 #[ignore = "long; quick: agreement::checkers_agree_with_the_definitions"]
 fn everything_is_drawn() {
     let add = |mut coverage: Coverage, seed| {
-        coverage.add(&drawn(seed).history);
+        coverage.add(&random_case(seed).history);
         coverage
     };
     let drawn = (0..ALL).into_par_iter().fold(Coverage::default, add);
@@ -213,7 +213,7 @@ const BLOCK: usize = 4_000;
 
 #[test]
 fn checkers_agree_with_the_definitions() {
-    let mut total = Counts::default();
+    let mut total = AgreementCounts::default();
     let mut disagreements = 0;
     let seeds = seeds(ENOUGH);
     for first in seeds.clone().step_by(BLOCK) {
@@ -225,7 +225,7 @@ fn checkers_agree_with_the_definitions() {
                 Ok(result) => result.map_err(|what| format!("seed {seed}: {what}")),
                 Err(_) => Err(format!(
                     "seed {seed}: a panic\n{}",
-                    lines(&drawn(seed).history)
+                    lines(&random_case(seed).history)
                 )),
             })
             .collect();
@@ -259,7 +259,7 @@ fn checkers_agree_with_the_definitions() {
     }
 }
 
-fn summarize(total: &mut Counts, seeds: Range<u64>, disagreements: u64) {
+fn summarize(total: &mut AgreementCounts, seeds: Range<u64>, disagreements: u64) {
     total.fingerprints.sort_unstable();
     total.fingerprints.dedup();
     println!(

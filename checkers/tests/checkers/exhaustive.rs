@@ -27,7 +27,7 @@ use crate::{
 
 /// What is enumerated.
 #[derive(Clone, Copy, Debug)]
-struct Scope {
+struct SiblingScope {
     operations: usize,
     nodes: u32,
     keys: u32,
@@ -38,7 +38,7 @@ struct Scope {
     deletes: Option<Tombstones>,
 }
 
-const TINY: Scope = Scope {
+const TINY: SiblingScope = SiblingScope {
     operations: 3,
     nodes: 2,
     keys: 1,
@@ -50,7 +50,7 @@ const TINY: Scope = Scope {
 /// A history as far as it has been drawn up.
 #[derive(Clone)]
 struct Enumeration {
-    scope: Scope,
+    scope: SiblingScope,
     history: History,
     /// Operations that have not completed, in the order of their invocation.
     open: Vec<usize>,
@@ -68,13 +68,13 @@ enum Until {
 
 /// What was found in a scope, or a part of one.
 #[derive(Clone, Default)]
-struct Counts {
+struct ScopeCounts {
     histories: u64,
     tally: Tally,
 }
 
 /// Checks every history of the scope that is in the sample.
-fn enumerate(scope: Scope, sample: Sample) -> Counts {
+fn enumerate(scope: SiblingScope, sample: Sample) -> ScopeCounts {
     let names = |prefix: &str, count| (1..=count).map(|n| format!("{prefix}{n}").into()).collect();
     let header = Header {
         model: scope.model,
@@ -104,7 +104,7 @@ fn enumerate(scope: Scope, sample: Sample) -> Counts {
         .enumerate()
         .map(|(part, beginning)| beginning.check_all(|number| sample.includes((part, number))))
         .collect();
-    let mut total = Counts::default();
+    let mut total = ScopeCounts::default();
     for result in results {
         match result {
             Ok(counts) => {
@@ -119,8 +119,8 @@ fn enumerate(scope: Scope, sample: Sample) -> Counts {
 
 impl Enumeration {
     /// Checks every history that begins like this one, if its number is wanted.
-    fn check_all(&self, is_wanted: impl Fn(u64) -> bool) -> Result<Counts, String> {
-        let mut result = Ok(Counts::default());
+    fn check_all(&self, is_wanted: impl Fn(u64) -> bool) -> Result<ScopeCounts, String> {
+        let mut result = Ok(ScopeCounts::default());
         let mut number = 0;
         self.clone().step(Until::Completed, &mut |whole| {
             number += 1;
@@ -304,8 +304,8 @@ fn value(op: usize, tombstone: bool) -> Value {
     }
 }
 
-fn enumerate_all(scopes: &[Scope], sample: Sample) {
-    let mut total = Counts::default();
+fn enumerate_all(scopes: &[SiblingScope], sample: Sample) {
+    let mut total = ScopeCounts::default();
     for scope in scopes {
         let counts = enumerate(*scope, sample);
         println!("{} histories of {scope:?}", counts.histories);
@@ -320,25 +320,25 @@ fn enumerate_all(scopes: &[Scope], sample: Sample) {
 }
 
 /// The scopes of up to so many operations.
-fn scopes(operations: usize) -> Vec<Scope> {
+fn scopes(operations: usize) -> Vec<SiblingScope> {
     let of = |operations| {
-        let tiny = Scope { operations, ..TINY };
-        let replica = Scope {
+        let tiny = SiblingScope { operations, ..TINY };
+        let replica = SiblingScope {
             model: ObjectModel::Replica,
             contexts: false,
             ..tiny
         };
-        let deletes = |tombstones| Scope {
+        let deletes = |tombstones| SiblingScope {
             deletes: Some(tombstones),
             ..tiny
         };
         let hidden = deletes(Tombstones::Hidden);
         let reaped = deletes(Tombstones::Reaped);
-        let reaped_replica = Scope {
+        let reaped_replica = SiblingScope {
             deletes: Some(Tombstones::Reaped),
             ..replica
         };
-        let keys = Scope {
+        let keys = SiblingScope {
             nodes: 1,
             keys: 2,
             ..tiny

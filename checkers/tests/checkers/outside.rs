@@ -23,7 +23,7 @@ fn folder() -> &'static Path {
 
 /// What is right for a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Right {
+enum ImportResult {
     Checked(Outcome),
     /// Checked up to an error in this line.
     Malformed(Outcome, u64),
@@ -38,18 +38,18 @@ enum Right {
     Unreadable(String),
 }
 
-const VALID: Right = Right::Checked(Outcome::Valid);
-const VIOLATED: Right = Right::Checked(Outcome::Violated);
+const VALID: ImportResult = ImportResult::Checked(Outcome::Valid);
+const VIOLATED: ImportResult = ImportResult::Checked(Outcome::Violated);
 
-const TABLE: [(&str, Right); 31] = [
-    ("bank.edn", Right::Of("transactions")),
-    ("bank.json", Right::Of("transactions")),
+const TABLE: [(&str, ImportResult); 31] = [
+    ("bank.edn", ImportResult::Of("transactions")),
+    ("bank.json", ImportResult::Of("transactions")),
     ("byte-order-mark.edn", VALID),
-    ("counter.edn", Right::Of("g-counter")),
+    ("counter.edn", ImportResult::Of("g-counter")),
     ("delete-against-edit.jsonl", VALID),
     ("delete-then-empty.jsonl", VALID),
     ("equal-values-with-tags.jsonl", VIOLATED),
-    ("etcd-operations.json", Right::NoHistory),
+    ("etcd-operations.json", ImportResult::NoHistory),
     ("events-array.json", VALID),
     ("float-int.edn", VIOLATED),
     ("float-int.jsonl", VALID),
@@ -60,24 +60,24 @@ const TABLE: [(&str, Right); 31] = [
     ("keyed-by-tag.edn", VALID),
     ("keyed-cas-only-bad.edn", VIOLATED),
     ("keyed-cas-only.edn", VALID),
-    ("keyed-or-not.edn", Right::Unclear(5)),
+    ("keyed-or-not.edn", ImportResult::Unclear(5)),
     ("keyed-with-a-failed-unkeyed-read.edn", VALID),
     ("keyed.json", VALID),
     (
         "missing-read-value.edn",
-        Right::Malformed(Outcome::Unknown, 4),
+        ImportResult::Malformed(Outcome::Unknown, 4),
     ),
     (
         "missing-read-value.jsonl",
-        Right::Malformed(Outcome::Unknown, 4),
+        ImportResult::Malformed(Outcome::Unknown, 4),
     ),
     ("pretty-stale-read.json", VIOLATED),
     ("refused-cas-echoes.jsonl", VALID),
     ("refused-cas-shows-unwritten-value.jsonl", VIOLATED),
     ("register-delete.jsonl", VALID),
     ("register-of-pairs.edn", VALID),
-    ("results.edn", Right::NoHistory),
-    ("set.jsonl", Right::Of("g-set")),
+    ("results.edn", ImportResult::NoHistory),
+    ("set.jsonl", ImportResult::Of("g-set")),
     ("tombstones-shown.jsonl", VALID),
 ];
 
@@ -92,24 +92,26 @@ fn outcome(import: &Imported) -> Outcome {
     }
 }
 
-fn found(bytes: &[u8], options: &Options) -> Right {
+fn found(bytes: &[u8], options: &Options) -> ImportResult {
     match import(bytes, "sample", options) {
         Ok(Imported {
             history: AnyHistory::Calls(history),
             ..
-        }) => Right::Of(history.tables.model.name()),
+        }) => ImportResult::Of(history.tables.model.name()),
         Ok(Imported {
             history: AnyHistory::Transactions(_),
             ..
-        }) => Right::Of("transactions"),
+        }) => ImportResult::Of("transactions"),
         Ok(import) => match &import.fault {
-            Some(error) => Right::Malformed(outcome(&import), error.line),
-            None => Right::Checked(outcome(&import)),
+            Some(error) => ImportResult::Malformed(outcome(&import), error.line),
+            None => ImportResult::Checked(outcome(&import)),
         },
-        Err(ImportError::OtherObject { line, function }) => Right::OtherObject(function, line),
-        Err(ImportError::Unclear { line }) => Right::Unclear(line),
-        Err(ImportError::NoHistory { .. }) => Right::NoHistory,
-        Err(error) => Right::Unreadable(error.to_string()),
+        Err(ImportError::OtherObject { line, function }) => {
+            ImportResult::OtherObject(function, line)
+        }
+        Err(ImportError::Unclear { line }) => ImportResult::Unclear(line),
+        Err(ImportError::NoHistory { .. }) => ImportResult::NoHistory,
+        Err(error) => ImportResult::Unreadable(error.to_string()),
     }
 }
 
@@ -230,7 +232,7 @@ fn whoever_has_the_file_decides_what_is_in_doubt() {
         keyed: Some(keyed),
         ..Options::default()
     };
-    let nothing = Right::Checked(Outcome::Unknown);
+    let nothing = ImportResult::Checked(Outcome::Unknown);
     let doubtful = sample("keyed-or-not.edn");
     assert_eq!(found(&doubtful, &keyed(true)), nothing);
     assert_eq!(found(&doubtful, &keyed(false)), nothing);
@@ -239,7 +241,7 @@ fn whoever_has_the_file_decides_what_is_in_doubt() {
     assert_eq!(found(&array, &keyed(true)), VALID);
     assert_eq!(found(&array, &keyed(false)), VIOLATED);
     let pairs = sample("register-of-pairs.edn");
-    let error = Right::Malformed(Outcome::Violated, 5);
+    let error = ImportResult::Malformed(Outcome::Violated, 5);
     assert_eq!(found(&pairs, &keyed(true)), error);
 }
 
@@ -272,7 +274,11 @@ fn another_object_is_noticed_wherever_it_shows() {
         "0\t:invoke\t:read\tnil\n0\t:ok\t:read\t[\n1\t:invoke\t:juggle\t[]\n",
     ] {
         let found = found(text.as_bytes(), &Options::default());
-        assert_eq!(found, Right::OtherObject("juggle".to_owned(), 3), "{text}");
+        assert_eq!(
+            found,
+            ImportResult::OtherObject("juggle".to_owned(), 3),
+            "{text}"
+        );
     }
     // What a nemesis does is not asked of the store.
     let nemesis = ":nemesis\t:info\t:kill\tnil\n0\t:invoke\t:read\tnil\n0\t:ok\t:read\tnil\n";
@@ -282,7 +288,7 @@ fn another_object_is_noticed_wherever_it_shows() {
 #[test]
 fn errors_in_what_spans_lines_name_their_line() {
     let broken = "[{\"type\":\"invoke\",\"client\":\"a\",\n\"f\":\"read\"},\n{\"type\":\"ok\",\n\"client\":[]}]";
-    let right = Right::Malformed(Outcome::Unknown, 4);
+    let right = ImportResult::Malformed(Outcome::Unknown, 4);
     assert_eq!(found(broken.as_bytes(), &Options::default()), right);
 }
 

@@ -15,7 +15,7 @@ use Invariant::{
 };
 
 /// What happened, by whom it is asked, and what it violates.
-type Case = (&'static str, Claim, &'static str, &'static [Invariant]);
+type TombstoneCase = (&'static str, Claim, &'static str, &'static [Invariant]);
 
 /// A value that was written and deleted, and a read that saw the tombstone.
 const DELETED: &str = "c1@n1 write a\nc2@n1 tag=7 delete after 0\nc3@n1 read †~7\n";
@@ -25,7 +25,7 @@ const DOTTED: &str = "c1@n1 write a -> n1.1/{}\n\
     c2@n1 tag=7 delete after 0 with {n1:1} -> n1.2/{n1:1}\nc3@n1 read †~7=n1.2 context {n1:2}\n";
 
 /// Each follows [`DELETED`].
-const AFTER_A_DELETE: &[Case] = &[
+const AFTER_A_DELETE: &[TombstoneCase] = &[
     ("the tombstone stays", Eventual, "c4@n1 final †~7", &[]),
     ("the tombstone is gone", Eventual, "c4@n1 final", &[]),
     (
@@ -139,7 +139,7 @@ const AFTER_A_DELETE: &[Case] = &[
 ];
 
 /// Each follows [`DOTTED`].
-const AFTER_A_DOTTED_DELETE: &[Case] = &[
+const AFTER_A_DOTTED_DELETE: &[TombstoneCase] = &[
     (
         "a key that starts anew goes on with its dots",
         Eventual,
@@ -230,9 +230,10 @@ const IDENTIFIED_DELETES: &[(&str, Outcome)] = &[
     ),
 ];
 
-fn all() -> impl Iterator<Item = (Case, String)> {
-    let after =
-        |begin: &'static str| move |case: &Case| (*case, format!("reaped\n{begin}{}", case.2));
+fn all() -> impl Iterator<Item = (TombstoneCase, String)> {
+    let after = |begin: &'static str| {
+        move |case: &TombstoneCase| (*case, format!("reaped\n{begin}{}", case.2))
+    };
     let plain = AFTER_A_DELETE.iter().map(after(DELETED));
     plain.chain(AFTER_A_DOTTED_DELETE.iter().map(after(DOTTED)))
 }

@@ -15,10 +15,10 @@ use crate::calls::{Numbers, check_any, of};
 const KEYS: [&str; 2] = ["x", "y"];
 
 /// The values of all keys; null for none.
-type State = BTreeMap<String, Json>;
+type KeyValues = BTreeMap<String, Json>;
 
 /// Carries out a transaction, and returns what its gets return.
-fn execute(request: &Json, state: &mut State) -> Vec<Json> {
+fn execute(request: &Json, state: &mut KeyValues) -> Vec<Json> {
     let mut results = Vec::new();
     for operation in request.as_array().unwrap() {
         let key = operation["key"].as_str().unwrap().to_owned();
@@ -34,7 +34,7 @@ fn execute(request: &Json, state: &mut State) -> Vec<Json> {
 /// Up to six transactions on two keys. Their answers come from some order, and one in two histories has a wrong one.
 fn random(seed: u64) -> History {
     let numbers = &mut Numbers(seed);
-    let mut state = State::new();
+    let mut state = KeyValues::new();
     let mut operations = Vec::new();
     let count = 2 + numbers.below(5) as u32;
     for client in 0..count {
@@ -114,7 +114,7 @@ fn summaries(history: &History) -> Vec<Json> {
 }
 
 /// Whether some order of the transactions explains all answers, by trying every order.
-fn has_order(left: &[&Operation], state: &State) -> bool {
+fn has_order(left: &[&Operation], state: &KeyValues) -> bool {
     let must = |operation: &&&Operation| operation.status == Status::Ok;
     if !left.iter().any(|operation| must(&operation)) {
         return true;
@@ -145,7 +145,7 @@ fn random_transactions_agree_with_the_definition() {
             .filter(|one| one.status != Status::Fail)
             .collect();
         let verdict = check_any(&history, Claim::Linearizable.into());
-        let possible = has_order(&all, &State::new());
+        let possible = has_order(&all, &KeyValues::new());
         assert_eq!(
             verdict.outcome() == Outcome::Violated,
             !possible,

@@ -22,7 +22,7 @@ const BLOCK: u64 = 10_000;
 
 /// What some histories came to.
 #[derive(Default)]
-struct Counts {
+struct RegisterCounts {
     histories: u64,
     /// As a register answered.
     correct: u64,
@@ -32,7 +32,7 @@ struct Counts {
     coverage: Coverage,
 }
 
-impl Counts {
+impl RegisterCounts {
     fn check_seed(&mut self, seed: u64) -> Result<(), String> {
         let (history, correct) = draw(seed);
         self.histories += 1;
@@ -70,7 +70,7 @@ impl Counts {
 #[test]
 fn checkers_agree_with_the_definition() {
     let seeds = seeds(ENOUGH);
-    let mut total = Counts::default();
+    let mut total = RegisterCounts::default();
     let mut disagreements: Vec<String> = Vec::new();
     let mut first = seeds.start;
     while first < seeds.end {
@@ -79,7 +79,7 @@ fn checkers_agree_with_the_definition() {
         let parts: Vec<_> = block
             .into_par_iter()
             .fold(
-                || (Counts::default(), Vec::new()),
+                || (RegisterCounts::default(), Vec::new()),
                 |(mut counts, mut found), seed| {
                     let result =
                         catch_unwind(std::panic::AssertUnwindSafe(|| counts.check_seed(seed)));

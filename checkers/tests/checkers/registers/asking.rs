@@ -78,7 +78,7 @@ pub(super) fn written_and_read(history: &History) -> Result<History, String> {
             Ok(AnyHistory::Registers(again)) => again,
             other => return Err(format!("read back as {other:?}:\n{}", written())),
         };
-    let (before, after) = (Ordered::of(history), Ordered::of(&again));
+    let (before, after) = (PartialOrder::of(history), PartialOrder::of(&again));
     if before == after && history.value(history.tables.initial) == again.value(again.tables.initial)
     {
         return Ok(again);
@@ -88,12 +88,12 @@ pub(super) fn written_and_read(history: &History) -> Result<History, String> {
 
 /// What is checked of a history: its operations in some order, and which precede which.
 #[derive(Debug, PartialEq)]
-struct Ordered {
+struct PartialOrder {
     operations: Vec<String>,
     precede: BTreeSet<(usize, usize)>,
 }
 
-impl Ordered {
+impl PartialOrder {
     fn of(history: &History) -> Self {
         // In the order of the lines in a file, which numbers operations by their invocations.
         let mut listed: Vec<&Operation> = history.operations.iter().collect();

@@ -12,11 +12,11 @@ use sibcheck_checkers::registers::{
     history::{Action, Operation, Status, ValueId},
 };
 
-use crate::support::coverage::{Column, Meets, Place, Ruled, Table, column, columns};
+use crate::support::coverage::{Column, Decision, InvocationRank, Meets, Table, column, columns};
 
 /// What an operation does; a compare-and-set does two things.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Does {
+enum RegisterEffect {
     Reads,
     Expects,
     Writes,
@@ -25,7 +25,7 @@ enum Does {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Outcome {
+enum OperationResult {
     Ok,
     Refused,
     Unknown,
@@ -34,7 +34,7 @@ enum Outcome {
 
 /// Where a value is from that is observed, or who else has to do with one that is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Value {
+enum ValueRole {
     // Observed.
     Unanswered,
     Never,
@@ -56,7 +56,7 @@ enum Value {
     Empty,
 }
 
-type Row = (Does, Outcome, Value);
+type RegisterRow = (RegisterEffect, OperationResult, ValueRole);
 
 /// What a chain of unknown outcomes begins with, that an answer shows to have taken effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,7 +71,7 @@ enum Begins {
 
 /// How the operations of a chain are listed, against the order of their effects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Listed {
+enum ListingOrder {
     Forwards,
     Backwards,
     Mixed,
@@ -89,15 +89,15 @@ enum Form {
 /// How often each was drawn.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Coverage {
-    places: Table<Row, Column>,
-    verdicts: Table<Row, (Ruled, Way)>,
-    chains: Table<(usize, Begins), Listed>,
-    forms: Table<(Does, Outcome), Form>,
+    places: Table<RegisterRow, Column>,
+    verdicts: Table<RegisterRow, (Decision, Way)>,
+    chains: Table<(usize, Begins), ListingOrder>,
+    forms: Table<(RegisterEffect, OperationResult), Form>,
 }
 
 /// Every row that there can be.
-fn rows() -> Vec<Row> {
-    use Value::*;
+fn rows() -> Vec<RegisterRow> {
+    use ValueRole::*;
     let observed = [
         Never,
         WrittenByFailed,
@@ -111,37 +111,40 @@ fn rows() -> Vec<Row> {
     let appended = [Unseen, Seen, Repeated, BeginsAnother, Empty];
     let mut rows = Vec::new();
     for outcome in [
-        Outcome::Ok,
-        Outcome::Refused,
-        Outcome::Unknown,
-        Outcome::Failed,
+        OperationResult::Ok,
+        OperationResult::Refused,
+        OperationResult::Unknown,
+        OperationResult::Failed,
     ] {
-        let swaps = |does, values: &[Value]| {
-            let row = |value: &Value| (does, outcome, *value);
-            values.iter().map(row).collect::<Vec<Row>>()
+        let swaps = |does, values: &[ValueRole]| {
+            let row = |value: &ValueRole| (does, outcome, *value);
+            values.iter().map(row).collect::<Vec<RegisterRow>>()
         };
-        rows.extend(swaps(Does::Expects, &observed));
-        rows.extend(swaps(Does::SwapsTo, &written));
-        rows.extend(swaps(Does::SwapsTo, &[SwappedForItself]));
+        rows.extend(swaps(RegisterEffect::Expects, &observed));
+        rows.extend(swaps(RegisterEffect::SwapsTo, &written));
+        rows.extend(swaps(RegisterEffect::SwapsTo, &[SwappedForItself]));
         match outcome {
-            Outcome::Refused => continue,
-            Outcome::Ok => rows.extend(swaps(Does::Reads, &observed)),
-            _ => rows.extend(swaps(Does::Reads, &[Unanswered])),
+            OperationResult::Refused => continue,
+            OperationResult::Ok => rows.extend(swaps(RegisterEffect::Reads, &observed)),
+            _ => rows.extend(swaps(RegisterEffect::Reads, &[Unanswered])),
         }
-        rows.extend(swaps(Does::Writes, &written));
-        rows.extend(swaps(Does::Appends, &appended));
+        rows.extend(swaps(RegisterEffect::Writes, &written));
+        rows.extend(swaps(RegisterEffect::Appends, &appended));
     }
     rows.sort_unstable();
     rows
 }
 
 /// What is of unknown outcome overlaps with all that comes after it.
-fn possible((_, outcome, value): Row, (place, meets): Column) -> bool {
-    let beside_unknown = matches!(value, Value::WrittenByUnknown | Value::ExpectedByUnknown);
+fn possible((_, outcome, value): RegisterRow, (place, meets): Column) -> bool {
+    let beside_unknown = matches!(
+        value,
+        ValueRole::WrittenByUnknown | ValueRole::ExpectedByUnknown
+    );
     match place {
         _ if meets != Meets::Apart => true,
-        Place::Last => !beside_unknown,
-        _ => outcome != Outcome::Unknown,
+        InvocationRank::Last => !beside_unknown,
+        _ => outcome != OperationResult::Unknown,
     }
 }
 
@@ -158,11 +161,11 @@ fn chains() -> Vec<(usize, Begins)> {
     chains
 }
 
-fn listable((length, _): (usize, Begins), listed: Listed) -> bool {
+fn listable((length, _): (usize, Begins), listed: ListingOrder) -> bool {
     match listed {
-        Listed::Forwards => true,
-        Listed::Backwards => length > 0,
-        Listed::Mixed => length > 1,
+        ListingOrder::Forwards => true,
+        ListingOrder::Backwards => length > 0,
+        ListingOrder::Mixed => length > 1,
     }
 }
 
@@ -173,27 +176,28 @@ enum Way {
     Search,
 }
 
-const WAYS: [(Ruled, Way); 4] = [
-    (Ruled::Violated, Way::Zones),
-    (Ruled::Violated, Way::Search),
-    (Ruled::Valid, Way::Zones),
-    (Ruled::Valid, Way::Search),
+const WAYS: [(Decision, Way); 4] = [
+    (Decision::Violated, Way::Zones),
+    (Decision::Violated, Way::Search),
+    (Decision::Valid, Way::Zones),
+    (Decision::Valid, Way::Search),
 ];
 
-fn decidable((does, outcome, value): Row, (ruled, _): (Ruled, Way)) -> bool {
-    let observes = matches!(does, Does::Reads | Does::Expects) && outcome == Outcome::Ok;
-    let nothing = matches!(value, Value::Never | Value::WrittenByFailed);
-    ruled == Ruled::Violated || !observes || !nothing
+fn decidable((does, outcome, value): RegisterRow, (decision, _): (Decision, Way)) -> bool {
+    let observes = matches!(does, RegisterEffect::Reads | RegisterEffect::Expects)
+        && outcome == OperationResult::Ok;
+    let nothing = matches!(value, ValueRole::Never | ValueRole::WrittenByFailed);
+    decision == Decision::Violated || !observes || !nothing
 }
 
 const FORMS: [Form; 4] = [Form::Absent, Form::Empty, Form::Text, Form::Number];
 
-fn writable((does, _): (Does, Outcome), form: Form) -> bool {
-    does != Does::Appends || matches!(form, Form::Empty | Form::Text)
+fn writable((does, _): (RegisterEffect, OperationResult), form: Form) -> bool {
+    does != RegisterEffect::Appends || matches!(form, Form::Empty | Form::Text)
 }
 
-fn doings() -> Vec<(Does, Outcome)> {
-    let named = |row: &Row| row.2 != Value::Unanswered;
+fn doings() -> Vec<(RegisterEffect, OperationResult)> {
+    let named = |row: &RegisterRow| row.2 != ValueRole::Unanswered;
     let mut doings: Vec<_> = rows()
         .iter()
         .filter(|row| named(row))
@@ -203,7 +207,11 @@ fn doings() -> Vec<(Does, Outcome)> {
     doings
 }
 
-const LISTED: [Listed; 3] = [Listed::Forwards, Listed::Backwards, Listed::Mixed];
+const LISTED: [ListingOrder; 3] = [
+    ListingOrder::Forwards,
+    ListingOrder::Backwards,
+    ListingOrder::Mixed,
+];
 
 impl Coverage {
     /// Counts what there is in a history, and under which verdict, where one was asked for.
@@ -225,13 +233,13 @@ impl Coverage {
                 if let Some(verdict) =
                     verdict.filter(|v| v.outcome != sibcheck_checkers::Outcome::Unknown)
                 {
-                    let ruled = match verdict.violations.as_slice() {
-                        [] => Ruled::Valid,
-                        _ => Ruled::Violated,
+                    let decision = match verdict.violations.as_slice() {
+                        [] => Decision::Valid,
+                        _ => Decision::Violated,
                     };
                     let by_zones = verdict.figures.keys_by_zones > 0;
                     let way = if by_zones { Way::Zones } else { Way::Search };
-                    self.verdicts.count(row, (ruled, way));
+                    self.verdicts.count(row, (decision, way));
                 }
                 if let Some(value) = value {
                     let form = match history.value(value) {
@@ -262,38 +270,44 @@ impl Coverage {
     pub(super) fn missing_verdicts(&self) -> Vec<String> {
         // What repeats, zones leave to the search, and need not be asked of it elsewhere.
         let [violated, _, valid, _] = WAYS;
-        let holes = |ruled: (Ruled, Way)| {
-            let either = [ruled, (ruled.0, Way::Search)];
+        let holes = |decision: (Decision, Way)| {
+            let either = [decision, (decision.0, Way::Search)];
             rows().into_iter().filter(move |row| {
-                decidable(*row, ruled) && either.iter().all(|way| !self.verdicts.has(*row, *way))
+                decidable(*row, decision) && either.iter().all(|way| !self.verdicts.has(*row, *way))
             })
         };
-        let describe_holes =
-            |ruled: (Ruled, Way)| holes(ruled).map(move |row| format!("no {row:?} {:?}", ruled.0));
+        let describe_holes = |decision: (Decision, Way)| {
+            holes(decision).map(move |row| format!("no {row:?} {:?}", decision.0))
+        };
         describe_holes(violated)
             .chain(describe_holes(valid))
             .collect()
     }
 }
 
-fn outcome(operation: &Operation) -> Outcome {
+fn outcome(operation: &Operation) -> OperationResult {
     match (operation.status, operation.action) {
-        (Status::Ok, Action::CompareAndSet { swapped: false, .. }) => Outcome::Refused,
-        (Status::Ok, _) => Outcome::Ok,
-        (Status::Info, _) => Outcome::Unknown,
-        (Status::Fail, _) => Outcome::Failed,
+        (Status::Ok, Action::CompareAndSet { swapped: false, .. }) => OperationResult::Refused,
+        (Status::Ok, _) => OperationResult::Ok,
+        (Status::Info, _) => OperationResult::Unknown,
+        (Status::Fail, _) => OperationResult::Failed,
     }
 }
 
-fn named(operation: &Operation) -> Vec<(Does, Option<ValueId>)> {
+fn named(operation: &Operation) -> Vec<(RegisterEffect, Option<ValueId>)> {
     match operation.action {
-        Action::Read(returned) if operation.status == Status::Ok => vec![(Does::Reads, returned)],
-        Action::Read(_) => vec![(Does::Reads, None)],
-        Action::Write(value) => vec![(Does::Writes, Some(value))],
-        Action::CompareAndSet { expected, new, .. } => {
-            vec![(Does::Expects, Some(expected)), (Does::SwapsTo, Some(new))]
+        Action::Read(returned) if operation.status == Status::Ok => {
+            vec![(RegisterEffect::Reads, returned)]
         }
-        Action::Append(added) => vec![(Does::Appends, Some(added))],
+        Action::Read(_) => vec![(RegisterEffect::Reads, None)],
+        Action::Write(value) => vec![(RegisterEffect::Writes, Some(value))],
+        Action::CompareAndSet { expected, new, .. } => {
+            vec![
+                (RegisterEffect::Expects, Some(expected)),
+                (RegisterEffect::SwapsTo, Some(new)),
+            ]
+        }
+        Action::Append(added) => vec![(RegisterEffect::Appends, Some(added))],
     }
 }
 
@@ -307,18 +321,21 @@ fn writes(operation: &Operation, value: ValueId) -> bool {
 }
 
 fn takes_effect(operation: &Operation) -> bool {
-    matches!(outcome(operation), Outcome::Ok | Outcome::Unknown)
+    matches!(
+        outcome(operation),
+        OperationResult::Ok | OperationResult::Unknown
+    )
 }
 
 /// Where a value is from that operation `at` observes, or who else has to do with what it writes.
-fn origin(history: &History, at: usize, does: Does, value: Option<ValueId>) -> Value {
+fn origin(history: &History, at: usize, does: RegisterEffect, value: Option<ValueId>) -> ValueRole {
     let Some(value) = value else {
-        return Value::Unanswered;
+        return ValueRole::Unanswered;
     };
     match does {
-        Does::Reads | Does::Expects => observed(history, at, value),
-        Does::Appends => appended(history, at, value),
-        Does::Writes | Does::SwapsTo => written(history, at, value),
+        RegisterEffect::Reads | RegisterEffect::Expects => observed(history, at, value),
+        RegisterEffect::Appends => appended(history, at, value),
+        RegisterEffect::Writes | RegisterEffect::SwapsTo => written(history, at, value),
     }
 }
 
@@ -327,7 +344,7 @@ fn others(history: &History, at: usize) -> impl Iterator<Item = &Operation> {
     all.filter(move |(other, _)| *other != at).map(|(_, op)| op)
 }
 
-fn observed(history: &History, at: usize, value: ValueId) -> Value {
+fn observed(history: &History, at: usize, value: ValueId) -> ValueRole {
     let wrote: Vec<_> = others(history, at).filter(|op| writes(op, value)).collect();
     let counted: Vec<_> = wrote.iter().filter(|op| takes_effect(op)).collect();
     let text = history.value(value).as_str().unwrap_or_default();
@@ -339,17 +356,17 @@ fn observed(history: &History, at: usize, value: ValueId) -> Value {
         _ => false,
     };
     match (counted.as_slice(), value == history.tables.initial) {
-        ([], true) => Value::Initial,
-        ([], false) if others(history, at).any(ends_with) => Value::EndsWithAppended,
-        ([], false) if !wrote.is_empty() => Value::WrittenByFailed,
-        ([], false) => Value::Never,
-        ([one], false) if one.status == Status::Ok => Value::WrittenByOk,
-        ([_], false) => Value::WrittenByUnknown,
-        _ => Value::WrittenBySeveral,
+        ([], true) => ValueRole::Initial,
+        ([], false) if others(history, at).any(ends_with) => ValueRole::EndsWithAppended,
+        ([], false) if !wrote.is_empty() => ValueRole::WrittenByFailed,
+        ([], false) => ValueRole::Never,
+        ([one], false) if one.status == Status::Ok => ValueRole::WrittenByOk,
+        ([_], false) => ValueRole::WrittenByUnknown,
+        _ => ValueRole::WrittenBySeveral,
     }
 }
 
-fn written(history: &History, at: usize, value: ValueId) -> Value {
+fn written(history: &History, at: usize, value: ValueId) -> ValueRole {
     let itself = |op: &Operation| match op.action {
         Action::CompareAndSet { expected, .. } => expected == value,
         _ => false,
@@ -357,21 +374,21 @@ fn written(history: &History, at: usize, value: ValueId) -> Value {
     let read = |op: &Operation| op.action == Action::Read(Some(value)) && op.status == Status::Ok;
     let again = |op: &Operation| takes_effect(op) && writes(op, value);
     if itself(&history.operations[at]) {
-        Value::SwappedForItself
+        ValueRole::SwappedForItself
     } else if value == history.tables.initial {
-        Value::InitialAgain
+        ValueRole::InitialAgain
     } else if others(history, at).any(again) {
-        Value::Repeated
+        ValueRole::Repeated
     } else if others(history, at).any(|op| read(op) || itself(op) && op.status == Status::Ok) {
-        Value::Seen
+        ValueRole::Seen
     } else if others(history, at).any(|op| itself(op) && op.status == Status::Info) {
-        Value::ExpectedByUnknown
+        ValueRole::ExpectedByUnknown
     } else {
-        Value::Unseen
+        ValueRole::Unseen
     }
 }
 
-fn appended(history: &History, at: usize, value: ValueId) -> Value {
+fn appended(history: &History, at: usize, value: ValueId) -> ValueRole {
     let text = |value: ValueId| history.value(value).as_str().unwrap_or_default();
     let added = text(value);
     let same = |op: &Operation| op.action == Action::Append(value) && takes_effect(op);
@@ -388,20 +405,20 @@ fn appended(history: &History, at: usize, value: ValueId) -> Value {
         _ => false,
     };
     if added.is_empty() {
-        Value::Empty
+        ValueRole::Empty
     } else if others(history, at).any(same) {
-        Value::Repeated
+        ValueRole::Repeated
     } else if others(history, at).any(begins) {
-        Value::BeginsAnother
+        ValueRole::BeginsAnother
     } else if others(history, at).any(shows) {
-        Value::Seen
+        ValueRole::Seen
     } else {
-        Value::Unseen
+        ValueRole::Unseen
     }
 }
 
 /// The chain of unknown outcomes whose end an answer shows.
-fn chain(history: &History, at: usize) -> Option<(usize, Begins, Listed)> {
+fn chain(history: &History, at: usize) -> Option<(usize, Begins, ListingOrder)> {
     let one = &history.operations[at];
     let mut seen = match (one.status, one.action) {
         (Status::Ok, Action::Read(Some(value))) => value,
@@ -444,11 +461,11 @@ fn chain(history: &History, at: usize) -> Option<(usize, Begins, Listed)> {
         };
     };
     let listed = if chain.is_sorted_by(|later, earlier| later > earlier) {
-        Listed::Forwards
+        ListingOrder::Forwards
     } else if chain.is_sorted() {
-        Listed::Backwards
+        ListingOrder::Backwards
     } else {
-        Listed::Mixed
+        ListingOrder::Mixed
     };
     Some(((chain.len() - 1).min(MAX_CHAIN_LENGTH), begins, listed))
 }

@@ -22,7 +22,7 @@ use crate::support::model::Dice;
 const END: usize = 12;
 
 /// What is drawn from.
-struct Shape {
+struct RegisterShape {
     operations: usize,
     /// How many values there are to write; 0 for a new one with every write.
     values: usize,
@@ -37,7 +37,7 @@ struct Shape {
     initial: Json,
 }
 
-impl Shape {
+impl RegisterShape {
     fn draw(dice: &mut Dice) -> Self {
         let appends = dice.once_in(3);
         let initial = match dice.roll(6) {
@@ -85,12 +85,12 @@ impl Shape {
     }
 
     /// A kind of operation.
-    fn kind(&self, dice: &mut Dice) -> Kind {
+    fn kind(&self, dice: &mut Dice) -> RegisterFunction {
         match dice.roll(6) {
-            0 | 1 => Kind::Read,
-            2 | 3 if self.swaps => Kind::Swap,
-            4 if self.appends => Kind::Append,
-            _ => Kind::Write,
+            0 | 1 => RegisterFunction::Read,
+            2 | 3 if self.swaps => RegisterFunction::Swap,
+            4 if self.appends => RegisterFunction::Append,
+            _ => RegisterFunction::Write,
         }
     }
 
@@ -108,7 +108,7 @@ fn text(number: usize) -> &'static str {
 }
 
 #[derive(Clone, Copy)]
-enum Kind {
+enum RegisterFunction {
     Read,
     Write,
     Swap,
@@ -116,12 +116,12 @@ enum Kind {
 }
 
 /// What a register holds after an operation; `None` where that cannot take effect.
-fn after(held: &Json, kind: Kind, expected: &Json, value: &Json) -> Option<Json> {
+fn after(held: &Json, kind: RegisterFunction, expected: &Json, value: &Json) -> Option<Json> {
     match kind {
-        Kind::Read => Some(held.clone()),
-        Kind::Write => Some(value.clone()),
-        Kind::Swap => (held == expected).then(|| value.clone()),
-        Kind::Append => match (held, value.as_str()) {
+        RegisterFunction::Read => Some(held.clone()),
+        RegisterFunction::Write => Some(value.clone()),
+        RegisterFunction::Swap => (held == expected).then(|| value.clone()),
+        RegisterFunction::Append => match (held, value.as_str()) {
             (Json::Null, Some(text)) => Some(json!(text)),
             (Json::String(held), Some(text)) => Some(json!(format!("{held}{text}"))),
             _ => None,
@@ -132,14 +132,14 @@ fn after(held: &Json, kind: Kind, expected: &Json, value: &Json) -> Option<Json>
 /// Draws a history; `true` beside it where a register answered so.
 pub(super) fn draw(seed: u64) -> (History, bool) {
     let mut dice = Dice::new(seed ^ 0x5eed_0000_0000);
-    let shape = Shape::draw(&mut dice);
+    let shape = RegisterShape::draw(&mut dice);
     let mut names = Interner::default();
     let initial = names.value(&shape.initial);
     let kind = dice.roll(4);
     let (run, draw) = match kind {
         0 | 1 => (
             true,
-            run_of as fn(&mut Dice, &Shape, &mut Interner) -> Vec<Operation>,
+            run_of as fn(&mut Dice, &RegisterShape, &mut Interner) -> Vec<Operation>,
         ),
         2 => (false, any as _),
         _ => (false, chained as _),
@@ -159,7 +159,7 @@ pub(super) fn draw(seed: u64) -> (History, bool) {
 }
 
 /// A register, whose operations take effect within their time.
-fn run_of(dice: &mut Dice, shape: &Shape, names: &mut Interner) -> Vec<Operation> {
+fn run_of(dice: &mut Dice, shape: &RegisterShape, names: &mut Interner) -> Vec<Operation> {
     let mut points: Vec<usize> = (0..shape.operations)
         .map(|_| dice.roll(shape.moments))
         .collect();
@@ -170,7 +170,7 @@ fn run_of(dice: &mut Dice, shape: &Shape, names: &mut Interner) -> Vec<Operation
     for (number, point) in points.into_iter().enumerate() {
         let kind = shape.kind(dice);
         let value = match kind {
-            Kind::Append => shape.added(dice, number),
+            RegisterFunction::Append => shape.added(dice, number),
             _ => shape.value(dice, number),
         };
         let expected = match dice.roll(6) {
@@ -180,19 +180,21 @@ fn run_of(dice: &mut Dice, shape: &Shape, names: &mut Interner) -> Vec<Operation
         };
         let mut status = shape.status(dice);
         let next = after(&held, kind, &expected, &value);
-        let refused = matches!(kind, Kind::Swap) && next.is_none();
+        let refused = matches!(kind, RegisterFunction::Swap) && next.is_none();
         // What an append makes of a value that is no text, no operation can name.
-        if matches!(kind, Kind::Append) && next.is_none() && status == Status::Ok {
+        if matches!(kind, RegisterFunction::Append) && next.is_none() && status == Status::Ok {
             status = Status::Fail;
         }
         if refused && status == Status::Ok && dice.once_in(3) {
             status = Status::Fail;
         }
         let action = match kind {
-            Kind::Read => Action::Read((status == Status::Ok).then(|| names.value(&held))),
-            Kind::Write => Action::Write(names.value(&value)),
-            Kind::Append => Action::Append(names.value(&value)),
-            Kind::Swap => Action::CompareAndSet {
+            RegisterFunction::Read => {
+                Action::Read((status == Status::Ok).then(|| names.value(&held)))
+            }
+            RegisterFunction::Write => Action::Write(names.value(&value)),
+            RegisterFunction::Append => Action::Append(names.value(&value)),
+            RegisterFunction::Swap => Action::CompareAndSet {
                 expected: names.value(&expected),
                 new: names.value(&value),
                 swapped: !refused || status != Status::Ok,
@@ -224,16 +226,18 @@ fn run_of(dice: &mut Dice, shape: &Shape, names: &mut Interner) -> Vec<Operation
 }
 
 /// Operations that are drawn one by one.
-fn any(dice: &mut Dice, shape: &Shape, names: &mut Interner) -> Vec<Operation> {
+fn any(dice: &mut Dice, shape: &RegisterShape, names: &mut Interner) -> Vec<Operation> {
     let draw = |number| {
         let status = shape.status(dice);
         let other = dice.roll(shape.operations);
         let expected = observable(dice, shape, other);
         let action = match shape.kind(dice) {
-            Kind::Read => Action::Read((status == Status::Ok).then(|| names.value(&expected))),
-            Kind::Write => Action::Write(names.value(&shape.value(dice, number))),
-            Kind::Append => Action::Append(names.value(&shape.added(dice, number))),
-            Kind::Swap => Action::CompareAndSet {
+            RegisterFunction::Read => {
+                Action::Read((status == Status::Ok).then(|| names.value(&expected)))
+            }
+            RegisterFunction::Write => Action::Write(names.value(&shape.value(dice, number))),
+            RegisterFunction::Append => Action::Append(names.value(&shape.added(dice, number))),
+            RegisterFunction::Swap => Action::CompareAndSet {
                 expected: names.value(&expected),
                 new: names.value(&shape.value(dice, number)),
                 swapped: status != Status::Ok || !dice.once_in(3),
@@ -247,7 +251,7 @@ fn any(dice: &mut Dice, shape: &Shape, names: &mut Interner) -> Vec<Operation> {
 /// An operation at any time.
 fn operation(
     dice: &mut Dice,
-    shape: &Shape,
+    shape: &RegisterShape,
     names: &mut Interner,
     number: usize,
     (action, status): (Action, Status),
@@ -266,7 +270,7 @@ fn operation(
 }
 
 /// Unknown outcomes, each of which shows the one before, an answer that shows the last, and others.
-fn chained(dice: &mut Dice, shape: &Shape, names: &mut Interner) -> Vec<Operation> {
+fn chained(dice: &mut Dice, shape: &RegisterShape, names: &mut Interner) -> Vec<Operation> {
     let mut actions = Vec::new();
     let swaps = 1 + dice.roll(4);
     let written = json!("w");
@@ -325,7 +329,7 @@ fn chained(dice: &mut Dice, shape: &Shape, names: &mut Interner) -> Vec<Operatio
 
 /// What an operation may observe: most often what operation `other` may have written, sometimes
 /// with more at its end.
-fn observable(dice: &mut Dice, shape: &Shape, other: usize) -> Json {
+fn observable(dice: &mut Dice, shape: &RegisterShape, other: usize) -> Json {
     if dice.once_in(12) {
         return json!("never");
     }
@@ -345,7 +349,12 @@ fn observable(dice: &mut Dice, shape: &Shape, other: usize) -> Json {
 }
 
 /// Changes one operation.
-fn change(dice: &mut Dice, shape: &Shape, operations: &mut [Operation], names: &mut Interner) {
+fn change(
+    dice: &mut Dice,
+    shape: &RegisterShape,
+    operations: &mut [Operation],
+    names: &mut Interner,
+) {
     let [at, other] = [(); 2].map(|()| dice.roll(operations.len()));
     let other = operations[other];
     let observed = names.value(&observable(dice, shape, at));

@@ -30,7 +30,7 @@ use super::{asking::agree, notation::text};
 use crate::search::Sample;
 
 /// What is enumerated.
-struct Scope {
+struct RegisterScope {
     name: &'static str,
     /// What the register holds at first, and what each operation may do and come to.
     template: History,
@@ -49,7 +49,7 @@ enum Lists {
 /// How often a history is asked everything that random ones are.
 const CLOSELY: u64 = 97;
 
-impl Scope {
+impl RegisterScope {
     /// Values without appends: the first and so many others.
     fn values(name: &'static str, others: usize) -> Self {
         let values: Vec<Json> = (0..=others).map(|number| json!(number)).collect();
@@ -348,7 +348,7 @@ fn orders(operations: usize, unknown: u32) -> Vec<Vec<(Time, Time)>> {
 }
 
 /// Of up to three operations in every order of the list, of four in one.
-fn enumerate(scope: &Scope, operations: usize, sample: Sample) {
+fn enumerate(scope: &RegisterScope, operations: usize, sample: Sample) {
     let mut total = [0; 3];
     for operations in 1..=operations {
         let lists = if operations < 4 {
@@ -369,16 +369,16 @@ fn enumerate(scope: &Scope, operations: usize, sample: Sample) {
     assert!(violated > 0 && violated < histories && by_zones < histories);
 }
 
-fn scopes(others: usize) -> [Scope; 3] {
+fn scopes(others: usize) -> [RegisterScope; 3] {
     let texts = |letters: &[&str]| letters.iter().map(|text| json!(text)).collect::<Vec<_>>();
     [
-        Scope::values("values", others),
-        Scope::texts(
+        RegisterScope::values("values", others),
+        RegisterScope::texts(
             "texts, absent at first",
             &Json::Null,
             &[json!(null), json!("a")],
         ),
-        Scope::texts("texts, empty at first", &json!(""), &texts(&["", "ab"])),
+        RegisterScope::texts("texts, empty at first", &json!(""), &texts(&["", "ab"])),
     ]
 }
 
@@ -397,7 +397,7 @@ fn up_to_two_operations_and_three_of_two_values() {
     for scope in scopes(3) {
         enumerate(&scope, 2, Sample::ALL);
     }
-    enumerate(&Scope::values("two values", 1), 3, Sample::ALL);
+    enumerate(&RegisterScope::values("two values", 1), 3, Sample::ALL);
 }
 
 #[test]

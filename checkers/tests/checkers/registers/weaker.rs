@@ -34,7 +34,7 @@ const WEAKER: [Invariant; 6] = [
 const ENOUGH: u64 = 40_000;
 
 /// A small history with nodes, clients and marks on reads; `None` if it has appends.
-fn drawn(seed: u64) -> Option<History> {
+fn random_case(seed: u64) -> Option<History> {
     let (mut history, _) = draw(seed);
     let appends = |action: &Action| matches!(action, Action::Append(_));
     if history.operations.iter().any(|op| appends(&op.action)) {
@@ -131,7 +131,7 @@ fn the_checker_agrees_with_the_definitions() {
     let drawn = seeds(search::quick_or_full(ENOUGH / 5, ENOUGH))
         .into_par_iter()
         .filter_map(|seed| {
-            let history = drawn(seed)?;
+            let history = random_case(seed)?;
             let found = found(&history);
             for (&invariant, &is_violated) in &found {
                 let by_definition = violates(&history, invariant);

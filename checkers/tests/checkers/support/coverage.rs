@@ -17,7 +17,7 @@ use sibcheck_checkers::{
 
 /// Where an operation stands in the order of invocation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Place {
+pub(crate) enum InvocationRank {
     First,
     Middle,
     Last,
@@ -31,11 +31,15 @@ pub(crate) enum Meets {
     AtEqualTimes,
 }
 
-pub(crate) type Column = (Place, Meets);
+pub(crate) type Column = (InvocationRank, Meets);
 
 pub(crate) fn columns() -> impl Iterator<Item = Column> {
     let meets = [Meets::Apart, Meets::Overlapping, Meets::AtEqualTimes];
-    let places = [Place::First, Place::Middle, Place::Last];
+    let places = [
+        InvocationRank::First,
+        InvocationRank::Middle,
+        InvocationRank::Last,
+    ];
     let of = move |place| meets.map(|meets| (place, meets));
     places.into_iter().flat_map(of)
 }
@@ -49,9 +53,9 @@ pub(crate) fn column(times: &[(u64, Option<u64>)], at: usize) -> Column {
             .map(|(_, times)| *times)
     };
     let place = match others().filter(|other| other.0 < invoked).count() {
-        0 => Place::First,
-        before if before + 1 == times.len() => Place::Last,
-        _ => Place::Middle,
+        0 => InvocationRank::First,
+        before if before + 1 == times.len() => InvocationRank::Last,
+        _ => InvocationRank::Middle,
     };
     let mine = [Some(invoked), end];
     let equal = |(from, to): (u64, Option<u64>)| {
@@ -73,29 +77,29 @@ pub(crate) fn column(times: &[(u64, Option<u64>)], at: usize) -> Column {
 
 /// How often each was drawn.
 #[derive(Clone, Debug)]
-pub(crate) struct Table<Row, Column>(BTreeMap<(Row, Column), u64>);
+pub(crate) struct Table<SiblingRow, Column>(BTreeMap<(SiblingRow, Column), u64>);
 
-impl<Row, Column> Default for Table<Row, Column> {
+impl<SiblingRow, Column> Default for Table<SiblingRow, Column> {
     fn default() -> Self {
         Self(BTreeMap::new())
     }
 }
 
-impl<Row: Copy + Ord + Debug, Column: Copy + Ord + Debug> Table<Row, Column> {
-    pub(crate) fn count(&mut self, row: Row, column: Column) {
+impl<SiblingRow: Copy + Ord + Debug, Column: Copy + Ord + Debug> Table<SiblingRow, Column> {
+    pub(crate) fn count(&mut self, row: SiblingRow, column: Column) {
         *self.0.entry((row, column)).or_default() += 1;
     }
 
-    pub(crate) fn has(&self, row: Row, column: Column) -> bool {
+    pub(crate) fn has(&self, row: SiblingRow, column: Column) -> bool {
         self.0.contains_key(&(row, column))
     }
 
     /// What can be drawn and was not, and what was drawn though it cannot be.
     pub(crate) fn holes(
         &self,
-        rows: &[Row],
+        rows: &[SiblingRow],
         columns: &[Column],
-        possible: impl Fn(Row, Column) -> bool,
+        possible: impl Fn(SiblingRow, Column) -> bool,
     ) -> Vec<String> {
         let cells = rows
             .iter()
@@ -112,9 +116,9 @@ impl<Row: Copy + Ord + Debug, Column: Copy + Ord + Debug> Table<Row, Column> {
     /// The table as text; `-` is what cannot be.
     pub(crate) fn render(
         &self,
-        rows: &[Row],
+        rows: &[SiblingRow],
         columns: &[Column],
-        possible: impl Fn(Row, Column) -> bool,
+        possible: impl Fn(SiblingRow, Column) -> bool,
     ) -> String {
         let mut lines = vec![format!("{:42}", "")];
         for column in columns {
@@ -138,7 +142,7 @@ impl<Row: Copy + Ord + Debug, Column: Copy + Ord + Debug> Table<Row, Column> {
     }
 }
 
-impl<Row: Ord, Column: Ord> AddAssign for Table<Row, Column> {
+impl<SiblingRow: Ord, Column: Ord> AddAssign for Table<SiblingRow, Column> {
     fn add_assign(&mut self, other: Self) {
         for (cell, count) in other.0 {
             *self.0.entry(cell).or_default() += count;
@@ -148,7 +152,7 @@ impl<Row: Ord, Column: Ord> AddAssign for Table<Row, Column> {
 
 /// What an operation on siblings does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Does {
+pub(crate) enum SiblingFunction {
     Reads,
     ReadsLast,
     Writes,
@@ -156,13 +160,13 @@ pub(crate) enum Does {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Came {
+pub(crate) enum Completion {
     Ok,
     Unknown,
     Failed,
 }
 
-impl From<Status> for Came {
+impl From<Status> for Completion {
     fn from(status: Status) -> Self {
         match status {
             Status::Ok => Self::Ok,
@@ -204,21 +208,21 @@ pub(crate) enum Detail {
 
 /// A verdict that is not unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Ruled {
+pub(crate) enum Decision {
     Violated,
     Valid,
 }
 
-type Row = (Does, Came, Detail);
+type SiblingRow = (SiblingFunction, Completion, Detail);
 
 /// What generators of histories of siblings draw.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Coverage {
-    places: Table<Row, Column>,
-    verdicts: Table<Row, (Claim, Ruled)>,
+    places: Table<SiblingRow, Column>,
+    verdicts: Table<SiblingRow, (Claim, Decision)>,
 }
 
-fn rows() -> Vec<Row> {
+fn rows() -> Vec<SiblingRow> {
     use Detail::*;
     let answers = [
         Nothing,
@@ -245,33 +249,38 @@ fn rows() -> Vec<Row> {
         EqualData,
     ];
     let mut rows = Vec::new();
-    for does in [Does::Reads, Does::ReadsLast] {
-        rows.extend(answers.map(|detail| (does, Came::Ok, detail)));
-        rows.extend([Came::Unknown, Came::Failed].map(|came| (does, came, Unanswered)));
+    for does in [SiblingFunction::Reads, SiblingFunction::ReadsLast] {
+        rows.extend(answers.map(|detail| (does, Completion::Ok, detail)));
+        rows.extend(
+            [Completion::Unknown, Completion::Failed]
+                .map(|completion| (does, completion, Unanswered)),
+        );
     }
-    for does in [Does::Writes, Does::Deletes] {
-        for came in [Came::Ok, Came::Unknown, Came::Failed] {
-            rows.extend(writes.map(|detail| (does, came, detail)));
+    for does in [SiblingFunction::Writes, SiblingFunction::Deletes] {
+        for completion in [Completion::Ok, Completion::Unknown, Completion::Failed] {
+            rows.extend(writes.map(|detail| (does, completion, detail)));
         }
     }
     // All tombstones are equal.
-    rows.retain(|(does, _, detail)| *does != Does::Deletes || *detail != EqualData);
+    rows.retain(|(does, _, detail)| *does != SiblingFunction::Deletes || *detail != EqualData);
     rows
 }
 
-fn possible((_, came, detail): Row, (place, meets): Column) -> bool {
+fn possible((_, completion, detail): SiblingRow, (place, meets): Column) -> bool {
     use Detail::*;
     let after = matches!(detail, AfterRead | AfterWrite | AfterSeveral | AfterUnknown);
     match (place, meets) {
-        (Place::First, _) if detail == Reaped => false,
+        (InvocationRank::First, _) if detail == Reaped => false,
         // What it comes after was invoked before it, or takes no time.
-        (Place::First, Meets::Apart | Meets::Overlapping) if after => false,
-        (Place::First | Place::Middle, Meets::Apart) => came != Came::Unknown,
+        (InvocationRank::First, Meets::Apart | Meets::Overlapping) if after => false,
+        (InvocationRank::First | InvocationRank::Middle, Meets::Apart) => {
+            completion != Completion::Unknown
+        }
         // What is of unknown outcome overlaps with all that comes after it.
-        (Place::Last, Meets::Apart) => {
+        (InvocationRank::Last, Meets::Apart) => {
             !matches!(detail, WrittenByUnknown | AfterUnknown | WrittenLater)
         }
-        (Place::Last, _) => detail != WrittenLater,
+        (InvocationRank::Last, _) => detail != WrittenLater,
         // What takes no time is invoked together with what comes after it.
         _ => true,
     }
@@ -309,15 +318,19 @@ impl Coverage {
             let (does, details) = match &operation.action {
                 Action::Read(read) => {
                     let does = if read.last {
-                        Does::ReadsLast
+                        SiblingFunction::ReadsLast
                     } else {
-                        Does::Reads
+                        SiblingFunction::Reads
                     };
                     (does, answer(history, operation, &read.siblings))
                 }
                 Action::Write(write) => {
                     let deletes = write.tombstone;
-                    let does = if deletes { Does::Deletes } else { Does::Writes };
+                    let does = if deletes {
+                        SiblingFunction::Deletes
+                    } else {
+                        SiblingFunction::Writes
+                    };
                     (does, written(history, at, write))
                 }
             };
@@ -328,12 +341,12 @@ impl Coverage {
                     .iter()
                     .flat_map(|all_claims| all_claims.verdicts())
                 {
-                    let ruled = match verdict.outcome {
-                        Outcome::Violated => Ruled::Violated,
-                        Outcome::Valid => Ruled::Valid,
+                    let decision = match verdict.outcome {
+                        Outcome::Violated => Decision::Violated,
+                        Outcome::Valid => Decision::Valid,
                         Outcome::Unknown => continue,
                     };
-                    self.verdicts.count(row, (verdict.claim, ruled));
+                    self.verdicts.count(row, (verdict.claim, decision));
                 }
             }
         }
@@ -352,14 +365,17 @@ impl Coverage {
     }
 }
 
-fn verdicts() -> Vec<(Claim, Ruled)> {
-    let of = |claim| [(claim, Ruled::Violated), (claim, Ruled::Valid)];
+fn verdicts() -> Vec<(Claim, Decision)> {
+    let of = |claim| [(claim, Decision::Violated), (claim, Decision::Valid)];
     Claim::OF_SIBLINGS.into_iter().flat_map(of).collect()
 }
 
-fn verdict_is_possible((_, came, detail): Row, (_, ruled): (Claim, Ruled)) -> bool {
-    let seen_though_failed = came == Came::Failed && detail == Detail::Seen;
-    ruled == Ruled::Violated || !never_valid(detail) && !seen_though_failed
+fn verdict_is_possible(
+    (_, completion, detail): SiblingRow,
+    (_, decision): (Claim, Decision),
+) -> bool {
+    let seen_though_failed = completion == Completion::Failed && detail == Detail::Seen;
+    decision == Decision::Violated || !never_valid(detail) && !seen_though_failed
 }
 
 fn writes(history: &History, key: u32) -> impl Iterator<Item = (usize, &Operation, &Write)> {

@@ -8,7 +8,7 @@ use sibcheck_checkers::{
     judge,
     strongest::{Strongest, strongest},
 };
-use sibcheck_oracles::siblings::brute_force::Answers;
+use sibcheck_oracles::siblings::brute_force::ExpectedViolations;
 
 use super::tally::verdicts;
 
@@ -21,7 +21,7 @@ pub(crate) fn lines(history: &History) -> String {
 /// A history under every claim, by the checkers and by the definitions.
 pub(crate) struct Comparison {
     pub(crate) all_claims: Strongest,
-    answers: Answers,
+    answers: ExpectedViolations,
 }
 
 /// Checks a history under every claim at once, and asks the definitions the same.
@@ -31,7 +31,7 @@ pub(crate) struct Comparison {
 /// Where they do not agree, with the history.
 pub(crate) fn agree(history: &History) -> Result<Comparison, String> {
     let all_claims = strongest(history).map_err(|error| about(history, error))?;
-    let answers = Answers::of(history).map_err(|large| about(history, large))?;
+    let answers = ExpectedViolations::of(history).map_err(|large| about(history, large))?;
     let comparison = Comparison {
         all_claims,
         answers,

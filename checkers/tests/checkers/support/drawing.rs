@@ -50,7 +50,7 @@ pub(crate) fn shape(dice: &mut Dice, claim: Claim) -> Shape {
 }
 
 /// What a seed draws.
-pub(crate) struct Drawn {
+pub(crate) struct RandomCase {
     pub(crate) history: History,
     pub(crate) corruptions: Vec<Corruption>,
     /// What the history keeps, if it was not to be corrupted.
@@ -64,7 +64,7 @@ pub(crate) struct Drawn {
 /// A quarter is no store's at all. Of the others one in eight remains as the model of a correct store
 /// made it; the rest suffer up to three corruptions, and half of those are of stores that do not keep
 /// clients to their nodes. In a third of all histories times are so coarse that many are equal.
-pub(crate) fn drawn(seed: u64) -> Drawn {
+pub(crate) fn random_case(seed: u64) -> RandomCase {
     let mut dice = Dice::new(seed ^ 0xc0ff_ee00_0000);
     let claim = promises()[dice.roll(4)].claim;
     let mut shape = shape(&mut dice, claim);
@@ -93,7 +93,7 @@ pub(crate) fn drawn(seed: u64) -> Drawn {
         spread(&mut history);
     }
     let claim = Claim::OF_SIBLINGS[dice.roll(Claim::OF_SIBLINGS.len())];
-    Drawn {
+    RandomCase {
         history,
         corruptions,
         kept,

@@ -80,19 +80,19 @@ pub(crate) struct Shape {
 
 /// Everything known of one write.
 #[derive(Clone, Default)]
-struct Known {
+struct WriteFacts {
     covers: BTreeSet<OpId>,
     clock: ReportedClock,
     past: ReportedClock,
     dot: Option<(usize, u64)>,
 }
 
-struct Model<'d> {
+struct ModelStore<'d> {
     dice: &'d mut Dice,
     shape: Shape,
     now: u64,
     operations: Vec<Operation>,
-    known: Vec<Known>,
+    known: Vec<WriteFacts>,
     /// Writes seen, by node and key.
     held: Vec<Vec<BTreeSet<OpId>>>,
     /// Writes that some node has seen.
@@ -111,7 +111,7 @@ struct Model<'d> {
 
 /// A history of a correct store.
 pub(crate) fn correct(dice: &mut Dice, shape: Shape) -> History {
-    let mut model = Model {
+    let mut model = ModelStore {
         dice,
         shape,
         now: 0,
@@ -150,7 +150,7 @@ pub(crate) fn correct(dice: &mut Dice, shape: Shape) -> History {
     }
 }
 
-impl Model<'_> {
+impl ModelStore<'_> {
     fn run(&mut self) {
         while self.operations.len() < self.shape.operations {
             let client = self.dice.roll(self.shape.clients);
@@ -294,7 +294,7 @@ impl Model<'_> {
 
     fn invoke(&mut self, client: usize, node: usize, key: usize, last: bool) {
         let id = number(self.operations.len());
-        let mut known = Known::default();
+        let mut known = WriteFacts::default();
         let action = if last || self.dice.once_in(2) {
             Action::Read(Read {
                 last,

@@ -9,12 +9,12 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
 
-use stores::Store;
+use stores::StoreState;
 
 /// Returns a number below its argument.
 pub type Choose<'a> = &'a mut dyn FnMut(usize) -> usize;
 
-struct Operation {
+struct ModelOperation {
     start: usize,
     /// `None` if it has timed out.
     end: Option<usize>,
@@ -22,9 +22,9 @@ struct Operation {
     response: Json,
 }
 
-fn draw(model: &str, choose: Choose<'_>) -> Vec<Operation> {
+fn draw(model: &str, choose: Choose<'_>) -> Vec<ModelOperation> {
     let is_lock = matches!(model, "mutex" | "owned-mutex" | "fenced-mutex");
-    let mut states = vec![Store::first(is_lock)];
+    let mut states = vec![StoreState::first(is_lock)];
     let mut busy_until = [0; 7];
     let operations = (0..4 + choose(4)).map(|at| {
         // Invocations have even times, and completions odd ones.
@@ -46,7 +46,7 @@ fn draw(model: &str, choose: Choose<'_>) -> Vec<Operation> {
                 end.is_some() && (name == "ok" || name == "value" && !is_lock || choose(3) < 2)
             });
         }
-        Operation {
+        ModelOperation {
             start,
             end,
             request,
@@ -57,8 +57,8 @@ fn draw(model: &str, choose: Choose<'_>) -> Vec<Operation> {
 }
 
 /// Tries every order and every choice of the store.
-fn is_linearizable(model: &str, operations: &[Operation]) -> bool {
-    let mut open = vec![(Store::default(), 0_u8)];
+fn is_linearizable(model: &str, operations: &[ModelOperation]) -> bool {
+    let mut open = vec![(StoreState::default(), 0_u8)];
     let mut seen = BTreeSet::new();
     while let Some((state, placed)) = open.pop() {
         let left = || {
@@ -89,7 +89,7 @@ fn is_linearizable(model: &str, operations: &[Operation]) -> bool {
 pub fn history(model: &str, choose: Choose<'_>) -> (String, bool) {
     let operations = draw(model, choose);
     let mut lines = Vec::new();
-    for Operation {
+    for ModelOperation {
         start,
         end,
         request,

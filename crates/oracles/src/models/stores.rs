@@ -11,7 +11,7 @@ const LIMIT: i64 = 30;
 
 /// The state of any store.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Store {
+pub(super) struct StoreState {
     /// The value of a register, or the owner of a lock.
     value: Option<i64>,
     /// The latest version or token, or the value of a counter.
@@ -22,12 +22,12 @@ pub(super) struct Store {
 }
 
 /// The responses that a store may give, each with its next state.
-type Results = Vec<(Json, Store)>;
+type Results = Vec<(Json, StoreState)>;
 
 /// The token of the first acquisition that is drawn. Hidden ones may have been lower.
 const FIRST_TOKEN: i64 = 8;
 
-impl Store {
+impl StoreState {
     /// The state from which histories are drawn.
     pub(super) fn first(is_lock: bool) -> Self {
         Self {

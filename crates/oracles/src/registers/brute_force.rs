@@ -62,19 +62,24 @@ pub fn evidence_fails<'h>(
 }
 
 /// The value of a register; `None` for a value that no operation can name.
-type Held = Option<Json>;
+type RegisterValue = Option<Json>;
 
 struct Orders<'h> {
     history: &'h History,
     left: Vec<OpId>,
     optional: Vec<OpId>,
-    start: Vec<Held>,
+    start: Vec<RegisterValue>,
     /// Compare-and-sets that are treated as writes.
     waived: &'h [OpId],
 }
 
 impl<'h> Orders<'h> {
-    fn new(history: &'h History, operations: &[OpId], optional: &[OpId], start: Vec<Held>) -> Self {
+    fn new(
+        history: &'h History,
+        operations: &[OpId],
+        optional: &[OpId],
+        start: Vec<RegisterValue>,
+    ) -> Self {
         let counts = |op: &&OpId| {
             let operation = &history.operations[op.at()];
             match operation.status {
@@ -107,7 +112,7 @@ impl<'h> Orders<'h> {
         self.operation(op).status == Status::Ok && !self.optional.contains(&op)
     }
 
-    fn completes(&self, left: &mut Vec<OpId>, held: &Held) -> bool {
+    fn completes(&self, left: &mut Vec<OpId>, held: &RegisterValue) -> bool {
         if !left.iter().any(|op| self.required(*op)) {
             return true;
         }
@@ -133,7 +138,7 @@ impl<'h> Orders<'h> {
     }
 
     /// The value after an operation; `None` if the operation is impossible at this point.
-    fn after(&self, held: &Held, op: OpId) -> Option<Held> {
+    fn after(&self, held: &RegisterValue, op: OpId) -> Option<RegisterValue> {
         let operation = self.operation(op);
         let value = |id| self.history.value(id).clone();
         let holds = |id| held.as_ref() == Some(self.history.value(id));

@@ -41,7 +41,7 @@ const STEP_NS: Time = 1_000;
 /// read returns a value that had been replaced. If values repeat, or no read is suitable for that,
 /// it returns one that was never written.
 pub fn generate(shape: &Shape, below: &mut impl FnMut(u64) -> u64) -> History {
-    let mut store = Store::new(shape);
+    let mut store = RegisterGenerator::new(shape);
     while store.invoked < shape.operations || store.open > 0 {
         let client = index(below(u64::from(shape.clients.max(1))));
         store.turn(client, below);
@@ -65,7 +65,7 @@ enum Turn {
     Effective(OpId),
 }
 
-struct Store<'s> {
+struct RegisterGenerator<'s> {
     shape: &'s Shape,
     history: History,
     held: Vec<ValueId>,
@@ -78,7 +78,7 @@ struct Store<'s> {
     now: Time,
 }
 
-impl<'s> Store<'s> {
+impl<'s> RegisterGenerator<'s> {
     fn new(shape: &'s Shape) -> Self {
         let clients = shape.clients.max(1);
         let keys = shape.keys.max(1);

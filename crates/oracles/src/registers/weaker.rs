@@ -15,7 +15,7 @@ pub fn violates(history: &History, invariant: Invariant) -> bool {
 }
 
 /// A write, or the initial state if there is none.
-type Source = Option<OpId>;
+type WriteOrInitial = Option<OpId>;
 
 struct Naive<'h> {
     history: &'h History,
@@ -86,14 +86,14 @@ impl<'h> Naive<'h> {
     }
 
     /// All writes of a value, and the initial state if it has it.
-    fn writes(&self, value: ValueId) -> Vec<Source> {
+    fn writes(&self, value: ValueId) -> Vec<WriteOrInitial> {
         let initial = (value == self.history.tables.initial).then_some(None);
         let writes = self.ops().filter(|op| self.written(*op) == Some(value));
         initial.into_iter().chain(writes.map(Some)).collect()
     }
 
     /// What a read can have its value from.
-    fn sources(&self, read: OpId, value: ValueId) -> Vec<Source> {
+    fn sources(&self, read: OpId, value: ValueId) -> Vec<WriteOrInitial> {
         let mut sources = self.writes(value);
         sources.retain(|source| {
             source.is_none_or(|write| Some(self.op(write).invoked) <= self.op(read).completed)
@@ -106,10 +106,10 @@ impl<'h> Naive<'h> {
         &self,
         read: OpId,
         value: ValueId,
-        replaces: impl Fn(Source, OpId) -> bool,
+        replaces: impl Fn(WriteOrInitial, OpId) -> bool,
     ) -> bool {
         let sources = self.sources(read, value);
-        let gone = |source: &Source| {
+        let gone = |source: &WriteOrInitial| {
             let mut by = self.ops().filter(|by| self.is_acknowledged(*by));
             by.any(|by| replaces(*source, by))
         };
@@ -138,7 +138,7 @@ impl<'h> Naive<'h> {
     }
 
     /// Whether `by` has replaced a source in every store, whatever clocks it orders writes by.
-    fn replaces_for_sure(&self, source: Source, by: OpId, value: ValueId) -> bool {
+    fn replaces_for_sure(&self, source: WriteOrInitial, by: OpId, value: ValueId) -> bool {
         let Some(write) = source else { return true };
         let (began, node) = (self.op(by).invoked, self.op(by).node);
         let known = !self.history.nodes.is_empty();
@@ -183,7 +183,8 @@ impl<'h> Naive<'h> {
 
     fn changes_between(&self, before: (OpId, ValueId), after: (OpId, ValueId)) -> bool {
         let writes = self.writes(after.1);
-        let open = |source: &Source| source.is_some_and(|op| self.op(op).status == Status::Info);
+        let open =
+            |source: &WriteOrInitial| source.is_some_and(|op| self.op(op).status == Status::Info);
         let seen = self.reads().any(|(read, value)| {
             value == after.1 && self.op(read).completed < Some(self.op(before.0).invoked)
         });

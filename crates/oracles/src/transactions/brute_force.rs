@@ -5,7 +5,7 @@
 
 use sibcheck_checkers::{history::Status, transactions::Level};
 
-use super::{Case, Step, Transaction, written};
+use super::{Case, MicroOp, Transaction, written};
 
 /// Whether a history keeps a level.
 pub fn holds(case: &Case, level: Level) -> bool {
@@ -53,14 +53,14 @@ struct Execution<'e> {
 }
 
 /// A read: its key, what it returned, and the steps of its transaction before it.
-type Read<'e> = (usize, &'e [u64], &'e [Step]);
+type ListRead<'e> = (usize, &'e [u64], &'e [MicroOp]);
 
 impl Execution<'_> {
     fn at(&self, place: usize) -> &Transaction {
         &self.case.transactions[self.order[place]]
     }
 
-    fn reads(&self, place: usize) -> impl Iterator<Item = Read<'_>> {
+    fn reads(&self, place: usize) -> impl Iterator<Item = ListRead<'_>> {
         reads(self.at(place))
     }
 
@@ -180,7 +180,7 @@ impl Execution<'_> {
     }
 
     /// The other transactions whose writes a read returned, in its order.
-    fn sources(&self, place: usize, (key, values, _): Read<'_>) -> Vec<usize> {
+    fn sources(&self, place: usize, (key, values, _): ListRead<'_>) -> Vec<usize> {
         let writers = values.iter().filter_map(|value| self.writer(*value, key));
         writers.filter(|writer| *writer != place).collect()
     }
@@ -234,7 +234,7 @@ impl Execution<'_> {
                 each.status == Status::Fail && each.writes(key).any(|other| other == value)
             }) || self.writer(value, key).is_some()
         };
-        let is_sound = |(key, values, _): Read<'_>| {
+        let is_sound = |(key, values, _): ListRead<'_>| {
             (0..values.len())
                 .all(|at| is_possible(key, values[at]) && !values[..at].contains(&values[at]))
         };
@@ -267,12 +267,12 @@ impl Execution<'_> {
 }
 
 /// The reads of a transaction, if it succeeded.
-fn reads(transaction: &Transaction) -> impl Iterator<Item = Read<'_>> {
+fn reads(transaction: &Transaction) -> impl Iterator<Item = ListRead<'_>> {
     let steps = transaction.steps.iter().enumerate();
     steps
         .filter(|_| transaction.status == Status::Ok)
         .filter_map(|(at, step)| match step {
-            Step::Read(key, values) => Some((*key, &values[..], &transaction.steps[..at])),
-            Step::Write(..) => None,
+            MicroOp::Read(key, values) => Some((*key, &values[..], &transaction.steps[..at])),
+            MicroOp::Write(..) => None,
         })
 }

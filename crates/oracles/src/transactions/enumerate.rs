@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::history::Status;
 
-use super::{Case, Step, Transaction};
+use super::{Case, MicroOp, Transaction};
 
 /// Visits every history of this many transactions with these bounds:
 ///
@@ -45,9 +45,9 @@ fn build(count: usize, mut below: impl FnMut(usize) -> usize) -> Case {
             let key = if at + step == 0 { 0 } else { below(2) };
             value += 1;
             if below(2) == 0 {
-                Step::Write(key, value)
+                MicroOp::Write(key, value)
             } else {
-                Step::Read(key, Vec::new())
+                MicroOp::Read(key, Vec::new())
             }
         });
         let steps = steps.collect();
@@ -84,7 +84,7 @@ fn build(count: usize, mut below: impl FnMut(usize) -> usize) -> Case {
     });
     let successful = all.iter_mut().filter(|each| each.status == Status::Ok);
     for step in successful.flat_map(|each| &mut each.steps) {
-        if let Step::Read(key, values) = step {
+        if let MicroOp::Read(key, values) = step {
             let mut left = written[*key].clone();
             while values.len() <= usize::from(has_lists) {
                 let Some(chosen) = below(left.len() + 1).checked_sub(1) else {

@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::history::Status;
 
-use super::{Case, Step, Transaction, written};
+use super::{Case, MicroOp, Transaction, written};
 use crate::SplitMix64;
 
 /// A history of at most this many transactions.
@@ -52,7 +52,7 @@ pub fn generate_from(mut below: impl FnMut(usize) -> usize, max_transactions: us
             };
             if !only_reads && (is_split || below(2) == 0) {
                 next_value += 1;
-                steps.push(Step::Write(key, next_value));
+                steps.push(MicroOp::Write(key, next_value));
                 continue;
             }
             if disorder >= 3 && below(2) == 0 {
@@ -60,7 +60,7 @@ pub fn generate_from(mut below: impl FnMut(usize) -> usize, max_transactions: us
             }
             let mut values: Vec<u64> = commits[snapshot][key].clone();
             values.extend(written(&steps, key));
-            steps.push(Step::Read(key, values));
+            steps.push(MicroOp::Read(key, values));
         }
         let status = [Status::Fail, Status::Info]
             .get(below(14))
@@ -82,7 +82,7 @@ pub fn generate_from(mut below: impl FnMut(usize) -> usize, max_transactions: us
     if has_final_read {
         let stale = below(3) == 0;
         let read = |key| {
-            Step::Read(
+            MicroOp::Read(
                 key,
                 commits[if stale {
                     below(commits.len())
@@ -148,7 +148,7 @@ fn corrupt(
         .iter_mut()
         .flat_map(|transaction| &mut transaction.steps)
     {
-        let Step::Read(key, values) = step else {
+        let MicroOp::Read(key, values) = step else {
             continue;
         };
         if disorder >= 4 && below(5) == 0 {

@@ -10,7 +10,7 @@ const WRITES_PER_KEY: u64 = 16;
 const MAX_LENGTH: u64 = 4;
 
 /// A micro-operation: its key, and the element that it appends, if any.
-type Step = (usize, Option<u64>);
+type ListMicroOp = (usize, Option<u64>);
 
 /// Writes a strictly serializable history: each transaction takes effect when it completes. If it is `broken`, a last one
 /// finds the first list empty.
@@ -27,7 +27,7 @@ pub fn write_list_append(
     let mut random = SplitMix64::new(seed);
     let mut active: Vec<(usize, u64)> = (0..KEYS).map(|key| (key, 0)).collect();
     let mut lists = vec![String::new(); KEYS];
-    let mut running: Vec<Option<Vec<Step>>> = vec![None; clients as usize];
+    let mut running: Vec<Option<Vec<ListMicroOp>>> = vec![None; clients as usize];
     let (mut invoked, mut events) = (0, 0_u64);
     while events < 2 * u64::from(transactions) {
         let client = random.below(clients.into()) as usize;

@@ -18,7 +18,7 @@ use sibcheck_checkers::{
 
 /// A micro-operation on a key.
 #[derive(Clone, Debug)]
-enum Step {
+enum MicroOp {
     /// The value of a register, or the elements of a list.
     Read(usize, Vec<u64>),
     Write(usize, u64),
@@ -30,7 +30,7 @@ struct Transaction {
     status: Status,
     invoked: u64,
     completed: u64,
-    steps: Vec<Step>,
+    steps: Vec<MicroOp>,
 }
 
 impl Transaction {
@@ -40,9 +40,9 @@ impl Transaction {
     }
 }
 
-fn written(steps: &[Step], key: usize) -> impl Iterator<Item = u64> {
+fn written(steps: &[MicroOp], key: usize) -> impl Iterator<Item = u64> {
     steps.iter().filter_map(move |step| match step {
-        Step::Write(other, value) if *other == key => Some(*value),
+        MicroOp::Write(other, value) if *other == key => Some(*value),
         _ => None,
     })
 }
@@ -87,12 +87,14 @@ impl Case {
         let mut operations = Vec::new();
         for transaction in &self.transactions {
             for step in &transaction.steps {
-                let (Step::Read(key, _) | Step::Write(key, _)) = step;
+                let (MicroOp::Read(key, _) | MicroOp::Write(key, _)) = step;
                 let (name, is_list) = (format!("k{key}"), self.is_list[*key]);
                 let added = match step {
-                    Step::Write(_, value) if is_list => builder.append(&name, &value.to_string()),
-                    Step::Write(_, value) => builder.write(&name, &value.to_string()),
-                    Step::Read(_, values) => {
+                    MicroOp::Write(_, value) if is_list => {
+                        builder.append(&name, &value.to_string())
+                    }
+                    MicroOp::Write(_, value) => builder.write(&name, &value.to_string()),
+                    MicroOp::Read(_, values) => {
                         let values: Vec<_> = values.iter().map(u64::to_string).collect();
                         let mut values = values.iter().map(String::as_str);
                         if is_list {

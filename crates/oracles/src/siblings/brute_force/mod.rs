@@ -6,7 +6,7 @@
 //! them is wrong.
 //!
 //! Whether an invariant holds does not depend on the claim that includes it. So all invariants of a
-//! history are computed once ([`Answers`]), and a claim selects from them.
+//! history are computed once ([`ExpectedViolations`]), and a claim selects from them.
 
 mod causality;
 mod claims;
@@ -20,7 +20,7 @@ mod set;
 use std::collections::BTreeSet;
 
 use naive::Naive;
-use replicas::Observed;
+use replicas::ReplicaRequirements;
 use set::Set;
 use sibcheck_checkers::{
     claim::Promise, history::History, object_model::ObjectModel, verdict::Invariant,
@@ -54,15 +54,15 @@ pub enum TooLarge {
 
 /// The result of every invariant on every key of a history, from the definitions.
 #[derive(Clone, Debug)]
-pub struct Answers {
+pub struct ExpectedViolations {
     model: ObjectModel,
-    observed: Option<Observed>,
+    observed: Option<ReplicaRequirements>,
     violated: BTreeSet<(u32, Invariant)>,
     /// The error for the first key with too many operations to search all orders.
     orders: Result<(), TooLarge>,
 }
 
-impl Answers {
+impl ExpectedViolations {
     /// Computes the result of every invariant.
     ///
     /// The history has to be consistent (see [`HistoryFault`](sibcheck_checkers::HistoryFault)). It
@@ -82,7 +82,7 @@ impl Answers {
         let before = claims::happens_before(history, &keys);
         let mut answers = Self {
             model: history.header.model,
-            observed: Observed::of(history),
+            observed: ReplicaRequirements::of(history),
             violated: BTreeSet::new(),
             orders: Ok(()),
         };
@@ -151,7 +151,7 @@ impl Answers {
     }
 }
 
-/// Every promised invariant that the history violates, with the key: [`Answers::violations`].
+/// Every promised invariant that the history violates, with the key: [`ExpectedViolations::violations`].
 ///
 /// # Errors
 ///
@@ -160,7 +160,7 @@ pub fn violations(
     history: &History,
     promise: impl Into<Promise>,
 ) -> Result<BTreeSet<(u32, Invariant)>, TooLarge> {
-    Answers::of(history)?.violations(promise)
+    ExpectedViolations::of(history)?.violations(promise)
 }
 
 /// A relation between operations: `relation[a]` is the set of everything that `a` is related to.

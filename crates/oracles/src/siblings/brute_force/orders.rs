@@ -8,7 +8,7 @@ use sibcheck_checkers::history::Status;
 /// The beginning of an order, reduced to what matters for its continuation. Orders that have placed
 /// the same operations and have the same last write can continue in the same ways.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-struct Begun {
+struct OrderPrefix {
     placed: Set,
     /// Set only in the replica model, where a write supersedes all writes before it.
     last_write: Option<usize>,
@@ -29,7 +29,7 @@ impl Naive<'_> {
         }
         let earlier = |op: usize| all.that(|earlier| self.goes_before(earlier, op));
         let earlier: Relation = (0..self.history.operations.len()).map(earlier).collect();
-        Ok(self.search(all, &earlier, Begun::default(), &mut BTreeSet::new()))
+        Ok(self.search(all, &earlier, OrderPrefix::default(), &mut BTreeSet::new()))
     }
 
     /// Whether the beginning of an order can be completed. It is complete when all remaining
@@ -38,8 +38,8 @@ impl Naive<'_> {
         &self,
         all: Set,
         earlier: &Relation,
-        begun: Begun,
-        tried: &mut BTreeSet<Begun>,
+        begun: OrderPrefix,
+        tried: &mut BTreeSet<OrderPrefix>,
     ) -> bool {
         let left = all.without(begun.placed);
         let unknown = |op: usize| self.op(op).status == Status::Info;
@@ -58,7 +58,7 @@ impl Naive<'_> {
         self.precedes(a, b) || self.sources(b).any(|source| source == a)
     }
 
-    fn then(&self, mut begun: Begun, next: usize) -> Begun {
+    fn then(&self, mut begun: OrderPrefix, next: usize) -> OrderPrefix {
         begun.placed.insert(next);
         if self.is_replica() && self.write(next).is_some() {
             begun.last_write = Some(next);
@@ -86,7 +86,7 @@ impl Naive<'_> {
     /// Whether an operation can take effect after those already placed. A read must return only
     /// writes that are applied, none of them superseded by another. Every applied write must be one
     /// of these, or a delete that the read may leave out, or possibly superseded by one of either.
-    fn explains(&self, begun: Begun, next: usize) -> bool {
+    fn explains(&self, begun: OrderPrefix, next: usize) -> bool {
         if self.read(next).is_none() {
             return true;
         }

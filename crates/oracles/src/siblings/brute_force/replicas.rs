@@ -9,12 +9,12 @@ use super::{Relation, clocks::below, naive::Naive};
 
 /// What is required of a store whose replicas were observed.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Observed {
+pub(super) struct ReplicaRequirements {
     pub(super) keeps_siblings: bool,
     is_declared: bool,
 }
 
-impl Observed {
+impl ReplicaRequirements {
     /// `None` for the context model, and for histories without observations.
     pub(super) fn of(history: &History) -> Option<Self> {
         let (mut observations, mut has_siblings) = (Vec::new(), false);
@@ -36,7 +36,7 @@ impl Observed {
 
 impl Naive<'_> {
     pub(super) fn relate_replicas(&mut self) {
-        let observed = Observed::of(self.history);
+        let observed = ReplicaRequirements::of(self.history);
         self.must = match observed {
             Some(_) => self.must(),
             None => self.returned.clone(),
@@ -119,7 +119,7 @@ impl Naive<'_> {
     }
 
     /// Whether a register may resolve a conflict between two writes in this way.
-    fn may_win(&self, register: Observed, winner: usize, loser: usize) -> bool {
+    fn may_win(&self, register: ReplicaRequirements, winner: usize, loser: usize) -> bool {
         let at_one_node = self.op(winner).node == self.op(loser).node;
         if self.must[loser].contains(winner) || at_one_node && self.precedes(winner, loser) {
             return false;

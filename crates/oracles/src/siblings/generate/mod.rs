@@ -107,12 +107,12 @@ pub struct SiblingHistory {
     shape: Shape,
     dice: Dice,
     now: TimeNs,
-    events: BinaryHeap<Reverse<(TimeNs, u64, Event)>>,
+    events: BinaryHeap<Reverse<(TimeNs, u64, GeneratorEvent)>>,
     scheduled: u64,
     phase: Phase,
     clients: Vec<Client>,
     /// The replicas, indexed by node and then by key.
-    replicas: Vec<Vec<Replica>>,
+    replicas: Vec<Vec<KeyReplica>>,
     /// What each node has to pass on.
     news: Vec<News>,
     /// The link from each node to each other one.
@@ -127,7 +127,7 @@ pub struct SiblingHistory {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Event {
+enum GeneratorEvent {
     /// A client sends its next request.
     Invoke { client: usize },
     /// A request reaches its node.
@@ -149,7 +149,7 @@ enum Phase {
 struct Client {
     name: u32,
     node: usize,
-    request: Request,
+    request: PendingRequest,
     write_next: Option<usize>,
     known: BTreeMap<usize, Knowledge>,
 }
@@ -163,16 +163,16 @@ struct Knowledge {
 }
 
 #[derive(Clone, Default)]
-struct Request {
+struct PendingRequest {
     key: usize,
     node: usize,
     invoked: TimeNs,
-    kind: Kind,
+    kind: RequestKind,
     context: Option<(OpId, ReportedClock)>,
 }
 
 #[derive(Clone, Copy, Default, PartialEq)]
-enum Kind {
+enum RequestKind {
     #[default]
     Read,
     FinalRead,
@@ -182,8 +182,8 @@ enum Kind {
 
 /// The state of one key at one node.
 #[derive(Clone, Default)]
-struct Replica {
-    siblings: Vec<Stored>,
+struct KeyReplica {
+    siblings: Vec<StoredSibling>,
     /// The clock of everything that the node has seen.
     seen: ReportedClock,
 }
@@ -197,7 +197,7 @@ struct Link {
 }
 
 #[derive(Clone)]
-struct Stored {
+struct StoredSibling {
     op: OpId,
     tombstone: bool,
     actor: Name,
@@ -240,7 +240,7 @@ impl SiblingHistory {
             scheduled: 0,
             phase: Phase::Running,
             clients: Vec::new(),
-            replicas: vec![vec![Replica::default(); shape.keys as usize]; nodes],
+            replicas: vec![vec![KeyReplica::default(); shape.keys as usize]; nodes],
             news: vec![News::new(shape.keys as usize); nodes],
             links: vec![vec![Link::default(); nodes]; nodes],
             pending: VecDeque::new(),
@@ -253,7 +253,7 @@ impl SiblingHistory {
         for (client, name) in (0..shape.clients).enumerate() {
             history.clients.push(Client::new(name, client % nodes));
             let begin = history.dice.span(THINKING);
-            history.schedule(begin, Event::Invoke { client });
+            history.schedule(begin, GeneratorEvent::Invoke { client });
         }
         Ok(history)
     }
@@ -320,7 +320,7 @@ impl SiblingHistory {
         Ok(lines)
     }
 
-    fn schedule(&mut self, after: TimeNs, event: Event) {
+    fn schedule(&mut self, after: TimeNs, event: GeneratorEvent) {
         self.scheduled += 1;
         self.events
             .push(Reverse((self.now + after, self.scheduled, event)));
@@ -331,9 +331,9 @@ impl SiblingHistory {
         if let Some(Reverse((time, _, event))) = self.events.pop() {
             self.now = time;
             match event {
-                Event::Invoke { client } => self.invoke(client),
-                Event::Apply { client, op } => self.apply(client, op),
-                Event::Replicate { from, to } => self.replicate(from, to),
+                GeneratorEvent::Invoke { client } => self.invoke(client),
+                GeneratorEvent::Apply { client, op } => self.apply(client, op),
+                GeneratorEvent::Replicate { from, to } => self.replicate(from, to),
             }
             return true;
         }
@@ -360,19 +360,19 @@ impl SiblingHistory {
         let keys = self.shape.keys.into();
         let actor = &mut self.clients[client];
         let (key, kind) = match actor.write_next.take() {
-            Some(key) => (key, Kind::Write),
-            None => (self.dice.below(keys), Kind::Read),
+            Some(key) => (key, RequestKind::Write),
+            None => (self.dice.below(keys), RequestKind::Read),
         };
         let chance = self.dice.below::<u32>(100);
-        let (kind, blind) = if kind == Kind::Write {
+        let (kind, blind) = if kind == RequestKind::Write {
             let delete = chance < 5;
-            (if delete { Kind::Delete } else { kind }, false)
+            (if delete { RequestKind::Delete } else { kind }, false)
         } else if chance < 75 {
             let writes_next = chance < 55;
             actor.write_next = writes_next.then_some(key);
-            (Kind::Read, false)
+            (RequestKind::Read, false)
         } else {
-            (Kind::Write, chance >= 93)
+            (RequestKind::Write, chance >= 93)
         };
         if self.shape.roaming && self.dice.one_in(10) {
             actor.node = self.dice.below(self.shape.nodes.into());
@@ -386,13 +386,13 @@ impl SiblingHistory {
         &mut self,
         client: usize,
         key: usize,
-        kind: Kind,
+        kind: RequestKind,
         context: Option<(OpId, ReportedClock)>,
     ) {
         let op = OpId(self.emitted + number(self.pending.len()));
         self.pending.push_back(None);
         let node = self.clients[client].node;
-        self.clients[client].request = Request {
+        self.clients[client].request = PendingRequest {
             key,
             node,
             invoked: self.now,
@@ -400,13 +400,13 @@ impl SiblingHistory {
             context,
         };
         let arrives = self.dice.span(ONE_WAY);
-        self.schedule(arrives, Event::Apply { client, op });
+        self.schedule(arrives, GeneratorEvent::Apply { client, op });
     }
 
     fn apply(&mut self, client: usize, op: OpId) {
         let request = std::mem::take(&mut self.clients[client].request);
         let running = matches!(self.phase, Phase::Running);
-        let writes = matches!(request.kind, Kind::Write | Kind::Delete);
+        let writes = matches!(request.kind, RequestKind::Write | RequestKind::Delete);
         let few = self.shape.versions == Versions::Dots || self.replaced < MAX_REPLACED_CLIENTS;
         let unanswered = running && writes && few && self.dice.one_in(UNANSWERED);
         let action = if writes {
@@ -440,19 +440,19 @@ impl SiblingHistory {
             self.client_names.push(format!("c{}", name + 1).into());
             self.clients[client] = Client::new(name, request.node);
         }
-        self.schedule(idle, Event::Invoke { client });
+        self.schedule(idle, GeneratorEvent::Invoke { client });
     }
 
-    fn read(&mut self, client: usize, op: OpId, request: &Request) -> Action {
+    fn read(&mut self, client: usize, op: OpId, request: &PendingRequest) -> Action {
         let replica = &self.replicas[request.node][request.key];
         let dotted = self.shape.versions == Versions::Dots;
-        let last = request.kind == Kind::FinalRead;
+        let last = request.kind == RequestKind::FinalRead;
         let drops = self.shape.broken && last && request.key + 1 == self.shape.keys as usize;
         let newest = replica.siblings.iter().map(|stored| stored.op).max();
-        let kept = |stored: &&Stored| !drops || Some(stored.op) != newest;
+        let kept = |stored: &&StoredSibling| !drops || Some(stored.op) != newest;
         let siblings = replica.siblings.iter().filter(kept);
         let read = Read {
-            siblings: siblings.map(Stored::sibling).collect(),
+            siblings: siblings.map(StoredSibling::sibling).collect(),
             context: dotted.then(|| replica.seen.clone()),
             last,
         };
@@ -465,11 +465,11 @@ impl SiblingHistory {
         &mut self,
         client: usize,
         op: OpId,
-        request: &Request,
+        request: &PendingRequest,
         applied: bool,
         unanswered: bool,
     ) -> Action {
-        let Request { key, node, .. } = *request;
+        let PendingRequest { key, node, .. } = *request;
         let actor = &mut self.clients[client];
         let known = actor.known.entry(key).or_default();
         let replica = &mut self.replicas[node][key];
@@ -496,11 +496,11 @@ impl SiblingHistory {
             },
             Versions::Clocks => Version::Clock(clock.clone()),
         };
-        let tombstone = request.kind == Kind::Delete;
+        let tombstone = request.kind == RequestKind::Delete;
         if applied {
             replica.siblings.retain(|stored| !stored.is_in(&past));
             replica.seen = join(&replica.seen, &clock);
-            replica.siblings.push(Stored {
+            replica.siblings.push(StoredSibling {
                 op,
                 tombstone,
                 actor: name.clone(),
@@ -533,7 +533,7 @@ impl SiblingHistory {
             if has_news && !std::mem::replace(&mut link.under_way, true) {
                 let long = self.dice.one_in(100);
                 let lag = self.dice.span(if long { LONG_LAG } else { SHORT_LAG });
-                self.schedule(lag, Event::Replicate { from, to });
+                self.schedule(lag, GeneratorEvent::Replicate { from, to });
             }
         }
     }
@@ -554,7 +554,7 @@ impl SiblingHistory {
     fn last_writes(&mut self) {
         for key in 0..self.shape.keys as usize {
             for node in [0, 1 % self.links.len()] {
-                self.send_as_new('w', node, key, Kind::Write);
+                self.send_as_new('w', node, key, RequestKind::Write);
             }
         }
     }
@@ -562,13 +562,13 @@ impl SiblingHistory {
     fn final_reads(&mut self) {
         for node in 0..self.links.len() {
             for key in 0..self.shape.keys as usize {
-                self.send_as_new('r', node, key, Kind::FinalRead);
+                self.send_as_new('r', node, key, RequestKind::FinalRead);
             }
         }
     }
 
     /// Sends a request from a new client.
-    fn send_as_new(&mut self, prefix: char, node: usize, key: usize, kind: Kind) {
+    fn send_as_new(&mut self, prefix: char, node: usize, key: usize, kind: RequestKind) {
         let name = number(self.client_names.len());
         self.client_names
             .push(format!("{prefix}{}", name + 1).into());
@@ -632,21 +632,23 @@ impl Client {
         Self {
             name,
             node,
-            request: Request::default(),
+            request: PendingRequest::default(),
             write_next: None,
             known: BTreeMap::new(),
         }
     }
 }
 
-impl Replica {
+impl KeyReplica {
     /// Merges the state of another replica; false when it contains nothing new.
     fn merge(&mut self, other: Self) -> bool {
         let seen = join(&self.seen, &other.seen);
         if seen.same_allocation(&self.seen) {
             return false;
         }
-        let holds = |all: &[Stored], one: &Stored| all.iter().any(|stored| stored.op == one.op);
+        let holds = |all: &[StoredSibling], one: &StoredSibling| {
+            all.iter().any(|stored| stored.op == one.op)
+        };
         self.siblings
             .retain(|stored| !stored.is_in(&other.seen) || holds(&other.siblings, stored));
         let new = other.siblings.into_iter();
@@ -658,7 +660,7 @@ impl Replica {
     }
 }
 
-impl Stored {
+impl StoredSibling {
     fn is_in(&self, clock: &ReportedClock) -> bool {
         clock.get(self.actor.as_str()) >= self.counter
     }
