@@ -43,10 +43,10 @@ impl EndSignal {
 
 /// Whether this process was asked to end, or its present task to end at some time. Clones share one state.
 #[derive(Clone, Debug, Default)]
-pub struct Interrupt(Arc<State>);
+pub struct Interrupt(Arc<InterruptState>);
 
 #[derive(Debug, Default)]
-struct State {
+struct InterruptState {
     signal: AtomicU8,
     /// The present task must end at this time, in nanoseconds since [`epoch`]; 0 for none.
     deadline: AtomicU64,

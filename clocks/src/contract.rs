@@ -74,11 +74,11 @@ pub trait Clock: Clone + Debug {
 
 /// A sequence of operations on clocks. Any bytes convert into one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Script(Vec<Step>);
+pub struct Script(Vec<ClockStep>);
 
 /// An operation on the clock of the replica with the first number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Step {
+enum ClockStep {
     Increment(usize, u64),
     Merge(usize, usize),
     Decode(usize),
@@ -90,10 +90,10 @@ impl From<&[u8]> for Script {
             let byte = usize::from(*byte);
             let (replica, other) = (byte % ACTORS, byte / ACTORS % ACTORS);
             match byte / ACTORS / ACTORS {
-                0..=6 => Step::Increment(replica, 1),
-                7..=13 => Step::Merge(replica, other),
-                14 => Step::Decode(replica),
-                _ => Step::Increment(replica, MANY),
+                0..=6 => ClockStep::Increment(replica, 1),
+                7..=13 => ClockStep::Merge(replica, other),
+                14 => ClockStep::Decode(replica),
+                _ => ClockStep::Increment(replica, MANY),
             }
         });
         Self(steps.collect())
@@ -115,7 +115,7 @@ pub fn check<C: Clock>(script: &Script) -> Result<(), Counterexample> {
         return Ok(());
     };
     let mut steps = script.0.clone();
-    let failing = |steps: Vec<Step>| Some((run::<C>(&steps).err()?, steps));
+    let failing = |steps: Vec<ClockStep>| Some((run::<C>(&steps).err()?, steps));
     while let Some((failure, shorter)) = simplifications(&steps).find_map(failing) {
         (steps, smallest) = (shorter, failure);
     }
@@ -143,12 +143,12 @@ pub fn scripts() -> impl proptest::strategy::Strategy<Value = Script> {
 }
 
 /// The scripts without one step, or with one increment in place of many.
-fn simplifications(steps: &[Step]) -> impl Iterator<Item = Vec<Step>> + use<> {
+fn simplifications(steps: &[ClockStep]) -> impl Iterator<Item = Vec<ClockStep>> + use<> {
     let steps = steps.to_vec();
     (0..steps.len()).flat_map(move |at| {
-        let with = |step: &[Step]| [&steps[..at], step, &steps[at + 1..]].concat();
+        let with = |step: &[ClockStep]| [&steps[..at], step, &steps[at + 1..]].concat();
         let once = match steps[at] {
-            Step::Increment(replica, MANY) => Some(with(&[Step::Increment(replica, 1)])),
+            ClockStep::Increment(replica, MANY) => Some(with(&[ClockStep::Increment(replica, 1)])),
             _ => None,
         };
         [with(&[])].into_iter().chain(once)
@@ -156,14 +156,14 @@ fn simplifications(steps: &[Step]) -> impl Iterator<Item = Vec<Step>> + use<> {
 }
 
 /// A clock, the step that made it, and how many events of each actor it has seen.
-struct Version<C> {
+struct TrackedClock<C> {
     clock: C,
     origin: String,
     seen: [u64; ACTORS],
 }
 
-fn run<C: Clock>(steps: &[Step]) -> Result<(), Counterexample> {
-    let mut versions = vec![Version {
+fn run<C: Clock>(steps: &[ClockStep]) -> Result<(), Counterexample> {
+    let mut versions = vec![TrackedClock {
         clock: C::new(),
         origin: "new()".to_owned(),
         seen: [0; ACTORS],
@@ -172,11 +172,13 @@ fn run<C: Clock>(steps: &[Step]) -> Result<(), Counterexample> {
     let mut latest = [0; ACTORS];
     compare_last(&versions)?;
     for step in steps {
-        let (Step::Increment(replica, _) | Step::Merge(replica, _) | Step::Decode(replica)) = *step;
+        let (ClockStep::Increment(replica, _)
+        | ClockStep::Merge(replica, _)
+        | ClockStep::Decode(replica)) = *step;
         let old = latest[replica];
         let (mut clock, mut seen) = (versions[old].clock.clone(), versions[old].seen);
         let origin = match *step {
-            Step::Increment(actor, times) => {
+            ClockStep::Increment(actor, times) => {
                 (0..times).for_each(|_| clock.increment(actor));
                 seen[actor] += times;
                 let often = if times > 1 {
@@ -186,13 +188,13 @@ fn run<C: Clock>(steps: &[Step]) -> Result<(), Counterexample> {
                 };
                 format!("v{old}.increment({actor}){often}")
             }
-            Step::Merge(_, other) => {
+            ClockStep::Merge(_, other) => {
                 let theirs = &versions[latest[other]];
                 clock.merge(&theirs.clock);
                 seen = std::array::from_fn(|actor| seen[actor].max(theirs.seen[actor]));
                 format!("v{old}.merge(v{})", latest[other])
             }
-            Step::Decode(_) => {
+            ClockStep::Decode(_) => {
                 let Some(decoded) = C::from_counters(&seen) else {
                     continue;
                 };
@@ -201,7 +203,7 @@ fn run<C: Clock>(steps: &[Step]) -> Result<(), Counterexample> {
             }
         };
         latest[replica] = versions.len();
-        versions.push(Version {
+        versions.push(TrackedClock {
             clock,
             origin,
             seen,
@@ -212,12 +214,13 @@ fn run<C: Clock>(steps: &[Step]) -> Result<(), Counterexample> {
 }
 
 /// Compares the last version with every one, in both directions.
-fn compare_last<C: Clock>(versions: &[Version<C>]) -> Result<(), Counterexample> {
+fn compare_last<C: Clock>(versions: &[TrackedClock<C>]) -> Result<(), Counterexample> {
     let last = versions.len() - 1;
     for (left, right) in (0..=last).flat_map(|other| [(last, other), (other, last)]) {
         let (a, b) = (&versions[left], &versions[right]);
-        let includes =
-            |a: &Version<C>, b: &Version<C>| a.seen.iter().zip(b.seen).all(|(a, b)| *a >= b);
+        let includes = |a: &TrackedClock<C>, b: &TrackedClock<C>| {
+            a.seen.iter().zip(b.seen).all(|(a, b)| *a >= b)
+        };
         let (expected, truth) = match (includes(a, b), includes(b, a)) {
             (true, true) => (Some(Ordering::Equal), "they have seen the same events"),
             (true, false) => (

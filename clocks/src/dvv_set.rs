@@ -7,7 +7,9 @@ use std::sync::Arc;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Actor, Causality, ClockError, Dot, Keyed, Side, VersionVector, join, sort_by_actor};
+use super::{
+    Actor, Causality, ClockError, Dot, HasActor, Side, VersionVector, join, sort_by_actor,
+};
 
 /// The siblings that a replica holds for a key, and every event that it knows of.
 ///
@@ -23,31 +25,31 @@ use super::{Actor, Causality, ClockError, Dot, Keyed, Side, VersionVector, join,
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct DvvSet<V> {
     /// Sorted by actor, each actor once, no counter zero.
-    rows: Arc<[Row<V>]>,
+    rows: Arc<[ActorEntry<V>]>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash)]
-struct Row<V> {
+struct ActorEntry<V> {
     actor: Actor,
     counter: u64,
     /// Newest first, never more than `counter`.
     values: Arc<[V]>,
 }
 
-impl<V> Keyed for Row<V> {
+impl<V> HasActor for ActorEntry<V> {
     fn actor(&self) -> &Actor {
         &self.actor
     }
 }
 
-impl<V> Row<V> {
+impl<V> ActorEntry<V> {
     /// The newest superseded event: all events up to it are superseded, and none above.
     fn floor(&self) -> u64 {
         self.counter - self.values.len() as u64
     }
 }
 
-impl<V: Clone> Row<V> {
+impl<V: Clone> ActorEntry<V> {
     /// The row without the values of events up to `floor`.
     fn above(&self, floor: u64) -> Self {
         let live = self.counter.saturating_sub(floor);
@@ -89,7 +91,7 @@ impl<V> DvvSet<V> {
                     values: values.len(),
                 });
             }
-            Ok(Row {
+            Ok(ActorEntry {
                 actor,
                 counter,
                 values: values.into(),
@@ -216,7 +218,7 @@ impl<V: Clone> DvvSet<V> {
         let seen = Self {
             rows: context
                 .iter()
-                .map(|(actor, counter)| Row {
+                .map(|(actor, counter)| ActorEntry {
                     actor: actor.clone(),
                     counter,
                     values: Arc::default(),
@@ -235,7 +237,7 @@ impl<V: Clone> DvvSet<V> {
         };
         let counter = old.map_or(0, |row| row.counter);
         let siblings = old.map_or(&[][..], |row| &row.values);
-        let row = Row {
+        let row = ActorEntry {
             actor: actor.clone(),
             counter: counter.checked_add(1).ok_or_else(|| ClockError::Overflow {
                 actor: actor.clone(),
@@ -268,7 +270,7 @@ impl<V: fmt::Debug> fmt::Debug for DvvSet<V> {
     }
 }
 
-impl<V: fmt::Debug> fmt::Debug for Row<V> {
+impl<V: fmt::Debug> fmt::Debug for ActorEntry<V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "({}, {}, {:?})", self.actor, self.counter, self.values)
     }

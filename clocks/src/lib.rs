@@ -165,7 +165,7 @@ pub enum ClockError {
 }
 
 /// An item of one actor, in a slice sorted by actor.
-trait Keyed {
+trait HasActor {
     fn actor(&self) -> &Actor;
 }
 
@@ -177,7 +177,7 @@ enum Side<'a, T> {
 }
 
 /// Walks two slices sorted by actor together, actor by actor. O(n + m).
-fn join<'a, T: Keyed>(
+fn join<'a, T: HasActor>(
     mut left: &'a [T],
     mut right: &'a [T],
 ) -> impl Iterator<Item = Side<'a, T>> + Clone {
@@ -212,7 +212,7 @@ fn join<'a, T: Keyed>(
 }
 
 /// Sorts by actor. An actor that occurs twice is an error, even if its items are equal.
-fn sort_by_actor<T: Keyed>(items: &mut [T]) -> Result<(), ClockError> {
+fn sort_by_actor<T: HasActor>(items: &mut [T]) -> Result<(), ClockError> {
     items.order_by(|l, r| l.actor().cmp(r.actor()));
     let twice = items
         .windows(2)

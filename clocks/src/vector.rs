@@ -9,7 +9,7 @@ use std::sync::Arc;
 use serde::de::{Error as _, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Actor, Causality, ClockError, Dot, Keyed, Side, join, sort_by_actor};
+use super::{Actor, Causality, ClockError, Dot, HasActor, Side, join, sort_by_actor};
 
 /// The entries of a vector clock: sorted by actor, each actor once, no zero.
 type Entries = Arc<[(Actor, u64)]>;
@@ -57,7 +57,7 @@ impl Hash for Latest {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
-impl Keyed for (Actor, u64) {
+impl HasActor for (Actor, u64) {
     fn actor(&self) -> &Actor {
         &self.0
     }

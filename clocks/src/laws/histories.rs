@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::{ACTORS, Law, MAX_COUNTER, Verdict, built, dotted, hold};
+use super::{ACTORS, Law, LawResult, MAX_COUNTER, built, dotted, hold};
 use crate::{Actor, Causality, ClockError, Dot, DottedVersionVector, VectorClock, VersionVector};
 
 /// The constant that a translation adds. It turns the largest generated counter into `u64::MAX`.
@@ -16,11 +16,11 @@ const OFFSET: u64 = u64::MAX - MAX_COUNTER;
 const MAX_EVENTS: u64 = 10_000;
 
 /// One event: the place of its actor in [`ACTORS`] and its number among the actor's events.
-pub(super) type Event = (usize, u64);
+pub(super) type ActorEvent = (usize, u64);
 
 /// An explicit set of events, which is what a clock represents.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CausalHistory(BTreeSet<Event>);
+pub struct CausalHistory(BTreeSet<ActorEvent>);
 
 impl CausalHistory {
     /// How two histories relate by inclusion: the definition of causality. O(n + m).
@@ -67,7 +67,7 @@ pub(super) fn relation(left_in_right: bool, right_in_left: bool) -> Causality {
 }
 
 /// The events of a clock in their order, one by one.
-pub(super) fn events(clock: &VectorClock) -> impl Iterator<Item = Event> {
+pub(super) fn events(clock: &VectorClock) -> impl Iterator<Item = ActorEvent> {
     clock.iter().flat_map(|(actor, counter)| {
         assert!(counter <= MAX_EVENTS, "{actor}:{counter} is no small clock");
         let actor = place(actor);
@@ -76,7 +76,7 @@ pub(super) fn events(clock: &VectorClock) -> impl Iterator<Item = Event> {
 }
 
 /// The event that a dot names.
-pub(super) fn event(dot: &Dot) -> Event {
+pub(super) fn event(dot: &Dot) -> ActorEvent {
     (place(dot.actor()), dot.counter())
 }
 
@@ -113,7 +113,7 @@ pub fn inclusion<T: Debug>(
     a: &Explicit<'_, T>,
     b: &Explicit<'_, T>,
     compare: impl Fn(&T, &T) -> Causality,
-) -> Verdict {
+) -> LawResult {
     let expected = a.history.compare(&b.history);
     for (l, r, expected) in [(a, b, expected), (b, a, expected.reverse())] {
         let found = compare(l.clock, r.clock);
@@ -137,7 +137,7 @@ pub fn semilattice<T: PartialEq + Debug>(
     b: &T,
     c: &T,
     merge: impl Fn(&T, &T) -> T,
-) -> Verdict {
+) -> LawResult {
     let witness = || format!("a = {a:?}, b = {b:?}, c = {c:?}");
     let ab = merge(a, b);
     hold(Law::Commutative, ab == merge(b, a), witness)?;
@@ -156,7 +156,7 @@ pub fn least_upper_bound(
     b: &Explicit<'_, VectorClock>,
     c: &Explicit<'_, VectorClock>,
     merge: impl Fn(&VectorClock, &VectorClock) -> VectorClock,
-) -> Verdict {
+) -> LawResult {
     let merged = merge(a.clock, b.clock);
     let witness = || {
         let [a, b, c] = [a, b, c].map(|explicit| explicit.clock);
@@ -182,7 +182,7 @@ pub fn canonical(
     a: &Explicit<'_, VectorClock>,
     b: &Explicit<'_, VectorClock>,
     build: impl Fn(Vec<(Actor, u64)>) -> Result<VectorClock, ClockError>,
-) -> Verdict {
+) -> LawResult {
     let equal = a.clock == b.clock;
     hold(Law::Canonical, equal == (a.history == b.history), || {
         format!("{} == {} is {equal}", a.clock, b.clock)
@@ -202,7 +202,7 @@ pub fn one_event(
     clock: &Explicit<'_, VectorClock>,
     actor: &Actor,
     increment: impl Fn(&VectorClock, &Actor) -> Result<VectorClock, ClockError>,
-) -> Verdict {
+) -> LawResult {
     let advanced = increment(clock.clock, actor);
     let one_more = advanced.as_ref().is_ok_and(|advanced| {
         // Both sequences have the same order, so skipping the old events leaves the new ones.
@@ -228,7 +228,7 @@ pub fn raise_and_contain(
     dot: &Dot,
     with_entry: impl Fn(&VectorClock, &Actor, u64) -> VectorClock,
     contains: impl Fn(&VectorClock, &Dot) -> bool,
-) -> Verdict {
+) -> LawResult {
     let member = clock.history.0.contains(&event(dot));
     hold(
         Law::Membership,
@@ -295,7 +295,7 @@ pub fn json_form(
     clock: &VectorClock,
     form: Form,
     parse: impl Fn(&Value, &[Actor]) -> Result<VectorClock, ClockError>,
-) -> Verdict {
+) -> LawResult {
     let written = form.write(clock);
     let read = parse(&written, &ACTORS.map(Actor::from));
     hold(Law::Json, read.as_ref() == Ok(clock), || {
@@ -308,7 +308,9 @@ pub fn json_form(
 /// # Errors
 ///
 /// [`Law::Json`].
-pub fn serde_round_trip<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) -> Verdict {
+pub fn serde_round_trip<T: Serialize + DeserializeOwned + PartialEq + Debug>(
+    value: &T,
+) -> LawResult {
     let text = serde_json::to_string(value).unwrap_or_else(|error| error.to_string());
     let read: Result<T, _> = serde_json::from_str(&text);
     let same = read.as_ref().is_ok_and(|read| read == value);
@@ -328,7 +330,7 @@ pub fn translation(
     compare: impl Fn(&VectorClock, &VectorClock) -> Causality,
     merge: impl Fn(&VectorClock, &VectorClock) -> VectorClock,
     increment: impl Fn(&VectorClock, &Actor) -> Result<VectorClock, ClockError>,
-) -> Verdict {
+) -> LawResult {
     let (high_a, high_b) = (translated(a), translated(b));
     let witness = || format!("a = {a}, b = {b}, translated to {high_a} and {high_b}");
     let related = compare(&high_a, &high_b) == compare(a, b);
@@ -355,7 +357,7 @@ pub fn dotted_translation(
     a: &DottedVersionVector,
     b: &DottedVersionVector,
     compare: impl Fn(&DottedVersionVector, &DottedVersionVector) -> Causality,
-) -> Verdict {
+) -> LawResult {
     let high = |clock: &DottedVersionVector| {
         let counter = clock.dot().counter() + OFFSET;
         dotted(
@@ -382,7 +384,7 @@ pub fn ceiling(
     clock: &Explicit<'_, DottedVersionVector>,
     ceiling: impl Fn(&DottedVersionVector) -> VersionVector,
     is_contiguous: impl Fn(&DottedVersionVector) -> bool,
-) -> Verdict {
+) -> LawResult {
     let closure = CausalHistory::up_to(clock.clock.dot());
     let found = ceiling(clock.clock);
     let least = clock.history.united(&closure, &found);

@@ -31,7 +31,7 @@ pub use histories::{
     CausalHistory, Explicit, Form, canonical, ceiling, dotted_translation, inclusion, json_form,
     least_upper_bound, one_event, raise_and_contain, semilattice, serde_round_trip, translation,
 };
-pub use siblings::{DvvOperations, REPLICAS, Source, Step, simulation};
+pub use siblings::{ContextSource, DvvOperations, REPLICAS, StoreStep, simulation};
 
 /// All actors, in the order of clocks. Five are enough for every overlap of three clocks; more would only
 /// make collisions rarer.
@@ -98,7 +98,7 @@ pub enum Law {
 /// A law that did not hold.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("broken law: {law}; {witness}")]
-pub struct Broken {
+pub struct BrokenLaw {
     /// Which law.
     pub law: Law,
     /// The values that break it.
@@ -106,14 +106,14 @@ pub struct Broken {
 }
 
 /// The outcome of an oracle.
-pub type Verdict = Result<(), Broken>;
+pub type LawResult = Result<(), BrokenLaw>;
 
-fn hold(law: Law, holds: bool, witness: impl FnOnce() -> String) -> Verdict {
+fn hold(law: Law, holds: bool, witness: impl FnOnce() -> String) -> LawResult {
     if holds {
         return Ok(());
     }
     let witness = witness();
-    Err(Broken { law, witness })
+    Err(BrokenLaw { law, witness })
 }
 
 /// The input of one execution. It concerns one type of clock, so that executions are short and each mutation
@@ -132,7 +132,7 @@ pub enum Input {
     /// The laws of dotted version vectors, with two clocks to compare.
     Dotted([DottedVersionVector; 2]),
     /// The laws of sibling sets, with the steps of a simulation of three replicas.
-    Siblings(Vec<Step>),
+    Siblings(Vec<StoreStep>),
 }
 
 impl<'a> Arbitrary<'a> for Input {
@@ -143,7 +143,7 @@ impl<'a> Arbitrary<'a> for Input {
         if kind == 2 {
             let bytes = u.bytes(u.len().min(MAX_STEPS))?;
             return Ok(Self::Siblings(
-                bytes.iter().copied().map(Step::from).collect(),
+                bytes.iter().copied().map(StoreStep::from).collect(),
             ));
         }
         let mask = u.int_in_range(1_u8..=31)?;
@@ -199,7 +199,7 @@ impl Input {
     /// # Errors
     ///
     /// The first law that does not hold.
-    pub fn check(&self) -> Verdict {
+    pub fn check(&self) -> LawResult {
         match self {
             Self::Vectors { clocks, dot, form } => vectors(clocks, dot, *form),
             Self::Dotted([a, b]) => dotted_vectors(a, b),
@@ -208,7 +208,7 @@ impl Input {
     }
 }
 
-fn vectors(clocks: &[VectorClock; 3], dot: &Dot, form: Form) -> Verdict {
+fn vectors(clocks: &[VectorClock; 3], dot: &Dot, form: Form) -> LawResult {
     let [a, b, c] = clocks;
     semilattice(a, b, c, VectorClock::merge)?;
     translation(
@@ -231,7 +231,7 @@ fn vectors(clocks: &[VectorClock; 3], dot: &Dot, form: Form) -> Verdict {
     raise_and_contain(a, dot, VectorClock::with_entry, VectorClock::contains)
 }
 
-fn dotted_vectors(a: &DottedVersionVector, b: &DottedVersionVector) -> Verdict {
+fn dotted_vectors(a: &DottedVersionVector, b: &DottedVersionVector) -> LawResult {
     dotted_translation(a, b, DottedVersionVector::compare)?;
     serde_round_trip(a)?;
     let (a, b) = (a.into(), b.into());
@@ -281,7 +281,7 @@ pub(crate) mod strategies {
     use proptest::prelude::*;
 
     use super::{
-        ACTORS, Actor, DottedVersionVector, MAX_COUNTER, Step, VectorClock, built, dotted,
+        ACTORS, Actor, DottedVersionVector, MAX_COUNTER, StoreStep, VectorClock, built, dotted,
     };
 
     /// A clock of up to three actors, so that all relations are frequent.
@@ -301,8 +301,8 @@ pub(crate) mod strategies {
     }
 
     /// The steps of a long simulation of three replicas.
-    pub(crate) fn steps() -> impl Strategy<Value = Vec<Step>> {
-        vec(any::<u8>().prop_map(Step::from), 0..40)
+    pub(crate) fn steps() -> impl Strategy<Value = Vec<StoreStep>> {
+        vec(any::<u8>().prop_map(StoreStep::from), 0..40)
     }
 }
 

@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::histories::{Event, event, events, relation};
-use super::{ACTORS, Broken, Law, Verdict, hold, semilattice, serde_round_trip};
+use super::histories::{ActorEvent, event, events, relation};
+use super::{ACTORS, BrokenLaw, Law, LawResult, hold, semilattice, serde_round_trip};
 use crate::{Actor, Causality, ClockError, DvvSet, VersionVector};
 
 /// The number of replicas in a simulation. With three, a write can reach a replica through another
@@ -12,19 +12,19 @@ use crate::{Actor, Causality, ClockError, DvvSet, VersionVector};
 pub const REPLICAS: usize = 3;
 
 /// Siblings whose values are the numbers of the steps that wrote them.
-type Siblings = DvvSet<usize>;
+type StepSiblings = DvvSet<usize>;
 
 /// The operations of [`DvvSet`] under test.
 #[derive(Debug, Clone, Copy)]
 pub struct DvvOperations {
     /// [`DvvSet::sync`].
-    pub sync: fn(&Siblings, &Siblings) -> Siblings,
+    pub sync: fn(&StepSiblings, &StepSiblings) -> StepSiblings,
     /// [`DvvSet::discard`].
-    pub discard: fn(&Siblings, &VersionVector) -> Siblings,
+    pub discard: fn(&StepSiblings, &VersionVector) -> StepSiblings,
     /// [`DvvSet::event`].
-    pub event: fn(&Siblings, &Actor, usize, &VersionVector) -> Result<Siblings, ClockError>,
+    pub event: fn(&StepSiblings, &Actor, usize, &VersionVector) -> Result<StepSiblings, ClockError>,
     /// [`DvvSet::compare`].
-    pub compare: fn(&Siblings, &Siblings) -> Causality,
+    pub compare: fn(&StepSiblings, &StepSiblings) -> Causality,
 }
 
 impl DvvOperations {
@@ -39,13 +39,13 @@ impl DvvOperations {
 
 /// One step of a simulated store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Step {
+pub enum StoreStep {
     /// The replica coordinates a client's write.
     Write {
         /// The coordinator.
         replica: usize,
         /// The context that the client sends.
-        context: Source,
+        context: ContextSource,
     },
     /// The replica merges the state of another one.
     Sync {
@@ -59,7 +59,7 @@ pub enum Step {
         /// The replica.
         replica: usize,
         /// The context.
-        context: Source,
+        context: ContextSource,
     },
     /// A client reads at the replica and keeps the context for later.
     Keep {
@@ -70,7 +70,7 @@ pub enum Step {
 
 /// Where a context comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Source {
+pub enum ContextSource {
     /// No context.
     Blind,
     /// The context of a new read at this replica.
@@ -79,15 +79,15 @@ pub enum Source {
     Kept,
 }
 
-impl From<u8> for Step {
+impl From<u8> for StoreStep {
     /// Every byte is a valid step, so each mutation by the fuzzer is another simulation.
     fn from(byte: u8) -> Self {
         let byte = usize::from(byte);
         let (kind, replica, other) = (byte % 4, byte / 4 % 3, byte / 12 % 5);
         let context = match other {
-            0 => Source::Blind,
-            1 => Source::Kept,
-            at => Source::Read(at - 2),
+            0 => ContextSource::Blind,
+            1 => ContextSource::Kept,
+            at => ContextSource::Read(at - 2),
         };
         match kind {
             0 => Self::Write { replica, context },
@@ -103,13 +103,13 @@ impl From<u8> for Step {
 
 /// A replica by definition: explicit sets of known events and live values.
 #[derive(Debug, Clone, Default)]
-struct Replica {
-    known: BTreeSet<Event>,
-    live: BTreeMap<Event, usize>,
+struct ModelReplica {
+    known: BTreeSet<ActorEvent>,
+    live: BTreeMap<ActorEvent, usize>,
 }
 
-impl Replica {
-    fn write(&mut self, coordinator: usize, value: usize, context: &BTreeSet<Event>) {
+impl ModelReplica {
+    fn write(&mut self, coordinator: usize, value: usize, context: &BTreeSet<ActorEvent>) {
         self.known.extend(context);
         self.discard(context);
         let last = self
@@ -121,7 +121,7 @@ impl Replica {
         self.live.insert(dot, value);
     }
 
-    fn discard(&mut self, context: &BTreeSet<Event>) {
+    fn discard(&mut self, context: &BTreeSet<ActorEvent>) {
         self.live.retain(|dot, _| !context.contains(dot));
     }
 
@@ -138,7 +138,7 @@ impl Replica {
     /// Compares two replicas by inclusion of their known events and of their superseded events.
     fn compare(&self, other: &Self) -> Causality {
         let below = |l: &Self, r: &Self| {
-            let superseded = |event: &Event| !l.live.contains_key(event);
+            let superseded = |event: &ActorEvent| !l.live.contains_key(event);
             let mut dead = l.known.iter().filter(|event| superseded(event));
             l.known.is_subset(&r.known) && dead.all(|event| !r.live.contains_key(event))
         };
@@ -146,7 +146,7 @@ impl Replica {
     }
 
     /// Checks that the set under test represents the same state as this replica.
-    fn agree(&self, set: &Siblings, steps: &[Step]) -> Verdict {
+    fn agree(&self, set: &StepSiblings, steps: &[StoreStep]) -> LawResult {
         let witness = || format!("{set:?} instead of {self:?} after {steps:?}");
         let known = events(&set.join()).eq(self.known.iter().copied());
         hold(Law::KnownEvents, known, witness)?;
@@ -168,13 +168,13 @@ impl Replica {
 ///
 /// [`Law::KnownEvents`], [`Law::LiveValues`], [`Law::Inclusion`], or what [`semilattice`] and
 /// [`serde_round_trip`] report.
-pub fn simulation(steps: &[Step], operations: &DvvOperations) -> Verdict {
-    let mut store = Store::default();
+pub fn simulation(steps: &[StoreStep], operations: &DvvOperations) -> LawResult {
+    let mut store = ModelStore::default();
     for (value, step) in steps.iter().enumerate() {
         let taken = &steps[..=value];
         if let Some(at) = store
             .take(*step, value, operations)
-            .map_err(|error| Broken {
+            .map_err(|error| BrokenLaw {
                 law: Law::LiveValues,
                 witness: format!("{error} after {taken:?}"),
             })?
@@ -182,7 +182,7 @@ pub fn simulation(steps: &[Step], operations: &DvvOperations) -> Verdict {
             store.replicas[at].agree(&store.sets[at], taken)?;
         }
     }
-    let Store { sets, replicas, .. } = &store;
+    let ModelStore { sets, replicas, .. } = &store;
     semilattice(&sets[0], &sets[1], &sets[2], operations.sync)?;
     for (l, r) in [(0, 1), (1, 2), (2, 0)] {
         let found = (operations.compare)(&sets[l], &sets[r]);
@@ -199,25 +199,25 @@ pub fn simulation(steps: &[Step], operations: &DvvOperations) -> Verdict {
 
 /// The simulated store in two forms: the sets under test, and replicas by definition.
 #[derive(Default)]
-struct Store {
-    sets: [Siblings; REPLICAS],
-    replicas: [Replica; REPLICAS],
+struct ModelStore {
+    sets: [StepSiblings; REPLICAS],
+    replicas: [ModelReplica; REPLICAS],
     kept: Context,
 }
 
 /// A context in two forms: the version vector that is passed on, and the events that it represents.
-type Context = (VersionVector, BTreeSet<Event>);
+type Context = (VersionVector, BTreeSet<ActorEvent>);
 
-impl Store {
+impl ModelStore {
     /// Takes one step and returns the replica that it changed.
     fn take(
         &mut self,
-        step: Step,
+        step: StoreStep,
         value: usize,
         operations: &DvvOperations,
     ) -> Result<Option<usize>, ClockError> {
         match step {
-            Step::Write { replica, context } => {
+            StoreStep::Write { replica, context } => {
                 let (context, seen) = self.context(context);
                 let actor = Actor::from(ACTORS[replica]);
                 let set = &mut self.sets[replica];
@@ -225,31 +225,31 @@ impl Store {
                 self.replicas[replica].write(replica, value, &seen);
                 Ok(Some(replica))
             }
-            Step::Sync { replica, from } => {
+            StoreStep::Sync { replica, from } => {
                 self.sets[replica] = (operations.sync)(&self.sets[replica], &self.sets[from]);
                 if let Ok([into, from]) = self.replicas.get_disjoint_mut([replica, from]) {
                     into.sync(from);
                 }
                 Ok(Some(replica))
             }
-            Step::Discard { replica, context } => {
+            StoreStep::Discard { replica, context } => {
                 let (context, seen) = self.context(context);
                 self.sets[replica] = (operations.discard)(&self.sets[replica], &context);
                 self.replicas[replica].discard(&seen);
                 Ok(Some(replica))
             }
-            Step::Keep { replica } => {
-                self.kept = self.context(Source::Read(replica));
+            StoreStep::Keep { replica } => {
+                self.kept = self.context(ContextSource::Read(replica));
                 Ok(None)
             }
         }
     }
 
-    fn context(&self, source: Source) -> Context {
+    fn context(&self, source: ContextSource) -> Context {
         match source {
-            Source::Blind => Context::default(),
-            Source::Read(at) => (self.sets[at].join(), self.replicas[at].known.clone()),
-            Source::Kept => self.kept.clone(),
+            ContextSource::Blind => Context::default(),
+            ContextSource::Read(at) => (self.sets[at].join(), self.replicas[at].known.clone()),
+            ContextSource::Kept => self.kept.clone(),
         }
     }
 }

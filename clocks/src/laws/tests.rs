@@ -33,7 +33,7 @@ fn dotted_clocks() -> Vec<DottedVersionVector> {
     pasts.flat_map(dots).collect()
 }
 
-fn laws(verdicts: impl Iterator<Item = Verdict>) -> Vec<Law> {
+fn laws(verdicts: impl Iterator<Item = LawResult>) -> Vec<Law> {
     let mut laws: Vec<Law> = Vec::new();
     for broken in verdicts.filter_map(Result::err) {
         if !laws.contains(&broken.law) {
@@ -44,7 +44,7 @@ fn laws(verdicts: impl Iterator<Item = Verdict>) -> Vec<Law> {
 }
 
 /// The laws that an oracle of three clocks reports anywhere in the small scope.
-fn reports(oracle: impl Fn(&VectorClock, &VectorClock, &VectorClock) -> Verdict) -> Vec<Law> {
+fn reports(oracle: impl Fn(&VectorClock, &VectorClock, &VectorClock) -> LawResult) -> Vec<Law> {
     let clocks = clocks();
     let pairs = clocks
         .iter()
@@ -52,7 +52,7 @@ fn reports(oracle: impl Fn(&VectorClock, &VectorClock, &VectorClock) -> Verdict)
     laws(pairs.flat_map(|(a, b)| clocks.iter().map(|c| oracle(a, b, c)).collect::<Vec<_>>()))
 }
 
-fn reports_pairs(oracle: impl Fn(&VectorClock, &VectorClock) -> Verdict) -> Vec<Law> {
+fn reports_pairs(oracle: impl Fn(&VectorClock, &VectorClock) -> LawResult) -> Vec<Law> {
     let clocks = clocks();
     let pairs = clocks
         .iter()
@@ -61,7 +61,7 @@ fn reports_pairs(oracle: impl Fn(&VectorClock, &VectorClock) -> Verdict) -> Vec<
 }
 
 fn reports_dotted(
-    oracle: impl Fn(&DottedVersionVector, &DottedVersionVector) -> Verdict,
+    oracle: impl Fn(&DottedVersionVector, &DottedVersionVector) -> LawResult,
 ) -> Vec<Law> {
     let clocks = dotted_clocks();
     let pairs = clocks
@@ -381,7 +381,7 @@ fn simulations(operations: &DvvOperations) -> Vec<Law> {
         state.to_be_bytes()[0]
     };
     laws((0..2_000).map(|_| {
-        let steps: Vec<Step> = (0..16).map(|_| Step::from(byte())).collect();
+        let steps: Vec<StoreStep> = (0..16).map(|_| StoreStep::from(byte())).collect();
         simulation(&steps, operations)
     }))
 }
