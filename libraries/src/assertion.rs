@@ -33,12 +33,12 @@ pub(crate) type Law = (&'static str, &'static str);
 pub(crate) struct Assertion {
     /// The position of an earlier result that it must equal, and the law that says so.
     pub(crate) same_as: Option<(usize, &'static str)>,
-    pub(crate) value: Option<Expected>,
+    pub(crate) value: Option<Prediction>,
 }
 
 /// The value that a model predicts.
 #[derive(Clone, Debug)]
-pub(crate) enum Expected {
+pub(crate) enum Prediction {
     Order(&'static str, &'static Law),
     Truth(bool, &'static Law),
     /// The order that follows from earlier results: the inverse of one, or that which two others imply.
@@ -173,8 +173,8 @@ impl Mismatch {
     }
 }
 
-impl From<Expected> for Assertion {
-    fn from(value: Expected) -> Self {
+impl From<Prediction> for Assertion {
+    fn from(value: Prediction) -> Self {
         Self {
             same_as: None,
             value: Some(value),
@@ -207,16 +207,16 @@ impl Assertion {
             });
         }
         match self.value.as_ref()? {
-            Expected::Order(order, (law, why)) => {
+            Prediction::Order(order, (law, why)) => {
                 (actual != order).then(|| Mismatch::new(law, *why, json!(order)))
             }
-            Expected::Truth(truth, (law, why)) => {
+            Prediction::Truth(truth, (law, why)) => {
                 (actual != truth).then(|| Mismatch::new(law, *why, json!(truth)))
             }
-            Expected::Consistent { inverse, chain } => {
+            Prediction::Consistent { inverse, chain } => {
                 check_consistent(actual, earlier, *inverse, *chain)
             }
-            Expected::Unchanged { step, what, by } => {
+            Prediction::Unchanged { step, what, by } => {
                 (actual != "equal" && actual != true).then(|| {
                     let why = format!(
                         "{by} has changed the {what} of step {}, which was not its first argument",
@@ -233,7 +233,7 @@ impl Assertion {
                     )
                 })
             }
-            Expected::WallTime(time, error) => {
+            Prediction::WallTime(time, error) => {
                 let time = to_milliseconds(*time);
                 let expected = time.as_f64()?;
                 // A library may compute a fraction in another way, which rounds differently.
@@ -250,20 +250,20 @@ impl Assertion {
                     )
                 })
             }
-            Expected::Count(count) => (actual.as_f64() != json!(count).as_f64()).then(|| {
+            Prediction::Count(count) => (actual.as_f64() != json!(count).as_f64()).then(|| {
                 Mismatch::new(
                     "counter value",
                     "the value is not the sum of the updates received",
                     json!(count),
                 )
             }),
-            Expected::Siblings(expected) => {
+            Prediction::Siblings(expected) => {
                 expected.check(actual.as_array()?).map(|wrong| Mismatch {
                     test: Test::Count(wrong.value, wrong.times.0, wrong.times.1),
                     ..Mismatch::new(wrong.law, wrong.why, expected.values())
                 })
             }
-            Expected::Entries(entries, law) => {
+            Prediction::Entries(entries, law) => {
                 let mismatch = entries
                     .iter()
                     .find_map(|(key, values)| check_entry(actual, key, values))?;

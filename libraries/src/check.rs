@@ -13,9 +13,9 @@ use sibcheck_engine::{
 };
 
 use crate::{
+    compiled::{LibraryError, Machine},
     finding::{Finding, Replay, replay},
     native::Library,
-    program::{LibraryError, Machine},
     script::Script,
     search::{Search, Statistics, check_bytes},
     target::{Frontend, Scripts, Verdict},

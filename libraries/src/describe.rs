@@ -3,9 +3,9 @@
 use serde_json::{Value as Json, json};
 
 use crate::{
+    compiled::{Argument, Call, CompiledScript, Event, ResultUse},
     contract::{MAX_REPLICAS, Model},
     models::{TEMPORARY, live_of, name, output_of, shared_of},
-    program::{Argument, Call, Event, Program, Target},
     script::{Action, Context, Script},
 };
 
@@ -85,7 +85,7 @@ pub(crate) fn argument_source(
                 .iter()
                 .map(|(function, arguments)| {
                     source(
-                        &Call::new(function, Target::Discard, arguments),
+                        &Call::new(function, ResultUse::Discard, arguments),
                         model,
                         literal,
                     )
@@ -98,17 +98,17 @@ pub(crate) fn argument_source(
 }
 
 /// Whether a step leaves an object in its variable.
-pub(crate) fn has_output(program: &Program<'_>, step: usize) -> bool {
-    let first = program.calls.partition_point(|call| call.step < step);
-    let mut own = program.calls[first..]
+pub(crate) fn has_output(compiled: &CompiledScript<'_>, step: usize) -> bool {
+    let first = compiled.calls.partition_point(|call| call.step < step);
+    let mut own = compiled.calls[first..]
         .iter()
         .take_while(|call| call.step == step);
-    own.any(|call| call.target == Target::Store(output_of(step)))
+    own.any(|call| call.target == ResultUse::Store(output_of(step)))
 }
 
 /// Names the contexts of the write in a step, of which the first is that of `source`.
-fn contexts(program: &Program<'_>, at: usize, source: usize) -> String {
-    let arguments = program
+fn contexts(compiled: &CompiledScript<'_>, at: usize, source: usize) -> String {
+    let arguments = compiled
         .calls
         .iter()
         .filter(|call| call.step == at)
@@ -129,7 +129,7 @@ fn contexts(program: &Program<'_>, at: usize, source: usize) -> String {
 }
 
 /// Describes a step.
-pub(crate) fn event(script: &Script, at: usize, program: &Program<'_>) -> Event {
+pub(crate) fn event(script: &Script, at: usize, compiled: &CompiledScript<'_>) -> Event {
     let (step, model) = (&script.steps[at], script.model);
     let of_key = if model == Model::Siblings {
         format!(" of {}", name('k', step.key))
@@ -137,8 +137,8 @@ pub(crate) fn event(script: &Script, at: usize, program: &Program<'_>) -> Event 
         String::new()
     };
     let values_of = |function: &str| {
-        let call = program.calls.iter().rfind(|call| {
-            call.step == at && call.function == function && call.target != Target::Report
+        let call = compiled.calls.iter().rfind(|call| {
+            call.step == at && call.function == function && call.target != ResultUse::Report
         });
         call.cloned().map_or_else(String::new, |mut call| {
             call.arguments.retain(|argument| {
@@ -151,7 +151,7 @@ pub(crate) fn event(script: &Script, at: usize, program: &Program<'_>) -> Event 
         })
     };
     let text = match &step.action {
-        _ if program.skipped.contains(&at) => "(not allowed by the adapter)".to_owned(),
+        _ if compiled.skipped.contains(&at) => "(not allowed by the adapter)".to_owned(),
         Action::Update {
             function,
             n: n @ 1..,
@@ -167,7 +167,7 @@ pub(crate) fn event(script: &Script, at: usize, program: &Program<'_>) -> Event 
             Context::Of(source) => format!(
                 "{} with {}",
                 values_of(function),
-                contexts(program, at, *source)
+                contexts(compiled, at, *source)
             ),
         },
         Action::Edits(edits) => values_of(if let [edit] = &edits[..] {
@@ -213,7 +213,7 @@ pub(crate) fn event(script: &Script, at: usize, program: &Program<'_>) -> Event 
         replica: step.replica,
         text,
         source,
-        result: (model.is_clock() && has_output(program, at))
+        result: (model.is_clock() && has_output(compiled, at))
             .then(|| variable_name(output_of(at), model)),
     }
 }

@@ -3,15 +3,15 @@
 use serde_json::Value as Json;
 
 use crate::{
+    compiled::{Argument, Call, CompiledScript, Machine, ResultUse},
     contract::{Contract, MAX_REPLICAS, Model, SHOW},
     describe::{has_output, shortened},
-    finding::{Finding, Run},
+    finding::{Finding, ScriptRun},
     generate::{DEFAULT_RUNS, Size, generate, seeded},
     misuse::order_function,
     models::{REFLEXIVITY, compile, name, output_of},
-    program::{Argument, Call, Machine, Program, Target},
     relaxations::COUNTERS_LEAP,
-    script::{Action, Context, Script, Step},
+    script::{Action, Context, Script, ScriptStep},
 };
 
 /// The fewest scripts that must pass under an option before it is suggested. A rare failure needs more, since it could be
@@ -69,7 +69,7 @@ impl Finding {
                     .to_owned(),
             );
         }
-        let advances = |step: &Step| matches!(step.action, Action::Decode(_));
+        let advances = |step: &ScriptStep| matches!(step.action, Action::Decode(_));
         if machine.contract().model == Model::ProcessClock
             && finding.script.steps.iter().any(advances)
         {
@@ -92,12 +92,12 @@ impl Finding {
             .map(|seed| generate(contract, &mut seeded(seed), Size::of_run(seed, contract)).1);
         std::iter::once(compile(&self.script, contract))
             .chain(others)
-            .all(|program| self.is_absent_from(machine, &program))
+            .all(|compiled| self.is_absent_from(machine, &compiled))
     }
 
-    /// Whether a program passes.
-    fn is_absent_from(&self, machine: &mut dyn Machine, program: &Program<'_>) -> bool {
-        Run::of(machine, program, self.is_hang()).is_ok_and(|run| run.failure.is_none())
+    /// Whether a compiled script passes.
+    fn is_absent_from(&self, machine: &mut dyn Machine, compiled: &CompiledScript<'_>) -> bool {
+        ScriptRun::of(machine, compiled, self.is_hang()).is_ok_and(|run| run.failure.is_none())
     }
 
     /// A note, if the script passes under a condition that libraries often set, and that only their user can spell out.
@@ -107,15 +107,15 @@ impl Finding {
             contract.max_drift_ms = Some(0);
             return self.is_absent_from(machine, &compile(&self.script, &contract)).then_some("it passes if all wall clocks agree; if the library limits their difference, declare max_drift_ms");
         }
-        let mut program = compile(&self.script, &contract);
+        let mut compiled = compile(&self.script, &contract);
         let mut unused = MAX_REPLICAS;
-        for call in &mut program.calls {
+        for call in &mut compiled.calls {
             if let ("load", [node, _]) = (call.function, &mut call.arguments[..]) {
                 *node = Argument::Text(name('n', unused));
                 unused += 1;
             }
         }
-        (unused > MAX_REPLICAS && self.is_absent_from(machine, &program)).then_some("it passes if load gets a new name; if the library needs a new id at each start, make one in load")
+        (unused > MAX_REPLICAS && self.is_absent_from(machine, &compiled)).then_some("it passes if load gets a new name; if the library needs a new id at each start, make one in load")
     }
 
     /// For an index error, the option with the most replicas under which it does not occur.
@@ -156,20 +156,20 @@ impl Finding {
         {
             return;
         }
-        let program = compile(&self.script, &contract);
+        let compiled = compile(&self.script, &contract);
         let is_displayed = |step: usize| {
-            has_output(&program, step)
+            has_output(&compiled, step)
                 && (contract.model.is_clock() || self.script.steps[step].action == Action::Context)
         };
         let (mut calls, mut displayed) = (Vec::new(), Vec::new());
-        for own in program.calls.chunk_by(|one, next| one.step == next.step) {
+        for own in compiled.calls.chunk_by(|one, next| one.step == next.step) {
             let now = own[0].step;
             if now == self.events.len() - 1 && !self.is_violation() {
                 break;
             }
             calls.extend(
                 own.iter()
-                    .filter(|call| call.target != Target::Report)
+                    .filter(|call| call.target != ResultUse::Report)
                     .cloned(),
             );
             // Only a context may have changed since its step.
@@ -181,7 +181,7 @@ impl Finding {
             for step in (first..=now).filter(|step| is_displayed(*step)) {
                 calls.push(Call {
                     function: SHOW,
-                    target: Target::Report,
+                    target: ResultUse::Report,
                     arguments: vec![Argument::Variable(output_of(step))],
                     step: now,
                 });
@@ -217,7 +217,7 @@ impl Finding {
 /// Whether an increment adds more than 1 to a counter: the first one of a clock, or one that follows a merge.
 fn counters_leap(machine: &mut dyn Machine) -> bool {
     let contract = machine.contract().clone();
-    let step = |replica, action| Step {
+    let step = |replica, action| ScriptStep {
         replica,
         key: 0,
         action,
@@ -232,10 +232,10 @@ fn counters_leap(machine: &mut dyn Machine) -> bool {
     };
     let merge = || step(1, Action::Merge(0));
     // The last step compares the clock with the one that `from_counters` makes of its events.
-    let mut differs = |mut steps: Vec<Step>| {
+    let mut differs = |mut steps: Vec<ScriptStep>| {
         steps.push(step(1, Action::Decode(0)));
-        let program = compile(&Script::new(Model::Clock, steps), &contract);
-        Run::of(machine, &program, false).is_ok_and(|run| run.failure.is_some())
+        let compiled = compile(&Script::new(Model::Clock, steps), &contract);
+        ScriptRun::of(machine, &compiled, false).is_ok_and(|run| run.failure.is_some())
     };
     differs(vec![increment(1)])
         || differs(vec![increment(0), merge(), increment(1)])
@@ -250,17 +250,17 @@ fn merge_ticks(machine: &mut dyn Machine) -> bool {
     let call = Call::new;
     let [empty, clock, merged] = [0, 1, 2].map(Argument::Variable);
     let calls = [
-        call("new", Target::Store(0), &[]),
-        call("new", Target::Store(1), &[]),
+        call("new", ResultUse::Store(0), &[]),
+        call("new", ResultUse::Store(1), &[]),
         call(
             "increment",
-            Target::Store(1),
+            ResultUse::Store(1),
             &[clock.clone(), Argument::Text(name('n', 0))],
         ),
-        call("copy", Target::Store(2), std::slice::from_ref(&clock)),
-        call("merge", Target::Store(2), &[merged.clone(), empty]),
-        call(order, Target::Report, &[clock.clone(), clock.clone()]),
-        call(order, Target::Report, &[clock, merged]),
+        call("copy", ResultUse::Store(2), std::slice::from_ref(&clock)),
+        call("merge", ResultUse::Store(2), &[merged.clone(), empty]),
+        call(order, ResultUse::Report, &[clock.clone(), clock.clone()]),
+        call(order, ResultUse::Report, &[clock, merged]),
     ];
     let is_before = |result: &Json| {
         *result == false

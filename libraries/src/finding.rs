@@ -9,10 +9,12 @@ use sibcheck_engine::{FailureClass, Identity};
 
 use crate::{
     assertion::{Mismatch, Test, check_distinct, normalize},
+    compiled::{
+        Argument, Call, CompiledScript, Crash, Event, ExceptionOrigin, LibraryError, Machine,
+    },
     contract::Contract,
     describe::{event, excerpt, source},
     models::{compile, compile_as, name},
-    program::{Argument, Call, Crash, Event, LibraryError, Machine, Origin, Program},
     script::Script,
     sequence::{self, Stop},
     shrink::shrink,
@@ -32,12 +34,12 @@ const EXPECTED_FAILURES: u16 = 20;
 
 /// What went wrong in a call.
 #[derive(Clone, Debug)]
-pub(crate) enum Failure {
+pub(crate) enum CallFailure {
     Mismatch(Mismatch),
     Crash(Crash),
 }
 
-impl Failure {
+impl CallFailure {
     pub(crate) const fn kind(&self) -> &'static str {
         match self {
             Self::Mismatch(mismatch) => mismatch.law,
@@ -45,7 +47,7 @@ impl Failure {
         }
     }
 
-    const fn origin(&self) -> Option<&Origin> {
+    const fn origin(&self) -> Option<&ExceptionOrigin> {
         match self {
             Self::Mismatch(_) => None,
             Self::Crash(crash) => crash.origin.as_ref(),
@@ -53,29 +55,29 @@ impl Failure {
     }
 }
 
-/// The results of a program, up to its first failure.
+/// The results of a compiled script, up to its first failure.
 #[derive(Clone, Debug)]
-pub(crate) struct Run {
+pub(crate) struct ScriptRun {
     pub(crate) results: Vec<Json>,
     /// With the position of its call.
-    pub(crate) failure: Option<(usize, Failure)>,
+    pub(crate) failure: Option<(usize, CallFailure)>,
     /// Whether the elements of a list could not be followed.
     pub(crate) is_untracked: bool,
-    /// Whether its program was [sparse](Program::is_sparse).
+    /// Whether its compiled script was [sparse](CompiledScript::is_sparse).
     is_sparse: bool,
 }
 
-impl Run {
+impl ScriptRun {
     pub(crate) fn of(
         machine: &mut dyn Machine,
-        program: &Program<'_>,
+        compiled: &CompiledScript<'_>,
         expects_hang: bool,
     ) -> Result<Self, LibraryError> {
-        machine.seed(program.seed);
-        let execution = machine.execute(&program.calls, expects_hang)?;
+        machine.seed(compiled.seed);
+        let execution = machine.execute(&compiled.calls, expects_hang)?;
         let (mut results, model) = (execution.results, machine.contract().model);
-        for (at, (call, assertion)) in program.assertions.iter().enumerate().take(results.len()) {
-            let function = program.calls[*call].function;
+        for (at, (call, assertion)) in compiled.assertions.iter().enumerate().take(results.len()) {
+            let function = compiled.calls[*call].function;
             if !normalize(machine.contract(), function, &mut results[at]) {
                 return Err(LibraryError::Adapter(format!(
                     "{function} returned {}, but {}",
@@ -89,26 +91,26 @@ impl Run {
                 results.truncate(at + 1);
                 return Ok(Self {
                     results,
-                    failure: Some((*call, Failure::Mismatch(mismatch))),
+                    failure: Some((*call, CallFailure::Mismatch(mismatch))),
                     is_untracked: false,
-                    is_sparse: program.is_sparse,
+                    is_sparse: compiled.is_sparse,
                 });
             }
         }
         let mut failure = execution
             .crash
-            .map(|crash| (crash.call, Failure::Crash(crash)));
-        let checked = sequence::check(model, &program.sequence, &results);
+            .map(|crash| (crash.call, CallFailure::Crash(crash)));
+        let checked = sequence::check(model, &compiled.sequence, &results);
         let is_untracked = matches!(checked, Err(Stop::Untracked));
         if let Err(Stop::Wrong(at, mismatch)) = checked {
             results.truncate(at + 1);
-            failure = Some((program.assertions[at].0, Failure::Mismatch(*mismatch)));
+            failure = Some((compiled.assertions[at].0, CallFailure::Mismatch(*mismatch)));
         }
         Ok(Self {
             results,
             failure,
             is_untracked,
-            is_sparse: program.is_sparse,
+            is_sparse: compiled.is_sparse,
         })
     }
 }
@@ -139,7 +141,7 @@ pub struct Finding {
     /// In how many of how many replays it occurred again.
     pub replays: Option<(u32, u32)>,
     /// The position of the failing call, and what went wrong.
-    pub(crate) failure: (usize, Failure),
+    pub(crate) failure: (usize, CallFailure),
     /// The number of scripts that it took to find it.
     pub(crate) scripts: u64,
     /// The results up to the failure.
@@ -148,7 +150,7 @@ pub struct Finding {
         allow(dead_code, reason = "only adapters get standalone tests")
     )]
     pub(crate) results: Vec<Json>,
-    /// Whether they are those of a [sparse](Program::is_sparse) program.
+    /// Whether they are those of a [sparse](CompiledScript::is_sparse) compiled script.
     #[cfg(feature = "hosts")]
     pub(crate) is_sparse: bool,
 }
@@ -188,17 +190,17 @@ pub fn replay(machine: &mut dyn Machine, script: &Script) -> Result<Replay, Libr
             script.model, contract.model
         )));
     }
-    let program = compile(script, &contract);
-    let mut run = Run::of(machine, &program, false)?;
+    let compiled = compile(script, &contract);
+    let mut run = ScriptRun::of(machine, &compiled, false)?;
     for _ in 1..script.repeats.unwrap_or(1) {
         if run.failure.is_none() {
-            run = Run::of(machine, &program, false)?;
+            run = ScriptRun::of(machine, &compiled, false)?;
         }
     }
     Ok(
         match (
             Finding::new(script, &contract, run),
-            program.skipped.first(),
+            compiled.skipped.first(),
         ) {
             (Some(finding), _) => Replay::Failed(Box::new(finding)),
             (None, Some(step)) => Replay::Inconclusive(
@@ -237,16 +239,16 @@ impl Script {
         // A replay begins in a new process, whose first calls may be much slower.
         machine.restart();
         let contract = machine.contract().clone();
-        let (program, mut failed, mut runs) = (compile(&self, &contract), 0, 0);
+        let (compiled, mut failed, mut runs) = (compile(&self, &contract), 0, 0);
         while runs < MEASURED_RUNS
-            && let Ok(run) = Run::of(machine, &program, false)
+            && let Ok(run) = ScriptRun::of(machine, &compiled, false)
         {
             runs += 1;
             failed += u16::from(run.failure.is_some());
             // Each hang or exit costs a timeout or a new process.
             if matches!(
                 run.failure,
-                Some((_, Failure::Crash(Crash { origin: None, .. })))
+                Some((_, CallFailure::Crash(Crash { origin: None, .. })))
             ) {
                 break;
             }
@@ -261,20 +263,20 @@ impl Script {
 
 impl Finding {
     /// Describes the failure of a run, if it has one.
-    pub(crate) fn new(script: &Script, contract: &Contract, run: Run) -> Option<Self> {
+    pub(crate) fn new(script: &Script, contract: &Contract, run: ScriptRun) -> Option<Self> {
         let (at, failure) = run.failure?;
-        let program = compile_as(script, contract, run.is_sparse).resolved(&run.results);
-        let call = &program.calls[at];
+        let compiled = compile_as(script, contract, run.is_sparse).resolved(&run.results);
+        let call = &compiled.calls[at];
         let mut events: Vec<_> = (0..=call.step)
-            .map(|step| event(script, step, &program))
+            .map(|step| event(script, step, &compiled))
             .collect();
-        for ((read, _), result) in program.assertions.iter().zip(&run.results) {
+        for ((read, _), result) in compiled.assertions.iter().zip(&run.results) {
             let Call {
                 function,
                 step,
                 arguments,
                 ..
-            } = &program.calls[*read];
+            } = &compiled.calls[*read];
             let key = Argument::Text(name('k', script.steps[*step].key));
             if *function == "read_at"
                 || *function == "read" && arguments.get(1).is_none_or(|own| *own == key)
@@ -283,7 +285,7 @@ impl Finding {
             }
         }
         let (summary, values, traceback) = match &failure {
-            Failure::Mismatch(Mismatch {
+            CallFailure::Mismatch(Mismatch {
                 why,
                 expected,
                 test,
@@ -292,7 +294,7 @@ impl Finding {
                 let summary = match test {
                     Test::SameAs(other) => format!(
                         "{why}, after steps {} and {}",
-                        program.calls[program.assertions[*other].0].step + 1,
+                        compiled.calls[compiled.assertions[*other].0].step + 1,
                         call.step + 1
                     ),
                     _ => why.clone(),
@@ -303,7 +305,7 @@ impl Finding {
                     String::new(),
                 )
             }
-            Failure::Crash(crash) => (crash.message.clone(), None, crash.traceback.clone()),
+            CallFailure::Crash(crash) => (crash.message.clone(), None, crash.traceback.clone()),
         };
         Some(Self {
             kind: failure.kind(),
@@ -338,7 +340,7 @@ impl Finding {
         let contract = machine.contract().clone();
         let skipped = compile(script, &contract).skipped;
         let script = script.filtered(|at, _| !skipped.contains(&at));
-        let run = Run::of(machine, &compile(&script, &contract), expects_hang)?;
+        let run = ScriptRun::of(machine, &compile(&script, &contract), expects_hang)?;
         Ok(Self::new(&script, &contract, run).filter(|finding| finding.cause() == self.cause()))
     }
 
@@ -418,7 +420,7 @@ impl Finding {
     pub fn label(&self) -> String {
         self.failure.1.origin().map_or_else(
             || self.kind.to_owned(),
-            |Origin {
+            |ExceptionOrigin {
                  type_name, place, ..
              }| format!("{type_name} in {place}"),
         )

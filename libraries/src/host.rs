@@ -16,10 +16,12 @@ use sibcheck_base::outside;
 
 use crate::{
     adapter::{Adapter, Language},
+    compiled::{
+        Argument, Call, Crash, ExceptionOrigin, Execution, LibraryError, Machine, ResultUse,
+    },
     contract::{Contract, OPTIONS_OF_EDITION_2, SEED},
     output::{lossless, panic_in},
     process::Process,
-    program::{Argument, Call, Crash, Execution, LibraryError, Machine, Origin, Target},
     toolchain::{Build, Toolchain},
 };
 
@@ -44,7 +46,7 @@ struct CallError {
     /// Whether the function does not fit the model, so that the library is not at fault.
     #[serde(default)]
     misuse: bool,
-    origin: Option<Origin>,
+    origin: Option<ExceptionOrigin>,
     /// Whether the process is fit for further scripts.
     #[serde(default)]
     recoverable: bool,
@@ -181,7 +183,7 @@ impl Host {
             .map(|text| Argument::Text((*text).into()))
             .collect();
         match self.request(
-            &[Call::new(function, Target::Report, &arguments)],
+            &[Call::new(function, ResultUse::Report, &arguments)],
             &[],
             self.adapter.timeout,
         )? {
@@ -252,7 +254,7 @@ impl Host {
         timeout: Duration,
     ) -> Result<Execution, LibraryError> {
         if let Some(seed) = seed.filter(|_| self.contract.has(SEED)) {
-            let call = Call::new(SEED, Target::Discard, &[Argument::value(seed)]);
+            let call = Call::new(SEED, ResultUse::Discard, &[Argument::value(seed)]);
             self.request(&[call], &[], self.adapter.timeout)?;
         }
         let mut all = Execution::default();
@@ -283,9 +285,9 @@ impl Host {
             return;
         }
         let close = |call: &Call<'_>| match (call.function, call.target) {
-            ("new", Target::Store(replica)) => Some(Call::new(
+            ("new", ResultUse::Store(replica)) => Some(Call::new(
                 "close",
-                Target::Discard,
+                ResultUse::Discard,
                 &[Argument::Variable(replica)],
             )),
             _ => None,
@@ -328,7 +330,7 @@ impl Host {
         let done = calls
             .iter()
             .take(error.as_ref().map_or(usize::MAX, |error| error.call));
-        if results.len() != done.filter(|call| call.target == Target::Report).count() {
+        if results.len() != done.filter(|call| call.target == ResultUse::Report).count() {
             return Err(protocol_error(
                 "the number of results is not that of the reported calls",
             ));
@@ -365,7 +367,7 @@ impl Host {
         process.has_thrown = true;
         self.process = recoverable.then_some(process);
         let (message, origin) = panic.unwrap_or_else(|| {
-            let origin = origin.unwrap_or_else(|| Origin::of_message(&message, function));
+            let origin = origin.unwrap_or_else(|| ExceptionOrigin::of_message(&message, function));
             (message, origin)
         });
         Ok(Execution {

@@ -39,6 +39,7 @@
 mod adapter;
 mod assertion;
 mod check;
+mod compiled;
 mod contract;
 mod describe;
 #[cfg(feature = "hosts")]
@@ -57,7 +58,6 @@ mod output;
 mod panics;
 #[cfg(feature = "hosts")]
 mod process;
-mod program;
 mod relaxations;
 #[cfg(feature = "hosts")]
 #[doc(hidden)]
@@ -85,6 +85,8 @@ mod wall_time;
 #[doc(hidden)]
 pub use adapter::{Adapter, Language, Watchdog};
 pub use check::{LibraryCheck, LibraryProblem};
+#[doc(hidden)]
+pub use compiled::{Event, LibraryError, Machine};
 pub use contract::{Contexts, Contract, Delivery, Model, Names, Policy, Unit, Values};
 #[doc(hidden)]
 pub use finding::{Finding, Replay, replay};
@@ -92,8 +94,6 @@ pub use finding::{Finding, Replay, replay};
 #[doc(hidden)]
 pub use host::Host;
 pub use native::Library;
-#[doc(hidden)]
-pub use program::{Event, LibraryError, Machine};
 #[doc(hidden)]
 pub use script::{Script, ScriptError};
 #[doc(hidden)]

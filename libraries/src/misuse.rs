@@ -1,12 +1,12 @@
 //! Tells the mistakes of an adapter from those of its library, before a finding accuses that.
 
 use crate::{
+    compiled::{Argument, Call, LibraryError, Machine, ResultUse},
     contract::{Contract, MAX_REPLICAS, Model, SHOW},
     describe::excerpt,
-    finding::Run,
+    finding::ScriptRun,
     models::{compile, name},
-    program::{Argument, Call, LibraryError, Machine, Target},
-    script::{Action, Edit, Script, Step},
+    script::{Action, Edit, Script, ScriptStep},
 };
 
 /// Refuses an adapter whose `merge` or `apply` returns the changed replica, and leaves its first argument as it was.
@@ -19,26 +19,26 @@ pub(crate) fn require_change_in_place(machine: &mut dyn Machine) -> Result<(), L
     };
     for (function, action) in [("merge", Action::Merge(0)), ("apply", Action::Deliver(0))] {
         let steps = vec![
-            Step::of_edits(0, vec![edit.clone()]),
-            Step {
+            ScriptStep::of_edits(0, vec![edit.clone()]),
+            ScriptStep {
                 replica: 1,
                 key: 0,
                 action,
             },
         ];
-        let mut program = compile(&Script::new(contract.model, steps), &contract);
-        let Some(at) = program
+        let mut compiled = compile(&Script::new(contract.model, steps), &contract);
+        let Some(at) = compiled
             .calls
             .iter()
-            .position(|call| call.function == function && call.target == Target::Discard)
+            .position(|call| call.function == function && call.target == ResultUse::Discard)
         else {
             continue;
         };
         let mut passes_with = |target| {
-            program.calls[at].target = target;
-            Run::of(machine, &program, false).is_ok_and(|run| run.failure.is_none())
+            compiled.calls[at].target = target;
+            ScriptRun::of(machine, &compiled, false).is_ok_and(|run| run.failure.is_none())
         };
-        if !passes_with(Target::Discard) && passes_with(Target::Store(1)) {
+        if !passes_with(ResultUse::Discard) && passes_with(ResultUse::Store(1)) {
             return Err(LibraryError::Adapter(format!(
                 "{function} returns a replica, but {}; keep an immutable value in an object that can be changed",
                 contract.model.describe(function)
@@ -65,15 +65,15 @@ pub(crate) fn require_independent_copies(machine: &mut dyn Machine) -> Result<()
     };
     let call = Call::new;
     let [empty, clock, copy] = [0, 1, 2].map(Argument::Variable);
-    let compare = call(order, Target::Report, &[empty, clock.clone()]);
+    let compare = call(order, ResultUse::Report, &[empty, clock.clone()]);
     let calls = [
-        call("new", Target::Store(0), &[]),
-        call("new", Target::Store(1), &[]),
-        call("copy", Target::Store(2), &[clock]),
+        call("new", ResultUse::Store(0), &[]),
+        call("new", ResultUse::Store(1), &[]),
+        call("copy", ResultUse::Store(2), &[clock]),
         compare.clone(),
         call(
             "increment",
-            Target::Store(2),
+            ResultUse::Store(2),
             &[copy, Argument::Text(name('n', 0))],
         ),
         compare,
@@ -97,8 +97,8 @@ pub(crate) fn require_empty_replicas(
     let mut read_new = |node: &Argument, read: &Call<'_>| {
         let arguments = [&[Argument::Variable(0)], &read.arguments[1..]].concat();
         let calls = [
-            Call::new("new", Target::Store(0), std::slice::from_ref(node)),
-            Call::new("read", Target::Report, &arguments),
+            Call::new("new", ResultUse::Store(0), std::slice::from_ref(node)),
+            Call::new("read", ResultUse::Report, &arguments),
         ];
         machine.execute(&calls, false).ok()?.results.pop()
     };
@@ -107,7 +107,7 @@ pub(crate) fn require_empty_replicas(
     for new in calls.iter().filter(|call| call.function == "new") {
         let is_its_read = |call: &&Call<'_>| {
             call.function == "read"
-                && matches!(call.arguments[0], Argument::Variable(replica) if new.target == Target::Store(replica))
+                && matches!(call.arguments[0], Argument::Variable(replica) if new.target == ResultUse::Store(replica))
         };
         if let Some(read) = calls.iter().rfind(is_its_read)
             && let [Some(used), Some(empty), Some(other)] =

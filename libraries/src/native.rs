@@ -11,10 +11,13 @@ use sibcheck_clocks::contract::{ACTORS, Clock};
 
 use crate::{
     assertion::order_word,
+    compiled::{
+        Argument, Call, Crash, ExceptionOrigin, Execution, LibraryError, Machine, ResultUse,
+        Variable,
+    },
     contract::{Contract, Model, Names, SHOW, Values},
     milliseconds::{from_milliseconds, to_milliseconds},
     panics,
-    program::{Argument, Call, Crash, Execution, LibraryError, Machine, Origin, Target, Variable},
     traits::{Crdt, Operation, ProcessClock, SiblingStore},
 };
 
@@ -338,11 +341,11 @@ impl Machine for Library {
                 variables: &mut variables,
             };
             match (panics::catch(|| (self.dispatch)(&mut frame)), call.target) {
-                (Ok(Some(_)), Target::Discard) => {}
-                (Ok(Some(object)), Target::Store(variable)) => {
+                (Ok(Some(_)), ResultUse::Discard) => {}
+                (Ok(Some(object)), ResultUse::Store(variable)) => {
                     drop(variables.insert(variable, object));
                 }
-                (Ok(Some(object)), Target::Report) => execution
+                (Ok(Some(object)), ResultUse::Report) => execution
                     .results
                     .push(*object.downcast().unwrap_or_default()),
                 (Ok(None), _) => {
@@ -356,7 +359,7 @@ impl Machine for Library {
                     execution.crash = Some(Crash {
                         call: at,
                         kind: "panic",
-                        origin: Some(Origin::of_message(&message, call.function)),
+                        origin: Some(ExceptionOrigin::of_message(&message, call.function)),
                         message,
                         traceback,
                     });

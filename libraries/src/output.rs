@@ -1,6 +1,6 @@
 //! Reads what hosts and their libraries print.
 
-use crate::program::Origin;
+use crate::compiled::ExceptionOrigin;
 
 /// The code unit of a `\uXXXX` at the start of some JSON.
 fn escaped_unit(json: &[u8]) -> Option<u16> {
@@ -52,7 +52,7 @@ pub(crate) fn lossless(mut json: &[u8]) -> Vec<u8> {
 
 /// The text and the place of the first Rust panic in some output. The exception that it causes in WebAssembly says only
 /// "unreachable".
-pub(crate) fn panic_in(output: &str) -> Option<(String, Origin)> {
+pub(crate) fn panic_in(output: &str) -> Option<(String, ExceptionOrigin)> {
     let mut lines = output.split_once("panicked at ")?.1.lines();
     let first = lines.next()?;
     // Before Rust 1.73 the text came first, in quotes.
@@ -61,7 +61,7 @@ pub(crate) fn panic_in(output: &str) -> Option<(String, Origin)> {
         None => (lines.next()?, first),
     };
     let mut parts = place.rsplit('/').next()?.split(':');
-    let origin = Origin {
+    let origin = ExceptionOrigin {
         type_name: "panic".to_owned(),
         place: parts.next()?.to_owned(),
         line: Some(parts.next()?.parse().ok()?),

@@ -20,8 +20,8 @@ use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
 
 use crate::{
     adapter::{Adapter, Language, Watchdog},
+    compiled::{Crash, LibraryError},
     output::panic_in,
-    program::{Crash, LibraryError},
 };
 
 /// How long a process gets to print its traceback.

@@ -55,7 +55,7 @@ pub struct Script {
     #[serde(rename = "sibcheck_script")]
     version: u32,
     pub(crate) model: Model,
-    pub(crate) steps: Vec<Step>,
+    pub(crate) steps: Vec<ScriptStep>,
     /// How often a replay runs it, if it fails only sometimes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) repeats: Option<u16>,
@@ -66,8 +66,8 @@ pub struct Script {
 
 /// Something that happens at one replica.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Step {
+#[serde(deny_unknown_fields, expecting = "struct Step")]
+pub(crate) struct ScriptStep {
     pub(crate) replica: usize,
     pub(crate) key: usize,
     pub(crate) action: Action,
@@ -140,7 +140,7 @@ pub(crate) enum Context {
     Of(usize),
 }
 
-impl Step {
+impl ScriptStep {
     /// The plainest step with these operations.
     pub(crate) fn of_edits(replica: usize, edits: Vec<Edit>) -> Self {
         match &edits[..] {
@@ -204,7 +204,7 @@ impl Step {
 pub struct ScriptError(String);
 
 impl Script {
-    pub(crate) const fn new(model: Model, steps: Vec<Step>) -> Self {
+    pub(crate) const fn new(model: Model, steps: Vec<ScriptStep>) -> Self {
         Self {
             version: VERSION,
             model,
@@ -236,7 +236,8 @@ impl Script {
     /// With the place of what is wrong.
     pub fn read(text: &str) -> Result<Self, ScriptError> {
         #[derive(Deserialize)]
-        struct Version {
+        #[serde(expecting = "struct Version")]
+        struct VersionField {
             sibcheck_script: u32,
         }
         let syntax = |error: serde_json::Error| {
@@ -247,7 +248,7 @@ impl Script {
                 outside::said(&error)
             ))
         };
-        if serde_json::from_str::<Version>(text)
+        if serde_json::from_str::<VersionField>(text)
             .map_err(syntax)?
             .sibcheck_script
             != VERSION
@@ -273,7 +274,7 @@ impl Script {
             }
         }
         // "text" is also an older name of the model list.
-        let mut edits = script.steps.iter().flat_map(Step::edits);
+        let mut edits = script.steps.iter().flat_map(ScriptStep::edits);
         if script.model == Model::Text && edits.any(|edit| edit.function == "insert") {
             script.model = Model::List;
         }
@@ -314,7 +315,7 @@ impl Script {
     }
 
     /// The script with only some steps, and without those that depend on the others.
-    pub(crate) fn filtered(&self, mut keep: impl FnMut(usize, &Step) -> bool) -> Self {
+    pub(crate) fn filtered(&self, mut keep: impl FnMut(usize, &ScriptStep) -> bool) -> Self {
         let (mut steps, mut positions) = (Vec::new(), Vec::<Option<usize>>::new());
         for (at, mut step) in self.steps.iter().cloned().enumerate() {
             let is_kept = keep(at, &step)

@@ -13,11 +13,11 @@ use sibcheck_engine::{
 };
 
 use crate::{
+    compiled::{LibraryError, Machine},
     contract::{Contract, SEED},
-    finding::{Finding, Run},
-    generate::{COVERING_RUNS, Choose, DEFAULT_RUNS, Enumerated, Size, generate, seeded},
+    finding::{Finding, ScriptRun},
+    generate::{COVERING_RUNS, Choose, DEFAULT_RUNS, EnumeratedRange, Size, generate, seeded},
     misuse::{require_change_in_place, require_empty_replicas, require_independent_copies},
-    program::{LibraryError, Machine},
 };
 
 /// What scripts have exercised.
@@ -48,7 +48,7 @@ pub struct Statistics {
     pub untracked: u64,
     /// The smallest histories that have passed.
     #[serde(default)]
-    enumerated: Enumerated,
+    enumerated: EnumeratedRange,
     /// Under `writes_on_receive`, the number of calls of `apply` between two reads. No law predicts their effect.
     #[serde(default)]
     applied: u64,
@@ -106,7 +106,7 @@ impl Statistics {
     }
 }
 
-type Trial = Result<(Statistics, Option<Finding>), LibraryError>;
+type ScriptResult = Result<(Statistics, Option<Finding>), LibraryError>;
 
 /// The number of seeds for the random numbers of a host.
 const SEEDS: usize = 1 << 31;
@@ -116,33 +116,33 @@ fn run_script(
     contract: &Contract,
     choose: Choose<'_>,
     size: Size,
-) -> Trial {
-    let (mut script, mut program) = generate(contract, choose, size);
+) -> ScriptResult {
+    let (mut script, mut compiled) = generate(contract, choose, size);
     if contract.has(SEED) {
         script.seed = u32::try_from(choose(SEEDS)).ok();
-        program.seed = script.seed;
+        compiled.seed = script.seed;
     }
-    let run = Run::of(machine, &program, false)?;
-    let checked = program.assertions.iter().take(run.results.len());
+    let run = ScriptRun::of(machine, &compiled, false)?;
+    let checked = compiled.assertions.iter().take(run.results.len());
     let has_passed = run.failure.is_none();
     let statistics = Statistics {
         scripts: 1,
-        calls: program.calls.len() as u64,
+        calls: compiled.calls.len() as u64,
         comparisons: checked
             .filter(|(_, assertion)| assertion.is_effective())
             .count() as u64,
-        concurrent: program.concurrent,
+        concurrent: compiled.concurrent,
         varied: run.results.windows(2).any(|pair| pair[0] != pair[1]).into(),
         wide: (has_passed && matches!(size, Size::Widest { .. })).into(),
         long: (has_passed && size == Size::Longest).into(),
         failed: (!has_passed).into(),
         untracked: run.is_untracked.into(),
         enumerated: match size {
-            Size::Enumerated(number) if has_passed => Enumerated::of(number, contract),
-            _ => Enumerated::default(),
+            Size::Enumerated(number) if has_passed => EnumeratedRange::of(number, contract),
+            _ => EnumeratedRange::default(),
         },
-        applied: program.around_apply.len() as u64,
-        applied_with_effect: program
+        applied: compiled.around_apply.len() as u64,
+        applied_with_effect: compiled
             .around_apply
             .iter()
             .filter(|(before, after)| has_passed && run.results[*before] != run.results[*after])
@@ -158,17 +158,17 @@ fn run_confirmed(
     seed: u64,
     run: u64,
     confirmed: &Mutex<BTreeSet<String>>,
-) -> Trial {
+) -> ScriptResult {
     let contract = machine.contract().clone();
     loop {
         let is_suspect = machine.has_thrown();
-        let trial = run_script(
+        let result = run_script(
             machine,
             &contract,
             &mut seeded(seed.wrapping_add(run)),
             Size::of_run(run, &contract),
         );
-        if let Ok((_, Some(finding))) = &trial {
+        if let Ok((_, Some(finding))) = &result {
             let mut confirmed = confirmed.lock().unwrap_or_else(PoisonError::into_inner);
             if is_suspect && !confirmed.contains(&finding.cause()) {
                 machine.restart();
@@ -184,7 +184,7 @@ fn run_confirmed(
             }
             confirmed.insert(finding.cause());
         }
-        return trial;
+        return result;
     }
 }
 
@@ -212,7 +212,7 @@ pub struct Search {
     /// The runs that are not counted yet. Run `k` has the seed `seed + k`.
     runs: Range<u64>,
     /// The results of the first of them, which were finished after a finding.
-    ahead: VecDeque<Trial>,
+    ahead: VecDeque<ScriptResult>,
     /// The causes of the failures that a process has shown before any of its calls had thrown.
     confirmed: Arc<Mutex<BTreeSet<String>>>,
     /// The totals of the counted runs.
@@ -258,8 +258,8 @@ impl Search {
             .iter()
             .try_for_each(|machine| machine.contract().validate())
             .map_err(LibraryError::Adapter)?;
-        while let Some(trial) = self.ahead.pop_front() {
-            if let Some(finding) = self.count(trial)? {
+        while let Some(result) = self.ahead.pop_front() {
+            if let Some(finding) = self.count(result)? {
                 return Ok(Some(finding));
             }
         }
@@ -276,8 +276,8 @@ impl Search {
         schedule.end.transpose()
     }
 
-    fn count(&mut self, trial: Trial) -> Result<Option<Finding>, LibraryError> {
-        let (statistics, finding) = trial?;
+    fn count(&mut self, result: ScriptResult) -> Result<Option<Finding>, LibraryError> {
+        let (statistics, finding) = result?;
         self.runs.start += 1;
         self.statistics.add(statistics);
         Ok(finding.map(|finding| Finding {
@@ -298,7 +298,7 @@ struct UntilFinding<'s> {
 
 impl Schedule for UntilFinding<'_> {
     type Task = u64;
-    type Trial = Trial;
+    type Trial = ScriptResult;
 
     fn next_task(&mut self) -> Option<u64> {
         if self.end.is_some() || (self.should_stop)() {
@@ -307,11 +307,11 @@ impl Schedule for UntilFinding<'_> {
         self.queue.next()
     }
 
-    fn observe(&mut self, trial: Trial) {
+    fn observe(&mut self, result: ScriptResult) {
         if self.end.is_some() {
-            self.search.ahead.push_back(trial);
+            self.search.ahead.push_back(result);
         } else {
-            self.end = self.search.count(trial).transpose();
+            self.end = self.search.count(result).transpose();
         }
     }
 }

@@ -24,7 +24,7 @@ const GARBAGE_READ: &str = "garbage read";
 
 /// What is known of a read before it is made.
 #[derive(Clone, Debug)]
-pub(crate) struct Read {
+pub(crate) struct PlannedRead {
     /// The position of its result.
     pub(crate) result: usize,
     /// That of the replica's previous one.
@@ -59,11 +59,11 @@ struct Checker<'a> {
     numbers: BTreeMap<&'a str, usize>,
     elements: Vec<Element<'a>>,
     /// The distinct reads with their elements.
-    reads: Vec<(&'a Read, Vec<usize>)>,
+    reads: Vec<(&'a PlannedRead, Vec<usize>)>,
 }
 
 /// Checks the reads that have a result. Those with the same updates are known to be equal.
-pub(crate) fn check(model: Model, reads: &[Read], results: &[Json]) -> Result<(), Stop> {
+pub(crate) fn check(model: Model, reads: &[PlannedRead], results: &[Json]) -> Result<(), Stop> {
     let mut checker = Checker::default();
     let mut seen = BTreeSet::new();
     for read in reads.iter().take_while(|read| read.result < results.len()) {
@@ -189,7 +189,7 @@ impl<'a> Checker<'a> {
     /// effect `is_plain`, or differs from that only in the place.
     fn record(
         &mut self,
-        read: &'a Read,
+        read: &'a PlannedRead,
         before: &'a Json,
         after: &'a Json,
         is_plain: bool,

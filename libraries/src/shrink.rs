@@ -6,7 +6,7 @@ use sibcheck_base::random::stable_hash;
 
 use crate::{
     contract::Model,
-    script::{Action, Context, Edit, MAX_RUN, Script, Step},
+    script::{Action, Context, Edit, MAX_RUN, Script, ScriptStep},
 };
 
 /// Edits that cost the square of a script's length are tried up to this many steps.
@@ -83,7 +83,7 @@ impl Shrinker<'_> {
             self.attempt(&script.filtered(|_, step| step.replica != old))
                 || (0..3).chain(free).filter(|new| *new < old).any(|new| {
                     let (mut replicas, mut keys) = (script.clone(), script.clone());
-                    let numbers = replicas.steps.iter_mut().flat_map(Step::replicas_mut);
+                    let numbers = replicas.steps.iter_mut().flat_map(ScriptStep::replicas_mut);
                     let numbers = numbers.chain(keys.steps.iter_mut().map(|step| &mut step.key));
                     numbers
                         .filter(|number| **number == old)
@@ -100,7 +100,7 @@ impl Shrinker<'_> {
                 self.attempt(&with_step(
                     &script,
                     at,
-                    Step {
+                    ScriptStep {
                         action,
                         ..script.steps[at]
                     },
@@ -123,7 +123,11 @@ impl Shrinker<'_> {
                 replacements.any(|replacement| {
                     let mut edits = edits.clone();
                     edits.splice(changed..=changed, replacement);
-                    self.attempt(&with_step(&script, at, Step::of_edits(step.replica, edits)))
+                    self.attempt(&with_step(
+                        &script,
+                        at,
+                        ScriptStep::of_edits(step.replica, edits),
+                    ))
                 })
             })
         })
@@ -145,7 +149,7 @@ impl Shrinker<'_> {
                 let local = with_step(
                     &script,
                     at,
-                    Step {
+                    ScriptStep {
                         action: action.clone(),
                         ..*step
                     },
@@ -164,7 +168,7 @@ impl Shrinker<'_> {
             Model::ProcessClock => "tick",
             _ => return false,
         };
-        let run = |n| Step {
+        let run = |n| ScriptStep {
             replica: 0,
             key: 0,
             action: Action::Update {
@@ -195,7 +199,7 @@ impl Shrinker<'_> {
     }
 }
 
-fn with_step(script: &Script, at: usize, step: Step) -> Script {
+fn with_step(script: &Script, at: usize, step: ScriptStep) -> Script {
     let mut script = script.clone();
     script.steps[at] = step;
     script
@@ -265,7 +269,7 @@ fn plainer(script: &Script, at: usize) -> Vec<Action> {
 }
 
 /// The step at other replicas, with other peers, or with other numbers.
-fn alternatives(step: &Step) -> impl Iterator<Item = Step> {
+fn alternatives(step: &ScriptStep) -> impl Iterator<Item = ScriptStep> {
     let actions: Vec<_> = match &step.action {
         Action::Update {
             function,
@@ -288,9 +292,13 @@ fn alternatives(step: &Step) -> impl Iterator<Item = Step> {
         }
         _ => Vec::new(),
     };
-    let moved = (0..3).map(|replica| Step {
+    let moved = (0..3).map(|replica| ScriptStep {
         replica,
         ..step.clone()
     });
-    moved.chain(actions.into_iter().map(|action| Step { action, ..*step }))
+    moved.chain(
+        actions
+            .into_iter()
+            .map(|action| ScriptStep { action, ..*step }),
+    )
 }

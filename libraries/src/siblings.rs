@@ -8,7 +8,7 @@ use crate::step_set::StepSet;
 
 /// A write or delete of a key.
 #[derive(Clone, Debug)]
-pub(crate) struct Write {
+pub(crate) struct SiblingWrite {
     pub(crate) step: usize,
     /// `None` for a delete.
     pub(crate) value: Option<Rc<Json>>,
@@ -22,7 +22,7 @@ pub(crate) struct ExpectedSiblings {
     /// The values of the writes that are not superseded, in the order of a normalized result.
     pub(crate) current: Vec<Rc<Json>>,
     /// All writes of the key so far, at any replica.
-    pub(crate) writes: Rc<Vec<Write>>,
+    pub(crate) writes: Rc<Vec<SiblingWrite>>,
     /// Those that the replica knows of.
     pub(crate) seen: StepSet,
 }
@@ -98,7 +98,7 @@ impl ExpectedSiblings {
                     .is_some_and(|value| is_same(value, extra))
             })
             .collect();
-        let supersedes = |later: &&Write| {
+        let supersedes = |later: &&SiblingWrite| {
             self.seen.contains(later.step)
                 && own.iter().any(|write| later.covered.contains(write.step))
         };

@@ -10,8 +10,8 @@ use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_engine::{Identity, KeptCase, Progress, Replay, ShouldStop, StopRule, Target};
 
 use crate::{
+    compiled::{LibraryError, Machine},
     finding::{Finding, replay},
-    program::{LibraryError, Machine},
     script::Script,
     search::{Search, Statistics},
 };

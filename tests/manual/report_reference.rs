@@ -14,7 +14,7 @@ const SOURCES: [&str; 8] = [
     "engine/src/account.rs",
     "engine/src/kept.rs",
     "libraries/src/search.rs",
-    "libraries/src/program.rs",
+    "libraries/src/compiled.rs",
     "libraries/src/generate/scopes.rs",
 ];
 

@@ -3,7 +3,7 @@
 use super::Generator;
 use crate::{
     contract::Model,
-    script::{Edit, MAX_EDITS, MAX_SPLICE, Step},
+    script::{Edit, MAX_EDITS, MAX_SPLICE, ScriptStep},
 };
 
 /// The most characters that a splice inserts or deletes, unless it is a long one.
@@ -23,7 +23,7 @@ impl Generator<'_, '_> {
     }
 
     pub(super) fn push_edits(&mut self, replica: usize, edits: Vec<Edit>) -> bool {
-        let step = Step::of_edits(replica, edits);
+        let step = ScriptStep::of_edits(replica, edits);
         self.push(replica, step.key, step.action)
     }
 

@@ -6,14 +6,14 @@ mod edits;
 mod orders;
 mod scopes;
 
-pub(crate) use scopes::Enumerated;
+pub(crate) use scopes::EnumeratedRange;
 use sibcheck_base::random::{Purpose, Random, hash_of_bytes};
 
 use crate::{
+    compiled::CompiledScript,
     contract::{Contract, DEFAULT_MAX_COUNTER, MAX_KEYS, MAX_REPLICAS, Model, Values},
     models::Compiler,
-    program::Program,
-    script::{Action, Context, FIRST_UNUSUAL_VALUE, MAX_RUN, Script, Step},
+    script::{Action, Context, FIRST_UNUSUAL_VALUE, MAX_RUN, Script, ScriptStep},
 };
 
 /// So many runs have a script of each size that a valid verdict needs.
@@ -23,7 +23,7 @@ pub(crate) const COVERING_RUNS: u64 = 20;
 pub(crate) const DEFAULT_RUNS: u64 = 2_000;
 
 /// Only after this many runs are some random scripts wide or long, since each may take a slow library seconds. From then
-/// on, programs are also [sparse](Program::is_sparse).
+/// on, compiled scripts are also [sparse](CompiledScript::is_sparse).
 const SMALL_RUNS: u64 = 200;
 
 /// The inputs of a fuzzer get at most so many drawn steps, apart from one in so many.
@@ -44,7 +44,7 @@ pub(crate) fn seeded(seed: u64) -> impl FnMut(usize) -> usize {
 pub(crate) enum Size {
     /// A few replicas and dozens of steps.
     Small,
-    /// Mostly small, but now and then wide or long, with a [sparse](Program::is_sparse) program.
+    /// Mostly small, but now and then wide or long, with a [sparse](CompiledScript::is_sparse) compiled script.
     Sparse,
     /// Sparse, with at most so many drawn steps, and as many gathered replicas. Repetitions shrink with them.
     UpTo(usize),
@@ -89,7 +89,7 @@ impl Size {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum StepKind {
     Update,
     Deliver,
     Merge,
@@ -106,7 +106,7 @@ struct Generator<'a, 'c> {
     choose: Choose<'a>,
     contract: &'c Contract,
     compiler: Compiler<'c>,
-    steps: Vec<Step>,
+    steps: Vec<ScriptStep>,
     replicas: usize,
     /// The first so many replicas make updates.
     authors: usize,
@@ -126,12 +126,12 @@ struct Generator<'a, 'c> {
     is_pasting: bool,
 }
 
-/// Draws a script, and returns it with its program.
+/// Draws a script, and returns it with its compiled form.
 pub(crate) fn generate<'c>(
     contract: &'c Contract,
     choose: Choose<'_>,
     size: Size,
-) -> (Script, Program<'c>) {
+) -> (Script, CompiledScript<'c>) {
     // Each update is delivered to each replica at the end, which makes a long script longer still.
     let extra_steps = if contract.has("apply") { 90 } else { 340 };
     let is_any = matches!(size, Size::Sparse | Size::UpTo(_));
@@ -216,7 +216,7 @@ impl Generator<'_, '_> {
             self.gather(is_chain, size);
         }
         for _ in 0..length {
-            let kind = self.pick(&kinds).unwrap_or(Kind::Update);
+            let kind = self.pick(&kinds).unwrap_or(StepKind::Update);
             let replica = (self.choose)(self.replicas);
             self.draw(kind, replica);
         }
@@ -228,30 +228,30 @@ impl Generator<'_, '_> {
     }
 
     /// The kinds of steps in this script, each as often as its weight.
-    fn kinds(&mut self) -> Vec<Kind> {
-        let mut kinds = vec![Kind::Update; [4, 4, 8, 24][(self.choose)(4)]];
+    fn kinds(&mut self) -> Vec<StepKind> {
+        let mut kinds = vec![StepKind::Update; [4, 4, 8, 24][(self.choose)(4)]];
         for (kind, functions, weight) in [
-            (Kind::Deliver, &["apply", "merge", "receive"][..], 4),
-            (Kind::Merge, &["state", "compare", "descends"], 3),
-            (Kind::Diff, &["diff"], 2),
-            (Kind::Export, &["state"], 1),
-            (Kind::Context, &["context", "read_at"], 2),
-            (Kind::ReadAt, &["read_at"], 1),
-            (Kind::Reload, &["load"], 1),
-            (Kind::Decode, &["from_counters", "advance"], 1),
+            (StepKind::Deliver, &["apply", "merge", "receive"][..], 4),
+            (StepKind::Merge, &["state", "compare", "descends"], 3),
+            (StepKind::Diff, &["diff"], 2),
+            (StepKind::Export, &["state"], 1),
+            (StepKind::Context, &["context", "read_at"], 2),
+            (StepKind::ReadAt, &["read_at"], 1),
+            (StepKind::Reload, &["load"], 1),
+            (StepKind::Decode, &["from_counters", "advance"], 1),
         ] {
             if functions.iter().any(|name| self.contract.offers(name)) {
                 kinds.extend(vec![kind; weight * [1, 0, 2][(self.choose)(3)]]);
             }
         }
         if self.contract.has_replica_clocks() {
-            kinds.extend(vec![Kind::Time; [4, 1, 12][(self.choose)(3)]]);
+            kinds.extend(vec![StepKind::Time; [4, 1, 12][(self.choose)(3)]]);
         }
         kinds
     }
 
     fn push(&mut self, replica: usize, key: usize, action: Action) -> bool {
-        let step = Step {
+        let step = ScriptStep {
             replica,
             key,
             action,
@@ -262,19 +262,19 @@ impl Generator<'_, '_> {
     }
 
     /// Draws an earlier step of some sort.
-    fn earlier(&mut self, fits: impl Fn(&Step) -> bool) -> Option<usize> {
+    fn earlier(&mut self, fits: impl Fn(&ScriptStep) -> bool) -> Option<usize> {
         let fitting: Vec<_> = (0..self.steps.len())
             .filter(|at| fits(&self.steps[*at]))
             .collect();
         self.pick(&fitting)
     }
 
-    fn draw(&mut self, kind: Kind, replica: usize) -> Option<bool> {
+    fn draw(&mut self, kind: StepKind, replica: usize) -> Option<bool> {
         let (mut key, is_clock) = ((self.choose)(self.keys), self.contract.model.is_clock());
         let peer = (replica + 1 + (self.choose)((self.replicas - 1).max(1))) % self.replicas;
         let action = match kind {
-            Kind::Update => return Some(self.update(replica % self.authors, key)),
-            Kind::Deliver => {
+            StepKind::Update => return Some(self.update(replica % self.authors, key)),
+            StepKind::Deliver => {
                 let (missing, has_updates) =
                     (self.compiler.missing(replica), self.contract.has("apply"));
                 let source = match (self.choose)(4) {
@@ -290,20 +290,20 @@ impl Generator<'_, '_> {
                 key = self.steps[source].key;
                 Action::Deliver(source)
             }
-            Kind::Time => Action::Update {
+            StepKind::Time => Action::Update {
                 function: "set_time".to_owned(),
                 n: (self.choose)(self.range) as u64,
                 context: Context::Current,
             },
-            Kind::Merge => Action::Merge(peer),
-            Kind::Diff => Action::Diff(peer),
-            Kind::Export => Action::Export,
-            Kind::Context => Action::Context,
-            Kind::Reload => Action::Reload,
-            Kind::ReadAt => Action::ReadAt(
+            StepKind::Merge => Action::Merge(peer),
+            StepKind::Diff => Action::Diff(peer),
+            StepKind::Export => Action::Export,
+            StepKind::Context => Action::Context,
+            StepKind::Reload => Action::Reload,
+            StepKind::ReadAt => Action::ReadAt(
                 self.earlier(|step| step.action == Action::Context && step.replica == replica)?,
             ),
-            Kind::Decode => Action::Decode(self.many_events()?),
+            StepKind::Decode => Action::Decode(self.many_events()?),
         };
         Some(self.push(replica, key, action))
     }

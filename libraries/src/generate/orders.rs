@@ -3,7 +3,7 @@
 //! A replica that waits for an update writes nothing that depends on it. So where the same replicas write and get updates
 //! out of order, chains across authors are rare. Here the authors are mostly in sync, and only the others see disorder.
 
-use super::{Generator, Kind};
+use super::{Generator, StepKind};
 use crate::{contract::Contract, script::Action};
 
 /// The most orders of one history.
@@ -27,7 +27,7 @@ impl Generator<'_, '_> {
                 self.catch_up(author);
             }
             if self.contract.has_replica_clocks() && (self.choose)(2) == 1 {
-                self.draw(Kind::Time, author);
+                self.draw(StepKind::Time, author);
             }
             let key = (self.choose)(self.keys);
             if self.update(author, key)

@@ -90,7 +90,8 @@ pub(super) fn number_of_run(run: u64, contract: &Contract) -> Option<u64> {
 
 /// A range of histories that have passed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Enumerated {
+#[serde(expecting = "struct Enumerated")]
+pub(crate) struct EnumeratedRange {
     /// The number of the first.
     start: u64,
     /// The number after that of the last.
@@ -99,7 +100,7 @@ pub(crate) struct Enumerated {
     updates: u32,
 }
 
-impl Enumerated {
+impl EnumeratedRange {
     /// One history.
     pub(crate) fn of(number: u64, contract: &Contract) -> Self {
         let end = number + 1;
@@ -169,7 +170,7 @@ mod tests {
     fn a_complete_scope_has_every_sequence_of_operations() {
         let contract = Contract::new(Model::Set, &["remove", "apply"]);
         let mut histories = BTreeSet::new();
-        let mut all = Enumerated::default();
+        let mut all = EnumeratedRange::default();
         let mut with_gap = all;
         for number in (0..20_000).filter_map(|run| number_of_run(run, &contract)) {
             let (script, _) = generate(&contract, &mut seeded(number), Size::Enumerated(number));
@@ -179,9 +180,9 @@ mod tests {
                     .to_json(),
             );
             assert_ne!(all.complete(), Some(3));
-            all.add(Enumerated::of(number, &contract));
+            all.add(EnumeratedRange::of(number, &contract));
             if number != 500 {
-                with_gap.add(Enumerated::of(number, &contract));
+                with_gap.add(EnumeratedRange::of(number, &contract));
             }
         }
         assert_eq!(histories.len(), 8 * 8 + 8 * 8 * 8);

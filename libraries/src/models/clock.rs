@@ -15,10 +15,10 @@ use super::{
     shared_of,
 };
 use crate::{
-    assertion::{Assertion, CLOCK_HASH, Expected, Law, order_word},
+    assertion::{Assertion, CLOCK_HASH, Law, Prediction, order_word},
+    compiled::{Argument, Variable},
     contract::MAX_REPLICAS,
-    program::{Argument, Variable},
-    script::{Action, Step},
+    script::{Action, ScriptStep},
 };
 
 /// The variable of the empty clock.
@@ -46,12 +46,12 @@ pub(super) struct Clocks {
     hashes: BTreeMap<Events, usize>,
     /// Under `counters_leap`, whether counters come from `from_counters` or from increments. The two do not compare.
     is_decoded: Option<bool>,
-    /// The [`relation`] of each pair that a sparse program has compared.
+    /// The [`relation`] of each pair that a sparse compiled script has compared.
     relations: BTreeSet<u8>,
 }
 
 impl Oracle for Clocks {
-    fn step(&mut self, step: &Step, out: &mut Emitter<'_>) -> Option<()> {
+    fn step(&mut self, step: &ScriptStep, out: &mut Emitter<'_>) -> Option<()> {
         self.seen.entry(EMPTY).or_insert_with(|| {
             out.store(EMPTY, "new", Vec::new());
             [0; MAX_REPLICAS]
@@ -132,7 +132,7 @@ fn relation(a: &Events, b: &Events, actors: &[usize]) -> u8 {
 }
 
 impl Clocks {
-    /// Compares a new clock with earlier ones. A sparse program takes only those that relate to it in a new way, and its inputs,
+    /// Compares a new clock with earlier ones. A sparse compiled script takes only those that relate to it in a new way, and its inputs,
     /// which show a counter that is too low.
     fn compare_with_earlier(
         &mut self,
@@ -150,7 +150,7 @@ impl Clocks {
             if !is_near || !self.is_exact(*earlier, out) {
                 continue;
             }
-            if !out.program.is_sparse || self.relations.insert(relation(own, seen, &actors)) {
+            if !out.compiled.is_sparse || self.relations.insert(relation(own, seen, &actors)) {
                 self.compare(new, *earlier, out);
                 self.compare(*earlier, new, out);
             } else if is_input {
@@ -186,7 +186,7 @@ impl Clocks {
     /// Emits the calls that give an actor its next clock, and returns the name of the function that does.
     fn change(
         &mut self,
-        step: &Step,
+        step: &ScriptStep,
         other: Variable,
         seen: &Events,
         out: &mut Emitter<'_>,
@@ -248,7 +248,7 @@ impl Clocks {
     }
 
     /// The object that a merge gets for the clock in `other`: the peer's own, or a copy that is watched from now on.
-    fn share(&mut self, step: &Step, other: Variable, out: &mut Emitter<'_>) -> Variable {
+    fn share(&mut self, step: &ScriptStep, other: Variable, out: &mut Emitter<'_>) -> Variable {
         match step.action {
             _ if other == EMPTY => {
                 out.store(TEMPORARY, "new", Vec::new());
@@ -275,7 +275,7 @@ impl Clocks {
             .collect();
         peers.sort_unstable();
         let shared = self.shared.iter().map(|step| (*step, shared_of(*step)));
-        let watched = if out.program.is_sparse { 1 } else { WATCHED };
+        let watched = if out.compiled.is_sparse { 1 } else { WATCHED };
         for (step, variable) in peers
             .into_iter()
             .rev()
@@ -290,16 +290,16 @@ impl Clocks {
 
     fn compare(&self, a: Variable, b: Variable, out: &mut Emitter<'_>) {
         let order = causal_order(self.events_of(a), self.events_of(b));
-        out.program.concurrent += u64::from(order.is_none());
+        out.compiled.concurrent += u64::from(order.is_none());
         let expectations = [
-            ("compare", Expected::Order(order_word(order), &ORDER)),
+            ("compare", Prediction::Order(order_word(order), &ORDER)),
             (
                 "descends",
-                Expected::Truth(order.is_some_and(Ordering::is_ge), &ORDER),
+                Prediction::Truth(order.is_some_and(Ordering::is_ge), &ORDER),
             ),
             (
                 "equal",
-                Expected::Truth(order == Some(Ordering::Equal), &EQUALITY),
+                Prediction::Truth(order == Some(Ordering::Equal), &EQUALITY),
             ),
         ];
         for (function, expected) in expectations {

@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use super::{Emitter, name};
 use crate::{
+    compiled::Argument,
     contract::{Contract, Model, Values},
-    program::Argument,
     script::Edit,
     splice::{Offset, Splice},
 };

@@ -9,7 +9,7 @@ use super::edits::Effect;
 use crate::{contract::Policy, step_set::StepSet};
 
 /// An update of one key.
-struct Write {
+struct KeyUpdate {
     step: usize,
     /// What its author had applied, if that is certain.
     past: Option<StepSet>,
@@ -19,13 +19,13 @@ struct Write {
 
 /// All updates of one key.
 #[derive(Default)]
-pub(super) struct Entry {
-    writes: Vec<Write>,
+pub(super) struct KeyHistory {
+    writes: Vec<KeyUpdate>,
     /// The steps that remove it, even if they then add it again.
     removals: StepSet,
 }
 
-impl Entry {
+impl KeyHistory {
     /// Adds an operation. Of those in one step, the last counts.
     pub(super) fn record(&mut self, step: usize, past: Option<StepSet>, effect: &Effect) {
         let value = (effect.amount > 0).then(|| effect.value.clone());
@@ -33,7 +33,7 @@ impl Entry {
             self.removals |= StepSet::of(step);
         }
         self.writes.pop_if(|write| write.step == step);
-        self.writes.push(Write { step, past, value });
+        self.writes.push(KeyUpdate { step, past, value });
     }
 
     /// The values that a step has just left at its replica, if it has written this key.
@@ -61,7 +61,7 @@ impl Entry {
             return policy.map(|_| Vec::new());
         }
         // Definitions differ on an addition that is concurrent with a removal which another addition has undone.
-        let follows_removals = |write: &Write| {
+        let follows_removals = |write: &KeyUpdate| {
             (write.past.unwrap_or_default() | StepSet::of(write.step))
                 .includes(self.removals & updates)
         };

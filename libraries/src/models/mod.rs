@@ -11,11 +11,11 @@ mod siblings;
 use std::{cmp::Ordering, rc::Rc};
 
 use crate::{
-    assertion::{Assertion, Expected, Law, order_word},
+    assertion::{Assertion, Law, Prediction, order_word},
+    compiled::{Argument, Call, CompiledScript, ResultUse, Variable},
     contract::{Contract, MAX_KEYS, MAX_REPLICAS, Model, Names},
     milliseconds::to_milliseconds,
-    program::{Argument, Call, Program, Target, Variable},
-    script::{Action, MAX_STEPS, Script, Step},
+    script::{Action, MAX_STEPS, Script, ScriptStep},
 };
 
 /// The variable for a copy that the next call consumes.
@@ -82,7 +82,7 @@ pub(crate) const REFLEXIVITY: Law = (
 /// Follows the steps of one model.
 trait Oracle {
     /// Emits the calls of a step. Returns `None`, and emits nothing, if the contract does not allow it.
-    fn step(&mut self, step: &Step, out: &mut Emitter<'_>) -> Option<()>;
+    fn step(&mut self, step: &ScriptStep, out: &mut Emitter<'_>) -> Option<()>;
 
     /// The earlier steps whose updates a replica may lack.
     fn missing(&self, _replica: usize) -> Vec<usize> {
@@ -90,10 +90,10 @@ trait Oracle {
     }
 }
 
-/// Collects the calls of a program.
+/// Collects the calls of a compiled script.
 struct Emitter<'c> {
     contract: &'c Contract,
-    program: Program<'c>,
+    compiled: CompiledScript<'c>,
     /// The position of the current step.
     step: usize,
     created: [bool; MAX_REPLICAS],
@@ -101,8 +101,8 @@ struct Emitter<'c> {
 }
 
 impl<'c> Emitter<'c> {
-    fn call(&mut self, function: &'c str, target: Target, arguments: Vec<Argument>) {
-        self.program.calls.push(Call {
+    fn call(&mut self, function: &'c str, target: ResultUse, arguments: Vec<Argument>) {
+        self.compiled.calls.push(Call {
             function,
             target,
             arguments,
@@ -116,7 +116,7 @@ impl<'c> Emitter<'c> {
         function: &'c str,
         arguments: Vec<Argument>,
     ) -> Argument {
-        self.call(function, Target::Store(variable), arguments);
+        self.call(function, ResultUse::Store(variable), arguments);
         Argument::Variable(variable)
     }
 
@@ -138,11 +138,11 @@ impl<'c> Emitter<'c> {
         arguments: Vec<Argument>,
         assertion: Assertion,
     ) -> usize {
-        self.program
+        self.compiled
             .assertions
-            .push((self.program.calls.len(), assertion));
-        self.call(function, Target::Report, arguments);
-        self.program.assertions.len() - 1
+            .push((self.compiled.calls.len(), assertion));
+        self.call(function, ResultUse::Report, arguments);
+        self.compiled.assertions.len() - 1
     }
 
     /// The name of a node or actor.
@@ -167,7 +167,7 @@ impl<'c> Emitter<'c> {
         by: &'static str,
     ) {
         let [shared, copy] = [variable, output_of(step)].map(Argument::Variable);
-        let unchanged = || Expected::Unchanged { step, what, by }.into();
+        let unchanged = || Prediction::Unchanged { step, what, by }.into();
         if self.contract.has("compare") {
             self.assert("compare", vec![shared, copy], unchanged());
         } else {
@@ -182,9 +182,12 @@ impl<'c> Emitter<'c> {
         let copy = self.store(output_of(self.step), "copy", vec![original.clone()]);
         let (function, expected) = if self.contract.has("compare") {
             let order = self.contract.detects_equality.then_some(Ordering::Equal);
-            ("compare", Expected::Order(order_word(order), &REFLEXIVITY))
+            (
+                "compare",
+                Prediction::Order(order_word(order), &REFLEXIVITY),
+            )
         } else {
-            ("descends", Expected::Truth(true, &REFLEXIVITY))
+            ("descends", Prediction::Truth(true, &REFLEXIVITY))
         };
         self.assert(function, vec![original, copy.clone()], expected.into());
         copy
@@ -213,7 +216,7 @@ impl<'c> Emitter<'c> {
         let time = Argument::value(to_milliseconds(self.contract.wall_time(units)));
         self.call(
             "set_time",
-            Target::Discard,
+            ResultUse::Discard,
             vec![Argument::Variable(replica), time],
         );
     }
@@ -228,7 +231,7 @@ impl<'c> Emitter<'c> {
     }
 }
 
-/// Turns steps into a program.
+/// Turns steps into a compiled script.
 pub(crate) struct Compiler<'c> {
     oracle: Box<dyn Oracle>,
     mutators: Vec<&'c str>,
@@ -241,15 +244,15 @@ impl<'c> Compiler<'c> {
             oracle: match contract.model {
                 Model::Clock => Box::<clock::Clocks>::default(),
                 Model::ProcessClock => Box::<process_clock::ProcessClocks>::default(),
-                Model::Siblings => Box::<siblings::Siblings>::default(),
-                _ => Box::<replicated::Replicated>::default(),
+                Model::Siblings => Box::<siblings::SiblingOracle>::default(),
+                _ => Box::<replicated::CrdtOracle>::default(),
             },
             mutators: contract.mutators(),
             out: Emitter {
                 contract,
-                program: Program {
+                compiled: CompiledScript {
                     is_sparse,
-                    ..Program::default()
+                    ..CompiledScript::default()
                 },
                 step: 0,
                 created: [false; MAX_REPLICAS],
@@ -259,7 +262,7 @@ impl<'c> Compiler<'c> {
     }
 
     /// Adds a step, if the contract allows it.
-    pub(crate) fn push(&mut self, step: &Step) -> bool {
+    pub(crate) fn push(&mut self, step: &ScriptStep) -> bool {
         let contract = self.out.contract;
         let is_known = match &step.action {
             Action::Update { function, .. } => {
@@ -288,29 +291,29 @@ impl<'c> Compiler<'c> {
         self.oracle.missing(replica)
     }
 
-    pub(crate) fn finish(self) -> Program<'c> {
-        self.out.program
+    pub(crate) fn finish(self) -> CompiledScript<'c> {
+        self.out.compiled
     }
 }
 
-/// The program of a script.
-pub(crate) fn compile<'c>(script: &Script, contract: &'c Contract) -> Program<'c> {
+/// Compiles a script.
+pub(crate) fn compile<'c>(script: &Script, contract: &'c Contract) -> CompiledScript<'c> {
     compile_as(script, contract, false)
 }
 
-/// The same, which may be [sparse](Program::is_sparse).
+/// The same, which may be [sparse](CompiledScript::is_sparse).
 pub(crate) fn compile_as<'c>(
     script: &Script,
     contract: &'c Contract,
     is_sparse: bool,
-) -> Program<'c> {
+) -> CompiledScript<'c> {
     let mut compiler = Compiler::new(contract, is_sparse);
     for (at, step) in script.steps.iter().enumerate() {
         compiler.out.step = at;
         if !compiler.push(step) {
-            compiler.out.program.skipped.push(at);
+            compiler.out.compiled.skipped.push(at);
         }
     }
-    compiler.out.program.seed = script.seed;
+    compiler.out.compiled.seed = script.seed;
     compiler.finish()
 }

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 
 use super::{COMPARED, Emitter, Events, Oracle, WATCHED, causal_order, output_of, shared_of};
 use crate::{
-    assertion::{Expected, Law, order_word},
+    assertion::{Law, Prediction, order_word},
+    compiled::{Argument, ResultUse},
     contract::MAX_REPLICAS,
-    program::{Argument, Target},
-    script::{Action, Step},
+    script::{Action, ScriptStep},
 };
 
 const CAUSALITY: Law = (
@@ -35,7 +35,7 @@ struct Past {
     is_advanced: bool,
 }
 
-struct Node {
+struct ProcessState {
     past: Past,
     /// What its wall clock shows.
     wall_time: u64,
@@ -46,7 +46,7 @@ struct Node {
 /// The oracle of process clocks.
 #[derive(Default)]
 pub(super) struct ProcessClocks {
-    nodes: BTreeMap<usize, Node>,
+    nodes: BTreeMap<usize, ProcessState>,
     /// The past of each step that has a stamp.
     stamps: BTreeMap<usize, Past>,
     /// The greatest time that any wall clock has shown. All times are in units of the declared resolution.
@@ -58,7 +58,7 @@ pub(super) struct ProcessClocks {
 }
 
 impl Oracle for ProcessClocks {
-    fn step(&mut self, step: &Step, out: &mut Emitter<'_>) -> Option<()> {
+    fn step(&mut self, step: &ScriptStep, out: &mut Emitter<'_>) -> Option<()> {
         let added = match &step.action {
             Action::Update { function, n, .. } if function == "tick" => n + 1,
             Action::Decode(events) => events.checked_add(1)?,
@@ -75,7 +75,7 @@ impl Oracle for ProcessClocks {
 }
 
 impl ProcessClocks {
-    fn emit(&mut self, step: &Step, out: &mut Emitter<'_>) -> Option<()> {
+    fn emit(&mut self, step: &ScriptStep, out: &mut Emitter<'_>) -> Option<()> {
         let replica = step.replica;
         match &step.action {
             Action::Update { function, n, .. } if function == "set_time" => {
@@ -105,7 +105,7 @@ impl ProcessClocks {
                 let clock = self.prepare(replica, out);
                 out.call(
                     function,
-                    Target::Discard,
+                    ResultUse::Discard,
                     vec![clock.clone(), Argument::value(*events)],
                 );
                 out.store(shared_of(out.step), "tick", vec![clock]);
@@ -125,7 +125,7 @@ impl ProcessClocks {
             may_have_read: 0,
             is_advanced: false,
         };
-        let node = self.nodes.entry(replica).or_insert(Node {
+        let node = self.nodes.entry(replica).or_insert(ProcessState {
             past,
             wall_time: 0,
             latest: None,
@@ -153,7 +153,7 @@ impl ProcessClocks {
         } else {
             out.import(source)
         };
-        let Node {
+        let ProcessState {
             past: ours,
             wall_time,
             ..
@@ -164,7 +164,7 @@ impl ProcessClocks {
         ours.is_advanced |= theirs.is_advanced;
         if !out.contract.receive_ticks {
             ours.may_have_read = ours.may_have_read.max(*wall_time);
-            out.call("receive", Target::Discard, vec![clock, stamp]);
+            out.call("receive", ResultUse::Discard, vec![clock, stamp]);
             self.watch(Some(source), "receive", out);
             return Some(());
         }
@@ -233,7 +233,7 @@ impl ProcessClocks {
             out.assert(
                 "physical",
                 vec![stamp],
-                Expected::WallTime(
+                Prediction::WallTime(
                     out.contract.wall_time(past.wall_time),
                     out.contract.time_error_ms,
                 )
@@ -246,14 +246,14 @@ impl ProcessClocks {
     /// Compares the stamps of two steps. `third` is a step with which the first has been compared.
     fn compare(&mut self, a: usize, b: usize, third: Option<usize>, out: &mut Emitter<'_>) {
         let order = causal_order(&self.stamps[&a].events, &self.stamps[&b].events);
-        out.program.concurrent += u64::from(order.is_none());
+        out.compiled.concurrent += u64::from(order.is_none());
         let result = |a, b| self.orders.get(&(a, b)).copied();
         let expected = match order {
-            Some(_) => Expected::Order(order_word(order), &CAUSALITY),
+            Some(_) => Prediction::Order(order_word(order), &CAUSALITY),
             None if out.contract.detects_concurrency => {
-                Expected::Order(order_word(order), &CONCURRENCY)
+                Prediction::Order(order_word(order), &CONCURRENCY)
             }
-            None => Expected::Consistent {
+            None => Prediction::Consistent {
                 inverse: result(b, a),
                 chain: third.and_then(|third| Some([result(a, third)?, result(third, b)?])),
             },

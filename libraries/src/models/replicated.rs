@@ -12,15 +12,15 @@ use std::collections::BTreeMap;
 use super::{
     Emitter, Oracle,
     edits::{Editor, key_name},
-    entries::Entry,
+    entries::KeyHistory,
     output_of,
 };
 use crate::{
-    assertion::{Assertion, Expected, LOCAL_EFFECT, NO_LOST_UPDATE},
+    assertion::{Assertion, LOCAL_EFFECT, NO_LOST_UPDATE, Prediction},
+    compiled::{Argument, ResultUse},
     contract::{Contract, Delivery, MAX_KEYS, Model, Policy, Values},
-    program::{Argument, Target},
-    script::{Action, Edit, Step},
-    sequence::Read,
+    script::{Action, Edit, ScriptStep},
+    sequence::PlannedRead,
     splice::Splice,
     step_set::StepSet,
 };
@@ -60,7 +60,7 @@ struct Update {
 }
 
 /// A version that a step has taken.
-struct Version {
+struct TakenVersion {
     replica: usize,
     /// The position of the result that it must read as.
     result: usize,
@@ -68,7 +68,7 @@ struct Version {
 
 /// The oracle of counters, sets, maps, lists, texts and opaque types.
 #[derive(Default)]
-pub(super) struct Replicated {
+pub(super) struct CrdtOracle {
     replicas: BTreeMap<usize, Bounds>,
     updates: BTreeMap<usize, Update>,
     /// What steps have left for delivery.
@@ -77,8 +77,8 @@ pub(super) struct Replicated {
     results: BTreeMap<StepSet, usize>,
     /// The position of the latest result of each replica.
     latest: BTreeMap<usize, usize>,
-    versions: BTreeMap<usize, Version>,
-    entries: [Entry; MAX_KEYS],
+    versions: BTreeMap<usize, TakenVersion>,
+    entries: [KeyHistory; MAX_KEYS],
     editor: Editor,
     /// The number of operations so far.
     operations: usize,
@@ -86,8 +86,8 @@ pub(super) struct Replicated {
     has_unknown_effect: bool,
 }
 
-impl Oracle for Replicated {
-    fn step(&mut self, step: &Step, out: &mut Emitter<'_>) -> Option<()> {
+impl Oracle for CrdtOracle {
+    fn step(&mut self, step: &ScriptStep, out: &mut Emitter<'_>) -> Option<()> {
         let replica = step.replica;
         let ours = self.bounds(replica);
         match step.action {
@@ -129,7 +129,8 @@ impl Oracle for Replicated {
                     "version",
                     vec![Argument::Variable(replica)],
                 );
-                self.versions.insert(out.step, Version { replica, result });
+                self.versions
+                    .insert(out.step, TakenVersion { replica, result });
             }
             Action::ReadAt(source) => {
                 let version = self
@@ -161,7 +162,7 @@ impl Oracle for Replicated {
     }
 }
 
-impl Replicated {
+impl CrdtOracle {
     fn bounds(&self, replica: usize) -> Bounds {
         self.replicas.get(&replica).copied().unwrap_or_default()
     }
@@ -195,7 +196,7 @@ impl Replicated {
         arguments.extend((function == "diff").then(|| out.replica(to)));
         let message = out.export(function, arguments);
         let arguments = vec![out.replica(to), message];
-        out.call("merge", Target::Discard, arguments);
+        out.call("merge", ResultUse::Discard, arguments);
         Some(self.exported(self.bounds(from), out.contract.exports_pending))
     }
 
@@ -215,14 +216,14 @@ impl Replicated {
         let is_update = update.is_some();
         out.call(
             if is_update { "apply" } else { "merge" },
-            Target::Discard,
+            ResultUse::Discard,
             arguments,
         );
         let before = self.latest.get(&replica).copied();
         self.receive(replica, message, out);
         if is_update && self.receivers_write(out.contract) {
             let after = self.latest.get(&replica).copied();
-            out.program.around_apply.extend(before.zip(after));
+            out.compiled.around_apply.extend(before.zip(after));
         }
         Some(())
     }
@@ -344,7 +345,7 @@ impl Replicated {
             out.export(function, arguments);
             self.messages.insert(out.step, message);
         } else {
-            out.call(function, Target::Discard, arguments);
+            out.call(function, ResultUse::Discard, arguments);
         }
         for effect in &operations.effects {
             self.entries[effect.key].record(out.step, past, effect);
@@ -381,12 +382,12 @@ impl Replicated {
         let mut neighbours = lower.iter().zip(lower.iter().skip(1));
         let is_concurrent =
             neighbours.any(|(one, next)| !self.updates[&next].past.upper.contains(one));
-        out.program.concurrent += u64::from(is_concurrent && assertion.is_effective());
+        out.compiled.concurrent += u64::from(is_concurrent && assertion.is_effective());
         let result = out.assert("read", vec![Argument::Variable(replica)], assertion);
         self.results.extend(is_known.then_some((lower, result)));
         let before = self.latest.insert(replica, result);
         if contract.model.is_sequence() && !self.has_unknown_effect {
-            out.program.sequence.push(Read {
+            out.compiled.sequence.push(PlannedRead {
                 result,
                 before,
                 step: out.step,
@@ -398,11 +399,11 @@ impl Replicated {
     }
 
     /// The value of a causally closed set of updates, as far as the contract defines it.
-    fn value(&self, updates: StepSet, out: &Emitter<'_>) -> Option<Expected> {
+    fn value(&self, updates: StepSet, out: &Emitter<'_>) -> Option<Prediction> {
         let contract = out.contract;
         let is_certain = !contract.writes_on_receive;
         if contract.model == Model::Counter && is_certain {
-            return Some(Expected::Count(
+            return Some(Prediction::Count(
                 updates
                     .iter()
                     .map(|update| self.updates[&update].amount)
@@ -431,6 +432,6 @@ impl Replicated {
             entries.extend(values.map(|values| (key_name(key, contract), values)));
         }
         (!entries.is_empty())
-            .then(|| Expected::Entries(entries, contract.policy.is_none().then_some(law)))
+            .then(|| Prediction::Entries(entries, contract.policy.is_none().then_some(law)))
     }
 }

@@ -6,11 +6,11 @@ use serde_json::{Value as Json, json};
 
 use super::{Emitter, Oracle, TEMPORARY, WATCHED, name, output_of, shared_of};
 use crate::{
-    assertion::{Expected, Law},
+    assertion::{Law, Prediction},
+    compiled::{Argument, ResultUse},
     contract::{Contexts, MAX_KEYS, Values},
-    program::{Argument, Target},
-    script::{Action, Context, FIRST_UNUSUAL_VALUE, Step},
-    siblings::{ExpectedSiblings, Write},
+    script::{Action, Context, FIRST_UNUSUAL_VALUE, ScriptStep},
+    siblings::{ExpectedSiblings, SiblingWrite},
     step_set::StepSet,
 };
 
@@ -55,16 +55,16 @@ struct Knowledge {
     superseded: StepSet,
 }
 
-type State = [Knowledge; MAX_KEYS];
+type ReplicaKnowledge = [Knowledge; MAX_KEYS];
 
 /// The oracle of stores with siblings.
 #[derive(Default)]
-pub(super) struct Siblings {
-    replicas: BTreeMap<usize, State>,
+pub(super) struct SiblingOracle {
+    replicas: BTreeMap<usize, ReplicaKnowledge>,
     /// The steps that took a state or a context, with what their replica knew.
-    taken: BTreeMap<usize, (Step, State)>,
+    taken: BTreeMap<usize, (ScriptStep, ReplicaKnowledge)>,
     /// The name and the writes of each key in use.
-    keys: BTreeMap<usize, (Argument, Rc<Vec<Write>>)>,
+    keys: BTreeMap<usize, (Argument, Rc<Vec<SiblingWrite>>)>,
     values: BTreeMap<usize, Rc<Json>>,
     /// The writes whose values are new strings, by which their clocks can be asked for.
     distinct: StepSet,
@@ -74,8 +74,8 @@ pub(super) struct Siblings {
     clients: [Vec<usize>; MAX_KEYS],
 }
 
-impl Oracle for Siblings {
-    fn step(&mut self, step: &Step, out: &mut Emitter<'_>) -> Option<()> {
+impl Oracle for SiblingOracle {
+    fn step(&mut self, step: &ScriptStep, out: &mut Emitter<'_>) -> Option<()> {
         match &step.action {
             Action::Update {
                 function,
@@ -111,7 +111,7 @@ impl Oracle for Siblings {
                 .map(|write| Rc::clone(&self.values[&write]))
                 .collect();
             current.sort_by(|one, other| one.as_str().cmp(&other.as_str()));
-            out.program.concurrent += u64::from(current.len() > 1);
+            out.compiled.concurrent += u64::from(current.len() > 1);
             let expected = ExpectedSiblings {
                 current,
                 writes: Rc::clone(writes),
@@ -120,7 +120,7 @@ impl Oracle for Siblings {
             out.assert(
                 "read",
                 vec![Argument::Variable(step.replica), key.clone()],
-                Expected::Siblings(expected).into(),
+                Prediction::Siblings(expected).into(),
             );
         }
         if out.contract.has("clock_of") {
@@ -130,8 +130,8 @@ impl Oracle for Siblings {
     }
 }
 
-impl Siblings {
-    fn state(&self, replica: usize) -> State {
+impl SiblingOracle {
+    fn state(&self, replica: usize) -> ReplicaKnowledge {
         self.replicas.get(&replica).copied().unwrap_or_default()
     }
 
@@ -160,14 +160,25 @@ impl Siblings {
     }
 
     /// The replica and the state of a step, if that did this for this key.
-    fn taken_at(&self, source: usize, action: &Action, key: usize) -> Option<(usize, State)> {
+    fn taken_at(
+        &self,
+        source: usize,
+        action: &Action,
+        key: usize,
+    ) -> Option<(usize, ReplicaKnowledge)> {
         let (step, state) = self.taken.get(&source)?;
         (step.action == *action && step.key == key).then_some((step.replica, *state))
     }
 
-    fn merge(&mut self, step: &Step, state: Argument, theirs: &State, out: &mut Emitter<'_>) {
+    fn merge(
+        &mut self,
+        step: &ScriptStep,
+        state: Argument,
+        theirs: &ReplicaKnowledge,
+        out: &mut Emitter<'_>,
+    ) {
         let arguments = vec![out.replica(step.replica), self.key(step.key), state];
-        out.call("merge", Target::Discard, arguments);
+        out.call("merge", ResultUse::Discard, arguments);
         let ours = self.replicas.entry(step.replica).or_default();
         for key in (0..MAX_KEYS).filter(|key| out.contract.whole_state || *key == step.key) {
             ours[key].seen |= theirs[key].seen;
@@ -176,7 +187,7 @@ impl Siblings {
     }
 
     /// Compares the clocks of the latest siblings with each other, and that of a new write with those that it has superseded.
-    fn check_clocks(&mut self, step: &Step, out: &mut Emitter<'_>) {
+    fn check_clocks(&mut self, step: &ScriptStep, out: &mut Emitter<'_>) {
         let Knowledge { seen, superseded } = self.state(step.replica)[step.key];
         let latest = |steps: StepSet| {
             let mut all: Vec<_> = steps.iter().collect();
@@ -184,7 +195,11 @@ impl Siblings {
         };
         let compare = |out: &mut Emitter<'_>, [a, b]: [usize; 2], order, law| {
             let clocks = [a, b].map(|write| Argument::Variable(shared_of(write)));
-            out.assert("compare", clocks.into(), Expected::Order(order, law).into());
+            out.assert(
+                "compare",
+                clocks.into(),
+                Prediction::Order(order, law).into(),
+            );
         };
         let siblings = latest((self.distinct & seen) - superseded);
         for (at, write) in siblings.iter().enumerate() {
@@ -216,7 +231,7 @@ impl Siblings {
     /// The steps with the contexts of a write that names the one of `source`. `reconcile` also gets those taken since.
     fn sources(
         &self,
-        step: &Step,
+        step: &ScriptStep,
         function: &str,
         source: usize,
         contexts: Contexts,
@@ -237,12 +252,12 @@ impl Siblings {
     /// The writes that a write's context covers, and the argument for it.
     fn context(
         &mut self,
-        step: &Step,
+        step: &ScriptStep,
         function: &str,
         context: Context,
         out: &mut Emitter<'_>,
     ) -> Option<(StepSet, Argument)> {
-        let (Step { replica, key, .. }, contract) = (step, out.contract);
+        let (ScriptStep { replica, key, .. }, contract) = (step, out.contract);
         let (mut covered, mut variables) = (StepSet::default(), Vec::new());
         match context {
             Context::Current => {
@@ -284,13 +299,13 @@ impl Siblings {
 
     fn write(
         &mut self,
-        step: &Step,
+        step: &ScriptStep,
         function: &str,
         n: u64,
         context: Context,
         out: &mut Emitter<'_>,
     ) -> Option<()> {
-        let (Step { replica, key, .. }, contract, write) = (step, out.contract, out.step);
+        let (ScriptStep { replica, key, .. }, contract, write) = (step, out.contract, out.step);
         let (function, ours) = (out.function(function)?, self.state(*replica)[*key]);
         let value = match n.checked_sub(FIRST_UNUSUAL_VALUE) {
             _ if function == "delete"
@@ -317,7 +332,7 @@ impl Siblings {
         } else {
             ours.superseded |= StepSet::of(write);
         }
-        Rc::make_mut(&mut self.keys.get_mut(key)?.1).push(Write {
+        Rc::make_mut(&mut self.keys.get_mut(key)?.1).push(SiblingWrite {
             step: write,
             value,
             covered,
@@ -334,7 +349,7 @@ impl Siblings {
             clients[client] = write;
             arguments.push(Argument::Text(name('c', client)));
         }
-        out.call(function, Target::Discard, arguments);
+        out.call(function, ResultUse::Discard, arguments);
         Some(())
     }
 }

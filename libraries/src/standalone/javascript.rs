@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 
-use super::{Case, statements::used_helpers};
+use super::{TestInput, statements::used_helpers};
 use crate::{
     adapter::{JAVASCRIPT_VALUES, Language},
     assertion::{Mismatch, Test},
@@ -34,7 +34,7 @@ const HELPERS: [(&str, &str); 4] = [
 ];
 
 /// The file's name, and its forms: with the adapter's code, and with an import of it.
-pub(super) fn forms(case: &Case<'_>) -> (&'static str, Vec<String>) {
+pub(super) fn forms(case: &TestInput<'_>) -> (&'static str, Vec<String>) {
     let is_typed = case.adapter.path.to_string_lossy().ends_with("ts");
     let file = if is_typed { "repro.mts" } else { "repro.mjs" };
     let name = if case.source.contains("adapter =") || case.source.contains("adapter:") {
@@ -83,7 +83,7 @@ fn shared_values() -> impl Iterator<Item = &'static str> {
 }
 
 /// Lets relative imports start from the test's folder.
-fn with_moved_imports(case: &Case<'_>, mut source: String) -> String {
+fn with_moved_imports(case: &TestInput<'_>, mut source: String) -> String {
     let folder = case.path_to(&case.adapter.path.with_file_name(""));
     for keyword in ["from ", "import ", "import("] {
         for quote in ['"', '\''] {
@@ -97,7 +97,7 @@ fn with_moved_imports(case: &Case<'_>, mut source: String) -> String {
 }
 
 /// A block with the calls on the adapter of this name.
-fn test(case: &Case<'_>, name: &str) -> String {
+fn test(case: &TestInput<'_>, name: &str) -> String {
     let mut lines = Vec::from_iter(
         case.finding
             .script

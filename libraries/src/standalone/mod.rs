@@ -18,12 +18,12 @@ use sibcheck_base::{files, outside::Outside};
 use crate::{
     adapter::{Adapter, Language},
     assertion::{Mismatch, Test, normalize},
+    compiled::{Argument, Call, Machine, ResultUse},
     contract::Contract,
-    finding::{Failure, Finding},
+    finding::{CallFailure, Finding},
     host::START_TIMEOUT,
     models::compile_as,
     process::{Process, Silence},
-    program::{Argument, Call, Machine, Target},
 };
 
 /// A test that was seen to fail.
@@ -51,7 +51,7 @@ struct About {
 }
 
 /// All that a test is written from.
-struct Case<'a> {
+struct TestInput<'a> {
     finding: &'a Finding,
     contract: &'a Contract,
     adapter: &'a Adapter,
@@ -83,7 +83,7 @@ impl StandaloneTest {
         let (calls, earlier) = needed_calls(finding, &contract, machine);
         let source = files::read(&adapter.path, files::Kind::Plan)?;
         machine.seed(finding.script.seed);
-        let case = Case {
+        let case = TestInput {
             finding,
             contract: &contract,
             adapter,
@@ -142,18 +142,18 @@ impl StandaloneTest {
         let output = String::from_utf8_lossy(&process.stderr_tail).into_owned();
         let end = process.terminate(silence, timeout);
         Ok(match &finding.failure.1 {
-            Failure::Mismatch(mismatch) => output
+            CallFailure::Mismatch(mismatch) => output
                 .lines()
                 .any(|line| line.starts_with("AssertionError") && line.contains(mismatch.law)),
             // The rest of a message may hold addresses and random ids.
-            Failure::Crash(crash) if crash.origin.is_some() => output.contains(
+            CallFailure::Crash(crash) if crash.origin.is_some() => output.contains(
                 crash
                     .message
                     .split(|c: char| c.is_numeric() || "<\n".contains(c))
                     .next()
                     .unwrap_or_default(),
             ),
-            Failure::Crash(crash) => end.message == crash.message,
+            CallFailure::Crash(crash) => end.message == crash.message,
         })
     }
 }
@@ -166,56 +166,56 @@ fn needed_calls<'c>(
     machine: &mut dyn Machine,
 ) -> (Vec<Call<'c>>, Option<usize>) {
     let (last, failure) = &finding.failure;
-    let mut program =
+    let mut compiled =
         compile_as(&finding.script, contract, finding.is_sparse).resolved(&finding.results);
-    program.calls.truncate(last + 1);
+    compiled.calls.truncate(last + 1);
     let compared = match failure {
-        Failure::Mismatch(Mismatch {
+        CallFailure::Mismatch(Mismatch {
             test: Test::SameAs(at) | Test::SameOrder(at, _),
             ..
         }) => Some(*at),
         _ => None,
     };
-    let earlier = compared.map(|at| program.assertions[at].0);
+    let earlier = compared.map(|at| compiled.assertions[at].0);
     let is_needed = |at: &usize| {
-        program.calls[*at].target != Target::Report || at == last || Some(*at) == earlier
+        compiled.calls[*at].target != ResultUse::Report || at == last || Some(*at) == earlier
     };
     let short: Vec<_> = (0..=*last)
         .filter(is_needed)
-        .map(|at| program.calls[at].clone())
+        .map(|at| compiled.calls[at].clone())
         .collect();
     machine.seed(finding.script.seed);
     let mut execution = machine
         .execute(&short, finding.is_hang())
         .unwrap_or_default();
     for result in &mut execution.results {
-        normalize(contract, program.calls[*last].function, result);
+        normalize(contract, compiled.calls[*last].function, result);
     }
     let fails = match failure {
-        Failure::Mismatch(_) => execution.results.iter().eq(compared
+        CallFailure::Mismatch(_) => execution.results.iter().eq(compared
             .map(|at| &finding.results[at])
             .into_iter()
             .chain(finding.results.last())),
-        Failure::Crash(crash) => execution
+        CallFailure::Crash(crash) => execution
             .crash
             .is_some_and(|again| again.message == crash.message),
     };
     if fails {
         (short, earlier.map(|at| (0..at).filter(is_needed).count()))
     } else {
-        (program.calls, earlier)
+        (compiled.calls, earlier)
     }
 }
 
 /// Makes calls that return, and asks the host about them.
 fn observe(calls: &[Call<'_>], machine: &mut dyn Machine) -> Option<About> {
     let copied = calls.iter().filter_map(|call| match call.target {
-        Target::Store(variable) if call.function == "copy" => Some(variable),
+        ResultUse::Store(variable) if call.function == "copy" => Some(variable),
         _ => None,
     });
     let about = Call::new(
         "__about__",
-        Target::Report,
+        ResultUse::Report,
         &[Argument::List {
             variables: copied.collect(),
         }],
@@ -224,7 +224,7 @@ fn observe(calls: &[Call<'_>], machine: &mut dyn Machine) -> Option<About> {
     About::deserialize(execution.results.pop()?).ok()
 }
 
-impl Case<'_> {
+impl TestInput<'_> {
     /// The comment at the top. The headline is its third line, since Python looks for an encoding in the first two.
     fn header(&self, mark: &str) -> String {
         let option = self.finding.permitted_by.as_ref().map(|option| {
@@ -254,8 +254,8 @@ impl Case<'_> {
 
     const fn mismatch(&self) -> Option<&Mismatch> {
         match &self.finding.failure.1 {
-            Failure::Mismatch(mismatch) => Some(mismatch),
-            Failure::Crash(_) => None,
+            CallFailure::Mismatch(mismatch) => Some(mismatch),
+            CallFailure::Crash(_) => None,
         }
     }
 

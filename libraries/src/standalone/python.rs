@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use super::{Case, statements::used_helpers};
+use super::{TestInput, statements::used_helpers};
 use crate::{
     adapter::Language,
     assertion::{Mismatch, Test},
@@ -48,7 +48,7 @@ def _entries(values):
 ];
 
 /// The file's name, and its forms: alone, with the folders of local modules, and with the adapter in its own file.
-pub(super) fn forms(case: &Case<'_>) -> (&'static str, Vec<String>) {
+pub(super) fn forms(case: &TestInput<'_>) -> (&'static str, Vec<String>) {
     let source = case
         .source
         .replace("__name__ == \"__main__\"", "False")
@@ -93,7 +93,7 @@ pub(super) fn forms(case: &Case<'_>) -> (&'static str, Vec<String>) {
     )
 }
 
-fn test(case: &Case<'_>) -> String {
+fn test(case: &TestInput<'_>) -> String {
     let keyword = |lines: &[String]| {
         if lines.iter().any(|line| line.contains("await ")) {
             "async def"

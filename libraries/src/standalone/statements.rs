@@ -2,12 +2,12 @@
 
 use serde_json::Value as Json;
 
-use super::Case;
+use super::TestInput;
 use crate::{
     adapter::Language,
+    compiled::{Argument, Call, ResultUse, Variable},
     contract::Model,
     describe::{argument_source, variable_name},
-    program::{Argument, Call, Target, Variable},
 };
 
 /// An expression, and what becomes of it.
@@ -25,7 +25,7 @@ pub(super) struct Statement {
 fn uses(variable: Variable, calls: &[Call<'_>]) -> usize {
     let end = calls
         .iter()
-        .position(|call| call.target == Target::Store(variable))
+        .position(|call| call.target == ResultUse::Store(variable))
         .map_or(calls.len(), |at| at + 1);
     let is_use = |argument: &&Argument| match argument {
         Argument::List { variables } => variables.contains(&variable),
@@ -38,7 +38,7 @@ fn uses(variable: Variable, calls: &[Call<'_>]) -> usize {
         .count()
 }
 
-impl Case<'_> {
+impl TestInput<'_> {
     /// The statements of all calls. The names of the adapter's functions get a prefix.
     pub(super) fn statements(&self, language: Language, prefix: &str) -> Vec<Statement> {
         let model = self.contract.model;
@@ -54,7 +54,7 @@ impl Case<'_> {
         let mut done = 0;
         for run in self
             .calls
-            .chunk_by(|one, next| one == next && one.target != Target::Report)
+            .chunk_by(|one, next| one == next && one.target != ResultUse::Report)
         {
             let call = &run[0];
             done += run.len();
@@ -80,7 +80,7 @@ impl Case<'_> {
                 .collect();
             let code = self.expression(language, prefix, call.function, &arguments);
             let target = match call.target {
-                Target::Store(variable)
+                ResultUse::Store(variable)
                     if !model.is_clock()
                         && call.function != "new"
                         && call.function != "load"
@@ -91,14 +91,14 @@ impl Case<'_> {
                     nested = Some((Argument::Variable(variable), code));
                     continue;
                 }
-                Target::Store(variable) => Some(variable_name(variable, model)),
-                Target::Report if Some(done - 1) == self.earlier => Some("expected".to_owned()),
-                Target::Report if rest.is_empty() => Some("actual".to_owned()),
+                ResultUse::Store(variable) => Some(variable_name(variable, model)),
+                ResultUse::Report if Some(done - 1) == self.earlier => Some("expected".to_owned()),
+                ResultUse::Report if rest.is_empty() => Some("actual".to_owned()),
                 _ => None,
             };
             let code = match self
                 .conversion()
-                .filter(|_| call.target == Target::Report && target.is_some())
+                .filter(|_| call.target == ResultUse::Report && target.is_some())
             {
                 Some(helper) => format!("{helper}({code})"),
                 None => code,

@@ -11,7 +11,7 @@ use serde_json::json;
 use sibcheck_base::files;
 
 use super::{Builder, lines_of, machine};
-use crate::program::LibraryError;
+use crate::compiled::LibraryError;
 
 /// The name of the host sorts last, so that the `init` functions of the package run before its own.
 const HOST_FILE: &str = "zz_sibcheck_host.go";

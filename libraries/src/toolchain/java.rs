@@ -9,7 +9,7 @@ use std::{
 };
 
 use super::{Builder, lines_of};
-use crate::program::LibraryError;
+use crate::compiled::LibraryError;
 
 /// The packages whose objects the Java host copies field by field.
 const OPENED_PACKAGES: [&str; 4] = [

@@ -13,7 +13,7 @@ use std::{
 
 use sibcheck_base::{files, temporary::Temporary};
 
-use crate::program::LibraryError;
+use crate::compiled::LibraryError;
 
 /// A compiled language for which a host is built in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,11 +1,11 @@
-//! Programs: the calls of a script on numbered variables, and the machines that execute them.
+//! Compiled scripts: the calls of a script on numbered variables, and the machines that execute them.
 
 use std::{borrow::Cow, rc::Rc};
 
 use serde::{Deserialize, Serialize, Serializer, ser::SerializeSeq};
 use serde_json::Value as Json;
 
-use crate::{assertion::Assertion, contract::Contract, sequence::Read, splice::Offset};
+use crate::{assertion::Assertion, contract::Contract, sequence::PlannedRead, splice::Offset};
 
 /// A variable in the adapter's process. The first ones hold the replicas.
 pub(crate) type Variable = usize;
@@ -60,7 +60,7 @@ impl Argument {
 
 /// What becomes of the result of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Target {
+pub(crate) enum ResultUse {
     Discard,
     Store(Variable),
     /// It is sent to the harness.
@@ -71,7 +71,7 @@ pub(crate) enum Target {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Call<'c> {
     pub(crate) function: &'c str,
-    pub(crate) target: Target,
+    pub(crate) target: ResultUse,
     pub(crate) arguments: Vec<Argument>,
     /// The position of its step.
     pub(crate) step: usize,
@@ -79,7 +79,7 @@ pub struct Call<'c> {
 
 impl<'c> Call<'c> {
     /// A call that belongs to no script.
-    pub(crate) fn new(function: &'c str, target: Target, arguments: &[Argument]) -> Self {
+    pub(crate) fn new(function: &'c str, target: ResultUse, arguments: &[Argument]) -> Self {
         Self {
             function,
             target,
@@ -113,8 +113,8 @@ impl Serialize for Call<'_> {
         let mut call = serializer.serialize_seq(Some(3))?;
         call.serialize_element(self.function)?;
         match self.target {
-            Target::Store(variable) => call.serialize_element(&variable)?,
-            target => call.serialize_element(&(target == Target::Report))?,
+            ResultUse::Store(variable) => call.serialize_element(&variable)?,
+            target => call.serialize_element(&(target == ResultUse::Report))?,
         }
         call.serialize_element(&self.arguments)?;
         call.end()
@@ -136,7 +136,7 @@ pub struct Event {
 
 /// The calls of a script, with an assertion for each reported result.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Program<'c> {
+pub(crate) struct CompiledScript<'c> {
     pub(crate) calls: Vec<Call<'c>>,
     /// Each with the position of its call.
     pub(crate) assertions: Vec<(usize, Assertion)>,
@@ -149,13 +149,13 @@ pub(crate) struct Program<'c> {
     /// Whether it compares only the pairs of clocks that can tell something new. Saved and shrunk scripts compare more.
     pub(crate) is_sparse: bool,
     /// The reads of a list or a text, up to the first of the adapter's own operations.
-    pub(crate) sequence: Vec<Read>,
+    pub(crate) sequence: Vec<PlannedRead>,
     /// Under `writes_on_receive`, the positions of a replica's results before and after each `apply`.
     pub(crate) around_apply: Vec<(usize, usize)>,
 }
 
-impl Program<'_> {
-    /// The program as it has run with these results.
+impl CompiledScript<'_> {
+    /// The compiled script as it has run with these results.
     pub(crate) fn resolved(mut self, results: &[Json]) -> Self {
         for argument in self.calls.iter_mut().flat_map(|call| &mut call.arguments) {
             argument.resolve(results);
@@ -181,12 +181,13 @@ pub(crate) struct Crash {
     pub(crate) message: String,
     pub(crate) traceback: String,
     /// Where it was thrown; `None` unless it is an exception or a panic.
-    pub(crate) origin: Option<Origin>,
+    pub(crate) origin: Option<ExceptionOrigin>,
 }
 
 /// The type of an exception, and its place.
 #[derive(Clone, Debug, Deserialize)]
-pub(crate) struct Origin {
+#[serde(expecting = "struct Origin")]
+pub(crate) struct ExceptionOrigin {
     #[serde(rename = "type")]
     pub(crate) type_name: String,
     /// The file and the function.
@@ -194,7 +195,7 @@ pub(crate) struct Origin {
     pub(crate) line: Option<u64>,
 }
 
-impl Origin {
+impl ExceptionOrigin {
     /// For an error of which only the message and the called function are known. Its type is the beginning of the
     /// message, without the data in it.
     pub(crate) fn of_message(message: &str, function: &str) -> Self {
