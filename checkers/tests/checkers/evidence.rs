@@ -7,9 +7,9 @@ use crate::{
     support::{
         corruption::corrupt,
         definitions::lines,
-        drawing::{promises, shape},
         history,
         model::{Dice, correct},
+        random_cases::{promises, shape},
         verdict,
     },
 };

@@ -11,7 +11,7 @@ use sibcheck_checkers::{
     history::{Status},
 };
 
-use super::calls::{BOTH, Numbers, history, of, violated};
+use super::collections::{BOTH, Numbers, history, of, violated};
 
 /// An operation on the only log, with plain numbers.
 struct Plain<'h> {

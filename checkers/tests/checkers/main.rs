@@ -8,36 +8,36 @@
 )]
 
 mod agreement;
-mod as_people_have_them;
+mod big_collections;
 mod big_histories;
-mod calls;
+mod collections;
 mod evidence;
 mod exhaustive;
-mod files;
-mod foreign_answers;
-mod foreign_calls;
-mod foreign_keys;
 mod goldens;
-mod impatient;
+mod history_format;
+mod import_collections;
+mod import_edge_cases;
+mod import_keys;
+mod import_pairing;
+mod import_samples;
+mod import_tables;
 mod imports;
 mod isolation;
+mod json_schemas;
 mod labelled;
 mod logs;
-mod many_calls;
-mod matrix;
 mod models;
 mod observed_replicas;
-mod outside;
+mod pipelined_clients;
+mod planted_bugs;
 mod positive_controls;
 #[path = "../../../tests/support/property_tests.rs"]
 mod property_tests;
 mod queues;
-mod reaped;
-mod records;
 mod registers;
-mod schema;
 mod support;
 mod timeline;
+mod tombstone_reaping;
 mod transactions;
 
 use property_tests::search;

@@ -14,9 +14,9 @@ use crate::{
     search,
     support::{
         definitions::{agree, lines},
-        drawing::random_case,
         model::Dice,
         notation::history,
+        random_cases::random_case,
         tally::violations,
     },
 };

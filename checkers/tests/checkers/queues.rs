@@ -11,7 +11,7 @@ use sibcheck_checkers::{
     history::Status,
 };
 
-use super::calls::{BOTH, Numbers, of, violated};
+use super::collections::{BOTH, Numbers, of, violated};
 
 /// The elements are 1 to 3.
 const ELEMENTS: std::ops::RangeInclusive<u64> = 1..=3;

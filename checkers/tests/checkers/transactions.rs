@@ -10,7 +10,7 @@ use sibcheck_checkers::{
     history::{Data, Status},
 };
 
-use crate::calls::{Numbers, check_any, of};
+use crate::collections::{Numbers, check_any, of};
 
 const KEYS: [&str; 2] = ["x", "y"];
 
@@ -189,7 +189,7 @@ fn keys_may_be_numbers_and_registers_may_hold_lists_and_objects() {
                    5-6 n1 txn_execute [{{"op":"put","key":2,"value":{first}}}] = [null]
                    7-8 n1 txn_read [{{"op":"get","key":1}}] = [{read}]"#
             );
-            let history = crate::calls::history(Model::Transactions, &text);
+            let history = crate::collections::history(Model::Transactions, &text);
             assert_eq!(
                 check_any(&history, Claim::Linearizable.into()).outcome(),
                 outcome,

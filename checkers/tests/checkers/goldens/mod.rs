@@ -7,7 +7,7 @@ use std::{fmt::Write as _, fs, path::Path};
 
 use sibcheck_checkers::{Claim, History, Object, Promise};
 
-use crate::{calls, registers::notation::register, support::history};
+use crate::{collections, registers::notation::register, support::history};
 
 #[test]
 fn verdicts_are_drawn_as_recorded() {
@@ -55,7 +55,10 @@ fn redraw(recorded: &str) -> String {
         {
             None => draw(&history(&text), promise),
             Some("register") => draw(&register(&serde_json::Value::Null, &text), promise),
-            Some(model) => draw(&calls::history(model.parse().unwrap(), &text), promise),
+            Some(model) => draw(
+                &collections::history(model.parse().unwrap(), &text),
+                promise,
+            ),
         };
         format!("{input}\n----\n{drawn}")
     });

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, panic::catch_unwind};
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use sibcheck_checkers::Outcome;
 
-use super::{asking::agree, coverage::Coverage, drawing::draw, notation::text};
+use super::{coverage::Coverage, cross_check::agree, notation::text, random_histories::draw};
 use crate::agreement::{number, seeds};
 
 /// So many that every row of the table has both verdicts, and every kind of finding is among them.

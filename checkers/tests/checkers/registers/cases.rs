@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use super::{asking::agree, notation::register};
+use super::{cross_check::agree, notation::register};
 
 /// Asks everything of the history; true where it is linearizable.
 fn linearizable(initial: &Json, text: &str) -> bool {

@@ -26,7 +26,7 @@ use sibcheck_checkers::registers::{
 };
 use sibcheck_oracles::registers::brute_force;
 
-use super::{asking::agree, notation::text};
+use super::{cross_check::agree, notation::text};
 use crate::search::Sample;
 
 /// What is enumerated.

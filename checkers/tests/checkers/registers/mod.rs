@@ -2,15 +2,15 @@
 //! end.
 
 mod agreement;
-mod asking;
-mod came_back;
 mod cases;
 mod coverage;
-mod drawing;
+mod cross_check;
 mod exhaustive;
 pub(super) mod notation;
-mod weaker;
-mod writing;
+mod random_histories;
+mod replaced_values;
+mod round_trip;
+mod weak_claims;
 
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{

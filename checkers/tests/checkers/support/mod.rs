@@ -1,12 +1,12 @@
 //! Histories for tests: a notation of one line an operation, and random ones from a model store.
 
-pub(crate) mod any;
+pub(crate) mod arbitrary;
 pub(crate) mod corruption;
 pub(crate) mod coverage;
 pub(crate) mod definitions;
-pub(crate) mod drawing;
 pub(crate) mod model;
 pub(crate) mod notation;
+pub(crate) mod random_cases;
 pub(crate) mod remarks;
 pub(crate) mod tally;
 

@@ -3,7 +3,7 @@
 use sibcheck_checkers::{Claim, History, Outcome, format::read_history, judge, verdict::Reason};
 
 /// Reads on a key whose clients do not wait for answers, with so many more at the end.
-fn impatient(reads: u64) -> History {
+fn pipelined_history(reads: u64) -> History {
     let mut lines = vec![
         r#"{"op":0,"client":"c3","node":"n1","key":"x","invoked_ns":0,"completed_ns":1,"status":"ok","write":{"value":"z"}}"#.to_owned(),
         r#"{"op":1,"client":"c1","node":"n1","key":"x","invoked_ns":2,"completed_ns":3,"status":"ok","read":{"siblings":[{"value":"z"}]}}"#.to_owned(),
@@ -38,7 +38,7 @@ fn what_is_too_large_for_the_graph_is_left_open_and_not_called_violated() {
         (500, Outcome::Valid),
         (1_000, Outcome::Unknown),
     ] {
-        let history = impatient(reads);
+        let history = pipelined_history(reads);
         let verdict = judge(&history, Claim::Linearizable).unwrap();
         assert_eq!(
             verdict.outcome, outcome,
@@ -46,10 +46,10 @@ fn what_is_too_large_for_the_graph_is_left_open_and_not_called_violated() {
             verdict.violations
         );
     }
-    let verdict = judge(&impatient(1_000), Claim::Linearizable).unwrap();
+    let verdict = judge(&pipelined_history(1_000), Claim::Linearizable).unwrap();
     assert_eq!(verdict.unknown[0].reason, Reason::TooManyOperations);
     assert!(
-        judge(&impatient(1_000), Claim::Eventual)
+        judge(&pipelined_history(1_000), Claim::Eventual)
             .unwrap()
             .unknown
             .iter()

@@ -17,7 +17,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_oracles::registers::weaker::violates;
 
-use super::{drawing::draw, notation::register};
+use super::{notation::register, random_histories::draw};
 use crate::{agreement::seeds, search, support::model::Dice};
 
 /// The invariants that claims below linearizability promise.

@@ -1,4 +1,4 @@
-//! Files as people have them: each is checked as what it is, or refused with the reason.
+//! Unusual and ambiguous files of other tools: each is checked as what it is, or refused with the reason.
 
 use sibcheck_checkers::{
     Outcome,

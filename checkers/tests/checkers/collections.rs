@@ -618,7 +618,7 @@ fn set_by_definition(history: &History) -> BTreeSet<Invariant> {
     broken
 }
 
-/// `SIBCHECK_HISTORIES=1000000 cargo test --release -p sibcheck-checkers --test checkers calls -- --nocapture`
+/// `SIBCHECK_HISTORIES=1000000 cargo test --release -p sibcheck-checkers --test checkers collections -- --nocapture`
 #[test]
 fn random_histories_agree_with_the_definitions() {
     let histories = std::env::var("SIBCHECK_HISTORIES").map_or(4_000, |many| many.parse().unwrap());

@@ -1,4 +1,4 @@
-//! What is asked of every small history of a register: both checkers beside the definition.
+//! Compares both checkers of registers with the definition, on one small history.
 
 use std::collections::BTreeSet;
 

@@ -1,6 +1,6 @@
 //! Long correct histories of each object: they are checked, and the test tells how long that takes.
 //!
-//! `SIBCHECK_OPERATIONS=1000000 cargo test --release -p sibcheck-checkers --test checkers many_calls -- --nocapture`
+//! `SIBCHECK_OPERATIONS=1000000 cargo test --release -p sibcheck-checkers --test checkers big_collections -- --nocapture`
 
 use std::time::Instant;
 
@@ -11,7 +11,7 @@ use sibcheck_checkers::{
     history::Status,
 };
 
-use super::calls::{BOTH, check_any, of};
+use super::collections::{BOTH, check_any, of};
 
 /// How many keys logs and transactions have.
 const KEYS: u64 = 10;

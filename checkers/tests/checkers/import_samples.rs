@@ -1,4 +1,4 @@
-//! Small files as people who test stores have them: each is checked as what it is, or not at all.
+//! The sample files of other tools: each is checked as what it is, or not at all.
 
 use std::{fs, io::Write, path::Path};
 

@@ -10,7 +10,7 @@ use sibcheck_checkers::registers::{
     judge,
 };
 
-use super::{asking::written_and_read, notation::text};
+use super::{cross_check::written_and_read, notation::text};
 use crate::{search, support::model::Dice};
 
 fn values() -> Vec<Json> {

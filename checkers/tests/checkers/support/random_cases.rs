@@ -1,4 +1,4 @@
-//! What a seed draws: a history, and what is asked of it.
+//! Generates a history of siblings from a seed, with the promises to check it for.
 
 use sibcheck_checkers::{
     Claim, History, Promise,
@@ -6,7 +6,7 @@ use sibcheck_checkers::{
 };
 
 use super::{
-    any::any,
+    arbitrary::any,
     corruption::{Corruption, corrupt},
     model::{Dice, Shape, correct, tombstones},
 };
@@ -49,7 +49,7 @@ pub(crate) fn shape(dice: &mut Dice, claim: Claim) -> Shape {
     }
 }
 
-/// What a seed draws.
+/// The history of a seed, with the promises to check it for.
 pub(crate) struct RandomCase {
     pub(crate) history: History,
     pub(crate) corruptions: Vec<Corruption>,

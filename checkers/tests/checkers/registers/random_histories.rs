@@ -1,4 +1,4 @@
-//! What a seed draws: a small history of a register.
+//! Generates a small history of a register from a seed.
 //!
 //! Half of them are runs of a register in which operations take effect within their time, with few
 //! or many unknown outcomes; a quarter are drawn one by one; a quarter hold a chain of unknown
