@@ -9,12 +9,11 @@ use sibcheck_checkers::{
         write_history,
     },
     history::OpId,
-    judge,
     verdict::Finding,
 };
 use sibcheck_oracles::siblings::generate::{Shape, ShapeError, SiblingHistory, Versions};
 
-use crate::support::history;
+use crate::support::{self, history};
 
 const SHAPE: Shape = Shape {
     operations: 3_000,
@@ -53,7 +52,7 @@ fn generated_histories_get_the_verdict_they_announce() {
                 };
                 let history = generated(shape);
                 let expected = history.header.expect.clone().unwrap();
-                let verdict = judge(&history, shape.claim()).unwrap();
+                let verdict = support::verdict(&history, shape.claim());
                 assert_eq!(history.operations.len(), 3_000, "{shape:?}");
                 assert_eq!(verdict.outcome, expected.outcome, "{shape:?}");
                 for invariant in expected.invariants {
@@ -99,7 +98,7 @@ fn what_is_wrong_among_many_siblings_is_found() {
         let siblings = (0..100).map(|client| format!(" v{client}={}", clock(client)));
         writeln!(text, "r@n1 final{}", siblings.collect::<String>()).unwrap();
         let history = history(&text);
-        judge(&history, Claim::Eventual).unwrap()
+        support::verdict(&history, Claim::Eventual)
     };
     let verdict = verdict_with(&|_| None);
     assert_eq!(verdict.outcome, Outcome::Valid);
@@ -131,7 +130,7 @@ fn counters_beyond_32_bits_keep_their_order() {
         let text = format!(
             "c1@n1 write a -> {{c1:{first}}}\nc1@n1 write b after 0 -> {{c1:{second}}}\nr@n1 final b={{c1:{second}}}"
         );
-        let verdict = judge(&history(&text), Claim::Eventual).unwrap();
+        let verdict = support::verdict(&history(&text), Claim::Eventual);
         let mut broken = verdict
             .violations
             .iter()
@@ -153,7 +152,7 @@ fn a_superseded_one_among_many_siblings_is_found() {
     }
     let siblings = (0..100).map(|client| format!(" v{client}"));
     writeln!(text, "r@n1 final{}", siblings.collect::<String>()).unwrap();
-    let verdict = judge(&history(&text), Claim::Eventual).unwrap();
+    let verdict = support::verdict(&history(&text), Claim::Eventual);
     let dominated = Finding::Dominated {
         read: OpId(101),
         superseded: OpId(0),
@@ -178,7 +177,7 @@ fn the_number_of_threads_changes_nothing() {
     let with = |threads| {
         let pool = rayon::ThreadPoolBuilder::new().num_threads(threads);
         let pool = pool.build().unwrap();
-        pool.install(|| judge(&history, Claim::Eventual).unwrap())
+        pool.install(|| support::verdict(&history, Claim::Eventual))
     };
     let alone = with(1);
     assert_eq!(alone.outcome, Outcome::Violated);

@@ -314,7 +314,7 @@ fn equal_values_are_distinguished() {
     let history = crate::support::notation::history(
         "c1@n1 tag=1 write a\nc2@n1 tag=2 write a\nc3@n1 final a~2",
     );
-    let verdict = sibcheck_checkers::judge(&history, sibcheck_checkers::Claim::Eventual).unwrap();
+    let verdict = verdict(&history, sibcheck_checkers::Claim::Eventual);
     let lost = verdict.violations[1].explanation(&history);
     assert!(
         lost.to_string().contains(r#"c1's "a" was acknowledged"#),

@@ -9,6 +9,8 @@ use sibcheck_importers::import::{Options, import};
 
 use crate::search;
 
+use crate::support;
+
 /// The verdict on a register, or why there is none.
 fn register_outcome(text: &str) -> Result<Outcome, String> {
     let imported = import(text.as_bytes(), "given", &Options::default());
@@ -244,7 +246,7 @@ fn many_lost_writes_are_counted_at_once() {
     );
     let history = sibcheck_checkers::format::read_history(text.as_bytes()).unwrap();
     let claim = sibcheck_checkers::Claim::Eventual;
-    let verdict = sibcheck_checkers::judge(&history, claim).unwrap();
+    let verdict = support::verdict(&history, claim);
     // Each write is above all that other clients have written before it.
     let (many, clients) = (u64::from(many), 8);
     let of_others = (0..many).map(|op| op - op / clients).sum::<u64>();

@@ -4,12 +4,11 @@ use sibcheck_checkers::{
     Claim, Outcome,
     format::AnyHistory,
     history::Action,
-    judge,
     registers::{self, Budget, history::Status},
 };
 use sibcheck_importers::import::{Imported, Options, import};
 
-use crate::support::remarks::has_remark;
+use crate::support::{self, remarks::has_remark};
 
 fn read(lines: &str) -> Imported {
     import(lines.as_bytes(), "a test", &Options::default())
@@ -144,7 +143,7 @@ fn duplicate_responses_with_siblings_are_reported_too() {
         panic!()
     };
     assert_eq!((write.value.tag, &write.version), (None, &None));
-    let verdict = judge(history, Claim::ReadYourWrites).unwrap();
+    let verdict = support::verdict(history, Claim::ReadYourWrites);
     assert_ne!(verdict.outcome, Outcome::Violated);
     let other = lines.replace(
         "{\"type\":\"ok\",\"client\":\"c1\",\"siblings\":[]}",

@@ -7,12 +7,11 @@ use sibcheck_checkers::{
     Claim, Outcome,
     format::AnyHistory,
     history::Tombstones,
-    judge,
     registers::{self, Budget},
 };
 use sibcheck_importers::import::{ImportError, Imported, Options, import, write_registers};
 
-use crate::support::remarks::has_remark;
+use crate::support::{self, remarks::has_remark};
 
 fn folder() -> &'static Path {
     Path::new(concat!(
@@ -87,7 +86,7 @@ fn outcome(import: &Imported) -> Outcome {
             let verdict = registers::judge(history, Budget::default());
             verdict.unwrap().outcome
         }
-        AnyHistory::Siblings(history) => judge(history, Claim::Eventual).unwrap().outcome,
+        AnyHistory::Siblings(history) => support::verdict(history, Claim::Eventual).outcome,
         other => panic!("{other:?}"),
     }
 }

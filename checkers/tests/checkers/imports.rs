@@ -12,7 +12,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_importers::import::{Format, ImportError, Imported, Options, import, write_registers};
 
-use crate::support::remarks::has_remark;
+use crate::support::{self, remarks::has_remark};
 
 fn sample(name: &str) -> Vec<u8> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/checkers/samples");
@@ -39,7 +39,7 @@ fn outcome(import: &Imported) -> (Outcome, Vec<String>) {
             (verdict.outcome, sentences.collect())
         }
         AnyHistory::Siblings(history) => {
-            let verdict = judge(history, Claim::Eventual).unwrap();
+            let verdict = support::verdict(history, Claim::Eventual);
             let sentences = verdict.violations.iter().map(|v| v.sentence(history));
             (verdict.outcome, sentences.collect())
         }
@@ -188,7 +188,7 @@ fn plain_siblings_get_their_provenance_by_joining_clocks() {
         "matched",
         ": 1 contexts were matched to an earlier response that carried them, and 0 to"
     ));
-    let verdict = judge(history, Claim::Eventual).unwrap();
+    let verdict = support::verdict(history, Claim::Eventual);
     assert_eq!(verdict.outcome, Outcome::Violated);
     let found: Vec<_> = verdict.violations.iter().map(|v| v.invariant).collect();
     assert!(found.contains(&Invariant::NoLostUpdate), "{found:?}");

@@ -14,6 +14,8 @@ use sibcheck_checkers::{
 };
 use sibcheck_importers::import::{Options, import};
 
+use crate::support;
+
 fn root() -> &'static Path {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
 }
@@ -239,7 +241,7 @@ fn the_documents_examples_are_true() {
         assert!(accepts(&schema, &schema, &value), "{line}");
     }
     let history = read_history(json[0].as_bytes()).unwrap();
-    let verdict = sibcheck_checkers::judge(&history, Claim::Eventual).unwrap();
+    let verdict = support::verdict(&history, Claim::Eventual);
     assert_ne!(verdict.outcome, Outcome::Violated);
     assert_eq!(read_history(json[1].as_bytes()).unwrap().faults.len(), 2);
     let Ok(AnyHistory::Registers(history)) = read_recorded(json[2].as_bytes()) else {
@@ -338,7 +340,7 @@ fn verdicts_of_every_unknown_satisfy_their_schema() {
     let schema = schema_in("verdict.schema.json");
     let file = root().join("corpora/histories/lost-update-after-stale-handoff.jsonl");
     let history = read_history(fs::read(file).unwrap().as_slice()).unwrap();
-    let mut verdict = judge(&history, Claim::Eventual).unwrap();
+    let mut verdict = support::verdict(&history, Claim::Eventual);
     let mut reason = Some(Reason::NothingTested);
     let mut seen = 0;
     while let Some(this) = reason {

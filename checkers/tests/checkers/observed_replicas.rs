@@ -6,13 +6,13 @@ use sibcheck_checkers::{
     Claim, History, Invariant, ObjectModel,
     format::read_history,
     history::{Action, Observation, ReportedClock},
-    judge,
 };
 
 use crate::{
     agreement::seeds,
     search,
     support::{
+        self,
         definitions::{agree, lines},
         model::Dice,
         notation::history,
@@ -36,7 +36,7 @@ fn violated(text: &str, change: impl Fn(&mut Observation)) -> Vec<&'static str> 
     let mut history = history(&text.replace(';', "\n"));
     observe(&mut history, |_, observation| change(observation));
     agree(&history).unwrap_or_else(|error| panic!("{error}"));
-    let verdict = judge(&history, Claim::Eventual).unwrap();
+    let verdict = support::verdict(&history, Claim::Eventual);
     verdict
         .violations
         .iter()
@@ -55,7 +55,10 @@ fn a_write_supersedes_what_its_replica_returned() {
     let ignored = "hidden; c1@n1 write a; c2@n2 read a; c3@n2 delete after 1; c4@n1 final a";
     assert_eq!(violated(ignored, |_| {}), LOST);
     let unobserved = history(&format!("replica;{kept}").replace(';', "\n"));
-    assert_eq!(judge(&unobserved, Claim::Eventual).unwrap().violations, []);
+    assert_eq!(
+        support::verdict(&unobserved, Claim::Eventual).violations,
+        []
+    );
 }
 
 #[test]

@@ -1,6 +1,8 @@
 //! Keys whose clients do not wait for answers: what cannot be decided is left open.
 
-use sibcheck_checkers::{Claim, History, Outcome, format::read_history, judge, verdict::Reason};
+use sibcheck_checkers::{Claim, History, Outcome, format::read_history, verdict::Reason};
+
+use crate::support;
 
 /// Reads on a key whose clients do not wait for answers, with so many more at the end.
 fn pipelined_history(reads: u64) -> History {
@@ -39,18 +41,17 @@ fn what_is_too_large_for_the_graph_is_left_open_and_not_called_violated() {
         (1_000, Outcome::Unknown),
     ] {
         let history = pipelined_history(reads);
-        let verdict = judge(&history, Claim::Linearizable).unwrap();
+        let verdict = support::verdict(&history, Claim::Linearizable);
         assert_eq!(
             verdict.outcome, outcome,
             "{reads} reads: {:?}",
             verdict.violations
         );
     }
-    let verdict = judge(&pipelined_history(1_000), Claim::Linearizable).unwrap();
+    let verdict = support::verdict(&pipelined_history(1_000), Claim::Linearizable);
     assert_eq!(verdict.unknown[0].reason, Reason::TooManyOperations);
     assert!(
-        judge(&pipelined_history(1_000), Claim::Eventual)
-            .unwrap()
+        support::verdict(&pipelined_history(1_000), Claim::Eventual)
             .unknown
             .iter()
             .all(|unknown| unknown.reason != Reason::TooManyOperations)

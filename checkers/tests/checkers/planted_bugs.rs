@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use sibcheck_checkers::{
     Claim, History, ObjectModel, Outcome,
     history::{Action, OpId, Read, Status, Tombstones},
-    judge,
 };
 
 use crate::{
     search,
     support::model::{Dice, Shape, correct},
 };
+
+use crate::support;
 
 /// What a store does wrong with a key. All its nodes do the same, so that they agree in the end.
 #[derive(Clone, Copy, Debug)]
@@ -141,7 +142,7 @@ fn every_mistake_is_found_in_every_model_and_tombstone_mode() {
                     if make(mistake, &mut history) {
                         made += 1;
                         let breaks = |claim: Claim| {
-                            let verdict = judge(&history, claim).unwrap();
+                            let verdict = support::verdict(&history, claim);
                             verdict.outcome == Outcome::Violated
                         };
                         found += u32::from(Claim::OF_SIBLINGS.into_iter().all(breaks));

@@ -6,10 +6,9 @@ use sibcheck_checkers::{
     Claim, History, Outcome, Violation,
     explanation::{Moment, What},
     format::{read_history, write_history},
-    judge,
 };
 
-use crate::support::history;
+use crate::support::{self, history};
 
 /// The lines of the first violation's timeline.
 fn timeline_lines(history: &History) -> Vec<String> {
@@ -19,7 +18,7 @@ fn timeline_lines(history: &History) -> Vec<String> {
 }
 
 fn first(history: &History) -> Violation {
-    let verdict = judge(history, Claim::Eventual).unwrap();
+    let verdict = support::verdict(history, Claim::Eventual);
     assert_eq!(verdict.outcome, Outcome::Violated);
     verdict.violations[0].clone()
 }
@@ -184,7 +183,7 @@ fn faults_without_effect_or_outside_the_proof_are_omitted() {
         r#""kind":"pause","node":"n1","began_ns":200000000,"ended_ns":300000000,"affected":1"#,
     ];
     assert_eq!(timeline_lines(&lost(&faults)).len(), 3);
-    let verdict = |history: &History| judge(history, Claim::Eventual).unwrap();
+    let verdict = |history: &History| support::verdict(history, Claim::Eventual);
     assert_eq!(
         verdict(&lost(&faults)),
         verdict(&lost(&[])),
@@ -245,7 +244,7 @@ fn of_many_siblings(siblings: usize) -> History {
 #[test]
 fn long_answers_and_contexts_are_cut_and_counted() {
     let history = of_many_siblings(2_000);
-    let verdict = judge(&history, Claim::Eventual).unwrap();
+    let verdict = support::verdict(&history, Claim::Eventual);
     assert_eq!(verdict.outcome, Outcome::Violated);
     let rendered = timeline_lines(&history).concat();
     assert!(

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use sibcheck_checkers::{
-    Claim, Invariant, Outcome, format::read_history, history::Tombstones, judge, verdict::Reason,
+    Claim, Invariant, Outcome, format::read_history, history::Tombstones, verdict::Reason,
 };
 
 use crate::support::{history, verdict, violated};
@@ -320,7 +320,7 @@ fn a_value_below_an_acknowledged_delete_does_not_come_back() {
     };
     let outcome = |delete: &str| {
         let history = read_history(lines(delete).as_bytes()).unwrap();
-        judge(&history, Claim::Eventual).unwrap().outcome
+        verdict(&history, Claim::Eventual).outcome
     };
     assert_eq!(outcome(r#"{"n1":1,"n2":1}"#), Outcome::Violated);
     // A concurrent delete has replaced nothing, and reads leave it out.
