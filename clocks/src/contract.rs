@@ -88,7 +88,8 @@ impl From<&[u8]> for Script {
     fn from(bytes: &[u8]) -> Self {
         let steps = bytes.iter().take(MAX_STEPS).map(|byte| {
             let byte = usize::from(*byte);
-            let (replica, other) = (byte % ACTORS, byte / ACTORS % ACTORS);
+            let replica = byte % ACTORS;
+            let other = byte / ACTORS % ACTORS;
             match byte / ACTORS / ACTORS {
                 0..=6 => ClockStep::Increment(replica, 1),
                 7..=13 => ClockStep::Merge(replica, other),
@@ -176,7 +177,8 @@ fn run<C: Clock>(steps: &[ClockStep]) -> Result<(), Counterexample> {
         | ClockStep::Merge(replica, _)
         | ClockStep::Decode(replica)) = *step;
         let old = latest[replica];
-        let (mut clock, mut seen) = (versions[old].clock.clone(), versions[old].seen);
+        let mut clock = versions[old].clock.clone();
+        let mut seen = versions[old].seen;
         let origin = match *step {
             ClockStep::Increment(actor, times) => {
                 (0..times).for_each(|_| clock.increment(actor));
@@ -217,7 +219,8 @@ fn run<C: Clock>(steps: &[ClockStep]) -> Result<(), Counterexample> {
 fn compare_last<C: Clock>(versions: &[TrackedClock<C>]) -> Result<(), Counterexample> {
     let last = versions.len() - 1;
     for (left, right) in (0..=last).flat_map(|other| [(last, other), (other, last)]) {
-        let (a, b) = (&versions[left], &versions[right]);
+        let a = &versions[left];
+        let b = &versions[right];
         let includes = |a: &TrackedClock<C>, b: &TrackedClock<C>| {
             a.seen.iter().zip(b.seen).all(|(a, b)| *a >= b)
         };

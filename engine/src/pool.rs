@@ -22,25 +22,42 @@ pub fn processors() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
+/// Numbers the tasks of a schedule, and passes it their results in that order.
+struct Dispatcher<'s, S: Schedule> {
+    schedule: &'s mut S,
+    started: u64,
+    observed: u64,
+    /// The results that wait for an earlier task, by the numbers of their tasks.
+    finished: BTreeMap<u64, S::Trial>,
+}
+
+impl<S: Schedule> Dispatcher<'_, S> {
+    /// Takes the result of a worker's task, and returns its next task. Both have their numbers.
+    fn exchange(&mut self, result: Option<(u64, S::Trial)>) -> Option<(u64, S::Task)> {
+        self.finished.extend(result);
+        while let Some(result) = self.finished.remove(&self.observed) {
+            self.observed += 1;
+            self.schedule.observe(result);
+        }
+        let task = self.schedule.next_task()?;
+        self.started += 1;
+        Some((self.started - 1, task))
+    }
+}
+
 /// Executes the tasks of a schedule, with a thread for each worker. The first worker gets the calling thread.
 pub fn run<S: Schedule, W: Send>(
     schedule: &mut S,
     workers: &mut [W],
     execute: impl Fn(&mut W, S::Task) -> S::Trial + Sync,
 ) {
-    let (mut started, mut observed, mut finished) = (0_u64, 0, BTreeMap::new());
-    // Takes the result of a worker's task, and returns its next one.
-    let exchange = Mutex::new(|result: Option<(u64, S::Trial)>| {
-        finished.extend(result);
-        while let Some(trial) = finished.remove(&observed) {
-            observed += 1;
-            schedule.observe(trial);
-        }
-        let task = schedule.next_task()?;
-        started += 1;
-        Some((started - 1, task))
+    let dispatcher = Mutex::new(Dispatcher {
+        schedule,
+        started: 0,
+        observed: 0,
+        finished: BTreeMap::new(),
     });
-    let next = |result| exchange.lock().ok()?(result);
+    let next = |result| dispatcher.lock().ok()?.exchange(result);
     let work = |worker: &mut W| {
         let mut result = None;
         while let Some((number, task)) = next(result) {

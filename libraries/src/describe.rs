@@ -130,7 +130,8 @@ fn contexts(compiled: &CompiledScript<'_>, at: usize, source: usize) -> String {
 
 /// Describes a step.
 pub(crate) fn event(script: &Script, at: usize, compiled: &CompiledScript<'_>) -> Event {
-    let (step, model) = (&script.steps[at], script.model);
+    let step = &script.steps[at];
+    let model = script.model;
     let of_key = if model == Model::Siblings {
         format!(" of {}", name('k', step.key))
     } else {

@@ -161,7 +161,8 @@ impl Finding {
             has_output(&compiled, step)
                 && (contract.model.is_clock() || self.script.steps[step].action == Action::Context)
         };
-        let (mut calls, mut displayed) = (Vec::new(), Vec::new());
+        let mut calls = Vec::new();
+        let mut displayed = Vec::new();
         for own in compiled.calls.chunk_by(|one, next| one.step == next.step) {
             let now = own[0].step;
             if now == self.events.len() - 1 && !self.is_violation() {

@@ -75,7 +75,8 @@ impl ScriptRun {
     ) -> Result<Self, LibraryError> {
         machine.seed(compiled.seed);
         let execution = machine.execute(&compiled.calls, expects_hang)?;
-        let (mut results, model) = (execution.results, machine.contract().model);
+        let mut results = execution.results;
+        let model = machine.contract().model;
         for (at, (call, assertion)) in compiled.assertions.iter().enumerate().take(results.len()) {
             let function = compiled.calls[*call].function;
             if !normalize(machine.contract(), function, &mut results[at]) {
@@ -239,7 +240,9 @@ impl Script {
         // A replay begins in a new process, whose first calls may be much slower.
         machine.restart();
         let contract = machine.contract().clone();
-        let (compiled, mut failed, mut runs) = (compile(&self, &contract), 0, 0);
+        let compiled = compile(&self, &contract);
+        let mut failed = 0;
+        let mut runs = 0;
         while runs < MEASURED_RUNS
             && let Ok(run) = ScriptRun::of(machine, &compiled, false)
         {
@@ -253,9 +256,11 @@ impl Script {
                 break;
             }
         }
-        let repeats = (EXPECTED_FAILURES * runs)
-            .checked_div(failed)
-            .filter(|_| failed < runs);
+        let repeats = if failed < runs {
+            (EXPECTED_FAILURES * runs).checked_div(failed)
+        } else {
+            None
+        };
         self.repeats = repeats.max(self.repeats);
         self
     }

@@ -253,7 +253,9 @@ impl Host {
         singly: bool,
         timeout: Duration,
     ) -> Result<Execution, LibraryError> {
-        if let Some(seed) = seed.filter(|_| self.contract.has(SEED)) {
+        if let Some(seed) = seed
+            && self.contract.has(SEED)
+        {
             let call = Call::new(SEED, ResultUse::Discard, &[Argument::value(seed)]);
             self.request(&[call], &[], self.adapter.timeout)?;
         }

@@ -58,9 +58,10 @@ pub(crate) fn order_function(contract: &Contract) -> Option<&'static str> {
 /// Refuses a clock that shares its state with the host's copy of it, as one in a closure does.
 pub(crate) fn require_independent_copies(machine: &mut dyn Machine) -> Result<(), LibraryError> {
     let contract = machine.contract();
-    let Some(order) =
-        order_function(contract).filter(|_| contract.has(SHOW) && !contract.has("copy"))
-    else {
+    if !contract.has(SHOW) || contract.has("copy") {
+        return Ok(());
+    }
+    let Some(order) = order_function(contract) else {
         return Ok(());
     };
     let call = Call::new;

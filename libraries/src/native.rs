@@ -333,7 +333,8 @@ impl Machine for Library {
     }
 
     fn execute(&mut self, calls: &[Call<'_>], _: bool) -> Result<Execution, LibraryError> {
-        let (mut variables, mut execution) = (BTreeMap::new(), Execution::default());
+        let mut variables = BTreeMap::new();
+        let mut execution = Execution::default();
         for (at, call) in calls.iter().enumerate() {
             let call = &call.resolved(&execution.results);
             let mut frame = Frame {

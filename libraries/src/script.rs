@@ -316,7 +316,8 @@ impl Script {
 
     /// The script with only some steps, and without those that depend on the others.
     pub(crate) fn filtered(&self, mut keep: impl FnMut(usize, &ScriptStep) -> bool) -> Self {
-        let (mut steps, mut positions) = (Vec::new(), Vec::<Option<usize>>::new());
+        let mut steps = Vec::new();
+        let mut positions = Vec::<Option<usize>>::new();
         for (at, mut step) in self.steps.iter().cloned().enumerate() {
             let is_kept = keep(at, &step)
                 && step

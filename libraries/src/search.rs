@@ -263,7 +263,9 @@ impl Search {
                 return Ok(Some(finding));
             }
         }
-        let (seed, queue, confirmed) = (self.seed, self.runs.clone(), Arc::clone(&self.confirmed));
+        let seed = self.seed;
+        let queue = self.runs.clone();
+        let confirmed = Arc::clone(&self.confirmed);
         let mut schedule = UntilFinding {
             search: self,
             queue,

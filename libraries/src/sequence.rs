@@ -95,7 +95,9 @@ pub(crate) fn check(model: Model, reads: &[PlannedRead], results: &[Json]) -> Re
         if !read.splices.is_empty() {
             let before = read.before.map_or(&Json::Null, |at| &results[at]);
             let expected = other_plain_effect(before, &read.splices, actual);
-            if let Some(expected) = expected.clone().filter(|_| read.has_local_effect) {
+            if read.has_local_effect
+                && let Some(expected) = expected.clone()
+            {
                 return Err(wrong(Mismatch::new(
                     LOCAL_EFFECT,
                     "an operation does not change its own replica as it changes a plain list or text",

@@ -82,7 +82,8 @@ impl Shrinker<'_> {
         used.into_iter().rev().any(|old| {
             self.attempt(&script.filtered(|_, step| step.replica != old))
                 || (0..3).chain(free).filter(|new| *new < old).any(|new| {
-                    let (mut replicas, mut keys) = (script.clone(), script.clone());
+                    let mut replicas = script.clone();
+                    let mut keys = script.clone();
                     let numbers = replicas.steps.iter_mut().flat_map(ScriptStep::replicas_mut);
                     let numbers = numbers.chain(keys.steps.iter_mut().map(|step| &mut step.key));
                     numbers

@@ -84,7 +84,8 @@ impl Examination {
     pub(crate) fn verdict(&self, promise: Promise) -> Verdict {
         let claim = promise.claim;
         let mut exercised = Exercised::default();
-        let (mut violations, mut unknown) = (Vec::new(), Vec::new());
+        let mut violations = Vec::new();
+        let mut unknown = Vec::new();
         for (key, results) in (0..).zip(&self.keys) {
             let promised = |invariant: &Invariant| promise.includes(*invariant);
             for invariant in Invariant::OF_SIBLINGS.into_iter().filter(promised) {

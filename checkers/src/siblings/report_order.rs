@@ -32,7 +32,10 @@ pub(crate) fn beside_versions(
     let returned = |op: OpId| view.reads.iter().find(|read| read.id == op);
     let follows = |violation: &Violation| match violation.finding {
         Finding::SiblingDropped { read, write, .. } | Finding::UpdateLost { read, write, .. } => {
-            let (Some(lost), Some(read)) = (place(write), returned(read)) else {
+            let Some(lost) = place(write) else {
+                return true;
+            };
+            let Some(read) = returned(read) else {
                 return true;
             };
             let pushed_out =

@@ -24,7 +24,8 @@ pub(super) fn history(model: Model, text: &str) -> History {
     for line in text.lines().map(str::trim).filter(|line| !line.is_empty()) {
         let (invocation, answered) = line.split_once(" = ").unwrap_or((line, "null"));
         let mut words = invocation.splitn(3, ' ');
-        let (times, node) = (words.next().unwrap(), words.next().unwrap());
+        let times = words.next().unwrap();
+        let node = words.next().unwrap();
         let (begin, end) = times.split_once('-').unwrap();
         let mut rest = words.next().unwrap();
         let mut flag = |word: &str| {
@@ -32,7 +33,9 @@ pub(super) fn history(model: Model, text: &str) -> History {
             rest = found.map_or(rest, str::trim_start);
             found.is_some()
         };
-        let (last, failed, unknown) = (flag("final"), flag("failed"), flag("unknown"));
+        let last = flag("final");
+        let failed = flag("failed");
+        let unknown = flag("unknown");
         // The client of the line before.
         let again = flag("again");
         let (call, argument) = rest.split_once(' ').unwrap_or((rest, "null"));

@@ -67,7 +67,8 @@ fn objects_are_detected_and_checked() {
             second,
         ]
     };
-    let (valid, violated) = (Outcome::Valid, Outcome::Violated);
+    let valid = Outcome::Valid;
+    let violated = Outcome::Violated;
     for (events, model, outcome, broken) in [
         (read("0 ok read [2,1]"), Model::GSet, valid, None),
         (
@@ -262,7 +263,8 @@ fn queues_are_checked_once_they_are_drained() {
         "1 ok dequeue 1",
     ];
     let ends = |ends: &[&'static str]| [&put[..], ends].concat();
-    let (valid, violated) = (Outcome::Valid, Outcome::Violated);
+    let valid = Outcome::Valid;
+    let violated = Outcome::Violated;
     for (events, outcome, broken) in [
         (ends(&["0 invoke drain nil", "0 ok drain [2]"]), valid, None),
         (

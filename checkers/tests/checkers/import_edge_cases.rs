@@ -248,7 +248,8 @@ fn many_lost_writes_are_counted_at_once() {
     let claim = sibcheck_checkers::Claim::Eventual;
     let verdict = support::verdict(&history, claim);
     // Each write is above all that other clients have written before it.
-    let (many, clients) = (u64::from(many), 8);
+    let many = u64::from(many);
+    let clients = 8;
     let of_others = (0..many).map(|op| op - op / clients).sum::<u64>();
     let found = &verdict.violations[0];
     assert_eq!(found.more + 1, of_others, "{found:?}");

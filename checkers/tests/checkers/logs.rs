@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Claim, Invariant, Outcome,
     calls::{Action, Call, History, Model, Operation, judge},
-    history::{Status},
+    history::Status,
 };
 
 use super::collections::{BOTH, Numbers, history, of, violated};
@@ -80,7 +80,8 @@ fn random(seed: u64) -> History {
             _ if status != Status::Ok => Json::Null,
             Call::Send => offset.into(),
             Call::Poll => {
-                let (start, step) = (numbers.below(3), 1 + numbers.below(2));
+                let start = numbers.below(3);
+                let step = 1 + numbers.below(2);
                 let from = if start == 0 { 0 } else { offset };
                 let offsets = (0..numbers.below(4)).map(|at| from + at * step);
                 let pairs = offsets.map(|offset| json!([offset, numbers.below(3)]));
@@ -131,7 +132,13 @@ fn by_definition(history: &History) -> BTreeSet<Invariant> {
     };
     let ok = |each: &&Plain<'_>| each.operation.status == Status::Ok;
     let tried = |each: &&Plain<'_>| each.operation.status != Status::Fail;
-    let end = |each: &Plain<'_>| each.operation.completed.filter(|_| ok(&each));
+    let end = |each: &Plain<'_>| {
+        if ok(&each) {
+            each.operation.completed
+        } else {
+            None
+        }
+    };
     let precedes = |one: &Plain<'_>, other: &Plain<'_>| {
         end(one).is_some_and(|end| end < other.operation.invoked)
     };

@@ -106,7 +106,8 @@ fn a_register_may_prefer_an_older_write_only_if_it_can_be_concurrent() {
 fn checkers_and_definitions_agree_on_random_observations() {
     let mut fired = BTreeSet::new();
     for seed in seeds(search::quick_or_full(2_500, 10_000)) {
-        let (mut history, mut dice) = (random_case(seed).history, Dice::new(seed));
+        let mut history = random_case(seed).history;
+        let mut dice = Dice::new(seed);
         let nodes = history.nodes.clone();
         let declared = [None, None, Some(true), Some(false)][dice.roll(4)];
         observe(&mut history, |invoked, observation| {

@@ -17,7 +17,8 @@ fn pipelined_history(reads: u64) -> History {
         r#"{"op":7,"client":"c9","node":"n1","key":"x","invoked_ns":30,"completed_ns":31,"status":"ok","read":{"siblings":[{"value":"z"},{"value":"zz"},{"value":"b"},{"value":"y"}]}}"#.to_owned(),
     ];
     for read in 0..reads {
-        let (op, begin) = (8 + read, 200 + 2 * read);
+        let op = 8 + read;
+        let begin = 200 + 2 * read;
         lines.push(format!(
             r#"{{"op":{op},"client":"c9","node":"n1","key":"x","invoked_ns":{begin},"completed_ns":{},"status":"ok","read":{{"siblings":[{{"value":"zz"}},{{"value":"b"}},{{"value":"y"}},{{"value":"a"}}]}}}}"#,
             begin + 1

@@ -43,7 +43,8 @@ fn make(mistake: Mistake, history: &mut History) -> bool {
         return false;
     };
     let alone = writes().all(|(at, op, _)| at == last || op.completed < Some(write.invoked));
-    let (client, node) = (write.client, write.node);
+    let client = write.client;
+    let node = write.node;
     let sources: Vec<OpId> = match &write.action {
         Action::Write(write) => write.sources.iter().copied().collect(),
         Action::Read(_) => Vec::new(),
@@ -119,7 +120,8 @@ fn every_mistake_is_found_in_every_model_and_tombstone_mode() {
                 Mistake::ReplicatesNothing,
                 Mistake::Invents,
             ] {
-                let (mut made, mut found) = (0, 0);
+                let mut made = 0;
+                let mut found = 0;
                 for seed in 0..search::quick_or_full(300, 500) {
                     let mut dice = Dice::new(seed);
                     let shape = Shape {

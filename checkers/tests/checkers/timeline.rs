@@ -216,7 +216,8 @@ fn contexts_are_traced_to_where_they_came_from() {
 fn very_many_operations_are_cut_and_counted() {
     let mut text = "c1@n1 write v0 -> {n1:1}\n".to_owned();
     for op in 1..100 {
-        let (before, counter) = (op - 1, op + 1);
+        let before = op - 1;
+        let counter = op + 1;
         writeln!(text, "c1@n1 write v{op} after {before} -> {{n1:{counter}}}").unwrap();
     }
     text += "c2@n2 write d -> {n2:1}\nc9@n1 final v99={n1:100}";

@@ -255,7 +255,8 @@ fn each_case_violates_exactly_what_it_should() {
 /// A shown tombstone proves more than a hidden one, and a missing one less than where all are shown.
 #[test]
 fn the_mode_stands_between_the_other_two() {
-    let (mut fewer, mut more) = (0, 0);
+    let mut fewer = 0;
+    let mut more = 0;
     for ((name, claim, ..), text) in all() {
         let violated_with = |tombstones| {
             let mut history = history(&text);

@@ -40,7 +40,8 @@ fn random(seed: u64) -> History {
     for client in 0..count {
         // In the order of their effects.
         let at = 2 * u64::from(client);
-        let (invoked, completed) = (at.saturating_sub(numbers.below(5)), at + numbers.below(5));
+        let invoked = at.saturating_sub(numbers.below(5));
+        let completed = at + numbers.below(5);
         let parts = (0..=numbers.below(3)).map(|part| {
             let key = KEYS[numbers.below(2) as usize];
             match numbers.below(8) {
@@ -137,7 +138,8 @@ fn has_order(left: &[&Operation], state: &KeyValues) -> bool {
 fn random_transactions_agree_with_the_definition() {
     let histories =
         std::env::var("SIBCHECK_HISTORIES").map_or(20_000, |many| many.parse().unwrap());
-    let (mut held, mut seen) = (0, BTreeSet::new());
+    let mut held = 0;
+    let mut seen = BTreeSet::new();
     for seed in 0..histories {
         let history = random(seed);
         let operations = history.operations.iter();

@@ -331,7 +331,8 @@ pub fn translation(
     merge: impl Fn(&VectorClock, &VectorClock) -> VectorClock,
     increment: impl Fn(&VectorClock, &Actor) -> Result<VectorClock, ClockError>,
 ) -> LawResult {
-    let (high_a, high_b) = (translated(a), translated(b));
+    let high_a = translated(a);
+    let high_b = translated(b);
     let witness = || format!("a = {a}, b = {b}, translated to {high_a} and {high_b}");
     let related = compare(&high_a, &high_b) == compare(a, b);
     hold(Law::Translation, related, witness)?;

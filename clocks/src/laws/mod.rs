@@ -234,7 +234,8 @@ fn vectors(clocks: &[VectorClock; 3], dot: &Dot, form: Form) -> LawResult {
 fn dotted_vectors(a: &DottedVersionVector, b: &DottedVersionVector) -> LawResult {
     dotted_translation(a, b, DottedVersionVector::compare)?;
     serde_round_trip(a)?;
-    let (a, b) = (a.into(), b.into());
+    let a = a.into();
+    let b = b.into();
     inclusion(&a, &b, DottedVersionVector::compare)?;
     ceiling(
         &a,

@@ -83,7 +83,9 @@ impl From<u8> for StoreStep {
     /// Every byte is a valid step, so each mutation by the fuzzer is another simulation.
     fn from(byte: u8) -> Self {
         let byte = usize::from(byte);
-        let (kind, replica, other) = (byte % 4, byte / 4 % 3, byte / 12 % 5);
+        let kind = byte % 4;
+        let replica = byte / 4 % 3;
+        let other = byte / 12 % 5;
         let context = match other {
             0 => ContextSource::Blind,
             1 => ContextSource::Kept,

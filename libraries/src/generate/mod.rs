@@ -270,13 +270,14 @@ impl Generator<'_, '_> {
     }
 
     fn draw(&mut self, kind: StepKind, replica: usize) -> Option<bool> {
-        let (mut key, is_clock) = ((self.choose)(self.keys), self.contract.model.is_clock());
+        let mut key = (self.choose)(self.keys);
+        let is_clock = self.contract.model.is_clock();
         let peer = (replica + 1 + (self.choose)((self.replicas - 1).max(1))) % self.replicas;
         let action = match kind {
             StepKind::Update => return Some(self.update(replica % self.authors, key)),
             StepKind::Deliver => {
-                let (missing, has_updates) =
-                    (self.compiler.missing(replica), self.contract.has("apply"));
+                let missing = self.compiler.missing(replica);
+                let has_updates = self.contract.has("apply");
                 let source = match (self.choose)(4) {
                     0 if has_updates => missing.first().copied(),
                     1 | 2 if has_updates => self.pick(&missing),

@@ -56,11 +56,9 @@ impl Oracle for Clocks {
             out.store(EMPTY, "new", Vec::new());
             [0; MAX_REPLICAS]
         });
-        let (actor, old, new) = (
-            step.replica,
-            self.clock_of(step.replica),
-            output_of(out.step),
-        );
+        let actor = step.replica;
+        let old = self.clock_of(step.replica);
+        let new = output_of(out.step);
         let (other, events) = match step.action {
             Action::Merge(peer) => (self.clock_of(peer), 0),
             Action::Deliver(source) => (output_of(source), 0),
@@ -69,7 +67,8 @@ impl Oracle for Clocks {
             Action::Reload => (old, out.function("load").map(|_| 0)?),
             _ => return None,
         };
-        let (ours, theirs) = (self.seen[&old], self.seen.get(&other)?);
+        let ours = self.seen[&old];
+        let theirs = self.seen.get(&other)?;
         let mut seen = ours;
         for peer in self.latest.keys() {
             seen[*peer] = ours[*peer].max(theirs[*peer]);
@@ -140,10 +139,8 @@ impl Clocks {
         inputs: [Variable; 2],
         out: &mut Emitter<'_>,
     ) {
-        let (own, actors) = (
-            &self.seen[&new],
-            self.latest.keys().copied().collect::<Vec<_>>(),
-        );
+        let own = &self.seen[&new];
+        let actors = self.latest.keys().copied().collect::<Vec<_>>();
         for (at, (earlier, seen)) in self.seen.iter().enumerate() {
             let is_input = inputs.contains(earlier);
             let is_near = is_input || at < COMPARED || at + COMPARED >= self.seen.len();
@@ -191,8 +188,10 @@ impl Clocks {
         seen: &Events,
         out: &mut Emitter<'_>,
     ) -> &'static str {
-        let (actor, shares) = (step.replica, out.contract.shares_objects());
-        let (mut old, mut new) = (self.clock_of(actor), output_of(out.step));
+        let actor = step.replica;
+        let shares = out.contract.shares_objects();
+        let mut old = self.clock_of(actor);
+        let mut new = output_of(out.step);
         if shares {
             if old == EMPTY {
                 out.store(live_of(actor), "new", Vec::new());

@@ -118,7 +118,8 @@ impl ProcessClocks {
 
     /// Creates a node if it is new, and moves its wall clock on if that lags by more than the drift.
     fn prepare(&mut self, replica: usize, out: &mut Emitter<'_>) -> Argument {
-        let (clock, is_new) = (out.replica(replica), !self.nodes.contains_key(&replica));
+        let clock = out.replica(replica);
+        let is_new = !self.nodes.contains_key(&replica);
         let past = Past {
             events: [0; MAX_REPLICAS],
             wall_time: 0,
@@ -196,10 +197,12 @@ impl ProcessClocks {
         source: Option<usize>,
         out: &mut Emitter<'_>,
     ) -> Option<()> {
-        let (new, node) = (out.step, self.nodes.get_mut(&replica)?);
+        let new = out.step;
+        let node = self.nodes.get_mut(&replica)?;
         node.past.events[replica] += count;
         node.past.wall_time = node.past.wall_time.max(node.wall_time);
-        let (past, previous) = (node.past, node.latest.replace(new));
+        let past = node.past;
+        let previous = node.latest.replace(new);
         let stamp = out.snapshot(shared_of(new));
         self.watch(
             source,

@@ -122,7 +122,9 @@ impl Oracle for CrdtOracle {
                 self.read(replica, "save and load", Vec::new(), out);
             }
             Action::Context => {
-                ours.closed().filter(|_| out.contract.offers("read_at"))?;
+                if ours.closed().is_none() || !out.contract.offers("read_at") {
+                    return None;
+                }
                 let result = *self.latest.get(&replica)?;
                 out.store(
                     output_of(out.step),
@@ -191,7 +193,10 @@ impl CrdtOracle {
         to: usize,
         out: &mut Emitter<'_>,
     ) -> Option<Bounds> {
-        let function = out.function(function).filter(|_| from != to)?;
+        if from == to {
+            return None;
+        }
+        let function = out.function(function)?;
         let mut arguments = vec![out.replica(from)];
         arguments.extend((function == "diff").then(|| out.replica(to)));
         let message = out.export(function, arguments);
@@ -372,11 +377,11 @@ impl CrdtOracle {
         let is_known =
             closed.is_some() || lower == given && contract.delivery == Delivery::Independent;
         let assertion = Assertion {
-            same_as: self
-                .results
-                .get(&lower)
-                .filter(|_| is_known)
-                .map(|at| (*at, law)),
+            same_as: if is_known {
+                self.results.get(&lower).map(|at| (*at, law))
+            } else {
+                None
+            },
             value: closed.and_then(|updates| self.value(updates, out)),
         };
         let mut neighbours = lower.iter().zip(lower.iter().skip(1));
@@ -393,7 +398,11 @@ impl CrdtOracle {
                 step: out.step,
                 splices,
                 has_local_effect: contract.has_local_effect() && closed.is_some(),
-                updates: closed.filter(|_| !contract.writes_on_receive),
+                updates: if contract.writes_on_receive {
+                    None
+                } else {
+                    closed
+                },
             });
         }
     }
@@ -418,17 +427,19 @@ impl CrdtOracle {
         let mut law = NO_LOST_UPDATE;
         let mut entries = Vec::new();
         for (key, entry) in self.entries.iter().enumerate() {
-            let written = entry
-                .written_in(out.step)
-                .filter(|_| contract.has_local_effect());
+            let written = if contract.has_local_effect() {
+                entry.written_in(out.step)
+            } else {
+                None
+            };
             if written.is_some() {
                 law = LOCAL_EFFECT;
             }
-            let values = written.or_else(|| {
-                entry
-                    .values(updates, contract.policy)
-                    .filter(|_| is_certain)
-            });
+            let values = if written.is_none() && is_certain {
+                entry.values(updates, contract.policy)
+            } else {
+                written
+            };
             entries.extend(values.map(|values| (key_name(key, contract), values)));
         }
         (!entries.is_empty())

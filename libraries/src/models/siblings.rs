@@ -257,8 +257,10 @@ impl SiblingOracle {
         context: Context,
         out: &mut Emitter<'_>,
     ) -> Option<(StepSet, Argument)> {
-        let (ScriptStep { replica, key, .. }, contract) = (step, out.contract);
-        let (mut covered, mut variables) = (StepSet::default(), Vec::new());
+        let ScriptStep { replica, key, .. } = step;
+        let contract = out.contract;
+        let mut covered = StepSet::default();
+        let mut variables = Vec::new();
         match context {
             Context::Current => {
                 covered = self.state(*replica)[*key].seen;
@@ -305,8 +307,11 @@ impl SiblingOracle {
         context: Context,
         out: &mut Emitter<'_>,
     ) -> Option<()> {
-        let (ScriptStep { replica, key, .. }, contract, write) = (step, out.contract, out.step);
-        let (function, ours) = (out.function(function)?, self.state(*replica)[*key]);
+        let ScriptStep { replica, key, .. } = step;
+        let contract = out.contract;
+        let write = out.step;
+        let function = out.function(function)?;
+        let ours = self.state(*replica)[*key];
         let value = match n.checked_sub(FIRST_UNUSUAL_VALUE) {
             _ if function == "delete"
                 && !contract.removes_absent

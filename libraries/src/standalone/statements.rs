@@ -96,12 +96,11 @@ impl TestInput<'_> {
                 ResultUse::Report if rest.is_empty() => Some("actual".to_owned()),
                 _ => None,
             };
-            let code = match self
-                .conversion()
-                .filter(|_| call.target == ResultUse::Report && target.is_some())
-            {
-                Some(helper) => format!("{helper}({code})"),
-                None => code,
+            let code = match self.conversion() {
+                Some(helper) if call.target == ResultUse::Report && target.is_some() => {
+                    format!("{helper}({code})")
+                }
+                _ => code,
             };
             all.push(Statement {
                 target,

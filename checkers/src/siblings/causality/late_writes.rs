@@ -121,7 +121,8 @@ impl LateWrites {
         write: usize,
         later: usize,
     ) -> Option<OpId> {
-        let (first, second) = (&view.writes[write], &view.writes[later]);
+        let first = &view.writes[write];
+        let second = &view.writes[later];
         let one_client = first.client == second.client && first.id < second.id;
         if !one_client || view.precedes(first.id, second.id) {
             return None;

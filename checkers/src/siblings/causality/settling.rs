@@ -122,7 +122,7 @@ impl KeyView<'_> {
         let write = |write: usize| OpView::Write(write, &self.writes[write]);
         let returned = event.is_read.then(|| &self.reads[slot].siblings);
         let returned = returned.into_iter().flat_map(SiblingWrites::writes);
-        let known = Some(slot).filter(|_| !event.is_read).into_iter();
+        let known = (!event.is_read).then_some(slot).into_iter();
         let known = known.flat_map(move |slot| {
             let is_at_once = move |last: &OpView<'_, '_>| last.completed() == Some(event.time);
             let last = self.before(slot).filter(is_at_once);

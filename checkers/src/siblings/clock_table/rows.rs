@@ -167,7 +167,8 @@ mod tests {
         let mut at_most = 0;
         for (a, one) in full.iter().enumerate() {
             for (b, other) in full.iter().enumerate() {
-                let (row, second) = (rows.get(a), rows.get(b));
+                let row = rows.get(a);
+                let second = rows.get(b);
                 assert_eq!(row.cmp(&second), one.cmp(other));
                 assert_eq!(row == second, one == other);
                 let expected = one.iter().zip(other).all(|(low, up)| low <= up);

@@ -207,7 +207,8 @@ impl Bounds {
     }
 
     fn others(&self, bound: PastBound) -> &[u32] {
-        let (first, end) = (bound.others.0 as usize, bound.others.1 as usize);
+        let first = bound.others.0 as usize;
+        let end = bound.others.1 as usize;
         &self.sessions[bound.session as usize].others[first..end]
     }
 

@@ -201,7 +201,8 @@ impl KeyLog {
         let session = &mut self.sessions[at];
         let entries = &self.entries;
         let is_known = |entry: &LogEntry| known(entry.client) > entry.position;
-        let (writes, reads) = (&mut self.writes, &mut self.reads);
+        let writes = &mut self.writes;
+        let reads = &mut self.reads;
         let mut learn = |entry: &LogEntry| {
             let of_kind = if entry.is_read {
                 &mut *reads
@@ -223,7 +224,8 @@ impl KeyLog {
             self.note(step.record, None);
             return looked_at;
         }
-        let (mut start, end) = (None, number(entries.len()));
+        let mut start = None;
+        let end = number(entries.len());
         let mut looked_at = 0;
         let is_new = session.visited == 0;
         if is_new {

@@ -49,7 +49,10 @@ pub(super) fn dominance(input: &CheckInput<'_, '_>, found: &mut Findings) {
             continue;
         }
         let open = view.may_be_superseded(&read.returned);
-        for by in read.returned.iter().filter(|_| !open.is_empty()) {
+        if open.is_empty() {
+            continue;
+        }
+        for by in read.returned.iter() {
             for &superseded in &open {
                 if view.writes[by].covers_must.contains(superseded) {
                     found.tested();
@@ -74,7 +77,8 @@ pub(super) fn bounded_siblings(input: &CheckInput<'_, '_>, found: &mut Findings)
     let mut chains: Vec<WriteChains> = Vec::new();
     let mut begun = BegunChains::default();
     for (_, record) in view.records() {
-        let (session, number) = (record.session.at(), record.slot.at());
+        let session = record.session.at();
+        let number = record.slot.at();
         if session >= chains.len() {
             chains.resize_with(session + 1, WriteChains::default);
         }

@@ -101,7 +101,8 @@ fn look_for_shrunk_contexts(input: &CheckInput<'_, '_>, found: &mut Findings) {
         .filter_map(|read| Some((read, read.read().context.as_ref()?)))
         .collect();
     finals.sort_by_key(|(read, _)| read.invoked);
-    let (mut before, mut all) = (0, early.cloned().unwrap_or_default());
+    let mut before = 0;
+    let mut all = early.cloned().unwrap_or_default();
     let mut shrunk = Vec::new();
     for (read, context) in finals {
         let completed = contexts[before..]
@@ -134,7 +135,8 @@ fn look_for_shrunk_contexts(input: &CheckInput<'_, '_>, found: &mut Findings) {
             };
             if view.precedes(earlier.id, read.id) && !includes(context, before) {
                 found.violated(|| {
-                    let (earlier, read) = (earlier.id, read.id);
+                    let earlier = earlier.id;
+                    let read = read.id;
                     (
                         vec![earlier, read],
                         Finding::ContextShrank { earlier, read },
@@ -187,7 +189,8 @@ impl<'h> ContextJoin<'h> {
 }
 
 pub(super) fn dot_discipline(input: &CheckInput<'_, '_>, found: &mut Findings) {
-    let (view, clocks) = (input.view, input.clocks);
+    let view = input.view;
+    let clocks = input.clocks;
     let mut growth = DotGrowth::new(clocks.actors());
     for (number, write) in view.writes.iter().enumerate() {
         let is_acknowledged = |known: &KnownVersion<'_>| known.reported_by == write.id;
@@ -202,7 +205,8 @@ pub(super) fn dot_discipline(input: &CheckInput<'_, '_>, found: &mut Findings) {
         let acknowledged = write.completed.filter(|_| write.acknowledged());
         let times = (write.invoked, acknowledged.unwrap_or(TimeNs::MAX));
         if let Some(earlier) = growth.take(number, times, dot) {
-            let (earlier, later) = (view.writes[earlier].id, write.id);
+            let earlier = view.writes[earlier].id;
+            let later = write.id;
             found.violated(|| {
                 (
                     vec![earlier, later],

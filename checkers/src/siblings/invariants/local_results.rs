@@ -73,8 +73,9 @@ impl<'h> LocalResults<'h> {
             let own = &mut keys[op.key as usize - share.start];
             let read = match &op.action {
                 Action::Write(write) => {
-                    let advances = clocks::advances(write).filter(|_| op.status == Status::Ok);
-                    own.advances.add_all(advances);
+                    if op.status == Status::Ok {
+                        own.advances.add_all(clocks::advances(write));
+                    }
                     if op.status != Status::Fail {
                         own.acknowledged.push(write.version.as_ref());
                     }

@@ -33,7 +33,8 @@ pub(super) fn regular_reads(input: &CheckInput<'_, '_>, found: &mut Findings) {
     // Operations of one instant are ordered only if they are of the same client.
     let mut own = AtOnce::default();
     for (_, record) in view.records() {
-        let (session, invoked) = (record.session.at(), record.invoked);
+        let session = record.session.at();
+        let invoked = record.invoked;
         let (number, read) = match view.op_view_of(record) {
             Some(OpView::Read(number, read)) => (number, read),
             Some(OpView::Write(write, view)) if view.acknowledged() => {

@@ -201,7 +201,8 @@ fn holds(input: &CheckInput<'_, '_>, read: &ReadView<'_>, write: usize) -> bool 
 
 /// Whether a register may have resolved a conflict against `write`.
 fn may_lose_conflict(input: &CheckInput<'_, '_>, read: &ReadView<'_>, write: usize) -> bool {
-    let (view, clocks) = (input.view, input.clocks);
+    let view = input.view;
+    let clocks = input.clocks;
     let Semantics::Register { is_declared } = view.semantics() else {
         return false;
     };
@@ -251,8 +252,9 @@ fn evidence(
     }
     for write in by_clock {
         let is_in_evidence = evidence.iter().any(|op| reports(input, *op, write));
-        let known = input.clocks.known(write).filter(|_| !is_in_evidence);
-        evidence.extend(known.map(|known| known.reported_by));
+        if !is_in_evidence {
+            evidence.extend(input.clocks.known(write).map(|known| known.reported_by));
+        }
     }
     evidence
 }

@@ -274,7 +274,9 @@ impl<'h> Provenance<'h> {
             let records = &mut self.records[range];
             let many = number(ids.iter().filter(|id| traced.contains(**id)).count());
             self.traced[key] = many;
-            let (mut first, mut last, mut reads) = (0, many, 0);
+            let mut first = 0;
+            let mut last = many;
+            let mut reads = 0;
             let mut sessions = 0;
             let matter = |op: &&mut OpRecord| op.kind != OpKind::Nothing;
             let places = (0..).map(Place::of_number).zip(ids);
@@ -400,7 +402,11 @@ impl<'h> Provenance<'h> {
 
     /// The same operations, by their places among those of the key.
     pub(crate) fn source_places(&self, key: u32, op: &OpRecord) -> impl Iterator<Item = Place> {
-        let only = op.link.filter(|_| op.kind == OpKind::Write);
+        let only = if op.kind == OpKind::Write {
+            op.link
+        } else {
+            None
+        };
         let all = only.map_or_else(|| self.sources_of(op), |_| &[]);
         let places = all.iter().map(move |source| self.place_in(key, *source));
         only.into_iter().chain(places)

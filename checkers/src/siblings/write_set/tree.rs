@@ -273,10 +273,12 @@ impl TreeNode {
         if let (NodeKind::Branch(full, nodes), NodeKind::Branch(other_full, other_nodes)) =
             (&self.kind, &other.kind)
         {
-            let (mine, theirs) = ((*full, nodes), (*other_full, other_nodes));
+            let mine = (*full, nodes);
+            let theirs = (*other_full, other_nodes);
             return union_of_branches(mine, theirs, height, other);
         }
-        let (mine, theirs) = (self.words(), other.words());
+        let mine = self.words();
+        let theirs = other.words();
         let words = std::array::from_fn(|at| mine[at] | theirs[at]);
         if words == mine {
             None

@@ -78,7 +78,8 @@ pub(super) fn written_and_read(history: &History) -> Result<History, String> {
             Ok(AnyHistory::Registers(again)) => again,
             other => return Err(format!("read back as {other:?}:\n{}", written())),
         };
-    let (before, after) = (PartialOrder::of(history), PartialOrder::of(&again));
+    let before = PartialOrder::of(history);
+    let after = PartialOrder::of(&again);
     if before == after && history.value(history.tables.initial) == again.value(again.tables.initial)
     {
         return Ok(again);

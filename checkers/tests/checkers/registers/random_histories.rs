@@ -205,7 +205,7 @@ fn run_of(dice: &mut Dice, shape: &RegisterShape, names: &mut Interner) -> Vec<O
             Status::Fail => false,
             Status::Info => !dice.once_in(3),
         };
-        if let Some(next) = next.filter(|_| applied) {
+        if applied && let Some(next) = next {
             held = next;
             seen.push(held.clone());
         }

@@ -44,7 +44,8 @@ fn random_case(seed: u64) -> Option<History> {
     if history.keys.is_empty() {
         return None;
     }
-    let (nodes, clients) = (dice.roll(4), 1 + dice.roll(3));
+    let nodes = dice.roll(4);
+    let clients = 1 + dice.roll(3);
     history.nodes = (0..nodes).map(|node| format!("n{node}").into()).collect();
     history.clients = (0..clients)
         .map(|client| format!("c{client}").into())
@@ -195,7 +196,8 @@ fn with_nodes(lines: &str) -> History {
         });
         u32::try_from(at).unwrap()
     };
-    let (mut clients, mut nodes) = (Vec::new(), Vec::new());
+    let mut clients = Vec::new();
+    let mut nodes = Vec::new();
     for (at, (client, node, last)) in who.iter().enumerate() {
         history.operations[at].client = number(&mut clients, client);
         history.operations[at].node = number(&mut nodes, node);

@@ -310,7 +310,13 @@ impl Coverage {
         if history.operations.len() < 2 {
             return;
         }
-        let end = |op: &Operation| op.completed.filter(|_| op.status != Status::Info);
+        let end = |op: &Operation| {
+            if op.status == Status::Info {
+                None
+            } else {
+                op.completed
+            }
+        };
         let times = history.operations.iter().map(|op| (op.invoked, end(op)));
         let times: Vec<_> = times.collect();
         for (at, operation) in history.operations.iter().enumerate() {

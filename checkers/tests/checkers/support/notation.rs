@@ -55,7 +55,9 @@ pub(crate) fn history(text: &str) -> History {
 fn operation(history: &mut History, who: &str, mut words: &[&str]) {
     let (client, node) = who.split_once('@').expect("client@node");
     let start = history.operations.len() as u64 * 10;
-    let (mut key, mut times, mut tag) = ("x", (start * MS, Some((start + 5) * MS)), None);
+    let mut key = "x";
+    let mut times = (start * MS, Some((start + 5) * MS));
+    let mut tag = None;
     let verb = loop {
         let [word, rest @ ..] = words else {
             panic!("a verb in {words:?}")

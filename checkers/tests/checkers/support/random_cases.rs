@@ -119,7 +119,8 @@ fn depends_on_itself(history: &History) -> bool {
     let operations = &history.operations;
     // What `b` asked had the answer of `a`.
     let had = |a: usize, b: usize| {
-        let (one, other) = (&operations[a], &operations[b]);
+        let one = &operations[a];
+        let other = &operations[b];
         let source = |write: &Write| write.sources.iter().any(|source| source.at() == a);
         let in_context = matches!(&other.action, Action::Write(write) if source(write));
         let at_once = one.completed == Some(other.invoked);

@@ -140,7 +140,8 @@ impl<'h> Naive<'h> {
     /// Whether `by` has replaced a source in every store, whatever clocks it orders writes by.
     fn replaces_for_sure(&self, source: WriteOrInitial, by: OpId, value: ValueId) -> bool {
         let Some(write) = source else { return true };
-        let (began, node) = (self.op(by).invoked, self.op(by).node);
+        let began = self.op(by).invoked;
+        let node = self.op(by).node;
         let known = !self.history.nodes.is_empty();
         if known && self.op(write).node == node && self.ended_before(write, began) {
             return true;

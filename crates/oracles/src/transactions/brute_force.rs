@@ -268,9 +268,14 @@ impl Execution<'_> {
 
 /// The reads of a transaction, if it succeeded.
 fn reads(transaction: &Transaction) -> impl Iterator<Item = ListRead<'_>> {
-    let steps = transaction.steps.iter().enumerate();
+    let steps: &[MicroOp] = if transaction.status == Status::Ok {
+        &transaction.steps
+    } else {
+        &[]
+    };
     steps
-        .filter(|_| transaction.status == Status::Ok)
+        .iter()
+        .enumerate()
         .filter_map(|(at, step)| match step {
             MicroOp::Read(key, values) => Some((*key, &values[..], &transaction.steps[..at])),
             MicroOp::Write(..) => None,

@@ -65,10 +65,8 @@ fn build(count: usize, mut below: impl FnMut(usize) -> usize) -> Case {
             })
             .chain([at as u32])
             .collect();
-        let (client, completed) = (
-            free[below(free.len())],
-            invoked + 1 + 2 * below(count - at) as u64,
-        );
+        let client = free[below(free.len())];
+        let completed = invoked + 1 + 2 * below(count - at) as u64;
         all.push(Transaction {
             client,
             status,

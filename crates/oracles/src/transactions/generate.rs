@@ -27,7 +27,8 @@ pub fn generate_from(mut below: impl FnMut(usize) -> usize, max_transactions: us
     // Long forks need transactions that write one key, and others that read all.
     let is_split = below(5) == 0;
     let mut commits = vec![vec![Vec::new(); is_list.len()]];
-    let (mut transactions, mut next_value) = (Vec::new(), 0);
+    let mut transactions = Vec::new();
+    let mut next_value = 0;
     let has_final_read = below(4) == 0;
     for _ in 0..count - usize::from(has_final_read) {
         let mut snapshot = if disorder == 0 {

@@ -28,7 +28,8 @@ pub fn write_list_append(
     let mut active: Vec<(usize, u64)> = (0..KEYS).map(|key| (key, 0)).collect();
     let mut lists = vec![String::new(); KEYS];
     let mut running: Vec<Option<Vec<ListMicroOp>>> = vec![None; clients as usize];
-    let (mut invoked, mut events) = (0, 0_u64);
+    let mut invoked = 0;
+    let mut events = 0_u64;
     while events < 2 * u64::from(transactions) {
         let client = random.below(clients.into()) as usize;
         let (kind, steps) = match running[client].take() {
@@ -62,17 +63,19 @@ pub fn write_list_append(
             None if kind == "ok" => format!("[:r {key} [{}]]", lists[key].trim_start()),
             None => format!("[:r {key} nil]"),
         });
-        let (value, time) = (steps.collect::<Vec<_>>().join(" "), events * 1_000);
+        let value = steps.collect::<Vec<_>>().join(" ");
+        let time = events * 1_000;
         writeln!(
             out,
             "{{:index {events}, :time {time}, :type :{kind}, :process {client}, :f :txn, :value [{value}]}}"
         )?;
         events += 1;
     }
-    let written = lists
-        .iter()
-        .position(|list| !list.is_empty())
-        .filter(|_| broken);
+    let written = if broken {
+        lists.iter().position(|list| !list.is_empty())
+    } else {
+        None
+    };
     for (key, kind) in written
         .into_iter()
         .flat_map(|key| [(key, "invoke"), (key, "ok")])

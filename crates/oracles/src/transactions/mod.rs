@@ -88,7 +88,8 @@ impl Case {
         for transaction in &self.transactions {
             for step in &transaction.steps {
                 let (MicroOp::Read(key, _) | MicroOp::Write(key, _)) = step;
-                let (name, is_list) = (format!("k{key}"), self.is_list[*key]);
+                let name = format!("k{key}");
+                let is_list = self.is_list[*key];
                 let added = match step {
                     MicroOp::Write(_, value) if is_list => {
                         builder.append(&name, &value.to_string())

@@ -83,7 +83,8 @@ const MAX_COMPARISONS_PER_OPERATION: usize = 16;
 fn test_with_chain_clocks(view: &KeyView<'_>, clocks: &ChainClocks) -> Option<u64> {
     let place = |op: OpId| view.provenance().place(op);
     let has_past = |op: OpId| u64::from(clocks.has_past(place(op)));
-    let (mut earlier, mut tested) = (0, 0);
+    let mut earlier = 0;
+    let mut tested = 0;
     let mut comparisons_left =
         MAX_COMPARISONS_PER_OPERATION * (view.writes.len() + view.reads.len());
     for (_, record) in view.records() {
@@ -133,7 +134,8 @@ impl<'v, 'h> PastChecker<'v, 'h> {
     /// Processes the next operation, in the order of invocation. If it is a sound read, tells
     /// whether it may have held all that happened before it.
     fn take(&mut self, op: &OpRecord) -> PastCoverage {
-        let (view, session) = (self.view, op.session.at());
+        let view = self.view;
+        let session = op.session.at();
         let delta = Delta::of(view, self.before, op);
         let writes = delta.writes().map(number);
         self.bounds.add(session, delta.as_known_at, writes);
@@ -273,7 +275,8 @@ fn report(view: &KeyView<'_>, before: &HappensBefore, read: &ReadView<'_>, found
         let chain = before.chain(view.provenance(), is_cause, read.id)?;
         let write = missing(*chain.first()?)?;
         let missing_write = MissingWrite::of(view, read, write).with(with_answers(view, &chain));
-        let (read, ignored) = (read.id, missing_write.ignored);
+        let read = read.id;
+        let ignored = missing_write.ignored;
         let finding = Finding::CauseMissed {
             read,
             chain,

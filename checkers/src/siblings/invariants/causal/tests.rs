@@ -296,8 +296,10 @@ fn nothing_is_missed_by_chain_clocks(view: &KeyView<'_>, clocks: &ChainClocks, r
         let Some(OpView::Read(_, read)) = view.op_view_of(record) else {
             continue;
         };
-        for write in read.returned.iter().filter(|_| read.sound) {
-            past.extend(rows.past(view, view.writes[write].id));
+        if read.sound {
+            for write in read.returned.iter() {
+                past.extend(rows.past(view, view.writes[write].id));
+            }
         }
         let known = clocks.known_after(place(op));
         for write in past

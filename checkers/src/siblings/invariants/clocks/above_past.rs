@@ -39,8 +39,11 @@ impl<'s, 'v, 'h> AbovePast<'s, 'v, 'h> {
     /// True when the version of `upper` is above everything in the past of `write`.
     fn is_above_past_of(&self, upper: usize, write: usize, depth: usize) -> bool {
         let view = self.input.view;
-        let previous = view.writes[write].previous();
-        let previous = previous.filter(|_| self.with_previous);
+        let previous = if self.with_previous {
+            view.writes[write].previous()
+        } else {
+            None
+        };
         let covered = view.edges(write).iter().map(|edge| edge.lower());
         let mut past = covered.chain(previous);
         past.all(|lower| self.is_above(upper, lower, depth))

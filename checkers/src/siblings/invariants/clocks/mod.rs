@@ -59,10 +59,12 @@ use crate::{
 use above_past::AbovePast;
 
 pub(super) fn soundness(input: &CheckInput<'_, '_>, found: &mut Findings) {
-    let (view, clocks) = (input.view, input.clocks);
+    let view = input.view;
+    let clocks = input.clocks;
     for (upper, write) in view.writes.iter().enumerate() {
         for edge in view.edges(upper) {
-            let (source, lower) = (edge.source, edge.lower());
+            let source = edge.source;
+            let lower = edge.lower();
             let Some(below) = clocks.below(lower, upper) else {
                 continue;
             };
@@ -88,7 +90,8 @@ pub(super) fn soundness(input: &CheckInput<'_, '_>, found: &mut Findings) {
 }
 
 pub(super) fn precision(input: &CheckInput<'_, '_>, found: &mut Findings) {
-    let (view, clocks) = (input.view, input.clocks);
+    let view = input.view;
+    let clocks = input.clocks;
     if clocks.actors() == 0 {
         return;
     }
@@ -117,7 +120,8 @@ pub(super) fn precision(input: &CheckInput<'_, '_>, found: &mut Findings) {
     clocks.sort_by_row(&mut others);
     let by_row = clocks.clocks_by_row();
     let certain = [false, true].map(|dotted| clocks.certain(dotted));
-    let (mut first, mut pairs) = (None, 0);
+    let mut first = None;
+    let mut pairs = 0;
     let mut equals = Equals::default();
     for upper in others {
         let may = view.writes[upper].covers_may();
@@ -200,7 +204,8 @@ impl<'w> Equals<'w> {
 /// candidates than that, they are exactly its past. The same holds for the wider `may` past, where
 /// that consists of the direct past of each write and its client's previous write.
 fn plain_writes(input: &CheckInput<'_, '_>, candidates: &Candidates<'_, '_>) -> Vec<bool> {
-    let (view, clocks) = (input.view, input.clocks);
+    let view = input.view;
+    let clocks = input.clocks;
     if view.model() == ObjectModel::Replica {
         return vec![false; view.writes.len()];
     }
@@ -249,16 +254,20 @@ fn with_reports(input: &CheckInput<'_, '_>, writes: [usize; 2], given: Option<Op
 
 /// Whether a read returned a write with all that is known of its version: a dot alone does not tell its past.
 pub(super) fn reports(input: &CheckInput<'_, '_>, read: OpId, write: usize) -> bool {
-    let (Some(OpView::Read(_, read)), Some(known)) =
-        (input.view.op_view(read), input.clocks.known(write))
-    else {
+    let Some(OpView::Read(_, read)) = input.view.op_view(read) else {
+        return false;
+    };
+    let Some(known) = input.clocks.known(write) else {
         return false;
     };
     // Where a read returned a write twice, its first version counts.
     let mut siblings = read.read().siblings.iter().zip(read.siblings.iter());
     let version = siblings.find_map(|(sibling, returned)| {
-        let version = sibling.version.as_ref();
-        version.filter(|_| returned == Some(write))
+        if returned == Some(write) {
+            sibling.version.as_ref()
+        } else {
+            None
+        }
     });
     version.is_some_and(|version| {
         let has_past = |version: &Version| !matches!(version, Version::Dotted { past: None, .. });
@@ -299,7 +308,8 @@ pub(super) fn advances(write: &Write) -> Option<bool> {
 }
 
 pub(super) fn identity(input: &CheckInput<'_, '_>, found: &mut Findings) {
-    let (view, clocks) = (input.view, input.clocks);
+    let view = input.view;
+    let clocks = input.clocks;
     found.tested_times((clocks.len() as u64).saturating_sub(1));
     let writes = if clocks.may_share_versions() {
         clocks.by_identity()
@@ -329,7 +339,8 @@ pub(super) fn identity(input: &CheckInput<'_, '_>, found: &mut Findings) {
             if !same_version(version, known.version) {
                 found.violated(|| {
                     let write = view.writes[write].id;
-                    let (known_from, read) = (known.reported_by, read.id);
+                    let known_from = known.reported_by;
+                    let read = read.id;
                     let finding = Finding::VersionChanged {
                         write,
                         known_from,

@@ -8,7 +8,7 @@
 
 use std::collections::VecDeque;
 
-use super::{OrderedRead, disproof, ignored, add_order_witnesses};
+use super::{OrderedRead, add_order_witnesses, disproof, ignored};
 use crate::{
     history::OpId,
     siblings::{causality::KeyView, write_set::WriteSet},
@@ -133,7 +133,8 @@ impl Graph<'_, '_> {
         let Some(at) = (0..cycle.len()).find(lacks) else {
             return GraphResult::Unknown;
         };
-        let (lacking, missed) = (next(at), next(at + 1));
+        let lacking = next(at);
+        let missed = next(at + 1);
         let mut evidence: Vec<_> = cycle.iter().map(|node| self.id(*node)).collect();
         for at in 0..cycle.len() {
             let Some(read) = self.read(next(at)) else {
@@ -146,7 +147,8 @@ impl Graph<'_, '_> {
             }
         }
         add_order_witnesses(view, &mut evidence);
-        let (read, write) = (self.id(lacking), self.id(missed));
+        let read = self.id(lacking);
+        let write = self.id(missed);
         let refuted = self.read(lacking).and_then(|number| {
             let read = self.reads[number].read;
             ignored(view, read, self.writes[missed])

@@ -161,10 +161,14 @@ fn report_crossing(
         let returned = one.read.returned.difference(&other.seen).next();
         returned.or_else(|| one.seen.difference(&other.seen).next())
     };
-    let (Some(one), Some(other)) = (only(smaller, larger), only(larger, smaller)) else {
+    let Some(one) = only(smaller, larger) else {
         return;
     };
-    let (smaller, larger) = (smaller.read, larger.read);
+    let Some(other) = only(larger, smaller) else {
+        return;
+    };
+    let smaller = smaller.read;
+    let larger = larger.read;
     found.violated(|| {
         let mut evidence = vec![smaller.id, larger.id];
         let returned = view
@@ -209,7 +213,8 @@ impl<'v, 'h> Ranking<'v, 'h> {
     ///
     /// At equal times only a client's own order and the sources of a context order operations.
     fn sweep(&self, found: &mut Findings) -> bool {
-        let (provenance, key) = (self.view.provenance(), self.view.key);
+        let provenance = self.view.provenance();
+        let key = self.view.key;
         let (ids, ops) = provenance.records(key);
         let rank = |place: Place| {
             let op = &ops[place.at()];
@@ -240,8 +245,10 @@ impl<'v, 'h> Ranking<'v, 'h> {
     /// Reports that `first` completed before `second` was invoked, but has the larger rank.
     fn report(&self, first: OpId, second: OpId, found: &mut Findings) {
         let view = self.view;
-        let (Some(first_node), Some(second_node)) = (view.op_view(first), view.op_view(second))
-        else {
+        let Some(first_node) = view.op_view(first) else {
+            return;
+        };
+        let Some(second_node) = view.op_view(second) else {
             return;
         };
         match (first_node, second_node) {
@@ -362,9 +369,10 @@ fn add_order_witnesses(view: &KeyView<'_>, evidence: &mut Vec<OpId>) {
     let mut witnesses = Vec::new();
     for &first in evidence.iter() {
         for &later in evidence.iter() {
-            let (Some(OpView::Write(write, _)), Some(OpView::Write(next, _))) =
-                (view.op_view(first), view.op_view(later))
-            else {
+            let Some(OpView::Write(write, _)) = view.op_view(first) else {
+                continue;
+            };
+            let Some(OpView::Write(next, _)) = view.op_view(later) else {
                 continue;
             };
             let Some(order_witness) = view.order_witness(write, next) else {

@@ -377,7 +377,7 @@ impl SiblingHistory {
         if self.shape.roaming && self.dice.one_in(10) {
             actor.node = self.dice.below(self.shape.nodes.into());
         }
-        let known = actor.known.get(&key).filter(|_| !blind);
+        let known = if blind { None } else { actor.known.get(&key) };
         let context = known.and_then(|known| known.answer.clone());
         self.send(client, key, kind, context);
     }
