@@ -426,7 +426,7 @@ fn order(operations: &mut Operations, format: Format) -> Result<Vec<Remark>, Fau
             "only the order of events was used, and times in reports are their numbers",
         )
     }];
-    let open = operations.asked_again;
+    let open = operations.abandoned;
     if open > 0 {
         let text = format!(
             "{open} operations got no response before their client's next request, so their outcome is unknown"

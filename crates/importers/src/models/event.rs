@@ -138,7 +138,8 @@ impl<'a> Event<'a> {
         };
         // A response may repeat the version of its request.
         let is_echo = |path: &Path, value: Raw<'_>| {
-            let is_same = |(own, asked): (&Path, Raw<'_>)| own.text == path.text && asked == value;
+            let is_same =
+                |(own, expected): (&Path, Raw<'_>)| own.text == path.text && expected == value;
             side == RESPONSE
                 && role == Role::Version
                 && path.is_argument
@@ -266,10 +267,10 @@ impl<'a> Event<'a> {
 
     /// What it has returned, unless that only repeats the request's value.
     pub(super) fn result(&self) -> Option<Raw<'a>> {
-        let [asked, returned] =
+        let [requested, returned] =
             [REQUEST, RESPONSE].map(|side| self.peek(side, Role::Value).map(|(_, value)| value));
         self.get(RESPONSE, Role::Output)
-            .or(returned.filter(|value| returned != asked && !value.is_null()))
+            .or(returned.filter(|value| returned != requested && !value.is_null()))
     }
 
     /// Whether it is a write that has returned a text other than its value, or a put that has returned another number.

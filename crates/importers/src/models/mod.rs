@@ -404,9 +404,12 @@ impl<'o> Reader<'o> {
             let kept = event.without_ignored();
             event.sides = kept.as_ref().unwrap_or(&sides);
             if ending != Ending::Failed {
-                let [asked, returned] =
+                let [requested, returned] =
                     [REQUEST, RESPONSE].map(|side| event.given(side, Role::Key).map(Raw::as_name));
-                let key = asked.as_deref().or(returned.as_deref()).unwrap_or_default();
+                let key = requested
+                    .as_deref()
+                    .or(returned.as_deref())
+                    .unwrap_or_default();
                 event.key = handles
                     .get(key)
                     .copied()

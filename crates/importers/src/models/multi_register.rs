@@ -195,7 +195,7 @@ impl Decode for MultiRegister {
         }
         let mut accesses = self.accesses(RESPONSE, event)?;
         // A read may be asked for by its keys alone.
-        let mut asked = self.accesses(REQUEST, event).or_else(|why| {
+        let mut requested = self.accesses(REQUEST, event).or_else(|why| {
             if accesses.is_empty() {
                 Err(why)
             } else {
@@ -204,18 +204,18 @@ impl Decode for MultiRegister {
         })?;
         let writes = |all: &[Access]| all.iter().any(|access| access.writes);
         if event.response().is_none() {
-            asked.retain(|access| access.writes);
-            accesses = asked;
-        } else if accesses.is_empty() || writes(&asked) && !writes(&accesses) {
+            requested.retain(|access| access.writes);
+            accesses = requested;
+        } else if accesses.is_empty() || writes(&requested) && !writes(&accesses) {
             // The response lists only the reads.
             let mut reads = accesses.into_iter();
-            for read in asked.iter_mut().filter(|access| !access.writes) {
+            for read in requested.iter_mut().filter(|access| !access.writes) {
                 *read = reads
                     .next()
                     .filter(|its| its.register == read.register)
                     .ok_or("expected the result of each read, in their order")?;
             }
-            accesses = asked;
+            accesses = requested;
         }
         let null = self.values.number("null");
         for access in &accesses {

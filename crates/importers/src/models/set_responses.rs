@@ -77,11 +77,12 @@ fn returning_as_value(history: &History) -> BTreeSet<CompactString> {
     let exchanges = history.operations.iter().map(|operation| &operation.action);
     for exchange in exchanges.filter(|each| each.ending == Some(Ending::Succeeded)) {
         let response = Raw(exchange.response.as_deref().unwrap_or("{}"));
-        let [asked, returned] = [Raw(&exchange.request), response].map(|side| side.field("value"));
+        let [requested, returned] =
+            [Raw(&exchange.request), response].map(|side| side.field("value"));
         let is_answer = |own: Raw<'_>| own.is_null() || own.as_u64().is_some();
         if result_field(response).is_some() {
             with_fields.insert(function(exchange));
-        } else if returned != asked && returned.is_some_and(is_answer) {
+        } else if returned != requested && returned.is_some_and(is_answer) {
             answering.insert(function(exchange));
         }
     }

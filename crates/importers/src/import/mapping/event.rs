@@ -267,7 +267,7 @@ impl Event {
         }
         event.marks.from_start = flag(Column::FromStart)? == Some(true);
         if kind == Kind::Invoke {
-            event.value = asked(fields, event.function);
+            event.value = request_value(fields, event.function);
             return Ok(event);
         }
         let ending = outcome::ending(
@@ -374,8 +374,8 @@ const fn has_amount(fields: &Fields) -> bool {
     fields.columns().has(Column::Value) || fields.columns().has(Column::Amount)
 }
 
-/// What an operation asks for: its value, or what a compare-and-set expects and writes.
-pub(crate) fn asked(fields: &Fields, function: Option<Function>) -> Option<Text> {
+/// The value of a request: its argument, or what a compare-and-set expects and writes.
+pub(crate) fn request_value(fields: &Fields, function: Option<Function>) -> Option<Text> {
     let [value, new] = [Column::Value, Column::New].map(|column| fields.get(column));
     match (function, fields.get(Column::Expected)) {
         (Some(Function::CompareAndSet), Some(Raw(expected))) => new

@@ -22,7 +22,7 @@ use sibcheck_checkers::{
 
 use super::{
     columns::Column,
-    event::{Event, Function, Kind, Text, asked, has_steps},
+    event::{Event, Function, Kind, Text, has_steps, request_value},
     fields::Fields,
     moment::Moment,
     outcome::{self, Source, is_false, is_not_found},
@@ -172,7 +172,7 @@ pub(crate) fn events(
             outcome::is_ignored(result, fields, function == Function::Delete)
         });
     let (value, output) = (
-        asked(fields, Some(function)),
+        request_value(fields, Some(function)),
         output.map(|output| output.0.into()),
     );
     if is_ignored {
@@ -251,37 +251,37 @@ pub(crate) fn settle_results(operations: &mut Operations) -> bool {
     let mut unwritten: BTreeSet<Text> = reads
         .iter()
         .filter(|read| read.marks.result.is_some())
-        .filter_map(|read| read.answered.clone())
+        .filter_map(|read| read.response.clone())
         .collect();
     let words = unwritten.len();
     for value in writes
         .iter()
-        .filter_map(|write| write.asked())
+        .filter_map(|write| write.request())
         .flat_map(|value| value.items().chain([value]))
     {
         unwritten.remove(value.0);
     }
-    let has_own_value = |read: &&Operation| read.asked.is_some() && read.asked != read.answered;
+    let has_own_value = |read: &&Operation| read.request.is_some() && read.request != read.response;
     let are_statuses = words > 0
         && reads.iter().all(|read| {
             read.status != Status::Ok
                 || read.marks.result.is_some()
-                || read.answered() == Some(Raw::NULL)
+                || read.response() == Some(Raw::NULL)
         })
         && (reads.iter().any(has_own_value)
             || unwritten.len() == words
                 && reads
                     .iter()
-                    .all(|read| read.answered() != Some(Raw("false"))));
+                    .all(|read| read.response() != Some(Raw("false"))));
     for operation in &mut operations.list {
         let value = operation
-            .asked
+            .request
             .take_if(|_| operation.function == Function::Read);
-        let word = operation.answered().filter(|word| {
+        let word = operation.response().filter(|word| {
             unwritten.contains(word.0) && word.0.contains(char::is_alphabetic) && word.is_string()
         });
-        let is_missing = operation.answered().is_some_and(is_not_found);
-        (operation.status, operation.answered) = match operation.marks.result {
+        let is_missing = operation.response().is_some_and(is_not_found);
+        (operation.status, operation.response) = match operation.marks.result {
             Some(kind)
                 if operation.status == Status::Ok
                     && (are_statuses || word.is_some() && kind != Kind::Ok) =>

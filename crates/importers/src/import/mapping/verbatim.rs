@@ -266,7 +266,7 @@ pub(crate) fn interpret(operations: &mut Operations, are_pairs: bool) -> History
                 all: &Operations,
                 recorded: &pairing::Operation|
      -> Result<(), BadEvent> {
-        let (request, response) = (recorded.asked().unwrap_or(Raw::NULL), recorded.answered());
+        let (request, response) = (recorded.request().unwrap_or(Raw::NULL), recorded.response());
         if let Some(other) = response
             .and_then(|response| response.field("f"))
             .filter(|other| request.field("f") != Some(*other))

@@ -23,11 +23,11 @@ impl Calls {
         all: &Operations,
         recorded: &pairing::Operation,
         call: Call,
-        asked: Data,
+        argument: Data,
     ) -> &mut Operation {
         let action = Action {
             call,
-            asked,
+            asked: argument,
             answered: Data::NULL,
             last: call == Call::Read && recorded.marks.is_final && recorded.status == Status::Ok,
         };

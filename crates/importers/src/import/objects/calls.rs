@@ -31,12 +31,12 @@ use crate::import::{
     pairing::{self, BadEvent, Operations},
 };
 
-/// The key of an operation, what it asks and what it was answered.
+/// The key of an operation, its request and its response.
 #[derive(Clone, Copy)]
 struct Values<'o> {
     key: Option<Raw<'o>>,
-    asked: Option<Raw<'o>>,
-    answered: Option<Raw<'o>>,
+    request: Option<Raw<'o>>,
+    response: Option<Raw<'o>>,
 }
 
 impl<'o> Values<'o> {
@@ -50,29 +50,29 @@ impl<'o> Values<'o> {
             }
             value => Some(value),
         };
-        let (asked, answered) = (value(recorded.asked())?, value(recorded.answered())?);
+        let (request, response) = (value(recorded.request())?, value(recorded.response())?);
         Some(Self {
             key,
-            asked,
-            answered,
+            request,
+            response,
         })
     }
 }
 
 /// Whether values are pairs of a key and a value: nobody else asks for something when reading.
 fn are_pairs(operations: &Operations, settings: &Settings<'_>) -> bool {
-    let asks_for_key = |read: &pairing::Operation| {
+    let requests_key = |read: &pairing::Operation| {
         matches!(
             read.function,
             Function::Read | Function::Dequeue | Function::Drain
         ) && read
-            .asked()
+            .request()
             .and_then(Raw::tuple)
             .is_some_and(|[_, nothing]| nothing.is_null())
     };
     settings
         .are_pairs
-        .unwrap_or_else(|| operations.list.iter().any(asks_for_key))
+        .unwrap_or_else(|| operations.list.iter().any(requests_key))
 }
 
 /// Tells a set from a counter by what reads return, or else by what is added: the elements of a set differ.
@@ -85,10 +85,10 @@ pub(crate) fn set_or_counter(operations: &Operations, settings: &Settings<'_>) -
             .filter(move |each| each.function == function);
         all.filter_map(move |each| Values::of(operations, each, are_pairs))
     };
-    let added = || of(Function::Add).map(|add| add.asked.and_then(whole));
+    let added = || of(Function::Add).map(|add| add.request.and_then(whole));
     let has = |function| of(function).next().is_some();
     let is_set =
-        match of(Function::Read).find_map(|read| read.answered.filter(|found| !found.is_null())) {
+        match of(Function::Read).find_map(|read| read.response.filter(|found| !found.is_null())) {
             Some(found) => found.is_array() || found.is_object(),
             None if has(Function::Increment) || has(Function::Decrement) => false,
             None => added()
@@ -98,7 +98,7 @@ pub(crate) fn set_or_counter(operations: &Operations, settings: &Settings<'_>) -
                     numbers.is_sorted_by(|one, next| one < next)
                 }),
         };
-    let increments = of(Function::Increment).map(|add| add.asked.and_then(whole));
+    let increments = of(Function::Increment).map(|add| add.request.and_then(whole));
     if is_set {
         Model::GSet
     } else if has(Function::Decrement)
@@ -143,14 +143,14 @@ pub(crate) fn interpret(
             .list
             .iter()
             .filter(|each| each.function == Function::Enqueue);
-        all.filter_map(|each| Values::of(operations, each, are_pairs)?.asked)
+        all.filter_map(|each| Values::of(operations, each, are_pairs)?.request)
     };
     let rules = Rules {
         model,
         are_pairs,
         null_is_unknown: settings.options.null_is_unknown,
         enqueues_lists: enqueued().any(Raw::is_array),
-        enqueues_empty: enqueued().any(says_empty),
+        enqueues_empty: enqueued().any(means_empty),
     };
     let new = <(Calls, kafka::Consumers)>::default;
     let (calls, consumers) =
@@ -205,7 +205,7 @@ fn demand_keys(all: &Operations, are_pairs: bool) -> Result<(), Fault> {
         );
         is_request
             && Values::of(all, each, are_pairs)
-                .is_none_or(|values| values.key.is_none() && !each.tells_nothing())
+                .is_none_or(|values| values.key.is_none() && !each.is_uninformative())
     };
     let is_keyed = are_pairs || all.list.iter().any(|each| each.key.is_some());
     let Some(operation) = is_keyed.then(|| all.list.iter().find(lacks_key)).flatten() else {
@@ -224,7 +224,7 @@ fn demand_keys(all: &Operations, are_pairs: bool) -> Result<(), Fault> {
 }
 
 /// Whether a value is a word for an empty queue, such as `:exhausted`.
-fn says_empty(value: Raw<'_>) -> bool {
+fn means_empty(value: Raw<'_>) -> bool {
     value.is_string()
         && crate::import::mapping::outcome::of_maelstrom(value, true) == Some(Rejection::Empty)
 }
@@ -239,7 +239,7 @@ impl Calls {
         let Some(values) = Values::of(all, recorded, rules.are_pairs) else {
             return Ok(());
         };
-        let Some((call, asked)) = request(recorded, values.asked, rules.model)? else {
+        let Some((call, argument)) = request(recorded, values.request, rules.model)? else {
             return Ok(());
         };
         // A number and a text are two keys, so a text that looks like another kind of value keeps its quotes.
@@ -254,7 +254,7 @@ impl Calls {
                     .keys
                     .number(if is_ambiguous { key.0 } else { &name })
             });
-        let operation = self.add(all, recorded, call, asked);
+        let operation = self.add(all, recorded, call, argument);
         operation.key = key.unwrap_or(0);
         if call == Call::Dequeue
             && recorded.status == Status::Fail
@@ -275,40 +275,41 @@ impl Calls {
             );
             recorded.bad_response(problem, "record it as the value of the completion, or use --object if this is another object")
         };
-        let answered = values.answered.ok_or_else(|| wrong("the value", None))?;
+        let returned = values.response.ok_or_else(|| wrong("the value", None))?;
         operation.action.answered = match (call, rules.model) {
-            (Call::Read, _) if answered.is_null() && rules.null_is_unknown => {
+            (Call::Read, _) if returned.is_null() && rules.null_is_unknown => {
                 (operation.status, operation.completed, operation.action.last) =
                     (Status::Info, None, false);
                 Data::NULL
             }
             // A counter that does not exist yet.
-            (Call::Read, Model::GCounter | Model::PnCounter) if answered.is_null() => 0_u64.into(),
+            (Call::Read, Model::GCounter | Model::PnCounter) if returned.is_null() => 0_u64.into(),
             (Call::Read, Model::GCounter | Model::PnCounter) => Json::from(
-                whole(answered).ok_or_else(|| wrong("the whole number", Some(answered)))?,
+                whole(returned).ok_or_else(|| wrong("the whole number", Some(returned)))?,
             )
             .into(),
-            (Call::Read, _) if !answered.is_array() && !answered.is_null() => {
-                return Err(wrong("the list", Some(answered)));
+            (Call::Read, _) if !returned.is_array() && !returned.is_null() => {
+                return Err(wrong("the list", Some(returned)));
             }
-            (Call::Echo, _) => echoed(answered, &operation.action.asked),
+            (Call::Echo, _) => echoed(returned, &operation.action.asked),
             (Call::Dequeue, _) => {
-                self.take(answered, recorded.function == Function::Drain, rules);
+                self.take(returned, recorded.function == Function::Drain, rules);
                 return Ok(());
             }
-            _ => answered.to_json_with(true).into(),
+            _ => returned.to_json_with(true).into(),
         };
         Ok(())
     }
 
     /// Gives each element that the last operation took from a queue an operation of its own. A drain takes several and
     /// then finds the queue empty, and so do dequeues of some tests.
-    fn take(&mut self, answered: Raw<'_>, drains: bool, rules: Rules) {
-        let mut taken: Vec<Raw<'_>> = if answered.is_array() && (drains || !rules.enqueues_lists) {
-            answered.items().collect()
+    fn take(&mut self, returned: Raw<'_>, drains: bool, rules: Rules) {
+        let mut taken: Vec<Raw<'_>> = if returned.is_array() && (drains || !rules.enqueues_lists) {
+            returned.items().collect()
         } else {
-            let is_element = !answered.is_null() && (rules.enqueues_empty || !says_empty(answered));
-            Vec::from_iter(is_element.then_some(answered))
+            let is_element =
+                !returned.is_null() && (rules.enqueues_empty || !means_empty(returned));
+            Vec::from_iter(is_element.then_some(returned))
         };
         if drains || taken.is_empty() {
             taken.push(Raw::NULL);
@@ -324,11 +325,11 @@ impl Calls {
 /// The request of an operation; `None` if it is none.
 fn request(
     recorded: &pairing::Operation,
-    asked: Option<Raw<'_>>,
+    argument: Option<Raw<'_>>,
     model: Model,
 ) -> Result<Option<(Call, Data)>, BadEvent> {
     let wrong = |expected: &str| {
-        let found = asked.map_or("no field \"value\"".to_owned(), |found| {
+        let found = argument.map_or("no field \"value\"".to_owned(), |found| {
             shown::value(&found.to_json())
         });
         let problem = format!(
@@ -341,12 +342,12 @@ fn request(
         )
     };
     let element = || {
-        asked
+        argument
             .map(|value| value.to_json_with(true).into())
             .ok_or_else(|| wrong("an element"))
     };
     let amount = |sign: i64| {
-        let amount = match asked.filter(|asked| !asked.is_null()) {
+        let amount = match argument.filter(|argument| !argument.is_null()) {
             None if recorded.function != Function::Add => Some(1),
             amount => amount.and_then(whole),
         };
@@ -370,19 +371,19 @@ fn request(
 }
 
 /// The payload of the answer to an echo. Maelstrom records the whole body of the message.
-fn echoed(answered: Raw<'_>, asked: &Data) -> Data {
-    let mut fields = answered.fields();
+fn echoed(returned: Raw<'_>, argument: &Data) -> Data {
+    let mut fields = returned.fields();
     let payload = fields.find(|(name, _)| name.trim_start_matches(':') == "echo");
     let candidates = payload
         .map(|(_, payload)| payload)
         .into_iter()
-        .chain([answered]);
+        .chain([returned]);
     let mut candidates = candidates
         .map(|value| Data::from(value.to_json_with(true)))
         .peekable();
     let first = candidates.peek().cloned().unwrap_or_default();
-    if candidates.any(|value| value == *asked) {
-        asked.clone()
+    if candidates.any(|value| value == *argument) {
+        argument.clone()
     } else {
         first
     }

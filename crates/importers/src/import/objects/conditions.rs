@@ -46,7 +46,7 @@ pub(crate) fn apply(
         .collect();
     let values = || {
         list.iter()
-            .flat_map(|operation| [operation.asked(), operation.answered()])
+            .flat_map(|operation| [operation.request(), operation.response()])
             .flatten()
     };
     if !expected.is_empty()
@@ -69,7 +69,7 @@ pub(crate) fn apply(
         };
         if let Some(swap) = keys::swap_of(operation, expected, are_pairs) {
             is_assumed |= expected.is_null() && expects_absent.is_none();
-            (operation.asked, operation.function) = (Some(swap), Function::CompareAndSet);
+            (operation.request, operation.function) = (Some(swap), Function::CompareAndSet);
         }
     }
     let text = "a put with an empty expected value requires that its key is absent";

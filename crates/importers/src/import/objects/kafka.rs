@@ -87,9 +87,9 @@ pub(crate) fn push(
         )
     };
     let requests = recorded
-        .asked()
+        .request()
         .filter(|list| list.items().next().is_some());
-    let mut responses = recorded.answered().into_iter().flat_map(Raw::items);
+    let mut responses = recorded.response().into_iter().flat_map(Raw::items);
     for request in requests.ok_or_else(wrong)?.items() {
         let response = responses.next().unwrap_or(Raw::NULL);
         let name = request
@@ -97,32 +97,32 @@ pub(crate) fn push(
             .next()
             .and_then(Raw::as_str)
             .ok_or_else(wrong)?;
-        let (call, asked, answered) = match (name.trim_start_matches(':'), request.tuple()) {
+        let (call, input, output) = match (name.trim_start_matches(':'), request.tuple()) {
             ("send", Some([_, key, message])) => {
-                let (key, mut asked) = (key.as_name(), "{\"key\":".to_owned());
-                push_string(&mut asked, &key);
-                asked.extend([",\"msg\":", message.0, "}"]);
+                let (key, mut input) = (key.as_name(), "{\"key\":".to_owned());
+                push_string(&mut input, &key);
+                input.extend([",\"msg\":", message.0, "}"]);
                 let offset = response.items().nth(2).and_then(offset);
                 if let Some(offset) = offset {
-                    consumers.saw(&key, offset);
+                    consumers.note_offset(&key, offset);
                 }
-                (Call::Send, Data::packed(&asked), offset.map(Data::from))
+                (Call::Send, Data::packed(&input), offset.map(Data::from))
             }
             ("poll", _) => {
                 let result = response.items().nth(1);
                 consumers.unrecorded +=
                     u64::from(recorded.status == Status::Ok && result.is_none());
                 let polled = consumers.polled(client, calls.operations.len(), result);
-                let (asked, answered) = polled.unzip();
-                (Call::Poll, asked.unwrap_or_default(), answered)
+                let (input, output) = polled.unzip();
+                (Call::Poll, input.unwrap_or_default(), output)
             }
             _ => return Err(wrong()),
         };
-        let operation = calls.add(all, recorded, call, asked);
-        if recorded.status == Status::Ok && answered.is_none() {
+        let operation = calls.add(all, recorded, call, input);
+        if recorded.status == Status::Ok && output.is_none() {
             (operation.status, operation.completed) = (Status::Info, None);
         }
-        operation.action.answered = answered.unwrap_or_default();
+        operation.action.answered = output.unwrap_or_default();
     }
     Ok(())
 }
@@ -147,9 +147,9 @@ impl Consumers {
         let is_assigned = recorded.function == Function::Assign && recorded.status == Status::Ok;
         let from_start = is_assigned && recorded.marks.from_start;
         let logs = recorded
-            .asked()
+            .request()
             .filter(|logs| logs.is_array())
-            .or(recorded.answered());
+            .or(recorded.response());
         let logs = logs.filter(|_| from_start).into_iter().flat_map(Raw::items);
         self.by_client[recorded.client as usize] = Consumer {
             began,
@@ -165,7 +165,7 @@ impl Consumers {
     }
 
     /// Notes that a log has an offset, and returns the log's number.
-    fn saw(&mut self, key: &str, offset: u64) -> u32 {
+    fn note_offset(&mut self, key: &str, offset: u64) -> u32 {
         let log = self.logs.number(key);
         let end = self.ends.entry(log).or_default();
         *end = offset.saturating_add(1).max(*end);
@@ -188,7 +188,7 @@ impl Consumers {
         let pairs = result
             .items()
             .filter_map(|entry| entry.tuple().map(|[key, list]| (key.as_name(), list)));
-        let (mut asked, mut answered) = (String::new(), String::new());
+        let (mut input, mut output) = (String::new(), String::new());
         for (key, list) in result.fields().chain(pairs) {
             let mut range = None;
             for (offset, message) in list
@@ -196,10 +196,10 @@ impl Consumers {
                 .filter_map(|pair| offset(pair).zip(pair.items().nth(1)))
             {
                 if range.is_none() {
-                    push_name(&mut answered, &key);
+                    push_name(&mut output, &key);
                 }
                 let _ = write!(
-                    answered,
+                    output,
                     "{}[{offset},{}]",
                     if range.is_none() { '[' } else { ',' },
                     message.0
@@ -207,24 +207,21 @@ impl Consumers {
                 range.get_or_insert((offset, offset)).1 = offset;
             }
             let Some((first, last)) = range else { continue };
-            answered.push(']');
-            let (log, consumer) = (self.saw(&key, last), &mut self.by_client[client]);
+            output.push(']');
+            let (log, consumer) = (self.note_offset(&key, last), &mut self.by_client[client]);
             let from = (!consumer.is_subscribed)
                 .then(|| consumer.next.insert(log, last.saturating_add(1)));
-            push_name(&mut asked, &key);
-            let _ = write!(asked, "{}", from.flatten().unwrap_or(first));
+            push_name(&mut input, &key);
+            let _ = write!(input, "{}", from.flatten().unwrap_or(first));
         }
         let consumer = &mut self.by_client[client];
-        if answered.is_empty() {
+        if output.is_empty() {
             consumer.empty.push(index);
             return Some((Data::NULL, Data::NULL));
         }
         consumer.polls.push(index);
         consumer.empty.clear();
-        Some((
-            Data::packed(&(asked + "}")),
-            Data::packed(&(answered + "}")),
-        ))
+        Some((Data::packed(&(input + "}")), Data::packed(&(output + "}"))))
     }
 
     /// Marks the polls that show what is there in the end: those after all sends, and those of a consumer that has read all

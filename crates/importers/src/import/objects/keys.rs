@@ -38,22 +38,22 @@ pub(crate) fn are_pairs(operations: &Operations) -> Result<bool, ImportError> {
     let (mut unkeyed, mut doubtful) = (None, None);
     for operation in &operations.list {
         let reads = operation.function == Function::Read;
-        let asked = split(operation);
-        keyed |= reads && asked.is_some_and(|(_, value)| value[0].is_null());
-        pairs |= asked.is_some();
-        if asked.is_none() {
-            let first = if operation.tells_nothing() {
+        let pair = split(operation);
+        keyed |= reads && pair.is_some_and(|(_, value)| value[0].is_null());
+        pairs |= pair.is_some();
+        if pair.is_none() {
+            let first = if operation.is_uninformative() {
                 &mut doubtful
             } else {
                 &mut unkeyed
             };
             first.get_or_insert(operation.invoked);
         }
-        if let Some(answered) = operation
-            .answered()
+        if let Some(response) = operation
+            .response()
             .filter(|_| reads && operation.status == Status::Ok)
         {
-            let is_pair = answered.tuple::<2>().is_some();
+            let is_pair = response.tuple::<2>().is_some();
             pairs |= is_pair;
             unkeyed = unkeyed.or((!is_pair).then_some(operation.completed));
         }
@@ -73,14 +73,16 @@ pub(crate) fn are_pairs(operations: &Operations) -> Result<bool, ImportError> {
 /// The key in the value of an invocation, and the values beside it: two for a compare-and-set, which is `[k [from to]]` or
 /// `[k from to]`, and otherwise one and null.
 pub(crate) fn split(operation: &Operation) -> Option<(Raw<'_>, [Raw<'_>; 2])> {
-    let asked = operation.asked()?;
+    let request = operation.request()?;
     if operation.function != Function::CompareAndSet {
-        return asked.tuple().map(|[key, value]| (key, [value, Raw::NULL]));
+        return request
+            .tuple()
+            .map(|[key, value]| (key, [value, Raw::NULL]));
     }
-    let nested = asked
+    let nested = request
         .tuple()
         .and_then(|[key, values]| Some((key, values.tuple()?)));
-    nested.or_else(|| asked.tuple().map(|[key, from, to]| (key, [from, to])))
+    nested.or_else(|| request.tuple().map(|[key, from, to]| (key, [from, to])))
 }
 
 /// The value of the compare-and-set that a put or a delete is if it expects `old`. Beside a pair, `old` may have the key too.
@@ -88,7 +90,7 @@ pub(crate) fn swap_of(operation: &Operation, old: Raw<'_>, are_pairs: bool) -> O
     let (key, written) = if are_pairs {
         split(operation).map(|(key, [value, _])| (Some(key), Some(value)))?
     } else {
-        (None, operation.asked())
+        (None, operation.request())
     };
     let Raw(new) = match operation.function {
         Function::Write => written?,

@@ -138,7 +138,7 @@ impl Functions {
         {
             return Object::Bank;
         }
-        let told = self.first_lines.iter().find_map(|(function, _)| {
+        let implied = self.first_lines.iter().find_map(|(function, _)| {
             Some(match function {
                 Function::Read
                 | Function::Transfer
@@ -162,7 +162,7 @@ impl Functions {
                 | Function::Subscribe => Some(Model::Kafka),
             })
         });
-        if let Some(model) = told.flatten() {
+        if let Some(model) = implied.flatten() {
             return Object::Calls(model);
         }
         let mut reads = operations
@@ -170,7 +170,7 @@ impl Functions {
             .iter()
             .filter(|each| each.function == Function::Read);
         let of_registers =
-            self.demand(Object::Siblings).is_err() || reads.any(|read| read.answered().is_some());
+            self.demand(Object::Siblings).is_err() || reads.any(|read| read.response().is_some());
         let hints = [Column::Context, Column::Clock, Column::Dot, Column::Final];
         let may_be_siblings = !settings.is_edn
             && !operations.are_records
@@ -237,7 +237,7 @@ pub(crate) fn lacks_values(history: &AnyHistory, recorded: &Operations) -> bool 
             let values = recorded
                 .list
                 .iter()
-                .flat_map(|each| [each.asked(), each.answered()]);
+                .flat_map(|each| [each.request(), each.response()]);
             let is_empty = |value: Raw<'_>| {
                 value.is_null() || value.is_array() && value.items().all(Raw::is_null)
             };

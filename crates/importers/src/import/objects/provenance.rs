@@ -100,7 +100,7 @@ pub(crate) struct Carried {
     pub(crate) line: u64,
     pub(crate) sent: Option<Context>,
     /// The context of the answer, or the one that results from the answer's clocks.
-    pub(crate) answered: Option<Context>,
+    pub(crate) response: Option<Context>,
 }
 
 /// The result of matching contexts to answers.
@@ -148,10 +148,10 @@ pub(crate) fn resolve(
         let Carried {
             line,
             sent,
-            answered,
+            response,
         } = &carried[op.at()];
         if completes {
-            if let Some(context) = answered {
+            if let Some(context) = response {
                 let is_revision = match &operation.action {
                     _ if context.clock().is_some() => false,
                     Action::Read(read) => {

@@ -182,18 +182,18 @@ impl Registers {
     }
 
     fn push(&mut self, all: &Operations, recorded: &pairing::Operation) -> Result<(), BadEvent> {
-        let mut answered = recorded.answered();
-        let (key, asked) = if self.are_pairs {
-            let Some((key, asked)) = keys::split(recorded) else {
+        let mut response = recorded.response();
+        let (key, arguments) = if self.are_pairs {
+            let Some((key, arguments)) = keys::split(recorded) else {
                 self.unplaced += 1;
-                return if recorded.tells_nothing() {
+                return if recorded.is_uninformative() {
                     Ok(())
                 } else {
                     Err(self.no_pair(recorded))
                 };
             };
-            answered = answered.filter(|_| recorded.function == Function::Read);
-            if let Some(pair) = answered {
+            response = response.filter(|_| recorded.function == Function::Read);
+            if let Some(pair) = response {
                 let [found, value] = pair.tuple().ok_or_else(|| {
                     let name = Key::of(key, true).name;
                     recorded.bad_response(
@@ -202,27 +202,27 @@ impl Registers {
                     )
                 })?;
                 all.same_key(recorded, recorded.completed, [found, key])?;
-                answered = Some(value);
+                response = Some(value);
             }
-            (self.key(key, true), Some(asked))
+            (self.key(key, true), Some(arguments))
         } else if recorded.function == Function::CompareAndSet {
             (
                 self.labelled(all, recorded.key),
-                recorded.asked().and_then(Raw::tuple),
+                recorded.request().and_then(Raw::tuple),
             )
         } else {
             (
                 self.labelled(all, recorded.key),
-                recorded.asked().map(|value| [value, Raw::NULL]),
+                recorded.request().map(|value| [value, Raw::NULL]),
             )
         };
-        let action = self.request(recorded, asked)?;
+        let action = self.request(recorded, arguments)?;
         let mut operation = all.timed(recorded, self.names.client(all.client(recorded)), action);
         operation.key = key;
-        self.complete(&mut operation, recorded, answered)?;
+        self.complete(&mut operation, recorded, response)?;
         if let (Action::Read(Some(found)), true) = (operation.action, self.has_written)
             && recorded.function == Function::Read
-            && answered.is_some_and(is_composite)
+            && response.is_some_and(is_composite)
         {
             self.composite
                 .get_or_insert((all.line(recorded.completed), found));
@@ -277,9 +277,9 @@ impl Registers {
     fn request(
         &mut self,
         recorded: &pairing::Operation,
-        asked: Option<[Raw<'_>; 2]>,
+        arguments: Option<[Raw<'_>; 2]>,
     ) -> Result<Action, BadEvent> {
-        let (action, written) = match (recorded.function, asked) {
+        let (action, written) = match (recorded.function, arguments) {
             (Function::Read, _) => return Ok(Action::Read(None)),
             (Function::Delete, _) => (Action::Write(self.value(Raw::NULL)), Raw::NULL),
             (Function::Write, Some([value, _])) => (Action::Write(self.value(value)), value),
@@ -329,13 +329,13 @@ impl Registers {
         &mut self,
         operation: &mut Operation,
         recorded: &pairing::Operation,
-        answered: Option<Raw<'_>>,
+        response: Option<Raw<'_>>,
     ) -> Result<(), BadEvent> {
         match (&mut operation.action, recorded.status) {
             (Action::Read(returned), Status::Ok) => {
                 let remedy = "record the value of each completed read, with null for an absent key, or give --outcome missing=FIELD=TEXT; if such reads have no result field, that is get:missing=result=null";
                 let missing = || recorded.bad_response("expected the value that was read", remedy);
-                *returned = Some(self.value(answered.ok_or_else(missing)?));
+                *returned = Some(self.value(response.ok_or_else(missing)?));
             }
             (Action::Write(_), Status::Fail)
                 if recorded.function == Function::Delete
@@ -370,13 +370,13 @@ impl Registers {
                 Status::Ok,
             ) if recorded.marks.ending == Ending::Rejected(Rejection::NotSwapped) => {
                 *swapped = false;
-                let asked = [*expected, *new];
+                let requested = [*expected, *new];
                 // An answer may only repeat the request.
-                if let Some(found) = answered
+                if let Some(found) = response
                     && found
                         .tuple()
-                        .is_none_or(|pair| pair.map(|value| self.value(value)) != asked)
-                    && !asked.contains(&self.value(found))
+                        .is_none_or(|pair| pair.map(|value| self.value(value)) != requested)
+                    && !requested.contains(&self.value(found))
                 {
                     operation.action = Action::Read(Some(self.value(found)));
                     self.found += 1;

@@ -91,7 +91,7 @@ fn expected_and_new(swap: &Operation, are_pairs: bool) -> Option<[Raw<'_>; 2]> {
     if are_pairs {
         keys::split(swap).map(|(_, values)| values)
     } else {
-        swap.asked().and_then(Raw::tuple)
+        swap.request().and_then(Raw::tuple)
     }
 }
 
@@ -100,7 +100,7 @@ fn written(operation: &Operation, are_pairs: bool) -> Option<Raw<'_>> {
     match operation.function {
         Function::CompareAndSet => expected_and_new(operation, are_pairs).map(|[_, new]| new),
         Function::Write if are_pairs => keys::split(operation).map(|(_, [value, _])| value),
-        Function::Write => operation.asked(),
+        Function::Write => operation.request(),
         _ => None,
     }
 }
@@ -132,7 +132,7 @@ pub(crate) fn apply(
             .or_else(|| replacing.has_omitted_null(operation)?.then_some(Raw::NULL));
         let swap = old.and_then(|old| keys::swap_of(operation, old, are_pairs));
         if swap.is_some() {
-            (operation.asked, operation.function) = (swap, Function::CompareAndSet);
+            (operation.request, operation.function) = (swap, Function::CompareAndSet);
         }
     }
 }
@@ -193,10 +193,10 @@ impl Swaps<'_> {
                 continue;
             };
             if values.contains(old.0) {
-                write.answered = Some(old.0.into());
+                write.response = Some(old.0.into());
                 // A compare-and-set that has found neither of its values is a read.
                 if let Some(swap) = keys::swap_of(write, Raw::NULL, are_pairs) {
-                    (write.asked, write.function) = (Some(swap), Function::CompareAndSet);
+                    (write.request, write.function) = (Some(swap), Function::CompareAndSet);
                 }
                 (write.status, write.marks.ending) =
                     (Status::Ok, Ending::Rejected(Rejection::NotSwapped));
@@ -256,7 +256,7 @@ impl Swaps<'_> {
                     text,
                 ));
             }
-            swap.answered = Some(old.0.into());
+            swap.response = Some(old.0.into());
             swap.marks.ending = Ending::Rejected(Rejection::NotSwapped);
         }
         None

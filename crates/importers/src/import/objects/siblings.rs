@@ -44,15 +44,15 @@ const REMEDY: &str = "docs/reference/foreign-formats.md has the fields of the pl
 
 impl Siblings {
     fn push(&mut self, all: &Operations, recorded: &pairing::Operation) -> Result<(), BadEvent> {
-        let [sent, mut answered] = [0, 1].map(|event| {
+        let [sent, mut response] = [0, 1].map(|event| {
             let versions = recorded
                 .versions
                 .as_ref()
                 .and_then(|both| both[event].as_deref());
             Fields::of(versions.map_or(Raw::NULL, Raw))
         });
-        if recorded.marks.is_missing && answered.given(Column::Siblings).is_none() {
-            answered.add("siblings", Raw("[]"));
+        if recorded.marks.is_missing && response.given(Column::Siblings).is_none() {
+            response.add("siblings", Raw("[]"));
         }
         let wrong = |problem: String| recorded.bad_request(problem, REMEDY);
         let key = recorded
@@ -62,9 +62,9 @@ impl Siblings {
         let node = recorded.node.map(|node| all.label(node));
         node.map_or(Ok(()), Key::check).map_err(wrong)?;
         let mut action = self.request(recorded, &sent).map_err(wrong)?;
-        let answered =
-            (recorded.status == Status::Ok).then(|| self.complete(&mut action, &answered));
-        let answered = answered
+        let response =
+            (recorded.status == Status::Ok).then(|| self.complete(&mut action, &response));
+        let response = response
             .transpose()
             .map_err(|problem| recorded.bad_response(problem, REMEDY))?;
         let mut operation = all.timed(
@@ -84,7 +84,7 @@ impl Siblings {
             sent: sent
                 .given(Column::Context)
                 .map(|context| self.clocks.context(context)),
-            answered: answered.flatten(),
+            response: response.flatten(),
         });
         Ok(())
     }
@@ -105,7 +105,7 @@ impl Siblings {
             Function::Delete => Data::NULL,
             _ => self.data(
                 recorded
-                    .asked()
+                    .request()
                     .ok_or("expected the \"value\" that is written")?,
             ),
         };
@@ -123,22 +123,22 @@ impl Siblings {
     fn complete(
         &mut self,
         action: &mut Action,
-        answered: &Fields,
+        response: &Fields,
     ) -> Result<Option<Context>, String> {
-        let context = answered
+        let context = response
             .given(Column::Context)
             .map(|context| self.clocks.context(context));
         let read = match action {
             Action::Write(write) => {
-                write.value.tag = write.value.tag.or(answered.typed(Column::Tag)?);
-                write.version = self.version(answered)?;
+                write.value.tag = write.value.tag.or(response.typed(Column::Tag)?);
+                write.version = self.version(response)?;
                 return Ok(
                     context.or_else(|| Some(Context::Clock(self.covers(write.version.as_ref()?)?)))
                 );
             }
             Action::Read(read) => read,
         };
-        let list = answered
+        let list = response
             .get(Column::Siblings)
             .filter(|list| list.is_array());
         let mut siblings = Vec::new();

@@ -70,11 +70,11 @@ impl Interpreter {
     fn add(&mut self, all: &Operations, operation: &Operation) -> Result<(), BadEvent> {
         let malformed = "expected a list of micro-operations";
         let request = operation
-            .asked()
+            .request()
             .and_then(steps)
             .ok_or_else(|| operation.bad_request(malformed, REMEDY))?;
         let is_ok = operation.status == Status::Ok;
-        let response = match operation.answered() {
+        let response = match operation.response() {
             Some(value) => {
                 Some(steps(value).ok_or_else(|| operation.bad_response(malformed, REMEDY))?)
             }
@@ -88,7 +88,7 @@ impl Interpreter {
                 && request
                     .iter()
                     .zip(response)
-                    .all(|(asked, answer)| asked.is_answered_by(*answer))
+                    .all(|(requested, answer)| requested.is_answered_by(*answer))
         };
         let is_mismatched = response
             .as_deref()
@@ -134,7 +134,7 @@ impl Interpreter {
             )
         };
         if operation.function == Function::Read && operation.status == Status::Ok {
-            for (account, balance) in operation.answered().and_then(balances).ok_or_else(wrong)? {
+            for (account, balance) in operation.response().and_then(balances).ok_or_else(wrong)? {
                 self.builder
                     .read(&account, Some(balance.0))
                     .map_err(|_| wrong())?;
@@ -167,7 +167,7 @@ impl Interpreter {
         let reads = all
             .list
             .iter()
-            .filter_map(|read| steps(read.answered()?))
+            .filter_map(|read| steps(read.response()?))
             .flatten();
         let values: BTreeSet<_> = reads
             .filter(|step| step.verb == Verb::Read && !step.value.is_null())
@@ -246,10 +246,10 @@ pub(crate) fn interpret(all: &mut Operations, is_bank: bool, settings: &Settings
 /// Parses the balances that are given as text, as in the cell of a table.
 pub(crate) fn unquote_balances(all: &mut Operations) {
     for operation in &mut all.list {
-        if let Some(text) = operation.answered().and_then(Raw::as_str)
+        if let Some(text) = operation.response().and_then(Raw::as_str)
             && let Ok(balances @ serde_json::Value::Object(_)) = serde_json::from_str(&text)
         {
-            operation.answered = Some(balances.to_string().into());
+            operation.response = Some(balances.to_string().into());
         }
     }
 }

@@ -52,26 +52,26 @@ pub(crate) struct Operation {
     pub(crate) invoked: Position,
     /// The position of the completion; meaningless if the status is `Info`.
     pub(crate) completed: Position,
-    pub(crate) asked: Option<Text>,
-    pub(crate) answered: Option<Text>,
+    pub(crate) request: Option<Text>,
+    pub(crate) response: Option<Text>,
     /// [`Event::versions`] of the invocation and of the completion.
     pub(crate) versions: Option<Box<[Option<Box<str>>; 2]>>,
 }
 
 impl Operation {
     /// The value of the invocation.
-    pub(crate) fn asked(&self) -> Option<Raw<'_>> {
-        self.asked.as_deref().map(Raw)
+    pub(crate) fn request(&self) -> Option<Raw<'_>> {
+        self.request.as_deref().map(Raw)
     }
 
     /// The value of the completion, if that is `ok` and the function returns something, or if a model may read it.
-    pub(crate) fn answered(&self) -> Option<Raw<'_>> {
-        self.answered.as_deref().map(Raw)
+    pub(crate) fn response(&self) -> Option<Raw<'_>> {
+        self.response.as_deref().map(Raw)
     }
 
     /// The name of its function, also if only a model interprets that.
     pub(crate) fn function_name(&self) -> Text {
-        match self.asked() {
+        match self.request() {
             Some(request) if self.function == Function::Operation => {
                 plain(request.field("f").map_or("", |name| name.0))
             }
@@ -92,7 +92,7 @@ impl Operation {
     }
 
     /// True for an operation that had no effect and observed nothing.
-    pub(crate) fn tells_nothing(&self) -> bool {
+    pub(crate) fn is_uninformative(&self) -> bool {
         self.status == Status::Fail || self.function == Function::Read && self.status != Status::Ok
     }
 
@@ -119,7 +119,7 @@ impl Operation {
     }
 
     fn forget_completion(&mut self) {
-        (self.status, self.answered) = (Status::Info, None);
+        (self.status, self.response) = (Status::Info, None);
         self.marks.ending = Ending::Unknown;
     }
 }
@@ -154,7 +154,7 @@ pub(crate) struct Operations {
     /// The first fault. Later events are left out.
     pub(crate) fault: Option<Fault>,
     /// The number of operations that had no response when their client invoked the next one.
-    pub(crate) asked_again: u64,
+    pub(crate) abandoned: u64,
     /// Whether the file has a record for each operation, so that its order says nothing.
     pub(crate) are_records: bool,
     /// Whether a string that begins with a colon is a keyword.
@@ -263,7 +263,7 @@ impl Operations {
             {
                 state.draining = Some(open);
             }
-            open => self.asked_again += u64::from(open.is_some()),
+            open => self.abandoned += u64::from(open.is_some()),
         }
         self.list.push(Operation {
             client,
@@ -274,9 +274,9 @@ impl Operations {
             marks: event.marks,
             invoked: position,
             completed: position,
-            asked: event.value,
-            answered: None,
-            versions: event.versions.map(|asked| Box::new([Some(asked), None])),
+            request: event.value,
+            response: None,
+            versions: event.versions.map(|sent| Box::new([Some(sent), None])),
         });
     }
 
@@ -294,9 +294,10 @@ impl Operations {
             (Some(other), _) if other != operation.function => {
                 Some(self.mismatched(operation, position, &format!("to a {}", other.name())))
             }
-            (_, Some((other, asked))) if other != asked => {
-                let [other, asked] = [other, asked].map(|key| self.label(key));
-                self.same_key(operation, position, [other, asked]).err()
+            (_, Some((other, invoked_key))) if other != invoked_key => {
+                let [other, invoked_key] = [other, invoked_key].map(|key| self.label(key));
+                self.same_key(operation, position, [other, invoked_key])
+                    .err()
             }
             _ => None,
         };
@@ -343,14 +344,14 @@ impl Operations {
             || is_verbatim && matches!(marks.ending, Ending::Rejected(_) | Ending::Executed);
         if has_responded {
             self.has_sums |= operation.function.adds()
-                && event.value != operation.asked
+                && event.value != operation.request
                 && event
                     .value
                     .as_deref()
                     .is_some_and(|sum| Raw(sum).as_i64().is_some());
             self.has_other_values |= matches!(operation.function, Function::Write | Function::Add)
                 && event.value.as_deref().is_some_and(|value| value != "null")
-                && event.value != operation.asked
+                && event.value != operation.request
                 && event.marks.said.is_none();
             self.has_other_values |= operation.function == Function::CompareAndSet
                 && event.marks.ending == Ending::Succeeded
@@ -358,10 +359,10 @@ impl Operations {
             // Such a delete may say whether its key existed. A record has that as its value.
             self.has_other_values |= operation.function == Function::Delete
                 && matches!(
-                    event.value.as_deref().or(operation.asked.as_deref()),
+                    event.value.as_deref().or(operation.request.as_deref()),
                     Some("false" | "true" | "1")
                 );
-            operation.answered = event
+            operation.response = event
                 .value
                 .filter(|_| !operation.function.returns_nothing());
         }
@@ -389,8 +390,8 @@ impl Operations {
             return Ok(());
         }
         match keys.map(|key| Key::of(key, true).name) {
-            [other, asked] if other != asked => {
-                let found = format!("about the key {other} and not {asked}");
+            [other, invoked_key] if other != invoked_key => {
+                let found = format!("about the key {other} and not {invoked_key}");
                 Err(self.mismatched(operation, position, &found))
             }
             _ => Ok(()),

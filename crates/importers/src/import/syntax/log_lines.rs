@@ -171,8 +171,9 @@ fn cut_off(line: u64, kind: &str, function: &str, value: Option<Raw<'_>>) -> Opt
         (None, None) => function,
         (Some(Raw("null" | "true" | "false")), _) => return None,
         (Some(value), Some((function, _))) => {
-            let only_asks = function.returns_nothing() || function == Function::CompareAndSet;
-            Some(value.0).filter(|_| kind == if only_asks { ":invoke" } else { ":ok" })?
+            let has_only_arguments =
+                function.returns_nothing() || function == Function::CompareAndSet;
+            Some(value.0).filter(|_| kind == if has_only_arguments { ":invoke" } else { ":ok" })?
         }
         _ => return None,
     };

@@ -46,8 +46,8 @@ fn contains(event: &Event<'_>) -> Result<bool, String> {
     let flag = |raw: Raw<'_>| matches!(raw.0, "true" | "false" | "1" | "0").then(|| !is_false(raw));
     let result = event.result().or(event.given(RESPONSE, Role::Value));
     // A record may have its result in the place of a value.
-    let asked = event.peek(REQUEST, Role::Value).map(|(_, value)| value);
-    if asked.is_some_and(|value| !value.is_null() && Some(value) != result) {
+    let requested = event.peek(REQUEST, Role::Value).map(|(_, value)| value);
+    if requested.is_some_and(|value| !value.is_null() && Some(value) != result) {
         return Err("in this model, `contains` takes only a key; for the elements of a set, give --model set and --function add=NAME".to_owned());
     }
     // The import has copied the result there.

@@ -90,9 +90,9 @@ pub(super) fn empty_expected(reading: &Reading<'_>) -> Vec<Answers> {
 /// Each word by itself, and all unknown results together: a store may have several words for a rejection.
 pub(super) fn unknown_words(reading: &Reading<'_>) -> Vec<Answers> {
     // An error that says more can only add a violation. A filter gives such an error a status.
-    let asks_for_errors = !reading.is_violated() && reading.options.filter.is_none();
+    let wants_errors = !reading.is_violated() && reading.options.filter.is_none();
     let remarks = reading.remarks();
-    let remarks = remarks.filter(|remark| asks_for_errors || remark.kind == Remark::UNKNOWN_RESULT);
+    let remarks = remarks.filter(|remark| wants_errors || remark.kind == Remark::UNKNOWN_RESULT);
     let mut all = of_roles(
         reading,
         remarks.filter_map(|remark| remark.other_roles.as_ref()),
