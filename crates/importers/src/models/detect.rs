@@ -20,9 +20,9 @@ impl BuiltIn {
             explains: true,
             ..options.clone()
         };
-        let find = |shown: &dyn Fn(&Event<'_>) -> Option<Self>| {
+        let find = |recognize: &dyn Fn(&Event<'_>) -> Option<Self>| {
             Reader::new(options, false, history).each(history, |_, event| {
-                shown(event).map_or(ControlFlow::Continue(()), ControlFlow::Break)
+                recognize(event).map_or(ControlFlow::Continue(()), ControlFlow::Break)
             })
         };
         // Then the version of a put is the new one, and no condition.
@@ -57,14 +57,14 @@ impl BuiltIn {
                 return Some(Self::Revisioned);
             }
             let is_of_stream = || event.function() == "append" && *has_lists;
-            shown_by(event)
+            implied_model(event)
                 .filter(|model| *model != Self::Versioned || !*has_value_at_zero)
                 .or_else(|| is_of_stream().then_some(Self::Stream))
         })
     }
 }
 
-fn shown_by(event: &Event<'_>) -> Option<BuiltIn> {
+fn implied_model(event: &Event<'_>) -> Option<BuiltIn> {
     let name = |role| event.peek(REQUEST, role).map(|(path, _)| &*path.name);
     let value = event.given(REQUEST, Role::Value);
     let verb = value

@@ -18,7 +18,7 @@ use crate::import::{FieldRole, Remark, mapping::roles::Role};
 use sibcheck_base::outside::Outside;
 
 /// The most fields, and the most operations, that are described.
-const MAX_SHOWN: usize = 60;
+const MAX_LISTED: usize = 60;
 
 fn field(path: &str, role: impl Display) -> Remark {
     Remark::new("field", "field", format!("{}: {role}", Outside(path)))
@@ -54,7 +54,7 @@ pub(crate) fn explain_fields(
         .collect();
     let roles = names
         .iter()
-        .take(MAX_SHOWN)
+        .take(MAX_LISTED)
         .filter(|name| !is_added(name, names.iter().map(|name| &**name)))
         .map(|name| match Role::of_column(name) {
             _ if unused.contains(&&**name) => field(name, "not used"),
@@ -75,7 +75,7 @@ impl Examples {
     /// Adds an operation that its model has read.
     pub(super) fn add(&mut self, operation: &Operation<Exchange>, event: &Event<'_>) {
         let ending = event.ending.get().name();
-        if self.kinds.len() >= MAX_SHOWN || !self.kinds.insert((event.function(), ending)) {
+        if self.kinds.len() >= MAX_LISTED || !self.kinds.insert((event.function(), ending)) {
             return;
         }
         let [request, response] = [REQUEST, RESPONSE].map(|side| {
@@ -115,7 +115,7 @@ impl Examples {
             role => Some(field(&path.text, role?)),
         };
         declared(&options.fields)
-            .chain(schema.paths.iter().filter_map(describe).take(MAX_SHOWN))
+            .chain(schema.paths.iter().filter_map(describe).take(MAX_LISTED))
             .chain(self.remarks)
             .collect()
     }

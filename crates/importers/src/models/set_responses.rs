@@ -22,7 +22,7 @@ use crate::import::{
     mapping::{outcome::plain, roles::Role},
 };
 
-/// What the responses to one function have said.
+/// A summary of all responses to one function.
 #[derive(Clone, Copy, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 struct Said {
@@ -107,25 +107,26 @@ impl Responses {
             all.entry(name).or_default().returns_as_value = true;
         }
         for exchange in history.operations.iter().map(|operation| &operation.action) {
-            let said = all.entry(function(exchange)).or_default();
+            let summary = all.entry(function(exchange)).or_default();
             let response = Raw(exchange.response.as_deref().unwrap_or("{}"));
             let returned = response.field("value").filter(|value| !value.is_null());
             let result = result_field(response);
-            said.is_ever_false |= response.fields().any(|(_, value)| value.0 == "false");
+            summary.is_ever_false |= response.fields().any(|(_, value)| value.0 == "false");
             if matches!(exchange.ending, Some(Ending::Rejected(_))) {
-                said.rejects = true;
-                said.misses |= exchange.ending == Some(Ending::Rejected(Rejection::Missing));
+                summary.rejects = true;
+                summary.misses |= exchange.ending == Some(Ending::Rejected(Rejection::Missing));
                 continue;
             }
-            said.has_results |= result.is_some()
+            summary.has_results |= result.is_some()
                 || returned.is_some() && returned != Raw(&exchange.request).field("value");
-            let as_value = || response.field("value").filter(|_| said.returns_as_value);
+            let as_value = || response.field("value").filter(|_| summary.returns_as_value);
             if let Some(result) = result.or_else(as_value) {
-                said.yes |= is_yes(result) == Some(true);
-                said.no |= is_yes(result) == Some(false) || result.0 == "1";
+                summary.yes |= is_yes(result) == Some(true);
+                summary.no |= is_yes(result) == Some(false) || result.0 == "1";
                 let is_own = Some(result) == Raw(&exchange.request).field("value");
-                said.has_elements |= result.is_null() || is_own && !matches!(result.0, "0" | "1");
-                said.has_others |= !result.is_null() && !is_own;
+                summary.has_elements |=
+                    result.is_null() || is_own && !matches!(result.0, "0" | "1");
+                summary.has_others |= !result.is_null() && !is_own;
             }
         }
         Self(all)
@@ -135,11 +136,11 @@ impl Responses {
     pub(super) fn read(&self, event: &Event<'_>) -> Option<bool> {
         self.by_result(event).or_else(|| {
             let function = event.function();
-            let said = event.response().and(self.0.get(&function))?;
-            let is_declared = || said.rejects && event.outcomes().any(OutcomeWord::is_rejection);
+            let summary = event.response().and(self.0.get(&function))?;
+            let is_declared = || summary.rejects && event.outcomes().any(OutcomeWord::is_rejection);
             let is_known = match &*function {
                 "add" | "insert" => is_declared(),
-                "remove" | "delete" => said.misses || is_declared(),
+                "remove" | "delete" => summary.misses || is_declared(),
                 _ => false,
             };
             is_known.then(|| !event.is_rejected())
@@ -154,26 +155,27 @@ impl Responses {
             // A change that only ever returns true may just say that it has succeeded.
             let is_ignored = match self.0.get(&function) {
                 _ if function == "contains" || !flag => false,
-                Some(said) if !said.is_ever_false => event.follows(convention),
+                Some(summary) if !summary.is_ever_false => event.follows(convention),
                 _ => event.options.conventions.contains(&convention),
             };
             return (!is_ignored).then_some(flag);
         }
-        let said = event.response().and(self.0.get(&function))?;
+        let summary = event.response().and(self.0.get(&function))?;
         let result = result.or_else(|| {
-            said.returns_as_value
+            summary
+                .returns_as_value
                 .then(|| event.get(RESPONSE, Role::Value))?
         });
         // Only a field that the user has named may hold exit codes.
         let is_inverted =
             || event.schema.declares(Role::Output) && event.follows(Convention::ZeroIsTrue);
-        let says_yes =
+        let means_yes =
             |result: Raw<'_>| Some(is_yes(result)? != (result.as_u64().is_some() && is_inverted()));
         if function == "contains" && event.is_missing() {
             return Some(false);
         } else if function == "contains"
-            && !said.has_results
-            && said.rejects
+            && !summary.has_results
+            && summary.rejects
             && rejections(event).next().is_some()
         {
             return Some(!event.is_rejected());
@@ -188,7 +190,7 @@ impl Responses {
                     .any(|path| rejections(event).any(|word| word.is_at(path)));
             return result
                 .filter(|count| counts && matches!(count.0, "0" | "1"))
-                .and_then(says_yes);
+                .and_then(means_yes);
         }
         let is_declared = |convention| event.options.conventions.contains(&convention);
         let is_true = match result {
@@ -196,24 +198,25 @@ impl Responses {
             _ if event.is_rejected() => false,
             // The element 0 does not mean no.
             Some(Raw("0"))
-                if !said.has_others
-                    && (said.has_elements || event.follows(Convention::ReturnsOldValue)) =>
+                if !summary.has_others
+                    && (summary.has_elements || event.follows(Convention::ReturnsOldValue)) =>
             {
                 true
             }
             Some(result)
-                if said.yes && (said.no || said.rejects) || is_declared(Convention::ZeroIsTrue) =>
+                if summary.yes && (summary.no || summary.rejects)
+                    || is_declared(Convention::ZeroIsTrue) =>
             {
-                says_yes(result)?
+                means_yes(result)?
             }
             Some(Raw("0"))
-                if !said.rejects
+                if !summary.rejects
                     && !is_declared(Convention::ReturnsNoValue)
                     && event.follows(Convention::ZeroIsFalse) =>
             {
                 return Some(false);
             }
-            _ => said.rejects.then_some(true)?,
+            _ => summary.rejects.then_some(true)?,
         };
         if result.is_some() {
             // The import has copied it there.

@@ -8,7 +8,7 @@ use super::{files::read_verbatim, reading::Reading};
 use crate::{import::Remark, models::explain_fields};
 
 /// The most operations that are shown.
-const MAX_SHOWN: usize = 30;
+const MAX_LISTED: usize = 30;
 
 /// The role of each field, and the first operation with each function and status.
 pub(super) fn explain(reading: &Reading<'_>) -> Vec<Remark> {
@@ -33,7 +33,7 @@ pub(super) fn explain(reading: &Reading<'_>) -> Vec<Remark> {
             Status::Info => "may take effect at any time, or never",
         };
         let function = request.split(' ').next().unwrap_or_default().to_owned();
-        if kinds.len() < MAX_SHOWN && kinds.insert((function, ending)) {
+        if kinds.len() < MAX_LISTED && kinds.insert((function, ending)) {
             remarks.push(Remark::new(
                 "operation",
                 "read as",

@@ -69,8 +69,8 @@ impl<'e> Event<'e> {
 
     /// Its type; `None` for a record.
     pub(crate) fn kind(&self) -> Option<Kind> {
-        let said = self.declared_as(Role::Type);
-        Kind::unless_record(said.or(self.given.get(Column::Type))?, self.given)
+        let status = self.declared_as(Role::Type);
+        Kind::unless_record(status.or(self.given.get(Column::Type))?, self.given)
     }
 
     /// Its key after the declared parts, as one JSON string. A completion may repeat only some parts, and gets null.
@@ -124,7 +124,7 @@ impl<'e> Event<'e> {
             .into_iter()
             .any(|fields| {
                 outcome::has_timed_out(fields, is_lost)
-                    || needs_success && outcome::said_within(fields, failure).is_some()
+                    || needs_success && outcome::find_in_completion(fields, failure).is_some()
             })
     }
 

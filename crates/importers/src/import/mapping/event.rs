@@ -180,7 +180,7 @@ pub(crate) struct Marks {
     /// How the operation has ended.
     pub(crate) ending: Ending,
     /// What the result of a completion says of that, if the operation returns nothing else.
-    pub(crate) said: Option<Ending>,
+    pub(crate) ending_by_result: Option<Ending>,
     /// See [`Fields::alias`].
     pub(crate) alias: u8,
 }
@@ -286,7 +286,7 @@ impl Event {
             .filter(|_| ending != Ending::Rejected(Rejection::NotSwapped));
         let value = fields.get(Column::Value).or(output);
         event.value = value.map(|value| value.0.into());
-        event.marks.said = output.and_then(outcome::of_result);
+        event.marks.ending_by_result = output.and_then(outcome::of_result);
         let is_shadowed = output.is_some() && output != value;
         // Jepsen's clients decide themselves what an error has shown.
         event.marks.is_missing =

@@ -420,7 +420,8 @@ impl Layout {
             && event.kind().is_some_and(|kind| kind != Kind::Invoke);
         for (name, value) in object.fields() {
             let column = Column::named(&name);
-            let says_more = |role| role == Role::Accepted && column.is_none() && self.is_verbatim;
+            let adds_meaning =
+                |role| role == Role::Accepted && column.is_none() && self.is_verbatim;
             let is_declared = self.declared.iter().any(|(field, _)| match &field.meaning {
                 // A model gets all fields.
                 Some(Meaning::Outcome(word)) => {
@@ -432,7 +433,7 @@ impl Layout {
                 // A table has its columns in all rows.
                 _ if value.is_null()
                     && (column.is_none() || field.role == Role::ReplacedValue)
-                    && !says_more(field.role) =>
+                    && !adds_meaning(field.role) =>
                 {
                     field.is_at(&name)
                 }
@@ -440,7 +441,7 @@ impl Layout {
                     field.is_at(&name)
                         && field.applies(event.is_read)
                         && self.names.is_for(field, event.function)
-                        && !says_more(field.role)
+                        && !adds_meaning(field.role)
                 }
             });
             // Beside a declared output, the arguments or the empty value of a read only repeat its request.

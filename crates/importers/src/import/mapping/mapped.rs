@@ -29,8 +29,8 @@ use sibcheck_base::outside::{self, Outside};
 /// The number of events that are paired at once.
 const BATCH: usize = 1_000;
 /// The most bytes of an input or an output in a message, and how many of them are from its end.
-const MAX_SHOWN: usize = 360;
-const SHOWN_END: usize = 60;
+const MAX_EXCERPT_BYTES: usize = 360;
+const EXCERPT_END_BYTES: usize = 60;
 
 /// Why a file could not be mapped.
 pub(crate) enum MapError {
@@ -42,9 +42,12 @@ pub(crate) enum MapError {
 /// A text on one line, without the middle of a long one.
 pub(crate) fn excerpt(text: &str) -> Outside<String> {
     let mut text: String = text.lines().map(str::trim).collect();
-    if text.len() > MAX_SHOWN {
-        let [start, end] =
-            [MAX_SHOWN - SHOWN_END, text.len() - SHOWN_END].map(|at| text.floor_char_boundary(at));
+    if text.len() > MAX_EXCERPT_BYTES {
+        let [start, end] = [
+            MAX_EXCERPT_BYTES - EXCERPT_END_BYTES,
+            text.len() - EXCERPT_END_BYTES,
+        ]
+        .map(|at| text.floor_char_boundary(at));
         text.replace_range(start..end, "…");
     }
     Outside(text)

@@ -30,8 +30,8 @@ pub(crate) enum Kind {
 
 impl Kind {
     /// The type of an event, given its field for that.
-    pub(crate) fn of_event(said: Raw<'_>) -> Option<Self> {
-        Self::of(said).or_else(|| match &*plain(said.0) {
+    pub(crate) fn of_event(status: Raw<'_>) -> Option<Self> {
+        Self::of(status).or_else(|| match &*plain(status.0) {
             "invocation" | "request" | "call" | "enter" | "start" | "begin" => Some(Self::Invoke),
             "completion" | "response" | "return" | "exit" => Some(Self::Ok),
             _ => None,
@@ -39,28 +39,28 @@ impl Kind {
     }
 
     /// The same for fields that may be those of a record, which may be a `request` too.
-    pub(crate) fn unless_record(said: Raw<'_>, fields: &Fields) -> Option<Self> {
+    pub(crate) fn unless_record(status: Raw<'_>, fields: &Fields) -> Option<Self> {
         let has_start = fields
             .get(Column::Start)
             .is_some_and(|start| !start.is_object());
         if has_start {
-            Self::of(said)
+            Self::of(status)
         } else {
-            Self::of_event(said)
+            Self::of_event(status)
         }
     }
 
     /// The type of an event, or how an operation ended, in the words and signs that people use. An error may leave the
     /// outcome open.
-    pub(crate) fn of(said: Raw<'_>) -> Option<Self> {
-        match said.0.as_bytes() {
+    pub(crate) fn of(status: Raw<'_>) -> Option<Self> {
+        match status.0.as_bytes() {
             b"\"invoke\"" | b"\":invoke\"" => return Some(Self::Invoke),
             b"\"ok\"" | b"\":ok\"" => return Some(Self::Ok),
             b"\"fail\"" | b"\":fail\"" => return Some(Self::Fail),
             _ => {}
         }
-        let said = said.as_name().trim_start_matches(':').to_lowercase();
-        Some(match said.as_str() {
+        let status = status.as_name().trim_start_matches(':').to_lowercase();
+        Some(match status.as_str() {
             "invoke" => Self::Invoke,
             "ok" | "true" | "success" | "succeeded" | "done" | "committed" => Self::Ok,
             "fail" | "failed" | "refused" | "rejected" | "aborted" => Self::Fail,
@@ -129,8 +129,8 @@ impl From<Kind> for Ending {
 }
 
 /// The ending of a code or a word that says more than whether something has failed.
-pub(crate) fn specific(said: Raw<'_>) -> Option<Ending> {
-    Some(match &*plain(said.0.trim_end_matches(".0")) {
+pub(crate) fn specific(status: Raw<'_>) -> Option<Ending> {
+    Some(match &*plain(status.0.trim_end_matches(".0")) {
         "404" | "410" | "404notfound" | "notfound" | "keynotfound" | "nosuchkey" | "errnokey" => {
             Ending::Rejected(Rejection::Missing)
         }
@@ -144,13 +144,13 @@ pub(crate) fn specific(said: Raw<'_>) -> Option<Ending> {
 }
 
 /// Whether a status says that an operation has succeeded.
-pub(crate) fn is_success(said: Raw<'_>) -> bool {
-    Kind::of(said) == Some(Kind::Ok)
+pub(crate) fn is_success(status: Raw<'_>) -> bool {
+    Kind::of(status) == Some(Kind::Ok)
 }
 
 /// Whether a status or an error says that a key does not exist.
-pub(crate) fn is_not_found(said: Raw<'_>) -> bool {
-    specific(said) == Some(Ending::Rejected(Rejection::Missing))
+pub(crate) fn is_not_found(status: Raw<'_>) -> bool {
+    specific(status) == Some(Ending::Rejected(Rejection::Missing))
 }
 
 /// Whether an error says that no response has come.
@@ -161,19 +161,23 @@ pub(crate) fn is_of_transport(error: &str) -> bool {
 }
 
 /// What the fields of a completion say, or else those of its result, as in Porcupine's operations.
-pub(crate) fn said_within<T>(fields: &Fields, said: impl Fn(&Fields) -> Option<T>) -> Option<T> {
+pub(crate) fn find_in_completion<T>(
+    fields: &Fields,
+    find: impl Fn(&Fields) -> Option<T>,
+) -> Option<T> {
     let result = fields
         .get(Column::Output)
         .filter(|result| result.is_object());
-    said(fields).or_else(|| said(&Fields::of(result?)))
+    find(fields).or_else(|| find(&Fields::of(result?)))
 }
 
 /// Whether the type, the status or the error of a completion says that no response has come. `is_lost` judges an error.
 pub(crate) fn has_timed_out(fields: &Fields, is_lost: impl Fn(&str) -> bool) -> bool {
-    let is_open = |said: Raw<'_>| {
-        Kind::of(said) == Some(Kind::Info) && !matches!(&*plain(said.0), "error" | "false" | "null")
+    let is_open = |status: Raw<'_>| {
+        Kind::of(status) == Some(Kind::Info)
+            && !matches!(&*plain(status.0), "error" | "false" | "null")
     };
-    let says_so = |fields: &Fields| {
+    let is_open_in = |fields: &Fields| {
         let has = |column, test: &dyn Fn(Raw<'_>) -> bool| fields.get(column).is_some_and(test);
         (has(Column::Type, &is_open)
             || has(Column::Status, &is_open)
@@ -181,7 +185,7 @@ pub(crate) fn has_timed_out(fields: &Fields, is_lost: impl Fn(&str) -> bool) -> 
             || has(Column::Error, &|error| is_lost(error.0)))
         .then_some(())
     };
-    said_within(fields, says_so).is_some()
+    find_in_completion(fields, is_open_in).is_some()
 }
 
 /// Whether a flag with this name is true after a timeout, so that false is no rejection.
@@ -217,8 +221,8 @@ pub(crate) fn of_maelstrom(error: Raw<'_>, needs_text: bool) -> Option<Rejection
                 .collect::<Vec<_>>()
                 .join(" ")
                 .to_lowercase();
-            let speaks_of = |words: &[&str]| words.iter().any(|word| text.contains(word));
-            let is_of_value = !needs_text || speaks_of(&OF_VALUES) && !speaks_of(&OF_OTHERS);
+            let mentions = |words: &[&str]| words.iter().any(|word| text.contains(word));
+            let is_of_value = !needs_text || mentions(&OF_VALUES) && !mentions(&OF_OTHERS);
             Some(if is_of_value {
                 Rejection::Condition
             } else {

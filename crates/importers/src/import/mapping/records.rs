@@ -51,14 +51,17 @@ pub(crate) fn is_record(fields: &Fields) -> bool {
 
 /// Whether the fields are of an event: their type says that it is an invocation or a completion.
 pub(crate) fn is_event(fields: &Fields) -> bool {
-    let said = fields.get(Column::Type).filter(|said| said.is_string());
-    said.is_some_and(|said| Kind::unless_record(said, fields).is_some()) && !is_typed_record(fields)
+    let status = fields.get(Column::Type).filter(|status| status.is_string());
+    status.is_some_and(|status| Kind::unless_record(status, fields).is_some())
+        && !is_typed_record(fields)
 }
 
 /// How the operation of a record has ended, if its type says so.
 pub(crate) fn kind(fields: &Fields) -> Option<Kind> {
-    let said = fields.get(Column::Type).filter(|said| said.is_string())?;
-    Kind::of(said).filter(|kind| *kind != Kind::Invoke)
+    let status = fields
+        .get(Column::Type)
+        .filter(|status| status.is_string())?;
+    Kind::of(status).filter(|kind| *kind != Kind::Invoke)
 }
 
 /// Whether the first object of a file has the type of a completion, but also the start and the end of its operation.
@@ -201,17 +204,18 @@ pub(crate) fn events(
 
 /// How the operation of a record has ended, unless its status is not understood.
 pub(crate) fn ending(fields: &Fields, end: Option<Moment>) -> Result<Ending, String> {
-    let is_flag =
-        |said: Raw<'_>| (is_false(said) || said.0 == "1") && outcome::has_flag_as_status(fields);
+    let is_flag = |status: Raw<'_>| {
+        (is_false(status) || status.0 == "1") && outcome::has_flag_as_status(fields)
+    };
     match end.and(fields.get(Column::Status)) {
-        Some(said)
-            if Kind::of(said).is_none_or(|kind| kind == Kind::Invoke)
-                && outcome::specific(said).is_none()
-                && !is_flag(said) =>
+        Some(status)
+            if Kind::of(status).is_none_or(|kind| kind == Kind::Invoke)
+                && outcome::specific(status).is_none()
+                && !is_flag(status) =>
         {
             Err(format!(
                 "expected a status of ok, fail or info, or one that --outcome declares, found {}; if the field {} is not a status, give it another role with --field",
-                Outside(said.to_json()),
+                Outside(status.to_json()),
                 fields.spelling(Column::Status).unwrap_or_default()
             ))
         }

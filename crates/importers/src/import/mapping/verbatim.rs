@@ -208,14 +208,20 @@ pub(crate) fn events(
     let is_read = || function.is_some_and(|name| Function::is_read(&name.as_name()));
     let is_missing = outcome::found_nothing(ending, response) && is_read();
     // A result may be a word for how the operation ended. That of a read is its value, unless it has another.
-    let said = output
+    let ending_by_result = output
         .filter(|_| input.is_none())
         .and_then(outcome::of_result)
-        .filter(|said| value.is_some() || *said != Ending::Succeeded || !is_read());
+        .filter(|ending_by_result| {
+            value.is_some() || *ending_by_result != Ending::Succeeded || !is_read()
+        });
     let is_flag = output == Some(Raw("true"))
         && fields.spelling(Column::Output) == Some("found")
         && is_read();
-    let is_status = said.and(value).and(output).and_then(Kind::of).is_some();
+    let is_status = ending_by_result
+        .and(value)
+        .and(output)
+        .and_then(Kind::of)
+        .is_some();
     let returned = match value {
         _ if is_missing => Some(Raw::NULL),
         Some(value) if !is_record && !value.is_null() => Some(value),
@@ -225,13 +231,13 @@ pub(crate) fn events(
             .or(is_record.then_some(Raw::NULL)),
     };
     let mut completion = parts.event(line, end, returned, nested_output);
-    completion.marks.ending = said
+    completion.marks.ending = ending_by_result
         .filter(|_| ending == Ending::Succeeded)
         .unwrap_or(ending);
     completion.kind = match kind {
         _ if is_missing => Kind::Ok,
         Kind::Ok => envelope([fields, response], is_record)
-            .or(said.and(output).and_then(Kind::of))
+            .or(ending_by_result.and(output).and_then(Kind::of))
             .unwrap_or(kind),
         _ => kind,
     };

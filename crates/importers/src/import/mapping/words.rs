@@ -135,7 +135,7 @@ impl Word {
 
     /// The word in the error, the status or the result of a completion that has shown nothing.
     pub(crate) fn of_failure(fields: &Fields) -> Option<Self> {
-        outcome::said_within(fields, |fields| {
+        outcome::find_in_completion(fields, |fields| {
             let columns = [Column::Error, Column::Status, Column::Output];
             columns.into_iter().find_map(|column| {
                 Self::of_error(

@@ -328,7 +328,7 @@ impl Operations {
             && (operation.function.returns_nothing()
                 || operation.function == Function::CompareAndSet)
         {
-            marks.ending = event.marks.said.unwrap_or(marks.ending);
+            marks.ending = event.marks.ending_by_result.unwrap_or(marks.ending);
         }
         let is_verbatim = operation.function == Function::Operation;
         operation.status = match if is_verbatim {
@@ -352,7 +352,7 @@ impl Operations {
             self.has_other_values |= matches!(operation.function, Function::Write | Function::Add)
                 && event.value.as_deref().is_some_and(|value| value != "null")
                 && event.value != operation.request
-                && event.marks.said.is_none();
+                && event.marks.ending_by_result.is_none();
             self.has_other_values |= operation.function == Function::CompareAndSet
                 && event.marks.ending == Ending::Succeeded
                 && event.value.as_deref() == Some("false");

@@ -263,7 +263,7 @@ impl Versioned {
         let is_yes_or_no = is_count || matches!(result, Some(Raw("true" | "false")));
         let function = Responses::position(&mut self.responses, event);
         let responses = &mut self.responses[function];
-        responses.says_absent |=
+        responses.reports_absence |=
             matches!(&*event.function(), "del" | "deleterange") && event.flag().is_some();
         let has_deleted = request.put.is_some();
         responses.results[2] |= (result.is_some() || has_value && is_plain && has_responded)
@@ -278,7 +278,7 @@ impl Versioned {
         }
         match result.filter(|_| is_yes_or_no && !event.follows(Convention::ReturnsNoValue)) {
             Some(Raw("true")) => open_result.is_true = true,
-            Some(Raw("false")) => (request.value, responses.says_absent) = (Some(NULL), true),
+            Some(Raw("false")) => (request.value, responses.reports_absence) = (Some(NULL), true),
             Some(count) => {
                 let is_one = count == Raw("1");
                 responses.results[usize::from(is_one)] = true;

@@ -14,7 +14,7 @@ pub(super) struct Responses {
     /// Its name, its [`Event::alias`], and the flags that change what it does.
     function: (CompactString, u8, [bool; 3]),
     /// Whether a delete without a condition has returned false, or is a `del` with a flag.
-    pub(super) says_absent: bool,
+    pub(super) reports_absence: bool,
     /// Whether such a delete has got a 404 or the like.
     pub(super) misses: bool,
     /// Whether such deletes have returned 0, 1, and anything else.
@@ -63,7 +63,7 @@ impl Responses {
 
     /// Whether they say if a delete has found its key.
     pub(super) const fn show_existence(&self) -> bool {
-        self.says_absent || self.misses || self.are_counts()
+        self.reports_absence || self.misses || self.are_counts()
     }
 
     /// Whether they may say that, although all are alike, or they were taken for old values.
@@ -98,7 +98,7 @@ pub(super) struct OpenResult {
 impl OpenResult {
     /// Whether its operation has found the key, if it says that, or if the user has declared that all such results do.
     pub(super) fn has_found(&self, responses: &Responses, is_declared: bool) -> Option<bool> {
-        let is_present = self.is_true && (responses.says_absent || is_declared)
+        let is_present = self.is_true && (responses.reports_absence || is_declared)
             || self.has_not_missed && responses.misses;
         let count = self
             .has_deleted
