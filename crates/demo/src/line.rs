@@ -37,7 +37,7 @@ pub(super) const STEP: Usage = usage(
     "step [MS]",
     "advance time by this many milliseconds (default: 50)",
 );
-pub(super) const JUDGE: Usage = usage(
+pub(super) const CHECK: Usage = usage(
     "judge",
     "judge",
     "heal everything in a copy of the run, read all keys everywhere, and check the history",

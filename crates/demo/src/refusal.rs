@@ -68,7 +68,7 @@ pub enum Refusal {
     /// There was no request yet.
     #[error("no requests have been sent yet: read or write something first")]
     Nothing,
-    /// The history could not be judged.
+    /// The history could not be checked.
     #[error("{0}")]
     Run(#[from] RunError),
 }

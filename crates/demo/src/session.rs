@@ -173,14 +173,14 @@ pub(super) fn step<N: Steppable>(play: &mut SteppedCluster<N>, ms: u64) -> Resul
     Ok(format!("{ms} ms have passed; it is {} now", play.now()))
 }
 
-/// Judges everything so far.
-pub(super) fn judge<N: Steppable>(
+/// Checks everything so far.
+pub(super) fn check<N: Steppable>(
     play: &SteppedCluster<N>,
     width: usize,
 ) -> Result<Answer, Refusal> {
-    let judged = play.judge()?;
-    let outcome = judged.told.outcome();
-    let report = sibcheck_reports::verdict(&*judged.told, width - 2);
+    let run = play.check()?;
+    let outcome = run.told.outcome();
+    let report = sibcheck_reports::verdict(&*run.told, width - 2);
     let lines = report.lines().map(|line| format!("  {line}\n"));
     let mut text: String = lines.collect();
     if play.store().bug().is_some() && outcome != Outcome::Violated {

@@ -2,7 +2,7 @@
 //!
 //! Each request and each fault is added to a [`Plan`] at the next moment, and the whole plan is run again up
 //! to that moment, by the usual runner. A run depends only on its plan, and later additions change nothing of
-//! what came before. So the past stays the same, and the plan can be saved, replayed and judged. Each step
+//! what came before. So the past stays the same, and the plan can be saved, replayed and checked. Each step
 //! costs a run of everything so far.
 
 mod requests;
@@ -367,13 +367,13 @@ impl<N: Steppable> SteppedCluster<N> {
         Ok(plan)
     }
 
-    /// Judges everything so far in the same way as any run: all faults end, the cluster settles, and all keys
+    /// Checks everything so far in the same way as any run: all faults end, the cluster settles, and all keys
     /// are read at all nodes. The state of the demo does not change.
     ///
     /// # Errors
     ///
     /// When there was no request yet, or when the history contradicts itself, which is a bug of this program.
-    pub fn judge(&self) -> Result<CheckedRun, Refusal> {
+    pub fn check(&self) -> Result<CheckedRun, Refusal> {
         let plan = self.plan()?;
         let mut recorded = drive(&plan, &mut Simulated::<N>::of_store(self.store, &plan));
         for (client, name) in recorded.history.clients.iter_mut().zip(self.names()) {

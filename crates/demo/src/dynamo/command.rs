@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use crate::line::{
-    self, HEAL, JUDGE, KILL, Line, NoCommand, PARTITION, QUIT, RESTART, SAVE, STEP, Usage, usage,
+    self, CHECK, HEAL, KILL, Line, NoCommand, PARTITION, QUIT, RESTART, SAVE, STEP, Usage, usage,
 };
 
 use super::play::What;
@@ -44,8 +44,8 @@ pub enum Command {
     Siblings(String),
     /// Lets this many milliseconds of virtual time pass.
     Step(u64),
-    /// Judges the history so far.
-    Judge,
+    /// Checks the history so far.
+    Check,
     /// Saves the plan to a file.
     Save(PathBuf),
     /// Lists the commands.
@@ -103,7 +103,7 @@ pub const COMMANDS: [Usage; 18] = [
         "what each node has of the key: values with their dots, the events it knows, and hints",
     ),
     STEP,
-    JUDGE,
+    CHECK,
     SAVE,
     QUIT,
 ];
@@ -135,7 +135,7 @@ fn command(line: &Line<'_>) -> Result<Command, NoCommand> {
         "ring" => Command::Ring(Some(line.key()?)),
         "siblings" => Command::Siblings(line.key()?),
         "step" => Command::Step(line.milliseconds()?),
-        "judge" => line.alone(Command::Judge)?,
+        "judge" => line.alone(Command::Check)?,
         "save" => Command::Save(line.one()?.into()),
         "help" | "?" => Command::Help,
         "quit" | "exit" => line.alone(Command::Quit)?,

@@ -26,7 +26,7 @@ const KEY: &str = "cart";
 ///
 /// # Errors
 ///
-/// When a key has only one owner, or when the history cannot be judged, which is a bug of this program.
+/// When a key has only one owner, or when the history cannot be checked, which is a bug of this program.
 pub fn play_script(play: Play, width: usize) -> Result<(String, Outcome), Wrong> {
     let owners = play.owners(KEY);
     if owners.len() < 2 {

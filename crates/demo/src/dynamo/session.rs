@@ -75,7 +75,7 @@ impl Playable for Dynamo<TaggedValue> {
             Command::Ring(Some(key)) => line(&words::owners(play, &key)),
             Command::Siblings(key) => words::siblings(play, &key, width),
             Command::Step(ms) => line(&session::step(play, ms)?),
-            Command::Judge => return Ok(session::judge(play, width)?),
+            Command::Check => return Ok(session::check(play, width)?),
             Command::Save(file) => session::save(play, &file)?,
             Command::Help => help(&COMMANDS, REQUESTS, width),
             Command::Quit => return Ok(Answer::end()),

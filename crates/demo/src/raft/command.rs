@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use crate::line::{
-    self, HEAL, JUDGE, KILL, Line, NoCommand, PARTITION, QUIT, RESTART, SAVE, STEP, Usage, bounded,
+    self, CHECK, HEAL, KILL, Line, NoCommand, PARTITION, QUIT, RESTART, SAVE, STEP, Usage, bounded,
     usage,
 };
 
@@ -49,8 +49,8 @@ pub enum Command {
     Heal,
     /// Lets this many milliseconds of virtual time pass.
     Step(u64),
-    /// Judges the history so far.
-    Judge,
+    /// Checks the history so far.
+    Check,
     /// Saves the plan to a file.
     Save(PathBuf),
     /// Lists the commands.
@@ -113,7 +113,7 @@ pub const COMMANDS: [Usage; 20] = [
         "history [COUNT]",
         "the latest requests and their answers",
     ),
-    JUDGE,
+    CHECK,
     SAVE,
     QUIT,
 ];
@@ -150,7 +150,7 @@ fn command(line: &Line<'_>) -> Result<Command, NoCommand> {
         "partition" => Command::Partition(line.groups()?),
         "heal" => line.alone(Command::Heal)?,
         "step" => Command::Step(line.milliseconds()?),
-        "judge" | "check" => line.alone(Command::Judge)?,
+        "judge" | "check" => line.alone(Command::Check)?,
         "save" => Command::Save(line.one()?.into()),
         "help" | "?" => Command::Help,
         "quit" | "exit" => line.alone(Command::Quit)?,
@@ -219,7 +219,7 @@ mod tests {
 
     #[test]
     fn other_commands_are_read() {
-        assert_eq!(read("check"), Ok(Some(Command::Judge)));
+        assert_eq!(read("check"), Ok(Some(Command::Check)));
         assert_eq!(read("log"), Ok(Some(Command::Log(10))));
         assert_eq!(read("history 3"), Ok(Some(Command::History(3))));
         assert_eq!(read("nodes"), Ok(Some(Command::Nodes(None))));

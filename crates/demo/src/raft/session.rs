@@ -80,7 +80,7 @@ fn carry_out(
         Command::Partition(groups) => line(&session::partition(play, groups)?),
         Command::Heal => line(session::heal(play)?),
         Command::Step(ms) => line(&session::step(play, ms)?),
-        Command::Judge => return Ok(session::judge(play, width)?),
+        Command::Check => return Ok(session::check(play, width)?),
         Command::Save(file) => session::save(play, &file)?,
         Command::Help => help(&COMMANDS, REQUESTS, width),
         Command::Quit => return Ok(Answer::end()),

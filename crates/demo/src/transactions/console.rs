@@ -79,10 +79,11 @@ impl Console {
                     .map(|name| name.parse())
                     .transpose()
                     .map_err(|error| format!("{error}"))?;
-                let judged = self.history.judge(level)?;
+                let checked = self.history.check(level)?;
                 return Ok(Answer {
-                    text: self.history.left_out(width) + &sibcheck_reports::verdict(&judged, width),
-                    outcome: Some(judged.verdict.outcome),
+                    text: self.history.left_out(width)
+                        + &sibcheck_reports::verdict(&checked, width),
+                    outcome: Some(checked.verdict.outcome),
                     ends: false,
                 });
             }

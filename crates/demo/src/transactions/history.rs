@@ -57,7 +57,7 @@ impl History {
     }
 
     /// Checks the history for one level, or for all.
-    pub(super) fn judge(&self, level: Option<Level>) -> Result<Judged<Transaction>, String> {
+    pub(super) fn check(&self, level: Option<Level>) -> Result<Judged<Transaction>, String> {
         let (mut builder, mut operations) = (Builder::default(), Vec::new());
         let mut all: Vec<_> = self.transactions.iter().collect();
         all.sort_by_key(|transaction| transaction.began);

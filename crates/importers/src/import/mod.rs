@@ -10,7 +10,7 @@
 //!
 //! Only the text formats of `sessions` have no events, and are read by themselves.
 //!
-//! Reading stops at the first fault, and what came before it is kept and can be judged. Leaving out later events cannot
+//! Reading stops at the first fault, and what came before it is kept and can be checked. Leaving out later events cannot
 //! make a correct store look wrong, since the operations in progress at that point get an unknown outcome.
 //!
 //! [`Remark`]s list what a format cannot express, so that a verdict does not claim more than was

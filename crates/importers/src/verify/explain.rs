@@ -16,18 +16,18 @@ pub(super) fn explain(reading: &Reading<'_>) -> Vec<Remark> {
     // A declared outcome would show as a field of its own.
     options.outcomes.clear();
     let mut remarks = Vec::new();
-    if reading.judgement.source.is_some()
+    if reading.verification.source.is_some()
         && let Ok(file) = read_verbatim(reading.input, &options)
     {
         remarks = explain_fields(&file.history, &options.fields, &reading.unused());
     }
-    let Some(judged) = reading.judged() else {
+    let Some(checked) = reading.checked() else {
         return remarks;
     };
     let mut kinds = BTreeSet::new();
-    for op in (0..).map(OpId).take(judged.operations()) {
-        let [request, response] = judged.exchange(op, &|_| None);
-        let ending = match judged.operation(op).status {
+    for op in (0..).map(OpId).take(checked.operations()) {
+        let [request, response] = checked.exchange(op, &|_| None);
+        let ending = match checked.operation(op).status {
             Status::Ok => "completed",
             Status::Fail => "had no effect",
             Status::Info => "may take effect at any time, or never",

@@ -17,8 +17,8 @@ mod proof;
 mod questions;
 mod read;
 mod reading;
+mod recheck;
 mod results;
-mod trial;
 
 use std::io::{self, Read};
 
@@ -65,7 +65,7 @@ pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<Judgement, Err
     #[cfg(feature = "foreign-formats")]
     let reading = reading.map_err(|error| files::with_advice(error, input, options));
     let (mut reading, mut withheld) = questioned(reading?)?;
-    if reading.judged().is_none() && reading.may_raise_questions() {
+    if reading.checked().is_none() && reading.may_raise_questions() {
         // A question is about one claim, so the usual claim stands for all.
         let mut options = options.clone();
         options.strongest = false;
@@ -86,16 +86,16 @@ pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<Judgement, Err
     if options.explains && reading.model.is_none() {
         remarks.extend(explain::explain(&reading));
     }
-    let mut judgement = reading.judgement;
-    if let Some(source) = &mut judgement.source {
+    let mut verification = reading.verification;
+    if let Some(source) = &mut verification.source {
         source.remarks.extend(remarks);
     }
     if let Some(why) = withheld
-        && let Found::Judged(judged) = &mut judgement.found
+        && let Found::Judged(checked) = &mut verification.found
     {
-        judged.withhold(why);
+        checked.withhold(why);
     }
-    Ok(judgement)
+    Ok(verification)
 }
 
 /// The reading whose verdict counts, and the reason to withhold that verdict, if there is one.

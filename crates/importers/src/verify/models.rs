@@ -44,20 +44,20 @@ pub(super) fn check<'a>(
     refuse_options_of_objects(&options, Some(model))?;
     let mut of_model = options.model_options(&file.hints);
     of_model.start_is_data = model == BuiltIn::Stream && file.source.format != Format::Records;
-    let mut checked = model
+    let mut result = model
         .check(file.history, options.budget, &of_model)
         .map_err(|error| Error::invalid(format!("model {model}: {error}")))?;
     let remarks = &mut file.source.remarks;
-    remarks.extend(checked.lacks_values.then(Remark::no_values));
-    remarks.extend(Remark::unused_fields(checked.unused.iter().map(Outside)));
-    remarks.extend(limits(model, &of_model, &checked));
-    remarks.append(&mut checked.explanation);
+    remarks.extend(result.lacks_values.then(Remark::no_values));
+    remarks.extend(Remark::unused_fields(result.unused.iter().map(Outside)));
+    remarks.extend(limits(model, &of_model, &result));
+    remarks.append(&mut result.explanation);
     remarks.push(Remark::new("model", "model", model.to_string()));
-    let found = Found::Judged(Box::new(checked.judged.clone()));
+    let found = Found::Judged(Box::new(result.judged.clone()));
     Ok(Reading {
         hints: file.hints,
         places: file.places,
-        model: Some((model, checked)),
+        model: Some((model, result)),
         ..Reading::new(input, options, found, Some(file.source))
     })
 }
@@ -70,7 +70,7 @@ pub(super) fn check_own<'a>(
 ) -> Result<Reading<'a>, Error> {
     let file = import(input, &options)?;
     refuse_options_of_objects(&options, None)?;
-    let judged = model.check(&input.name(), file.history, options.budget)?;
+    let checked = model.check(&input.name(), file.history, options.budget)?;
     let mut source = file.source.with_notes_only();
     source
         .remarks
@@ -80,7 +80,7 @@ pub(super) fn check_own<'a>(
         ..Reading::new(
             input,
             options,
-            Found::Judged(Box::new(judged)),
+            Found::Judged(Box::new(checked)),
             Some(source),
         )
     })
@@ -104,17 +104,17 @@ fn refuse_options_of_objects(options: &Options<'_>, model: Option<BuiltIn>) -> R
 }
 
 /// The remarks on what a built-in model allows or demands by its definition, where that bears on a file.
-fn limits(model: BuiltIn, options: &models::Options, checked: &Checked) -> Vec<Remark> {
+fn limits(model: BuiltIn, options: &models::Options, result: &Checked) -> Vec<Remark> {
     let mut remarks = Vec::new();
     let mut assume = |kind, text: &str| remarks.push(Remark::new(kind, "assumed", text.to_owned()));
-    let operations = checked.judged.history.operations.iter();
+    let operations = result.judged.history.operations.iter();
     let count = |status| {
         operations
             .clone()
             .filter(|each| each.status == status)
             .count()
     };
-    let is_violated = !checked.judged.verdict.violations.is_empty();
+    let is_violated = !result.judged.verdict.violations.is_empty();
     let failed = count(Status::Fail);
     if failed > 0
         && matches!(
@@ -127,7 +127,7 @@ fn limits(model: BuiltIn, options: &models::Options, checked: &Checked) -> Vec<R
         );
         assume(Remark::FAILURES_SAY_NOTHING, &text);
     }
-    if checked.conventions.contains(&Convention::FailsOnlyIfHeld) {
+    if result.conventions.contains(&Convention::FailsOnlyIfHeld) {
         assume(
             "spurious_failures",
             "an acquire may fail although the lock is free; if it fails only while the lock is held, give --convention fails-only-if-held",
@@ -137,7 +137,7 @@ fn limits(model: BuiltIn, options: &models::Options, checked: &Checked) -> Vec<R
     if is_violated
         && reentries
             .iter()
-            .all(|each| checked.conventions.contains(each))
+            .all(|each| result.conventions.contains(each))
     {
         assume(
             "not_reentrant",
@@ -161,14 +161,14 @@ fn limits(model: BuiltIn, options: &models::Options, checked: &Checked) -> Vec<R
     }
     if is_violated
         && model == BuiltIn::Stream
-        && checked.conventions.contains(&Convention::VersionsFromZero)
+        && result.conventions.contains(&Convention::VersionsFromZero)
     {
         assume(
             "versions_count_records",
             "a version is the number of records; if not, give --convention versions-from-two or versions-count-appends",
         );
     }
-    if !is_violated && model == BuiltIn::Mutex && !checked.has_owners {
+    if !is_violated && model == BuiltIn::Mutex && !result.has_owners {
         assume(
             "any_release",
             "any client may release the lock; if not, give --model owned-mutex or --field owner=PATH",

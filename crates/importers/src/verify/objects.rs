@@ -10,7 +10,7 @@ use sibcheck_checkers::{
 use super::{Claimed, Error, Found, Options};
 use crate::import;
 
-/// Judges a history by the rules of its object.
+/// Checks a history by the rules of its object.
 pub(super) fn check(options: &Options<'_>, history: AnyHistory) -> Result<Found, Error> {
     let found = match history {
         AnyHistory::Siblings(history) => siblings(options, history),
@@ -47,13 +47,13 @@ fn isolation(options: &Options<'_>, history: transactions::History) -> Result<Fo
         }
         Some(_) => claimed,
     };
-    let judged = transactions::check_with_repeats(history, level, options.budget.steps);
+    let checked = transactions::check_with_repeats(history, level, options.budget.steps);
     Ok(Found::Judged(Box::new(
-        judged.map_err(|repeated| repeated.to_string())?,
+        checked.map_err(|repeated| repeated.to_string())?,
     )))
 }
 
-/// Judges a history of siblings.
+/// Checks a history of siblings.
 fn siblings(options: &Options<'_>, history: History) -> Result<Found, String> {
     let claim = options
         .claim()?
@@ -78,7 +78,7 @@ fn siblings(options: &Options<'_>, history: History) -> Result<Found, String> {
     Ok(Found::Judged(Box::new(Judged { history, verdict })))
 }
 
-/// Judges a history of registers.
+/// Checks a history of registers.
 fn registers(options: &Options<'_>, mut history: registers::History) -> Result<Found, String> {
     if options.preloaded {
         import::objects::initial::preload(&mut history);
@@ -99,9 +99,9 @@ fn registers(options: &Options<'_>, mut history: registers::History) -> Result<F
     let claim = options.claim()?.or(history.header.claim);
     let claim = claim.unwrap_or(Claim::Linearizable);
     if !registers::CLAIMS.contains(&claim) {
-        let judged = transactions::check_registers(&history, claim, options.budget.steps);
+        let checked = transactions::check_registers(&history, claim, options.budget.steps);
         return Ok(Found::Judged(Box::new(
-            judged.map_err(|why| format!("--claim {claim}: {why}"))?,
+            checked.map_err(|why| format!("--claim {claim}: {why}"))?,
         )));
     }
     let verdict = registers::judge_claim(&history, claim, options.budget).map_err(contradicts)?;
@@ -109,7 +109,7 @@ fn registers(options: &Options<'_>, mut history: registers::History) -> Result<F
     Ok(Found::Judged(Box::new(Judged { history, verdict })))
 }
 
-/// Judges a history of an object whose clients only ask and get an answer.
+/// Checks a history of an object whose clients only ask and get an answer.
 fn calls(options: &Options<'_>, history: calls::History) -> Result<Found, String> {
     if options.strongest {
         return Ok(Found::CallsByClaim {

@@ -15,16 +15,16 @@ use sibcheck_base::outside::Outside;
 
 /// A remark for each step of the main violation, and for each fault near it.
 pub(super) fn sources(reading: &Reading<'_>) -> Vec<Remark> {
-    let Some(judged) = reading
-        .judged()
-        .filter(|judged| !judged.violations().is_empty())
+    let Some(checked) = reading
+        .checked()
+        .filter(|checked| !checked.violations().is_empty())
     else {
         return Vec::new();
     };
     let mut steps = Vec::new();
-    for moment in judged.timeline(judged.lead()).moments {
+    for moment in checked.timeline(checked.lead()).moments {
         if let What::Operation(op) = moment.what
-            && let Some(lines) = reading.places.lines_of(judged, op)
+            && let Some(lines) = reading.places.lines_of(checked, op)
         {
             steps.push((moment.label, lines));
         }

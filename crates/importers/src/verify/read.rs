@@ -61,8 +61,8 @@ impl<'a> Reading<'a> {
             .extend(unused_options(&options, &file.history));
         let is_about_sessions = is_about_sessions(&options, &file.history);
         let mut found = objects::check(&options, file.history)?;
-        if is_about_sessions && let Found::Judged(judged) = &mut found {
-            demand_sessions(&mut **judged);
+        if is_about_sessions && let Found::Judged(checked) = &mut found {
+            demand_sessions(&mut **checked);
         }
         Ok(Self {
             hints: file.hints,
@@ -83,15 +83,15 @@ fn is_about_sessions(options: &Options<'_>, history: &AnyHistory) -> bool {
 }
 
 /// Withholds a valid verdict on such a claim if no client has a second operation, since nothing could have broken it.
-fn demand_sessions(judged: &mut dyn AnyJudged) {
+fn demand_sessions(checked: &mut dyn AnyJudged) {
     let mut clients = BTreeSet::new();
     let has_session =
-        OpId::all(judged.operations()).any(|op| !clients.insert(judged.operation(op).client));
-    if has_session || judged.outcome() != Outcome::Valid {
+        OpId::all(checked.operations()).any(|op| !clients.insert(checked.operation(op).client));
+    if has_session || checked.outcome() != Outcome::Valid {
         return;
     }
     let why = "no client has two operations, so there is no session to check; name the clients with --field client=PATH";
-    judged.withhold(why.to_owned());
+    checked.withhold(why.to_owned());
 }
 
 /// Whether an object could not read all of a file, or has left a condition unused.

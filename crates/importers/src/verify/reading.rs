@@ -16,7 +16,7 @@ use crate::{
 pub(super) struct Reading<'a> {
     pub(super) input: &'a dyn Input,
     pub(super) options: Options<'a>,
-    pub(super) judgement: Judgement,
+    pub(super) verification: Judgement,
     pub(super) hints: Hints,
     #[cfg_attr(
         not(feature = "foreign-formats"),
@@ -39,7 +39,7 @@ impl<'a> Reading<'a> {
         Self {
             input,
             options,
-            judgement: Judgement { found, source },
+            verification: Judgement { found, source },
             hints: Hints::default(),
             places: Places::default(),
             model: None,
@@ -48,16 +48,16 @@ impl<'a> Reading<'a> {
     }
 
     /// The history with its verdict, unless all claims were checked.
-    pub(super) fn judged(&self) -> Option<&dyn AnyJudged> {
-        match &self.judgement.found {
-            Found::Judged(judged) => Some(&**judged),
+    pub(super) fn checked(&self) -> Option<&dyn AnyJudged> {
+        match &self.verification.found {
+            Found::Judged(checked) => Some(&**checked),
             _ => None,
         }
     }
 
     /// The name of the object, such as `register`.
     pub(super) fn object(&self) -> &'static str {
-        self.judged().map_or("", AnyJudged::object)
+        self.checked().map_or("", AnyJudged::object)
     }
 
     /// Whether the file was checked as a register, although the user has not said that it is one.
@@ -66,19 +66,19 @@ impl<'a> Reading<'a> {
     }
 
     pub(super) fn is_valid(&self) -> bool {
-        self.judgement.found.outcome() == Outcome::Valid
+        self.verification.found.outcome() == Outcome::Valid
     }
 
     pub(super) fn is_violated(&self) -> bool {
-        self.judgement.found.outcome() == Outcome::Violated
+        self.verification.found.outcome() == Outcome::Violated
     }
 
     /// The sentence of its main violation.
     pub(super) fn headline(&self) -> Option<String> {
-        let judged = self.judged()?;
-        let sentence = judged
+        let checked = self.checked()?;
+        let sentence = checked
             .violations()
-            .get(judged.lead())?
+            .get(checked.lead())?
             .explanation()
             .to_string();
         Some(sentence.trim_end_matches('.').to_owned())
@@ -86,7 +86,7 @@ impl<'a> Reading<'a> {
 
     /// Whether a value was read that nobody wrote.
     pub(super) fn has_garbage_read(&self) -> bool {
-        let mut violations = self.judged().into_iter().flat_map(AnyJudged::violations);
+        let mut violations = self.checked().into_iter().flat_map(AnyJudged::violations);
         violations.any(|each| {
             each.invariant == Invariant::NoThinAir || each.explanation().kind.is_garbage_read()
         })
@@ -94,14 +94,14 @@ impl<'a> Reading<'a> {
 
     /// The line up to which the file was read.
     pub(super) fn last_line(&self) -> u64 {
-        let source = self.judgement.source.as_ref();
+        let source = self.verification.source.as_ref();
         let fault = source.and_then(|source| source.fault.as_ref());
         fault.map_or(u64::MAX, |fault| fault.line)
     }
 
     /// The remarks on how the file was read.
     pub(super) fn remarks(&self) -> impl Iterator<Item = &Remark> {
-        self.judgement
+        self.verification
             .source
             .iter()
             .flat_map(|source| &source.remarks)
@@ -109,7 +109,7 @@ impl<'a> Reading<'a> {
 
     /// The first remark of a kind.
     pub(super) fn remark(&self, kind: &str) -> Option<&Remark> {
-        self.judgement.source.as_ref()?.remark(kind)
+        self.verification.source.as_ref()?.remark(kind)
     }
 
     /// The names of the fields that it has not used.

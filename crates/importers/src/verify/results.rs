@@ -19,7 +19,7 @@ pub struct Judgement {
     pub source: Option<Source>,
 }
 
-/// A history and the result of judging it.
+/// A history and the result of checking it.
 #[derive(Debug)]
 pub enum Found {
     /// The verdict on one claim.
@@ -51,7 +51,7 @@ impl Found {
     /// The outcome.
     pub fn outcome(&self) -> Outcome {
         match self {
-            Self::Judged(judged) => judged.outcome(),
+            Self::Judged(checked) => checked.outcome(),
             Self::Strongest { strongest, .. } => strongest.outcome(),
             Self::ByClaim { verdicts, .. } => verdicts.outcome(),
             Self::CallsByClaim { verdicts, .. } => verdicts.outcome(),

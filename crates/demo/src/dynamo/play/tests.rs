@@ -75,7 +75,7 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
             runner::drive_store::<Siblings, Dynamo<TaggedValue>>(play.store().into(), &read, false);
         let asked = &run.history.operations[..play.operations().len()];
         assert_eq!(asked, play.operations(), "{store}, seed {seed}");
-        assert_eq!(play.judge().unwrap().told.outcome(), Outcome::Valid);
+        assert_eq!(play.check().unwrap().told.outcome(), Outcome::Valid);
     }
 }
 
@@ -120,7 +120,7 @@ fn what_cannot_be_done_changes_nothing() {
         play.pass(Nanos::from_millis(600_001)).err(),
         play.ask("a", &long, None, &What::Get).err(),
         play.plan().err(),
-        play.judge().err(),
+        play.check().err(),
     ] {
         refused.unwrap();
     }
@@ -136,6 +136,6 @@ fn what_happened_after_the_last_answer_is_part_of_the_plan() {
     play.kill(2).unwrap();
     play.pass(Nanos::from_millis(20)).unwrap();
     assert_eq!(play.plan().unwrap().operations(), 2);
-    let judged = play.judge().unwrap();
-    assert_eq!(judged.told.faults().len(), 1);
+    let run = play.check().unwrap();
+    assert_eq!(run.told.faults().len(), 1);
 }

@@ -26,7 +26,7 @@ pub type Play = SteppedCluster<SimulatedRegionNode>;
 /// How long a client waits: a bit longer than a node needs to give a request up.
 const PATIENCE: Nanos = Nanos::from_millis(600);
 
-/// The time in which the healed cluster finds a leader before everything is judged.
+/// The time in which the healed cluster finds a leader before everything is checked.
 const TO_SETTLE: Nanos = Nanos::from_millis(1_000);
 
 /// The kind of a client's request.

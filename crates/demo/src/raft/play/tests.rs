@@ -79,7 +79,7 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
         );
         let asked = &run.history.operations[..play.operations().len()];
         assert_eq!(asked, play.operations(), "{store}, seed {seed}");
-        let told = play.judge().unwrap().told;
+        let told = play.check().unwrap().told;
         assert_eq!(told.outcome(), Outcome::Valid, "{store}, seed {seed}");
     }
 }

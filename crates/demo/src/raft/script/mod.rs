@@ -35,7 +35,7 @@ const LONGEST_MS: u64 = 10_000;
 ///
 /// # Errors
 ///
-/// When there are fewer than three nodes, or when the history cannot be judged, which is a bug of this program.
+/// When there are fewer than three nodes, or when the history cannot be checked, which is a bug of this program.
 pub fn play_script(play: Play, width: usize) -> Result<(String, Outcome), Wrong> {
     if play.nodes() < FEWEST {
         return Err(Refusal::NoMajority.into());

@@ -171,7 +171,7 @@ pub(crate) fn find_in_completion<T>(
     find(fields).or_else(|| find(&Fields::of(result?)))
 }
 
-/// Whether the type, the status or the error of a completion says that no response has come. `is_lost` judges an error.
+/// Whether the type, the status or the error of a completion says that no response has come. `is_lost` classifies an error.
 pub(crate) fn has_timed_out(fields: &Fields, is_lost: impl Fn(&str) -> bool) -> bool {
     let is_open = |status: Raw<'_>| {
         Kind::of(status) == Some(Kind::Info)

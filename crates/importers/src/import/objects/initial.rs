@@ -11,7 +11,7 @@ use sibcheck_checkers::registers::history::{
 
 use crate::import::Remark;
 
-/// The most initial values that are tried by judging the history with each.
+/// The most initial values that are tried by checking the history with each.
 const MAX_CANDIDATES: usize = 8;
 
 /// The value that an operation may have written.

@@ -18,19 +18,19 @@ use crate::{
 use sibcheck_base::outside::Outside;
 
 pub(super) fn incomplete_file(reading: &Reading<'_>) -> Option<String> {
-    let source = reading.judgement.source.as_ref()?;
+    let source = reading.verification.source.as_ref()?;
     let is_unordered = source.format == Format::Records || source.remark(Remark::SORTED).is_some();
     let why = "the lines after the error may have writes that explain what was read before it; correct the file";
     (reading.is_violated() && source.fault.is_some() && is_unordered).then(|| why.to_owned())
 }
 
 pub(super) fn unfit_model(reading: &Reading<'_>) -> Option<String> {
-    let (model, checked) = reading
+    let (model, result) = reading
         .model
         .as_ref()
         .filter(|_| reading.options.model.is_none())?;
     let violation = reading.headline()?;
-    let why = if checked.fails_at_once() && !reading.fits_own_versions {
+    let why = if result.fails_at_once() && !reading.fits_own_versions {
         "starts empty"
     } else if model.is_lock() && !reading.named(Hint::Lease).is_empty() {
         "never expires"
@@ -99,7 +99,7 @@ pub(super) fn fields_without_role(reading: &Reading<'_>) -> Option<String> {
         None => return None,
     };
     let mut names: Vec<&str> = match &reading.model {
-        Some((_, checked)) => checked.unread.iter().map(String::as_str).collect(),
+        Some((_, result)) => result.unread.iter().map(String::as_str).collect(),
         None => reading.remarks().flat_map(Remark::unknown_fields).collect(),
     };
     let members = unread_members(reading).unwrap_or_default();
@@ -149,28 +149,28 @@ fn unread_members(reading: &Reading<'_>) -> Option<Vec<String>> {
         && reading.unused().into_iter().any(is_result_field)
         && !results.is_empty();
     let options = has_members.then(|| options.with(&[Flag::Model(BuiltIn::Revisioned)]))?;
-    let (_, mut checked) = Reading::of(reading.input, options)
+    let (_, mut result) = Reading::of(reading.input, options)
         .ok()
         .filter(Reading::is_valid)?
         .model?;
-    checked.unread.retain(|path| {
+    result.unread.retain(|path| {
         path.split_once('.')
             .is_some_and(|(outer, _)| is_result_field(outer) && results.contains(&outer))
     });
-    Some(checked.unread)
+    Some(result.unread)
 }
 
 /// If the detected model `versioned` refuses the first operation: the violation that remains if the store chooses its own versions.
 pub(in crate::verify) fn with_own_versions<'a>(reading: &Reading<'a>) -> Option<Reading<'a>> {
-    let Some((BuiltIn::Versioned, checked)) = &reading.model else {
+    let Some((BuiltIn::Versioned, result)) = &reading.model else {
         return None;
     };
-    if reading.options.model.is_some() || !reading.is_violated() || !checked.fails_at_once() {
+    if reading.options.model.is_some() || !reading.is_violated() || !result.fails_at_once() {
         return None;
     }
     let flags = [
         Flag::Model(BuiltIn::Revisioned),
-        Flag::Field(checked.bare_condition.clone()?),
+        Flag::Field(result.bare_condition.clone()?),
     ];
     let other = Reading::of(reading.input, reading.options.with(&flags)).ok()?;
     (other.is_violated() && !other.model.as_ref()?.1.fails_at_once()).then_some(other)

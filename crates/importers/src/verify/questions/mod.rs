@@ -136,7 +136,7 @@ const QUESTIONS: [Question; 16] = [
 
 /// Why the verdict on a foreign file cannot stand, by the first question that decides it.
 pub(super) fn reason_to_withhold(reading: &Reading<'_>) -> Result<Option<String>, Error> {
-    if reading.judgement.source.is_none() || reading.judged().is_none() {
+    if reading.verification.source.is_none() || reading.checked().is_none() {
         return Ok(None);
     }
     for question in &QUESTIONS {

@@ -29,20 +29,20 @@ fn of_roles<'r>(reading: &Reading<'_>, all: impl Iterator<Item = &'r OtherRoles>
 
 pub(super) fn initial_value(reading: &Reading<'_>) -> Vec<Answers> {
     let is_open = reading.is_violated() && !reading.options.declares_initial();
-    let Some(judged) = reading.judged().filter(|_| is_open) else {
+    let Some(checked) = reading.checked().filter(|_| is_open) else {
         return Vec::new();
     };
     if let Some(remark) = reading.remark(Remark::ASSUMED_INITIAL)
         && let [assumed, others @ ..] = &remark.values[..]
     {
         let others = others.iter().cloned().map(Flag::Initial);
-        let others = others.chain((judged.keys().len() > 1).then_some(Flag::Preloaded));
+        let others = others.chain((checked.keys().len() > 1).then_some(Flag::Preloaded));
         return others
             .map(|other| Answers::new(Flag::Initial(assumed.clone()), other))
             .collect();
     }
     // Transactions have no early reads to go by.
-    let has_garbage = judged
+    let has_garbage = checked
         .violations()
         .iter()
         .any(|each| each.anomaly.name == "garbage-read");
@@ -54,9 +54,9 @@ pub(super) fn initial_value(reading: &Reading<'_>) -> Vec<Answers> {
 pub(super) fn absent_value(reading: &Reading<'_>) -> Vec<Answers> {
     let is_open = reading.is_violated() && reading.options.absent.is_none();
     let registers = reading
-        .judged()
+        .checked()
         .filter(|_| is_open)
-        .and_then(|judged| judged.of::<Action>());
+        .and_then(|checked| checked.of::<Action>());
     let value = registers.and_then(|registers| possible_absent(&registers.history));
     Vec::from_iter(
         value.map(|value| Answers::new(Flag::Absent(Json::Null), Flag::Absent(value.clone()))),
@@ -64,7 +64,7 @@ pub(super) fn absent_value(reading: &Reading<'_>) -> Vec<Answers> {
 }
 
 pub(super) fn pairs(reading: &Reading<'_>) -> Vec<Answers> {
-    let has_pairs = matches!(&reading.model, Some((_, checked)) if checked.has_pairs);
+    let has_pairs = matches!(&reading.model, Some((_, result)) if result.has_pairs);
     yes_or_no(
         has_pairs && reading.options.import.keyed.is_none(),
         Flag::Keyed,
@@ -129,7 +129,7 @@ pub(super) fn conventions(reading: &Reading<'_>) -> Vec<Answers> {
         DeletesReportExistence, FailsOnlyIfHeld, Reentrant, Renewable, ReturnsOldValue, Usual,
         ZeroIsFalse,
     };
-    let Some((model, checked)) = &reading.model else {
+    let Some((model, result)) = &reading.model else {
         return Vec::new();
     };
     let is_given = |convention| reading.options.conventions.contains(&convention);
@@ -151,11 +151,11 @@ pub(super) fn conventions(reading: &Reading<'_>) -> Vec<Answers> {
         Reentrant | Renewable => reading.is_violated() && may_reenter,
         _ => reading.is_violated(),
     };
-    let open = checked.conventions.iter().filter(may_reverse);
+    let open = result.conventions.iter().filter(may_reverse);
     let mut others: Vec<_> = open.copied().map(Flag::Convention).collect();
     // Ignoring the results of one function is better advice than ignoring all.
-    if reading.is_violated() && checked.conventions.contains(&Convention::ReturnsNoValue) {
-        others.splice(0..0, checked.ignored_sizes.clone().map(Flag::Field));
+    if reading.is_violated() && result.conventions.contains(&Convention::ReturnsNoValue) {
+        others.splice(0..0, result.ignored_sizes.clone().map(Flag::Field));
     }
     others
         .into_iter()
@@ -164,11 +164,11 @@ pub(super) fn conventions(reading: &Reading<'_>) -> Vec<Answers> {
 }
 
 pub(super) fn two_meanings(reading: &Reading<'_>) -> Vec<Answers> {
-    let Some((_, checked)) = &reading.model else {
+    let Some((_, result)) = &reading.model else {
         return Vec::new();
     };
-    let mut all = of_roles(reading, checked.other_roles.iter());
-    if let Some(hash) = checked
+    let mut all = of_roles(reading, result.other_roles.iter());
+    if let Some(hash) = result
         .possible_hash
         .clone()
         .filter(|_| reading.is_violated())
@@ -206,21 +206,21 @@ pub(super) fn other_model(reading: &Reading<'_>) -> Vec<Answers> {
         .any(|path| role_of_name(&last_name(path)).is_some());
     // Versions explain a violation only if a compare-and-set may expect one.
     let has_swaps = || {
-        let registers = reading.judged().and_then(|judged| judged.of::<Action>());
+        let registers = reading.checked().and_then(|checked| checked.of::<Action>());
         let mut operations = registers
             .iter()
-            .flat_map(|judged| &judged.history.operations);
+            .flat_map(|checked| &checked.history.operations);
         operations.any(|each| matches!(each.action, Action::CompareAndSet { .. }))
     };
     match &reading.model {
         Some((Mutex, _)) if !reading.is_violated() => {
             vec![between(Mutex, OwnedMutex), between(Mutex, FencedMutex)]
         }
-        Some((Versioned, checked)) if reading.is_violated() && checked.bare_condition.is_some() => {
+        Some((Versioned, result)) if reading.is_violated() && result.bare_condition.is_some() => {
             let mut answers = between(Versioned, Revisioned);
             answers
                 .other
-                .extend(checked.bare_condition.clone().map(Flag::Field));
+                .extend(result.bare_condition.clone().map(Flag::Field));
             vec![answers]
         }
         None if !reading.is_violated() && reading.unused().contains(&Remark::SUMS) => {
@@ -251,8 +251,8 @@ pub(super) fn named_fields(reading: &Reading<'_>) -> Vec<Answers> {
         Some(BuiltIn::Versioned | BuiltIn::Revisioned | BuiltIn::Stream)
     );
     let has_one_key = reading
-        .judged()
-        .is_some_and(|judged| judged.keys().len() == 1);
+        .checked()
+        .is_some_and(|checked| checked.keys().len() == 1);
 
     let mut all = Vec::new();
     // Only a lock can hide a violation by mixing up its keys.

@@ -27,7 +27,7 @@ impl Reading<'_> {
 
     /// Whether another reading has the opposite verdict, and not merely because it has read less.
     fn is_reversed_in(&self, other: &Self) -> bool {
-        let skips_conditions = matches!(&other.model, Some((_, checked)) if matches!(checked.untested, Some(Untested::Unread)));
+        let skips_conditions = matches!(&other.model, Some((_, result)) if matches!(result.untested, Some(Untested::Unread)));
         other.is_violated() != self.is_violated()
             && other.last_line() >= self.last_line()
             && !(skips_conditions && self.model.is_none())
@@ -35,21 +35,21 @@ impl Reading<'_> {
 
     /// The key of the first violation, if there are other keys too.
     fn violated_key(&self) -> Option<u32> {
-        let judged = self.judged().filter(|judged| judged.keys().len() > 1)?;
-        let step = *judged.violations().first()?.evidence.first()?;
-        Some(judged.operation(step).key)
+        let checked = self.checked().filter(|checked| checked.keys().len() > 1)?;
+        let step = *checked.violations().first()?.evidence.first()?;
+        Some(checked.operation(step).key)
     }
 
     /// Checks the parsed history, or one of its keys. `None` if the flags need the file.
     fn check_again(&self, flags: &[Flag], key: Option<u32>) -> Option<Result<Self, Error>> {
         let options = self.options.with(flags);
-        let source = self.judgement.source.clone()?.with_notes_only();
-        if let Some((model, checked)) = &self.model
+        let source = self.verification.source.clone()?.with_notes_only();
+        if let Some((model, result)) = &self.model
             && flags
                 .iter()
                 .all(|flag| matches!(flag, Flag::Model(_) | Flag::Convention(_)))
         {
-            let mut file = Read::new(copy(&checked.judged.history, key), source);
+            let mut file = Read::new(copy(&result.judged.history, key), source);
             file.hints.clone_from(&self.hints);
             return Some(models::check(
                 self.input,
@@ -61,7 +61,7 @@ impl Reading<'_> {
         let [flag @ (Flag::Initial(_) | Flag::Preloaded)] = flags else {
             return None;
         };
-        let mut history = copy(&self.judged()?.of::<Action>()?.history, key);
+        let mut history = copy(&self.checked()?.of::<Action>()?.history, key);
         if let Flag::Initial(initial) = flag {
             let mut values = (0..).zip(&history.tables.values);
             history.tables.initial = values.find(|(_, value)| *value == initial)?.0;
