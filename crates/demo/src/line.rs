@@ -211,7 +211,7 @@ impl<'w> Line<'w> {
     }
 
     /// A client's request with this many words of its own, then options. `flag` is one that not all requests have.
-    pub(super) fn asking(
+    pub(super) fn request_arguments(
         &self,
         needed: usize,
         flag: Option<&str>,

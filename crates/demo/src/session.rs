@@ -43,7 +43,7 @@ pub trait Playable: Steppable {
     /// # Errors
     ///
     /// When it cannot be done. Then nothing has changed.
-    fn carry_out(
+    fn execute(
         play: &mut SteppedCluster<Self>,
         client: &mut String,
         command: Self::Command,
@@ -135,7 +135,7 @@ impl<N: Playable> Session<N> {
             return Ok(Answer::default());
         };
         let before = self.play.mechanisms();
-        let mut answer = N::carry_out(&mut self.play, &mut self.client, command, width)?;
+        let mut answer = N::execute(&mut self.play, &mut self.client, command, width)?;
         answer.text += &words::meanwhile(&before, &self.play.mechanisms(), width);
         Ok(answer)
     }

@@ -147,7 +147,7 @@ impl<N: Steppable> SteppedCluster<N> {
     }
 
     /// How long a client waits for an answer.
-    pub fn patience(&self) -> Nanos {
+    pub fn timeout(&self) -> Nanos {
         self.plan.timeout_ns
     }
 
@@ -459,7 +459,7 @@ pub(super) fn value(plan: &mut Plan, text: &str) -> u32 {
 }
 
 /// A value in a sentence: a text as it is, if it is a plain word.
-pub(super) fn shown_value(value: &Json) -> String {
+pub(super) fn value_text(value: &Json) -> String {
     match value {
         Json::String(text) => shown::key(text).into_owned(),
         other => shown::value(other),

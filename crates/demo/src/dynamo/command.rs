@@ -12,7 +12,7 @@ use super::play::What;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
     /// A client sends a request.
-    Ask {
+    Request {
         /// The kind of request.
         what: What,
         /// The key.
@@ -122,7 +122,7 @@ impl Command {
 
 fn command(line: &Line<'_>) -> Result<Command, NoCommand> {
     Ok(match line.name {
-        "put" | "get" | "delete" | "resolve" => return ask(line),
+        "put" | "get" | "delete" | "resolve" => return parse_request(line),
         "as" => Command::As(line.one()?),
         "kill" => Command::Kill(line.one_node()?),
         "restart" => Command::Restart(line.one_node()?),
@@ -143,16 +143,16 @@ fn command(line: &Line<'_>) -> Result<Command, NoCommand> {
     })
 }
 
-fn ask(line: &Line<'_>) -> Result<Command, NoCommand> {
+fn parse_request(line: &Line<'_>) -> Result<Command, NoCommand> {
     let needed = if matches!(line.name, "put" | "resolve") {
         2
     } else {
         1
     };
     let flag = matches!(line.name, "put" | "delete").then_some("blind");
-    let asking = line.asking(needed, flag)?;
-    let value = || asking.given.get(1).cloned().unwrap_or_default();
-    let blind = asking.flagged;
+    let arguments = line.request_arguments(needed, flag)?;
+    let value = || arguments.given.get(1).cloned().unwrap_or_default();
+    let blind = arguments.flagged;
     let what = match line.name {
         "put" => What::Put {
             value: value(),
@@ -162,11 +162,11 @@ fn ask(line: &Line<'_>) -> Result<Command, NoCommand> {
         "delete" => What::Delete { blind },
         _ => What::Get,
     };
-    Ok(Command::Ask {
+    Ok(Command::Request {
         what,
-        key: asking.given[0].clone(),
-        via: asking.via,
-        client: asking.client,
+        key: arguments.given[0].clone(),
+        via: arguments.via,
+        client: arguments.client,
     })
 }
 
@@ -178,8 +178,8 @@ mod tests {
         Command::read(line, 5).map_err(|wrong| wrong.to_string())
     }
 
-    fn asked(what: What, via: Option<u32>, client: Option<&str>) -> Command {
-        Command::Ask {
+    fn request(what: What, via: Option<u32>, client: Option<&str>) -> Command {
+        Command::Request {
             what,
             key: "k".to_owned(),
             via,
@@ -195,25 +195,25 @@ mod tests {
         };
         assert_eq!(
             read("put k v"),
-            Ok(Some(asked(put("v", false), None, None)))
+            Ok(Some(request(put("v", false), None, None)))
         );
         let all = "  put k 'a  b' as bob via n5 blind ";
         assert_eq!(
             read(all),
-            Ok(Some(asked(put("a  b", true), Some(4), Some("bob"))))
+            Ok(Some(request(put("a  b", true), Some(4), Some("bob"))))
         );
         // A word such as `via` is a plain key or value in the place of one.
         assert_eq!(
             read("put k via via n1"),
-            Ok(Some(asked(put("via", false), Some(0), None)))
+            Ok(Some(request(put("via", false), Some(0), None)))
         );
         assert_eq!(
             read("put k ''"),
-            Ok(Some(asked(put("", false), None, None)))
+            Ok(Some(request(put("", false), None, None)))
         );
         assert_eq!(
             read("delete k blind"),
-            Ok(Some(asked(What::Delete { blind: true }, None, None)))
+            Ok(Some(request(What::Delete { blind: true }, None, None)))
         );
         assert_eq!(
             read("siblings ''"),
@@ -231,14 +231,14 @@ mod tests {
     fn each_command_is_in_the_help_and_is_known() {
         for usage in COMMANDS {
             assert!(usage.form.starts_with(usage.name));
-            let told = read(usage.name).err().unwrap_or_default();
-            assert!(!told.contains("there is no command"), "{told}");
+            let message = read(usage.name).err().unwrap_or_default();
+            assert!(!message.contains("there is no command"), "{message}");
         }
     }
 
     #[test]
-    fn what_is_no_command_is_told_with_a_remedy() {
-        for (line, told) in [
+    fn an_invalid_command_is_reported_with_a_remedy() {
+        for (line, message) in [
             ("pot k v", "there is no command pot; the commands are put,"),
             ("put k", "put needs more: put KEY VALUE"),
             ("put k 'v", "a quote is open"),
@@ -268,7 +268,7 @@ mod tests {
             ("siblings", "siblings needs another argument: siblings KEY"),
         ] {
             let wrong = read(line).unwrap_err();
-            assert!(wrong.contains(told), "{line}: {wrong}");
+            assert!(wrong.contains(message), "{line}: {wrong}");
         }
     }
 }

@@ -110,8 +110,8 @@ fn one_value(narrator: &mut Narrator<Dynamo<TaggedValue>>, cast: &Cast) -> Resul
          it tells the others, and answers when enough of them have it on storage.",
         count(cast.nodes.into(), "node"),
     ));
-    let asked = cast.others.first().copied().unwrap_or(cast.second());
-    let put = format!("put {KEY} milk via {}", node_name(asked));
+    let coordinator = cast.others.first().copied().unwrap_or(cast.second());
+    let put = format!("put {KEY} milk via {}", node_name(coordinator));
     let (ring, get) = (format!("ring {KEY}"), format!("get {KEY} as bob"));
     narrator.commands(&[&ring, &put, &get])?;
     narrator.say(
@@ -386,42 +386,42 @@ mod tests {
     /// Plays the script on a cluster, and checks what it explains.
     fn assert_true(store: &str, nodes: u32, seed: u64) {
         let (text, outcome) = played(store, nodes, seed);
-        let told = format!("{store} on {nodes}, seed {seed}:\n{text}");
-        assert_eq!(outcome, Outcome::Valid, "{told}");
+        let context = format!("{store} on {nodes}, seed {seed}:\n{text}");
+        assert_eq!(outcome, Outcome::Valid, "{context}");
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(text.contains("2 siblings: "), "{told}");
+        assert!(text.contains("2 siblings: "), "{context}");
         let (text, deleted) = text.split_once(" A delete A delete is").unwrap();
         let (_, failure) = text.split_once("4. An owner fails").unwrap();
         let (failure, rest) = failure.split_once("5. A partition").unwrap();
         let hints = !store.ends_with("background");
-        assert_eq!(failure.contains("; keeps a hint for n"), hints, "{told}");
-        assert_eq!(failure.contains("hints handed off ("), hints, "{told}");
+        assert_eq!(failure.contains("; keeps a hint for n"), hints, "{context}");
+        assert_eq!(failure.contains("hints handed off ("), hints, "{context}");
         let (partition, rest) = rest.split_once(" 6.").unwrap();
         let leaves = "A node leaves, and joins again";
         let (rest, members) = rest.split_once(leaves).unwrap_or((rest, ""));
-        assert_eq!(members.is_empty(), nodes == 2, "{told}");
+        assert_eq!(members.is_empty(), nodes == 2, "{context}");
         let (left, joined) = members.split_once("> join ").unwrap_or_default();
         let handed_over = |text: &str| text.contains("changes of the members (");
-        assert_eq!(handed_over(left), nodes > 2, "{told}");
-        assert_eq!(handed_over(joined), nodes > 2, "{told}");
-        assert!(partition.contains("put toast in place of {n"), "{told}");
+        assert_eq!(handed_over(left), nodes > 2, "{context}");
+        assert_eq!(handed_over(joined), nodes > 2, "{context}");
+        assert!(partition.contains("put toast in place of {n"), "{context}");
         let (kept, forgotten) = deleted.split_once("> step ").unwrap();
         let (forgotten, probed) = forgotten.split_once("probes So far").unwrap();
         let (failed, back) = probed.split_once("> restart n1").unwrap();
-        let told = format!("{told}\n{store}");
+        let context = format!("{context}\n{store}");
         assert_eq!(
             failed.matches("suspects n1").count(),
             nodes as usize - 1,
-            "{told}"
+            "{context}"
         );
-        assert!(!back.contains("suspects n"), "{told}");
-        assert!(kept.contains("a tombstone (n"), "{told}");
-        assert!(forgotten.contains("tombstones reaped ("), "{told}");
-        assert!(!forgotten.contains("a tombstone"), "{told}");
+        assert!(!back.contains("suspects n"), "{context}");
+        assert!(kept.contains("a tombstone (n"), "{context}");
+        assert!(forgotten.contains("tombstones reaped ("), "{context}");
+        assert!(!forgotten.contains("a tombstone"), "{context}");
         if let Some((_, compared)) = rest.split_once("> step ") {
             let found = "comparisons that found a difference (";
-            assert!(compared.contains(found), "{told}");
-            assert!(!rest.contains("; keeps a hint for"), "{told}");
+            assert!(compared.contains(found), "{context}");
+            assert!(!rest.contains("; keeps a hint for"), "{context}");
         }
     }
 

@@ -29,7 +29,7 @@ impl Playable for Dynamo<TaggedValue> {
         Command::read(line, nodes)
     }
 
-    fn carry_out(
+    fn execute(
         play: &mut Play,
         client: &mut String,
         command: Command,
@@ -37,15 +37,15 @@ impl Playable for Dynamo<TaggedValue> {
     ) -> Result<Answer, Wrong> {
         let line = |text: &str| line(text, width);
         let text = match command {
-            Command::Ask {
+            Command::Request {
                 what,
                 key,
                 via,
                 client: other,
             } => {
                 let client = other.as_deref().unwrap_or(client);
-                let asked = play.ask(client, &key, via, &what)?;
-                words::asked(play, &asked, width)
+                let result = play.request(client, &key, via, &what)?;
+                words::describe_request(play, &result, width)
             }
             Command::As(name) => {
                 *client = name;

@@ -10,29 +10,32 @@ use sibcheck_simulator::{nodes::node_name, workloads::siblings::TaggedValue};
 use sibcheck_stores::dynamo::Inspected;
 
 use crate::{
-    cluster::{Asked, shown_value},
+    cluster::{Asked, value_text},
     words::{latency, line, listed, row, unsure},
 };
 
 use super::play::{Operation, Play};
 
 /// A client's request and its answer, with a line for each operation.
-pub(super) fn asked(play: &Play, asked: &Asked, width: usize) -> String {
-    let operations = asked.operations.iter();
+pub(super) fn describe_request(play: &Play, result: &Asked, width: usize) -> String {
+    let operations = result.operations.iter();
     let text: String = operations
-        .map(|operation| line(&describe_operation(play, asked, operation), width))
+        .map(|operation| line(&describe_operation(play, result, operation), width))
         .collect();
-    text + &unsure(play, &asked.client, asked.operations.last(), width)
+    text + &unsure(play, &result.client, result.operations.last(), width)
 }
 
-fn describe_operation(play: &Play, asked: &Asked, operation: &Operation) -> String {
-    let (client, node) = (&asked.client, node_name(asked.node));
+fn describe_operation(play: &Play, result: &Asked, operation: &Operation) -> String {
+    let (client, node) = (&result.client, node_name(result.node));
     let (what, answer) = match &operation.action {
         Action::Write(write) => (
             describe_write(write),
-            written(play, asked, operation.status, write),
+            written(play, result, operation.status, write),
         ),
-        Action::Read(read) => ("get".to_owned(), found(play, asked, operation.status, read)),
+        Action::Read(read) => (
+            "get".to_owned(),
+            found(play, result, operation.status, read),
+        ),
     };
     format!(
         "{client} at {node}: {what} → {}{answer}",
@@ -55,7 +58,7 @@ fn describe_write(write: &Write) -> String {
 }
 
 /// The result of a write.
-fn written(play: &Play, asked: &Asked, status: Status, write: &Write) -> String {
+fn written(play: &Play, result: &Asked, status: Status, write: &Write) -> String {
     let wanted = play.quorums().writes;
     match (status, &write.version) {
         (Status::Ok, Some(Version::Dotted { actor, counter, .. })) => {
@@ -63,7 +66,7 @@ fn written(play: &Play, asked: &Asked, status: Status, write: &Write) -> String 
         }
         (Status::Ok, _) => "ok".to_owned(),
         (Status::Fail, _) => "refused".to_owned(),
-        (Status::Info, _) if asked.down => timed_out(play, asked),
+        (Status::Info, _) if result.down => timed_out(play, result),
         (Status::Info, _) => format!(
             "unknown: {} confirmed in time that it is on storage. It is not undone, and may be read later",
             too_few(wanted)
@@ -72,9 +75,9 @@ fn written(play: &Play, asked: &Asked, status: Status, write: &Write) -> String 
 }
 
 /// The result of a request to a node that is down.
-fn timed_out(play: &Play, asked: &Asked) -> String {
-    let node = node_name(asked.node);
-    format!("no answer within {}: {node} is down", play.patience())
+fn timed_out(play: &Play, result: &Asked) -> String {
+    let node = node_name(result.node);
+    format!("no answer within {}: {node} is down", play.timeout())
 }
 
 /// Fewer nodes than were wanted.
@@ -87,10 +90,10 @@ fn too_few(wanted: u8) -> String {
 }
 
 /// The result of a read.
-fn found(play: &Play, asked: &Asked, status: Status, read: &Read) -> String {
+fn found(play: &Play, result: &Asked, status: Status, read: &Read) -> String {
     if status != Status::Ok {
-        if asked.down {
-            return timed_out(play, asked);
+        if result.down {
+            return timed_out(play, result);
         }
         let wanted = play.quorums().reads;
         return format!("failed: {} answered in time", too_few(wanted));
@@ -121,7 +124,7 @@ fn sibling(sibling: &Sibling) -> String {
 }
 
 fn data(data: &sibcheck_checkers::history::Data) -> String {
-    shown_value(&data.to_json())
+    value_text(&data.to_json())
 }
 
 /// A clock in the form `{n1:2, n2:1}`.
@@ -210,7 +213,7 @@ pub(super) fn siblings(play: &Play, key: &str, width: usize) -> String {
 
 fn has(play: &Play, found: &Inspected<TaggedValue>) -> String {
     let value = |value| {
-        play.shown(value)
+        play.display_value(value)
             .unwrap_or_else(|| "a tombstone".to_owned())
     };
     let siblings = found.siblings.iter();

@@ -13,7 +13,7 @@ use super::play::What;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
     /// A client sends a request.
-    Ask {
+    Request {
         /// The kind of request.
         what: What,
         /// The key.
@@ -136,7 +136,7 @@ fn command(line: &Line<'_>) -> Result<Command, NoCommand> {
         Ok(usize::try_from(rows).unwrap_or(usize::MAX))
     };
     Ok(match line.name {
-        "write" | "read" | "cas" | "delete" | "fill" => return ask(line),
+        "write" | "read" | "cas" | "delete" | "fill" => return parse_request(line),
         "as" => Command::As(line.one()?),
         "nodes" if line.rest.is_empty() => Command::Nodes(None),
         "nodes" => Command::Nodes(Some(line.key()?)),
@@ -158,15 +158,15 @@ fn command(line: &Line<'_>) -> Result<Command, NoCommand> {
     })
 }
 
-fn ask(line: &Line<'_>) -> Result<Command, NoCommand> {
+fn parse_request(line: &Line<'_>) -> Result<Command, NoCommand> {
     let needed = match line.name {
         "cas" => 3,
         "write" | "fill" => 2,
         _ => 1,
     };
     let flag = (line.name != "fill").then_some("nowait");
-    let asking = line.asking(needed, flag)?;
-    let what = match (line.name, asking.given) {
+    let arguments = line.request_arguments(needed, flag)?;
+    let what = match (line.name, arguments.given) {
         ("write", [_, value]) => What::Write(value.clone()),
         ("cas", [_, from, to]) => What::Cas {
             from: from.clone(),
@@ -176,12 +176,12 @@ fn ask(line: &Line<'_>) -> Result<Command, NoCommand> {
         ("delete", _) => What::Delete,
         _ => What::Read,
     };
-    Ok(Command::Ask {
+    Ok(Command::Request {
         what,
-        key: asking.given[0].clone(),
-        via: asking.via,
-        client: asking.client,
-        waits: !asking.flagged,
+        key: arguments.given[0].clone(),
+        via: arguments.via,
+        client: arguments.client,
+        waits: !arguments.flagged,
     })
 }
 
@@ -195,8 +195,8 @@ mod tests {
 
     #[test]
     fn requests_are_read() {
-        let asked = |what, via, client: Option<&str>, waits| {
-            Ok(Some(Command::Ask {
+        let request = |what, via, client: Option<&str>, waits| {
+            Ok(Some(Command::Request {
                 what,
                 key: "k".to_owned(),
                 via,
@@ -207,14 +207,14 @@ mod tests {
         let write = What::Write("a b".to_owned());
         assert_eq!(
             read("write k 'a b' as bob nowait via n5"),
-            asked(write, Some(4), Some("bob"), false)
+            request(write, Some(4), Some("bob"), false)
         );
         let (from, to) = ("via".to_owned(), "{\"a\": 1}".to_owned());
         let cas = What::Cas { from, to };
-        assert_eq!(read("cas k via {\"a\": 1}"), asked(cas, None, None, true));
-        assert_eq!(read("fill k 40"), asked(What::Fill(40), None, None, true));
-        assert_eq!(read("read k"), asked(What::Read, None, None, true));
-        assert_eq!(read("delete k"), asked(What::Delete, None, None, true));
+        assert_eq!(read("cas k via {\"a\": 1}"), request(cas, None, None, true));
+        assert_eq!(read("fill k 40"), request(What::Fill(40), None, None, true));
+        assert_eq!(read("read k"), request(What::Read, None, None, true));
+        assert_eq!(read("delete k"), request(What::Delete, None, None, true));
     }
 
     #[test]
@@ -229,14 +229,14 @@ mod tests {
         );
         for usage in COMMANDS {
             assert!(usage.form.starts_with(usage.name));
-            let told = read(usage.name).err().unwrap_or_default();
-            assert!(!told.contains("there is no command"), "{told}");
+            let message = read(usage.name).err().unwrap_or_default();
+            assert!(!message.contains("there is no command"), "{message}");
         }
     }
 
     #[test]
-    fn what_is_no_command_is_told_with_a_remedy() {
-        for (line, told) in [
+    fn an_invalid_command_is_reported_with_a_remedy() {
+        for (line, message) in [
             (
                 "put k v",
                 "there is no command put; the commands are write,",
@@ -253,7 +253,7 @@ mod tests {
             ("check now", "check takes no arguments, but got now"),
         ] {
             let wrong = read(line).unwrap_err();
-            assert!(wrong.contains(told), "{line}: {wrong}");
+            assert!(wrong.contains(message), "{line}: {wrong}");
         }
     }
 }

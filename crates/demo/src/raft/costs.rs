@@ -78,10 +78,10 @@ fn measure(reads: Reads, nodes: u32, seed: u64, at_leader: bool) -> Cost {
     let (cluster, without) = run(store, &plan);
     let role = |node: u32| Some(cluster.store(node)?.0.inspected(&"".into()).role);
     let mut all = 0..nodes;
-    let asked = all.find(|node| (role(*node) == Some(NodeRole::Leader)) == at_leader);
+    let coordinator = all.find(|node| (role(*node) == Some(NodeRole::Leader)) == at_leader);
     let step = |number: u32| Step {
         think_ns: if number == 0 { BEGIN } else { Nanos::ZERO },
-        node: asked.unwrap_or(0),
+        node: coordinator.unwrap_or(0),
         key: 0,
         act: Act::Read.into(),
     };
@@ -110,14 +110,14 @@ fn measure(reads: Reads, nodes: u32, seed: u64, at_leader: bool) -> Cost {
 pub(super) fn table(nodes: u32, seed: u64, width: usize) -> String {
     let mut text = table_row("  way   asked    messages round trips", "", width);
     for reads in Reads::VARIANTS {
-        for (asked, at_leader) in [("leader", true), ("follower", false)] {
+        for (receiver, at_leader) in [("leader", true), ("follower", false)] {
             if nodes == 1 && !at_leader {
                 continue;
             }
             let cost = measure(*reads, nodes, seed, at_leader);
             let name = reads.to_string();
             let columns = format!(
-                "  {name:<5} {asked:<8} {:>8.1} {:>11.1}",
+                "  {name:<5} {receiver:<8} {:>8.1} {:>11.1}",
                 cost.messages, cost.round_trips
             );
             let times = format!("half in {}, 99 % in {}", cost.half, cost.nearly_all);

@@ -31,14 +31,14 @@ impl Playable for SimulatedRegionNode {
     }
 
     /// Also shows the answers for which nobody has waited.
-    fn carry_out(
+    fn execute(
         play: &mut Play,
         client: &mut String,
         command: Command,
         width: usize,
     ) -> Result<Answer, Wrong> {
         let open = play.open();
-        let mut answer = carry_out(play, client, command, width)?;
+        let mut answer = execute(play, client, command, width)?;
         for operation in open {
             answer.text += &words::answered(play, operation, width);
         }
@@ -46,7 +46,7 @@ impl Playable for SimulatedRegionNode {
     }
 }
 
-fn carry_out(
+fn execute(
     play: &mut Play,
     client: &mut String,
     command: Command,
@@ -54,7 +54,7 @@ fn carry_out(
 ) -> Result<Answer, Wrong> {
     let line = |text: &str| line(text, width);
     let text = match command {
-        Command::Ask {
+        Command::Request {
             what,
             key,
             via,
@@ -62,8 +62,8 @@ fn carry_out(
             waits,
         } => {
             let client = other.as_deref().unwrap_or(client);
-            let asked = play.ask(client, &key, via, (&what, waits))?;
-            words::asked(play, &asked, width)
+            let result = play.request(client, &key, via, (&what, waits))?;
+            words::describe_request(play, &result, width)
         }
         Command::As(name) => {
             *client = name;

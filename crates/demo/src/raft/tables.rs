@@ -12,7 +12,7 @@ use sibcheck_stores::{
 };
 
 use crate::{
-    cluster::{Trouble, shown_value},
+    cluster::{Trouble, value_text},
     words::{apart, line},
 };
 
@@ -42,7 +42,7 @@ pub(super) fn nodes(play: &Play, key: Option<&str>, width: usize) -> String {
             text += &table_row(&format!("  {name:<4} down"), "", width);
             continue;
         };
-        let value = found.value.as_ref().map(shown_value);
+        let value = found.value.as_ref().map(value_text);
         let value = key.map(|_| value.unwrap_or_else(|| "(no value)".to_owned()));
         let still = play.is_in(Trouble::Paused, node);
         let still = still.then(|| "(paused)".to_owned());
@@ -220,9 +220,9 @@ fn content(found: &Inspected<Operation>, index: u64, entry: &Entry<Operation>) -
     };
     let key = shown::key(key.as_str());
     let what = match act.on_register() {
-        Some(RegisterAct::Write(value)) => format!("write {key} {}", shown_value(value)),
+        Some(RegisterAct::Write(value)) => format!("write {key} {}", value_text(value)),
         Some(RegisterAct::CompareAndSet { from, to }) => {
-            format!("cas {key} {} {}", shown_value(from), shown_value(to))
+            format!("cas {key} {} {}", value_text(from), value_text(to))
         }
         Some(RegisterAct::Delete) => format!("delete {key}"),
         // Clients of the demo ask for nothing else.

@@ -8,7 +8,7 @@ use sibcheck_simulator::{
 };
 
 use crate::{
-    cluster::{Asked, ObjectOf, OperationOf, shown_value},
+    cluster::{Asked, ObjectOf, OperationOf, value_text},
     words::{latency, line, unsure},
 };
 
@@ -18,21 +18,21 @@ use super::play::Play;
 type Operation = OperationOf<SimulatedRegionNode>;
 
 /// A client's request and its answer.
-pub(super) fn asked(
+pub(super) fn describe_request(
     play: &Play,
-    asked: &Asked<ObjectOf<SimulatedRegionNode>>,
+    result: &Asked<ObjectOf<SimulatedRegionNode>>,
     width: usize,
 ) -> String {
-    let place = format!("{} at {}", asked.client, node_name(asked.node));
-    let mut text = match asked.operations.as_slice() {
+    let place = format!("{} at {}", result.client, node_name(result.node));
+    let mut text = match result.operations.as_slice() {
         [] => line(&format!("{place}: does not wait for the answer"), width),
         [one] => line(&format!("{place}: {}", described(play, one)), width),
         several => line(&format!("{place}: {}", counted(several)), width),
     };
-    let last = asked.operations.last();
-    if last.is_some_and(|operation| operation.status != Status::Ok) && !play.is_awake(asked.node) {
-        let node = node_name(asked.node);
-        let (state, remedy) = if asked.down {
+    let last = result.operations.last();
+    if last.is_some_and(|operation| operation.status != Status::Ok) && !play.is_awake(result.node) {
+        let node = node_name(result.node);
+        let (state, remedy) = if result.down {
             ("is down", "restart")
         } else {
             ("is paused", "resume")
@@ -40,7 +40,7 @@ pub(super) fn asked(
         let why = format!("{node} {state}: {remedy} {node}, or ask another node with via");
         text += &line(&why, width);
     }
-    text + &unsure(play, &asked.client, last, width)
+    text + &unsure(play, &result.client, last, width)
 }
 
 /// How many of several writes have which result.
@@ -101,8 +101,11 @@ pub(super) fn history(play: &Play, rows: usize, width: usize) -> String {
         text += &line(&what, width);
     }
     for (position, operation) in all.iter().enumerate().skip(earlier) {
-        let told = in_history(play, position, operation);
-        text += &line(&format!("{} {told}", Nanos(operation.invoked)), width);
+        let description = in_history(play, position, operation);
+        text += &line(
+            &format!("{} {description}", Nanos(operation.invoked)),
+            width,
+        );
     }
     text
 }
@@ -119,7 +122,7 @@ fn in_history(play: &Play, position: usize, operation: &Operation) -> String {
 fn described(play: &Play, operation: &Operation) -> String {
     let value = |id: u32| {
         let value = play.tables().values.get(id as usize);
-        value.filter(|value| !value.is_null()).map(shown_value)
+        value.filter(|value| !value.is_null()).map(value_text)
     };
     let key = play.keys().get(operation.key as usize);
     let key = key.map_or_else(String::new, |key| shown::key(key.as_str()).into_owned());

@@ -15,7 +15,7 @@ use sibcheck_stores::{
 
 use super::{
     history::{History, Recorded, Step},
-    words::{COMMANDS, MAX_COUNT, MAX_TIME, key, number, refusal, shown, status, value},
+    words::{COMMANDS, MAX_COUNT, MAX_TIME, describe_version, key, number, refusal, status, value},
 };
 use crate::Answer;
 
@@ -142,7 +142,7 @@ impl Console {
                 key: key(name),
                 timestamp: number(timestamp, MAX_TIME)?,
             })? {
-                Some(Response::Version(version)) => shown(name, &version),
+                Some(Response::Version(version)) => describe_version(name, &version),
                 other => refusal(other),
             },
             ["gc"] => self.collect(u64::MAX)?,
@@ -360,7 +360,7 @@ impl Console {
             key: word.to_owned(),
             value: version.value.json().cloned(),
         });
-        Ok(shown(word, &version))
+        Ok(describe_version(word, &version))
     }
 
     fn commit(&mut self, name: &str, crash_after: Option<&str>) -> Result<String, String> {

@@ -84,7 +84,7 @@ pub(super) fn number(word: &str, max: u64) -> Result<u64, String> {
         .ok_or_else(|| format!("{word} is not an integer from 0 to {max}"))
 }
 
-pub(super) fn shown(key: &str, version: &Version) -> String {
+pub(super) fn describe_version(key: &str, version: &Version) -> String {
     match version.value.json() {
         Some(value) => format!(
             "{key} = {value} (version {}, timestamp {})",

@@ -16,7 +16,7 @@ use sibcheck_stores::{
 };
 
 use crate::{
-    cluster::{Asked, Steppable, SteppedCluster, Trouble, between, blank, shown_value, value},
+    cluster::{Asked, Steppable, SteppedCluster, Trouble, between, blank, value, value_text},
     refusal::Refusal,
 };
 
@@ -104,9 +104,9 @@ impl SteppedCluster<Dynamo<TaggedValue>> {
     }
 
     /// A stored value as text, or `None` for a tombstone.
-    pub fn shown(&self, value: TaggedValue) -> Option<String> {
+    pub fn display_value(&self, value: TaggedValue) -> Option<String> {
         let json = self.plan.values.get(value.position? as usize)?;
-        Some(shown_value(json))
+        Some(value_text(json))
     }
 
     /// Sends a client's request and lets time pass until the answer or the timeout. Costs two runs.
@@ -114,7 +114,7 @@ impl SteppedCluster<Dynamo<TaggedValue>> {
     /// # Errors
     ///
     /// When the request would make the plan invalid.
-    pub fn ask(
+    pub fn request(
         &mut self,
         client: &str,
         key: &str,

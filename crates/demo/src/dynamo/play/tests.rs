@@ -47,7 +47,7 @@ fn step(play: &mut Play, choices: &mut SeededChoices) {
         }
         3 => drop(play.heal()),
         4 => play.pass(Nanos::from_millis(below(100))).unwrap(),
-        _ => drop(play.ask(&client, &key, via, &what).unwrap()),
+        _ => drop(play.request(&client, &key, via, &what).unwrap()),
     }
 }
 
@@ -73,8 +73,8 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
         let read = Plan::read(std::str::from_utf8(&saved).unwrap()).unwrap();
         let (run, _) =
             runner::drive_store::<Siblings, Dynamo<TaggedValue>>(play.store().into(), &read, false);
-        let asked = &run.history.operations[..play.operations().len()];
-        assert_eq!(asked, play.operations(), "{store}, seed {seed}");
+        let recorded = &run.history.operations[..play.operations().len()];
+        assert_eq!(recorded, play.operations(), "{store}, seed {seed}");
         assert_eq!(play.check().unwrap().told.outcome(), Outcome::Valid);
     }
 }
@@ -82,29 +82,29 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
 #[test]
 fn a_client_knows_what_it_was_answered() {
     let mut play = begun("dynamo", 3);
-    let mut ask = |client: &str, what: &What| play.ask(client, "k", None, what).unwrap();
-    let siblings = |asked: &Asked| match &asked.operations[0].action {
+    let mut request = |client: &str, what: &What| play.request(client, "k", None, what).unwrap();
+    let siblings = |result: &Asked| match &result.operations[0].action {
         history::Action::Read(read) => read.siblings.len(),
         history::Action::Write(_) => 0,
     };
-    ask("a", &put("1"));
-    ask("a", &put("2"));
-    assert_eq!(siblings(&ask("b", &What::Get)), 1);
+    request("a", &put("1"));
+    request("a", &put("2"));
+    assert_eq!(siblings(&request("b", &What::Get)), 1);
     // Each write replaces what its client has seen, but not the concurrent write of the other one.
-    ask("a", &put("3"));
-    ask("b", &put("4"));
-    assert_eq!(siblings(&ask("c", &What::Get)), 2);
+    request("a", &put("3"));
+    request("b", &put("4"));
+    assert_eq!(siblings(&request("c", &What::Get)), 2);
     let resolve = What::Resolve {
         value: "5".to_owned(),
     };
-    assert_eq!(ask("c", &resolve).operations.len(), 2);
-    assert_eq!(siblings(&ask("a", &What::Get)), 1);
+    assert_eq!(request("c", &resolve).operations.len(), 2);
+    assert_eq!(siblings(&request("a", &What::Get)), 1);
     let blind = What::Put {
         value: "6".to_owned(),
         blind: true,
     };
-    ask("a", &blind);
-    assert_eq!(siblings(&ask("a", &What::Get)), 2);
+    request("a", &blind);
+    assert_eq!(siblings(&request("a", &What::Get)), 2);
 }
 
 #[test]
@@ -118,7 +118,7 @@ fn what_cannot_be_done_changes_nothing() {
         play.restart(0).err(),
         play.heal().err(),
         play.pass(Nanos::from_millis(600_001)).err(),
-        play.ask("a", &long, None, &What::Get).err(),
+        play.request("a", &long, None, &What::Get).err(),
         play.plan().err(),
         play.check().err(),
     ] {
@@ -131,7 +131,7 @@ fn what_cannot_be_done_changes_nothing() {
 #[test]
 fn what_happened_after_the_last_answer_is_part_of_the_plan() {
     let mut play = begun("dynamo", 3);
-    play.ask("a", "k", None, &put("1")).unwrap();
+    play.request("a", "k", None, &put("1")).unwrap();
     assert_eq!(play.plan().unwrap().operations(), 1);
     play.kill(2).unwrap();
     play.pass(Nanos::from_millis(20)).unwrap();

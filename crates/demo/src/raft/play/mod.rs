@@ -24,7 +24,7 @@ use crate::{
 pub type Play = SteppedCluster<SimulatedRegionNode>;
 
 /// How long a client waits: a bit longer than a node needs to give a request up.
-const PATIENCE: Nanos = Nanos::from_millis(600);
+const CLIENT_TIMEOUT: Nanos = Nanos::from_millis(600);
 
 /// The time in which the healed cluster finds a leader before everything is checked.
 const TO_SETTLE: Nanos = Nanos::from_millis(1_000);
@@ -74,7 +74,7 @@ impl SteppedCluster<SimulatedRegionNode> {
         // All messages take nearly the same time, so that one can watch an entry on its way.
         let mut plan = blank(store, nodes, seed, between(1_800, 2_200));
         plan.time = Time::Virtual;
-        plan.timeout_ns = PATIENCE;
+        plan.timeout_ns = CLIENT_TIMEOUT;
         plan.settle_ns = plan.settle_ns.max(TO_SETTLE);
         Ok(Self::started(store, plan))
     }
@@ -103,7 +103,7 @@ impl SteppedCluster<SimulatedRegionNode> {
     /// # Errors
     ///
     /// When the client still waits for another answer, or the request would make the plan invalid.
-    pub fn ask(
+    pub fn request(
         &mut self,
         client: &str,
         key: &str,

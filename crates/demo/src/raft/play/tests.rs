@@ -46,7 +46,7 @@ fn step(play: &mut Play, choices: &mut SeededChoices) {
         }
         5 => drop(play.heal()),
         6 | 7 => play.pass(Nanos::from_millis(below(300))).unwrap(),
-        _ => drop(play.ask(&client, &key, via, (&what, below(3) > 0))),
+        _ => drop(play.request(&client, &key, via, (&what, below(3) > 0))),
     }
 }
 
@@ -67,8 +67,9 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
             }
         }
         // Then nobody waits for an answer any more.
-        play.pass(play.patience()).unwrap();
-        play.ask("last", "k0", None, (&What::Read, true)).unwrap();
+        play.pass(play.timeout()).unwrap();
+        play.request("last", "k0", None, (&What::Read, true))
+            .unwrap();
         let mut saved = Vec::new();
         play.plan().unwrap().write(&mut saved).unwrap();
         let read = Plan::read(std::str::from_utf8(&saved).unwrap()).unwrap();
@@ -77,25 +78,25 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
             &read,
             false,
         );
-        let asked = &run.history.operations[..play.operations().len()];
-        assert_eq!(asked, play.operations(), "{store}, seed {seed}");
-        let told = play.check().unwrap().told;
-        assert_eq!(told.outcome(), Outcome::Valid, "{store}, seed {seed}");
+        let recorded = &run.history.operations[..play.operations().len()];
+        assert_eq!(recorded, play.operations(), "{store}, seed {seed}");
+        let checked = play.check().unwrap().told;
+        assert_eq!(checked.outcome(), Outcome::Valid, "{store}, seed {seed}");
     }
 }
 
 #[test]
 fn a_client_that_does_not_wait_gets_its_answer_later() {
     let mut play = begun("raft", 3);
-    let asked = play.ask("a", "k", None, (&write("1"), false)).unwrap();
-    assert!(asked.operations.is_empty());
+    let result = play.request("a", "k", None, (&write("1"), false)).unwrap();
+    assert!(result.operations.is_empty());
     assert_eq!(play.open(), [0]);
-    let again = play.ask("a", "k", None, (&What::Read, true));
+    let again = play.request("a", "k", None, (&What::Read, true));
     assert!(matches!(again, Err(Refusal::Waits(_))));
     play.pass(Nanos::from_millis(500)).unwrap();
     assert_eq!(play.open(), [0; 0]);
     assert_eq!(play.operations()[0].status, Status::Ok);
-    play.ask("a", "k", None, (&What::Read, true)).unwrap();
+    play.request("a", "k", None, (&What::Read, true)).unwrap();
 }
 
 #[test]

@@ -215,7 +215,7 @@ fn carried_out_once(narrator: &mut Narrator<SimulatedRegionNode>) -> Result<(), 
 }
 
 /// Explains the answer to the last compare-and-set, which was sent twice.
-fn what_became_of_the_copy(play: &Play, asked: &str) -> String {
+fn what_became_of_the_copy(play: &Play, receiver: &str) -> String {
     let operations = play.operations().iter();
     let mut answers = operations.filter_map(|operation| match operation.action {
         Action::CompareAndSet { swapped, .. } => Some((operation.status, swapped)),
@@ -236,7 +236,7 @@ fn what_became_of_the_copy(play: &Play, asked: &str) -> String {
         }
     };
     format!(
-        "Bob's request has outlived the leader. But {asked} could not know that, and has sent it to the new leader again: \
+        "Bob's request has outlived the leader. But {receiver} could not know that, and has sent it to the new leader again: \
          it is in the log twice. {end}"
     )
 }

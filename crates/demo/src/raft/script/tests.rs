@@ -31,8 +31,8 @@ fn marks(text: &str, what: &str) -> (usize, usize) {
 /// Plays the script on a cluster, and checks what it explains.
 fn assert_true(store: &str, nodes: u32, seed: u64) {
     let (text, outcome) = played(store, nodes, seed);
-    let told = format!("{store} on {nodes}, seed {seed}:\n{text}");
-    assert_eq!(outcome, Outcome::Valid, "{told}");
+    let context = format!("{store} on {nodes}, seed {seed}:\n{text}");
+    assert_eq!(outcome, Outcome::Valid, "{context}");
     let scenes: Vec<&str> = (1..=7)
         .scan(text.as_str(), |rest, number| {
             let (_, scene) = rest.split_once(&format!("\n{number}. "))?;
@@ -42,41 +42,41 @@ fn assert_true(store: &str, nodes: u32, seed: u64) {
         })
         .collect();
     let [_, write, once, cut_off, behind, _, _] = scenes[..] else {
-        panic!("{told}");
+        panic!("{context}");
     };
     let all = nodes as usize;
     let logs: Vec<_> = write.split("> log").skip(1).collect();
     let expected = [(0, 1), (0, all), (1, all - 1), (all, 0)];
     for (log, expected) in logs.iter().zip(expected) {
-        assert_eq!(marks(log, "write cart milk"), expected, "{told}");
+        assert_eq!(marks(log, "write cart milk"), expected, "{context}");
     }
-    assert!(write.contains("read cart → in "), "{told}");
+    assert!(write.contains("read cart → in "), "{context}");
 
     let (before, after) = once.split_once("> kill ").unwrap();
-    assert!(!before.contains("ok\n  bob"), "{told}");
-    assert_eq!(marks(after, "cas stock 1 0"), (0, all - 1), "{told}");
-    assert!(after.contains(" again)"), "{told}");
+    assert!(!before.contains("ok\n  bob"), "{context}");
+    assert_eq!(marks(after, "cas stock 1 0"), (0, all - 1), "{context}");
+    assert!(after.contains(" again)"), "{context}");
     let after = after.split_whitespace().collect::<Vec<_>>().join(" ");
-    let (_, answer) = after.split_once("cas stock 1 0 → in ").expect(&told);
+    let (_, answer) = after.split_once("cas stock 1 0 → in ").expect(&context);
     let (_, answer) = answer.split_once(" ms: ").unwrap();
-    assert!(answer.starts_with("ok "), "{told}");
+    assert!(answer.starts_with("ok "), "{context}");
 
     let (before, after) = cut_off.split_once("Now two nodes lead").unwrap();
     let (_, logs) = before.rsplit_once("> nodes cart").unwrap();
-    assert_eq!(logs.matches(" leads ").count(), 2, "{told}");
+    assert_eq!(logs.matches(" leads ").count(), 2, "{context}");
     let old = logs
         .lines()
         .find(|line| line.contains(" leads ") && line.ends_with("milk"));
-    assert!(old.is_some(), "{told}");
-    assert!(after.contains("→ no answer"), "{told}");
-    assert_eq!(after.matches("  eggs").count(), all, "{told}");
+    assert!(old.is_some(), "{context}");
+    assert!(after.contains("→ no answer"), "{context}");
+    assert_eq!(after.matches("  eggs").count(), all, "{context}");
 
-    assert!(behind.contains("40 ok"), "{told}");
+    assert!(behind.contains("40 ok"), "{context}");
     let behind = behind.split_whitespace().collect::<Vec<_>>().join(" ");
     let installed = "snapshots sent to a node that was far behind (";
-    assert!(behind.contains(installed), "{told}");
+    assert!(behind.contains(installed), "{context}");
     let (_, end) = behind.rsplit_once("> nodes visits").unwrap();
-    assert_eq!(end.matches(" 40").count(), all, "{told}");
+    assert_eq!(end.matches(" 40").count(), all, "{context}");
 }
 
 #[test]
