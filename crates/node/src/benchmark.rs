@@ -30,7 +30,7 @@ pub(super) struct Latencies {
 /// A measurement that is under way.
 pub(super) struct Measurement<N: StoreNode> {
     /// Who has asked for it, and the `msg_id` of the request.
-    pub(super) asked_by: (String, Option<Json>),
+    pub(super) requester: (String, Option<Json>),
     /// The requests that are still to be made, each with its way.
     waiting: VecDeque<(Option<usize>, N::Request)>,
     /// The request that was made, its way and the time.
@@ -41,9 +41,9 @@ pub(super) struct Measurement<N: StoreNode> {
 }
 
 impl<N: StoreNode> Measurement<N> {
-    pub(super) fn new(asked_by: (String, Option<Json>), benchmark: Benchmark<N>) -> Self {
+    pub(super) fn new(requester: (String, Option<Json>), benchmark: Benchmark<N>) -> Self {
         Self {
-            asked_by,
+            requester,
             waiting: benchmark.requests.into(),
             made: None,
             results: vec![Latencies::default(); benchmark.ways],

@@ -127,12 +127,12 @@ pub fn serve(
                 Some(Ok(()))
             }
         };
-        let said = server.take_output();
+        let lines = server.take_output();
         for complaint in server.complaints.drain(..) {
             // If the log is closed, the node continues without it.
             let _ = writeln!(log, "{complaint}");
         }
-        for line in said {
+        for line in lines {
             writeln!(output, "{line}").map_err(ServeError::Output)?;
         }
         output.flush().map_err(ServeError::Output)?;
@@ -280,8 +280,8 @@ impl Server {
         }
         let parsed = self.parse(line);
         let answered = parsed.and_then(|envelope| self.message(&envelope));
-        if let Err(fault) = answered {
-            let Malformed { what, reply_to } = fault;
+        if let Err(error) = answered {
+            let Malformed { what, reply_to } = error;
             match reply_to {
                 Some((src, msg_id)) => {
                     let body = error_body(ErrorCode::MalformedRequest, &what);
@@ -376,8 +376,8 @@ impl Server {
     pub fn advance(&mut self, now: Nanos) {
         for timer in self.timers.advance(now) {
             if let Some(node) = &mut self.node {
-                let said = node.timer(timer);
-                self.say(said);
+                let outputs = node.timer(timer);
+                self.emit(outputs);
             }
         }
     }
@@ -416,7 +416,7 @@ impl Server {
             self.answer(&envelope.src, envelope.msg_id(), body);
             return Ok(());
         };
-        self.say(done?);
+        self.emit(done?);
         Ok(())
     }
 
@@ -437,7 +437,7 @@ impl Server {
         if self.node.is_none() {
             self.name.clone_from(&init.node_id);
             match self.begin(&init.node_id, &init.node_ids) {
-                Ok(said) => first = said,
+                Ok(outputs) => first = outputs,
                 Err(error) => {
                     let body = error_body(ErrorCode::PreconditionFailed, &error.to_string());
                     self.answer(&envelope.src, envelope.msg_id(), body);
@@ -451,7 +451,7 @@ impl Server {
             envelope.msg_id(),
             object(json!({"type": "init_ok"})),
         );
-        self.say(first);
+        self.emit(first);
         Ok(())
     }
 
@@ -474,17 +474,17 @@ impl Server {
         };
         let folder = self.folder.take();
         let (store, cluster) = (self.store, (name, &*names));
-        let (node, said) = sibcheck_stores::with_store!(store,
+        let (node, outputs) = sibcheck_stores::with_store!(store,
             siblings Node => start::<Siblings, Node<Content>>(store, cluster, folder, new, setting)?,
             registers => start::<Registers, RegionNode>(store, cluster, folder, new, setting)?,
         );
         self.node = Some(node);
-        Ok(said)
+        Ok(outputs)
     }
 
-    fn say(&mut self, said: Vec<Said>) {
-        for said in said {
-            match said {
+    fn emit(&mut self, outputs: Vec<Said>) {
+        for output in outputs {
+            match output {
                 Said::Answer { to, msg_id, body } => self.answer(&to, Some(&msg_id), body),
                 Said::Message { to, body } => self.write(&to, body),
                 Said::Notice(notice) => self.complain(&notice),

@@ -70,7 +70,7 @@ pub(super) struct WireNode<K, N: Served<K>> {
     names: Vec<Actor>,
     /// The position of this node among them.
     here: u32,
-    asked: BTreeMap<RequestId, PendingRequest<N::Word>>,
+    pending_requests: BTreeMap<RequestId, PendingRequest<N::Word>>,
     next: RequestId,
     measurement: Option<Measurement<N>>,
 }
@@ -244,19 +244,19 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
             failed: None,
             names,
             here,
-            asked: BTreeMap::new(),
+            pending_requests: BTreeMap::new(),
             next: 0,
             measurement: None,
         });
         let mut effects = Vec::new();
         let Self { node, storage, .. } = &mut *begun;
         storage.recover(&mut |found| node.start(found, &mut effects))?;
-        let said = begun.said(effects);
-        Ok((begun, said))
+        let outputs = begun.advance(effects);
+        Ok((begun, outputs))
     }
 
     fn request(&mut self, envelope: &Envelope, word: N::Word, request: N::Request) -> Vec<Said> {
-        let asked = PendingRequest {
+        let pending = PendingRequest {
             client: envelope.src.clone(),
             key: N::key(&request),
             word,
@@ -264,11 +264,11 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
             since_ns: N::is_timed(word).then(wall_ns),
         };
         self.next += 1;
-        self.asked.insert(self.next, asked);
+        self.pending_requests.insert(self.next, pending);
         let mut effects = Vec::new();
         self.node
             .request(self.next, request, &mut wall_ns, &mut effects);
-        self.said(effects)
+        self.advance(effects)
     }
 
     /// Lets the node change its own membership or that of another one. The answer only confirms that the node will not
@@ -284,9 +284,9 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
         }
         let mut effects = Vec::new();
         change(&mut self.node, &mut effects);
-        let mut said = self.said(effects);
-        said.extend(answer(envelope, N::ok(word)));
-        said
+        let mut outputs = self.advance(effects);
+        outputs.extend(answer(envelope, N::ok(word)));
+        outputs
     }
 
     /// The answer to the question who the members are, as far as this node knows.
@@ -329,7 +329,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
         };
         let mut effects = Vec::new();
         self.node.message(peer, &message, &mut effects);
-        Ok(self.said(effects))
+        Ok(self.advance(effects))
     }
 
     /// Begins a measurement, unless one is under way.
@@ -339,14 +339,14 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
             let body = error_body(ErrorCode::TemporarilyUnavailable, text);
             return answer(envelope, body).collect();
         }
-        let asked_by = (envelope.src.clone(), envelope.msg_id().cloned());
-        self.measurement = Some(Measurement::new(asked_by, benchmark));
-        self.said(Vec::new())
+        let requester = (envelope.src.clone(), envelope.msg_id().cloned());
+        self.measurement = Some(Measurement::new(requester, benchmark));
+        self.advance(Vec::new())
     }
 
     /// Carries out effects, goes on with a measurement if one is under way, and returns the outputs.
-    fn said(&mut self, effects: EffectsOf<N>) -> Vec<Said> {
-        let mut said = self.carry_out(effects);
+    fn advance(&mut self, effects: EffectsOf<N>) -> Vec<Said> {
+        let mut outputs = self.carry_out(effects);
         // A request may be answered at once, so this is a loop.
         while let Some(measurement) = &mut self.measurement {
             self.next += 1;
@@ -354,38 +354,38 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
                 let mut effects = Vec::new();
                 self.node
                     .request(self.next, request, &mut wall_ns, &mut effects);
-                said.extend(self.carry_out(effects));
+                outputs.extend(self.carry_out(effects));
                 continue;
             }
             if let Some(body) = measurement.report() {
-                let (to, msg_id) = measurement.asked_by.clone();
-                said.extend(msg_id.map(|msg_id| Said::Answer { to, msg_id, body }));
+                let (to, msg_id) = measurement.requester.clone();
+                outputs.extend(msg_id.map(|msg_id| Said::Answer { to, msg_id, body }));
                 self.measurement = None;
             }
             break;
         }
-        said
+        outputs
     }
 
     /// Carries out effects, and returns the outputs among them.
     fn carry_out(&mut self, mut effects: EffectsOf<N>) -> Vec<Said> {
-        let mut said = Vec::new();
+        let mut outputs = Vec::new();
         let Self {
             names,
             here,
-            asked,
+            pending_requests,
             configuration,
             measurement,
             ..
         } = self;
-        let mut leaves = |outgoing: OutgoingOf<N>| match outgoing {
+        let mut emit = |outgoing: OutgoingOf<N>| match outgoing {
             Outgoing::Send(peer, message) => {
                 let name = names.get(peer as usize);
                 let mut body = object(message.body());
                 if N::Message::CONFIGURED {
                     body.insert(CONFIGURATION.into(), json!(configuration));
                 }
-                said.extend(name.map(|name| Said::Message {
+                outputs.extend(name.map(|name| Said::Message {
                     to: name.as_str().to_owned(),
                     body,
                 }));
@@ -396,28 +396,30 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
                 {
                     return;
                 }
-                said.extend(asked.remove(&request).and_then(|asked| {
-                    let took_ns = asked.since_ns.map(|since| wall_ns().saturating_sub(since));
+                outputs.extend(pending_requests.remove(&request).and_then(|pending| {
+                    let took_ns = pending
+                        .since_ns
+                        .map(|since| wall_ns().saturating_sub(since));
                     let surroundings = Surroundings {
                         names,
                         here: *here,
                         took_ns,
                     };
                     Some(Said::Answer {
-                        to: asked.client,
+                        to: pending.client,
                         // A request without `msg_id` expects no answer.
-                        msg_id: asked.msg_id?,
-                        body: N::answer_body(asked.word, &asked.key, answer, &surroundings),
+                        msg_id: pending.msg_id?,
+                        body: N::answer_body(pending.word, &pending.key, answer, &surroundings),
                     })
                 }));
             }
-            Outgoing::SetTimer(after, timer) => said.push(Said::Timer { after, timer }),
+            Outgoing::SetTimer(after, timer) => outputs.push(Said::Timer { after, timer }),
         };
-        if let Err(error) = carry_out::<N, _>(&mut effects, &mut self.storage, &mut leaves) {
+        if let Err(error) = carry_out::<N, _>(&mut effects, &mut self.storage, &mut emit) {
             self.failed.get_or_insert(error);
         }
-        said.extend(self.node.take_notices().into_iter().map(Said::Notice));
-        said
+        outputs.extend(self.node.take_notices().into_iter().map(Said::Notice));
+        outputs
     }
 }
 
@@ -432,10 +434,10 @@ impl<K: 'static, N: Served<K>> Node for WireNode<K, N> {
         }
         let mut effects = Vec::new();
         if let Some(done) = self.node.tested(envelope, &mut effects) {
-            let mut said = self.said(effects);
+            let mut outputs = self.advance(effects);
             return Some(done.map(|body| {
-                said.extend(answer(envelope, body));
-                said
+                outputs.extend(answer(envelope, body));
+                outputs
             }));
         }
         if let Some(benchmark) = N::measured(envelope) {
@@ -452,14 +454,14 @@ impl<K: 'static, N: Served<K>> Node for WireNode<K, N> {
                 node.remove_member(dead, effects);
             }),
             Decoded::Members => answer(envelope, self.members(word)).collect(),
-            Decoded::Told(body) => answer(envelope, body).collect(),
+            Decoded::Immediate(body) => answer(envelope, body).collect(),
         }))
     }
 
     fn timer(&mut self, timer: u32) -> Vec<Said> {
         let mut effects = Vec::new();
         self.node.timer(timer, &mut effects);
-        self.said(effects)
+        self.advance(effects)
     }
 
     fn sync(&mut self) {

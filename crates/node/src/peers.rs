@@ -77,9 +77,10 @@ pub(super) fn whole<M: PeerMessage + Serialize>(message: &M) -> Json {
 pub(super) fn read_whole<M: DeserializeOwned>(body: Json) -> Result<M, serde_json::Error> {
     #[derive(Deserialize)]
     struct Whole<M> {
-        told: M,
+        #[serde(rename = "told")]
+        message: M,
     }
-    serde_json::from_value(body).map(|Whole { told }| told)
+    serde_json::from_value(body).map(|Whole { message }| message)
 }
 
 impl PeerMessage for dynamo::Message<Content> {

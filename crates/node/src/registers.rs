@@ -256,7 +256,7 @@ impl Served<Registers> for RegionNode {
         };
         if word == Word::LeaseReadConfig {
             let number = |name: &str| whole_number(envelope, name, &field(name)?);
-            return lease(number).map(Decoded::Told);
+            return lease(number).map(Decoded::Immediate);
         }
         if word == Word::TxnExecute {
             let parts = transaction(envelope, &field("operations")?)?;
@@ -460,7 +460,7 @@ fn explained(word: Word, basis: Basis, surroundings: &Surroundings<'_>) -> Map<S
     } else {
         "the leader answered, since this node may lack something"
     });
-    let told = match word {
+    let body = match word {
         Word::ReadIndex => json!({
             "read_at_index": basis.index,
             "heartbeat_confirmed": basis.because == Because::Confirmed,
@@ -492,10 +492,10 @@ fn explained(word: Word, basis: Basis, surroundings: &Surroundings<'_>) -> Map<S
         }),
         _ => json!({}),
     };
-    let mut told = object(told);
-    told.retain(|_, value| !value.is_null());
-    told.insert("linearizable".to_owned(), is_latest.into());
-    told
+    let mut body = object(body);
+    body.retain(|_, value| !value.is_null());
+    body.insert("linearizable".to_owned(), is_latest.into());
+    body
 }
 
 impl PeerMessage for regions::Envelope {

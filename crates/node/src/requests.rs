@@ -120,7 +120,7 @@ impl WireStamp for DottedVersionVector {
         word("join", Does::Change(Change::Join)),
         word("leave", Does::Change(Change::Leave)),
         word("remove", Does::Remove),
-        word("members", Does::TellMembers),
+        word("members", Does::ListMembers),
     ];
 
     fn written(&self, _: &Key, body: &mut Map<String, Json>) {
@@ -154,7 +154,7 @@ enum Does {
     Delete,
     Change(Change),
     Remove,
-    TellMembers,
+    ListMembers,
 }
 
 /// A decoded request.
@@ -168,8 +168,8 @@ pub(super) enum Decoded<R = SiblingRequest<Content>> {
     Remove(u32),
     /// The question who the members are.
     Members,
-    /// A question that needs no store, with its answer.
-    Told(Map<String, Json>),
+    /// The response to a request that needs no store.
+    Immediate(Map<String, Json>),
 }
 
 /// The position of the node that is to be removed.
@@ -205,18 +205,18 @@ impl Word {
     /// When a field is missing or invalid.
     pub(super) fn decode(self, envelope: &Envelope, slots: &[Actor]) -> Result<Decoded, Malformed> {
         let (name, fields) = (self.name, &envelope.body);
-        let fault = |what: &str| Err(envelope.malformed(format!("{name} needs {what}")));
+        let needs = |what: &str| Err(envelope.malformed(format!("{name} needs {what}")));
         if let Does::Change(change) = self.does {
             return Ok(Decoded::Change(change));
         }
-        if self.does == Does::TellMembers {
+        if self.does == Does::ListMembers {
             return Ok(Decoded::Members);
         }
         if self.does == Does::Remove {
             return dead_node(envelope, slots).map(Decoded::Remove);
         }
         let Some(Json::String(key)) = fields.get("key") else {
-            return fault("a \"key\" that is a string");
+            return needs("a \"key\" that is a string");
         };
         let key = Key::from(key.as_str());
         let quorum = |field| match fields.get(field).filter(|_| self.is_own()) {
@@ -244,14 +244,14 @@ impl Word {
             )));
         };
         if self.does == Does::Resolve && context.is_empty() {
-            return fault(
+            return needs(
                 "the \"context\" of a read that returned something; write a new key with put",
             );
         }
         let value = match (fields.get("value"), self.does) {
             (mark, Does::Delete) => Content::Tombstone(mark.cloned().unwrap_or_default()),
             (Some(value), _) => Content::Value(value.clone()),
-            (None, _) => return fault("a \"value\""),
+            (None, _) => return needs("a \"value\""),
         };
         Ok(Decoded::Store(SiblingRequest::Put {
             client: envelope.src.as_str().into(),
@@ -296,10 +296,14 @@ impl Word {
                     past.insert(OF_KEY.into(), mark(key).into());
                 }
             }
-            SiblingAnswer::Siblings { siblings, told, .. } => {
-                let told_siblings = siblings.iter().filter_map(|sibling| self.sibling(sibling));
-                let values: Vec<Json> = told_siblings.collect();
-                if let Some(mut context) = told {
+            SiblingAnswer::Siblings {
+                siblings,
+                told: key_context,
+                ..
+            } => {
+                let encoded = siblings.iter().filter_map(|sibling| self.sibling(sibling));
+                let values: Vec<Json> = encoded.collect();
+                if let Some(mut context) = key_context {
                     if self.is_own() && !context.is_empty() {
                         context = context.with_entry(&OF_KEY.into(), mark(key));
                     }
@@ -379,7 +383,7 @@ mod tests {
     #[test]
     fn a_context_is_that_of_its_key() {
         let seen = VectorClock::from_entries([("n1".into(), 2)]).unwrap();
-        let told = seen.with_entry(&OF_KEY.into(), mark(&"x".into()));
+        let marked = seen.with_entry(&OF_KEY.into(), mark(&"x".into()));
         let parents = |key: &str, context: &VectorClock| {
             let put = json!({"type": "put", "key": key, "value": 1, "context": context});
             decode(&put).map(|decoded| match decoded {
@@ -387,14 +391,14 @@ mod tests {
                 other => panic!("{other:?}"),
             })
         };
-        assert_eq!(parents("x", &told), Ok(vec![seen.clone()]));
-        assert!(parents("y", &told).unwrap_err().contains("another key"));
+        assert_eq!(parents("x", &marked), Ok(vec![seen.clone()]));
+        assert!(parents("y", &marked).unwrap_err().contains("another key"));
         // From an answer to a write, or an older node.
         assert_eq!(parents("y", &seen), Ok(vec![seen]));
     }
 
     #[test]
-    fn what_is_missing_or_wrong_is_told() {
+    fn missing_and_wrong_fields_are_reported() {
         for (body, words) in [
             (json!({"type": "put", "key": "x"}), "put needs a \"value\""),
             (json!({"type": "get"}), "get needs a \"key\""),

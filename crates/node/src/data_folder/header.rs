@@ -94,12 +94,8 @@ impl Header {
     /// Fails unless the folder belongs to a node of this store.
     pub(super) fn serves(&self, store: Store) -> Result<(), FolderFault> {
         same("the store", &self.store, &kind(store))?;
-        let shown = |quorums: &Option<String>| quorums.clone().unwrap_or_else(|| "none".to_owned());
-        same(
-            "the quorums",
-            &shown(&self.quorums),
-            &shown(&quorums(store)),
-        )
+        let text = |quorums: &Option<String>| quorums.clone().unwrap_or_else(|| "none".to_owned());
+        same("the quorums", &text(&self.quorums), &text(&quorums(store)))
     }
 
     /// Fails unless both headers are equal, apart from the disk.

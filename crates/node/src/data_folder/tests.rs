@@ -109,7 +109,7 @@ fn a_folder_of_another_is_refused_and_stays_as_it_is() {
     let mut turned = cluster(3);
     turned.swap(0, 1);
     let blank = [Actor::from("n1"), "n2 n3".into()];
-    for (store, name, cluster, told) in [
+    for (store, name, cluster, message) in [
         (Store::DOTTED, "n1", cluster(3), "the store dynamo"),
         (dynamo("3-1-1"), "n1", cluster(3), "the quorums 3-2-2"),
         (
@@ -128,7 +128,7 @@ fn a_folder_of_another_is_refused_and_stays_as_it_is() {
             matches!(error.fault, FolderFault::Foreign { .. }),
             "{error}"
         );
-        assert!(error.to_string().contains(told), "{error}");
+        assert!(error.to_string().contains(message), "{error}");
         assert!(before == scratch.files(), "{error}");
     }
     open(store, "n1", &cluster(3)).unwrap();
