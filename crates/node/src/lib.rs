@@ -54,7 +54,7 @@ use sibcheck_simulator::{
 use sibcheck_stores::{Setting, Store, raft::configuration::Member, regions::RegionNode};
 
 use content::Content;
-pub use data_folder::{DataFolder, FolderError, FolderFault};
+pub use data_folder::{DataFolder, FolderError, FolderErrorKind};
 use data_folder::{Records, nested};
 use node::{Node, Said, Served, WireNode, wall_ns};
 

@@ -13,7 +13,7 @@ use sibcheck_stores::{
     dynamo::{Detector, Quorums},
 };
 
-use super::{FolderFault, HEADER, printable};
+use super::{FolderErrorKind, HEADER, printable};
 
 /// The format of the folder. Each version of this program reads and writes only one.
 const FORMAT: u64 = 2;
@@ -57,7 +57,7 @@ impl Header {
     }
 
     /// Reads the header from this file; `None` if there is no file.
-    pub(super) fn read(path: &Path) -> Result<Option<Self>, FolderFault> {
+    pub(super) fn read(path: &Path) -> Result<Option<Self>, FolderErrorKind> {
         /// The field that every format has.
         #[derive(Deserialize)]
         struct AnyFormat {
@@ -67,9 +67,9 @@ impl Header {
         let read = File::open(path).and_then(|file| file.take(MOST_BYTES).read_to_end(&mut text));
         match read {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            read => read.map_err(FolderFault::failed("read its header"))?,
+            read => read.map_err(FolderErrorKind::failed("read its header"))?,
         };
-        let damaged = |error: serde_json::Error| FolderFault::Damaged {
+        let damaged = |error: serde_json::Error| FolderErrorKind::Damaged {
             file: HEADER,
             what: printable(error),
         };
@@ -77,7 +77,7 @@ impl Header {
             sibcheck_node_format: theirs,
         } = serde_json::from_slice(&text).map_err(damaged)?;
         if theirs != FORMAT {
-            return Err(FolderFault::Version {
+            return Err(FolderErrorKind::Version {
                 theirs,
                 ours: FORMAT,
             });
@@ -92,14 +92,14 @@ impl Header {
     }
 
     /// Fails unless the folder belongs to a node of this store.
-    pub(super) fn serves(&self, store: Store) -> Result<(), FolderFault> {
+    pub(super) fn serves(&self, store: Store) -> Result<(), FolderErrorKind> {
         same("the store", &self.store, &kind(store))?;
         let text = |quorums: &Option<String>| quorums.clone().unwrap_or_else(|| "none".to_owned());
         same("the quorums", &text(&self.quorums), &text(&quorums(store)))
     }
 
     /// Fails unless both headers are equal, apart from the disk.
-    pub(super) fn is(&self, ours: &Self) -> Result<(), FolderFault> {
+    pub(super) fn is(&self, ours: &Self) -> Result<(), FolderErrorKind> {
         same("the node", &self.node, &ours.node)?;
         same(
             "the cluster",
@@ -115,11 +115,11 @@ impl Header {
     }
 }
 
-fn same(what: &'static str, theirs: &str, ours: &str) -> Result<(), FolderFault> {
+fn same(what: &'static str, theirs: &str, ours: &str) -> Result<(), FolderErrorKind> {
     if theirs == ours {
         return Ok(());
     }
-    Err(FolderFault::Foreign {
+    Err(FolderErrorKind::Foreign {
         what,
         theirs: printable(theirs),
         ours: printable(ours),

@@ -31,17 +31,17 @@ use self::header::Header;
 
 /// Why a folder cannot be used, or can no longer be used.
 #[derive(Debug, thiserror::Error)]
-#[error("the data folder {:?}: {fault}", .folder)]
+#[error("the data folder {:?}: {kind}", .folder)]
 pub struct FolderError {
     /// The folder.
     pub folder: PathBuf,
     /// What is wrong with it.
-    pub fault: FolderFault,
+    pub kind: FolderErrorKind,
 }
 
 /// What is wrong with a folder.
 #[derive(Debug, thiserror::Error)]
-pub enum FolderFault {
+pub enum FolderErrorKind {
     /// Another process uses it.
     #[error("another process uses it; give each node a folder of its own")]
     InUse,
@@ -85,7 +85,7 @@ pub enum FolderFault {
     },
 }
 
-impl FolderFault {
+impl FolderErrorKind {
     fn failed(doing: &'static str) -> impl FnOnce(io::Error) -> Self {
         move |error| Self::Failed { doing, error }
     }
@@ -125,19 +125,21 @@ impl DataFolder {
     /// When another process uses it, it belongs to another store, it has another format, or its header cannot
     /// be read.
     pub fn lock(path: &Path, store: Store) -> Result<Self, FolderError> {
-        Self::taken(path, store).map_err(|fault| FolderError {
+        Self::taken(path, store).map_err(|kind| FolderError {
             folder: path.to_owned(),
-            fault,
+            kind,
         })
     }
 
-    fn taken(path: &Path, store: Store) -> Result<Self, FolderFault> {
-        fs::create_dir_all(path).map_err(FolderFault::failed("make it"))?;
-        let lock = File::open(path).map_err(FolderFault::failed("open it"))?;
+    fn taken(path: &Path, store: Store) -> Result<Self, FolderErrorKind> {
+        fs::create_dir_all(path).map_err(FolderErrorKind::failed("make it"))?;
+        let lock = File::open(path).map_err(FolderErrorKind::failed("open it"))?;
         match lock.try_lock() {
             Ok(()) => {}
-            Err(TryLockError::WouldBlock) => return Err(FolderFault::InUse),
-            Err(TryLockError::Error(error)) => return Err(FolderFault::failed("lock it")(error)),
+            Err(TryLockError::WouldBlock) => return Err(FolderErrorKind::InUse),
+            Err(TryLockError::Error(error)) => {
+                return Err(FolderErrorKind::failed("lock it")(error));
+            }
         }
         let lock = Lock(lock);
         let header = Header::read(&path.join(HEADER))?;
@@ -168,7 +170,7 @@ impl DataFolder {
         let folder = self.path.clone();
         let ours = Header::of(self.store, node, cluster, new);
         self.opened(ours)
-            .map_err(|fault| FolderError { folder, fault })
+            .map_err(|kind| FolderError { folder, kind })
     }
 
     /// The id of the node's disk.
@@ -176,16 +178,16 @@ impl DataFolder {
         self.header.as_ref().map_or(0, |header| header.disk)
     }
 
-    fn opened<P, R>(mut self, ours: Header) -> Result<Records<P, R>, FolderFault> {
+    fn opened<P, R>(mut self, ours: Header) -> Result<Records<P, R>, FolderErrorKind> {
         let (records, new) = (self.path.join(RECORDS), self.path.join(NEW_RECORDS));
         let there = |path: &Path| {
             path.try_exists()
-                .map_err(FolderFault::failed("list its files"))
+                .map_err(FolderErrorKind::failed("list its files"))
         };
         match &self.header {
             Some(theirs) => theirs.is(&ours)?,
             None if there(&records)? => {
-                return Err(FolderFault::Damaged {
+                return Err(FolderErrorKind::Damaged {
                     file: HEADER,
                     what: "it is missing, and there are records".to_owned(),
                 });
@@ -193,7 +195,7 @@ impl DataFolder {
             None => {
                 // A leftover of an interrupted start holds no records yet.
                 if there(&new)? {
-                    fs::remove_file(&new).map_err(FolderFault::failed("begin anew"))?;
+                    fs::remove_file(&new).map_err(FolderErrorKind::failed("begin anew"))?;
                 }
                 records::create(&new)?;
                 self.write_header(&ours)?;
@@ -202,30 +204,31 @@ impl DataFolder {
         }
         if !there(&records)? {
             if !there(&new)? {
-                return Err(FolderFault::Damaged {
+                return Err(FolderErrorKind::Damaged {
                     file: RECORDS,
                     what: "it is missing".to_owned(),
                 });
             }
-            fs::rename(&new, &records).map_err(FolderFault::failed("rename the records file"))?;
+            fs::rename(&new, &records)
+                .map_err(FolderErrorKind::failed("rename the records file"))?;
             self.sync_names()?;
         }
         Records::open(self, &records)
     }
 
-    fn write_header(&self, header: &Header) -> Result<(), FolderFault> {
+    fn write_header(&self, header: &Header) -> Result<(), FolderErrorKind> {
         let text = header.to_text();
         files::write(&self.path.join(HEADER), |out| {
             out.write_all(text.as_bytes())
         })
-        .map_err(FolderFault::failed("write its header"))?;
+        .map_err(FolderErrorKind::failed("write its header"))?;
         self.sync_names()
     }
 
     /// Syncs the folder itself, which makes its file names durable.
-    fn sync_names(&self) -> Result<(), FolderFault> {
+    fn sync_names(&self) -> Result<(), FolderErrorKind> {
         let folder = File::open(&self.path).and_then(|folder| folder.sync_all());
-        folder.map_err(FolderFault::failed("make its files durable"))
+        folder.map_err(FolderErrorKind::failed("make its files durable"))
     }
 }
 

@@ -13,7 +13,7 @@ use redb::{
 use serde::{Serialize, de::DeserializeOwned};
 use sibcheck_stores::{Found, Storage};
 
-use super::{DataFolder, FolderError, FolderFault, RECORDS as FILE, nested, printable};
+use super::{DataFolder, FolderError, FolderErrorKind, RECORDS as FILE, nested, printable};
 
 /// Maps places to records, both as JSON.
 const RECORDS: TableDefinition<&[u8], &[u8]> = TableDefinition::new("records");
@@ -44,12 +44,12 @@ fn builder() -> Builder {
 }
 
 /// Creates an empty file of records, durably.
-pub(super) fn create(path: &Path) -> Result<(), FolderFault> {
+pub(super) fn create(path: &Path) -> Result<(), FolderErrorKind> {
     let create = || -> Result<(), redb::Error> {
         let database = builder().create(path)?;
         commit(&database, &mut Vec::new())
     };
-    create().map_err(fault("create the records file"))
+    create().map_err(failed_to("create the records file"))
 }
 
 /// Commits a batch and clears it.
@@ -72,17 +72,17 @@ fn commit(
 }
 
 /// Converts an error of redb into one of the folder.
-fn fault(doing: &'static str) -> impl Fn(redb::Error) -> FolderFault {
+fn failed_to(doing: &'static str) -> impl Fn(redb::Error) -> FolderErrorKind {
     move |error| match error {
-        redb::Error::DatabaseAlreadyOpen => FolderFault::InUse,
-        redb::Error::Io(error) => FolderFault::Failed { doing, error },
+        redb::Error::DatabaseAlreadyOpen => FolderErrorKind::InUse,
+        redb::Error::Io(error) => FolderErrorKind::Failed { doing, error },
         redb::Error::PreviousIo | redb::Error::DatabaseClosed | redb::Error::LockPoisoned(_) => {
-            FolderFault::Failed {
+            FolderErrorKind::Failed {
                 doing,
                 error: std::io::Error::other(printable(error)),
             }
         }
-        error => FolderFault::Damaged {
+        error => FolderErrorKind::Damaged {
             file: FILE,
             what: printable(error),
         },
@@ -96,7 +96,7 @@ impl<P, R> Records<P, R> {
     }
 
     /// Opens the file and verifies the checksums of all its pages. O(file length).
-    pub(super) fn open(folder: DataFolder, path: &Path) -> Result<Self, FolderFault> {
+    pub(super) fn open(folder: DataFolder, path: &Path) -> Result<Self, FolderErrorKind> {
         let opened = builder().open(path).map_err(|error| match error {
             // redb returns these errors for a file that is too short.
             DatabaseError::Storage(StorageError::Io(error))
@@ -105,12 +105,12 @@ impl<P, R> Records<P, R> {
                     std::io::ErrorKind::InvalidData | std::io::ErrorKind::UnexpectedEof
                 ) =>
             {
-                FolderFault::Damaged {
+                FolderErrorKind::Damaged {
                     file: FILE,
                     what: printable(error),
                 }
             }
-            error => fault("open the records")(error.into()),
+            error => failed_to("open the records")(error.into()),
         });
         Ok(Self {
             database: opened?,
@@ -120,16 +120,16 @@ impl<P, R> Records<P, R> {
         })
     }
 
-    fn in_folder(&self, fault: FolderFault) -> FolderError {
+    fn in_folder(&self, kind: FolderErrorKind) -> FolderError {
         FolderError {
             folder: self.folder.path.clone(),
-            fault,
+            kind,
         }
     }
 
     fn bytes(&self, of: &impl Serialize) -> Result<Vec<u8>, FolderError> {
         serde_json::to_vec(of).map_err(|error| {
-            self.in_folder(FolderFault::Failed {
+            self.in_folder(FolderErrorKind::Failed {
                 doing: "write a record",
                 error: error.into(),
             })
@@ -139,8 +139,8 @@ impl<P, R> Records<P, R> {
 
 impl<P: DeserializeOwned, R: DeserializeOwned> Records<P, R> {
     /// Passes the records to `start`, up to the first that cannot be read.
-    fn read(&self, start: &mut dyn FnMut(&mut Found<'_, P, R>)) -> Result<(), FolderFault> {
-        let failed = fault("read the records");
+    fn read(&self, start: &mut dyn FnMut(&mut Found<'_, P, R>)) -> Result<(), FolderErrorKind> {
+        let failed = failed_to("read the records");
         let read = |error: redb::StorageError| failed(error.into());
         let transaction = self.database.begin_read().map_err(|e| failed(e.into()))?;
         let table = transaction
@@ -155,7 +155,7 @@ impl<P: DeserializeOwned, R: DeserializeOwned> Records<P, R> {
                         nested::parse(record.value(), MAX_RECORD_DEPTH)?,
                     ))
                 };
-                decode().map_err(|error: serde_json::Error| FolderFault::Damaged {
+                decode().map_err(|error: serde_json::Error| FolderErrorKind::Damaged {
                     file: FILE,
                     what: format!(
                         "the record of {}: {}",
@@ -164,7 +164,7 @@ impl<P: DeserializeOwned, R: DeserializeOwned> Records<P, R> {
                     ),
                 })
             });
-            decoded.map_err(|fault| wrong = Some(fault)).ok()
+            decoded.map_err(|kind| wrong = Some(kind)).ok()
         });
         start(&mut found);
         drop(found);
@@ -196,10 +196,10 @@ where
             return Ok(());
         }
         commit(&self.database, &mut self.batch)
-            .map_err(|error| self.in_folder(fault("write the records")(error)))
+            .map_err(|error| self.in_folder(failed_to("write the records")(error)))
     }
 
     fn recover(&mut self, start: &mut dyn FnMut(&mut Found<'_, P, R>)) -> Result<(), FolderError> {
-        self.read(start).map_err(|fault| self.in_folder(fault))
+        self.read(start).map_err(|kind| self.in_folder(kind))
     }
 }

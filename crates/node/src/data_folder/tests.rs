@@ -125,7 +125,7 @@ fn a_folder_of_another_is_refused_and_stays_as_it_is() {
     ] {
         let error = open(store, name, &cluster).unwrap_err();
         assert!(
-            matches!(error.fault, FolderFault::Foreign { .. }),
+            matches!(error.kind, FolderErrorKind::Foreign { .. }),
             "{error}"
         );
         assert!(error.to_string().contains(message), "{error}");
@@ -144,7 +144,7 @@ fn a_folder_of_another_version_is_refused() {
     let before = scratch.files();
     let error = scratch.take().unwrap_err();
     assert!(
-        matches!(error.fault, FolderFault::Version { theirs: 3, .. }),
+        matches!(error.kind, FolderErrorKind::Version { theirs: 3, .. }),
         "{error}"
     );
     assert!(before == scratch.files());
@@ -155,7 +155,7 @@ fn a_folder_in_use_is_refused() {
     let scratch = Scratch::new();
     let records = scratch.open().unwrap();
     let error = scratch.take().unwrap_err();
-    assert!(matches!(error.fault, FolderFault::InUse), "{error}");
+    assert!(matches!(error.kind, FolderErrorKind::InUse), "{error}");
     drop(records);
     scratch.open().unwrap();
 }
@@ -181,7 +181,7 @@ fn missing_or_unreadable_files_are_damage() {
         let before = scratch.files();
         let error = scratch.found().unwrap_err();
         assert!(
-            matches!(error.fault, FolderFault::Damaged { file: damaged, .. } if damaged == file),
+            matches!(error.kind, FolderErrorKind::Damaged { file: damaged, .. } if damaged == file),
             "{file} {content:?}: {error}"
         );
         assert!(before == scratch.files(), "{file} {content:?}");
@@ -222,7 +222,7 @@ fn a_damaged_file_is_refused_and_stays_as_it_is() {
         fs::write(&path, &good[..length]).unwrap();
         let error = scratch.found().unwrap_err();
         assert!(
-            matches!(error.fault, FolderFault::Damaged { .. }),
+            matches!(error.kind, FolderErrorKind::Damaged { .. }),
             "{length} bytes: {error}"
         );
         assert_eq!(fs::metadata(&path).unwrap().len(), length as u64);
@@ -249,6 +249,9 @@ fn what_cannot_be_a_folder_is_refused() {
     let scratch = Scratch::new();
     fs::write(&scratch.0, "a file").unwrap();
     let error = scratch.take().unwrap_err();
-    assert!(matches!(error.fault, FolderFault::Failed { .. }), "{error}");
+    assert!(
+        matches!(error.kind, FolderErrorKind::Failed { .. }),
+        "{error}"
+    );
     fs::remove_file(&scratch.0).unwrap();
 }
