@@ -53,8 +53,8 @@ impl WallCounter {
     /// The next counter: the present tick, or the last counter plus one if counters have run ahead of the
     /// clock.
     fn next(&mut self) -> u64 {
-        let (shown, made) = self.last;
-        let next = if (shown..=made).contains(&self.tick) {
+        let (last_tick, made) = self.last;
+        let next = if (last_tick..=made).contains(&self.tick) {
             made + 1
         } else {
             self.tick
@@ -65,8 +65,8 @@ impl WallCounter {
 
     /// Continues after a counter from before a restart, unless a new one was made already.
     fn find(&mut self, made: u64) {
-        let (shown, found) = &mut self.last;
-        if *shown == 0 {
+        let (last_tick, found) = &mut self.last;
+        if *last_tick == 0 {
             *found = (*found).max(made);
         }
     }

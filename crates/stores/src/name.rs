@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_round_trip_and_unknown_ones_are_told_what_there_is() {
+    fn names_round_trip_and_unknown_ones_get_suggestions() {
         let mut names = std::collections::BTreeSet::new();
         for store in Store::all() {
             assert_eq!(store.to_string().parse(), Ok(store));

@@ -149,7 +149,7 @@ impl<T: MakeStore> StoreNode for Replica<T> {
             _ if request.quorum().is_some() => SiblingAnswer::Refused(StoreError::NoQuorums),
             SiblingRequest::Get { key, .. } => {
                 let siblings = self.lookup(&key);
-                let (context, told) = match T::read_context(&siblings) {
+                let (context, key_context) = match T::read_context(&siblings) {
                     ReadContext::OfKey(clock) => {
                         let clock = self.mutation.context(&siblings, clock);
                         (vec![clock.clone()], Some(clock))
@@ -158,7 +158,7 @@ impl<T: MakeStore> StoreNode for Replica<T> {
                 };
                 SiblingAnswer::Siblings {
                     context,
-                    told,
+                    told: key_context,
                     siblings,
                 }
             }

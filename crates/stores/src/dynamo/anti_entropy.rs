@@ -15,7 +15,13 @@ const AT_ONCE: usize = 1024;
 
 impl<V: StoredValue> Dynamo<V> {
     /// Sends a key's set to a node that lacks some of it. No answer is expected.
-    pub(super) fn tell(&mut self, node: u32, key: &Key, set: &DvvSet<V>, effects: &mut Effects<V>) {
+    pub(super) fn push_set(
+        &mut self,
+        node: u32,
+        key: &Key,
+        set: &DvvSet<V>,
+        effects: &mut Effects<V>,
+    ) {
         if node == self.position {
             if self.merge(key, set) {
                 self.persist(key, effects);

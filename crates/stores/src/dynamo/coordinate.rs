@@ -11,9 +11,9 @@ use crate::{
 
 use super::{
     Dynamo, Effects, OpId, Outcome,
-    asked::{InPlaceOf, are_enough, others},
     load::bytes_of,
     message::{Body, Write},
+    participants::{InPlaceOf, are_enough, others},
     record::Life,
     rules::{Durable, Names},
 };
@@ -49,9 +49,9 @@ pub(super) enum Task<V> {
         stamp: DottedVersionVector,
         /// How many nodes must have it; all owners if there are fewer.
         wanted: u8,
-        /// The nodes asked, each with the owners for which it answers, and whether the write is durable
+        /// The participants, each with the owners for which it answers, and whether the write is durable
         /// there.
-        asked: BTreeMap<u32, (InPlaceOf, bool)>,
+        participants: BTreeMap<u32, (InPlaceOf, bool)>,
         acknowledged: bool,
     },
     /// A read. Waits for nodes to send their data for the key.
@@ -60,10 +60,10 @@ pub(super) enum Task<V> {
         key: Key,
         /// How many nodes must answer; all owners if there are fewer.
         wanted: u8,
-        /// The nodes asked, each with the owners for which it answers, and its answer.
-        asked: BTreeMap<u32, (InPlaceOf, Option<DvvSet<V>>)>,
+        /// The participants, each with the owners for which it answers, and its answer.
+        participants: BTreeMap<u32, (InPlaceOf, Option<DvvSet<V>>)>,
         /// The result that the client gets when enough nodes have it.
-        shown: Option<DvvSet<V>>,
+        result: Option<DvvSet<V>>,
         answered: bool,
     },
     /// A write that was forwarded. Waits for its coordinator.
@@ -89,7 +89,7 @@ pub(super) enum Waiter {
 impl<V: StoredValue> Dynamo<V> {
     /// Begins a client's write: coordinates it, or forwards it to a node that can.
     pub(super) fn write(&mut self, id: RequestId, write: Write<V>, effects: &mut Effects<V>) {
-        let nodes = self.asked(&write.key);
+        let nodes = self.participants(&write.key);
         if nodes.iter().any(|(node, _)| *node == self.position) {
             self.coordinate(Waiter::Client(id), write, None, effects);
             return;
@@ -97,8 +97,8 @@ impl<V: StoredValue> Dynamo<V> {
         let healthy = nodes
             .iter()
             .find(|(node, _)| !self.suspected.contains(node));
-        if let Some(&asked) = healthy.or(nodes.first()) {
-            self.forward(id, asked, write, effects);
+        if let Some(&coordinator) = healthy.or(nodes.first()) {
+            self.forward(id, coordinator, write, effects);
         } else {
             let why = "all owners of the key were removed, and others do not own it yet; try again";
             answer(id, write.key, Outcome::Refused(why.to_owned()), effects);
@@ -210,7 +210,7 @@ impl<V: StoredValue> Dynamo<V> {
             value,
             quorum,
         } = write;
-        let nodes = self.asked_instead_of(&key, instead_of);
+        let nodes = self.participants_instead_of(&key, instead_of);
         if nodes.iter().all(|(node, _)| *node != self.position) {
             let why = "this node does not own the key any more, or does not yet; try again";
             self.answer(waiter, key, Outcome::Refused(why.to_owned()), effects);
@@ -256,7 +256,7 @@ impl<V: StoredValue> Dynamo<V> {
             value,
             stamp,
             wanted: quorum.unwrap_or(self.quorums.writes).max(1),
-            asked: BTreeMap::new(),
+            participants: BTreeMap::new(),
             acknowledged: false,
         });
         self.send_write(op, nodes, effects);
@@ -266,13 +266,15 @@ impl<V: StoredValue> Dynamo<V> {
     fn send_write(&mut self, op: OpId, nodes: Vec<(u32, InPlaceOf)>, effects: &mut Effects<V>) {
         let own = self.position;
         let Some(Pending {
-            task: Task::Write { key, asked, .. },
+            task: Task::Write {
+                key, participants, ..
+            },
             ..
         }) = self.pending.get_mut(&op)
         else {
             return;
         };
-        *asked = nodes
+        *participants = nodes
             .iter()
             .map(|&(node, places)| (node, (places, node == own)))
             .collect();
@@ -291,12 +293,12 @@ impl<V: StoredValue> Dynamo<V> {
                 self.send(node, body, effects);
             }
         }
-        self.go_on_writing(op, effects);
+        self.advance_write(op, effects);
     }
 
     /// After a change of view, repeats unanswered reads and writes with the nodes that count now. Answers
     /// under an earlier view count no more.
-    pub(super) fn ask_again(&mut self, effects: &mut Effects<V>) {
+    pub(super) fn resend_pending(&mut self, effects: &mut Effects<V>) {
         let ops: Vec<OpId> = self.pending.keys().copied().collect();
         for op in ops {
             match self.pending.get(&op).map(|pending| &pending.task) {
@@ -304,7 +306,7 @@ impl<V: StoredValue> Dynamo<V> {
                     if *answered {
                         self.pending.remove(&op);
                     } else {
-                        self.ask_readers(op, effects);
+                        self.send_fetches(op, effects);
                     }
                 }
                 Some(Task::Write {
@@ -312,13 +314,13 @@ impl<V: StoredValue> Dynamo<V> {
                     key,
                     stamp,
                     acknowledged,
-                    asked,
+                    participants,
                     ..
                 }) => {
                     let (waiter, key) = (*waiter, key.clone());
                     let dot = stamp.dot();
                     if *acknowledged {
-                        let missed = missed(asked);
+                        let missed = missed(participants);
                         self.pending.remove(&op);
                         self.remember(&key, missed.into_iter(), effects);
                     } else if self.set(&key).count(dot.actor()) < dot.counter() {
@@ -327,7 +329,7 @@ impl<V: StoredValue> Dynamo<V> {
                         self.pending.remove(&op);
                         self.answer(waiter, key, Outcome::Unknown, effects);
                     } else {
-                        let nodes = self.asked(&key);
+                        let nodes = self.participants(&key);
                         self.send_write(op, nodes, effects);
                     }
                 }
@@ -361,13 +363,13 @@ impl<V: StoredValue> Dynamo<V> {
                 self.write_again(op, effects);
             }
             Some(Pending {
-                task: Task::Write { asked, .. },
+                task: Task::Write { participants, .. },
                 ..
             }) => {
-                if let Some((_, durable)) = asked.get_mut(&from) {
+                if let Some((_, durable)) = participants.get_mut(&from) {
                     *durable = true;
                 }
-                self.go_on_writing(op, effects);
+                self.advance_write(op, effects);
             }
             Some(Pending {
                 task: Task::HandOff { .. },
@@ -418,7 +420,7 @@ impl<V: StoredValue> Dynamo<V> {
     }
 
     /// Acknowledges a write when enough nodes have it on storage, and ends it when all have.
-    fn go_on_writing(&mut self, op: OpId, effects: &mut Effects<V>) {
+    fn advance_write(&mut self, op: OpId, effects: &mut Effects<V>) {
         let (owners, rule) = (self.owners_on_rings(), self.rules.enough);
         let Some(Pending {
             task:
@@ -427,7 +429,7 @@ impl<V: StoredValue> Dynamo<V> {
                     key,
                     stamp,
                     wanted,
-                    asked,
+                    participants,
                     acknowledged,
                     ..
                 },
@@ -437,8 +439,8 @@ impl<V: StoredValue> Dynamo<V> {
             return;
         };
         let enough = owners.map(|owners| rule(owners.min(*wanted)));
-        let durable = asked.values().filter(|(_, durable)| *durable);
-        let all = durable.clone().count() == asked.len();
+        let durable = participants.values().filter(|(_, durable)| *durable);
+        let all = durable.clone().count() == participants.len();
         if are_enough(durable.map(|(places, _)| places), enough) && !*acknowledged {
             *acknowledged = true;
             let (waiter, key) = (*waiter, key.clone());
@@ -465,7 +467,7 @@ impl<V: StoredValue> Dynamo<V> {
     pub(super) fn give_up_late(&mut self, effects: &mut Effects<V>) {
         let round = self.round;
         self.forwarded
-            .retain(|_, came| round.saturating_sub(*came) < REMEMBERED);
+            .retain(|_, arrived| round.saturating_sub(*arrived) < REMEMBERED);
         let late = |pending: &Pending<V>| round.saturating_sub(pending.round) >= LATE;
         let late: Vec<OpId> = self
             .pending
@@ -478,30 +480,32 @@ impl<V: StoredValue> Dynamo<V> {
                 Some(Task::Read {
                     id,
                     key,
-                    asked,
+                    participants,
                     answered,
                     ..
                 }) => {
-                    let silent = asked.iter().filter(|(_, (_, answer))| answer.is_none());
+                    let silent = participants
+                        .iter()
+                        .filter(|(_, (_, answer))| answer.is_none());
                     self.suspected.extend(silent.map(|(node, _)| *node));
                     if !answered {
                         effects.push(Effect::Reply(id, SiblingAnswer::Unknown));
                     }
-                    self.repair(&key, asked, effects);
+                    self.repair(&key, participants, effects);
                 }
                 Some(Task::Write {
                     waiter,
                     key,
-                    asked,
+                    participants,
                     acknowledged,
                     ..
                 }) => {
                     if !acknowledged {
                         self.answer(waiter, key.clone(), Outcome::Unknown, effects);
                     }
-                    let silent = asked.iter().filter(|(_, (_, durable))| !durable);
+                    let silent = participants.iter().filter(|(_, (_, durable))| !durable);
                     self.suspected.extend(silent.map(|(node, _)| *node));
-                    let missed = missed(&asked);
+                    let missed = missed(&participants);
                     self.remember(&key, missed.into_iter(), effects);
                 }
                 Some(Task::Forward { id, key, to }) => {
@@ -519,8 +523,8 @@ impl<V: StoredValue> Dynamo<V> {
 }
 
 /// The owners for which no node has acknowledged a write.
-fn missed(asked: &BTreeMap<u32, (InPlaceOf, bool)>) -> Vec<u32> {
-    let silent = asked.values().filter(|(_, durable)| !durable);
+fn missed(participants: &BTreeMap<u32, (InPlaceOf, bool)>) -> Vec<u32> {
+    let silent = participants.values().filter(|(_, durable)| !durable);
     silent
         .flat_map(|(places, _)| places.iter().flatten().copied())
         .collect()

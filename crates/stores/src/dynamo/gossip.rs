@@ -131,7 +131,7 @@ impl<V: StoredValue> Dynamo<V> {
             // A packet that cannot be written is like one that is lost, here and below.
             let _ = gossip.swim.announce(anybody, &mut runtime);
         }
-        self.carry_on(runtime, effects);
+        self.apply_gossip_output(runtime, effects);
     }
 
     /// Does what is due in this round.
@@ -148,7 +148,7 @@ impl<V: StoredValue> Dynamo<V> {
                 let _ = gossip.swim.handle_timer(timer, &mut runtime);
             }
         }
-        self.carry_on(runtime, effects);
+        self.apply_gossip_output(runtime, effects);
         if self.round.is_multiple_of(ANNOUNCES) {
             self.announce(effects);
         }
@@ -167,11 +167,15 @@ impl<V: StoredValue> Dynamo<V> {
             gossip.suspects.insert(from, suspects.to_vec());
             let _ = gossip.swim.handle_data(packet, &mut runtime);
         }
-        self.carry_on(runtime, effects);
+        self.apply_gossip_output(runtime, effects);
     }
 
     /// Sends the packets of `foca`, keeps its timers, and suspects whom it has found failed since the last time.
-    fn carry_on(&mut self, mut runtime: AccumulatingRuntime<Known>, effects: &mut Effects<V>) {
+    fn apply_gossip_output(
+        &mut self,
+        mut runtime: AccumulatingRuntime<Known>,
+        effects: &mut Effects<V>,
+    ) {
         let Some(gossip) = &mut self.gossip else {
             return;
         };

@@ -192,7 +192,7 @@ impl<V: StoredValue> Dynamo<V> {
         if self.hinted.contains_key(&to) {
             self.hand_off(effects);
         }
-        self.go_on_changing(effects);
+        self.advance_membership_change(effects);
     }
 }
 

@@ -177,21 +177,21 @@ impl<V: StoredValue> Dynamo<V> {
         self.reap(effects);
         // Requests are repeated before `hand_over`, which may forget their keys, but sent only once this view
         // is durable.
-        let mut asked = Vec::new();
-        self.ask_again(&mut asked);
+        let mut resent = Vec::new();
+        self.resend_pending(&mut resent);
         if moved {
             self.hand_over(effects);
         }
         self.keep_membership(effects);
-        effects.append(&mut asked);
+        effects.append(&mut resent);
         self.mechanisms.changed +=
             u64::from(before.next.is_some_and(|next| next != before.members));
         let removed = self.view.removed.difference(&before.removed);
         self.mechanisms.removed += removed.count() as u64;
         if self.view.claimant == self.position || before.claimant == self.position {
-            self.tell_of_view(effects);
+            self.broadcast_view(effects);
         }
-        self.go_on_changing(effects);
+        self.advance_membership_change(effects);
     }
 
     /// Forgets the data that it found when it started, since that comes from an old copy of the disk: the others may have
@@ -227,8 +227,8 @@ impl<V: StoredValue> Dynamo<V> {
     /// Forgets all data, since this node was removed. The view must be durable first: under the one before, the others
     /// would rely on what this node has.
     pub(super) fn forget_all(&mut self, effects: &mut Effects<V>) {
-        if !self.wished {
-            self.wish = None;
+        if !self.is_change_requested_since_start {
+            self.requested_change = None;
         }
         self.keep_membership(effects);
         let keys: Vec<Key> = self.kept.keys().cloned().collect();
@@ -243,13 +243,13 @@ impl<V: StoredValue> Dynamo<V> {
     }
 
     fn keep_membership(&self, effects: &mut Effects<V>) {
-        let record = Record::Membership(self.view.clone(), self.wish);
+        let record = Record::Membership(self.view.clone(), self.requested_change);
         effects.push(Effect::Persist(Place::Membership, record));
         effects.push(Effect::Sync);
     }
 
     /// Sends this node's view to all peers that are not known to have it.
-    fn tell_of_view(&self, effects: &mut Effects<V>) {
+    fn broadcast_view(&self, effects: &mut Effects<V>) {
         for &peer in &self.peers {
             if self.versions.get(&peer) < Some(&self.view.version) {
                 self.send(peer, Body::View(self.view.clone()), effects);
@@ -310,10 +310,10 @@ impl<V: StoredValue> Dynamo<V> {
     }
 
     /// Handles an instruction to join or to leave.
-    pub(super) fn wish_for(&mut self, change: Change, effects: &mut Effects<V>) {
-        (self.wish, self.wished) = (Some(change), true);
+    pub(super) fn request_change(&mut self, change: Change, effects: &mut Effects<V>) {
+        (self.requested_change, self.is_change_requested_since_start) = (Some(change), true);
         self.keep_membership(effects);
-        self.go_on_changing(effects);
+        self.advance_membership_change(effects);
     }
 
     /// Handles an instruction to remove nodes that never come back.
@@ -326,11 +326,11 @@ impl<V: StoredValue> Dynamo<V> {
         }
         let tried = others.into_iter().map(|node| (node, self.round));
         self.removing.extend(tried);
-        self.go_on_removing(effects);
+        self.advance_removals(effects);
     }
 
     /// Continues to remove nodes: as the claimant or its successor once all other nodes of the view use it.
-    pub(super) fn go_on_removing(&mut self, effects: &mut Effects<V>) {
+    pub(super) fn advance_removals(&mut self, effects: &mut Effects<V>) {
         let (round, view) = (self.round, &self.view);
         self.removing
             .retain(|node, since| view.names(*node) && round.saturating_sub(*since) < TRIED);
@@ -350,7 +350,7 @@ impl<V: StoredValue> Dynamo<V> {
         }
         others.retain(|node| !gone.contains(node));
         if !others.iter().all(|node| self.is_here(*node)) {
-            self.tell_of_view(effects);
+            self.broadcast_view(effects);
             return;
         }
         let nodes = u32::try_from(self.everybody.nodes()).unwrap_or(u32::MAX);
@@ -363,7 +363,7 @@ impl<V: StoredValue> Dynamo<V> {
     /// Continues the change of membership that this node was told to make, and a pending change. Syncs before
     /// it reports on its keys to the claimant: a node that has reported that it is empty must not have data
     /// again after a crash.
-    pub(super) fn go_on_changing(&mut self, effects: &mut Effects<V>) {
+    pub(super) fn advance_membership_change(&mut self, effects: &mut Effects<V>) {
         let claimant = self.view.claimant;
         let mut removed = self.view.members.intersection(&self.view.removed);
         if claimant == self.position
@@ -371,7 +371,7 @@ impl<V: StoredValue> Dynamo<V> {
         {
             self.change(node, Change::Leave, effects);
         }
-        if let Some(change) = self.wish {
+        if let Some(change) = self.requested_change {
             let is_member = self.view.members.contains(&self.position);
             if self.view.next.is_none() && is_member == (change == Change::Join) {
                 // The node already is what it was told to be.
@@ -395,7 +395,7 @@ impl<V: StoredValue> Dynamo<V> {
         }
         let report = self.report();
         if claimant == self.position {
-            self.tell_of_view(effects);
+            self.broadcast_view(effects);
             self.member_is_ready(self.position, report, effects);
         } else {
             effects.push(Effect::Sync);
@@ -436,7 +436,7 @@ impl<V: StoredValue> Dynamo<V> {
         let mut members = self.view.members.difference(&self.view.removed);
         let all = members.all(|node| self.is_here(*node));
         if !all {
-            self.tell_of_view(effects);
+            self.broadcast_view(effects);
         }
         all && self.view.leaving.is_subset(&self.emptied)
     }

@@ -128,8 +128,6 @@
 #[cfg(feature = "dynamo")]
 mod anti_entropy;
 #[cfg(feature = "dynamo")]
-mod asked;
-#[cfg(feature = "dynamo")]
 mod coordinate;
 #[cfg(feature = "dynamo")]
 mod gossip;
@@ -148,6 +146,8 @@ mod message;
 mod names;
 #[cfg(feature = "dynamo")]
 mod node;
+#[cfg(feature = "dynamo")]
+mod participants;
 mod quorums;
 #[cfg(feature = "dynamo")]
 mod reads;

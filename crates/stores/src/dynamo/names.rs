@@ -54,8 +54,11 @@ impl<V: StoredValue> Dynamo<V> {
                 self.know_dots(node, *dots, effects);
             }
         }
-        let tells_all = message.dots.len() == self.dots.len();
-        if tells_all && message.to_life == Some(self.life()) && message.view == self.view.version {
+        let has_all_counts = message.dots.len() == self.dots.len();
+        if has_all_counts
+            && message.to_life == Some(self.life())
+            && message.view == self.view.version
+        {
             self.confirmed.insert(from);
         }
     }
@@ -152,7 +155,7 @@ impl<V: StoredValue> Dynamo<V> {
             self.send(peer, Body::View(self.view.clone()), effects);
         }
         // What it sent in the earlier life was not heard.
-        self.ask_again(effects);
+        self.resend_pending(effects);
     }
 
     /// Takes a new actor name for keys that it has not written before.

@@ -59,10 +59,10 @@ pub struct Dynamo<V> {
     pub(super) ring: Arc<Ring>,
     /// The ring after the pending change, if it changes the members.
     pub(super) next_ring: Option<Arc<Ring>>,
-    /// The change of membership that it was last told to make.
-    pub(super) wish: Option<Change>,
-    /// Whether it was told that since it started.
-    pub(super) wished: bool,
+    /// The change of membership that was last requested of it.
+    pub(super) requested_change: Option<Change>,
+    /// Whether that was requested since it started.
+    pub(super) is_change_requested_since_start: bool,
     /// Nodes that it was told to remove by force, each with the round in which it was.
     pub(super) removing: BTreeMap<u32, u64>,
     /// What the operator should know.
@@ -156,8 +156,8 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
             next_ring: None,
             everybody,
             view,
-            wish: None,
-            wished: false,
+            requested_change: None,
+            is_change_requested_since_start: false,
             removing: BTreeMap::new(),
             notices: Vec::new(),
             ready: BTreeMap::new(),
@@ -198,9 +198,9 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
                     self.identity = identity;
                     self.is_new_disk = false;
                 }
-                (_, Record::Membership(view, wish)) => {
+                (_, Record::Membership(view, requested_change)) => {
                     self.view = view;
-                    self.wish = wish;
+                    self.requested_change = requested_change;
                 }
                 (Place::Key(key), Record::Kept(kept)) => {
                     self.kept.insert(key, kept);
@@ -250,10 +250,13 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
         effects: &mut Effects<V>,
     ) {
         let owners = self.quorums.among(self.ring.nodes()).owners;
-        if let Some(asked) = request.quorum()
-            && (asked == 0 || asked > owners)
+        if let Some(quorum) = request.quorum()
+            && (quorum == 0 || quorum > owners)
         {
-            let error = StoreError::Quorum { asked, owners };
+            let error = StoreError::Quorum {
+                asked: quorum,
+                owners,
+            };
             effects.push(Effect::Reply(id, SiblingAnswer::Refused(error)));
             return;
         }
@@ -352,8 +355,8 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
         self.round += 1;
         self.give_up_late(effects);
         self.gossip(effects);
-        self.go_on_removing(effects);
-        self.go_on_changing(effects);
+        self.advance_removals(effects);
+        self.advance_membership_change(effects);
         self.hand_off(effects);
         if self.round.is_multiple_of(COMPARES) {
             self.compare_with_next(self.round / COMPARES, effects);
@@ -365,7 +368,7 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
     }
 
     fn change_members(&mut self, change: Change, effects: &mut Effects<V>) {
-        self.wish_for(change, effects);
+        self.request_change(change, effects);
     }
 
     fn remove_member(&mut self, node: u32, effects: &mut Effects<V>) {

@@ -210,8 +210,8 @@ mod tests {
             "3-2-2-swim-blocking",
             "a-b-c",
         ] {
-            let told = text.parse::<Quorums>().unwrap_err().to_string();
-            assert!(told.contains("3-2-2"), "{told}");
+            let message = text.parse::<Quorums>().unwrap_err().to_string();
+            assert!(message.contains("3-2-2"), "{message}");
         }
         assert_eq!("3-2-2".parse(), Ok(Quorums::default()));
         assert_eq!(Quorums::default().to_string(), "3-2-2");

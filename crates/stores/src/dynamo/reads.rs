@@ -10,9 +10,9 @@ use crate::safeguards::Safeguard;
 
 use super::{
     Dynamo, Effects, OpId,
-    asked::{InPlaceOf, are_enough, others},
     coordinate::{Pending, Task},
     message::Body,
+    participants::{InPlaceOf, are_enough, others},
 };
 
 impl<V: StoredValue> Dynamo<V> {
@@ -33,15 +33,15 @@ impl<V: StoredValue> Dynamo<V> {
             } else {
                 quorum.unwrap_or(self.quorums.reads)
             },
-            asked: BTreeMap::new(),
-            shown: None,
+            participants: BTreeMap::new(),
+            result: None,
             answered: false,
         });
-        self.ask_readers(op, effects);
+        self.send_fetches(op, effects);
     }
 
     /// Asks all nodes that should have the key of a read.
-    pub(super) fn ask_readers(&mut self, op: OpId, effects: &mut Effects<V>) {
+    pub(super) fn send_fetches(&mut self, op: OpId, effects: &mut Effects<V>) {
         let Some(Pending {
             task: Task::Read { key, .. },
             ..
@@ -50,7 +50,7 @@ impl<V: StoredValue> Dynamo<V> {
             return;
         };
         let key = key.clone();
-        let nodes = self.asked(&key);
+        let nodes = self.participants(&key);
         self.sync_before_reading(effects);
         let own = self.set(&key);
         let own = |node: u32| (node == self.position).then(|| own.clone());
@@ -59,11 +59,16 @@ impl<V: StoredValue> Dynamo<V> {
             .map(|(node, places)| (*node, (*places, own(*node))));
         let all: BTreeMap<_, _> = all.collect();
         if let Some(Pending {
-            task: Task::Read { asked, shown, .. },
+            task:
+                Task::Read {
+                    participants,
+                    result,
+                    ..
+                },
             ..
         }) = self.pending.get_mut(&op)
         {
-            (*asked, *shown) = (all, None);
+            (*participants, *result) = (all, None);
         }
         for (node, _) in nodes {
             if node != self.position {
@@ -71,7 +76,7 @@ impl<V: StoredValue> Dynamo<V> {
                 self.send(node, Body::Fetch { op, key }, effects);
             }
         }
-        self.go_on_reading(op, effects);
+        self.advance_read(op, effects);
     }
 
     /// Handles a node's answer to a read.
@@ -83,29 +88,29 @@ impl<V: StoredValue> Dynamo<V> {
         effects: &mut Effects<V>,
     ) {
         let Some(Pending {
-            task: Task::Read { asked, .. },
+            task: Task::Read { participants, .. },
             ..
         }) = self.pending.get_mut(&op)
         else {
             return;
         };
-        if let Some((_, answer)) = asked.get_mut(&from) {
+        if let Some((_, answer)) = participants.get_mut(&from) {
             let known = answer.take().unwrap_or_else(DvvSet::empty);
             *answer = Some(known.sync(set));
-            self.go_on_reading(op, effects);
+            self.advance_read(op, effects);
         }
     }
 
     /// Answers the client when enough nodes have answered, and ends the read when all have.
-    fn go_on_reading(&mut self, op: OpId, effects: &mut Effects<V>) {
+    fn advance_read(&mut self, op: OpId, effects: &mut Effects<V>) {
         let owners = self.owners_on_rings();
         let Some(Pending {
             task:
                 Task::Read {
                     id,
                     wanted,
-                    asked,
-                    shown,
+                    participants,
+                    result,
                     answered,
                     ..
                 },
@@ -115,15 +120,15 @@ impl<V: StoredValue> Dynamo<V> {
             return;
         };
         let enough = owners.map(|owners| owners.min(*wanted));
-        let known = asked.values().filter(|(_, answer)| answer.is_some());
-        let all = known.clone().count() == asked.len();
+        let known = participants.values().filter(|(_, answer)| answer.is_some());
+        let all = known.clone().count() == participants.len();
         if !*answered && are_enough(known.map(|(places, _)| places), enough) {
-            let first = shown.is_none();
-            let merged = shown.get_or_insert_with(|| merged(asked));
+            let first = result.is_none();
+            let merged = result.get_or_insert_with(|| merged(participants));
             let lacks = |answer: &Option<DvvSet<V>>| {
                 !answer.as_ref().is_some_and(|set| covers(set, merged))
             };
-            let have = asked.values().filter(|(_, answer)| !lacks(answer));
+            let have = participants.values().filter(|(_, answer)| !lacks(answer));
             let enough = owners.map(|owners| owners.min(self.quorums.writes));
             if !self.quorums.blocking || are_enough(have.map(|(places, _)| places), enough) {
                 *answered = true;
@@ -135,7 +140,7 @@ impl<V: StoredValue> Dynamo<V> {
                 };
                 effects.push(Effect::Reply(*id, answer));
             } else if first {
-                let lacking = asked.iter().filter(|(_, (_, answer))| lacks(answer));
+                let lacking = participants.iter().filter(|(_, (_, answer))| lacks(answer));
                 let lacking: Vec<_> = lacking
                     .map(|(node, (places, _))| (*node, *places))
                     .collect();
@@ -146,11 +151,13 @@ impl<V: StoredValue> Dynamo<V> {
             return;
         }
         if let Some(Pending {
-            task: Task::Read { key, asked, .. },
+            task: Task::Read {
+                key, participants, ..
+            },
             ..
         }) = self.pending.remove(&op)
         {
-            self.repair(&key, asked, effects);
+            self.repair(&key, participants, effects);
         }
     }
 
@@ -161,7 +168,7 @@ impl<V: StoredValue> Dynamo<V> {
             task:
                 Task::Read {
                     key,
-                    shown: Some(set),
+                    result: Some(set),
                     ..
                 },
             ..
@@ -198,17 +205,17 @@ impl<V: StoredValue> Dynamo<V> {
         if let Some(Pending {
             task:
                 Task::Read {
-                    asked,
-                    shown: Some(shown),
+                    participants,
+                    result: Some(result),
                     ..
                 },
             ..
         }) = self.pending.get_mut(&op)
-            && let Some((_, answer)) = asked.get_mut(&node)
+            && let Some((_, answer)) = participants.get_mut(&node)
         {
             let known = answer.take().unwrap_or_else(DvvSet::empty);
-            *answer = Some(known.sync(shown));
-            self.go_on_reading(op, effects);
+            *answer = Some(known.sync(result));
+            self.advance_read(op, effects);
         }
     }
 
@@ -216,18 +223,18 @@ impl<V: StoredValue> Dynamo<V> {
     pub(super) fn repair(
         &mut self,
         key: &Key,
-        asked: BTreeMap<u32, (InPlaceOf, Option<DvvSet<V>>)>,
+        participants: BTreeMap<u32, (InPlaceOf, Option<DvvSet<V>>)>,
         effects: &mut Effects<V>,
     ) {
         if self.quorums.background {
             return;
         }
-        let merged = merged(&asked);
-        for (node, (_, answer)) in asked {
+        let merged = merged(&participants);
+        for (node, (_, answer)) in participants {
             let behind = answer.is_some_and(|set| set.compare(&merged) != Causality::Equal);
             if behind && self.owns(node, key) {
                 self.mechanisms.repaired += 1;
-                self.tell(node, key, &merged, effects);
+                self.push_set(node, key, &merged, effects);
             }
         }
     }
@@ -251,7 +258,9 @@ fn covers<V: Clone + PartialEq>(has: &DvvSet<V>, wanted: &DvvSet<V>) -> bool {
 }
 
 /// The merge of all answers.
-fn merged<V: Clone>(asked: &BTreeMap<u32, (InPlaceOf, Option<DvvSet<V>>)>) -> DvvSet<V> {
-    let answers = asked.values().filter_map(|(_, answer)| answer.as_ref());
+fn merged<V: Clone>(participants: &BTreeMap<u32, (InPlaceOf, Option<DvvSet<V>>)>) -> DvvSet<V> {
+    let answers = participants
+        .values()
+        .filter_map(|(_, answer)| answer.as_ref());
     answers.fold(DvvSet::empty(), |merged, set| merged.sync(set))
 }

@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn the_spread_of_load_is_as_told() {
+    fn the_spread_of_load_is_as_documented() {
         // Deterministic, as the names are fixed. The bounds are relative to the fair share of one fifth.
         for (each, least, most) in [(64, 0.66, 1.34), (256, 0.85, 1.15)] {
             let shares = ring_of(&names(5), each).shares();

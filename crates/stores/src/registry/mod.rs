@@ -85,7 +85,11 @@ impl Row {
     }
 
     /// The store `raft` with the clients of a dialect.
-    const fn speaking(name: &'static str, dialect: &'static str, summary: &'static str) -> Self {
+    const fn with_dialect(
+        name: &'static str,
+        dialect: &'static str,
+        summary: &'static str,
+    ) -> Self {
         Self {
             dialect: Some(dialect),
             ..Self::correct(name, RaftTransactions, summary)
@@ -182,27 +186,27 @@ pub(crate) const DYNAMO: Row = Row::correct(
 );
 pub(crate) const RAFT: Row =
     Row::correct("raft", Raft(Reads::Index), "linearizable registers on Raft");
-pub(crate) const OCC: Row = Row::speaking(
+pub(crate) const OCC: Row = Row::with_dialect(
     "raft:occ",
     "store-2pc-occ",
     "raft with optimistic transactions",
 );
-const SNAPSHOTS: Row = Row::speaking(
+const SNAPSHOTS: Row = Row::with_dialect(
     "raft:snapshots",
     "store-2pc-snapshots",
     "raft with snapshot isolation",
 );
-const REGIONS: Row = Row::speaking(
+const REGIONS: Row = Row::with_dialect(
     "raft:regions",
     "store-regions",
     "raft with regions that split",
 );
-const TWO_PHASES: Row = Row::speaking(
+const TWO_PHASES: Row = Row::with_dialect(
     "raft:2pc",
     "store-2pc-transactions",
     "raft with two-phase commit across regions",
 );
-const MIXED: Row = Row::speaking(
+const MIXED: Row = Row::with_dialect(
     "raft:mixed",
     "store-mixed",
     "raft with all its interfaces on the same keys",
@@ -221,7 +225,7 @@ pub(crate) static CORRECT: &[Row] = &[
     ),
     OCC,
     SNAPSHOTS,
-    Row::speaking("raft:mvcc", "store-mvcc", "raft with reads at a timestamp"),
+    Row::with_dialect("raft:mvcc", "store-mvcc", "raft with reads at a timestamp"),
     REGIONS,
     TWO_PHASES,
     MIXED,

@@ -14,9 +14,9 @@ impl<V: StoredValue> Dynamo<V> {
     /// The nodes to ask for a key, each with the owners for which it answers. In a sloppy quorum the next
     /// nodes of the preference list stand in for suspected owners. Nobody answers for a removed owner, which still
     /// counts as one until it has left.
-    pub(super) fn asked(&self, key: &Key) -> Vec<(u32, InPlaceOf)> {
+    pub(super) fn participants(&self, key: &Key) -> Vec<(u32, InPlaceOf)> {
         let sloppy = self.quorums.sloppy;
-        let mut asked: Vec<(u32, InPlaceOf)> = Vec::new();
+        let mut participants: Vec<(u32, InPlaceOf)> = Vec::new();
         for (ring, number) in self.rings().zip(0..) {
             let mut preference = ring.preference(key.as_str().as_bytes());
             let owners = self.quorums.among(ring.nodes()).owners;
@@ -34,16 +34,16 @@ impl<V: StoredValue> Dynamo<V> {
                 }
                 let stand_in = if failed { stand_ins.next() } else { None };
                 let node = stand_in.unwrap_or(owner);
-                let place = asked.iter().position(|(other, _)| *other == node);
+                let place = participants.iter().position(|(other, _)| *other == node);
                 let place = place.unwrap_or_else(|| {
-                    asked.push((node, InPlaceOf::default()));
-                    asked.len() - 1
+                    participants.push((node, InPlaceOf::default()));
+                    participants.len() - 1
                 });
-                let places: &mut InPlaceOf = &mut asked[place].1;
+                let places: &mut InPlaceOf = &mut participants[place].1;
                 places[number] = Some(owner);
             }
         }
-        asked
+        participants
     }
 
     /// The ring of the members, and the one after the pending change.
@@ -66,15 +66,15 @@ impl<V: StoredValue> Dynamo<V> {
         owners
     }
 
-    /// Like `asked`, but this node stands in for the owner `instead_of`, which the node that forwarded the
+    /// Like `participants`, but this node stands in for the owner `instead_of`, which the node that forwarded the
     /// write suspects. A node that is not a member stands in for nobody: nobody would wait for it to hand
     /// over what it got.
-    pub(super) fn asked_instead_of(
+    pub(super) fn participants_instead_of(
         &self,
         key: &Key,
         instead_of: Option<u32>,
     ) -> Vec<(u32, InPlaceOf)> {
-        let mut nodes = self.asked(key);
+        let mut nodes = self.participants(key);
         if self.view.involved().contains(&self.position)
             && nodes.iter().all(|(node, _)| *node != self.position)
             && let Some(place) = nodes
