@@ -52,7 +52,7 @@ pub(super) const QUIT: Usage = usage("quit", "quit", "end it; so does Ctrl-D");
 /// The time that a step lasts if it does not say so.
 const STEP_MS: u64 = 50;
 /// The longest step; a longer one is probably a typing error.
-const LONGEST_STEP_MS: u64 = 60_000;
+const MAX_STEP_MS: u64 = 60_000;
 
 /// Why a line is not a valid command, and how to correct it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -295,7 +295,7 @@ impl<'w> Line<'w> {
 
     /// The length of a step.
     pub(super) fn milliseconds(&self) -> Result<u64, NoCommand> {
-        self.number(STEP_MS, LONGEST_STEP_MS, "number of milliseconds")
+        self.number(STEP_MS, MAX_STEP_MS, "number of milliseconds")
     }
 
     /// The only word as a number from 1, or the usual one if there is no word.

@@ -7,7 +7,7 @@ use sibcheck_simulator::{plans::PlanError, simulation::Nanos};
 use sibcheck_stores::{Key, Store};
 
 /// The longest virtual time of a demo, since each step runs everything again.
-pub(super) const LONGEST: Nanos = Nanos::from_millis(600_000);
+pub(super) const MAX_VIRTUAL_TIME: Nanos = Nanos::from_millis(600_000);
 
 /// Why a step cannot be done. A refused step changes nothing.
 #[derive(Debug, thiserror::Error)]
@@ -50,7 +50,7 @@ pub enum Refusal {
     #[error("nothing is partitioned: a node that was killed comes back by restart")]
     Whole,
     /// The demo has reached its longest virtual time.
-    #[error("a demo is limited to {} s of virtual time, since each step replays it from the start: save it, and begin again", LONGEST.0 / 1_000_000_000)]
+    #[error("a demo is limited to {} s of virtual time, since each step replays it from the start: save it, and begin again", MAX_VIRTUAL_TIME.0 / 1_000_000_000)]
     TooLong,
     /// The plan could not be run.
     #[error("{0}")]

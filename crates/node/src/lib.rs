@@ -73,8 +73,8 @@ pub enum ServeError {
 }
 
 /// Longer lines are skipped, to limit the memory used. Messages of nodes are shorter, as a key has no more siblings
-/// than fit (`MOST_BYTES_OF_KEY` in `crates/stores/src/dynamo/coordinate.rs`).
-const LONGEST_LINE: usize = 256 << 20;
+/// than fit (`MAX_KEY_BYTES` in `crates/stores/src/dynamo/coordinate.rs`).
+const MAX_LINE_BYTES: usize = 256 << 20;
 
 /// How many levels of arrays and objects a field of a request may have. A message between nodes adds fewer than 20, and so
 /// stays within the 128 levels at which common JSON parsers stop.
@@ -154,10 +154,11 @@ enum Line {
 fn read_lines(mut input: impl BufRead, lines: &mpsc::SyncSender<io::Result<Line>>) {
     loop {
         let mut line = Vec::new();
-        let read = io::Read::take(&mut input, LONGEST_LINE as u64 + 1).read_until(b'\n', &mut line);
+        let read =
+            io::Read::take(&mut input, MAX_LINE_BYTES as u64 + 1).read_until(b'\n', &mut line);
         let arrival = match read {
             Ok(0) => return,
-            Ok(_) if line.len() > LONGEST_LINE && line.last() != Some(&b'\n') => {
+            Ok(_) if line.len() > MAX_LINE_BYTES && line.last() != Some(&b'\n') => {
                 match input.skip_until(b'\n') {
                     Ok(_) => Ok(Line::TooLong),
                     Err(error) => Err(error),

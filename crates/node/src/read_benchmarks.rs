@@ -32,7 +32,7 @@ use sibcheck_stores::{
 use super::benchmark::{Benchmark, Latencies};
 
 /// The most requests that a node makes for one measurement.
-const MOST_MEASURED: u64 = 100_000;
+const MAX_MEASURED_REQUESTS: u64 = 100_000;
 
 /// The key that measurements write, and delete in the end.
 const MEASURED: &str = "\"sibcheck:benchmark\"";
@@ -99,7 +99,7 @@ pub(super) fn compare_strategies(envelope: &Envelope) -> Result<Benchmark<Region
                 .to_owned(),
         ));
     };
-    let most = MOST_MEASURED / strategies.len() as u64;
+    let most = MAX_MEASURED_REQUESTS / strategies.len() as u64;
     let total = count(envelope, "total_ops", most)?;
     let request = |at: u64, read: &RegisterRequest| {
         // Writes are spread evenly.
@@ -140,7 +140,7 @@ pub(super) fn compare_strategies(envelope: &Envelope) -> Result<Benchmark<Region
 
 /// Reads by a read index and through the log. A new value is written before each read, so that a stale one shows.
 pub(super) fn compare_reads(envelope: &Envelope) -> Result<Benchmark<RegionNode>, Malformed> {
-    let reads = count(envelope, "num_reads", MOST_MEASURED / 2)?;
+    let reads = count(envelope, "num_reads", MAX_MEASURED_REQUESTS / 2)?;
     // Only this node writes the key: the keys of clients are JSON texts, and this one is not.
     let key = Key::from(format!("sibcheck:benchmark:{}", envelope.dest).as_str());
     let request = |act| RegisterRequest::new(key.clone(), act);

@@ -21,7 +21,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::{Key, Store};
 
-use super::refusal::{LONGEST, Refusal};
+use super::refusal::{MAX_VIRTUAL_TIME, Refusal};
 pub use requests::Asked;
 
 /// A store whose simulated nodes can be controlled step by step.
@@ -334,7 +334,7 @@ impl<N: Steppable> SteppedCluster<N> {
     /// When it has been played for too long.
     pub fn pass(&mut self, span: Nanos) -> Result<(), Refusal> {
         let until = self.now + span;
-        if until > LONGEST {
+        if until > MAX_VIRTUAL_TIME {
             return Err(Refusal::TooLong);
         }
         self.go_on(self.plan.clone(), until);
@@ -403,7 +403,7 @@ impl<N: Steppable> SteppedCluster<N> {
     /// The time of the next step.
     fn next(&self) -> Result<Nanos, Refusal> {
         let at = self.now + PAUSE;
-        if at > LONGEST {
+        if at > MAX_VIRTUAL_TIME {
             return Err(Refusal::TooLong);
         }
         Ok(at)

@@ -8,7 +8,7 @@ use sibcheck_simulator::{
 use sibcheck_stores::Key;
 
 use super::{ObjectOf, OperationOf, Steppable, SteppedCluster, place, run_until};
-use crate::refusal::{LONGEST, Refusal};
+use crate::refusal::{MAX_VIRTUAL_TIME, Refusal};
 
 /// A client's request and its result.
 #[derive(Clone, Debug)]
@@ -149,7 +149,7 @@ impl<N: Steppable> SteppedCluster<N> {
                     own.into_iter().map(|(_, operation)| operation).collect(),
                 ));
             }
-            if at + span > LONGEST {
+            if at + span > MAX_VIRTUAL_TIME {
                 return Err(Refusal::TooLong);
             }
             span = span.times(2);

@@ -63,8 +63,8 @@ pub enum Command {
 const ROWS: u64 = 10;
 
 /// The most rows that can be asked for, and the most writes of a `fill`.
-const MOST_ROWS: u64 = 1_000;
-const MOST_WRITES: u64 = 200;
+const MAX_ROWS: u64 = 1_000;
+const MAX_FILL_WRITES: u64 = 200;
 
 /// Every command, in the order of `help`.
 pub const COMMANDS: [Usage; 20] = [
@@ -132,7 +132,7 @@ impl Command {
 
 fn command(line: &Line<'_>) -> Result<Command, NoCommand> {
     let rows = |what| {
-        let rows = line.number(ROWS, MOST_ROWS, what)?;
+        let rows = line.number(ROWS, MAX_ROWS, what)?;
         Ok(usize::try_from(rows).unwrap_or(usize::MAX))
     };
     Ok(match line.name {
@@ -172,7 +172,7 @@ fn parse_request(line: &Line<'_>) -> Result<Command, NoCommand> {
             from: from.clone(),
             to: to.clone(),
         },
-        ("fill", [_, count]) => What::Fill(bounded(count, MOST_WRITES, "number of writes")?),
+        ("fill", [_, count]) => What::Fill(bounded(count, MAX_FILL_WRITES, "number of writes")?),
         ("delete", _) => What::Delete,
         _ => What::Read,
     };

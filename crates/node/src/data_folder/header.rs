@@ -19,7 +19,7 @@ use super::{FolderErrorKind, HEADER, printable};
 const FORMAT: u64 = 2;
 
 /// The maximum length of a header.
-const MOST_BYTES: u64 = 1 << 20;
+const MAX_HEADER_BYTES: u64 = 1 << 20;
 
 /// Identifies the node that owns the folder.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,7 +64,8 @@ impl Header {
             sibcheck_node_format: u64,
         }
         let mut text = Vec::new();
-        let read = File::open(path).and_then(|file| file.take(MOST_BYTES).read_to_end(&mut text));
+        let read =
+            File::open(path).and_then(|file| file.take(MAX_HEADER_BYTES).read_to_end(&mut text));
         match read {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             read => read.map_err(FolderErrorKind::failed("read its header"))?,

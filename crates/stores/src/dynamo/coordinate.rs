@@ -21,7 +21,7 @@ use super::{
 /// The most bytes of a key with its siblings and known events, as JSON, that a write may make. A node reads lines that
 /// have room for as many of all owners, before and after a change of the members: each may have accepted other siblings
 /// while they did not hear each other.
-const MOST_BYTES_OF_KEY: u64 = 8_000_000;
+const MAX_KEY_BYTES: u64 = 8_000_000;
 
 /// Rounds after which an operation is given up. Seven whole rounds are longer than a request and its answer
 /// take over the slowest links. Otherwise a node behind one would be suspected for ever, and sloppy reads would
@@ -175,7 +175,7 @@ impl<V: StoredValue> Dynamo<V> {
             let why = format!(
                 "the siblings of a key may have {} MB together, and with this value they would have more: \
                  replace siblings with the context of a read, or write less",
-                MOST_BYTES_OF_KEY / 1_000_000
+                MAX_KEY_BYTES / 1_000_000
             );
             self.answer(waiter, write.key, Outcome::Refused(why), effects);
         } else {
@@ -187,12 +187,12 @@ impl<V: StoredValue> Dynamo<V> {
     fn is_too_large(&self, write: &Write<V>) -> bool {
         let before = self.set(&write.key);
         let size = bytes_of(&before);
-        if size + bytes_of(write) <= MOST_BYTES_OF_KEY {
+        if size + bytes_of(write) <= MAX_KEY_BYTES {
             return false;
         }
         let after = before.event(&self.actor(), write.value.clone(), &write.context);
         let after = after.map_or(0, |after| bytes_of(&(&write.key, after)));
-        after > MOST_BYTES_OF_KEY && after > size
+        after > MAX_KEY_BYTES && after > size
     }
 
     /// Gives the value of a write a new dot, and sends it to all owners of the key. `instead_of` is

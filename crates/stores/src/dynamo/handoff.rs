@@ -18,7 +18,7 @@ use super::{
 const AT_ONCE: usize = 256;
 
 /// The most bytes of keys with their values in one message, unless a single key has more.
-const MOST_BYTES: u64 = 4 << 20;
+const MAX_HANDOFF_BYTES: u64 = 4 << 20;
 
 impl<V: StoredValue> Dynamo<V> {
     /// Merges another node's set of a key into this node's. True if that changed it.
@@ -123,7 +123,7 @@ impl<V: StoredValue> Dynamo<V> {
         let fits = |set: &(Key, DvvSet<V>)| {
             let first = bytes == 0;
             bytes += bytes_of(set);
-            first || bytes <= MOST_BYTES
+            first || bytes <= MAX_HANDOFF_BYTES
         };
         sets.take_while(fits).collect()
     }

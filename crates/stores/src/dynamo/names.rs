@@ -18,7 +18,7 @@ use super::{
 };
 
 /// Nodes give out fewer dots than this. A message with more is wrong.
-const MOST_DOTS: u64 = 1 << 53;
+const MAX_DOTS: u64 = 1 << 53;
 
 impl<V: StoredValue> Dynamo<V> {
     /// Its present life.
@@ -44,7 +44,7 @@ impl<V: StoredValue> Dynamo<V> {
     ) {
         for (node, dots) in (0..).zip(message.dots.iter()) {
             let known = self.dots.get(node as usize);
-            if known.is_some_and(|known| dots > known) && dots.1 < MOST_DOTS {
+            if known.is_some_and(|known| dots > known) && dots.1 < MAX_DOTS {
                 if node == self.position {
                     cov_mark::hit!(others_know_dots_that_a_node_forgot);
                     // Durable first: after another restart it would not notice again.

@@ -29,7 +29,7 @@ const FEWEST: u32 = 3;
 
 /// In steps of this length the script looks ahead until the nodes agree, but not longer than some elections take.
 const STEP_MS: u64 = 50;
-const LONGEST_MS: u64 = 10_000;
+const MAX_WAIT_MS: u64 = 10_000;
 
 /// Plays the script on a new cluster. Returns its text, wrapped to `width` columns, and the verdict.
 ///
@@ -122,7 +122,7 @@ fn agree(nodes: &[Inspected<Operation>]) -> bool {
 /// The command that lets time pass until these nodes agree on a leader and on the log.
 fn until_agreed(narrator: &Narrator<SimulatedRegionNode>, nodes: &[u32]) -> String {
     let play = narrator.session.play();
-    let mut steps = (STEP_MS..=LONGEST_MS).step_by(usize::try_from(STEP_MS).unwrap_or(1));
+    let mut steps = (STEP_MS..=MAX_WAIT_MS).step_by(usize::try_from(STEP_MS).unwrap_or(1));
     let agreed = steps.find(|ms| {
         let then = play.ahead(Nanos::from_millis(*ms));
         let nodes = nodes.iter().filter_map(|node| then.store(*node));
@@ -133,7 +133,7 @@ fn until_agreed(narrator: &Narrator<SimulatedRegionNode>, nodes: &[u32]) -> Stri
         )
     });
     // One more step, so that what waits for a leader is done, too.
-    format!("step {}", agreed.unwrap_or(LONGEST_MS) + STEP_MS)
+    format!("step {}", agreed.unwrap_or(MAX_WAIT_MS) + STEP_MS)
 }
 
 /// The command that lets time pass until all nodes agree.

@@ -20,7 +20,7 @@ use super::{
 use crate::import::{Fault, ImportError};
 
 /// The most names of unknown fields that are kept.
-pub(crate) const MOST_UNKNOWN: usize = 20;
+pub(crate) const MAX_UNKNOWN_FIELDS: usize = 20;
 
 /// How events are written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -86,7 +86,7 @@ impl Extras {
     }
 
     fn add_unknown(&mut self, name: &Name) {
-        if self.unknown.len() < MOST_UNKNOWN && !self.unknown.contains(name) {
+        if self.unknown.len() < MAX_UNKNOWN_FIELDS && !self.unknown.contains(name) {
             self.unknown.insert(name.clone());
         }
     }

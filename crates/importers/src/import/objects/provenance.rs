@@ -21,7 +21,7 @@ use sibcheck_checkers::{
 };
 
 /// The number of latest answers of a key among which a joined context is searched.
-const MOST_JOINED: usize = 256;
+const MAX_JOINED_RESPONSES: usize = 256;
 
 /// What a client passes back to the store.
 #[derive(PartialEq, Eq)]
@@ -196,7 +196,7 @@ impl<'c> Answers<'c> {
             self.latest.insert((context, by), op);
             if let Some(clock) = context.clock() {
                 let clocks = self.clocks.entry(by).or_default();
-                clocks.truncate(MOST_JOINED - 1);
+                clocks.truncate(MAX_JOINED_RESPONSES - 1);
                 clocks.push_front((clock, op));
             }
         }

@@ -16,7 +16,7 @@ use super::provenance::{self, Carried, Clocks, Context};
 use crate::import::{
     Remark, Settings,
     mapping::{
-        batch::MOST_UNKNOWN,
+        batch::MAX_UNKNOWN_FIELDS,
         columns::Column,
         event::Function,
         fields::Fields,
@@ -156,7 +156,7 @@ impl Siblings {
                 sibling
                     .unknown()
                     .iter()
-                    .take(MOST_UNKNOWN - self.unused.len())
+                    .take(MAX_UNKNOWN_FIELDS - self.unused.len())
                     .cloned(),
             );
             let data = sibling.get(Column::Value).map(|value| self.data(value));

@@ -31,7 +31,7 @@ use sibcheck_base::sorting::Order;
 const SEPARATORS: [u8; 4] = *b",;\t|";
 
 /// How many rows may come before the names of the columns, such as a title.
-const MOST_BEFORE: usize = 10;
+const MAX_ROWS_BEFORE_HEADER: usize = 10;
 
 /// The fewest known columns by which a row with their names is recognised.
 const FEWEST: usize = 3;
@@ -51,7 +51,7 @@ impl Table {
         let mut start = 0;
         for (line, row) in (1..)
             .zip(beginning.split(|byte| *byte == b'\n'))
-            .take(MOST_BEFORE)
+            .take(MAX_ROWS_BEFORE_HEADER)
         {
             let columns = |separator: &u8| {
                 let cells = cells(row, *separator);
@@ -91,7 +91,7 @@ impl Table {
                 .collect();
             let is_full =
                 |row: &Vec<String>| row.iter().filter(|cell| !cell.is_empty()).count() >= FEWEST;
-            let at = all.iter().take(MOST_BEFORE).position(is_full)?;
+            let at = all.iter().take(MAX_ROWS_BEFORE_HEADER).position(is_full)?;
             let next = all[at + 1..]
                 .iter()
                 .find(|row| row.iter().any(|cell| !cell.is_empty()));
