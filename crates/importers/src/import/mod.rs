@@ -55,7 +55,7 @@ pub use mapping::roles::{FieldRole, OtherRoles, Role};
 use mapping::{columns::Column, fields::Fields};
 use mapping::{layout, records};
 use pairing::paired;
-use pipeline::Settings;
+use pipeline::ImportSettings;
 use syntax::{edn, json, log_lines, table};
 
 /// A format that can be read.
@@ -215,8 +215,8 @@ pub struct Imported<H = AnyHistory> {
     pub remarks: Vec<Remark>,
 }
 
-impl<H> From<pipeline::Read<H>> for Imported<H> {
-    fn from(file: pipeline::Read<H>) -> Self {
+impl<H> From<pipeline::ParsedFile<H>> for Imported<H> {
+    fn from(file: pipeline::ParsedFile<H>) -> Self {
         Self {
             format: file.source.format,
             history: file.history,
@@ -313,7 +313,7 @@ pub fn import_verbatim(
     reader: impl BufRead,
     options: &Options,
 ) -> Result<Imported<sibcheck_checkers::sequential::History>, ImportError> {
-    let mut paired = paired::Paired::new(true, &[]);
+    let mut paired = paired::PairedFile::new(true, &[]);
     paired.add_text(open(reader)?)?;
     Ok(pipeline::keep_verbatim(paired, options)?.into())
 }

@@ -22,15 +22,15 @@ use super::{
     objects::{
         absent::make_absent,
         calls, conditions, keys,
-        object::{Object, lacks_values},
+        object::{ObjectKind, lacks_values},
         registers,
         replaced::{self, Swaps},
         siblings, transactions,
     },
     pairing::{
         Operations,
-        paired::Paired,
-        places::{Place, Places},
+        paired::PairedFile,
+        places::{OperationPlace, Places},
     },
     syntax::{
         plain::{HeaderLine, Numbers},
@@ -73,14 +73,14 @@ impl Source {
 }
 
 /// A history, and all that its import has noticed.
-pub(crate) struct Read<H> {
+pub(crate) struct ParsedFile<H> {
     pub(crate) history: H,
     pub(crate) source: Source,
     pub(crate) hints: Hints,
     pub(crate) places: Places,
 }
 
-impl<H> Read<H> {
+impl<H> ParsedFile<H> {
     pub(crate) fn new(history: H, source: Source) -> Self {
         Self {
             history,
@@ -92,7 +92,7 @@ impl<H> Read<H> {
 }
 
 /// What the user, the header and the format say about how values are to be read.
-pub(crate) struct Settings<'s> {
+pub(crate) struct ImportSettings<'s> {
     pub(super) origin: &'s str,
     pub(super) options: &'s Options,
     pub(super) is_edn: bool,
@@ -104,13 +104,13 @@ pub(crate) struct Settings<'s> {
     pub(super) tombstones: Option<Tombstones>,
 }
 
-impl<'s> Settings<'s> {
+impl<'s> ImportSettings<'s> {
     fn of(
         origin: &'s str,
         options: &'s Options,
         header: Option<&'s HeaderLine>,
         format: Format,
-        paired: &Paired,
+        paired: &PairedFile,
     ) -> Self {
         let is_edn = matches!(format, Format::JepsenEdn | Format::JepsenLog);
         let exact = !is_edn && header.is_none_or(|header| header.numbers != Some(Numbers::Typed));
@@ -144,7 +144,7 @@ impl<'s> Settings<'s> {
     }
 }
 
-impl Paired {
+impl PairedFile {
     /// The format that reports name. Records may also be EDN.
     const fn format(&self, detected: Format) -> Format {
         if self.operations.are_records {
@@ -157,7 +157,7 @@ impl Paired {
     /// Applies results, conditions and replaced values, and interprets the operations as those of registers.
     fn registers(
         &mut self,
-        settings: &Settings<'_>,
+        settings: &ImportSettings<'_>,
         remarks: &mut Vec<Remark>,
     ) -> Result<History, ImportError> {
         let maps_replaced = self.mapped.outputs > 0 && self.extras.columns.has(Column::Replaced);
@@ -211,7 +211,7 @@ impl Paired {
     fn transactions(
         &mut self,
         is_bank: bool,
-        settings: &Settings<'_>,
+        settings: &ImportSettings<'_>,
         remarks: &mut Vec<Remark>,
     ) -> sibcheck_checkers::transactions::History {
         if is_bank {
@@ -223,7 +223,7 @@ impl Paired {
     }
 
     /// A remark on the fields of events that an object does not use.
-    fn unused_fields(&self, object: Object) -> Option<Remark> {
+    fn unused_fields(&self, object: ObjectKind) -> Option<Remark> {
         let is_used = |column: &Column| match column {
             Column::Start | Column::End => self.operations.are_records,
             Column::Time => !self.operations.are_records,
@@ -233,10 +233,16 @@ impl Paired {
         let mut names: Vec<String> = unused.map(|column| column.name().to_owned()).collect();
         names.extend(self.extras.unknown.iter().map(ToString::to_string));
         let has_sums = self.operations.has_sums
-            && matches!(object, Object::Calls(Model::GCounter | Model::PnCounter));
+            && matches!(
+                object,
+                ObjectKind::Calls(Model::GCounter | Model::PnCounter)
+            );
         names.extend(has_sums.then(|| Remark::SUMS.to_owned()));
         let has_other_values = self.operations.has_other_values
-            && matches!(object, Object::Registers | Object::Calls(Model::GSet))
+            && matches!(
+                object,
+                ObjectKind::Registers | ObjectKind::Calls(Model::GSet)
+            )
             && !self.extras.columns.has(Column::Output);
         names.extend(has_other_values.then(|| Remark::WRITE_VALUES.to_owned()));
         Remark::unused_fields(names)
@@ -248,28 +254,28 @@ pub(super) fn read(
     mut reader: impl BufRead,
     origin: &str,
     options: &Options,
-) -> Result<Read<AnyHistory>, ImportError> {
+) -> Result<ParsedFile<AnyHistory>, ImportError> {
     let beginning = reader
         .fill_buf()
         .map_err(|source| ImportError::Io { line: 1, source })?;
     if let Some(syntax) = sessions::Syntax::detect(beginning) {
         return read_sessions(reader, syntax, origin, options);
     }
-    let mut paired = Paired::new(false, &[]);
+    let mut paired = PairedFile::new(false, &[]);
     paired.add_text(reader)?;
     interpret(paired, origin, options)
 }
 
 /// Decides the object of some operations, and interprets their values.
 pub(crate) fn interpret(
-    mut paired: Paired,
+    mut paired: PairedFile,
     origin: &str,
     options: &Options,
-) -> Result<Read<AnyHistory>, ImportError> {
+) -> Result<ParsedFile<AnyHistory>, ImportError> {
     paired.layout.check_declared()?;
     let mut format = paired.detected;
     let header = paired.header.take();
-    let named = Object::named(
+    let named = ObjectKind::named(
         options.object,
         header.as_ref().and_then(|header| header.object),
     );
@@ -281,7 +287,7 @@ pub(crate) fn interpret(
     } else if format == Format::Records {
         format = Format::Plain;
     }
-    let settings = Settings::of(origin, options, header.as_ref(), format, &paired);
+    let settings = ImportSettings::of(origin, options, header.as_ref(), format, &paired);
     let operations = &mut paired.operations;
     let object = named.unwrap_or_else(|| {
         paired
@@ -290,8 +296,10 @@ pub(crate) fn interpret(
     });
     let object = match object {
         // Neither fits, and the error should name the odd function, such as a cache's `add`.
-        Object::Calls(_) if named.is_none() && paired.functions.are_nearer_to_register(object) => {
-            Object::Registers
+        ObjectKind::Calls(_)
+            if named.is_none() && paired.functions.are_nearer_to_register(object) =>
+        {
+            ObjectKind::Registers
         }
         object => object,
     };
@@ -300,26 +308,26 @@ pub(crate) fn interpret(
         .demand(object)
         .map_err(|error| paired.extras.in_own_words(error))?;
     let mut remarks = order(operations, format)?;
-    let places = Place::of_all(operations);
-    remarks.extend(records::no_read_values(operations).filter(|_| object != Object::Siblings));
+    let places = OperationPlace::of_all(operations);
+    remarks.extend(records::no_read_values(operations).filter(|_| object != ObjectKind::Siblings));
     remarks.extend(word_remarks::remarks(operations, &paired.layout));
     let (history, is_empty) = match object {
-        Object::Registers => {
+        ObjectKind::Registers => {
             let history = paired.registers(&settings, &mut remarks)?;
             let is_empty = history.operations.is_empty();
             (AnyHistory::Registers(history), is_empty)
         }
-        Object::Siblings => {
+        ObjectKind::Siblings => {
             let history = siblings::interpret(operations, &settings, &mut remarks);
             let is_empty = history.keys.is_empty();
             (AnyHistory::Siblings(history), is_empty)
         }
-        Object::Calls(model) => {
+        ObjectKind::Calls(model) => {
             let history = calls::interpret(operations, model, &settings, &mut remarks)?;
             (AnyHistory::Calls(history), operations.list.is_empty())
         }
-        Object::Transactions | Object::Bank => {
-            let history = paired.transactions(object == Object::Bank, &settings, &mut remarks);
+        ObjectKind::Transactions | ObjectKind::Bank => {
+            let history = paired.transactions(object == ObjectKind::Bank, &settings, &mut remarks);
             (
                 AnyHistory::Transactions(history),
                 paired.operations.list.is_empty(),
@@ -329,7 +337,7 @@ pub(crate) fn interpret(
     if is_empty {
         return Err(nothing(&mut paired.operations).into());
     }
-    if settings.exact && matches!(object, Object::Registers | Object::Siblings) {
+    if settings.exact && matches!(object, ObjectKind::Registers | ObjectKind::Siblings) {
         remarks.push(Remark::note(
             "equal_numbers",
             "numbers that are equal are one value: 1.0 is 1",
@@ -344,7 +352,7 @@ pub(crate) fn interpret(
         remarks,
         paired.operations.fault.take(),
     );
-    Ok(Read {
+    Ok(ParsedFile {
         history,
         source,
         hints: paired.extras.hints,
@@ -354,9 +362,9 @@ pub(crate) fn interpret(
 
 /// The history of some operations that only a model interprets.
 pub(crate) fn keep_verbatim(
-    mut paired: Paired,
+    mut paired: PairedFile,
     options: &Options,
-) -> Result<Read<sequential::History>, ImportError> {
+) -> Result<ParsedFile<sequential::History>, ImportError> {
     paired.layout.check_declared()?;
     if paired.operations.list.is_empty() {
         return Err(nothing(&mut paired.operations).into());
@@ -365,21 +373,21 @@ pub(crate) fn keep_verbatim(
     }
     let format = paired.format(paired.detected);
     let mut remarks = Vec::from_iter(paired.mapped.remark());
-    let Paired {
+    let PairedFile {
         mut operations,
         extras,
         layout,
         ..
     } = paired;
     remarks.extend(order(&mut operations, format)?);
-    let places = Place::of_all(&operations);
+    let places = OperationPlace::of_all(&operations);
     remarks.extend(word_remarks::remarks(&operations, &layout));
     let are_pairs = options.keyed.unwrap_or(extras.tuples);
     let history = verbatim::interpret(&mut operations, are_pairs);
     remarks.extend(are_pairs.then(Remark::keyed));
     remarks.extend(Remark::skipped(extras.skipped));
     let source = Source::new(format, remarks, operations.fault.take());
-    Ok(Read {
+    Ok(ParsedFile {
         history,
         source,
         hints: extras.hints,
@@ -393,7 +401,7 @@ pub(crate) fn read_sessions(
     syntax: sessions::Syntax,
     origin: &str,
     options: &Options,
-) -> Result<Read<AnyHistory>, ImportError> {
+) -> Result<ParsedFile<AnyHistory>, ImportError> {
     if options.initial.is_some() || options.null_is_unknown {
         return Err(ImportError::Fault(Fault {
             line: 1,
@@ -407,7 +415,7 @@ pub(crate) fn read_sessions(
         "format",
         format!("{}, which has sessions and no times", syntax.name()),
     );
-    Ok(Read::new(
+    Ok(ParsedFile::new(
         history,
         Source::new(Format::Records, vec![remark], None),
     ))
@@ -443,7 +451,7 @@ fn nothing(operations: &mut Operations) -> Fault {
 }
 
 /// Refuses records of which none has an end: its name was not understood.
-fn demand_ends(paired: &Paired) -> Result<(), Fault> {
+fn demand_ends(paired: &PairedFile) -> Result<(), Fault> {
     if paired
         .operations
         .list

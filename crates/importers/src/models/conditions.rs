@@ -4,7 +4,7 @@ use sibcheck_checkers::raw_json::Raw;
 
 use super::{
     Convention,
-    event::{Event, REQUEST, Version},
+    event::{ModelEvent, REQUEST, VersionToken},
 };
 use crate::import::{
     FieldRole,
@@ -12,7 +12,10 @@ use crate::import::{
 };
 
 /// The texts that the user has named as signs of a role.
-pub(super) fn declared_texts<'a>(event: &Event<'a>, role: Role) -> impl Iterator<Item = &'a str> {
+pub(super) fn declared_texts<'a>(
+    event: &ModelEvent<'a>,
+    role: Role,
+) -> impl Iterator<Item = &'a str> {
     let fields = event
         .options
         .fields
@@ -22,7 +25,7 @@ pub(super) fn declared_texts<'a>(event: &Event<'a>, role: Role) -> impl Iterator
 }
 
 /// Whether the field with a role that the user has declared is set. Notes a text in it that has no role.
-fn is_set(event: &Event<'_>, role: Role) -> bool {
+fn is_set(event: &ModelEvent<'_>, role: Role) -> bool {
     let Some(((path, _), flag)) = event.peek(REQUEST, role).zip(event.get(REQUEST, role)) else {
         return false;
     };
@@ -38,7 +41,7 @@ fn is_set(event: &Event<'_>, role: Role) -> bool {
 }
 
 /// Whether the user has given a meaning to the very text that a request has in its field with a role. That is then no version.
-pub(super) fn has_declared_text(event: &Event<'_>, role: Role) -> bool {
+pub(super) fn has_declared_text(event: &ModelEvent<'_>, role: Role) -> bool {
     let mut fields = event.options.fields.iter();
     event.peek(REQUEST, role).is_some_and(|(path, own)| {
         fields.any(|field| field.is_at(&path.text) && field.has_text(own) == Some(true))
@@ -46,12 +49,12 @@ pub(super) fn has_declared_text(event: &Event<'_>, role: Role) -> bool {
 }
 
 /// Whether a write ignores its conditions.
-pub(super) fn is_forced(event: &Event<'_>) -> bool {
+pub(super) fn is_forced(event: &ModelEvent<'_>) -> bool {
     is_set(event, Role::Force)
 }
 
 /// Whether a request lacks a field, or has it empty, of which the user has said that it then requires an absent key.
-fn has_empty_flag(event: &Event<'_>) -> bool {
+fn has_empty_flag(event: &ModelEvent<'_>) -> bool {
     let fields = event.options.fields.iter();
     let mut flags = fields.filter(|field| field.role == Role::IfAbsent && field.names_empty_text());
     flags.any(|flag| {
@@ -62,7 +65,7 @@ fn has_empty_flag(event: &Event<'_>) -> bool {
 }
 
 /// Whether the function or a flag of a put requires that its key is absent.
-pub(super) fn is_if_absent(event: &Event<'_>) -> bool {
+pub(super) fn is_if_absent(event: &ModelEvent<'_>) -> bool {
     if has_empty_flag(event) {
         let function = event.function();
         return Function::is_put(&function) || matches!(&*function, "cas" | "setnx" | "append");
@@ -82,7 +85,7 @@ pub(super) fn is_if_absent(event: &Event<'_>) -> bool {
 }
 
 /// Whether a write requires that its key is absent, and whether it requires that it is present.
-pub(super) fn existence(event: &Event<'_>) -> (bool, bool) {
+pub(super) fn existence(event: &ModelEvent<'_>) -> (bool, bool) {
     let condition = event.peek(REQUEST, Role::Condition);
     let has_star = condition.is_some_and(|(_, value)| value.0 == "\"*\"");
     let is_if_match = condition.is_some_and(|(path, _)| path.name == "ifmatch");
@@ -98,16 +101,16 @@ pub(super) fn existence(event: &Event<'_>) -> (bool, bool) {
 }
 
 /// The number with which a condition such as `revision == 4` or `rev:4` ends.
-pub(super) fn number_within(condition: &Version) -> Option<u64> {
-    let Version::Tag(text) = condition else {
+pub(super) fn number_within(condition: &VersionToken) -> Option<u64> {
+    let VersionToken::Tag(text) = condition else {
         return None;
     };
     text.rsplit_once(['=', ':'])?.1.trim().parse().ok()
 }
 
 /// The number with which a condition such as `v4` or `rev-4` ends. It may be its version, or mean nothing.
-pub(super) fn number_after_word(condition: &Version) -> Option<u64> {
-    let Version::Tag(text) = condition else {
+pub(super) fn number_after_word(condition: &VersionToken) -> Option<u64> {
+    let VersionToken::Tag(text) = condition else {
         return None;
     };
     let word = text.trim_end_matches(|c: char| c.is_ascii_digit());

@@ -8,7 +8,7 @@ use sibcheck_checkers::sequential::{Call, Model, Step};
 
 use super::{
     Convention, Decode, Options,
-    event::{Event, REQUEST, RESPONSE, integer, unknown},
+    event::{ModelEvent, REQUEST, RESPONSE, integer, unknown},
 };
 use crate::import::mapping::roles::Role;
 
@@ -28,7 +28,7 @@ pub(super) struct Counter {
 
 /// What a response shows of the value before its operation.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) enum Found {
+pub(super) enum PriorValue {
     Nothing,
     Value(i128),
     /// This value, unless the response only repeats its request.
@@ -40,7 +40,7 @@ impl Model for Counter {
     type State = Option<i128>;
     /// The amount that is added.
     type Request = i128;
-    type Response = Found;
+    type Response = PriorValue;
 
     fn initial(&mut self) -> Option<i128> {
         (!self.is_preloaded).then_some(0)
@@ -50,13 +50,13 @@ impl Model for Counter {
         &mut self,
         state: &Option<i128>,
         amount: &i128,
-        found: Option<&Found>,
+        found: Option<&PriorValue>,
     ) -> Step<Option<i128>> {
         let value = match found {
-            Some(Found::Value(found)) if state.is_some_and(|value| value != *found) => {
+            Some(PriorValue::Value(found)) if state.is_some_and(|value| value != *found) => {
                 return Step::refuse("the counter has another value");
             }
-            Some(Found::Value(found)) => Some(*found),
+            Some(PriorValue::Value(found)) => Some(*found),
             _ => *state,
         };
         Step::Next(value.map(|value| value.saturating_add(*amount)))
@@ -66,16 +66,17 @@ impl Model for Counter {
         state.map_or_else(|| "an unknown value".to_owned(), |value| value.to_string())
     }
 
-    fn is_read_only(&self, amount: &i128, _: Option<&Found>) -> Option<bool> {
+    fn is_read_only(&self, amount: &i128, _: Option<&PriorValue>) -> Option<bool> {
         Some(*amount == 0)
     }
 
-    fn is_observation(&self, _: &i128, found: &Found) -> bool {
-        *found != Found::Nothing
+    fn is_observation(&self, _: &i128, found: &PriorValue) -> bool {
+        *found != PriorValue::Nothing
     }
 
-    fn is_too_late(&self, state: &Option<i128>, _: &i128, found: Option<&Found>) -> bool {
-        !self.has_decrements && matches!(found, Some(Found::Value(found)) if Some(*found) < *state)
+    fn is_too_late(&self, state: &Option<i128>, _: &i128, found: Option<&PriorValue>) -> bool {
+        !self.has_decrements
+            && matches!(found, Some(PriorValue::Value(found)) if Some(*found) < *state)
     }
 }
 
@@ -88,7 +89,7 @@ impl Counter {
     }
 
     /// The number that an addition has returned. A result beside its value may be a code, unless the user has named it.
-    fn returned(event: &Event<'_>) -> Result<i128, String> {
+    fn returned(event: &ModelEvent<'_>) -> Result<i128, String> {
         let value = event.value(RESPONSE).and_then(integer);
         match event.peek(RESPONSE, Role::Output) {
             Some((_, result)) if event.schema.declares(Role::Output) => integer(result).or(value),
@@ -97,13 +98,13 @@ impl Counter {
     }
 
     /// What an addition has found, by its result.
-    fn found_by(&mut self, amount: i128, event: &Event<'_>) -> Found {
+    fn found_by(&mut self, amount: i128, event: &ModelEvent<'_>) -> PriorValue {
         let own = event.result();
         let Some(result) = own
             .or(event.given(RESPONSE, Role::Value))
             .and_then(|result| integer(result).ok())
         else {
-            return Found::Nothing;
+            return PriorValue::Nothing;
         };
         let before = result.saturating_sub(if event.follows(Convention::ReturnsOldValue) {
             0
@@ -111,7 +112,7 @@ impl Counter {
             amount
         });
         if event.follows(Convention::ReturnsNoValue) {
-            return Found::Nothing;
+            return PriorValue::Nothing;
         }
         if own.is_none() {
             // A record without a result has its own value in that place.
@@ -121,19 +122,19 @@ impl Counter {
                 .iter()
                 .any(|path| matches!(path.role, Some(Role::Output | Role::Start)));
             return if has_outputs {
-                Found::Nothing
+                PriorValue::Nothing
             } else {
-                Found::ValueOrEcho(before)
+                PriorValue::ValueOrEcho(before)
             };
         }
         let (least, greatest) = self.results.unwrap_or((result, result));
         self.results = Some((least.min(result), greatest.max(result)));
-        Found::Value(before)
+        PriorValue::Value(before)
     }
 }
 
 impl Decode for Counter {
-    fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
+    fn decode(&mut self, event: &ModelEvent<'_>) -> Result<Option<Call<Self>>, String> {
         let function = event.function();
         let given = || {
             event
@@ -154,20 +155,20 @@ impl Decode for Counter {
         self.has_decrements |= amount < 0;
         let found = match &*function {
             "read" | "get" if event.is_missing() || event.value(RESPONSE)?.is_null() => {
-                Found::Value(0)
+                PriorValue::Value(0)
             }
-            "read" | "get" => Found::Value(integer(event.value(RESPONSE)?)?),
+            "read" | "get" => PriorValue::Value(integer(event.value(RESPONSE)?)?),
             _ if event.is_rejected() => return Ok(None),
             _ if event.response().is_none() => return Ok(Some((amount, None))),
             "addandget" | "incrementandget" | "decrementandget" => {
-                Found::Value(Self::returned(event)?.saturating_sub(amount))
+                PriorValue::Value(Self::returned(event)?.saturating_sub(amount))
             }
             "getandadd" | "fetchadd" | "getandincrement" | "getanddecrement" => {
-                Found::Value(Self::returned(event)?)
+                PriorValue::Value(Self::returned(event)?)
             }
             _ => self.found_by(amount, event),
         };
-        if matches!(found, Found::Value(_)) {
+        if matches!(found, PriorValue::Value(_)) {
             event.follows(Convention::Preloaded);
             self.observations += 1;
             self.observed_keys.insert(event.key);
@@ -177,9 +178,11 @@ impl Decode for Counter {
 
     fn refine(&mut self, call: &mut Option<Call<Self>>) {
         if let Some((_, Some(found))) = call
-            && let Found::ValueOrEcho(value) = *found
+            && let PriorValue::ValueOrEcho(value) = *found
         {
-            *found = self.results.map_or(Found::Nothing, |_| Found::Value(value));
+            *found = self
+                .results
+                .map_or(PriorValue::Nothing, |_| PriorValue::Value(value));
         }
     }
 

@@ -9,7 +9,7 @@ use sibcheck_checkers::{raw_json::Raw, sequential::History};
 
 use super::{
     BuiltIn, Options, Reader,
-    event::{Event, REQUEST, RESPONSE},
+    event::{ModelEvent, REQUEST, RESPONSE},
 };
 use crate::import::mapping::{event::Function, outcome::plain, roles::Role};
 
@@ -20,7 +20,7 @@ impl BuiltIn {
             explains: true,
             ..options.clone()
         };
-        let find = |recognize: &dyn Fn(&Event<'_>) -> Option<Self>| {
+        let find = |recognize: &dyn Fn(&ModelEvent<'_>) -> Option<Self>| {
             Reader::new(options, false, history).each(history, |_, event| {
                 recognize(event).map_or(ControlFlow::Continue(()), ControlFlow::Break)
             })
@@ -64,7 +64,7 @@ impl BuiltIn {
     }
 }
 
-fn implied_model(event: &Event<'_>) -> Option<BuiltIn> {
+fn implied_model(event: &ModelEvent<'_>) -> Option<BuiltIn> {
     let name = |role| event.peek(REQUEST, role).map(|(path, _)| &*path.name);
     let value = event.given(REQUEST, Role::Value);
     let verb = value

@@ -29,15 +29,15 @@ use crate::import::{
 };
 
 /// A value as canonical JSON.
-pub(super) type Value = CompactString;
+pub(super) type CanonicalValue = CompactString;
 
-pub(super) const NULL: Value = Value::const_new("null");
+pub(super) const NULL: CanonicalValue = CanonicalValue::const_new("null");
 
 /// The sides of an operation.
 pub(super) const REQUEST: usize = 0;
 pub(super) const RESPONSE: usize = 1;
 
-pub(super) fn value(raw: Raw<'_>) -> Value {
+pub(super) fn value(raw: Raw<'_>) -> CanonicalValue {
     if raw.as_i64().is_some() || raw.is_null() || raw.is_string() && !raw.0.contains('\\') {
         return raw.0.into();
     }
@@ -55,12 +55,12 @@ pub(super) fn integer(raw: Raw<'_>) -> Result<i128, String> {
 
 /// A version or a token.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) enum Version {
+pub(super) enum VersionToken {
     Number(u64),
-    Tag(Value),
+    Tag(CanonicalValue),
 }
 
-impl Version {
+impl VersionToken {
     /// `4`, `4.0` and `"4"` are one number. A tag is the same with and without the quotes of HTTP.
     pub(super) fn of(raw: Raw<'_>) -> Self {
         if let Some(number) = raw.as_u64() {
@@ -93,7 +93,7 @@ impl Version {
     }
 }
 
-impl fmt::Display for Version {
+impl fmt::Display for VersionToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Number(number) => number.fmt(f),
@@ -103,7 +103,7 @@ impl fmt::Display for Version {
 }
 
 /// A request with its response. It notes which fields are read.
-pub(super) struct Event<'a> {
+pub(super) struct ModelEvent<'a> {
     pub(super) schema: &'a Schema<'a>,
     pub(super) sides: &'a [Vec<Field<'a>>; 2],
     pub(super) options: &'a Options,
@@ -118,7 +118,7 @@ pub(super) struct Event<'a> {
     pub(super) completed: Option<TimeNs>,
 }
 
-impl<'a> Event<'a> {
+impl<'a> ModelEvent<'a> {
     /// The fields of one side.
     pub(super) fn fields(
         &self,
@@ -185,7 +185,7 @@ impl<'a> Event<'a> {
     }
 
     /// A value, or null if the user has said that it stands for none.
-    pub(super) fn unless_absent(&self, raw: Raw<'_>) -> Value {
+    pub(super) fn unless_absent(&self, raw: Raw<'_>) -> CanonicalValue {
         let absent = self.options.absent.as_deref().map(|text| value(Raw(text)));
         Some(value(raw))
             .filter(|own| Some(own) != absent.as_ref())

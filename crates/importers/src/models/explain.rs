@@ -11,7 +11,7 @@ use sibcheck_checkers::{
 
 use super::{
     Options,
-    event::{Event, REQUEST, RESPONSE, Value},
+    event::{CanonicalValue, ModelEvent, REQUEST, RESPONSE},
     schema::{Path, Schema},
 };
 use crate::import::{FieldRole, Remark, mapping::roles::Role};
@@ -67,13 +67,13 @@ pub(crate) fn explain_fields(
 /// The first operation with each function and ending.
 #[derive(Default)]
 pub(super) struct Examples {
-    kinds: BTreeSet<(Value, &'static str)>,
+    kinds: BTreeSet<(CanonicalValue, &'static str)>,
     remarks: Vec<Remark>,
 }
 
 impl Examples {
     /// Adds an operation that its model has read.
-    pub(super) fn add(&mut self, operation: &Operation<Exchange>, event: &Event<'_>) {
+    pub(super) fn add(&mut self, operation: &Operation<Exchange>, event: &ModelEvent<'_>) {
         let ending = event.ending.get().name();
         if self.kinds.len() >= MAX_LISTED || !self.kinds.insert((event.function(), ending)) {
             return;

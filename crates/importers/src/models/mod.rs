@@ -37,7 +37,7 @@ use crate::import::{
     FieldRole, OtherRoles, Remark,
     mapping::{outcome, roles::Role},
 };
-use event::{Event, REQUEST, RESPONSE};
+use event::{ModelEvent, REQUEST, RESPONSE};
 pub(crate) use explain::explain_fields;
 pub use readings::{Convention, Options};
 pub(crate) use schema::role_of_name;
@@ -78,7 +78,7 @@ pub enum BuiltIn {
 /// A model that reads events.
 trait Decode: Model {
     /// The call of an operation; `None` if it had no effect and observed nothing.
-    fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String>;
+    fn decode(&mut self, event: &ModelEvent<'_>) -> Result<Option<Call<Self>>, String>;
 
     /// Completes or drops a call by what all operations have shown.
     fn refine(&mut self, _call: &mut Option<Call<Self>>) {}
@@ -89,7 +89,7 @@ trait Decode: Model {
     }
 
     /// Why conditions or owners were not really tested, if they were not.
-    fn untested(&self) -> Option<Untested> {
+    fn untested(&self) -> Option<UntestedReason> {
         None
     }
 
@@ -106,7 +106,7 @@ trait Decode: Model {
 
 /// Why a history that fits a model shows nothing about its conditions or owners.
 #[derive(Clone, Debug)]
-pub enum Untested {
+pub enum UntestedReason {
     /// Those in this field seem to name versions, but none can match one.
     NeverMatch(String),
     /// There are compare-and-sets, but none has a condition.
@@ -120,7 +120,7 @@ pub enum Untested {
 /// A verdict, and the fields that it does not depend on.
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
-pub struct Checked {
+pub struct ModelResult {
     /// The history with its verdict.
     pub judged: Judged<Exchange>,
     /// The names of the fields that the model did not read.
@@ -140,7 +140,7 @@ pub struct Checked {
     /// The role that ignores the results of a function which returns sizes.
     pub ignored_sizes: Option<FieldRole>,
     /// Why conditions or owners were not really tested, if they were not.
-    pub untested: Option<Untested>,
+    pub untested: Option<UntestedReason>,
     /// Whether every request's value is a pair, whose first item may be a key.
     pub has_pairs: bool,
     /// Whether events have a field for their result, or writes return something else as their value.
@@ -153,7 +153,7 @@ pub struct Checked {
     pub(crate) lacks_values: bool,
 }
 
-impl Checked {
+impl ModelResult {
     /// Whether only the very first operation of keys is refused, which another initial state could explain.
     pub fn fails_at_once(&self) -> bool {
         let mut ends = self
@@ -186,10 +186,10 @@ impl BuiltIn {
         history: History,
         budget: Budget,
         options: &Options,
-    ) -> Result<Checked, ModelError> {
+    ) -> Result<ModelResult, ModelError> {
         match self {
             Self::Versioned | Self::Revisioned => self.run(
-                versioned::Versioned::new(self == Self::Versioned, options),
+                versioned::VersionedModel::new(self == Self::Versioned, options),
                 history,
                 budget,
                 options,
@@ -219,7 +219,7 @@ impl BuiltIn {
         mut history: History,
         budget: Budget,
         options: &Options,
-    ) -> Result<Checked, ModelError> {
+    ) -> Result<ModelResult, ModelError> {
         history.operations.iter_mut().for_each(apply_ending);
         let mut reader = Reader::new(options, self.is_lock(), &history);
         let mut calls = Vec::with_capacity(history.operations.len());
@@ -280,7 +280,7 @@ impl BuiltIn {
             conventions.retain(|each| !is_next(each) || calls.len() >= MIN_FOR_NEXT_VERSION);
             conventions.sort_by_key(is_next);
         }
-        Ok(Checked {
+        Ok(ModelResult {
             judged: check_calls(history, &calls, &mut model, budget)?,
             unread: unread.map(|path| path.text.clone()).collect(),
             unused: unused
@@ -372,7 +372,7 @@ impl<'o> Reader<'o> {
     fn each<T>(
         &mut self,
         history: &History,
-        mut visit: impl FnMut(&Operation<Exchange>, &Event<'_>) -> ControlFlow<T>,
+        mut visit: impl FnMut(&Operation<Exchange>, &ModelEvent<'_>) -> ControlFlow<T>,
     ) -> Option<T> {
         // A lock may return a key of its own, by which it is released.
         let mut handles = BTreeMap::new();
@@ -390,7 +390,7 @@ impl<'o> Reader<'o> {
                     &mut sides[side],
                 );
             }
-            let mut event = Event {
+            let mut event = ModelEvent {
                 schema: &self.schema,
                 sides: &sides,
                 options: self.options,

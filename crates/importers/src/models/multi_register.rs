@@ -11,9 +11,9 @@ use sibcheck_checkers::{
 
 use super::{
     Convention, Decode,
-    event::{Event, REQUEST, RESPONSE, unknown, value},
+    event::{ModelEvent, REQUEST, RESPONSE, unknown, value},
     shared_array::{Array, SharedArrays},
-    written::Written,
+    written::ValueUses,
 };
 use crate::import::mapping::{outcome::plain, roles::Role};
 
@@ -23,7 +23,7 @@ pub(super) struct MultiRegister {
     registers: NameTable,
     values: NameTable,
     states: SharedArrays,
-    written: Written<(u32, u32)>,
+    written: ValueUses<(u32, u32)>,
     is_read_as_empty: bool,
     /// The number of the initial value, once all operations are read.
     initial: Option<u32>,
@@ -164,7 +164,7 @@ impl MultiRegister {
     }
 
     /// The steps in the value of one side.
-    fn accesses(&mut self, side: usize, event: &Event<'_>) -> Result<Vec<Access>, String> {
+    fn accesses(&mut self, side: usize, event: &ModelEvent<'_>) -> Result<Vec<Access>, String> {
         let function = event.function();
         let all = event.get(side, Role::Value).unwrap_or(Raw::NULL);
         let wrong = || {
@@ -189,7 +189,7 @@ impl MultiRegister {
 }
 
 impl Decode for MultiRegister {
-    fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
+    fn decode(&mut self, event: &ModelEvent<'_>) -> Result<Option<Call<Self>>, String> {
         if event.is_rejected() {
             return Ok(None);
         }

@@ -13,8 +13,8 @@ use sibcheck_checkers::{
 };
 
 use super::{
-    BuiltIn, Convention, Decode, Untested,
-    event::{Event, REQUEST, RESPONSE, Value, Version, unknown, value},
+    BuiltIn, Convention, Decode, UntestedReason,
+    event::{CanonicalValue, ModelEvent, REQUEST, RESPONSE, VersionToken, unknown, value},
     schema::Schema,
 };
 use crate::import::{
@@ -31,16 +31,16 @@ pub(super) struct Mutex {
     /// Whether some operation needs an owner, and has not even a client.
     lacks_owners: bool,
     /// The owners or clients whose last operation is an attempt with an unknown outcome. They may release a lock just in case.
-    in_doubt: BTreeSet<Value>,
+    in_doubt: BTreeSet<CanonicalValue>,
 }
 
 /// Who holds a lock, or asks for it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Owner {
     /// The one that the request names.
-    name: Option<Value>,
+    name: Option<CanonicalValue>,
     /// The client, if that is the default.
-    client: Option<Value>,
+    client: Option<CanonicalValue>,
 }
 
 impl Owner {
@@ -54,18 +54,18 @@ impl Owner {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct State {
+pub(super) struct MutexState {
     /// How often it is held.
     depth: u32,
     owner: Owner,
     /// The holder's token, if it is known.
-    token: Option<Version>,
+    token: Option<VersionToken>,
     /// The least that the latest token can be, once one was seen.
     floor: Option<u64>,
 }
 
 #[derive(PartialEq, Eq, Hash)]
-pub(super) struct Request {
+pub(super) struct MutexRequest {
     acquires: bool,
     /// Whether it is an attempt that has found the lock held.
     is_rejected: bool,
@@ -75,7 +75,7 @@ pub(super) struct Request {
     reentry: Option<u32>,
     owner: Owner,
     /// The token that an acquisition got, or that a release presents.
-    token: Option<Version>,
+    token: Option<VersionToken>,
 }
 
 fn differ<T: PartialEq>(one: Option<&T>, other: Option<&T>) -> bool {
@@ -83,7 +83,7 @@ fn differ<T: PartialEq>(one: Option<&T>, other: Option<&T>) -> bool {
 }
 
 /// Whether a response has a value or a result, or a part of one.
-fn has_result(event: &Event<'_>) -> bool {
+fn has_result(event: &ModelEvent<'_>) -> bool {
     event.fields(RESPONSE).any(|(path, value)| {
         let outermost = path.text.split('.').next().unwrap_or_default();
         !value.is_null() && (outermost == "value" || is_result_field(outermost))
@@ -101,8 +101,13 @@ impl Mutex {
         }
     }
 
-    /// See [`Request::may_be_idle`]. Only a release without a flag after an attempt in doubt suggests the convention.
-    fn may_be_idle(&mut self, event: &Event<'_>, acquires: bool, owner: Option<Raw<'_>>) -> bool {
+    /// See [`MutexRequest::may_be_idle`]. Only a release without a flag after an attempt in doubt suggests the convention.
+    fn may_be_idle(
+        &mut self,
+        event: &ModelEvent<'_>,
+        acquires: bool,
+        owner: Option<Raw<'_>>,
+    ) -> bool {
         let client = || {
             let client = event.peek(REQUEST, Role::Client).map(|(_, client)| client);
             owner.or(client).map(value)
@@ -120,15 +125,20 @@ impl Mutex {
 }
 
 impl Model for Mutex {
-    type State = State;
-    type Request = Request;
+    type State = MutexState;
+    type Request = MutexRequest;
     type Response = ();
 
-    fn initial(&mut self) -> State {
-        State::default()
+    fn initial(&mut self) -> MutexState {
+        MutexState::default()
     }
 
-    fn step(&mut self, state: &State, request: &Request, _: Option<&()>) -> Step<State> {
+    fn step(
+        &mut self,
+        state: &MutexState,
+        request: &MutexRequest,
+        _: Option<&()>,
+    ) -> Step<MutexState> {
         let is_other = state.depth == 0
             || request.owner.differs(&state.owner)
             || differ(request.token.as_ref(), state.token.as_ref());
@@ -138,14 +148,14 @@ impl Model for Mutex {
         let mut next = match (request.acquires, state.depth) {
             (_, 0) if request.is_rejected => return Step::refuse("the lock is free"),
             _ if request.is_rejected => return Step::Next(state.clone()),
-            (true, 0) => State {
+            (true, 0) => MutexState {
                 depth: 1,
                 owner: request.owner.clone(),
                 token: None,
                 floor: state.floor.map(|floor| floor.saturating_add(1)),
             },
             (true, depth) if request.reentry.is_some() && !request.owner.differs(&state.owner) => {
-                State {
+                MutexState {
                     depth: depth + request.reentry.unwrap_or(0),
                     // A renewal may get a new token.
                     token: state
@@ -160,12 +170,12 @@ impl Model for Mutex {
             _ if request.owner.differs(&state.owner) => {
                 return Step::refuse("the lock has another owner");
             }
-            (false, depth) => State {
+            (false, depth) => MutexState {
                 depth: depth - 1,
                 ..state.clone()
             },
         };
-        let number = request.token.as_ref().and_then(Version::number);
+        let number = request.token.as_ref().and_then(VersionToken::number);
         if differ(request.token.as_ref(), next.token.as_ref()) {
             return Step::refuse("the holder has another token");
         } else if number.is_some() && number < next.floor {
@@ -174,16 +184,16 @@ impl Model for Mutex {
         next.floor = number.or(next.floor);
         next.token = next.token.or_else(|| request.token.clone());
         Step::Next(if next.depth == 0 {
-            State {
+            MutexState {
                 floor: next.floor,
-                ..State::default()
+                ..MutexState::default()
             }
         } else {
             next
         })
     }
 
-    fn describe(&mut self, state: &State) -> String {
+    fn describe(&mut self, state: &MutexState) -> String {
         let owner = state.owner.name.as_ref().or(state.owner.client.as_ref());
         let owner = owner.into_iter().map(|owner| format!(" by {owner}"));
         let token = state.floor.map(|token| format!(", token {token}"));
@@ -194,18 +204,18 @@ impl Model for Mutex {
         )
     }
 
-    fn is_read_only(&self, request: &Request, _: Option<&()>) -> Option<bool> {
+    fn is_read_only(&self, request: &MutexRequest, _: Option<&()>) -> Option<bool> {
         Some(request.is_rejected)
     }
 
-    fn is_too_late(&self, state: &State, request: &Request, _: Option<&()>) -> bool {
-        let token = request.token.as_ref().and_then(Version::number);
+    fn is_too_late(&self, state: &MutexState, request: &MutexRequest, _: Option<&()>) -> bool {
+        let token = request.token.as_ref().and_then(VersionToken::number);
         !request.may_be_idle && token.is_some_and(|token| Some(token) < state.floor)
     }
 }
 
 /// The owner that a request names. Within an object of a record, one may rather be part of the response.
-fn named_owner<'a>(event: &Event<'a>) -> Option<Raw<'a>> {
+fn named_owner<'a>(event: &ModelEvent<'a>) -> Option<Raw<'a>> {
     let (path, _) = event.peek(REQUEST, Role::Owner)?;
     let is_of_request = path.depth == 0
         || path.text.starts_with("value.")
@@ -215,7 +225,7 @@ fn named_owner<'a>(event: &Event<'a>) -> Option<Raw<'a>> {
 }
 
 impl Decode for Mutex {
-    fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
+    fn decode(&mut self, event: &ModelEvent<'_>) -> Result<Option<Call<Self>>, String> {
         let acquires = match &*event.function() {
             "acquire" | "lock" | "trylock" => true,
             "release" | "unlock" => false,
@@ -260,7 +270,7 @@ impl Decode for Mutex {
         {
             return Ok(None);
         }
-        let request = Request {
+        let request = MutexRequest {
             acquires,
             is_rejected,
             may_be_idle: self.may_be_idle(event, acquires, named),
@@ -269,7 +279,7 @@ impl Decode for Mutex {
                 name: named.map(value),
                 client: client.map(value),
             },
-            token: token.filter(|_| !is_rejected).map(Version::of),
+            token: token.filter(|_| !is_rejected).map(VersionToken::of),
         };
         Ok(Some((request, event.response())))
     }
@@ -294,8 +304,8 @@ impl Decode for Mutex {
         })
     }
 
-    fn untested(&self) -> Option<Untested> {
-        self.lacks_owners.then_some(Untested::NoOwners)
+    fn untested(&self) -> Option<UntestedReason> {
+        self.lacks_owners.then_some(UntestedReason::NoOwners)
     }
 
     fn allows(&self, convention: Convention) -> bool {

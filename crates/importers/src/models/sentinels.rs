@@ -4,7 +4,7 @@ use sibcheck_checkers::raw_json::Raw;
 
 use super::{
     conditions::{existence, has_declared_text, is_forced},
-    event::{Event, REQUEST, Value},
+    event::{CanonicalValue, ModelEvent, REQUEST},
     schema::Schema,
 };
 use crate::import::{FieldRole, OtherRoles, mapping::roles::Role};
@@ -13,12 +13,12 @@ use crate::import::{FieldRole, OtherRoles, mapping::roles::Role};
 #[derive(Default)]
 pub(super) struct Sentinels {
     /// The first such text in a write that was rejected, or -1 in a declared field.
-    suggested: Option<Value>,
+    suggested: Option<CanonicalValue>,
 }
 
 impl Sentinels {
     /// Notes a write that expects no version.
-    pub(super) fn note(&mut self, event: &Event<'_>, is_put: bool) {
+    pub(super) fn note(&mut self, event: &ModelEvent<'_>, is_put: bool) {
         let condition = event.peek(REQUEST, Role::Condition);
         let (if_absent, if_present) = existence(event);
         let text = match condition.map(|(_, condition)| condition) {

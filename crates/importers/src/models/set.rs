@@ -11,11 +11,11 @@ use sibcheck_checkers::{
 
 use super::{
     Decode,
-    event::{Event, REQUEST, unknown, value},
+    event::{ModelEvent, REQUEST, unknown, value},
     set_responses::{Responses, ignoring_size},
     settled::{Span, first_within, open_periods},
     shared_array::{Array, SharedArrays},
-    written::Written,
+    written::ValueUses,
 };
 use crate::import::FieldRole;
 
@@ -28,9 +28,9 @@ pub(super) struct Set {
     elements: NameTable,
     states: SharedArrays,
     /// The additions of each element, and the responses that show it.
-    written: Written<u32>,
+    written: ValueUses<u32>,
     /// The removals that may have changed it.
-    removed: Written<u32>,
+    removed: ValueUses<u32>,
     /// When each element was present, by the response to an addition.
     added_by: BTreeMap<u32, TimeNs>,
     /// The elements of each read of all.
@@ -39,7 +39,7 @@ pub(super) struct Set {
     changes: BTreeMap<u32, Vec<(Span, bool)>>,
     tests: BTreeMap<u32, Vec<(Span, bool)>>,
     /// For each call, the elements that it is held to.
-    calls: Vec<(Span, Settled)>,
+    calls: Vec<(Span, ElementPresence)>,
     /// The number of calls that have been refined.
     refined: usize,
     has_keys: bool,
@@ -48,17 +48,17 @@ pub(super) struct Set {
 }
 
 /// Elements, each with whether a later response shows that it is present by now.
-type Settled = Vec<(u32, bool)>;
+type ElementPresence = Vec<(u32, bool)>;
 
 #[derive(PartialEq, Eq, Hash)]
 pub(super) struct Response {
     /// Whether the element was present, if the response shows it.
     found: Option<bool>,
-    settled: Settled,
+    settled: ElementPresence,
 }
 
 #[derive(PartialEq, Eq, Hash)]
-pub(super) enum Request {
+pub(super) enum SetRequest {
     Add(u32),
     Remove(u32),
     Contains(u32),
@@ -119,7 +119,7 @@ impl Set {
 
 impl Model for Set {
     type State = Array;
-    type Request = Request;
+    type Request = SetRequest;
     type Response = Response;
 
     fn initial(&mut self) -> Array {
@@ -129,7 +129,7 @@ impl Model for Set {
     fn step(
         &mut self,
         &state: &Array,
-        request: &Request,
+        request: &SetRequest,
         response: Option<&Response>,
     ) -> Step<Array> {
         let mut settled = response.iter().flat_map(|response| &response.settled);
@@ -140,18 +140,18 @@ impl Model for Set {
         }
         let found = response.and_then(|response| response.found);
         let element = match *request {
-            Request::Equals(all) if all == state => return Step::Next(state),
-            Request::Equals(_) | Request::Read(_) => {
+            SetRequest::Equals(all) if all == state => return Step::Next(state),
+            SetRequest::Equals(_) | SetRequest::Read(_) => {
                 return Step::refuse("the set has other elements");
             }
-            Request::Add(element) | Request::Remove(element) | Request::Contains(element) => {
-                element
-            }
+            SetRequest::Add(element)
+            | SetRequest::Remove(element)
+            | SetRequest::Contains(element) => element,
         };
         match (self.has(state, element), found, request) {
             (true, Some(false), _) => Step::refuse("the element is present"),
             (false, Some(true), _) => Step::refuse("the element is absent"),
-            (false, _, Request::Add(_)) | (true, _, Request::Remove(_)) => {
+            (false, _, SetRequest::Add(_)) | (true, _, SetRequest::Remove(_)) => {
                 let word = self.states.get(state, element / 32) ^ (1 << (element % 32));
                 Step::Next(self.states.with(state, element / 32, word))
             }
@@ -160,9 +160,10 @@ impl Model for Set {
     }
 
     /// Without reads of all, elements are independent. A small set stays whole, so that reports show it.
-    fn partition(&mut self, request: &Request) -> Option<String> {
-        let (Request::Add(element) | Request::Remove(element) | Request::Contains(element)) =
-            request
+    fn partition(&mut self, request: &SetRequest) -> Option<String> {
+        let (SetRequest::Add(element)
+        | SetRequest::Remove(element)
+        | SetRequest::Contains(element)) = request
         else {
             return None;
         };
@@ -186,23 +187,23 @@ impl Model for Set {
         )
     }
 
-    fn is_read_only(&self, request: &Request, response: Option<&Response>) -> Option<bool> {
+    fn is_read_only(&self, request: &SetRequest, response: Option<&Response>) -> Option<bool> {
         let found = response.and_then(|response| response.found);
         Some(match request {
-            Request::Add(_) => found == Some(true),
-            Request::Remove(_) => found == Some(false),
+            SetRequest::Add(_) => found == Some(true),
+            SetRequest::Remove(_) => found == Some(false),
             _ => true,
         })
     }
 
-    fn is_observation(&self, request: &Request, response: &Response) -> bool {
-        response.found.is_some() || matches!(request, Request::Read(_) | Request::Equals(_))
+    fn is_observation(&self, request: &SetRequest, response: &Response) -> bool {
+        response.found.is_some() || matches!(request, SetRequest::Read(_) | SetRequest::Equals(_))
     }
 
-    fn deadline(&self, request: &Request) -> Option<TimeNs> {
+    fn deadline(&self, request: &SetRequest) -> Option<TimeNs> {
         match request {
-            Request::Add(element) => self.written.of(element).deadline(),
-            Request::Remove(element) => self.removed_by(*element),
+            SetRequest::Add(element) => self.written.of(element).deadline(),
+            SetRequest::Remove(element) => self.removed_by(*element),
             _ => None,
         }
     }
@@ -213,7 +214,7 @@ impl Model for Set {
 }
 
 impl Decode for Set {
-    fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
+    fn decode(&mut self, event: &ModelEvent<'_>) -> Result<Option<Call<Self>>, String> {
         let flag = self.responses.read(event);
         self.ignored_sizes = self.ignored_sizes.take().or_else(|| ignoring_size(event));
         self.has_keys |= event.key > 0;
@@ -232,14 +233,14 @@ impl Decode for Set {
                         .completed
                         .map(|end| ((event.invoked, end), Rc::clone(&all))),
                 );
-                (Request::Read(all), None)
+                (SetRequest::Read(all), None)
             }
             _ if event.is_rejected() && flag.is_none() => return Ok(None),
-            "add" | "insert" => (Request::Add(element()?), flag.map(|is_new| !is_new)),
-            "remove" | "delete" => (Request::Remove(element()?), flag),
+            "add" | "insert" => (SetRequest::Add(element()?), flag.map(|is_new| !is_new)),
+            "remove" | "delete" => (SetRequest::Remove(element()?), flag),
             "contains" => {
                 (
-                    Request::Contains(element()?),
+                    SetRequest::Contains(element()?),
                     Some(flag.ok_or(
                         "expected true or false as the result; --field output=PATH names it, or --outcome rejected=PATH=TEXT says which response means false; if the result means something else, add --field ignore=PATH",
                     )?),
@@ -249,25 +250,27 @@ impl Decode for Set {
         };
         match (&request, found) {
             (
-                Request::Add(element) | Request::Remove(element) | Request::Contains(element),
+                SetRequest::Add(element)
+                | SetRequest::Remove(element)
+                | SetRequest::Contains(element),
                 Some(true),
             ) => self.written.read(*element, event.completed),
-            (Request::Add(element), _) => self.written.write(*element),
+            (SetRequest::Add(element), _) => self.written.write(*element),
             _ => {}
         }
         let end = event.response().and(event.completed);
         match request {
-            Request::Add(element) => self.added_by.extend(end.map(|end| (element, end))),
-            Request::Remove(element) if found != Some(false) => self.removed.write(element),
+            SetRequest::Add(element) => self.added_by.extend(end.map(|end| (element, end))),
+            SetRequest::Remove(element) if found != Some(false) => self.removed.write(element),
             _ => {}
         }
         let span = (event.invoked, end.unwrap_or(TimeNs::MAX));
         match request {
-            Request::Add(element) | Request::Remove(element) => {
-                let adds = matches!(request, Request::Add(_));
+            SetRequest::Add(element) | SetRequest::Remove(element) => {
+                let adds = matches!(request, SetRequest::Add(_));
                 self.changes.entry(element).or_default().push((span, adds));
             }
-            Request::Contains(element) => {
+            SetRequest::Contains(element) => {
                 self.tests
                     .entry(element)
                     .or_default()
@@ -300,10 +303,12 @@ impl Decode for Set {
         }
         match call {
             // An element that nobody has seen need not have been added.
-            Some((Request::Add(element), None)) if self.written.of(element).read_by.is_none() => {
+            Some((SetRequest::Add(element), None))
+                if self.written.of(element).read_by.is_none() =>
+            {
                 *call = None;
             }
-            Some((Request::Read(all), response)) if all.is_sorted_by(|one, next| one < next) => {
+            Some((SetRequest::Read(all), response)) if all.is_sorted_by(|one, next| one < next) => {
                 let state =
                     all.chunk_by(|one, next| one / 32 == next / 32)
                         .fold(0, |state, word| {
@@ -313,7 +318,7 @@ impl Decode for Set {
                                 word.iter().map(|element| 1 << (element % 32)).sum(),
                             )
                         });
-                *call = Some((Request::Equals(state), response.take()));
+                *call = Some((SetRequest::Equals(state), response.take()));
             }
             _ => {}
         }

@@ -15,7 +15,7 @@ use sibcheck_checkers::{
 
 use super::{
     Convention,
-    event::{Event, REQUEST, RESPONSE},
+    event::{ModelEvent, REQUEST, RESPONSE},
 };
 use crate::import::{
     FieldRole, OutcomeWord, is_result_field,
@@ -25,7 +25,7 @@ use crate::import::{
 /// A summary of all responses to one function.
 #[derive(Clone, Copy, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
-struct Said {
+struct ResponseSummary {
     yes: bool,
     no: bool,
     /// Whether a success has a result, or another value than its request.
@@ -44,7 +44,7 @@ struct Said {
 
 /// The responses to each function of a file.
 #[derive(Default)]
-pub(super) struct Responses(BTreeMap<CompactString, Said>);
+pub(super) struct Responses(BTreeMap<CompactString, ResponseSummary>);
 
 /// Whether a result says yes or no. An object or a list says neither.
 fn is_yes(result: Raw<'_>) -> Option<bool> {
@@ -52,7 +52,7 @@ fn is_yes(result: Raw<'_>) -> Option<bool> {
 }
 
 /// The rejections that the user has declared.
-fn rejections<'a>(event: &Event<'a>) -> impl Iterator<Item = &'a OutcomeWord> {
+fn rejections<'a>(event: &ModelEvent<'a>) -> impl Iterator<Item = &'a OutcomeWord> {
     event
         .options
         .outcomes
@@ -90,7 +90,7 @@ fn returning_as_value(history: &History) -> BTreeSet<CompactString> {
 }
 
 /// The role that ignores the results of an operation's function, if its own may be the size of the set.
-pub(super) fn ignoring_size(event: &Event<'_>) -> Option<FieldRole> {
+pub(super) fn ignoring_size(event: &ModelEvent<'_>) -> Option<FieldRole> {
     let (_, result) = event.peek(RESPONSE, Role::Output)?;
     let (_, element) = event.peek(REQUEST, Role::Value)?;
     if result.as_u64()? <= 1 || result == element {
@@ -102,7 +102,7 @@ pub(super) fn ignoring_size(event: &Event<'_>) -> Option<FieldRole> {
 
 impl Responses {
     pub(super) fn of(history: &History) -> Self {
-        let mut all = BTreeMap::<_, Said>::new();
+        let mut all = BTreeMap::<_, ResponseSummary>::new();
         for name in returning_as_value(history) {
             all.entry(name).or_default().returns_as_value = true;
         }
@@ -133,7 +133,7 @@ impl Responses {
     }
 
     /// Whether an operation says yes, if it says either. Even if its result says nothing, a known outcome may.
-    pub(super) fn read(&self, event: &Event<'_>) -> Option<bool> {
+    pub(super) fn read(&self, event: &ModelEvent<'_>) -> Option<bool> {
         self.by_result(event).or_else(|| {
             let function = event.function();
             let summary = event.response().and(self.0.get(&function))?;
@@ -148,7 +148,7 @@ impl Responses {
     }
 
     /// The same, unless the store's results say nothing.
-    fn by_result(&self, event: &Event<'_>) -> Option<bool> {
+    fn by_result(&self, event: &ModelEvent<'_>) -> Option<bool> {
         let (function, result) = (event.function(), event.get(RESPONSE, Role::Output));
         if let Some(flag) = event.flag().filter(|_| event.has_read()) {
             let convention = Convention::ReturnsNoValue;

@@ -11,13 +11,13 @@ use sibcheck_checkers::index::number;
 pub(super) type Array = u32;
 
 /// A node has four children. Those of the lowest nodes are the entries.
-type Node = [u32; 4];
+type ArrayNode = [u32; 4];
 
 /// Trees whose nodes are stored once.
 #[derive(Default)]
 pub(super) struct SharedArrays {
     height: u32,
-    nodes: Vec<Node>,
+    nodes: Vec<ArrayNode>,
     numbers: HashTable<u32>,
 }
 
@@ -33,7 +33,7 @@ impl SharedArrays {
         2 * size_of_val(&self.nodes[..]) as u64
     }
 
-    fn node(&self, number: u32) -> Node {
+    fn node(&self, number: u32) -> ArrayNode {
         number
             .checked_sub(1)
             .map_or([0; 4], |at| self.nodes[at as usize])

@@ -17,10 +17,10 @@ use sibcheck_checkers::{
 use super::{
     Convention, Decode, Options,
     conditions::{existence, has_declared_text, is_forced},
-    event::{Event, REQUEST, RESPONSE, Value, integer, unknown, value},
+    event::{CanonicalValue, ModelEvent, REQUEST, RESPONSE, integer, unknown, value},
     schema::Schema,
     sentinels::Sentinels,
-    written::Written,
+    written::ValueUses,
 };
 use crate::import::{
     FieldRole, OtherRoles,
@@ -40,10 +40,10 @@ const MIN_FOR_OTHER_COUNT: usize = 10;
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Stream {
     /// The record at each key and offset, according to the first read of it.
-    records: BTreeMap<(u32, i128), Value>,
+    records: BTreeMap<(u32, i128), CanonicalValue>,
     /// The last offset at which a record was read.
-    offsets: BTreeMap<(u32, Value), i128>,
-    written: Written<(u32, Value)>,
+    offsets: BTreeMap<(u32, CanonicalValue), i128>,
+    written: ValueUses<(u32, CanonicalValue)>,
     /// The keys with an append of no records, which may create an empty stream.
     may_be_empty: BTreeSet<u32>,
     /// Whether some append has returned a number that is no status code.
@@ -75,13 +75,13 @@ impl Size {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct State {
+pub(super) struct StreamState {
     length: i128,
     /// Stays 0 unless versions count appends.
     appends: i128,
 }
 
-impl State {
+impl StreamState {
     fn compare(self, size: Size) -> Ordering {
         match size {
             Size::Records(length) => self.length.cmp(&length),
@@ -93,7 +93,7 @@ impl State {
 #[derive(PartialEq, Eq, Hash)]
 pub(super) struct Append {
     key: u32,
-    records: Vec<Value>,
+    records: Vec<CanonicalValue>,
     /// Whether it requires earlier records.
     if_present: bool,
     /// The sizes that it has found according to its condition, its response, and the reads.
@@ -105,7 +105,7 @@ pub(super) struct Append {
 }
 
 #[derive(PartialEq, Eq, Hash)]
-pub(super) enum Request {
+pub(super) enum StreamRequest {
     Append(Append),
     /// An append that did not find this size.
     Rejected(Size),
@@ -118,35 +118,42 @@ pub(super) enum Request {
 }
 
 impl Model for Stream {
-    type State = State;
-    type Request = Request;
+    type State = StreamState;
+    type Request = StreamRequest;
     type Response = ();
 
-    fn initial(&mut self) -> State {
-        State::default()
+    fn initial(&mut self) -> StreamState {
+        StreamState::default()
     }
 
-    fn step(&mut self, &state: &State, request: &Request, _: Option<&()>) -> Step<State> {
+    fn step(
+        &mut self,
+        &state: &StreamState,
+        request: &StreamRequest,
+        _: Option<&()>,
+    ) -> Step<StreamState> {
         match request {
-            Request::Append(append) => self.append(state, append),
-            Request::Rejected(expected) if state.compare(*expected).is_eq() => {
+            StreamRequest::Append(append) => self.append(state, append),
+            StreamRequest::Rejected(expected) if state.compare(*expected).is_eq() => {
                 Step::refuse("its condition holds")
             }
-            Request::Version(size) if state.compare(*size).is_ne() => {
+            StreamRequest::Version(size) if state.compare(*size).is_ne() => {
                 Step::refuse("the stream has another version")
             }
-            Request::Length(least, most) if !(*least..=*most).contains(&state.length) => {
+            StreamRequest::Length(least, most) if !(*least..=*most).contains(&state.length) => {
                 Step::refuse("the stream has another length")
             }
-            Request::BeyondLimit => Step::refuse("it has returned more records than its limit"),
-            Request::Differs(offset) => {
+            StreamRequest::BeyondLimit => {
+                Step::refuse("it has returned more records than its limit")
+            }
+            StreamRequest::Differs(offset) => {
                 Step::refuse(format!("the stream has another record at offset {offset}"))
             }
             _ => Step::Next(state),
         }
     }
 
-    fn describe(&mut self, State { length, appends }: &State) -> String {
+    fn describe(&mut self, StreamState { length, appends }: &StreamState) -> String {
         if self.counts_appends {
             format!("length {length} after {appends} appends")
         } else {
@@ -154,16 +161,16 @@ impl Model for Stream {
         }
     }
 
-    fn is_read_only(&self, request: &Request, _: Option<&()>) -> Option<bool> {
+    fn is_read_only(&self, request: &StreamRequest, _: Option<&()>) -> Option<bool> {
         Some(
-            !matches!(request, Request::Append(append) if !append.records.is_empty() || self.counts_appends),
+            !matches!(request, StreamRequest::Append(append) if !append.records.is_empty() || self.counts_appends),
         )
     }
 
-    fn is_observation(&self, request: &Request, (): &()) -> bool {
+    fn is_observation(&self, request: &StreamRequest, (): &()) -> bool {
         !matches!(
             request,
-            Request::Append(Append {
+            StreamRequest::Append(Append {
                 expected: None,
                 returned: None,
                 if_present: false,
@@ -172,20 +179,20 @@ impl Model for Stream {
         )
     }
 
-    fn is_too_late(&self, state: &State, request: &Request, _: Option<&()>) -> bool {
+    fn is_too_late(&self, state: &StreamState, request: &StreamRequest, _: Option<&()>) -> bool {
         match request {
-            Request::Append(append) => [append.expected, append.returned, append.read_at]
+            StreamRequest::Append(append) => [append.expected, append.returned, append.read_at]
                 .iter()
                 .flatten()
                 .any(|found| state.compare(*found).is_gt()),
-            Request::Version(size) => state.compare(*size).is_gt(),
-            Request::Length(_, most) => *most < state.length,
+            StreamRequest::Version(size) => state.compare(*size).is_gt(),
+            StreamRequest::Length(_, most) => *most < state.length,
             _ => false,
         }
     }
 
-    fn deadline(&self, request: &Request) -> Option<TimeNs> {
-        let Request::Append(Append { key, records, .. }) = request else {
+    fn deadline(&self, request: &StreamRequest) -> Option<TimeNs> {
+        let StreamRequest::Append(Append { key, records, .. }) = request else {
             return None;
         };
         records
@@ -208,8 +215,8 @@ impl Stream {
         }
     }
 
-    fn append(&self, state: State, append: &Append) -> Step<State> {
-        let State { length, appends } = state;
+    fn append(&self, state: StreamState, append: &Append) -> Step<StreamState> {
+        let StreamState { length, appends } = state;
         let differs = |found: Option<Size>| found.is_some_and(|found| state.compare(found).is_ne());
         if differs(append.expected) || differs(append.returned) {
             return Step::refuse("the stream has another length");
@@ -224,14 +231,14 @@ impl Stream {
                 return Step::refuse(format!("{READ_LATER} {read} at offset {offset}"));
             }
         }
-        Step::Next(State {
+        Step::Next(StreamState {
             length: length + append.records.len() as i128,
             appends: appends + i128::from(self.counts_appends),
         })
     }
 
     /// What an append has done or found, unless it was rejected for an unknown reason.
-    fn decode_append(&mut self, event: &Event<'_>) -> Result<Option<Request>, String> {
+    fn decode_append(&mut self, event: &ModelEvent<'_>) -> Result<Option<StreamRequest>, String> {
         let (expected, if_present) = conditions(event)?;
         let given = event.value(REQUEST)?;
         event.reject_if(event.flag() == Some(false));
@@ -245,8 +252,10 @@ impl Stream {
         }
         if event.is_rejected() {
             return Ok(match (expected, if_present) {
-                (None, true) => Some(Request::Length(0, 0)),
-                (Some(expected), false) if !event.is_missing() => Some(Request::Rejected(expected)),
+                (None, true) => Some(StreamRequest::Length(0, 0)),
+                (Some(expected), false) if !event.is_missing() => {
+                    Some(StreamRequest::Rejected(expected))
+                }
                 _ => None,
             });
         }
@@ -273,7 +282,7 @@ impl Stream {
             .and(event.result())
             .is_some_and(|code| is_success(code) && integer(code).is_ok_and(|code| count < code));
         self.has_lengths |= by_result.is_some() && !may_be_code;
-        Ok(Some(Request::Append(Append {
+        Ok(Some(StreamRequest::Append(Append {
             key: event.key,
             records,
             if_present,
@@ -285,7 +294,7 @@ impl Stream {
     }
 
     /// Notes the records that a read has returned from an offset on.
-    fn read(&mut self, from: i128, event: &Event<'_>) -> Result<Request, String> {
+    fn read(&mut self, from: i128, event: &ModelEvent<'_>) -> Result<StreamRequest, String> {
         let mut end = from;
         for record in event.list()?.map(value) {
             if *self
@@ -294,7 +303,7 @@ impl Stream {
                 .or_insert_with(|| record.clone())
                 != record
             {
-                return Ok(Request::Differs(end));
+                return Ok(StreamRequest::Differs(end));
             }
             self.offsets.insert((event.key, record.clone()), end);
             self.written.read((event.key, record), event.completed);
@@ -302,7 +311,7 @@ impl Stream {
         }
         let least = if end == from { 0 } else { end };
         let Some(limit) = event.given(REQUEST, Role::Limit) else {
-            return Ok(Request::Length(least, end));
+            return Ok(StreamRequest::Length(least, end));
         };
         // A limit of 0 or less stands for none.
         let order = integer(limit).ok().map(|limit| {
@@ -319,16 +328,16 @@ impl Stream {
             event.options.conventions.contains(&Convention::LimitIsHint)
         };
         Ok(match order {
-            _ if is_hint => Request::Length(least, i128::MAX),
-            Some(Ordering::Greater) => Request::BeyondLimit,
-            Some(Ordering::Equal) => Request::Length(least, i128::MAX),
-            _ => Request::Length(least, end),
+            _ if is_hint => StreamRequest::Length(least, i128::MAX),
+            Some(Ordering::Greater) => StreamRequest::BeyondLimit,
+            Some(Ordering::Equal) => StreamRequest::Length(least, i128::MAX),
+            _ => StreamRequest::Length(least, end),
         })
     }
 }
 
 /// The size of a stream at a version, unless that stands for any. The words are those of `EventStoreDB`.
-fn size_at(version: Raw<'_>, event: &Event<'_>) -> Result<Option<Size>, String> {
+fn size_at(version: Raw<'_>, event: &ModelEvent<'_>) -> Result<Option<Size>, String> {
     let number = match &*plain(version.0) {
         "nostream" => return Ok(Some(Size::Records(0))),
         "any" | "streamexists" => return Ok(None),
@@ -349,7 +358,7 @@ fn size_at(version: Raw<'_>, event: &Event<'_>) -> Result<Option<Size>, String> 
 }
 
 /// The offset with a role, counted from 0.
-fn offset(event: &Event<'_>, side: usize, role: Role) -> Result<Option<i128>, String> {
+fn offset(event: &ModelEvent<'_>, side: usize, role: Role) -> Result<Option<i128>, String> {
     let given = event.given(side, role).map(integer).transpose().map_err(|problem| {
         format!("{problem}; an offset counts records; if this field is another kind of position, give --field ignore=PATH")
     })?;
@@ -357,7 +366,7 @@ fn offset(event: &Event<'_>, side: usize, role: Role) -> Result<Option<i128>, St
 }
 
 /// The size that an append expects.
-fn expected_size(event: &Event<'_>) -> Result<Option<Size>, String> {
+fn expected_size(event: &ModelEvent<'_>) -> Result<Option<Size>, String> {
     match event
         .given(REQUEST, Role::ExpectedLength)
         .filter(|_| !event.schema.declares(Role::Condition))
@@ -388,7 +397,7 @@ fn expected_size(event: &Event<'_>) -> Result<Option<Size>, String> {
 }
 
 /// The size that an append expects by all its conditions, and whether it requires earlier records.
-fn conditions(event: &Event<'_>) -> Result<(Option<Size>, bool), String> {
+fn conditions(event: &ModelEvent<'_>) -> Result<(Option<Size>, bool), String> {
     let expected = expected_size(event)?;
     if is_forced(event) {
         return Ok((None, false));
@@ -403,7 +412,7 @@ fn conditions(event: &Event<'_>) -> Result<(Option<Size>, bool), String> {
 }
 
 /// The size after an append, if the user has named the field with its version.
-fn new_size(event: &Event<'_>) -> Result<Option<Size>, String> {
+fn new_size(event: &ModelEvent<'_>) -> Result<Option<Size>, String> {
     if !event.schema.declares(Role::Version) {
         return Ok(None);
     }
@@ -413,7 +422,7 @@ fn new_size(event: &Event<'_>) -> Result<Option<Size>, String> {
 }
 
 /// The size that an append of `count` records has found, if its result is a number. That is the new version, which is usually the length.
-fn size_by_result(event: &Event<'_>, count: i128) -> Option<Size> {
+fn size_by_result(event: &ModelEvent<'_>, count: i128) -> Option<Size> {
     let result = event.response().and(event.result())?;
     let is_outcome = event.outcomes().any(|word| word.matches(result));
     integer(result).ok().filter(|_| !is_outcome)?;
@@ -436,7 +445,7 @@ fn offset_as_version(schema: &Schema<'_>) -> Option<OtherRoles> {
 }
 
 impl Decode for Stream {
-    fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
+    fn decode(&mut self, event: &ModelEvent<'_>) -> Result<Option<Call<Self>>, String> {
         let request = match &*event.function() {
             "append" => {
                 return Ok(self
@@ -465,7 +474,7 @@ impl Decode for Stream {
                 } else {
                     integer(event.value(RESPONSE)?)?
                 };
-                Request::Length(length, length)
+                StreamRequest::Length(length, length)
             }
             "version" => {
                 let is_empty = event.is_missing() || event.value(RESPONSE)?.is_null();
@@ -474,7 +483,7 @@ impl Decode for Stream {
                 } else {
                     size_at(event.value(RESPONSE)?, event)?
                 };
-                Request::Version(size.unwrap_or(Size::Records(0)))
+                StreamRequest::Version(size.unwrap_or(Size::Records(0)))
             }
             _ => return unknown("append, read, length and version"),
         };
@@ -498,7 +507,7 @@ impl Decode for Stream {
     /// Makes the records that nobody has read alike, and gives an append the offset at which it alone can have been read.
     fn refine(&mut self, call: &mut Option<Call<Self>>) {
         let Some((
-            Request::Append(Append {
+            StreamRequest::Append(Append {
                 key,
                 records,
                 returned,

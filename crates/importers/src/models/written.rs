@@ -24,15 +24,15 @@ impl Uses {
 }
 
 /// The uses of all values, each with its place.
-pub(super) struct Written<K>(HashMap<K, Uses, FxBuildHasher>);
+pub(super) struct ValueUses<K>(HashMap<K, Uses, FxBuildHasher>);
 
-impl<K> Default for Written<K> {
+impl<K> Default for ValueUses<K> {
     fn default() -> Self {
         Self(HashMap::default())
     }
 }
 
-impl<K: Eq + Hash> Written<K> {
+impl<K: Eq + Hash> ValueUses<K> {
     pub(super) fn write(&mut self, value: K) {
         self.0.entry(value).or_default().writes += 1;
     }

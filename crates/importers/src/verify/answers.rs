@@ -108,12 +108,12 @@ impl Options<'_> {
 }
 
 /// The answer that was assumed, and another that the file allows.
-pub(super) struct Answers {
+pub(super) struct Alternatives {
     pub(super) assumed: Vec<Flag>,
     pub(super) other: Vec<Flag>,
 }
 
-impl Answers {
+impl Alternatives {
     pub(super) fn new(assumed: Flag, other: Flag) -> Self {
         Self {
             assumed: vec![assumed],
@@ -127,7 +127,7 @@ impl Answers {
     }
 }
 
-impl From<&OtherRoles> for Answers {
+impl From<&OtherRoles> for Alternatives {
     fn from(roles: &OtherRoles) -> Self {
         let flag = |field: &FieldRole| match (field.outcome(), field.absent()) {
             (Some(word), _) => Flag::Outcome(word.clone()),

@@ -10,17 +10,17 @@ use sibcheck_checkers::{
 use super::{Error, Input, Options};
 use crate::import::{
     Format,
-    pairing::paired::Paired,
-    pipeline::{self, Read},
+    pairing::paired::PairedFile,
+    pipeline::{self, ParsedFile},
     syntax::{encoding::decode, sessions},
     write_registers,
 };
 
 /// What a file has.
-pub(super) enum Content {
+pub(super) enum FileContent {
     /// A history in sibcheck's own format.
     Own(AnyHistory),
-    Foreign(Read<AnyHistory>),
+    Foreign(ParsedFile<AnyHistory>),
 }
 
 /// Whether a text is left to the reader of sibcheck's own format, which also recognises plans and a missing header.
@@ -34,19 +34,19 @@ fn is_own(beginning: &[u8], options: &Options<'_>) -> bool {
 
 /// Adds the events of a file. Returns the whole history instead if its format has no events.
 fn add(
-    paired: &mut Paired,
+    paired: &mut PairedFile,
     input: &dyn Input,
     options: &Options<'_>,
-) -> Result<Option<Content>, Error> {
+) -> Result<Option<FileContent>, Error> {
     let bytes = BufReader::new(input.open()?);
     #[cfg(feature = "foreign-formats")]
     if let Some(filter) = options.filter {
-        use crate::import::{mapping::mapped::MapError, syntax::values::Values};
+        use crate::import::{mapping::mapped::MapError, syntax::values::ValueReader};
         let text = decode(bytes)?;
         let values = if options.has_raw_input {
-            Values::lines(text)
+            ValueReader::lines(text)
         } else {
-            Values::new(text)?
+            ValueReader::new(text)?
         };
         return match paired.add_mapped(values, filter, options.own_model.is_some()) {
             Ok(()) if paired.mapped.outputs == 0 && options.joined.is_none() => {
@@ -62,10 +62,10 @@ fn add(
     let mut text = paired.open(bytes)?;
     let beginning = text.fill_buf()?;
     if is_own(beginning, options) {
-        return Ok(Some(Content::Own(read_recorded(text)?)));
+        return Ok(Some(FileContent::Own(read_recorded(text)?)));
     } else if let Some(syntax) = sessions::Syntax::detect(beginning) {
         let file = pipeline::read_sessions(text, syntax, &input.name(), &options.import)?;
-        return Ok(Some(Content::Foreign(file)));
+        return Ok(Some(FileContent::Foreign(file)));
     }
     paired.add_text(text)?;
     Ok(None)
@@ -73,10 +73,10 @@ fn add(
 
 /// The same for all files of a history.
 fn add_all(
-    paired: &mut Paired,
+    paired: &mut PairedFile,
     first: &dyn Input,
     options: &Options<'_>,
-) -> Result<Option<Content>, Error> {
+) -> Result<Option<FileContent>, Error> {
     if options.joined.is_none() {
         return add(paired, first, options);
     }
@@ -99,7 +99,7 @@ pub(super) fn all<'a>(
 
 /// Adds one of several files, which must have the `format` of the earlier ones.
 fn join(
-    paired: &mut Paired,
+    paired: &mut PairedFile,
     input: &dyn Input,
     options: &Options<'_>,
     format: &mut Option<Format>,
@@ -129,25 +129,25 @@ fn join(
 }
 
 /// Reads a history as that of the object which its functions show.
-pub(super) fn read_object(input: &dyn Input, options: &Options<'_>) -> Result<Content, Error> {
-    let mut paired = Paired::new(false, &options.roles());
+pub(super) fn read_object(input: &dyn Input, options: &Options<'_>) -> Result<FileContent, Error> {
+    let mut paired = PairedFile::new(false, &options.roles());
     if let Some(content) = add_all(&mut paired, input, options)? {
         return Ok(content);
     }
 
     let read = pipeline::interpret(paired, &input.name(), &options.import)?;
-    Ok(Content::Foreign(read))
+    Ok(FileContent::Foreign(read))
 }
 
 /// Reads a history without interpreting its operations.
 pub(super) fn read_verbatim(
     input: &dyn Input,
     options: &Options<'_>,
-) -> Result<Read<History>, Error> {
-    let mut paired = Paired::new(true, &options.roles());
+) -> Result<ParsedFile<History>, Error> {
+    let mut paired = PairedFile::new(true, &options.roles());
     match add_all(&mut paired, input, options)? {
-        Some(Content::Own(history)) => paired.add_text(&events_of(history)?[..])?,
-        Some(Content::Foreign(_)) => {
+        Some(FileContent::Own(history)) => paired.add_text(&events_of(history)?[..])?,
+        Some(FileContent::Foreign(_)) => {
             return Err(Error::invalid(
                 "transactions without times take no model; leave --model out",
             ));

@@ -4,13 +4,16 @@ use sibcheck_checkers::{Claim, history::Status, sequential::History};
 
 use super::{Error, Found, Input, Options, OwnModel, files, reading::Reading};
 use crate::{
-    import::{Format, OutcomeWord, Remark, Role, pipeline::Read},
-    models::{self, BuiltIn, Checked, Convention},
+    import::{Format, OutcomeWord, Remark, Role, pipeline::ParsedFile},
+    models::{self, BuiltIn, Convention, ModelResult},
 };
 use sibcheck_base::outside::Outside;
 
 /// Reads a file without interpreting its operations.
-pub(super) fn import(input: &dyn Input, options: &Options<'_>) -> Result<Read<History>, Error> {
+pub(super) fn import(
+    input: &dyn Input,
+    options: &Options<'_>,
+) -> Result<ParsedFile<History>, Error> {
     let claim = options.claim().map_err(Error::Invalid)?;
     if claim.is_some_and(|claim| claim != Claim::Linearizable) {
         return Err(Error::invalid(
@@ -39,7 +42,7 @@ pub(super) fn check<'a>(
     input: &'a dyn Input,
     model: BuiltIn,
     options: Options<'a>,
-    mut file: Read<History>,
+    mut file: ParsedFile<History>,
 ) -> Result<Reading<'a>, Error> {
     refuse_options_of_objects(&options, Some(model))?;
     let mut of_model = options.model_options(&file.hints);
@@ -104,7 +107,7 @@ fn refuse_options_of_objects(options: &Options<'_>, model: Option<BuiltIn>) -> R
 }
 
 /// The remarks on what a built-in model allows or demands by its definition, where that bears on a file.
-fn limits(model: BuiltIn, options: &models::Options, result: &Checked) -> Vec<Remark> {
+fn limits(model: BuiltIn, options: &models::Options, result: &ModelResult) -> Vec<Remark> {
     let mut remarks = Vec::new();
     let mut assume = |kind, text: &str| remarks.push(Remark::new(kind, "assumed", text.to_owned()));
     let operations = result.judged.history.operations.iter();

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::import::{Remark, mapping::nemesis::NemesisEvent, pairing::places::Line};
+use crate::import::{Remark, mapping::nemesis::NemesisEvent, pairing::places::FileLine};
 use sibcheck_base::outside::Outside;
 
 /// The first word of an operation that heals, and that of the fault. The rest is equal, as in `stop-partition`.
@@ -22,22 +22,22 @@ const HEALS: [(&str, &str); 7] = [
 const MAX_PER_NAME: usize = 2;
 
 /// The label of a step, with its first and last line.
-pub(super) type Step = (String, [Line; 2]);
+pub(super) type ProofStepLines = (String, [FileLine; 2]);
 
 /// An operation of the nemesis. Jepsen records it twice: when it begins, and when it has taken effect.
 #[derive(Clone, Copy)]
-struct Operation<'e> {
+struct NemesisOperation<'e> {
     first: &'e NemesisEvent,
     last: &'e NemesisEvent,
 }
 
-fn operations(mut events: &[NemesisEvent]) -> Vec<Operation<'_>> {
+fn operations(mut events: &[NemesisEvent]) -> Vec<NemesisOperation<'_>> {
     let mut all = Vec::new();
     while let [first, rest @ ..] = events {
         let second = rest.first().filter(|next| next.function == first.function);
         events = &rest[usize::from(second.is_some())..];
         let last = second.unwrap_or(first);
-        all.push(Operation { first, last });
+        all.push(NemesisOperation { first, last });
     }
     all
 }
@@ -60,13 +60,13 @@ fn healed_by(name: &str, names: &BTreeSet<&str>) -> Vec<String> {
     faults.filter(is_fault).collect()
 }
 
-impl Operation<'_> {
+impl NemesisOperation<'_> {
     fn name(&self) -> &str {
         &self.first.function
     }
 
     /// When it began, and what it did. Its result names the nodes, if it has one.
-    fn describe(&self, steps: &[Step]) -> String {
+    fn describe(&self, steps: &[ProofStepLines]) -> String {
         let (line, last) = (self.first.line, self.last.line);
         // The first step that had not ended.
         let open = steps.iter().filter(|(_, [_, end])| end.number > line);
@@ -91,9 +91,9 @@ impl Operation<'_> {
 }
 
 /// The last few operations with each name.
-fn latest<'e>(all: &[Operation<'e>]) -> Vec<Operation<'e>> {
+fn latest<'e>(all: &[NemesisOperation<'e>]) -> Vec<NemesisOperation<'e>> {
     let mut counts = BTreeMap::new();
-    let is_late = |operation: &&Operation<'e>| {
+    let is_late = |operation: &&NemesisOperation<'e>| {
         let count = counts.entry(&operation.first.function).or_insert(0);
         *count += 1;
         *count <= MAX_PER_NAME
@@ -104,14 +104,14 @@ fn latest<'e>(all: &[Operation<'e>]) -> Vec<Operation<'e>> {
 }
 
 /// Remarks on the last fault that was healed before a proof, on those that were not, and on all operations during it.
-pub(super) fn remarks(events: &[NemesisEvent], steps: &[Step]) -> Vec<Remark> {
+pub(super) fn remarks(events: &[NemesisEvent], steps: &[ProofStepLines]) -> Vec<Remark> {
     let lines = steps.iter().flat_map(|(_, lines)| lines);
     let lines = lines.map(|line| line.number);
     let Some((start, end)) = lines.clone().min().zip(lines.max()) else {
         return Vec::new();
     };
     let names = events.iter().map(|event| event.function.as_str()).collect();
-    let mut by_name: BTreeMap<&str, Vec<Operation<'_>>> = BTreeMap::new();
+    let mut by_name: BTreeMap<&str, Vec<NemesisOperation<'_>>> = BTreeMap::new();
     let (mut healed, mut during) = (None, Vec::new());
     for operation in operations(events) {
         let faults = healed_by(operation.name(), &names);

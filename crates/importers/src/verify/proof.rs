@@ -8,8 +8,8 @@ use super::{Input, files, nemesis, reading::Reading};
 use crate::import::{
     Remark,
     mapping::roles::find,
-    pairing::places::Line,
-    syntax::{encoding::decode, values::Values},
+    pairing::places::FileLine,
+    syntax::{encoding::decode, values::ValueReader},
 };
 use sibcheck_base::outside::Outside;
 
@@ -39,8 +39,8 @@ pub(super) fn sources(reading: &Reading<'_>) -> Vec<Remark> {
     if !unused.is_empty() && reading.options.filter.is_none() {
         look_up(&mut records, &inputs);
     }
-    let remark = |(label, [first, last]): (String, [Line; 2])| {
-        let place = |line: Line| match inputs.len() {
+    let remark = |(label, [first, last]): (String, [FileLine; 2])| {
+        let place = |line: FileLine| match inputs.len() {
             1 => line.number.to_string(),
             _ => format!("{} of {}", line.number, inputs[line.file].name()),
         };
@@ -81,11 +81,11 @@ pub(super) fn sources(reading: &Reading<'_>) -> Vec<Remark> {
 }
 
 /// Fills in the records that begin in some lines, as JSON, as far as the files can be read again.
-fn look_up(records: &mut BTreeMap<Line, String>, inputs: &[&dyn Input]) -> Option<()> {
+fn look_up(records: &mut BTreeMap<FileLine, String>, inputs: &[&dyn Input]) -> Option<()> {
     let mut records: Vec<_> = records.iter_mut().collect();
     for of_file in records.chunk_by_mut(|(one, _), (next, _)| one.file == next.file) {
         let bytes = inputs[of_file[0].0.file].open().ok()?;
-        let mut values = Values::new(decode(BufReader::new(bytes)).ok()?).ok()?;
+        let mut values = ValueReader::new(decode(BufReader::new(bytes)).ok()?).ok()?;
         for (line, record) in of_file {
             **record = values.object_in(line.number)?.json;
         }

@@ -6,11 +6,11 @@ use sibcheck_checkers::{AnyJudged, Claim, Outcome, format::AnyHistory, history::
 
 use super::{
     Claimed, Error, Found, Input, Options,
-    files::{self, Content},
+    files::{self, FileContent},
     models, objects,
     reading::Reading,
 };
-use crate::import::{Remark, Role, mapping::hints::Hint, pipeline::Read};
+use crate::import::{Remark, Role, mapping::hints::Hint, pipeline::ParsedFile};
 
 impl<'a> Reading<'a> {
     /// Reads a file as the object that its functions show. A built-in model takes a file that no object understands.
@@ -22,12 +22,12 @@ impl<'a> Reading<'a> {
             return models::check(input, model, options, file);
         }
         let file = match files::read_object(input, &options) {
-            Ok(Content::Own(history)) => {
+            Ok(FileContent::Own(history)) => {
                 refuse_options_of_foreign_files(&options)?;
                 let found = objects::check(&options, history)?;
                 return Ok(Self::new(input, options, found, None));
             }
-            Ok(Content::Foreign(file)) => Ok(file),
+            Ok(FileContent::Foreign(file)) => Ok(file),
             Err(error @ (Error::Layout(_) | Error::Unclear(_))) => Err(error),
             Err(error) => return Err(error),
         };
@@ -95,7 +95,7 @@ fn demand_sessions(checked: &mut dyn AnyJudged) {
 }
 
 /// Whether an object could not read all of a file, or has left a condition unused.
-fn may_have_model(file: &Read<AnyHistory>) -> bool {
+fn may_have_model(file: &ParsedFile<AnyHistory>) -> bool {
     use Role::{Condition, ExpectedLength, IfAbsent, IfPresent, Version};
     let mut hints = file.hints.iter();
     file.source.fault.is_some()

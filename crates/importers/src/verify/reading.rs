@@ -9,7 +9,7 @@ use crate::{
         mapping::hints::{Hint, Hints},
         pairing::places::Places,
     },
-    models::{BuiltIn, Checked},
+    models::{BuiltIn, ModelResult},
 };
 
 /// The verdict on a file, and all that questions need to know about it.
@@ -24,7 +24,7 @@ pub(super) struct Reading<'a> {
     )]
     pub(super) places: Places,
     /// The built-in model, if one has checked the file.
-    pub(super) model: Option<(BuiltIn, Checked)>,
+    pub(super) model: Option<(BuiltIn, ModelResult)>,
     /// Whether the file fits that model better if the store chooses its own versions.
     pub(super) fits_own_versions: bool,
 }

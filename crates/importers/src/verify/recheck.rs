@@ -6,7 +6,7 @@
 use sibcheck_checkers::{History, Object, format::AnyHistory, registers::history::Action};
 
 use super::{Error, answers::Flag, models, objects, reading::Reading};
-use crate::{import::pipeline::Read, models::Untested};
+use crate::{import::pipeline::ParsedFile, models::UntestedReason};
 
 impl Reading<'_> {
     /// The reading under further flags, if they reverse the verdict.
@@ -27,7 +27,7 @@ impl Reading<'_> {
 
     /// Whether another reading has the opposite verdict, and not merely because it has read less.
     fn is_reversed_in(&self, other: &Self) -> bool {
-        let skips_conditions = matches!(&other.model, Some((_, result)) if matches!(result.untested, Some(Untested::Unread)));
+        let skips_conditions = matches!(&other.model, Some((_, result)) if matches!(result.untested, Some(UntestedReason::Unread)));
         other.is_violated() != self.is_violated()
             && other.last_line() >= self.last_line()
             && !(skips_conditions && self.model.is_none())
@@ -49,7 +49,7 @@ impl Reading<'_> {
                 .iter()
                 .all(|flag| matches!(flag, Flag::Model(_) | Flag::Convention(_)))
         {
-            let mut file = Read::new(copy(&result.judged.history, key), source);
+            let mut file = ParsedFile::new(copy(&result.judged.history, key), source);
             file.hints.clone_from(&self.hints);
             return Some(models::check(
                 self.input,

@@ -6,13 +6,13 @@ use sibcheck_checkers::raw_json::Raw;
 
 use super::{
     columns::Column,
-    event::{Function, Kind},
+    event::{EventKind, Function},
     mapped::excerpt,
     moment::Moment,
 };
 use crate::import::{
     FieldRole,
-    syntax::{values::Values, wrapped},
+    syntax::{values::ValueReader, wrapped},
 };
 use sibcheck_base::outside::Outside;
 
@@ -106,7 +106,7 @@ impl Advice {
             }
             _ => (String::new(), text),
         };
-        let first = Values::new(Box::new(text)).ok()?.next().ok()??.json;
+        let first = ValueReader::new(Box::new(text)).ok()?.next().ok()??.json;
         let mut advice = Self {
             record: excerpt(&first),
             missing: Vec::new(),
@@ -133,13 +133,13 @@ impl Advice {
         };
         let kind = fields
             .iter()
-            .find(|field| Kind::of_event(field.value) == Some(Kind::Invoke));
+            .find(|field| EventKind::of_event(field.value) == Some(EventKind::Invoke));
         let function = fields
             .iter()
             .find(|field| Function::named(&field.value.as_name()).is_some());
         let times: &[Column] = if kind.is_some() {
             &[Type, Time]
-        } else if named(Type).any(|field| Kind::of(field.value).is_some()) {
+        } else if named(Type).any(|field| EventKind::of(field.value).is_some()) {
             &[Type, Start, End]
         } else {
             &[Start, End]

@@ -6,13 +6,13 @@ use sibcheck_checkers::{ending::Ending, history::Name, raw_json::Raw};
 
 use super::{
     columns::{Column, Columns},
-    event::{Event, Function, Kind, is_nemesis},
+    event::{EventKind, Function, RecordedEvent, is_nemesis},
     fields::Fields,
-    hints::{Hints, Names},
+    hints::{HintCache, Hints},
     layout::Layout,
     nemesis::NemesisEvent,
     numbering::Numbering,
-    outcome::Source,
+    outcome::CompletionSource,
     outcome_words::{DECLARED_SUCCESS, is_result_field},
     records, verbatim,
     words::Word,
@@ -100,7 +100,7 @@ pub(crate) struct Batch {
     pub(crate) of_records: bool,
     pub(crate) layout: Arc<Layout>,
     /// Events and what is wrong in their place. A [`Fault`] leaves the events before it valid.
-    pub(crate) events: Vec<Result<Event, ImportError>>,
+    pub(crate) events: Vec<Result<RecordedEvent, ImportError>>,
     pub(crate) extras: Extras,
     /// How many bytes were scanned, and the line on which the rest begins.
     pub(crate) consumed: usize,
@@ -108,7 +108,7 @@ pub(crate) struct Batch {
     /// Whether an error of syntax makes the rest of the file unreadable.
     pub(crate) is_broken: bool,
     pub(crate) numbering: Numbering,
-    pub(crate) names: Names,
+    pub(crate) names: HintCache,
 }
 
 impl Batch {
@@ -146,9 +146,9 @@ impl Batch {
             && !records::is_typed_record(fields);
         if self.layout.is_verbatim {
             let source = match (self.of_records, self.is_edn()) {
-                (true, _) => Source::Record,
-                (_, true) => Source::JepsenEvent,
-                _ => Source::Event,
+                (true, _) => CompletionSource::Record,
+                (_, true) => CompletionSource::JepsenEvent,
+                _ => CompletionSource::Event,
             };
             if let Err(fault) =
                 verbatim::events(line, fields, source, |event| self.events.push(Ok(event)))
@@ -162,7 +162,7 @@ impl Batch {
                 Err(error) => self.events.push(Err(error)),
             }
         } else {
-            let event = Event::of(line, fields, self.is_edn());
+            let event = RecordedEvent::of(line, fields, self.is_edn());
             let has_no_time = event.as_ref().is_ok_and(|event| event.time.is_none());
             if has_no_time && fields.given(Column::Time).is_some() {
                 self.extras.add_unknown(&Column::Time.name().into());
@@ -170,7 +170,7 @@ impl Batch {
             self.events.push(event);
         }
         if let (
-            Some(Ok(Event {
+            Some(Ok(RecordedEvent {
                 function: Some(function),
                 ..
             })),
@@ -203,7 +203,7 @@ impl Batch {
         };
         let ending = event.marks.ending;
         let mut word = match ending {
-            _ if event.kind == Kind::Invoke => None,
+            _ if event.kind == EventKind::Invoke => None,
             Ending::Succeeded if event.function == Some(Function::Read) => None,
             Ending::Succeeded => Word::of_success(fields, is_verbatim),
             // Jepsen's clients decide themselves what an error has shown.

@@ -138,9 +138,9 @@ const UNITS: [&str; 13] = [
 ];
 
 /// A column, and the place of the spelling that was used among those of the column.
-pub(super) type Spelled = (Column, usize);
+pub(super) type ColumnSpelling = (Column, usize);
 
-static BY_SPELLING: LazyLock<HashMap<&str, Spelled, FxBuildHasher>> = LazyLock::new(|| {
+static BY_SPELLING: LazyLock<HashMap<&str, ColumnSpelling, FxBuildHasher>> = LazyLock::new(|| {
     let columns = SPELLINGS.iter().flat_map(|(column, spellings)| {
         let places = spellings.split(' ').zip(0..);
         places.map(|(spelling, place)| (spelling, (*column, place)))
@@ -161,13 +161,13 @@ impl Column {
 
     /// The column with a name, whatever its letter case and separators.
     #[inline]
-    pub(crate) fn named(name: &str) -> Option<Spelled> {
+    pub(crate) fn named(name: &str) -> Option<ColumnSpelling> {
         Self::usual(name).or_else(|| Self::look_up(name))
     }
 
     /// The same for the names that nearly all fields have.
     #[inline]
-    pub(super) fn usual(name: &str) -> Option<Spelled> {
+    pub(super) fn usual(name: &str) -> Option<ColumnSpelling> {
         Some(match name.as_bytes() {
             b"type" | b":type" => (Self::Type, 0),
             b"client" => (Self::Client, 0),
@@ -181,7 +181,7 @@ impl Column {
         })
     }
 
-    pub(super) fn look_up(name: &str) -> Option<Spelled> {
+    pub(super) fn look_up(name: &str) -> Option<ColumnSpelling> {
         let name = name.strip_prefix(':').unwrap_or(name);
         BY_SPELLING.get(name).copied().or_else(|| {
             let letters = name.chars().filter(|char| char.is_alphanumeric());
@@ -192,12 +192,13 @@ impl Column {
     }
 
     /// The time with a name that ends in units and the like.
-    fn time(name: &str) -> Option<Spelled> {
+    fn time(name: &str) -> Option<ColumnSpelling> {
         let mut shorter = UNITS.iter().filter_map(|unit| name.strip_suffix(unit));
         shorter.find_map(|name| {
             let known = BY_SPELLING.get(name).copied();
-            let is_time =
-                |(column, _): &Spelled| matches!(column, Self::Start | Self::End | Self::Time);
+            let is_time = |(column, _): &ColumnSpelling| {
+                matches!(column, Self::Start | Self::End | Self::Time)
+            };
             known.filter(is_time).or_else(|| Self::time(name))
         })
     }

@@ -7,13 +7,13 @@ use sibcheck_checkers::{ending::Ending, raw_json::Raw};
 use super::{
     columns::Column,
     fields::Fields,
-    outcome::{self, Kind, Source},
+    outcome::{self, CompletionSource, EventKind},
     outcome_words::{OutcomeWord, is_in_result},
     roles::{FieldRole, Role, find},
 };
 
 /// An event with the values of its declared fields.
-pub(crate) struct Event<'e> {
+pub(crate) struct DeclaredEvent<'e> {
     pub(crate) given: &'e Fields,
     pub(crate) found: Vec<(&'e FieldRole, Raw<'e>)>,
     pub(crate) function: Option<Raw<'e>>,
@@ -21,7 +21,7 @@ pub(crate) struct Event<'e> {
     pub(crate) is_read: bool,
 }
 
-impl<'e> Event<'e> {
+impl<'e> DeclaredEvent<'e> {
     /// An event with all its declared values. `request` has the fields of its request.
     pub(crate) fn new(
         given: &'e Fields,
@@ -68,14 +68,14 @@ impl<'e> Event<'e> {
     }
 
     /// Its type; `None` for a record.
-    pub(crate) fn kind(&self) -> Option<Kind> {
+    pub(crate) fn kind(&self) -> Option<EventKind> {
         let status = self.declared_as(Role::Type);
-        Kind::unless_record(status.or(self.given.get(Column::Type))?, self.given)
+        EventKind::unless_record(status.or(self.given.get(Column::Type))?, self.given)
     }
 
     /// Its key after the declared parts, as one JSON string. A completion may repeat only some parts, and gets null.
     pub(crate) fn whole_key(&self) -> String {
-        if !self.is_record() && self.kind() != Some(Kind::Invoke) {
+        if !self.is_record() && self.kind() != Some(EventKind::Invoke) {
             return "null".to_owned();
         }
         let found = self.found.iter();
@@ -108,7 +108,11 @@ impl<'e> Event<'e> {
             return false;
         }
         let failure = |fields: &Fields| {
-            let own = outcome::ending(self.kind().unwrap_or(Kind::Ok), fields, Source::Event);
+            let own = outcome::ending(
+                self.kind().unwrap_or(EventKind::Ok),
+                fields,
+                CompletionSource::Event,
+            );
             matches!(own, Ending::Failed | Ending::Unknown).then_some(())
         };
         // An error may quote a key such as `connections`. A write whose connection was refused has had no effect.
@@ -147,9 +151,9 @@ impl<'e> Event<'e> {
         &self,
         fields: &mut Fields,
         members: &Fields,
-        source: Source,
+        source: CompletionSource,
     ) -> bool {
-        let ending = outcome::ending(Kind::Ok, members, source);
+        let ending = outcome::ending(EventKind::Ok, members, source);
         if !matches!(ending, Ending::Failed | Ending::Unknown) {
             return false;
         }
@@ -184,7 +188,7 @@ impl<'e> Event<'e> {
     /// Gives a completion a status, which counts before its type.
     fn add_status(&self, fields: &mut Fields, status: Raw<'_>) {
         let kind = self.kind();
-        if kind != Some(Kind::Invoke) && !fields.columns().has(Column::Status) {
+        if kind != Some(EventKind::Invoke) && !fields.columns().has(Column::Status) {
             fields.add("status", status);
             // A type such as `raise` is not understood by itself.
             let has_type = self

@@ -12,7 +12,7 @@ use super::{
     fields::Fields,
     micro_ops::first_verb,
     moment::Moment,
-    outcome::{self, Source},
+    outcome::{self, CompletionSource},
     outcome_words::has_synonyms,
     roles::is_old_field,
     spelling::Key,
@@ -20,7 +20,7 @@ use super::{
 };
 use crate::import::{Fault, ImportError};
 
-pub(crate) use super::outcome::Kind;
+pub(crate) use super::outcome::EventKind;
 
 /// A value as JSON text.
 pub(crate) type Text = CompactString;
@@ -176,7 +176,7 @@ pub(crate) struct Marks {
     /// The key does not exist, if the operation is a read.
     pub(crate) is_missing: bool,
     /// What the result of a record says, if it is read as a status.
-    pub(crate) result: Option<Kind>,
+    pub(crate) result: Option<EventKind>,
     /// How the operation has ended.
     pub(crate) ending: Ending,
     /// What the result of a completion says of that, if the operation returns nothing else.
@@ -187,10 +187,10 @@ pub(crate) struct Marks {
 
 /// An invocation or a completion.
 #[derive(Clone, Debug)]
-pub(crate) struct Event {
+pub(crate) struct RecordedEvent {
     pub(crate) line: u64,
     pub(crate) time: Option<Moment>,
-    pub(crate) kind: Kind,
+    pub(crate) kind: EventKind,
     pub(crate) client: Name,
     /// Required of an invocation; a completion may repeat it.
     pub(crate) function: Option<Function>,
@@ -235,7 +235,7 @@ pub(crate) fn is_nemesis(fields: &Fields, is_edn: bool) -> bool {
     }
 }
 
-impl Event {
+impl RecordedEvent {
     /// The event with these fields.
     ///
     /// # Errors
@@ -243,7 +243,7 @@ impl Event {
     /// A [`Fault`] when a field is missing or has the wrong form, and another error when no object has its function.
     pub(crate) fn of(line: u64, fields: &mut Fields, is_edn: bool) -> Result<Self, ImportError> {
         let wrong = |problem: &str| malformed(line, problem);
-        let kind = fields.get(Column::Type).and_then(Kind::of_event);
+        let kind = fields.get(Column::Type).and_then(EventKind::of_event);
         let kind = kind.ok_or_else(|| wrong(NO_TYPE))?;
         // Elle's histories may lack the function and the client.
         let client = fields
@@ -266,7 +266,7 @@ impl Event {
             flag(Column::Swapped)?;
         }
         event.marks.from_start = flag(Column::FromStart)? == Some(true);
-        if kind == Kind::Invoke {
+        if kind == EventKind::Invoke {
             event.value = request_value(fields, event.function);
             return Ok(event);
         }
@@ -274,9 +274,9 @@ impl Event {
             kind,
             fields,
             if is_edn {
-                Source::JepsenEvent
+                CompletionSource::JepsenEvent
             } else {
-                Source::Event
+                CompletionSource::Event
             },
         );
         event.marks.ending = ending;
@@ -290,7 +290,7 @@ impl Event {
         let is_shadowed = output.is_some() && output != value;
         // Jepsen's clients decide themselves what an error has shown.
         event.marks.is_missing =
-            (!is_edn || kind == Kind::Ok) && outcome::found_nothing(ending, fields);
+            (!is_edn || kind == EventKind::Ok) && outcome::found_nothing(ending, fields);
         let is_delete = event.function == Some(Function::Delete);
         let is_change =
             |function: Function| function.returns_nothing() || function == Function::CompareAndSet;
@@ -316,7 +316,7 @@ impl Event {
     #[inline]
     pub(crate) fn common(
         line: u64,
-        kind: Kind,
+        kind: EventKind,
         client: Name,
         fields: &mut Fields,
     ) -> Result<Self, ImportError> {
@@ -349,7 +349,8 @@ impl Event {
             let rest = others.map_or("}".to_owned(), |others| format!(",{others}"));
             versions = Some(format!("{{\"replaced\":{replaced}{rest}").into());
         }
-        if function.is_some_and(Function::adds) && (kind != Kind::Invoke || has_amount(fields)) {
+        if function.is_some_and(Function::adds) && (kind != EventKind::Invoke || has_amount(fields))
+        {
             fields.ignore(Column::New);
         }
         let text = |column| fields.given(column).map(|value| value.0.into());

@@ -15,7 +15,7 @@ use sibcheck_checkers::{
     raw_json::{Raw, push_string, simple_length},
 };
 
-use super::columns::{Column, Columns, FIRST_OF_TRANSACTIONS, SPELLINGS, Spelled};
+use super::columns::{Column, ColumnSpelling, Columns, FIRST_OF_TRANSACTIONS, SPELLINGS};
 use sibcheck_base::outside;
 
 /// The fields of one event or record as JSON text. It is reused from one to the next.
@@ -36,7 +36,7 @@ pub(crate) struct Fields {
     /// The number of the declaration that has renamed the function, from 1; 0 if none has.
     pub(crate) alias: u8,
     /// The other names that earlier events had, with their columns.
-    looked_up: HashMap<String, Option<Spelled>, FxBuildHasher>,
+    looked_up: HashMap<String, Option<ColumnSpelling>, FxBuildHasher>,
 }
 
 impl Fields {
@@ -58,7 +58,7 @@ impl Fields {
 
     /// The column with a name. Each name is looked up once, so that unknown fields cost little.
     #[inline]
-    pub(crate) fn column_of(&mut self, name: &str) -> Option<Spelled> {
+    pub(crate) fn column_of(&mut self, name: &str) -> Option<ColumnSpelling> {
         Column::usual(name).or_else(|| {
             *self
                 .looked_up
@@ -120,7 +120,12 @@ impl Fields {
     }
 
     /// The same if the column is known already.
-    pub(crate) fn add_as(&mut self, name: &str, spelled: Option<Spelled>, value: Raw<'_>) -> bool {
+    pub(crate) fn add_as(
+        &mut self,
+        name: &str,
+        spelled: Option<ColumnSpelling>,
+        value: Raw<'_>,
+    ) -> bool {
         let Ok(is_new) = self.add_with(name, spelled, |text| {
             text.push_str(value.0);
             Ok::<(), Infallible>(())
@@ -133,7 +138,7 @@ impl Fields {
     pub(crate) fn add_with<E>(
         &mut self,
         name: &str,
-        spelled: Option<Spelled>,
+        spelled: Option<ColumnSpelling>,
         write: impl FnOnce(&mut String) -> Result<(), E>,
     ) -> Result<bool, E> {
         let start = self.text.len();
@@ -143,7 +148,13 @@ impl Fields {
 
     /// The same for a value that is in the text already.
     #[inline]
-    fn place(&mut self, name: &str, spelled: Option<Spelled>, start: usize, end: usize) -> bool {
+    fn place(
+        &mut self,
+        name: &str,
+        spelled: Option<ColumnSpelling>,
+        start: usize,
+        end: usize,
+    ) -> bool {
         if let Some(all) = &mut self.verbatim {
             all.push(',');
             let name = name.trim_start_matches(':');
@@ -163,7 +174,7 @@ impl Fields {
             }
         }
         // Many logs number their events under a name that others use for the function.
-        let fits = |spelled: &Spelled| match spelled {
+        let fits = |spelled: &ColumnSpelling| match spelled {
             (Column::Function, _) => self.text.as_bytes()[start] == b'"',
             // A log index or a time may have such a name.
             (Column::Swapped, _) => {

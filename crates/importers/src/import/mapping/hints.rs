@@ -93,9 +93,9 @@ pub(crate) fn last_name(path: &str) -> Text {
 
 /// The hints of the names that a part of a file has had. Each name is looked up once.
 #[derive(Debug, Default)]
-pub(crate) struct Names(HashMap<String, Option<Hint>, FxBuildHasher>);
+pub(crate) struct HintCache(HashMap<String, Option<Hint>, FxBuildHasher>);
 
-impl Names {
+impl HintCache {
     /// Calls `visit` for a field and for its members, if their names are in the table. `outer` has the names around it.
     pub(crate) fn visit(
         &mut self,
@@ -145,7 +145,7 @@ impl Hint {
 
 /// A field with a name from the table.
 #[derive(Clone, Debug)]
-struct Field {
+struct HintedField {
     hint: Hint,
     first_value: Text,
     varies: bool,
@@ -153,7 +153,7 @@ struct Field {
 
 /// The fields of a file that have such names, by their paths.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Hints(BTreeMap<String, Field>);
+pub(crate) struct Hints(BTreeMap<String, HintedField>);
 
 impl Hints {
     /// Notes one value of a field.
@@ -164,7 +164,7 @@ impl Hints {
         if let Some(field) = self.0.get_mut(path) {
             field.varies |= field.first_value != value.0;
         } else if self.0.len() < MAX_HINTS {
-            let field = Field {
+            let field = HintedField {
                 hint,
                 first_value: value.0.into(),
                 varies: false,

@@ -17,14 +17,14 @@ use sibcheck_checkers::raw_json::Raw;
 
 use super::{
     columns::Column,
-    declared_event::Event,
+    declared_event::DeclaredEvent,
     event::Function,
     fields::Fields,
     function_names::FunctionNames,
     members::{DeclaredPaths, is_data},
     micro_ops::first_verb,
     misfits::Misfits,
-    outcome::{Kind, Source, plain},
+    outcome::{CompletionSource, EventKind, plain},
     outcome_words::{OutcomeWord, is_in_result, is_result_field},
     roles::{FieldRole, Meaning, Role, find, names_field},
 };
@@ -119,7 +119,7 @@ impl Layout {
         let values = self.declared_values(given, Raw(&text));
         let input = input_of(given);
         let inner = input.map(Fields::of);
-        let mut event = Event::new(given, inner.as_ref().unwrap_or(given), &values);
+        let mut event = DeclaredEvent::new(given, inner.as_ref().unwrap_or(given), &values);
         let invoked = self.track_function(&event);
         let function = event.function.or(invoked.as_deref().map(Raw));
         event.function = function;
@@ -169,13 +169,13 @@ impl Layout {
     }
 
     /// Marks the completion of a write that lacks the declared field for its replaced value.
-    fn add_omission(&self, fields: &mut Fields, event: &Event<'_>) {
+    fn add_omission(&self, fields: &mut Fields, event: &DeclaredEvent<'_>) {
         let applies = |field: &FieldRole| {
             field.role == Role::ReplacedValue && self.names.is_for(field, event.function)
         };
         if !self.is_verbatim
             && !event.is_read
-            && event.kind() != Some(Kind::Invoke)
+            && event.kind() != Some(EventKind::Invoke)
             && !fields.columns().has(Column::Replaced)
             && self.declared().any(applies)
             && let Some(function) = event.function
@@ -185,8 +185,8 @@ impl Layout {
     }
 
     /// Notes a declared status of a completion that means nothing. Those of records are refused when they are read.
-    fn note_unknown_status(&self, fields: &Fields, event: &Event<'_>) {
-        if event.kind() == Some(Kind::Ok)
+    fn note_unknown_status(&self, fields: &Fields, event: &DeclaredEvent<'_>) {
+        if event.kind() == Some(EventKind::Ok)
             && !fields.columns().has(Column::Status)
             && let Some(status) = event.declared_as(Role::Status)
         {
@@ -195,7 +195,7 @@ impl Layout {
     }
 
     /// The field of a read that has a name for values, such as `data`, if the path of a declared output begins there.
-    fn container_of_output<'e>(&self, event: &Event<'e>) -> Option<Raw<'e>> {
+    fn container_of_output<'e>(&self, event: &DeclaredEvent<'e>) -> Option<Raw<'e>> {
         let name = event.given.spelling(Column::Value)?;
         let begins_there = |field: &FieldRole| {
             let path = field
@@ -204,13 +204,13 @@ impl Layout {
             path.is_some_and(|(first, _)| names_field(name, first))
                 && self.names.is_for(field, event.function)
         };
-        let has_result = event.is_read && event.kind() != Some(Kind::Invoke);
+        let has_result = event.is_read && event.kind() != Some(EventKind::Invoke);
         let container = event.given.get(Column::Value);
         container.filter(|_| has_result && self.declared().any(begins_there))
     }
 
     /// Adds what a result says besides its declared part: that it reports an error, or that a read has found nothing.
-    fn add_rest_of_result(&self, fields: &mut Fields, event: &Event<'_>) {
+    fn add_rest_of_result(&self, fields: &mut Fields, event: &DeclaredEvent<'_>) {
         let container = self.container_of_output(event);
         let result = event.given.get(Column::Output).or(container);
         let Some(result) = result.filter(|result| result.is_object() || result.is_array()) else {
@@ -245,12 +245,12 @@ impl Layout {
         // Porcupine's output may in turn have a result. In a result, a false flag may say that nothing was found.
         let has_failed = if is_porcupine {
             let inner = members.get(Column::Output).filter(|_| lacks_part);
-            event.add_failure(fields, &members, Source::Record)
+            event.add_failure(fields, &members, CompletionSource::Record)
                 || inner.is_some_and(|inner| {
-                    event.add_failure(fields, &Fields::of(inner), Source::Event)
+                    event.add_failure(fields, &Fields::of(inner), CompletionSource::Event)
                 })
         } else {
-            event.add_failure(fields, &members, Source::Event)
+            event.add_failure(fields, &members, CompletionSource::Event)
         };
         if lacks_part && !has_failed {
             let beside = members
@@ -344,14 +344,14 @@ impl Layout {
     }
 
     /// Notes the function of an invocation, and returns it for a completion that has none.
-    fn track_function(&self, event: &Event<'_>) -> Option<String> {
+    fn track_function(&self, event: &DeclaredEvent<'_>) -> Option<String> {
         if !self.needs_order() {
             return None;
         }
         let client = event.declared_as(Role::Client);
         let client = client.or(event.given.get(Column::Client))?.as_name();
         let mut invoked = self.invoked.lock().ok()?;
-        if event.kind()? == Kind::Invoke {
+        if event.kind()? == EventKind::Invoke {
             invoked.insert(client.into(), event.function?.0.to_owned());
             return None;
         }
@@ -364,7 +364,7 @@ impl Layout {
     fn add_declared(
         &self,
         fields: &mut Fields,
-        event: &Event<'_>,
+        event: &DeclaredEvent<'_>,
         field: &FieldRole,
         value: Raw<'_>,
     ) {
@@ -411,13 +411,13 @@ impl Layout {
 
     /// Adds the fields of an object that have no role of the user's, nor one that another field has taken. One that says
     /// whether its operation was accepted may say more, as a token does.
-    fn add_others(&self, fields: &mut Fields, object: Raw<'_>, event: &Event<'_>) {
+    fn add_others(&self, fields: &mut Fields, object: Raw<'_>, event: &DeclaredEvent<'_>) {
         let (taken, paths) = (fields.columns(), self.paths(event));
         let input = input_of(event.given);
         let is_result =
             |output| event.is_read || event.function.is_none() || first_verb(output).is_some();
         let has_own_output = event.declared_as(Role::Output).is_some_and(is_result)
-            && event.kind().is_some_and(|kind| kind != Kind::Invoke);
+            && event.kind().is_some_and(|kind| kind != EventKind::Invoke);
         for (name, value) in object.fields() {
             let column = Column::named(&name);
             let adds_meaning =
@@ -477,7 +477,7 @@ impl Layout {
                 // A read has no value of its own, only arguments.
                 _ if event.is_read
                     && value.is_object()
-                    && ((event.kind() == Some(Kind::Invoke)
+                    && ((event.kind() == Some(EventKind::Invoke)
                         || self.container_of_output(event).is_some())
                         && is_data(column)
                         || event.is_record() && is_arguments(&name) && input != Some(value))
@@ -497,7 +497,7 @@ impl Layout {
     }
 
     /// The declared paths that apply to an event.
-    fn paths(&self, event: &Event<'_>) -> DeclaredPaths<'_> {
+    fn paths(&self, event: &DeclaredEvent<'_>) -> DeclaredPaths<'_> {
         let fields = self.declared();
         DeclaredPaths::of(fields.filter(|field| self.names.is_for(field, event.function)))
     }

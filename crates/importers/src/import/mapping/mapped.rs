@@ -12,16 +12,16 @@ use sibcheck_checkers::raw_json::{Raw, push_string};
 use super::{
     batch::Batch,
     columns::Column,
-    event::{Kind, Text, is_nemesis},
+    event::{EventKind, Text, is_nemesis},
     fields::Fields,
     records, strict,
 };
 use crate::import::{
     Filter, Format, ImportError,
-    pairing::paired::Paired,
+    pairing::paired::PairedFile,
     syntax::{
         json, plain,
-        values::{Value, Values},
+        values::{LocatedValue, ValueReader},
     },
 };
 use sibcheck_base::outside::{self, Outside};
@@ -53,7 +53,7 @@ pub(crate) fn excerpt(text: &str) -> Outside<String> {
     Outside(text)
 }
 
-fn failure(problem: &str, input: &Value) -> String {
+fn failure(problem: &str, input: &LocatedValue) -> String {
     format!(
         "line {}: {problem}\n  input:  {}",
         input.line,
@@ -63,7 +63,7 @@ fn failure(problem: &str, input: &Value) -> String {
 
 /// Takes the outputs of a filter.
 struct Sink<'p> {
-    paired: &'p mut Paired,
+    paired: &'p mut PairedFile,
     /// Whether unknown fields and functions are passed on, to the user's own model.
     keeps_all: bool,
     batch: Batch,
@@ -86,14 +86,14 @@ impl Sink<'_> {
         };
         if self.has_value.is_empty() {
             self.batch.of_records = field(Type).is_none_or(|kind| {
-                field(Start).is_some() && (kind.is_null() || Kind::of(kind).is_none())
+                field(Start).is_some() && (kind.is_null() || EventKind::of(kind).is_none())
             }) || records::is_typed_record(&Fields::of(output));
         }
         let has_responded = || {
             if self.batch.of_records {
                 field(End).is_some_and(|end| !end.is_null())
             } else {
-                field(Type).and_then(Kind::of_event) == Some(Kind::Ok)
+                field(Type).and_then(EventKind::of_event) == Some(EventKind::Ok)
             }
         };
         let mut text = String::with_capacity(output.0.len());
@@ -145,14 +145,14 @@ impl Sink<'_> {
             Some(Err(ImportError::Fault(fault))) => {
                 Err(format!("{}; {}", fault.problem, fault.remedy))
             }
-            Some(Ok(event)) if event.kind == Kind::Invoke && event.function.is_none() => {
+            Some(Ok(event)) if event.kind == EventKind::Invoke && event.function.is_none() => {
                 Err("expected a function `f`, found none".to_owned())
             }
             _ => Ok(()),
         }
     }
 
-    fn take(&mut self, input: &Value, output: &str) -> Result<(), MapError> {
+    fn take(&mut self, input: &LocatedValue, output: &str) -> Result<(), MapError> {
         self.batch.line = input.line;
         self.paired.mapped.outputs += 1;
         self.add(Raw(output)).map_err(|problem| {
@@ -184,11 +184,11 @@ fn is_of_nemesis(output: Raw<'_>) -> bool {
     output.0.contains("nemesis") && is_nemesis(&Fields::of(output), false)
 }
 
-impl Paired {
+impl PairedFile {
     /// Adds the events and records that a filter makes of some values.
     pub(crate) fn add_mapped(
         &mut self,
-        mut values: Values<'_>,
+        mut values: ValueReader<'_>,
         filter: &dyn Filter,
         keeps_all: bool,
     ) -> Result<(), MapError> {
@@ -202,7 +202,7 @@ impl Paired {
             has_value: BTreeMap::new(),
             paired: self,
         };
-        let latest = RefCell::new(Value::default());
+        let latest = RefCell::new(LocatedValue::default());
         let mut read_error = None;
         let mut count = 0;
         let inputs = iter::from_fn(|| {

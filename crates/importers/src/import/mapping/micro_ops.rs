@@ -4,7 +4,7 @@ use sibcheck_checkers::raw_json::Raw;
 
 /// A micro-operation as it was recorded. A read in a request may lack the value.
 #[derive(Clone, Copy)]
-pub(crate) struct Step<'t> {
+pub(crate) struct RecordedMicroOp<'t> {
     pub(crate) verb: Verb,
     pub(crate) key: Raw<'t>,
     pub(crate) value: Raw<'t>,
@@ -17,7 +17,7 @@ pub(crate) enum Verb {
     Append,
 }
 
-impl<'t> Step<'t> {
+impl<'t> RecordedMicroOp<'t> {
     pub(crate) fn of(step: Raw<'t>) -> Option<Self> {
         let mut parts = step.items();
         let verb = match parts.next()?.0 {
@@ -43,7 +43,7 @@ impl<'t> Step<'t> {
 
 /// The name of the first micro-operation, if a value begins like a transaction.
 pub(crate) fn first_verb(value: Raw<'_>) -> Option<&'static str> {
-    Some(match Step::of(value.items().next()?)?.verb {
+    Some(match RecordedMicroOp::of(value.items().next()?)?.verb {
         Verb::Read => "r",
         Verb::Write => "w",
         Verb::Append => "append",

@@ -8,7 +8,7 @@ use std::sync::{
 use sibcheck_checkers::{raw_json::Raw, shown};
 
 use super::{
-    outcome::{self, Kind},
+    outcome::{self, EventKind},
     roles::{FieldRole, Role},
 };
 use crate::import::Fault;
@@ -32,7 +32,7 @@ impl Misfits {
     /// Notes a declared status, if it means nothing.
     pub(crate) fn note_status(&self, status: Raw<'_>) {
         if status.0 != "\"\""
-            && Kind::of(status).is_none()
+            && EventKind::of(status).is_none()
             && outcome::specific(status).is_none()
             && let Ok(mut least) = self.unknown_status.lock()
             && least.as_deref().is_none_or(|least| status.0 < least)

@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | the type `info` | unknown |
 //! | 404, 412 or a word such as `ErrVersion` as its type, status or error | rejected |
-//! | another status, or the type `fail` | as [`Kind::of`] says |
+//! | another status, or the type `fail` | as [`EventKind::of`] says |
 //! | another error | unknown |
 //! | `swapped` or `acquired` false; `success` false in an event | rejected |
 //! | `success` false in a record, which has no other sign of a timeout | unknown |
@@ -21,14 +21,14 @@ use super::{columns::Column, fields::Fields};
 
 /// The type of an event: an invocation, or how the operation completed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum EventKind {
     Invoke,
     Ok,
     Fail,
     Info,
 }
 
-impl Kind {
+impl EventKind {
     /// The type of an event, given its field for that.
     pub(crate) fn of_event(status: Raw<'_>) -> Option<Self> {
         Self::of(status).or_else(|| match &*plain(status.0) {
@@ -80,7 +80,7 @@ impl Kind {
 
 /// Where a completion stands.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Source {
+pub(crate) enum CompletionSource {
     Event,
     JepsenEvent,
     Record,
@@ -118,12 +118,12 @@ pub(crate) fn is_false(flag: Raw<'_>) -> bool {
         .any(|no| no.eq_ignore_ascii_case(flag.0.trim_matches('"')))
 }
 
-impl From<Kind> for Ending {
-    fn from(kind: Kind) -> Self {
+impl From<EventKind> for Ending {
+    fn from(kind: EventKind) -> Self {
         match kind {
-            Kind::Ok => Self::Succeeded,
-            Kind::Fail => Self::Failed,
-            Kind::Info | Kind::Invoke => Self::Unknown,
+            EventKind::Ok => Self::Succeeded,
+            EventKind::Fail => Self::Failed,
+            EventKind::Info | EventKind::Invoke => Self::Unknown,
         }
     }
 }
@@ -145,7 +145,7 @@ pub(crate) fn specific(status: Raw<'_>) -> Option<Ending> {
 
 /// Whether a status says that an operation has succeeded.
 pub(crate) fn is_success(status: Raw<'_>) -> bool {
-    Kind::of(status) == Some(Kind::Ok)
+    EventKind::of(status) == Some(EventKind::Ok)
 }
 
 /// Whether a status or an error says that a key does not exist.
@@ -174,7 +174,7 @@ pub(crate) fn find_in_completion<T>(
 /// Whether the type, the status or the error of a completion says that no response has come. `is_lost` classifies an error.
 pub(crate) fn has_timed_out(fields: &Fields, is_lost: impl Fn(&str) -> bool) -> bool {
     let is_open = |status: Raw<'_>| {
-        Kind::of(status) == Some(Kind::Info)
+        EventKind::of(status) == Some(EventKind::Info)
             && !matches!(&*plain(status.0), "error" | "false" | "null")
     };
     let is_open_in = |fields: &Fields| {
@@ -236,12 +236,12 @@ pub(crate) fn of_maelstrom(error: Raw<'_>, needs_text: bool) -> Option<Rejection
 }
 
 /// The ending of a completion of some `kind`, which is `Ok` for a record.
-pub(crate) fn ending(kind: Kind, fields: &Fields, source: Source) -> Ending {
-    let is_jepsen = source == Source::JepsenEvent;
+pub(crate) fn ending(kind: EventKind, fields: &Fields, source: CompletionSource) -> Ending {
+    let is_jepsen = source == CompletionSource::JepsenEvent;
     let error = fields.get(Column::Error).filter(|error| is_error(*error));
     match kind {
-        Kind::Info | Kind::Invoke => return Ending::Unknown,
-        Kind::Fail => {
+        EventKind::Info | EventKind::Invoke => return Ending::Unknown,
+        EventKind::Fail => {
             if let Some(why) = error
                 .or(fields.get(Column::Value))
                 .and_then(|error| of_maelstrom(error, is_jepsen))
@@ -250,7 +250,7 @@ pub(crate) fn ending(kind: Kind, fields: &Fields, source: Source) -> Ending {
             }
         }
         // Most completions say nothing else.
-        Kind::Ok
+        EventKind::Ok
             if error.is_none()
                 && ![Column::Status, Column::Swapped, Column::TimedOut]
                     .iter()
@@ -258,14 +258,14 @@ pub(crate) fn ending(kind: Kind, fields: &Fields, source: Source) -> Ending {
         {
             return Ending::Succeeded;
         }
-        Kind::Ok => {}
+        EventKind::Ok => {}
     }
     let error = error.filter(|_| {
-        !is_jepsen || kind == Kind::Fail || fields.spelling(Column::Error) != Some("error")
+        !is_jepsen || kind == EventKind::Fail || fields.spelling(Column::Error) != Some("error")
     });
     let status = fields
         .get(Column::Status)
-        .filter(|status| source == Source::Record || !status.is_null());
+        .filter(|status| source == CompletionSource::Record || !status.is_null());
     let code = fields.get(Column::Type).filter(|code| !code.is_string());
     if let Some(ending) = [code, status, error]
         .into_iter()
@@ -278,13 +278,15 @@ pub(crate) fn ending(kind: Kind, fields: &Fields, source: Source) -> Ending {
         status.0 == "false" || is_false(status) && has_flag_as_status(fields)
     });
     let has_timed_out = fields.get(Column::TimedOut) == Some(Raw("true"));
-    match status.and_then(Kind::of) {
-        _ if kind == Kind::Fail => Ending::Failed,
-        _ if has_timed_out || is_declined && (source == Source::Record || error.is_some()) => {
+    match status.and_then(EventKind::of) {
+        _ if kind == EventKind::Fail => Ending::Failed,
+        _ if has_timed_out
+            || is_declined && (source == CompletionSource::Record || error.is_some()) =>
+        {
             Ending::Unknown
         }
         _ if is_declined => Ending::Rejected(Rejection::Condition),
-        Some(kind @ (Kind::Fail | Kind::Info)) => kind.into(),
+        Some(kind @ (EventKind::Fail | EventKind::Info)) => kind.into(),
         None if error.is_some() => Ending::Unknown,
         _ if fields.get(Column::Swapped).is_some_and(is_false) => {
             Ending::Rejected(if fields.spelling(Column::Swapped) == Some("swapped") {
@@ -311,8 +313,8 @@ pub(crate) fn found_nothing(ending: Ending, fields: &Fields) -> bool {
 pub(crate) fn of_result(word: Raw<'_>) -> Option<Ending> {
     let word =
         Some(word).filter(|word| word.is_string() && word.0.contains(char::is_alphabetic))?;
-    specific(word).or(Kind::of(word)
-        .filter(|kind| *kind != Kind::Invoke)
+    specific(word).or(EventKind::of(word)
+        .filter(|kind| *kind != EventKind::Invoke)
         .map(Ending::from))
 }
 
@@ -332,5 +334,9 @@ pub(crate) fn is_ignored(result: Raw<'_>, fields: &Fields, is_delete: bool) -> b
 
 /// The ending of a response that is given as text.
 pub(crate) fn of_response(response: &str) -> Ending {
-    ending(Kind::Ok, &Fields::of(Raw(response)), Source::Event)
+    ending(
+        EventKind::Ok,
+        &Fields::of(Raw(response)),
+        CompletionSource::Event,
+    )
 }

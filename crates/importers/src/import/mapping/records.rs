@@ -22,15 +22,15 @@ use sibcheck_checkers::{
 
 use super::{
     columns::Column,
-    event::{Event, Function, Kind, Text, has_steps, request_value},
+    event::{EventKind, Function, RecordedEvent, Text, has_steps, request_value},
     fields::Fields,
     moment::Moment,
-    outcome::{self, Source, is_false, is_not_found},
+    outcome::{self, CompletionSource, is_false, is_not_found},
     spelling::Key,
 };
 use crate::import::{
     Fault, ImportError, Remark,
-    pairing::{Operation, Operations},
+    pairing::{Operations, RecordedOperation},
 };
 use sibcheck_base::outside::Outside;
 
@@ -52,16 +52,16 @@ pub(crate) fn is_record(fields: &Fields) -> bool {
 /// Whether the fields are of an event: their type says that it is an invocation or a completion.
 pub(crate) fn is_event(fields: &Fields) -> bool {
     let status = fields.get(Column::Type).filter(|status| status.is_string());
-    status.is_some_and(|status| Kind::unless_record(status, fields).is_some())
+    status.is_some_and(|status| EventKind::unless_record(status, fields).is_some())
         && !is_typed_record(fields)
 }
 
 /// How the operation of a record has ended, if its type says so.
-pub(crate) fn kind(fields: &Fields) -> Option<Kind> {
+pub(crate) fn kind(fields: &Fields) -> Option<EventKind> {
     let status = fields
         .get(Column::Type)
         .filter(|status| status.is_string())?;
-    Kind::of(status).filter(|kind| *kind != Kind::Invoke)
+    EventKind::of(status).filter(|kind| *kind != EventKind::Invoke)
 }
 
 /// Whether the first object of a file has the type of a completion, but also the start and the end of its operation.
@@ -106,7 +106,7 @@ pub(crate) fn is_request_of_etcd(input: Raw<'_>) -> bool {
 pub(crate) fn events(
     line: u64,
     fields: &mut Fields,
-) -> Result<impl Iterator<Item = Event> + use<>, ImportError> {
+) -> Result<impl Iterator<Item = RecordedEvent> + use<>, ImportError> {
     let fault = |problem: String| Fault {
         line,
         problem,
@@ -124,7 +124,8 @@ pub(crate) fn events(
     let client = fields
         .given(Column::Client)
         .map(|client| Key::of(client, true).name);
-    let mut invocation = Event::common(line, Kind::Invoke, client.unwrap_or_default(), fields)?;
+    let mut invocation =
+        RecordedEvent::common(line, EventKind::Invoke, client.unwrap_or_default(), fields)?;
     let missing = || {
         fault("expected what the operation did, such as read or write (--field function=PATH names its field; if functions are numbers, add options such as --function get=0)".to_owned())
     };
@@ -135,7 +136,7 @@ pub(crate) fn events(
     if function != Function::Read
         && let Some(context) = fields.take(Column::Context)
     {
-        completion = Event::common(line, Kind::Ok, completion.client, fields)?;
+        completion = RecordedEvent::common(line, EventKind::Ok, completion.client, fields)?;
         fields.add("context", Raw(&context));
     }
     if kind(fields).is_none() {
@@ -143,7 +144,7 @@ pub(crate) fn events(
     }
     let output = fields.get(Column::Output);
     completion.time = end;
-    completion.kind = Kind::Ok;
+    completion.kind = EventKind::Ok;
     let mut ending = ending(fields, end).map_err(fault)?;
     if ending == Ending::Succeeded
         && function == Function::CompareAndSet
@@ -160,8 +161,8 @@ pub(crate) fn events(
     });
     invocation.marks.result = result.and_then(|word| {
         is_not_found(word)
-            .then_some(Kind::Fail)
-            .or_else(|| Kind::of(word))
+            .then_some(EventKind::Fail)
+            .or_else(|| EventKind::of(word))
     });
     if ending == Ending::Succeeded && writes && !fields.columns().has(Column::Status) {
         ending = output
@@ -209,7 +210,7 @@ pub(crate) fn ending(fields: &Fields, end: Option<Moment>) -> Result<Ending, Str
     };
     match end.and(fields.get(Column::Status)) {
         Some(status)
-            if Kind::of(status).is_none_or(|kind| kind == Kind::Invoke)
+            if EventKind::of(status).is_none_or(|kind| kind == EventKind::Invoke)
                 && outcome::specific(status).is_none()
                 && !is_flag(status) =>
         {
@@ -220,9 +221,9 @@ pub(crate) fn ending(fields: &Fields, end: Option<Moment>) -> Result<Ending, Str
             ))
         }
         _ => Ok(outcome::ending(
-            kind(fields).unwrap_or(Kind::Ok),
+            kind(fields).unwrap_or(EventKind::Ok),
             fields,
-            Source::Record,
+            CompletionSource::Record,
         )),
     }
 }
@@ -233,7 +234,7 @@ pub(crate) fn no_read_values(operations: &Operations) -> Option<Remark> {
         .list
         .iter()
         .filter(|each| each.function == Function::Read);
-    let mut values = reads.filter_map(Operation::answered).peekable();
+    let mut values = reads.filter_map(RecordedOperation::answered).peekable();
     (operations.are_records && values.peek().is_some() && values.all(Raw::is_null)).then(|| {
         let text =
             "no read has found a value; if the values are in another field, give --field output=PATH";
@@ -265,7 +266,8 @@ pub(crate) fn settle_results(operations: &mut Operations) -> bool {
     {
         unwritten.remove(value.0);
     }
-    let has_own_value = |read: &&Operation| read.request.is_some() && read.request != read.response;
+    let has_own_value =
+        |read: &&RecordedOperation| read.request.is_some() && read.request != read.response;
     let are_statuses = words > 0
         && reads.iter().all(|read| {
             read.status != Status::Ok
@@ -288,18 +290,18 @@ pub(crate) fn settle_results(operations: &mut Operations) -> bool {
         (operation.status, operation.response) = match operation.marks.result {
             Some(kind)
                 if operation.status == Status::Ok
-                    && (are_statuses || word.is_some() && kind != Kind::Ok) =>
+                    && (are_statuses || word.is_some() && kind != EventKind::Ok) =>
             {
                 match kind {
                     _ if is_missing => (Status::Ok, Some(Raw::NULL.0.into())),
-                    Kind::Ok => (
+                    EventKind::Ok => (
                         Status::Ok,
                         value
                             .or(Some(Raw::NULL.0.into()))
                             .filter(|_| operation.function == Function::Read),
                     ),
-                    Kind::Fail => (Status::Fail, None),
-                    Kind::Info | Kind::Invoke => (Status::Info, None),
+                    EventKind::Fail => (Status::Fail, None),
+                    EventKind::Info | EventKind::Invoke => (Status::Info, None),
                 }
             }
             _ => continue,
@@ -380,7 +382,7 @@ fn returned(function: Function, output: Raw<'_>) -> Option<Ending> {
     match output.0 {
         "409" | "412" if function == Function::CompareAndSet => Some(Ending::Unknown),
         "false" => Some(Ending::Unknown),
-        _ => outcome::of_result(output).or(Kind::of(output)
+        _ => outcome::of_result(output).or(EventKind::of(output)
             .filter(|_| output.is_string())
             .map(Ending::from)),
     }

@@ -6,7 +6,7 @@ use super::{
     columns::Column,
     event::Function,
     layout::Layout,
-    outcome::{self, Kind, plain},
+    outcome::{self, EventKind, plain},
     outcome_words::OUTCOMES,
 };
 use sibcheck_base::outside::Outside;
@@ -90,7 +90,7 @@ pub(crate) fn check_outcome<'v>(
     let text = value.as_name();
     match layout.column(name) {
         _ if is_declared => Ok(value),
-        Some((Column::Type, _)) if value.is_null() || Kind::of_event(value).is_none() => {
+        Some((Column::Type, _)) if value.is_null() || EventKind::of_event(value).is_none() => {
             Err(unknown("type", &text, ["invoke", "ok", "fail", "info"]))
         }
         Some((Column::Status, _)) => {
@@ -102,7 +102,7 @@ pub(crate) fn check_outcome<'v>(
             {
                 Some((_, status)) => Ok(Raw(status)),
                 None if is_flag
-                    || Kind::of(value).is_some()
+                    || EventKind::of(value).is_some()
                     || outcome::specific(value).is_some() =>
                 {
                     Ok(value)

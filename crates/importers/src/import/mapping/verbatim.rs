@@ -12,10 +12,10 @@ use sibcheck_checkers::{
 
 use super::{
     columns::Column,
-    event::{Event, Function, Kind, Marks, Text, malformed},
+    event::{EventKind, Function, Marks, RecordedEvent, Text, malformed},
     fields::Fields,
     moment::Moment,
-    outcome::{self, Source, is_error},
+    outcome::{self, CompletionSource, is_error},
     outcome_words::DECLARED_SUCCESS,
     records,
     spelling::Key,
@@ -76,7 +76,7 @@ impl Parts<'_> {
         time: Option<Moment>,
         value: Option<Raw<'_>>,
         inner: Option<Raw<'_>>,
-    ) -> Event {
+    ) -> RecordedEvent {
         let fields = self.fields;
         let client = fields.get(Column::Client);
         let named = [
@@ -111,10 +111,10 @@ impl Parts<'_> {
             }
         }
         text.extend([outer, "}"]);
-        Event {
+        RecordedEvent {
             line,
             time,
-            kind: Kind::Invoke,
+            kind: EventKind::Invoke,
             client: client
                 .map(|client| Key::of(client, true).name)
                 .unwrap_or_default(),
@@ -140,10 +140,10 @@ impl Parts<'_> {
 pub(crate) fn events(
     line: u64,
     fields: &Fields,
-    source: Source,
-    mut push: impl FnMut(Event),
+    source: CompletionSource,
+    mut push: impl FnMut(RecordedEvent),
 ) -> Result<(), Fault> {
-    let is_record = source == Source::Record;
+    let is_record = source == CompletionSource::Record;
     let [mut function, mut key, mut value, mut output] =
         [Column::Function, Column::Key, Column::Value, Column::Output]
             .map(|column| fields.get(column));
@@ -182,12 +182,12 @@ pub(crate) fn events(
         if end.is_none() {
             return Ok(());
         }
-        (records::kind(fields).unwrap_or(Kind::Ok), end, ending)
+        (records::kind(fields).unwrap_or(EventKind::Ok), end, ending)
     } else {
         let kind = fields
             .get(Column::Client)
             .and(fields.get(Column::Type))
-            .and_then(Kind::of_event);
+            .and_then(EventKind::of_event);
         let kind = kind.ok_or_else(|| {
             malformed(
                 line,
@@ -195,7 +195,7 @@ pub(crate) fn events(
             )
         })?;
         let time = fields.get(Column::Time).and_then(Moment::of);
-        if kind == Kind::Invoke {
+        if kind == EventKind::Invoke {
             push(parts.event(line, time, value, None));
             return Ok(());
         }
@@ -220,7 +220,7 @@ pub(crate) fn events(
     let is_status = ending_by_result
         .and(value)
         .and(output)
-        .and_then(Kind::of)
+        .and_then(EventKind::of)
         .is_some();
     let returned = match value {
         _ if is_missing => Some(Raw::NULL),
@@ -235,9 +235,9 @@ pub(crate) fn events(
         .filter(|_| ending == Ending::Succeeded)
         .unwrap_or(ending);
     completion.kind = match kind {
-        _ if is_missing => Kind::Ok,
-        Kind::Ok => envelope([fields, response], is_record)
-            .or(ending_by_result.and(output).and_then(Kind::of))
+        _ if is_missing => EventKind::Ok,
+        EventKind::Ok => envelope([fields, response], is_record)
+            .or(ending_by_result.and(output).and_then(EventKind::of))
             .unwrap_or(kind),
         _ => kind,
     };
@@ -246,7 +246,7 @@ pub(crate) fn events(
 }
 
 /// What the status or the error of a completion says. A user's model gets any other response, and reads it itself.
-fn envelope([fields, response]: [&Fields; 2], is_record: bool) -> Option<Kind> {
+fn envelope([fields, response]: [&Fields; 2], is_record: bool) -> Option<EventKind> {
     let status = fields
         .get(Column::Status)
         .filter(|status| is_record || !matches!(status.0, "false" | "null"));
@@ -261,16 +261,16 @@ fn envelope([fields, response]: [&Fields; 2], is_record: bool) -> Option<Kind> {
             || fields.get(Column::TimedOut) == Some(Raw("true"))
     };
     status
-        .and_then(Kind::of)
-        .filter(|kind| *kind != Kind::Invoke)
-        .or((is_record && (has_error(fields) || has_error(response))).then_some(Kind::Info))
+        .and_then(EventKind::of)
+        .filter(|kind| *kind != EventKind::Invoke)
+        .or((is_record && (has_error(fields) || has_error(response))).then_some(EventKind::Info))
 }
 
 /// The history. If values are pairs, each key is a partition.
 pub(crate) fn interpret(operations: &mut Operations, are_pairs: bool) -> History {
     let push = |(keys, list): &mut (NameTable, Vec<Operation<Exchange>>),
                 all: &Operations,
-                recorded: &pairing::Operation|
+                recorded: &pairing::RecordedOperation|
      -> Result<(), BadEvent> {
         let (request, response) = (recorded.request().unwrap_or(Raw::NULL), recorded.response());
         if let Some(other) = response

@@ -6,11 +6,11 @@ use super::{
     layout::Layout,
     outcome,
     outcome_words::is_result_field,
-    words::{Counts, MAX_WORDS, Meaning},
+    words::{MAX_WORDS, Meaning, WordCounts},
 };
 use crate::import::{
     FieldRole, OtherRoles, OutcomeWord, Remark, Role,
-    pairing::{Operation, Operations},
+    pairing::{Operations, RecordedOperation},
 };
 use sibcheck_base::outside::Outside;
 
@@ -60,7 +60,7 @@ fn path_in_file<'p>(name: &'p str, layout: &'p Layout) -> &'p str {
 fn is_data(all: &Operations, text: &str) -> bool {
     let is_same = |value: Raw<'_>| value.as_name() == text;
     let mut keys = all.labels.names.iter().map(|key| Raw(key.as_str()));
-    let mut requests = all.list.iter().filter_map(Operation::asked);
+    let mut requests = all.list.iter().filter_map(RecordedOperation::asked);
     keys.any(|key| key.is_string() && is_same(key))
         || requests.any(|request| {
             let value = request.field("value").unwrap_or(request);
@@ -73,7 +73,7 @@ fn is_data(all: &Operations, text: &str) -> bool {
 }
 
 /// Whether every success of some functions has a word, so that it is how they report one.
-fn is_usual(all: &Operations, counts: &Counts) -> bool {
+fn is_usual(all: &Operations, counts: &WordCounts) -> bool {
     let successes = all
         .list
         .iter()

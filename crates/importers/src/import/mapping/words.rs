@@ -196,11 +196,11 @@ fn is_success(word: &str, function: &str) -> bool {
 }
 
 /// How many completions of each function have a word.
-pub(crate) type Counts = BTreeMap<Text, usize>;
+pub(crate) type WordCounts = BTreeMap<Text, usize>;
 
 /// The words of a file, by their field and meaning.
 #[derive(Debug, Default)]
-pub(crate) struct Words(pub(crate) BTreeMap<(Text, Meaning), BTreeMap<Text, Counts>>);
+pub(crate) struct Words(pub(crate) BTreeMap<(Text, Meaning), BTreeMap<Text, WordCounts>>);
 
 impl Words {
     /// Notes a word in the completion of a function.

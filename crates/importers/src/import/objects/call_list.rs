@@ -21,7 +21,7 @@ impl Calls {
     pub(crate) fn add(
         &mut self,
         all: &Operations,
-        recorded: &pairing::Operation,
+        recorded: &pairing::RecordedOperation,
         call: Call,
         argument: Data,
     ) -> &mut Operation {

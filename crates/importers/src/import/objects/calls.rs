@@ -26,22 +26,26 @@ use super::{
     finals, kafka,
 };
 use crate::import::{
-    Fault, Remark, Settings,
+    Fault, ImportSettings, Remark,
     mapping::event::Function,
     pairing::{self, BadEvent, Operations},
 };
 
 /// The key of an operation, its request and its response.
 #[derive(Clone, Copy)]
-struct Values<'o> {
+struct OperationValues<'o> {
     key: Option<Raw<'o>>,
     request: Option<Raw<'o>>,
     response: Option<Raw<'o>>,
 }
 
-impl<'o> Values<'o> {
+impl<'o> OperationValues<'o> {
     /// `None` if values are to be pairs with one key, and these are not.
-    fn of(all: &'o Operations, recorded: &'o pairing::Operation, are_pairs: bool) -> Option<Self> {
+    fn of(
+        all: &'o Operations,
+        recorded: &'o pairing::RecordedOperation,
+        are_pairs: bool,
+    ) -> Option<Self> {
         let mut key = recorded.key.map(|key| all.label(key));
         let mut value = |value: Option<Raw<'o>>| match value {
             Some(pair) if are_pairs && !pair.is_null() => {
@@ -60,8 +64,8 @@ impl<'o> Values<'o> {
 }
 
 /// Whether values are pairs of a key and a value: nobody else asks for something when reading.
-fn are_pairs(operations: &Operations, settings: &Settings<'_>) -> bool {
-    let requests_key = |read: &pairing::Operation| {
+fn are_pairs(operations: &Operations, settings: &ImportSettings<'_>) -> bool {
+    let requests_key = |read: &pairing::RecordedOperation| {
         matches!(
             read.function,
             Function::Read | Function::Dequeue | Function::Drain
@@ -76,14 +80,14 @@ fn are_pairs(operations: &Operations, settings: &Settings<'_>) -> bool {
 }
 
 /// Tells a set from a counter by what reads return, or else by what is added: the elements of a set differ.
-pub(crate) fn set_or_counter(operations: &Operations, settings: &Settings<'_>) -> Model {
+pub(crate) fn set_or_counter(operations: &Operations, settings: &ImportSettings<'_>) -> Model {
     let are_pairs = are_pairs(operations, settings);
     let of = |function| {
         let all = operations
             .list
             .iter()
             .filter(move |each| each.function == function);
-        all.filter_map(move |each| Values::of(operations, each, are_pairs))
+        all.filter_map(move |each| OperationValues::of(operations, each, are_pairs))
     };
     let added = || of(Function::Add).map(|add| add.request.and_then(whole));
     let has = |function| of(function).next().is_some();
@@ -130,7 +134,7 @@ struct Rules {
 pub(crate) fn interpret(
     operations: &mut Operations,
     model: Model,
-    settings: &Settings<'_>,
+    settings: &ImportSettings<'_>,
     remarks: &mut Vec<Remark>,
 ) -> Result<History, Fault> {
     let has_keys = model.is_keyed();
@@ -143,7 +147,7 @@ pub(crate) fn interpret(
             .list
             .iter()
             .filter(|each| each.function == Function::Enqueue);
-        all.filter_map(|each| Values::of(operations, each, are_pairs)?.request)
+        all.filter_map(|each| OperationValues::of(operations, each, are_pairs)?.request)
     };
     let rules = Rules {
         model,
@@ -159,7 +163,7 @@ pub(crate) fn interpret(
             _ => calls.push(all, recorded, rules),
         });
     let (names, mut list) = (calls.names, calls.operations);
-    let any = |is: fn(&pairing::Operation) -> bool| operations.list.iter().any(is);
+    let any = |is: fn(&pairing::RecordedOperation) -> bool| operations.list.iter().any(is);
     match model {
         Model::Kafka => remarks.extend(consumers.mark_final_polls(&mut list)),
         // Nobody knows what such a drain took.
@@ -198,13 +202,13 @@ pub(crate) fn interpret(
 
 /// Checks that all operations have a key if any has. What was refused changed nothing, whatever it was about.
 fn demand_keys(all: &Operations, are_pairs: bool) -> Result<(), Fault> {
-    let lacks_key = |each: &&pairing::Operation| {
+    let lacks_key = |each: &&pairing::RecordedOperation| {
         let is_request = !matches!(
             each.function,
             Function::Crash | Function::DebugTopicPartitions
         );
         is_request
-            && Values::of(all, each, are_pairs)
+            && OperationValues::of(all, each, are_pairs)
                 .is_none_or(|values| values.key.is_none() && !each.is_uninformative())
     };
     let is_keyed = are_pairs || all.list.iter().any(|each| each.key.is_some());
@@ -233,10 +237,10 @@ impl Calls {
     fn push(
         &mut self,
         all: &Operations,
-        recorded: &pairing::Operation,
+        recorded: &pairing::RecordedOperation,
         rules: Rules,
     ) -> Result<(), BadEvent> {
-        let Some(values) = Values::of(all, recorded, rules.are_pairs) else {
+        let Some(values) = OperationValues::of(all, recorded, rules.are_pairs) else {
             return Ok(());
         };
         let Some((call, argument)) = request(recorded, values.request, rules.model)? else {
@@ -324,7 +328,7 @@ impl Calls {
 
 /// The request of an operation; `None` if it is none.
 fn request(
-    recorded: &pairing::Operation,
+    recorded: &pairing::RecordedOperation,
     argument: Option<Raw<'_>>,
     model: Model,
 ) -> Result<Option<(Call, Data)>, BadEvent> {

@@ -14,11 +14,11 @@ use super::keys;
 use crate::import::{
     Remark,
     mapping::event::Function,
-    pairing::{Operation, Operations},
+    pairing::{Operations, RecordedOperation},
 };
 
 /// The value that an operation has expected.
-fn condition(operation: &Operation) -> Option<Raw<'_>> {
+fn condition(operation: &RecordedOperation) -> Option<Raw<'_>> {
     operation.request_field("expected")
 }
 

@@ -66,7 +66,7 @@ pub(crate) struct Consumers {
 pub(crate) fn push(
     (calls, consumers): (&mut Calls, &mut Consumers),
     all: &Operations,
-    recorded: &pairing::Operation,
+    recorded: &pairing::RecordedOperation,
 ) -> Result<(), BadEvent> {
     let client = recorded.client as usize;
     consumers
@@ -142,7 +142,7 @@ fn push_name(object: &mut String, name: &str) {
 
 impl Consumers {
     /// Begins a new consumer after an assignment, a subscription or a crash.
-    fn restart(&mut self, recorded: &pairing::Operation, began: TimeNs) {
+    fn restart(&mut self, recorded: &pairing::RecordedOperation, began: TimeNs) {
         let old = std::mem::take(&mut self.by_client[recorded.client as usize]);
         let is_assigned = recorded.function == Function::Assign && recorded.status == Status::Ok;
         let from_start = is_assigned && recorded.marks.from_start;

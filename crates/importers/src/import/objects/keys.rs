@@ -23,7 +23,7 @@ use sibcheck_checkers::{history::Status, raw_json::Raw};
 use crate::import::{
     ImportError,
     mapping::event::{Function, Text},
-    pairing::{Operation, Operations},
+    pairing::{Operations, RecordedOperation},
 };
 
 /// Whether the values of operations on registers are pairs.
@@ -72,7 +72,7 @@ pub(crate) fn are_pairs(operations: &Operations) -> Result<bool, ImportError> {
 
 /// The key in the value of an invocation, and the values beside it: two for a compare-and-set, which is `[k [from to]]` or
 /// `[k from to]`, and otherwise one and null.
-pub(crate) fn split(operation: &Operation) -> Option<(Raw<'_>, [Raw<'_>; 2])> {
+pub(crate) fn split(operation: &RecordedOperation) -> Option<(Raw<'_>, [Raw<'_>; 2])> {
     let request = operation.request()?;
     if operation.function != Function::CompareAndSet {
         return request
@@ -86,7 +86,11 @@ pub(crate) fn split(operation: &Operation) -> Option<(Raw<'_>, [Raw<'_>; 2])> {
 }
 
 /// The value of the compare-and-set that a put or a delete is if it expects `old`. Beside a pair, `old` may have the key too.
-pub(crate) fn swap_of(operation: &Operation, old: Raw<'_>, are_pairs: bool) -> Option<Text> {
+pub(crate) fn swap_of(
+    operation: &RecordedOperation,
+    old: Raw<'_>,
+    are_pairs: bool,
+) -> Option<Text> {
     let (key, written) = if are_pairs {
         split(operation).map(|(key, [value, _])| (Some(key), Some(value)))?
     } else {

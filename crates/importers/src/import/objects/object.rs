@@ -7,19 +7,19 @@ use sibcheck_checkers::{
 
 use super::{calls, transactions::has_balances};
 use crate::import::{
-    Described, ImportError, Settings,
+    Described, ImportError, ImportSettings,
     mapping::{
         columns::{Column, Columns},
-        event::{Event, Function},
-        micro_ops::{Step, first_verb},
+        event::{Function, RecordedEvent},
+        micro_ops::{RecordedMicroOp, first_verb},
     },
-    pairing::{Operation, Operations},
+    pairing::{Operations, RecordedOperation},
     syntax::plain,
 };
 
 /// What a history is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Object {
+pub(crate) enum ObjectKind {
     Registers,
     Siblings,
     Calls(Model),
@@ -27,7 +27,7 @@ pub(crate) enum Object {
     Bank,
 }
 
-impl Object {
+impl ObjectKind {
     /// The object that the user or the header names.
     pub(crate) const fn named(
         by_user: Option<Described>,
@@ -95,12 +95,12 @@ pub(crate) struct Functions {
 
 impl Functions {
     /// Notes the function of an event.
-    pub(crate) fn add(&mut self, event: &Event) {
+    pub(crate) fn add(&mut self, event: &RecordedEvent) {
         let Some(function) = event.function else {
             return;
         };
         if self.transaction.is_none()
-            && (function == Function::Txn || Object::Registers.has(function))
+            && (function == Function::Txn || ObjectKind::Registers.has(function))
             && let Some(verb) = event.value.as_deref().map(Raw).and_then(first_verb)
         {
             let name = if function == Function::Txn {
@@ -120,23 +120,23 @@ impl Functions {
         &self,
         operations: &Operations,
         columns: Columns,
-        settings: &Settings<'_>,
-    ) -> Object {
+        settings: &ImportSettings<'_>,
+    ) -> ObjectKind {
         let only = |function| self.first_lines.iter().all(|(known, _)| *known == function);
         let mut responses = operations
             .list
             .iter()
-            .filter_map(Operation::answered)
+            .filter_map(RecordedOperation::answered)
             .peekable();
         if self.transaction.is_some() {
-            return Object::Transactions;
+            return ObjectKind::Transactions;
         } else if self
             .first_lines
             .iter()
             .any(|(function, _)| *function == Function::Transfer)
             || only(Function::Read) && responses.peek().is_some() && responses.all(has_balances)
         {
-            return Object::Bank;
+            return ObjectKind::Bank;
         }
         let implied = self.first_lines.iter().find_map(|(function, _)| {
             Some(match function {
@@ -163,28 +163,28 @@ impl Functions {
             })
         });
         if let Some(model) = implied.flatten() {
-            return Object::Calls(model);
+            return ObjectKind::Calls(model);
         }
         let mut reads = operations
             .list
             .iter()
             .filter(|each| each.function == Function::Read);
-        let of_registers =
-            self.demand(Object::Siblings).is_err() || reads.any(|read| read.response().is_some());
+        let of_registers = self.demand(ObjectKind::Siblings).is_err()
+            || reads.any(|read| read.response().is_some());
         let hints = [Column::Context, Column::Clock, Column::Dot, Column::Final];
         let may_be_siblings = !settings.is_edn
             && !operations.are_records
             && hints.iter().any(|hint| columns.has(*hint));
         if columns.has(Column::Siblings) || may_be_siblings && !of_registers {
-            Object::Siblings
+            ObjectKind::Siblings
         } else {
-            Object::Registers
+            ObjectKind::Registers
         }
     }
 
     /// Whether a register lacks some of them, but fewer than another object does.
-    pub(crate) fn are_nearer_to_register(&self, other: Object) -> bool {
-        let [of_register, of_other] = [Object::Registers, other].map(|object| {
+    pub(crate) fn are_nearer_to_register(&self, other: ObjectKind) -> bool {
+        let [of_register, of_other] = [ObjectKind::Registers, other].map(|object| {
             let functions = self.first_lines.iter();
             functions
                 .filter(|(function, _)| !object.has(*function))
@@ -194,8 +194,10 @@ impl Functions {
     }
 
     /// Checks that an object has all functions.
-    pub(crate) fn demand(&self, object: Object) -> Result<(), ImportError> {
-        if let Some((function, line)) = self.transaction.filter(|_| object != Object::Transactions)
+    pub(crate) fn demand(&self, object: ObjectKind) -> Result<(), ImportError> {
+        if let Some((function, line)) = self
+            .transaction
+            .filter(|_| object != ObjectKind::Transactions)
         {
             let function = function.to_owned();
             return Err(ImportError::OtherObject { line, function });
@@ -241,7 +243,8 @@ pub(crate) fn lacks_values(history: &AnyHistory, recorded: &Operations) -> bool 
             let is_empty = |value: Raw<'_>| {
                 value.is_null() || value.is_array() && value.items().all(Raw::is_null)
             };
-            let is_empty_step = |item| Step::of(item).is_some_and(|step| is_empty(step.value));
+            let is_empty_step =
+                |item| RecordedMicroOp::of(item).is_some_and(|step| is_empty(step.value));
             values.flatten().all(|value| {
                 is_empty(value) || value.is_array() && value.items().all(is_empty_step)
             })

@@ -95,7 +95,7 @@ impl Clocks {
 }
 
 /// The context that an operation sent, and the context of its answer.
-pub(crate) struct Carried {
+pub(crate) struct OperationContexts {
     /// The line of its invocation.
     pub(crate) line: u64,
     pub(crate) sent: Option<Context>,
@@ -105,7 +105,7 @@ pub(crate) struct Carried {
 
 /// The result of matching contexts to answers.
 #[derive(Default)]
-pub(crate) struct Matched {
+pub(crate) struct ContextMatches {
     /// The number of contexts that a single answer carried.
     pub(crate) carried: u64,
     /// The number of contexts that are the join of several answers.
@@ -118,7 +118,7 @@ pub(crate) struct Matched {
 
 /// The answers of one key up to now.
 #[derive(Default)]
-struct Answers<'c> {
+struct KeyResponses<'c> {
     /// The latest answer with each context, of each client and of any client.
     latest: HashMap<(&'c Context, Option<u32>), OpId, FxBuildHasher>,
     /// The latest answers whose contexts are clocks, of each client and of any client. The latest is the first.
@@ -128,9 +128,9 @@ struct Answers<'c> {
 /// Sets the sources of every write. If contexts `are_revisions`, one that a write returned stands for that write alone.
 pub(crate) fn resolve(
     operations: &mut [Operation],
-    carried: &[Carried],
+    carried: &[OperationContexts],
     are_revisions: bool,
-) -> Matched {
+) -> ContextMatches {
     let mut events: Vec<(u64, bool, OpId)> = Vec::with_capacity(2 * operations.len());
     for (op, operation) in (0..).map(OpId).zip(operations.iter()) {
         events.push((operation.invoked, false, op));
@@ -140,12 +140,15 @@ pub(crate) fn resolve(
         events.extend(completed.map(|completed| (completed, true, op)));
     }
     events.sort_unstable();
-    let mut answers: BTreeMap<u32, Answers<'_>> = BTreeMap::new();
-    let (mut matched, mut written) = (Matched::default(), HashSet::with_hasher(FxBuildHasher));
+    let mut answers: BTreeMap<u32, KeyResponses<'_>> = BTreeMap::new();
+    let (mut matched, mut written) = (
+        ContextMatches::default(),
+        HashSet::with_hasher(FxBuildHasher),
+    );
     for (_, completes, op) in events {
         let operation = &mut operations[op.at()];
         let of_key = answers.entry(operation.key).or_default();
-        let Carried {
+        let OperationContexts {
             line,
             sent,
             response,
@@ -190,7 +193,7 @@ pub(crate) fn resolve(
     matched
 }
 
-impl<'c> Answers<'c> {
+impl<'c> KeyResponses<'c> {
     fn add(&mut self, client: u32, context: &'c Context, op: OpId) {
         for by in [Some(client), None] {
             self.latest.insert((context, by), op);

@@ -17,7 +17,7 @@ use sibcheck_checkers::{
 
 use super::{initial, keys};
 use crate::import::{
-    Fault, ImportError, Remark, Settings,
+    Fault, ImportError, ImportSettings, Remark,
     mapping::{
         event::Function,
         spelling::{Key, Spellings},
@@ -64,7 +64,7 @@ struct Registers {
 pub(crate) fn interpret(
     operations: &mut Operations,
     are_pairs: bool,
-    settings: &Settings<'_>,
+    settings: &ImportSettings<'_>,
     remarks: &mut Vec<Remark>,
 ) -> Result<History, ImportError> {
     let new = || Registers {
@@ -98,7 +98,7 @@ pub(crate) fn interpret(
     }
     let nulls = built.nulls(null, settings.options.null_is_unknown);
     // A history with Maelstrom's errors is of a store whose keys should start absent.
-    let is_rejected = |each: &pairing::Operation| {
+    let is_rejected = |each: &pairing::RecordedOperation| {
         each.status == Status::Fail
             && each.function != Function::Delete
             && matches!(each.marks.ending, Ending::Rejected(_))
@@ -181,7 +181,11 @@ impl Registers {
         notes
     }
 
-    fn push(&mut self, all: &Operations, recorded: &pairing::Operation) -> Result<(), BadEvent> {
+    fn push(
+        &mut self,
+        all: &Operations,
+        recorded: &pairing::RecordedOperation,
+    ) -> Result<(), BadEvent> {
         let mut response = recorded.response();
         let (key, arguments) = if self.are_pairs {
             let Some((key, arguments)) = keys::split(recorded) else {
@@ -231,7 +235,7 @@ impl Registers {
         Ok(())
     }
 
-    fn no_pair(&self, recorded: &pairing::Operation) -> BadEvent {
+    fn no_pair(&self, recorded: &pairing::RecordedOperation) -> BadEvent {
         if self.is_chosen {
             return recorded.bad_request(
                 "expected the pair of a key and a value, since values are said to be such pairs",
@@ -276,7 +280,7 @@ impl Registers {
 
     fn request(
         &mut self,
-        recorded: &pairing::Operation,
+        recorded: &pairing::RecordedOperation,
         arguments: Option<[Raw<'_>; 2]>,
     ) -> Result<Action, BadEvent> {
         let (action, written) = match (recorded.function, arguments) {
@@ -328,7 +332,7 @@ impl Registers {
     fn complete(
         &mut self,
         operation: &mut Operation,
-        recorded: &pairing::Operation,
+        recorded: &pairing::RecordedOperation,
         response: Option<Raw<'_>>,
     ) -> Result<(), BadEvent> {
         match (&mut operation.action, recorded.status) {

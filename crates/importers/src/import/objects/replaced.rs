@@ -23,7 +23,7 @@ use super::{
 use crate::import::{
     OutcomeWord, Remark,
     mapping::{event::Function, outcome::of_result},
-    pairing::{Operation, Operations},
+    pairing::{Operations, RecordedOperation},
 };
 
 const EMPTY: Raw<'_> = Raw("\"\"");
@@ -67,7 +67,7 @@ impl Replacing {
     }
 
     /// Whether a write has succeeded without the field, which its function leaves out in the place of null.
-    fn has_omitted_null(&self, write: &Operation) -> Option<bool> {
+    fn has_omitted_null(&self, write: &RecordedOperation) -> Option<bool> {
         let name = write.response_field("replaced")?.field(OMITTED_BY)?;
         let usage = *self.0.lock().ok()?.get(&*name.as_name())?;
         Some(usage.has_values && !usage.has_null && write.marks.ending == Ending::Succeeded)
@@ -75,19 +75,19 @@ impl Replacing {
 }
 
 /// Whether some read returns an empty text. Otherwise that stands for no value, as an empty cell does.
-fn reads_empty(operations: &[Operation]) -> bool {
-    let mut answers = operations.iter().filter_map(Operation::answered);
+fn reads_empty(operations: &[RecordedOperation]) -> bool {
+    let mut answers = operations.iter().filter_map(RecordedOperation::answered);
     answers.any(|answer| answer.items().chain([answer]).any(|value| value == EMPTY))
 }
 
 /// The field for the replaced value, unless it was left out.
-fn replaced(operation: &Operation) -> Option<Raw<'_>> {
+fn replaced(operation: &RecordedOperation) -> Option<Raw<'_>> {
     let value = operation.response_field("replaced");
     value.filter(|value| value.field(OMITTED_BY).is_none())
 }
 
 /// What a compare-and-set expects, and what it writes.
-fn expected_and_new(swap: &Operation, are_pairs: bool) -> Option<[Raw<'_>; 2]> {
+fn expected_and_new(swap: &RecordedOperation, are_pairs: bool) -> Option<[Raw<'_>; 2]> {
     if are_pairs {
         keys::split(swap).map(|(_, values)| values)
     } else {
@@ -96,7 +96,7 @@ fn expected_and_new(swap: &Operation, are_pairs: bool) -> Option<[Raw<'_>; 2]> {
 }
 
 /// The value that an operation writes.
-fn written(operation: &Operation, are_pairs: bool) -> Option<Raw<'_>> {
+fn written(operation: &RecordedOperation, are_pairs: bool) -> Option<Raw<'_>> {
     match operation.function {
         Function::CompareAndSet => expected_and_new(operation, are_pairs).map(|[_, new]| new),
         Function::Write if are_pairs => keys::split(operation).map(|(_, [value, _])| value),
@@ -105,12 +105,12 @@ fn written(operation: &Operation, are_pairs: bool) -> Option<Raw<'_>> {
     }
 }
 
-fn is_conditional_put(operation: &Operation) -> bool {
+fn is_conditional_put(operation: &RecordedOperation) -> bool {
     operation.request_field("expected").is_some()
 }
 
 /// What a successful operation has found.
-fn found(operation: &Operation, reads_empty: bool) -> Option<Raw<'_>> {
+fn found(operation: &RecordedOperation, reads_empty: bool) -> Option<Raw<'_>> {
     let value = replaced(operation)?;
     let is_absent = value == EMPTY && !reads_empty;
     (operation.marks.ending == Ending::Succeeded).then_some(if is_absent {
@@ -152,7 +152,11 @@ pub(crate) struct Swaps<'a> {
 
 impl Swaps<'_> {
     /// What a rejected write may have found.
-    fn result_of_rejection<'o>(&self, write: &'o Operation, are_pairs: bool) -> Option<Raw<'o>> {
+    fn result_of_rejection<'o>(
+        &self,
+        write: &'o RecordedOperation,
+        are_pairs: bool,
+    ) -> Option<Raw<'o>> {
         if !matches!(write.marks.ending, Ending::Rejected(why) if why != Rejection::Missing) {
             return None;
         }
@@ -172,14 +176,14 @@ impl Swaps<'_> {
     }
 
     /// Whether the response to an operation has the value that it has found, if it is a compare-and-set.
-    fn returns_value(&self, each: &Operation) -> bool {
+    fn returns_value(&self, each: &RecordedOperation) -> bool {
         each.function == Function::CompareAndSet && (self.return_values || is_conditional_put(each))
     }
 
     /// Lets each rejected write read the value that it has found. Returns a remark on the first such value that nobody writes.
     pub(crate) fn read_rejections(
         &self,
-        list: &mut [Operation],
+        list: &mut [RecordedOperation],
         are_pairs: bool,
     ) -> Option<Remark> {
         let values = list.iter().filter_map(|each| written(each, are_pairs));
@@ -215,7 +219,8 @@ impl Swaps<'_> {
             let old = found(each, reads_empty).filter(|old| !old.is_null());
             old.is_some() && old == each.request_field("expected")
         });
-        let is_rejection = |each: &Operation| matches!(each.marks.ending, Ending::Rejected(_));
+        let is_rejection =
+            |each: &RecordedOperation| matches!(each.marks.ending, Ending::Rejected(_));
         let mut swaps = operations
             .list
             .iter()

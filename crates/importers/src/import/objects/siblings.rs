@@ -12,9 +12,9 @@ use sibcheck_checkers::{
     shown,
 };
 
-use super::provenance::{self, Carried, Clocks, Context};
+use super::provenance::{self, Clocks, Context, OperationContexts};
 use crate::import::{
-    Remark, Settings,
+    ImportSettings, Remark,
     mapping::{
         batch::MAX_UNKNOWN_FIELDS,
         columns::Column,
@@ -27,14 +27,14 @@ use crate::import::{
 
 /// A history of siblings that is built operation by operation.
 #[derive(Default)]
-struct Siblings {
+struct SiblingHistoryBuilder {
     /// Whether `1.0` is `1`.
     exact: bool,
     names: Interned,
     clocks: Clocks,
     operations: Vec<Operation>,
     /// What each operation sent and what it was answered.
-    carried: Vec<Carried>,
+    carried: Vec<OperationContexts>,
     spellings: Spellings,
     /// The first unknown fields of siblings.
     unused: BTreeSet<Name>,
@@ -42,8 +42,12 @@ struct Siblings {
 
 const REMEDY: &str = "docs/reference/foreign-formats.md has the fields of the plain form";
 
-impl Siblings {
-    fn push(&mut self, all: &Operations, recorded: &pairing::Operation) -> Result<(), BadEvent> {
+impl SiblingHistoryBuilder {
+    fn push(
+        &mut self,
+        all: &Operations,
+        recorded: &pairing::RecordedOperation,
+    ) -> Result<(), BadEvent> {
         let [sent, mut response] = [0, 1].map(|event| {
             let versions = recorded
                 .versions
@@ -79,7 +83,7 @@ impl Siblings {
         operation.key = self.names.keys.number(key.name.as_str());
         self.spellings.take(operation.key, key.spelling);
         self.operations.push(operation);
-        self.carried.push(Carried {
+        self.carried.push(OperationContexts {
             line: all.line(recorded.invoked),
             sent: sent
                 .given(Column::Context)
@@ -93,7 +97,11 @@ impl Siblings {
         value.to_json_with(self.exact).into()
     }
 
-    fn request(&self, recorded: &pairing::Operation, sent: &Fields) -> Result<Action, String> {
+    fn request(
+        &self,
+        recorded: &pairing::RecordedOperation,
+        sent: &Fields,
+    ) -> Result<Action, String> {
         let data = match recorded.function {
             Function::Read => {
                 let last = recorded.marks.is_final;
@@ -229,21 +237,21 @@ impl Siblings {
 /// cause false alarms.
 pub(crate) fn interpret(
     recorded: &mut Operations,
-    settings: &Settings<'_>,
+    settings: &ImportSettings<'_>,
     remarks: &mut Vec<Remark>,
 ) -> History {
-    let new = || Siblings {
+    let new = || SiblingHistoryBuilder {
         exact: settings.exact,
-        ..Siblings::default()
+        ..SiblingHistoryBuilder::default()
     };
-    let Siblings {
+    let SiblingHistoryBuilder {
         names,
         mut operations,
         carried,
         spellings,
         unused,
         ..
-    } = recorded.interpret(new, Siblings::push);
+    } = recorded.interpret(new, SiblingHistoryBuilder::push);
     let names_nodes = std::mem::take(&mut recorded.list)
         .iter()
         .any(|each| each.node.is_some());

@@ -11,12 +11,12 @@ use sibcheck_checkers::{
 use smallvec::SmallVec;
 
 use crate::import::{
-    Settings,
+    ImportSettings,
     mapping::{
         event::Function,
-        micro_ops::{Step, Verb},
+        micro_ops::{RecordedMicroOp, Verb},
     },
-    pairing::{BadEvent, Operation, Operations},
+    pairing::{BadEvent, Operations, RecordedOperation},
 };
 
 const REMEDY: &str =
@@ -60,14 +60,14 @@ struct Interpreter {
     null_is_unknown: bool,
 }
 
-fn steps(value: Raw<'_>) -> Option<SmallVec<[Step<'_>; 4]>> {
+fn steps(value: Raw<'_>) -> Option<SmallVec<[RecordedMicroOp<'_>; 4]>> {
     value
         .is_array()
-        .then(|| value.items().map(Step::of).collect())?
+        .then(|| value.items().map(RecordedMicroOp::of).collect())?
 }
 
 impl Interpreter {
-    fn add(&mut self, all: &Operations, operation: &Operation) -> Result<(), BadEvent> {
+    fn add(&mut self, all: &Operations, operation: &RecordedOperation) -> Result<(), BadEvent> {
         let malformed = "expected a list of micro-operations";
         let request = operation
             .request()
@@ -83,7 +83,7 @@ impl Interpreter {
             }
             None => None,
         };
-        let answers = |response: &[Step<'_>]| {
+        let answers = |response: &[RecordedMicroOp<'_>]| {
             request.len() == response.len()
                 && request
                     .iter()
@@ -93,7 +93,7 @@ impl Interpreter {
         let is_mismatched = response
             .as_deref()
             .is_some_and(|response| !answers(response));
-        for Step { verb, key, value } in response.unwrap_or(request) {
+        for RecordedMicroOp { verb, key, value } in response.unwrap_or(request) {
             let key = key.as_name();
             let key = if all.has_keywords {
                 key.trim_start_matches(':')
@@ -125,7 +125,11 @@ impl Interpreter {
         Ok(())
     }
 
-    fn add_to_bank(&mut self, all: &Operations, operation: &Operation) -> Result<(), BadEvent> {
+    fn add_to_bank(
+        &mut self,
+        all: &Operations,
+        operation: &RecordedOperation,
+    ) -> Result<(), BadEvent> {
         self.builder.bank();
         let wrong = || {
             operation.bad_response(
@@ -144,7 +148,7 @@ impl Interpreter {
         Ok(())
     }
 
-    fn push(&mut self, all: &Operations, operation: &Operation, is_mismatched: bool) {
+    fn push(&mut self, all: &Operations, operation: &RecordedOperation, is_mismatched: bool) {
         let mut timed = all.timed(
             operation,
             operation.client,
@@ -195,7 +199,11 @@ impl Interpreter {
     }
 }
 
-pub(crate) fn interpret(all: &mut Operations, is_bank: bool, settings: &Settings<'_>) -> History {
+pub(crate) fn interpret(
+    all: &mut Operations,
+    is_bank: bool,
+    settings: &ImportSettings<'_>,
+) -> History {
     let add = if is_bank {
         Interpreter::add_to_bank
     } else {

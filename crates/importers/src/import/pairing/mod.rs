@@ -26,7 +26,7 @@ use sibcheck_checkers::{
 use super::{
     Fault,
     mapping::{
-        event::{Event, Function, Kind, Marks, Text, malformed},
+        event::{EventKind, Function, Marks, RecordedEvent, Text, malformed},
         micro_ops::first_verb,
         moment::Moment,
         outcome::plain,
@@ -41,7 +41,7 @@ pub(crate) type Position = u32;
 
 /// An invocation with its completion. The values are still as they were recorded.
 #[derive(Debug)]
-pub(crate) struct Operation {
+pub(crate) struct RecordedOperation {
     pub(crate) client: u32,
     /// Indexes into [`Operations::labels`].
     pub(crate) key: Option<u32>,
@@ -54,11 +54,11 @@ pub(crate) struct Operation {
     pub(crate) completed: Position,
     pub(crate) request: Option<Text>,
     pub(crate) response: Option<Text>,
-    /// [`Event::versions`] of the invocation and of the completion.
+    /// [`RecordedEvent::versions`] of the invocation and of the completion.
     pub(crate) versions: Option<Box<[Option<Box<str>>; 2]>>,
 }
 
-impl Operation {
+impl RecordedOperation {
     /// The value of the invocation.
     pub(crate) fn request(&self) -> Option<Raw<'_>> {
         self.request.as_deref().map(Raw)
@@ -135,7 +135,7 @@ pub(crate) struct BadEvent {
 
 /// The state of a client while events are paired.
 #[derive(Clone, Copy, Default)]
-struct Client {
+struct PairingState {
     /// The index of the operation that it waits for.
     waits_for: Option<usize>,
     /// A drain that is still open while the client records its dequeues.
@@ -147,7 +147,7 @@ struct Client {
 #[derive(Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(crate) struct Operations {
-    pub(crate) list: Vec<Operation>,
+    pub(crate) list: Vec<RecordedOperation>,
     pub(crate) clients: NameTable,
     /// The keys and nodes, as JSON.
     pub(crate) labels: NameTable,
@@ -164,7 +164,7 @@ pub(crate) struct Operations {
     /// Whether the completion of a write has a value other than its own.
     pub(crate) has_other_values: bool,
     pub(crate) words: Words,
-    states: Vec<Client>,
+    states: Vec<PairingState>,
     /// The files that are joined, each with the position of its first event.
     pub(crate) files: Vec<(Position, String)>,
     /// Whether equal names in two of them are different clients.
@@ -189,19 +189,19 @@ impl Operations {
     }
 
     /// Adds the next event, unless there was a fault.
-    pub(crate) fn push(&mut self, event: Event) {
+    pub(crate) fn push(&mut self, event: RecordedEvent) {
         if self.fault.is_some() {
             return;
         }
         let client = self.clients.number(event.client.as_str());
         self.states
-            .resize(self.clients.names.len(), Client::default());
+            .resize(self.clients.names.len(), PairingState::default());
         let position = number(self.lines.len());
         self.lines.push(event.line);
         self.take_time(&event, client, position);
         // Jepsen also reports these without an invocation.
         let stands_alone = self.states[client as usize].waits_for.is_none()
-            && (event.kind != Kind::Invoke
+            && (event.kind != EventKind::Invoke
                 && event.value.as_deref().map(Raw).is_some_and(|value| {
                     let is_empty = value.is_array() && value.items().next().is_none();
                     first_verb(value).is_some() || is_empty && event.function == Some(Function::Txn)
@@ -215,7 +215,7 @@ impl Operations {
                             | Function::Subscribe
                     )
                 ));
-        if event.kind == Kind::Invoke {
+        if event.kind == EventKind::Invoke {
             return self.invoke(event, client, position);
         }
         if stands_alone {
@@ -224,7 +224,7 @@ impl Operations {
         self.complete(event, client, position);
     }
 
-    fn take_time(&mut self, event: &Event, client: u32, position: Position) {
+    fn take_time(&mut self, event: &RecordedEvent, client: u32, position: Position) {
         let last = self.states[client as usize].last_event.replace(position);
         let Some(time) = event.time.filter(|_| self.times.len() == position as usize) else {
             (self.times, self.backwards) = (Vec::new(), None);
@@ -248,7 +248,7 @@ impl Operations {
         }
     }
 
-    fn invoke(&mut self, event: Event, client: u32, position: Position) {
+    fn invoke(&mut self, event: RecordedEvent, client: u32, position: Position) {
         let Some(function) = event.function else {
             self.fault = Some(malformed(
                 event.line,
@@ -265,7 +265,7 @@ impl Operations {
             }
             open => self.abandoned += u64::from(open.is_some()),
         }
-        self.list.push(Operation {
+        self.list.push(RecordedOperation {
             client,
             key: event.key.map(|key| self.labels.number(&key)),
             node: event.node.map(|node| self.labels.number(&node)),
@@ -280,7 +280,7 @@ impl Operations {
         });
     }
 
-    fn complete(&mut self, mut event: Event, client: u32, position: Position) {
+    fn complete(&mut self, mut event: RecordedEvent, client: u32, position: Position) {
         let state = &mut self.states[client as usize];
         let Some(index) = state.waits_for.take().or_else(|| state.draining.take()) else {
             let name = &event.client;
@@ -382,7 +382,7 @@ impl Operations {
     /// Checks that the key of the response at `position` is the one that an operation asked for.
     pub(crate) fn same_key(
         &self,
-        operation: &Operation,
+        operation: &RecordedOperation,
         position: Position,
         keys: [Raw<'_>; 2],
     ) -> Result<(), BadEvent> {
@@ -400,7 +400,7 @@ impl Operations {
 
     pub(crate) fn mismatched(
         &self,
-        operation: &Operation,
+        operation: &RecordedOperation,
         position: Position,
         found: &str,
     ) -> BadEvent {
@@ -480,7 +480,7 @@ impl Operations {
     pub(crate) fn interpret<I>(
         &mut self,
         new: impl Fn() -> I,
-        push: impl Fn(&mut I, &Self, &Operation) -> Result<(), BadEvent>,
+        push: impl Fn(&mut I, &Self, &RecordedOperation) -> Result<(), BadEvent>,
     ) -> I {
         loop {
             let mut interpreter = new();
@@ -500,7 +500,7 @@ impl Operations {
     /// An operation of a history, with the times and status of a recorded one.
     pub(crate) fn timed<A>(
         &self,
-        operation: &Operation,
+        operation: &RecordedOperation,
         client: u32,
         action: A,
     ) -> history::Operation<A> {
@@ -527,7 +527,7 @@ impl Operations {
     }
 
     /// The name of an operation's client.
-    pub(crate) fn client(&self, operation: &Operation) -> &str {
+    pub(crate) fn client(&self, operation: &RecordedOperation) -> &str {
         self.clients.name(operation.client).as_str()
     }
 

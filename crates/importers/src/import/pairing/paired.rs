@@ -25,14 +25,14 @@ use sibcheck_base::outside::Outside;
 
 /// What a filter has done with a file, if there is one.
 #[derive(Default)]
-pub(crate) struct Mapped {
+pub(crate) struct FilterSummary {
     pub(crate) inputs: u64,
     pub(crate) outputs: u64,
     /// The fields that it has returned, each with whether it ever had a value.
     pub(crate) fields: BTreeMap<Text, bool>,
 }
 
-impl Mapped {
+impl FilterSummary {
     /// The remark from which a user can tell that inputs were skipped, or that a path has a mistake.
     pub(crate) fn remark(&self) -> Option<Remark> {
         let null = self.fields.iter().filter(|(_, has_value)| !**has_value);
@@ -53,7 +53,7 @@ impl Mapped {
 }
 
 /// The operations of a file, whose values are still as they were recorded.
-pub(crate) struct Paired {
+pub(crate) struct PairedFile {
     pub(crate) layout: Arc<Layout>,
     /// The format that the beginning of the file has.
     pub(crate) detected: Format,
@@ -61,10 +61,10 @@ pub(crate) struct Paired {
     pub(crate) operations: Operations,
     pub(crate) functions: Functions,
     pub(crate) extras: Extras,
-    pub(crate) mapped: Mapped,
+    pub(crate) mapped: FilterSummary,
 }
 
-impl Paired {
+impl PairedFile {
     /// No operations yet. If `is_verbatim`, they keep all their fields, for a model.
     pub(crate) fn new(is_verbatim: bool, declared: &[FieldRole]) -> Self {
         Self {
@@ -74,7 +74,7 @@ impl Paired {
             operations: Operations::default(),
             functions: Functions::default(),
             extras: Extras::default(),
-            mapped: Mapped::default(),
+            mapped: FilterSummary::default(),
         }
     }
 

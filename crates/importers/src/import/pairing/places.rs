@@ -6,12 +6,12 @@ use super::{Operations, Position};
 use crate::import::mapping::nemesis::NemesisEvent;
 
 /// The client and the events of an operation.
-pub(crate) struct Place {
+pub(crate) struct OperationPlace {
     client: u32,
     events: [Position; 2],
 }
 
-impl Place {
+impl OperationPlace {
     /// The places of all operations, before an object takes them.
     pub(crate) fn of_all(all: &Operations) -> Vec<Self> {
         let operations = all.list.iter();
@@ -26,7 +26,7 @@ impl Place {
 
 /// A line of one of the files of a history, which are numbered from 0.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Line {
+pub(crate) struct FileLine {
     pub(crate) file: usize,
     pub(crate) number: u64,
 }
@@ -34,7 +34,7 @@ pub(crate) struct Line {
 /// Where the operations of a history stand.
 #[derive(Default)]
 pub(crate) struct Places {
-    list: Vec<Place>,
+    list: Vec<OperationPlace>,
     /// The lines and times of all events, without the operations.
     events: Box<Operations>,
     /// The events of the nemesis, in the order of their lines.
@@ -43,7 +43,7 @@ pub(crate) struct Places {
 
 impl Places {
     pub(crate) fn new(
-        list: Vec<Place>,
+        list: Vec<OperationPlace>,
         mut events: Operations,
         nemesis: Vec<NemesisEvent>,
     ) -> Self {
@@ -55,9 +55,9 @@ impl Places {
         }
     }
 
-    fn lines(&self, place: &Place) -> [Line; 2] {
+    fn lines(&self, place: &OperationPlace) -> [FileLine; 2] {
         let files = &self.events.files;
-        place.events.map(|event| Line {
+        place.events.map(|event| FileLine {
             file: files
                 .partition_point(|(first, _)| *first <= event)
                 .saturating_sub(1),
@@ -66,10 +66,10 @@ impl Places {
     }
 
     /// The lines of an operation's invocation and completion, unless others share them. O(operations).
-    pub(crate) fn lines_of(&self, judged: &dyn AnyJudged, op: OpId) -> Option<[Line; 2]> {
+    pub(crate) fn lines_of(&self, judged: &dyn AnyJudged, op: OpId) -> Option<[FileLine; 2]> {
         let operation = judged.operation(op);
         let client = judged.clients()[operation.client as usize].as_str();
-        let is_same = |place: &&Place| {
+        let is_same = |place: &&OperationPlace| {
             let [invoked, completed] = place.events.map(|event| self.events.time(event));
             let name = self.events.clients.name(place.client).as_str();
             // A transaction may lack its invocation and its client, and a number as its client gets a prefix.

@@ -5,7 +5,7 @@
 
 use std::{cmp::Reverse, collections::BinaryHeap};
 
-use super::{Operation, Operations};
+use super::{Operations, RecordedOperation};
 
 /// The clients that share one name.
 #[derive(Clone, Default)]
@@ -59,7 +59,7 @@ impl Operations {
     }
 
     /// What follows the name of an operation's client, if each file has its own names.
-    pub(crate) fn file_of_client(&self, operation: &Operation) -> Option<&str> {
+    pub(crate) fn file_of_client(&self, operation: &RecordedOperation) -> Option<&str> {
         self.has_names_per_file
             .then(|| self.files[self.file_of(operation)].1.as_str())
     }
@@ -80,7 +80,7 @@ impl Operations {
     }
 
     /// Replaces the name of each operation's client.
-    fn rename(&mut self, mut new_name: impl FnMut(&Self, &Operation, &str) -> String) {
+    fn rename(&mut self, mut new_name: impl FnMut(&Self, &RecordedOperation, &str) -> String) {
         let old = std::mem::take(&mut self.clients);
         for at in 0..self.list.len() {
             let operation = &self.list[at];
@@ -90,7 +90,7 @@ impl Operations {
     }
 
     /// The ranks of an operation's start and end. Without an end, its client may have given up at once.
-    fn span(&self, operation: &Operation) -> (u32, u32) {
+    fn span(&self, operation: &RecordedOperation) -> (u32, u32) {
         (
             self.ranks[operation.invoked as usize],
             self.ranks[operation.completed as usize],
@@ -98,7 +98,7 @@ impl Operations {
     }
 
     /// The position of the joined file that has an operation's invocation.
-    fn file_of(&self, operation: &Operation) -> usize {
+    fn file_of(&self, operation: &RecordedOperation) -> usize {
         self.files
             .partition_point(|(first, _)| *first <= operation.invoked)
             .saturating_sub(1)

@@ -194,7 +194,7 @@ impl<'h> EventNames<'h> {
 
 /// A line in the form in which it is written.
 #[derive(Default, Serialize)]
-struct Written<'h> {
+struct OutputLine<'h> {
     r#type: &'static str,
     client: Name,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -209,7 +209,7 @@ struct Written<'h> {
     swapped: Option<bool>,
 }
 
-fn invocation(history: &History, op: OpId, client: Name) -> Written<'_> {
+fn invocation(history: &History, op: OpId, client: Name) -> OutputLine<'_> {
     let operation = &history.operations[op.at()];
     let value = |id| Some(history.value(id));
     let (f, expected, value) = match operation.action {
@@ -218,7 +218,7 @@ fn invocation(history: &History, op: OpId, client: Name) -> Written<'_> {
         Action::CompareAndSet { expected, new, .. } => ("cas", value(expected), value(new)),
         Action::Append(added) => ("append", None, value(added)),
     };
-    Written {
+    OutputLine {
         r#type: "invoke",
         client,
         f: Some(f),
@@ -229,7 +229,7 @@ fn invocation(history: &History, op: OpId, client: Name) -> Written<'_> {
     }
 }
 
-fn completion(history: &History, op: OpId, client: Name) -> Written<'_> {
+fn completion(history: &History, op: OpId, client: Name) -> OutputLine<'_> {
     let operation = &history.operations[op.at()];
     let ok = operation.status == Status::Ok;
     let (value, swapped) = match operation.action {
@@ -237,7 +237,7 @@ fn completion(history: &History, op: OpId, client: Name) -> Written<'_> {
         Action::CompareAndSet { swapped: false, .. } if ok => (None, Some(false)),
         _ => (None, None),
     };
-    Written {
+    OutputLine {
         r#type: match operation.status {
             Status::Ok => "ok",
             Status::Fail => "fail",
@@ -246,6 +246,6 @@ fn completion(history: &History, op: OpId, client: Name) -> Written<'_> {
         client,
         value,
         swapped,
-        ..Written::default()
+        ..OutputLine::default()
     }
 }

@@ -34,7 +34,7 @@ fn lines(text: &str) -> impl Iterator<Item = (u64, &str)> {
 }
 
 /// A micro-operation: whether it writes, its key and its value.
-type Step<'t> = (bool, &'t str, &'t str);
+type SessionMicroOp<'t> = (bool, &'t str, &'t str);
 
 fn is_write(verb: &str) -> Option<bool> {
     matches!(verb, "r" | "w").then_some(verb == "w")
@@ -45,7 +45,7 @@ fn is_number(text: &str) -> bool {
 }
 
 /// A step with its session and transaction.
-fn plume_step(line: &str) -> Option<(Step<'_>, &str, i64)> {
+fn plume_step(line: &str) -> Option<(SessionMicroOp<'_>, &str, i64)> {
     let (verb, rest) = line.split_at_checked(1)?;
     let mut rest = rest.strip_prefix('(')?.strip_suffix(')')?;
     // The fields are too short for a vectorized search to pay.
@@ -61,13 +61,13 @@ fn plume_step(line: &str) -> Option<(Step<'_>, &str, i64)> {
     has_numbers.then_some((step, session, rest.trim_ascii().parse().ok()?))
 }
 
-fn awdit_step(line: &str) -> Option<Step<'_>> {
+fn awdit_step(line: &str) -> Option<SessionMicroOp<'_>> {
     let mut words = line.split_ascii_whitespace();
     let step = (is_write(words.next()?)?, words.next()?, words.next()?);
     (words.next().is_none() && is_number(step.2)).then_some(step)
 }
 
-fn dbcop_step(word: &str) -> Option<Step<'_>> {
+fn dbcop_step(word: &str) -> Option<SessionMicroOp<'_>> {
     let write = word.split_once(":=").map(|(key, value)| (true, key, value));
     let step = write.or_else(|| {
         word.split_once("==")
@@ -159,7 +159,7 @@ struct Sessions {
 /// The methods for lines return `None` for a malformed one.
 impl Sessions {
     /// Adds a micro-operation. A read of `initial` found the key empty.
-    fn add(&mut self, (is_write, key, value): Step<'_>, initial: u8) -> Option<()> {
+    fn add(&mut self, (is_write, key, value): SessionMicroOp<'_>, initial: u8) -> Option<()> {
         self.is_open = true;
         if is_write {
             self.builder.write(key, value)

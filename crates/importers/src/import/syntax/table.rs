@@ -20,7 +20,7 @@ use crate::import::{
     mapping::{
         batch::Batch,
         columns::{Column, Columns},
-        event::{Function, Kind, not_utf8},
+        event::{EventKind, Function, not_utf8},
         fields::Fields,
         layout::Layout,
         records,
@@ -327,7 +327,7 @@ pub(super) fn json_of(cell: &str, value: &Json) -> String {
 
 /// Whether a row is the `ok` event of a read, and its cells for values are empty.
 fn is_read_without_value(row: &Fields) -> bool {
-    row.get(Column::Type).and_then(Kind::of_event) == Some(Kind::Ok)
+    row.get(Column::Type).and_then(EventKind::of_event) == Some(EventKind::Ok)
         && row
             .get(Column::Function)
             .is_some_and(|name| Function::is_read(&name.as_name()))

@@ -34,18 +34,18 @@ const MAX_DEPTH: usize = 128;
 
 /// A value as JSON text, and the line on which it begins.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Value {
+pub(crate) struct LocatedValue {
     pub(crate) line: u64,
     pub(crate) json: String,
 }
 
 /// The values of a decoded text.
-pub(crate) enum Values<'r> {
-    Text(Text<'r>),
+pub(crate) enum ValueReader<'r> {
+    Text(ChunkReader<'r>),
     Rows(Box<Rows<'r>>),
 }
 
-impl<'r> Values<'r> {
+impl<'r> ValueReader<'r> {
     pub(crate) fn new(mut reader: Box<dyn BufRead + 'r>) -> io::Result<Self> {
         let beginning = reader.fill_buf()?;
         let has_bracket = matches!(beginning.trim_ascii_start().first(), Some(b'{' | b'['));
@@ -80,7 +80,7 @@ impl<'r> Values<'r> {
     }
 
     fn text(reader: Box<dyn Read + 'r>, split: Split) -> Self {
-        Self::Text(Text {
+        Self::Text(ChunkReader {
             reader,
             split,
             buffer: Vec::new(),
@@ -91,7 +91,7 @@ impl<'r> Values<'r> {
     }
 
     /// The next value, unless the file has ended.
-    pub(crate) fn next(&mut self) -> Result<Option<Value>, ImportError> {
+    pub(crate) fn next(&mut self) -> Result<Option<LocatedValue>, ImportError> {
         match self {
             Self::Text(text) => text.next(),
             Self::Rows(rows) => rows.next_from(0),
@@ -99,7 +99,7 @@ impl<'r> Values<'r> {
     }
 
     /// The row or the object that begins in a later line, even within a list. The text before it is not parsed.
-    pub(crate) fn object_in(&mut self, line: u64) -> Option<Value> {
+    pub(crate) fn object_in(&mut self, line: u64) -> Option<LocatedValue> {
         let value = match self {
             Self::Text(text) => text.skip_to_object(line).and_then(|()| text.next()),
             Self::Rows(rows) => rows.next_from(line),
@@ -113,7 +113,7 @@ impl<'r> Values<'r> {
 type Split = fn(&[u8], u64, bool) -> Result<Option<(String, Range<usize>)>, Fault>;
 
 /// A text that is read in chunks.
-pub(crate) struct Text<'r> {
+pub(crate) struct ChunkReader<'r> {
     reader: Box<dyn Read + 'r>,
     split: Split,
     buffer: Vec<u8>,
@@ -123,8 +123,8 @@ pub(crate) struct Text<'r> {
     is_last: bool,
 }
 
-impl Text<'_> {
-    fn next(&mut self) -> Result<Option<Value>, ImportError> {
+impl ChunkReader<'_> {
+    fn next(&mut self) -> Result<Option<LocatedValue>, ImportError> {
         // A value is looked for in a growing window, so that its cost does not depend on the rest of the buffer.
         let mut window = 512;
         loop {
@@ -136,7 +136,7 @@ impl Text<'_> {
                 self.advance(span.start);
                 let line = self.line;
                 self.advance(span.len());
-                return Ok(Some(Value { line, json }));
+                return Ok(Some(LocatedValue { line, json }));
             } else if is_last {
                 return Ok(None);
             }
@@ -295,7 +295,7 @@ impl<'r> Rows<'r> {
     }
 
     /// The next row that is not empty, from some line on.
-    fn next_from(&mut self, first_line: u64) -> Result<Option<Value>, ImportError> {
+    fn next_from(&mut self, first_line: u64) -> Result<Option<LocatedValue>, ImportError> {
         let mut row = ByteRecord::new();
         let mut line = 0;
         while line < first_line || row.iter().all(<[u8]>::is_empty) {
@@ -326,6 +326,6 @@ impl<'r> Rows<'r> {
             json.extend([":", &json_of(cell, &value)]);
         }
         json.push('}');
-        Ok(Some(Value { line, json }))
+        Ok(Some(LocatedValue { line, json }))
     }
 }

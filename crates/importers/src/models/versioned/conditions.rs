@@ -4,7 +4,7 @@ use std::slice;
 
 use sibcheck_checkers::{ending::Ending, raw_json::Raw};
 
-use super::{ABSENT, Versioned};
+use super::{ABSENT, VersionedModel};
 use crate::{
     import::{
         FieldRole, OtherRoles,
@@ -14,7 +14,7 @@ use crate::{
     models::{
         Convention,
         conditions::{declared_texts, is_forced, is_if_absent, number_after_word, number_within},
-        event::{Event, NULL, REQUEST, Value, Version, value},
+        event::{CanonicalValue, ModelEvent, NULL, REQUEST, VersionToken, value},
         schema::Schema,
     },
 };
@@ -27,7 +27,7 @@ const MAX_MODE: u64 = 4;
 pub(super) const MAX_RETURNED: usize = 1_000;
 
 /// Refuses a declared expected value beside another condition, since a rejection could be for either.
-pub(super) fn demand_one_condition(event: &Event<'_>) -> Result<(), String> {
+pub(super) fn demand_one_condition(event: &ModelEvent<'_>) -> Result<(), String> {
     if !event.schema.declares(Role::Expected) {
         return Ok(());
     }
@@ -41,9 +41,9 @@ pub(super) fn demand_one_condition(event: &Event<'_>) -> Result<(), String> {
     Ok(())
 }
 
-impl Versioned {
+impl VersionedModel {
     /// Refuses several texts in the user's field for a put if absent, since only some of them can mean that.
-    pub(super) fn demand_one_mode(&mut self, event: &Event<'_>) -> Result<(), String> {
+    pub(super) fn demand_one_mode(&mut self, event: &ModelEvent<'_>) -> Result<(), String> {
         let is_open = event.schema.declares(Role::IfAbsent)
             && declared_texts(event, Role::IfAbsent).next().is_none();
         let field = is_open
@@ -58,14 +58,14 @@ impl Versioned {
     }
 
     /// Refuses a field for a put if absent whose other texts are versions, unless it is the condition too.
-    pub(super) fn demand_condition(&self, event: &Event<'_>) -> Result<(), String> {
+    pub(super) fn demand_condition(&self, event: &ModelEvent<'_>) -> Result<(), String> {
         if declared_texts(event, Role::IfAbsent).next().is_none() {
             return Ok(());
         }
         if let Some((path, mode)) = event.peek(REQUEST, Role::IfAbsent)
             && event.peek(REQUEST, Role::Condition).is_none()
             && !is_if_absent(event)
-            && let Some(version) = self.returned.get(&Version::of(mode))
+            && let Some(version) = self.returned.get(&VersionToken::of(mode))
             // A small number may also be a mode.
             && version.number().is_none_or(|number| number > MAX_MODE)
         {
@@ -78,8 +78,12 @@ impl Versioned {
     }
 
     /// Notes whether a condition is a tag that no response has returned, a number, or another text.
-    pub(super) fn note_condition(&mut self, event: &Event<'_>, expected: Option<&Version>) {
-        if let Some(tag @ Version::Tag(_)) = expected
+    pub(super) fn note_condition(
+        &mut self,
+        event: &ModelEvent<'_>,
+        expected: Option<&VersionToken>,
+    ) {
+        if let Some(tag @ VersionToken::Tag(_)) = expected
             && !event.is_rejected()
             && self.returned.len() < MAX_RETURNED
             && !self.returned.contains(tag)
@@ -94,13 +98,13 @@ impl Versioned {
                 self.field_of_texts.get_or_insert_with(|| path.text.clone());
                 self.expected_texts += 1;
                 self.has_numbered_text |= number_after_word(version)
-                    .is_some_and(|number| self.returned.contains(&Version::Number(number)));
+                    .is_some_and(|number| self.returned.contains(&VersionToken::Number(number)));
             }
         }
     }
 
     /// Notes a `cas` whose value may be the pair of what it expects and what it writes, as that of a register is.
-    pub(super) fn note_pair(&mut self, event: &Event<'_>) {
+    pub(super) fn note_pair(&mut self, event: &ModelEvent<'_>) {
         if self.counts || event.function() != "cas" {
             return;
         }
@@ -116,7 +120,7 @@ impl Versioned {
     }
 
     /// A value, or null for a hash of zeros if that stands for an absent key.
-    pub(super) fn unless_zeros(&mut self, event: &Event<'_>, raw: Raw<'_>) -> Value {
+    pub(super) fn unless_zeros(&mut self, event: &ModelEvent<'_>, raw: Raw<'_>) -> CanonicalValue {
         let is_hash = raw.is_string() && is_zeros(raw.0.trim_matches('"'));
         self.has_zeros |= is_hash;
         if is_hash && event.follows(Convention::UnseenTagIsAbsent) {
@@ -127,14 +131,17 @@ impl Versioned {
     }
 
     /// See [`Request::expected`]. Only a `cas` can expect null or an empty text.
-    pub(super) fn bare_expected(&mut self, event: &Event<'_>) -> Option<(Value, bool)> {
+    pub(super) fn bare_expected(
+        &mut self,
+        event: &ModelEvent<'_>,
+    ) -> Option<(CanonicalValue, bool)> {
         let (path, raw) = event.peek(REQUEST, Role::Condition)?;
         let is_bare = path.name == "expected" && !event.schema.declares(Role::Condition);
         // The user may have named a value as the condition, which shows only if it is a text.
         let is_text = event.schema.declares(Role::Condition)
             && raw.is_string()
             && !matches!(raw.0, "\"\"" | "\"*\"")
-            && Version::of(raw).number().is_none();
+            && VersionToken::of(raw).number().is_none();
         if self.counts
             || !is_bare && !is_text
             || event.is_missing()
@@ -156,7 +163,7 @@ impl Versioned {
             !raw.is_null() && self.written.of(&(event.key, expected.clone())).writes > 0;
         self.expects_values |= was_written;
         self.expects_written |= was_written && is_bare;
-        let version = Version::of(raw);
+        let version = VersionToken::of(raw);
         let was_returned = version == ABSENT
             || self.returned.contains(&version)
             || self.returned.len() >= MAX_RETURNED;
@@ -166,7 +173,7 @@ impl Versioned {
     }
 
     /// Replaces a text by the version that the whole file shows it to stand for.
-    pub(super) fn settle(&self, condition: &mut Version) {
+    pub(super) fn settle(&self, condition: &mut VersionToken) {
         if !self.keeps_tombstones && self.tags_of_absence == slice::from_ref(condition)
             || self.reads_unseen_as_absent && self.unseen_tags.contains(condition)
         {
@@ -174,7 +181,7 @@ impl Versioned {
         } else if let Some(number) =
             number_within(condition).filter(|_| self.returns_versions && !self.returns_tags)
         {
-            *condition = Version::Number(number.saturating_add(self.shift));
+            *condition = VersionToken::Number(number.saturating_add(self.shift));
         }
     }
 

@@ -3,7 +3,7 @@
 use sibcheck_checkers::{ending::Ending, raw_json::Raw, sequential::Call};
 
 use super::{
-    ABSENT, Request, UNREAD, Versioned,
+    ABSENT, UNREAD, VersionedModel, VersionedRequest,
     conditions::{MAX_RETURNED, demand_one_condition},
     old_values::{is_zero, unwrapped},
     responses::Responses,
@@ -19,9 +19,11 @@ use crate::{
         objects::absent::is_word_for_none,
     },
     models::{
-        Convention, Decode, Untested,
+        Convention, Decode, UntestedReason,
         conditions::{existence, has_declared_text, is_forced, number_within},
-        event::{Event, NULL, REQUEST, RESPONSE, Value, Version, unknown, value},
+        event::{
+            CanonicalValue, ModelEvent, NULL, REQUEST, RESPONSE, VersionToken, unknown, value,
+        },
         readings::other_versions,
         schema::{Path, Schema},
     },
@@ -29,20 +31,20 @@ use crate::{
 
 /// Whether the user has said that the `version` of a request is no condition: another field is that, or it is what a record
 /// has returned.
-fn is_only_returned(event: &Event<'_>, version: &Path) -> bool {
+fn is_only_returned(event: &ModelEvent<'_>, version: &Path) -> bool {
     let is_returned = version.text == "version" || is_in_result(&version.text);
     event.schema.declares(Role::Condition) && !version.has_role(Role::Condition)
         || event.schema.declares(Role::Version) && is_returned && event.is_record()
 }
 
-fn has_weak_tag(event: &Event<'_>, side: usize, role: Role) -> bool {
+fn has_weak_tag(event: &ModelEvent<'_>, side: usize, role: Role) -> bool {
     event
         .peek(side, role)
         .is_some_and(|(_, tag)| tag.0.starts_with("\"W/"))
 }
 
 /// Whether a test for a key has found it.
-fn contains(event: &Event<'_>) -> Result<bool, String> {
+fn contains(event: &ModelEvent<'_>) -> Result<bool, String> {
     let flag = |raw: Raw<'_>| matches!(raw.0, "true" | "false" | "1" | "0").then(|| !is_false(raw));
     let result = event.result().or(event.given(RESPONSE, Role::Value));
     // A record may have its result in the place of a value.
@@ -61,41 +63,41 @@ fn contains(event: &Event<'_>) -> Result<bool, String> {
     })
 }
 
-impl Versioned {
+impl VersionedModel {
     /// The version with a role, unless it stands for any.
-    fn version(&mut self, event: &Event<'_>, side: usize, role: Role) -> Option<Version> {
+    fn version(&mut self, event: &ModelEvent<'_>, side: usize, role: Role) -> Option<VersionToken> {
         let raw = event
             .given(side, role)
             .filter(|raw| !matches!(raw.0, "\"\"" | "\"*\"" | "-1"))?;
         let is_tag = event.peek(side, role)?.0.is_tag && (side == RESPONSE || raw.is_string());
         let are_tags = event.schema.declares(Role::Etag) && !event.schema.etags_increase();
         let parse = if are_tags {
-            Version::of_tag
+            VersionToken::of_tag
         } else {
-            Version::of
+            VersionToken::of
         };
         let version = match parse(raw) {
-            Version::Number(0) if is_tag && raw.is_string() && self.shift == 0 => {
-                Version::Tag("0".into())
+            VersionToken::Number(0) if is_tag && raw.is_string() && self.shift == 0 => {
+                VersionToken::Tag("0".into())
             }
-            Version::Number(number) => Version::Number(number.saturating_add(self.shift)),
-            tag @ Version::Tag(_) => tag,
+            VersionToken::Number(number) => VersionToken::Number(number.saturating_add(self.shift)),
+            tag @ VersionToken::Tag(_) => tag,
         };
         let wraps_number = side == REQUEST && number_within(&version).is_some();
         let is_unordered = is_tag || version.number().is_none() && !wraps_number;
         self.has_tags |= is_unordered && side == RESPONSE;
         self.expects_tags |= is_unordered && side == REQUEST;
         self.has_numbers |= version != ABSENT;
-        self.has_first |= version == Version::Number(1);
+        self.has_first |= version == VersionToken::Number(1);
         Some(version)
     }
 
     /// The value that a read has found, unless it only shows that there is one.
     fn found_by_read(
         &mut self,
-        event: &Event<'_>,
-        returned: Option<&Version>,
-    ) -> Result<Option<Value>, String> {
+        event: &ModelEvent<'_>,
+        returned: Option<&VersionToken>,
+    ) -> Result<Option<CanonicalValue>, String> {
         if event.function() == "contains" {
             let is_present = contains(event)?;
             self.has_unwritten |= is_present && !self.written_keys.contains(&event.key);
@@ -134,11 +136,15 @@ impl Versioned {
         Ok((!(has_only_version && event.follows(Convention::ReadsOmitValues))).then_some(found))
     }
 
-    fn get(&mut self, event: &Event<'_>, returned: Option<Version>) -> Result<Request, String> {
+    fn get(
+        &mut self,
+        event: &ModelEvent<'_>,
+        returned: Option<VersionToken>,
+    ) -> Result<VersionedRequest, String> {
         let name = event.peek(RESPONSE, Role::Version).map(|(path, _)| path);
         let found = self.found_by_read(event, returned.as_ref())?;
         let is_absent = found == Some(NULL);
-        if let Some(tag @ Version::Tag(_)) = &returned
+        if let Some(tag @ VersionToken::Tag(_)) = &returned
             && is_absent
             && self.tags_of_absence.len() < 2
             && !self.tags_of_absence.contains(tag)
@@ -148,11 +154,11 @@ impl Versioned {
         event.follows(Convention::Preloaded);
         self.has_read_null |=
             is_absent && event.function() != "contains" || event.options.absent.is_some();
-        let mut request = Request {
+        let mut request = VersionedRequest {
             key: event.key,
             version: returned.filter(|_| !is_absent),
             is_present: found.is_none(),
-            ..Request::default()
+            ..VersionedRequest::default()
         };
         if request.version == Some(ABSENT) {
             event.follows(Convention::VersionsFromZero);
@@ -177,9 +183,9 @@ impl Versioned {
     /// The version that a put expects, and the returned one unless that only repeats the request.
     fn versions_of_put(
         &mut self,
-        event: &Event<'_>,
-        returned: Option<Version>,
-    ) -> (Option<Version>, Option<Version>) {
+        event: &ModelEvent<'_>,
+        returned: Option<VersionToken>,
+    ) -> (Option<VersionToken>, Option<VersionToken>) {
         let named = self
             .version(event, REQUEST, Role::Condition)
             .map(|version| {
@@ -190,7 +196,7 @@ impl Versioned {
                     .or(wrapped)
                     .filter(|_| event.follows(Convention::NamesNextVersion));
                 // No version comes before 0.
-                next.map_or(version, |next| Version::Number(next.wrapping_sub(1)))
+                next.map_or(version, |next| VersionToken::Number(next.wrapping_sub(1)))
             });
         let is_bare = self.counts
             && named.is_none()
@@ -223,7 +229,7 @@ impl Versioned {
     }
 
     /// Rejects a conditional write whose response has no flag of success, if the store leaves out a false one.
-    fn demand_flag(&mut self, event: &Event<'_>, written: &Value) {
+    fn demand_flag(&mut self, event: &ModelEvent<'_>, written: &CanonicalValue) {
         let is_yes = |(path, flag): (&Path, Raw<'_>)| {
             matches!(
                 path.role,
@@ -237,7 +243,11 @@ impl Versioned {
     }
 
     /// A delete. Without a condition, its flag may say whether the key existed.
-    fn delete(&mut self, event: &Event<'_>, returned: Option<Version>) -> Request {
+    fn delete(
+        &mut self,
+        event: &ModelEvent<'_>,
+        returned: Option<VersionToken>,
+    ) -> VersionedRequest {
         let is_plain = event
             .peek(REQUEST, Role::Condition)
             .is_none_or(|(_, condition)| condition.is_null());
@@ -272,7 +282,7 @@ impl Versioned {
             && !is_yes_or_no;
         let mut open_result = request.open_result.take().unwrap_or_default();
         open_result.function = function;
-        let is_data = |own: &Value| !is_yes_or_no && of_result(Raw(own)).is_none();
+        let is_data = |own: &CanonicalValue| !is_yes_or_no && of_result(Raw(own)).is_none();
         if open_result.own.as_ref().is_some_and(is_data) {
             responses.has_own_values = true;
         }
@@ -300,7 +310,12 @@ impl Versioned {
         request
     }
 
-    fn put(&mut self, event: &Event<'_>, written: Value, returned: Option<Version>) -> Request {
+    fn put(
+        &mut self,
+        event: &ModelEvent<'_>,
+        written: CanonicalValue,
+        returned: Option<VersionToken>,
+    ) -> VersionedRequest {
         let (expected, returned) = self.versions_of_put(event, returned);
         let (if_absent, if_present) = existence(event);
         self.returns_weak_tags |= has_weak_tag(event, RESPONSE, Role::Version);
@@ -324,7 +339,7 @@ impl Versioned {
         if expected.is_none() {
             self.sentinels.note(event, written != NULL);
         }
-        let mut request = Request::default();
+        let mut request = VersionedRequest::default();
         let has_two_conditions = if_present && (if_absent || expected.is_some());
         if event.is_rejected() && !event.is_missing() && has_two_conditions {
             // Either of its two conditions may have been false.
@@ -362,7 +377,7 @@ impl Versioned {
             self.written.write((event.key, written.clone()));
             self.written_keys
                 .extend((written != NULL).then_some(event.key));
-            request = Request {
+            request = VersionedRequest {
                 key: event.key,
                 value: if_absent.then_some(NULL),
                 version: expected,
@@ -381,8 +396,8 @@ impl Versioned {
     }
 }
 
-impl Decode for Versioned {
-    fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
+impl Decode for VersionedModel {
+    fn decode(&mut self, event: &ModelEvent<'_>) -> Result<Option<Call<Self>>, String> {
         self.has_keys |= event.key > 0;
         self.has_outputs |= self.returns_old_values && event.peek(RESPONSE, Role::Output).is_some();
         self.demand_one_mode(event)?;
@@ -396,7 +411,7 @@ impl Decode for Versioned {
         let returned = self.version(event, RESPONSE, Role::Version);
         self.demand_condition(event)?;
         self.returns_versions |= returned.is_some();
-        self.returns_tags |= matches!(returned, Some(Version::Tag(_)));
+        self.returns_tags |= matches!(returned, Some(VersionToken::Tag(_)));
         if self.returned.len() < MAX_RETURNED {
             self.returned.extend(returned.clone());
         }
@@ -421,11 +436,11 @@ impl Decode for Versioned {
                 let mut request = self.delete(event, returned);
                 match event
                     .result()
-                    .map(Version::of)
+                    .map(VersionToken::of)
                     .filter(|_| request.put.is_some())
                 {
-                    Some(Version::Number(0)) => request.value = Some(NULL),
-                    Some(Version::Number(1)) => request.is_present = true,
+                    Some(VersionToken::Number(0)) => request.value = Some(NULL),
+                    Some(VersionToken::Number(1)) => request.is_present = true,
                     _ => {}
                 }
                 request
@@ -434,7 +449,7 @@ impl Decode for Versioned {
         };
         self.note_tag(event, &request);
         let response = event.response().or(request.may_be_rejected.then_some(()));
-        let has_content = request != Request::default();
+        let has_content = request != VersionedRequest::default();
         request.key = event.key;
         self.has_unwritten |= self.unwritten(&request).is_some();
         Ok(has_content.then_some((request, response)))
@@ -496,16 +511,16 @@ impl Decode for Versioned {
         other_versions(schema).chain(others.into_iter().flatten())
     }
 
-    fn untested(&self) -> Option<Untested> {
+    fn untested(&self) -> Option<UntestedReason> {
         if self.has_cas && !self.has_conditional_cas {
-            return Some(Untested::Unread);
+            return Some(UntestedReason::Unread);
         } else if let Some(finding) = &self.unwritten_rejection {
-            return Some(Untested::UnwrittenRejection(finding.clone()));
+            return Some(UntestedReason::UnwrittenRejection(finding.clone()));
         }
         let path = self
             .field_without_match()
             .filter(|_| self.has_numbered_text)?;
-        Some(Untested::NeverMatch(path.to_owned()))
+        Some(UntestedReason::NeverMatch(path.to_owned()))
     }
 
     fn allows(&self, convention: Convention) -> bool {

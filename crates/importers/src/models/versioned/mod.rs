@@ -22,24 +22,24 @@ use sibcheck_checkers::{
 
 use super::{
     Convention, Options,
-    event::{NULL, Value, Version},
+    event::{CanonicalValue, NULL, VersionToken},
     sentinels::Sentinels,
     shared_array::Array,
-    written::Written,
+    written::ValueUses,
 };
 
-const ABSENT: Version = Version::Number(0);
+const ABSENT: VersionToken = VersionToken::Number(0);
 
 /// Stands for any value that is written once, by a put that timed out, and never read.
-const UNREAD: Value = Value::const_new("an unread value");
+const UNREAD: CanonicalValue = CanonicalValue::const_new("an unread value");
 
 /// Stand for the first state of a key that may have been preloaded, and for its value if it was.
-const UNTOUCHED: Value = Value::const_new("an unknown first value");
-const PRELOADED: Value = Value::const_new("a preloaded value");
+const UNTOUCHED: CanonicalValue = CanonicalValue::const_new("an unknown first value");
+const PRELOADED: CanonicalValue = CanonicalValue::const_new("a preloaded value");
 
 #[derive(Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
-pub(super) struct Versioned {
+pub(super) struct VersionedModel {
     /// Whether each put adds 1.
     counts: bool,
     /// What is added to the numbers of a file, so that 0 means absent.
@@ -62,11 +62,11 @@ pub(super) struct Versioned {
     /// The path of the first condition that may be a value.
     expected_field: Option<String>,
     /// The first text in the user's field for a put if absent.
-    first_mode: Option<Value>,
+    first_mode: Option<CanonicalValue>,
     /// The first versions that were returned.
-    returned: BTreeSet<Version>,
+    returned: BTreeSet<VersionToken>,
     /// The tags that puts have expected without a rejection, although they were not among them.
-    unseen_tags: BTreeSet<Version>,
+    unseen_tags: BTreeSet<VersionToken>,
     reads_unseen_as_absent: bool,
     /// Whether a written or expected value is a hash of zeros.
     has_zeros: bool,
@@ -75,7 +75,7 @@ pub(super) struct Versioned {
     fills_results: bool,
     deletes_report_existence: bool,
     /// The keys from which a get has returned 0 or an empty text, with that value.
-    zeros_read: BTreeSet<(u32, Value)>,
+    zeros_read: BTreeSet<(u32, CanonicalValue)>,
     /// Whether a condition has a number, and how many have only a text, in which undeclared field.
     expects_numbers: bool,
     expected_texts: usize,
@@ -94,7 +94,7 @@ pub(super) struct Versioned {
     /// Whether a value was read that no earlier operation writes.
     has_unwritten: bool,
     /// The first such value that is 0 or a word for none, and whether reads are known to have another sign for that.
-    word_for_none: Option<Value>,
+    word_for_none: Option<CanonicalValue>,
     has_read_null: bool,
     /// Whether a condition is a tag, unless it is a value.
     expects_tags: bool,
@@ -114,38 +114,38 @@ pub(super) struct Versioned {
     /// The remark on the first rejected write that has found a value which no operation writes.
     unwritten_rejection: Option<String>,
     reuses_tags: bool,
-    written: Written<(u32, Value)>,
+    written: ValueUses<(u32, CanonicalValue)>,
     /// The aliases of the reads that have returned a value, and of those that have returned a version without one.
     reading_values: BTreeSet<u8>,
     reading_versions: BTreeSet<u8>,
     /// The version that each key had without a value before its first put, and whether one ever had another without a value.
-    empty_starts: BTreeMap<u32, Version>,
+    empty_starts: BTreeMap<u32, VersionToken>,
     is_emptied: bool,
     /// The keys that the operations so far have put.
     written_keys: BTreeSet<u32>,
     tags: tags::Tags,
     /// The first two tags that reads have returned without a value. If there is only one, it means absent.
-    tags_of_absence: Vec<Version>,
+    tags_of_absence: Vec<VersionToken>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct State {
-    value: Value,
+pub(super) struct VersionedState {
+    value: CanonicalValue,
     /// `None` if no response has shown it.
-    version: Option<Version>,
+    version: Option<VersionToken>,
     /// The least number that the latest write can have.
     floor: u64,
     /// While the version is unknown: those that it is not, in order.
-    excluded: Vec<Version>,
+    excluded: Vec<VersionToken>,
     /// While the version is unknown: the latest tag that was seen, and its value.
-    last_tag: Option<Box<(Version, Value)>>,
+    last_tag: Option<Box<(VersionToken, CanonicalValue)>>,
     /// The value that each reused tag has had since tags last started again.
     tagged: Array,
 }
 
-impl State {
+impl VersionedState {
     /// The state of a key before any write.
-    fn first(value: Value) -> Self {
+    fn first(value: CanonicalValue) -> Self {
         Self {
             version: (value == NULL).then_some(ABSENT),
             value,
@@ -159,16 +159,16 @@ impl State {
 
 /// What an operation found, and what it wrote.
 #[derive(Default, PartialEq, Eq, Hash)]
-pub(super) struct Request {
+pub(super) struct VersionedRequest {
     key: u32,
-    value: Option<Value>,
-    version: Option<Version>,
-    other_than: Option<Version>,
+    value: Option<CanonicalValue>,
+    version: Option<VersionToken>,
+    other_than: Option<VersionToken>,
     /// Whether it found some value.
     is_present: bool,
     /// A number that the version does not exceed.
     at_most: Option<u64>,
-    put: Option<(Value, Option<Version>)>,
+    put: Option<(CanonicalValue, Option<VersionToken>)>,
     /// Whether it does nothing if it finds another version.
     may_be_rejected: bool,
     /// Whether it does nothing if it finds the value that it writes.
@@ -176,12 +176,12 @@ pub(super) struct Request {
     /// What a write has returned, until the whole file shows what that means.
     open_result: Option<Box<responses::OpenResult>>,
     /// A value that it has not found.
-    other_value: Option<Value>,
+    other_value: Option<CanonicalValue>,
     /// What a condition has that may be a value, and whether that was rejected, until the whole file shows if it is a value or a version.
-    expected: Option<Box<(Value, bool)>>,
+    expected: Option<Box<(CanonicalValue, bool)>>,
 }
 
-impl Versioned {
+impl VersionedModel {
     pub(super) fn new(counts: bool, options: &Options) -> Self {
         let follows = |convention| options.conventions.contains(&convention);
         let keeps_tombstones = follows(Convention::DeletesHaveVersions);
@@ -220,7 +220,7 @@ impl Versioned {
     }
 
     /// Notes that a state has a version, unless it cannot have it.
-    fn reveal(&self, state: &mut State, version: Option<&Version>) -> bool {
+    fn reveal(&self, state: &mut VersionedState, version: Option<&VersionToken>) -> bool {
         let Some(version) = version else {
             return true;
         };
@@ -240,7 +240,7 @@ impl Versioned {
     }
 
     /// Notes that a state has not a version, unless it must have it.
-    fn rule_out(&self, state: &mut State, version: &Version) -> bool {
+    fn rule_out(&self, state: &mut VersionedState, version: &VersionToken) -> bool {
         let is_below = self.is_ordered() && version.number() < Some(state.floor);
         if state.version.is_none()
             && *version != ABSENT
@@ -248,7 +248,8 @@ impl Versioned {
             && let Err(place) = state.excluded.binary_search(version)
         {
             state.excluded.insert(place, version.clone());
-            while self.is_ordered() && state.excluded.first() == Some(&Version::Number(state.floor))
+            while self.is_ordered()
+                && state.excluded.first() == Some(&VersionToken::Number(state.floor))
             {
                 state.excluded.remove(0);
                 state.floor = state.floor.saturating_add(1);
@@ -258,7 +259,7 @@ impl Versioned {
     }
 
     /// The value that an operation has found, if none of those so far writes it.
-    fn unwritten<'r>(&self, request: &'r Request) -> Option<&'r Value> {
+    fn unwritten<'r>(&self, request: &'r VersionedRequest) -> Option<&'r CanonicalValue> {
         let expected = request.expected.as_deref();
         let accepted = expected.filter(|(_, is_rejected)| !is_rejected && self.compares_values());
         let found = request.value.as_ref().or(accepted.map(|(value, _)| value));
@@ -268,12 +269,20 @@ impl Versioned {
     }
 
     /// The state after an operation.
-    fn next(&mut self, state: &State, request: &Request) -> Result<State, &'static str> {
+    fn next(
+        &mut self,
+        state: &VersionedState,
+        request: &VersionedRequest,
+    ) -> Result<VersionedState, &'static str> {
         let next = self.apply(state, request)?;
         self.tags.remember(request.key, next)
     }
 
-    fn apply(&self, state: &State, request: &Request) -> Result<State, &'static str> {
+    fn apply(
+        &self,
+        state: &VersionedState,
+        request: &VersionedRequest,
+    ) -> Result<VersionedState, &'static str> {
         let mut old = state.clone();
         if request.may_find_own && matches!(&request.put, Some((own, _)) if *own == old.value) {
             return Ok(old);
@@ -313,13 +322,16 @@ impl Versioned {
         let cannot_follow = "its new version cannot follow the old one";
         if *value == NULL && !self.keeps_tombstones {
             // A delete may return the version that it has deleted, and anything if there was none.
-            let number = version.as_ref().and_then(Version::number).filter(|number| {
-                *number > 0 && old.value != NULL && self.is_ordered() && !self.restarts
-            });
+            let number = version
+                .as_ref()
+                .and_then(VersionToken::number)
+                .filter(|number| {
+                    *number > 0 && old.value != NULL && self.is_ordered() && !self.restarts
+                });
             let floor = Some(number.unwrap_or(old.floor))
                 .filter(|floor| *floor >= old.floor)
                 .ok_or(cannot_follow)?;
-            return Ok(State {
+            return Ok(VersionedState {
                 value: NULL,
                 version: Some(ABSENT),
                 floor: if self.restarts { 0 } else { floor },
@@ -329,9 +341,9 @@ impl Versioned {
             });
         }
         let floor = old.floor.saturating_add(self.is_ordered().into());
-        let mut new = State {
+        let mut new = VersionedState {
             value: value.clone(),
-            version: self.counts.then_some(Version::Number(floor)),
+            version: self.counts.then_some(VersionToken::Number(floor)),
             floor,
             excluded: Vec::new(),
             last_tag: None,
@@ -355,18 +367,23 @@ impl Versioned {
     }
 }
 
-impl Model for Versioned {
-    type State = State;
-    type Request = Request;
+impl Model for VersionedModel {
+    type State = VersionedState;
+    type Request = VersionedRequest;
     type Response = ();
 
-    fn initial(&mut self) -> State {
-        State::first(if self.is_preloaded { UNTOUCHED } else { NULL })
+    fn initial(&mut self) -> VersionedState {
+        VersionedState::first(if self.is_preloaded { UNTOUCHED } else { NULL })
     }
 
-    fn step(&mut self, state: &State, request: &Request, _: Option<&()>) -> Step<State> {
+    fn step(
+        &mut self,
+        state: &VersionedState,
+        request: &VersionedRequest,
+        _: Option<&()>,
+    ) -> Step<VersionedState> {
         if state.value == UNTOUCHED {
-            let firsts = [NULL, PRELOADED].map(State::first);
+            let firsts = [NULL, PRELOADED].map(VersionedState::first);
             let next = firsts
                 .iter()
                 .filter_map(|first| self.next(first, request).ok());
@@ -391,17 +408,17 @@ impl Model for Versioned {
 
     fn describe(
         &mut self,
-        State {
+        VersionedState {
             value,
             version,
             floor,
             ..
-        }: &State,
+        }: &VersionedState,
     ) -> String {
         let floor = floor.saturating_sub(self.shift);
         match version {
-            Some(Version::Number(0)) if floor > 0 => format!("{value} after version {floor}"),
-            Some(Version::Number(number)) => {
+            Some(VersionToken::Number(0)) if floor > 0 => format!("{value} after version {floor}"),
+            Some(VersionToken::Number(number)) => {
                 format!("{value} at version {}", number.saturating_sub(self.shift))
             }
             Some(tag) => format!("{value} at version {tag}"),
@@ -410,12 +427,12 @@ impl Model for Versioned {
         }
     }
 
-    fn is_read_only(&self, request: &Request, _: Option<&()>) -> Option<bool> {
+    fn is_read_only(&self, request: &VersionedRequest, _: Option<&()>) -> Option<bool> {
         // A read may reveal a version, or a rejection rule one out. But where it changes nothing, placing it loses no order.
         Some(request.put.is_none())
     }
 
-    fn is_observation(&self, request: &Request, (): &()) -> bool {
+    fn is_observation(&self, request: &VersionedRequest, (): &()) -> bool {
         !request.may_be_rejected
             && (request.version.is_some()
                 || request.value.is_some()
@@ -424,8 +441,14 @@ impl Model for Versioned {
                 || !matches!(request.put, Some((_, None))))
     }
 
-    fn is_too_late(&self, state: &State, request: &Request, _: Option<&()>) -> bool {
-        let number = |version: Option<&Version>| version?.number().filter(|number| *number > 0);
+    fn is_too_late(
+        &self,
+        state: &VersionedState,
+        request: &VersionedRequest,
+        _: Option<&()>,
+    ) -> bool {
+        let number =
+            |version: Option<&VersionToken>| version?.number().filter(|number| *number > 0);
         let written = request
             .put
             .as_ref()
@@ -442,7 +465,7 @@ impl Model for Versioned {
         self.tags.arrays.bytes()
     }
 
-    fn deadline(&self, request: &Request) -> Option<TimeNs> {
+    fn deadline(&self, request: &VersionedRequest) -> Option<TimeNs> {
         // A read may have found the same value preloaded.
         let put = request.put.as_ref().filter(|_| !self.is_preloaded);
         let (value, _) = put.filter(|(value, _)| *value != NULL)?;

@@ -3,7 +3,7 @@
 use sibcheck_checkers::{ending::Ending, raw_json::Raw};
 
 use super::{
-    Request, Versioned,
+    VersionedModel, VersionedRequest,
     responses::{OpenResult, Responses},
 };
 use crate::{
@@ -13,7 +13,7 @@ use crate::{
     },
     models::{
         Convention,
-        event::{Event, NULL, REQUEST, RESPONSE, Value},
+        event::{CanonicalValue, ModelEvent, NULL, REQUEST, RESPONSE},
     },
 };
 
@@ -23,7 +23,7 @@ pub(super) fn is_zero(value: &str) -> bool {
 }
 
 /// The value within a result such as `{"Ok":4}`, as Rust's serde writes it, unless values have that form themselves.
-pub(super) fn unwrapped<'r>(result: Raw<'r>, event: &Event<'_>) -> Raw<'r> {
+pub(super) fn unwrapped<'r>(result: Raw<'r>, event: &ModelEvent<'_>) -> Raw<'r> {
     let within = |raw: Raw<'r>| raw.field("Ok").filter(|_| raw.fields().count() == 1);
     let own = event.peek(REQUEST, Role::Value);
     let is_value = || own.is_some_and(|(_, own)| own.field("Ok").is_some());
@@ -32,7 +32,7 @@ pub(super) fn unwrapped<'r>(result: Raw<'r>, event: &Event<'_>) -> Raw<'r> {
 
 /// The result of a write, unless that is only an object around the place of one: Porcupine's output, or a response that
 /// lacks the declared path.
-fn own_result<'e>(event: &Event<'e>) -> Option<Raw<'e>> {
+fn own_result<'e>(event: &ModelEvent<'e>) -> Option<Raw<'e>> {
     let fields = event.options.fields.iter();
     let mut outputs = fields.filter_map(|field| field.path_with(Role::Output));
     let is_wrapper = match event
@@ -49,9 +49,14 @@ fn own_result<'e>(event: &Event<'e>) -> Option<Raw<'e>> {
         .filter(|result| !(is_wrapper && result.is_object()))
 }
 
-impl Versioned {
+impl VersionedModel {
     /// The value that a write has found, if the store returns that, as Java's `put` and `putIfAbsent` do.
-    fn old_value(&self, event: &Event<'_>, result: Raw<'_>, if_absent: bool) -> Option<Value> {
+    fn old_value(
+        &self,
+        event: &ModelEvent<'_>,
+        result: Raw<'_>,
+        if_absent: bool,
+    ) -> Option<CanonicalValue> {
         let result = unwrapped(result, event);
         if matches!(result.0, "true" | "false") || of_result(result).is_some() {
             return None;
@@ -72,7 +77,7 @@ impl Versioned {
     }
 
     /// The value that a rejected write may have found, unless it only repeats the request.
-    fn result_of_rejection(event: &Event<'_>, result: Raw<'_>) -> Option<Value> {
+    fn result_of_rejection(event: &ModelEvent<'_>, result: Raw<'_>) -> Option<CanonicalValue> {
         let request = [Role::Value, Role::Condition].map(|role| event.peek(REQUEST, role));
         let request = request.into_iter().flatten().map(|(_, own)| own);
         let found = event.unless_absent(unwrapped(result, event));
@@ -80,7 +85,7 @@ impl Versioned {
     }
 
     /// Lets a rejected write read the value that it has found, if some operation writes that. Otherwise returns a remark on it.
-    pub(super) fn apply_rejection(&self, request: &mut Request) -> Option<String> {
+    pub(super) fn apply_rejection(&self, request: &mut VersionedRequest) -> Option<String> {
         let found = request.open_result.as_mut()?.found_by_rejection.take()?;
         request.open_result = None;
         if self.written.of(&(request.key, found.clone())).writes == 0 {
@@ -93,10 +98,10 @@ impl Versioned {
     /// The old value that a write has returned, or else the result that may be one.
     pub(super) fn found_by_write(
         &mut self,
-        event: &Event<'_>,
-        written: &Value,
+        event: &ModelEvent<'_>,
+        written: &CanonicalValue,
         if_absent: bool,
-    ) -> (Option<Value>, Option<Box<OpenResult>>) {
+    ) -> (Option<CanonicalValue>, Option<Box<OpenResult>>) {
         self.creates_may_return_values |= if_absent && event.flag().is_none();
         let Some(result) = own_result(event) else {
             let is_omitted =
@@ -147,7 +152,7 @@ impl Versioned {
     }
 
     /// Notes a write that has succeeded without a result, as in an empty cell, although the store returns old values.
-    fn omission(&mut self, event: &Event<'_>, written: &Value) -> OpenResult {
+    fn omission(&mut self, event: &ModelEvent<'_>, written: &CanonicalValue) -> OpenResult {
         let function = Responses::position(&mut self.responses, event);
         self.responses[function].has_omitted = true;
         event.follows(Convention::FillsResults);
@@ -179,7 +184,7 @@ impl Versioned {
     }
 
     /// The old value of a write without a result: its own value if results have no other place, and otherwise null.
-    fn implied(&self, open_result: &OpenResult, is_delete: bool) -> Option<Value> {
+    fn implied(&self, open_result: &OpenResult, is_delete: bool) -> Option<CanonicalValue> {
         let responses = &self.responses[open_result.function];
         let has_no_place = !self.has_outputs || is_delete && !responses.has_results();
         match open_result.own.as_ref().filter(|_| has_no_place) {
@@ -191,7 +196,7 @@ impl Versioned {
     }
 
     /// Adds what the result of a write says, given the other responses of its function.
-    pub(super) fn apply_result(&self, request: &mut Request) {
+    pub(super) fn apply_result(&self, request: &mut VersionedRequest) {
         let Some(open_result) = request.open_result.take() else {
             return;
         };

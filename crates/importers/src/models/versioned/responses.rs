@@ -4,14 +4,14 @@ use compact_str::CompactString;
 
 use crate::models::{
     conditions::{existence, is_forced},
-    event::{Event, Value},
+    event::{CanonicalValue, ModelEvent},
 };
 
 /// What the operations of one function have returned. Another function with the same meaning need not respond alike.
 #[derive(Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Responses {
-    /// Its name, its [`Event::alias`], and the flags that change what it does.
+    /// Its name, its [`ModelEvent::alias`], and the flags that change what it does.
     function: (CompactString, u8, [bool; 3]),
     /// Whether a delete without a condition has returned false, or is a `del` with a flag.
     pub(super) reports_absence: bool,
@@ -32,7 +32,7 @@ pub(super) struct Responses {
 
 impl Responses {
     /// The position of those for the function of an event, which are added if they are new.
-    pub(super) fn position(all: &mut Vec<Self>, event: &Event<'_>) -> usize {
+    pub(super) fn position(all: &mut Vec<Self>, event: &ModelEvent<'_>) -> usize {
         let (if_absent, if_present) = existence(event);
         let flags = [if_absent, if_present, is_forced(event)];
         let function = (event.function(), event.alias, flags);
@@ -86,13 +86,13 @@ pub(super) struct OpenResult {
     /// Whether a delete has returned 1 or 0, which may be how many keys it has found.
     pub(super) has_deleted: Option<bool>,
     /// An old value of null, 0 or an empty text, with which recorders also fill the result of a function that has none.
-    pub(super) filled: Option<Value>,
+    pub(super) filled: Option<CanonicalValue>,
     /// Whether it has no result, which may stand for null.
     pub(super) is_omitted: bool,
     /// The value of such an operation, unless that can only be the written one. It may stand in the place of the result.
-    pub(super) own: Option<Value>,
+    pub(super) own: Option<CanonicalValue>,
     /// What a rejected write has returned, which is the key's value if some operation writes it.
-    pub(super) found_by_rejection: Option<Value>,
+    pub(super) found_by_rejection: Option<CanonicalValue>,
 }
 
 impl OpenResult {

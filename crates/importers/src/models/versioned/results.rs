@@ -6,7 +6,7 @@ use crate::{
     import::mapping::{outcome::is_false, roles::Role},
     models::{
         Convention,
-        event::{Event, NULL, RESPONSE, Value},
+        event::{CanonicalValue, ModelEvent, NULL, RESPONSE},
     },
 };
 
@@ -19,7 +19,7 @@ pub(super) struct Results {
 }
 
 /// Whether null at a path is a success: the status or the user says so, or the result is only a part of that field.
-fn is_empty_body(event: &Event<'_>, path: &str) -> bool {
+fn is_empty_body(event: &ModelEvent<'_>, path: &str) -> bool {
     // A 200 may also carry a rejection.
     if matches!(
         event.peek(RESPONSE, Role::Status),
@@ -47,10 +47,10 @@ impl Results {
     /// Whether the result of a write is a rejection. `old` is the value that it has found, if it returns that.
     pub(super) fn is_rejection(
         &mut self,
-        event: &Event<'_>,
+        event: &ModelEvent<'_>,
         if_absent: bool,
         needs_key: bool,
-        old: Option<&Value>,
+        old: Option<&CanonicalValue>,
     ) -> bool {
         let Some(result) = event
             .result()

@@ -9,10 +9,10 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 use sibcheck_checkers::index::number;
 
-use super::{PRELOADED, Request, State, Versioned};
+use super::{PRELOADED, VersionedModel, VersionedRequest, VersionedState};
 use crate::models::{
     Convention,
-    event::{Event, NULL, Value, Version},
+    event::{CanonicalValue, ModelEvent, NULL, VersionToken},
     shared_array::SharedArrays,
 };
 
@@ -20,11 +20,11 @@ use crate::models::{
 #[derive(Default)]
 pub(super) struct Tags {
     /// The first value of each tag.
-    values: HashMap<(u32, Version), Value, FxBuildHasher>,
-    /// The tags that have several, each with its index in [`State::tagged`].
-    reused: HashMap<(u32, Version), u32, FxBuildHasher>,
+    values: HashMap<(u32, VersionToken), CanonicalValue, FxBuildHasher>,
+    /// The tags that have several, each with its index in [`VersionedState::tagged`].
+    reused: HashMap<(u32, VersionToken), u32, FxBuildHasher>,
     /// The entries of those arrays, from 1.
-    numbers: HashMap<Value, u32, FxBuildHasher>,
+    numbers: HashMap<CanonicalValue, u32, FxBuildHasher>,
     pub(super) arrays: SharedArrays,
     /// The keys with a delete after which tags start again.
     pub(super) restarted: BTreeSet<u32>,
@@ -32,7 +32,11 @@ pub(super) struct Tags {
 
 impl Tags {
     /// Lets a state remember the value of its tag if that is reused, unless it remembers another.
-    pub(super) fn remember(&mut self, key: u32, mut state: State) -> Result<State, &'static str> {
+    pub(super) fn remember(
+        &mut self,
+        key: u32,
+        mut state: VersionedState,
+    ) -> Result<VersionedState, &'static str> {
         let has_value = !self.reused.is_empty() && state.value != NULL && state.value != PRELOADED;
         let tag = state.version.as_ref().filter(|_| has_value);
         if let Some(&index) = tag.and_then(|tag| self.reused.get(&(key, tag.clone()))) {
@@ -47,9 +51,9 @@ impl Tags {
     }
 }
 
-impl Versioned {
+impl VersionedModel {
     /// Notes the tag of what a put has written, or a get has found.
-    pub(super) fn note_tag(&mut self, event: &Event<'_>, request: &Request) {
+    pub(super) fn note_tag(&mut self, event: &ModelEvent<'_>, request: &VersionedRequest) {
         if !self.has_tags || self.counts || self.reuses_tags || event.response().is_none() {
             return;
         }
@@ -71,7 +75,7 @@ impl Versioned {
     }
 
     /// Lets a request find the value of the tag that it has found, unless that may have had another.
-    pub(super) fn apply_tag(&self, request: &mut Request) {
+    pub(super) fn apply_tag(&self, request: &mut VersionedRequest) {
         let (tags, key) = (&self.tags, request.key);
         if let (None, Some(tag)) = (&request.value, &request.version)
             && !tags.restarted.contains(&key)

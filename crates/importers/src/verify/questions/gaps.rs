@@ -9,7 +9,7 @@ use crate::{
             roles::is_old_field,
         },
     },
-    models::{BuiltIn, Untested},
+    models::{BuiltIn, UntestedReason},
     verify::{
         answers::{Flag, typed},
         reading::Reading,
@@ -67,21 +67,23 @@ pub(super) fn unchecked(reading: &Reading<'_>) -> Option<String> {
         .remark(Remark::UNWRITTEN_REJECTION)
         .filter(|_| !options.preloaded)
     {
-        return Some(advice(&Untested::UnwrittenRejection(remark.text.clone())));
+        return Some(advice(&UntestedReason::UnwrittenRejection(
+            remark.text.clone(),
+        )));
     } else {
         return reading.model.as_ref()?.1.untested.as_ref().map(advice);
     };
     Some(why.to_owned())
 }
 
-fn advice(untested: &Untested) -> String {
+fn advice(untested: &UntestedReason) -> String {
     match untested {
-        Untested::Unread => "no cas has a condition; name it with --field condition=PATH for a version or --field expected=PATH for a value, or give --function put=NAME".to_owned(),
-        Untested::NoOwners => "operations have neither an owner nor a client, so all were treated as coming from the lock's holder; name the owner with --field owner=PATH".to_owned(),
-        Untested::UnwrittenRejection(finding) => format!(
+        UntestedReason::Unread => "no cas has a condition; name it with --field condition=PATH for a version or --field expected=PATH for a value, or give --function put=NAME".to_owned(),
+        UntestedReason::NoOwners => "operations have neither an owner nor a client, so all were treated as coming from the lock's holder; name the owner with --field owner=PATH".to_owned(),
+        UntestedReason::UnwrittenRejection(finding) => format!(
             "{finding}; that is a violation, unless the value means a rejection (give --outcome rejected=PATH=TEXT) or an absent key (give --absent VALUE)"
         ),
-        Untested::NeverMatch(path) => format!(
+        UntestedReason::NeverMatch(path) => format!(
             "all conditions are strings and all versions are numbers, so none could match; record both in the same form, or confirm the field with {}",
             Flag::field(Role::Condition, path)
         ),

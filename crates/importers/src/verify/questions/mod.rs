@@ -11,7 +11,7 @@ use std::fmt::Write;
 
 use super::{
     Error,
-    answers::{Answers, Flag, typed},
+    answers::{Alternatives, Flag, typed},
     reading::Reading,
 };
 use crate::{
@@ -30,7 +30,7 @@ struct Question {
 /// How a question is decided.
 enum Test {
     /// The file is checked under these other answers.
-    Try(fn(&Reading<'_>) -> Vec<Answers>),
+    Try(fn(&Reading<'_>) -> Vec<Alternatives>),
     /// There is nothing to try. This gives the reason to withhold the verdict.
     Withhold(fn(&Reading<'_>) -> Option<String>),
 }
@@ -152,8 +152,8 @@ pub(super) fn reason_to_withhold(reading: &Reading<'_>) -> Result<Option<String>
 }
 
 /// The choice between the first two answers that give different verdicts.
-fn try_answers(reading: &Reading<'_>, all: Vec<Answers>) -> Result<Option<String>, Error> {
-    for Answers { assumed, other } in all {
+fn try_answers(reading: &Reading<'_>, all: Vec<Alternatives>) -> Result<Option<String>, Error> {
+    for Alternatives { assumed, other } in all {
         let Some(reversed) = reading.reversed_by(&other)? else {
             continue;
         };

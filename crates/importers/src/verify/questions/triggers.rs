@@ -11,23 +11,26 @@ use crate::{
     },
     models::{BuiltIn, Convention, role_of_name},
     verify::{
-        answers::{Answers, Flag},
+        answers::{Alternatives, Flag},
         reading::Reading,
     },
 };
 
 /// The two answers to a question of yes or no, if it arises.
-fn yes_or_no(arises: bool, flag: fn(bool) -> Flag, assumed: bool) -> Vec<Answers> {
-    Vec::from_iter(arises.then(|| Answers::new(flag(assumed), flag(!assumed))))
+fn yes_or_no(arises: bool, flag: fn(bool) -> Flag, assumed: bool) -> Vec<Alternatives> {
+    Vec::from_iter(arises.then(|| Alternatives::new(flag(assumed), flag(!assumed))))
 }
 
 /// Those of some other roles that could reverse the verdict.
-fn of_roles<'r>(reading: &Reading<'_>, all: impl Iterator<Item = &'r OtherRoles>) -> Vec<Answers> {
+fn of_roles<'r>(
+    reading: &Reading<'_>,
+    all: impl Iterator<Item = &'r OtherRoles>,
+) -> Vec<Alternatives> {
     let open = all.filter(|roles| reading.is_violated() || roles.is_stricter);
-    open.map(Answers::from).collect()
+    open.map(Alternatives::from).collect()
 }
 
-pub(super) fn initial_value(reading: &Reading<'_>) -> Vec<Answers> {
+pub(super) fn initial_value(reading: &Reading<'_>) -> Vec<Alternatives> {
     let is_open = reading.is_violated() && !reading.options.declares_initial();
     let Some(checked) = reading.checked().filter(|_| is_open) else {
         return Vec::new();
@@ -38,7 +41,7 @@ pub(super) fn initial_value(reading: &Reading<'_>) -> Vec<Answers> {
         let others = others.iter().cloned().map(Flag::Initial);
         let others = others.chain((checked.keys().len() > 1).then_some(Flag::Preloaded));
         return others
-            .map(|other| Answers::new(Flag::Initial(assumed.clone()), other))
+            .map(|other| Alternatives::new(Flag::Initial(assumed.clone()), other))
             .collect();
     }
     // Transactions have no early reads to go by.
@@ -47,11 +50,11 @@ pub(super) fn initial_value(reading: &Reading<'_>) -> Vec<Answers> {
         .iter()
         .any(|each| each.anomaly.name == "garbage-read");
     Vec::from_iter(
-        has_garbage.then(|| Answers::new(Flag::Initial(Json::Null), Flag::Initial(0.into()))),
+        has_garbage.then(|| Alternatives::new(Flag::Initial(Json::Null), Flag::Initial(0.into()))),
     )
 }
 
-pub(super) fn absent_value(reading: &Reading<'_>) -> Vec<Answers> {
+pub(super) fn absent_value(reading: &Reading<'_>) -> Vec<Alternatives> {
     let is_open = reading.is_violated() && reading.options.absent.is_none();
     let registers = reading
         .checked()
@@ -59,11 +62,11 @@ pub(super) fn absent_value(reading: &Reading<'_>) -> Vec<Answers> {
         .and_then(|checked| checked.of::<Action>());
     let value = registers.and_then(|registers| possible_absent(&registers.history));
     Vec::from_iter(
-        value.map(|value| Answers::new(Flag::Absent(Json::Null), Flag::Absent(value.clone()))),
+        value.map(|value| Alternatives::new(Flag::Absent(Json::Null), Flag::Absent(value.clone()))),
     )
 }
 
-pub(super) fn pairs(reading: &Reading<'_>) -> Vec<Answers> {
+pub(super) fn pairs(reading: &Reading<'_>) -> Vec<Alternatives> {
     let has_pairs = matches!(&reading.model, Some((_, result)) if result.has_pairs);
     yes_or_no(
         has_pairs && reading.options.import.keyed.is_none(),
@@ -72,23 +75,23 @@ pub(super) fn pairs(reading: &Reading<'_>) -> Vec<Answers> {
     )
 }
 
-pub(super) fn tombstones(reading: &Reading<'_>) -> Vec<Answers> {
+pub(super) fn tombstones(reading: &Reading<'_>) -> Vec<Alternatives> {
     let arises = reading.is_valid() && reading.remark(Remark::DROPPED_TOMBSTONES).is_some();
     yes_or_no(arises, Flag::ShowsTombstones, false)
 }
 
-pub(super) fn revisions(reading: &Reading<'_>) -> Vec<Answers> {
+pub(super) fn revisions(reading: &Reading<'_>) -> Vec<Alternatives> {
     let arises = reading.is_violated() && reading.remark(Remark::SHARED_CONTEXTS).is_some();
     yes_or_no(arises, Flag::Revisions, false)
 }
 
-pub(super) fn empty_expected(reading: &Reading<'_>) -> Vec<Answers> {
+pub(super) fn empty_expected(reading: &Reading<'_>) -> Vec<Alternatives> {
     let arises = reading.is_violated() && reading.remark(Remark::EXPECTS_ABSENT).is_some();
     yes_or_no(arises, Flag::ExpectsAbsent, true)
 }
 
 /// Each word by itself, and all unknown results together: a store may have several words for a rejection.
-pub(super) fn unknown_words(reading: &Reading<'_>) -> Vec<Answers> {
+pub(super) fn unknown_words(reading: &Reading<'_>) -> Vec<Alternatives> {
     // An error that says more can only add a violation. A filter gives such an error a status.
     let wants_errors = !reading.is_violated() && reading.options.filter.is_none();
     let remarks = reading.remarks();
@@ -98,7 +101,7 @@ pub(super) fn unknown_words(reading: &Reading<'_>) -> Vec<Answers> {
         remarks.filter_map(|remark| remark.other_roles.as_ref()),
     );
     if reading.is_violated() && all.len() > 1 {
-        all.push(Answers {
+        all.push(Alternatives {
             assumed: all.iter().flat_map(|each| each.assumed.clone()).collect(),
             other: all.iter().flat_map(|each| each.other.clone()).collect(),
         });
@@ -106,7 +109,7 @@ pub(super) fn unknown_words(reading: &Reading<'_>) -> Vec<Answers> {
     all
 }
 
-pub(super) fn rejected_swaps(reading: &Reading<'_>) -> Vec<Answers> {
+pub(super) fn rejected_swaps(reading: &Reading<'_>) -> Vec<Alternatives> {
     let arises = reading.is_valid()
         && reading.model.is_none()
         && reading.remark(Remark::FAILURES_SAY_NOTHING).is_some();
@@ -116,7 +119,7 @@ pub(super) fn rejected_swaps(reading: &Reading<'_>) -> Vec<Answers> {
         .filter(|word| arises && word.is_rejection());
     words
         .map(|word| {
-            Answers::new(
+            Alternatives::new(
                 Flag::Outcome(word.as_failure()),
                 Flag::Outcome(word.as_mismatch()),
             )
@@ -124,7 +127,7 @@ pub(super) fn rejected_swaps(reading: &Reading<'_>) -> Vec<Answers> {
         .collect()
 }
 
-pub(super) fn conventions(reading: &Reading<'_>) -> Vec<Answers> {
+pub(super) fn conventions(reading: &Reading<'_>) -> Vec<Alternatives> {
     use Convention::{
         DeletesReportExistence, FailsOnlyIfHeld, Reentrant, Renewable, ReturnsOldValue, Usual,
         ZeroIsFalse,
@@ -159,11 +162,11 @@ pub(super) fn conventions(reading: &Reading<'_>) -> Vec<Answers> {
     }
     others
         .into_iter()
-        .map(|other| Answers::new(Flag::Convention(Usual), other))
+        .map(|other| Alternatives::new(Flag::Convention(Usual), other))
         .collect()
 }
 
-pub(super) fn two_meanings(reading: &Reading<'_>) -> Vec<Answers> {
+pub(super) fn two_meanings(reading: &Reading<'_>) -> Vec<Alternatives> {
     let Some((_, result)) = &reading.model else {
         return Vec::new();
     };
@@ -173,7 +176,7 @@ pub(super) fn two_meanings(reading: &Reading<'_>) -> Vec<Answers> {
         .clone()
         .filter(|_| reading.is_violated())
     {
-        all.push(Answers::new(
+        all.push(Alternatives::new(
             Flag::Convention(Convention::EtagsIncrease),
             Flag::Field(hash),
         ));
@@ -182,8 +185,8 @@ pub(super) fn two_meanings(reading: &Reading<'_>) -> Vec<Answers> {
 }
 
 /// The choice between the object of a file and a model, which then reads values and initial values as the object has.
-fn object_or_model(reading: &Reading<'_>, model: BuiltIn) -> Answers {
-    let mut answers = Answers::new(Flag::Object(reading.object()), Flag::Model(model));
+fn object_or_model(reading: &Reading<'_>, model: BuiltIn) -> Alternatives {
+    let mut answers = Alternatives::new(Flag::Object(reading.object()), Flag::Model(model));
     let has_pairs = reading.remark(Remark::KEYED).is_some();
     if has_pairs && reading.options.import.keyed.is_none() {
         answers.other.push(Flag::Keyed(true));
@@ -194,12 +197,12 @@ fn object_or_model(reading: &Reading<'_>, model: BuiltIn) -> Answers {
     answers
 }
 
-pub(super) fn other_model(reading: &Reading<'_>) -> Vec<Answers> {
+pub(super) fn other_model(reading: &Reading<'_>) -> Vec<Alternatives> {
     use BuiltIn::{Counter, FencedMutex, Mutex, OwnedMutex, Revisioned, Versioned};
     if reading.options.model.is_some() || reading.options.import.object.is_some() {
         return Vec::new();
     }
-    let between = |model, other| Answers::new(Flag::Model(model), Flag::Model(other));
+    let between = |model, other| Alternatives::new(Flag::Model(model), Flag::Model(other));
     let versions = reading.named(Hint::Role(Role::Version));
     let has_versions = versions
         .iter()
@@ -236,13 +239,13 @@ pub(super) fn other_model(reading: &Reading<'_>) -> Vec<Answers> {
     }
 }
 
-pub(super) fn named_fields(reading: &Reading<'_>) -> Vec<Answers> {
+pub(super) fn named_fields(reading: &Reading<'_>) -> Vec<Alternatives> {
     use Role::{Condition, Context, Force, IfAbsent, IfPresent, Key, Token, Version};
     let named = |role| reading.named(Hint::Role(role));
     let answers = |role| {
         named(role)
             .into_iter()
-            .map(move |path| Answers::of_field(role, path))
+            .map(move |path| Alternatives::of_field(role, path))
     };
     let model = reading.model.as_ref().map(|(model, _)| *model);
     let is_lock = model.is_some_and(BuiltIn::is_lock);

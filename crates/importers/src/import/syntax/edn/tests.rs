@@ -72,7 +72,7 @@ const EVENTS: &str = "; a comment\n#History [{:type :invoke :process 1 :f :read}
 fn lines(batch: &Batch) -> Vec<Result<u64, String>> {
     let events = batch.events.iter();
     let line = |event: &Result<_, ImportError>| match event {
-        Ok(crate::import::mapping::event::Event { line, .. }) => Ok(*line),
+        Ok(crate::import::mapping::event::RecordedEvent { line, .. }) => Ok(*line),
         Err(error) => Err(error.to_string()[..6].to_owned()),
     };
     events.map(line).collect()
