@@ -22,8 +22,8 @@ mod session;
 pub mod transactions;
 mod words;
 
-pub use cluster::{Asked, MOST_NODES, ObjectOf, OperationOf, Steppable, SteppedCluster};
-pub use dynamo::{COMMANDS, Command, Operation, Play, What, play_script};
+pub use cluster::{MOST_NODES, ObjectOf, OperationOf, RequestResult, Steppable, SteppedCluster};
+pub use dynamo::{COMMANDS, Command, Play, SiblingOperation, What, play_script};
 pub use line::{NoCommand, Usage};
 pub use refusal::Refusal;
 pub use session::{Answer, Playable, Session, Wrong};

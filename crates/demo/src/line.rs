@@ -100,7 +100,7 @@ fn split(line: &str) -> Result<Vec<String>, shell_words::ParseError> {
 }
 
 /// A line, split into words.
-pub(super) struct Line<'w> {
+pub(super) struct CommandLine<'w> {
     pub(super) name: &'w str,
     pub(super) rest: &'w [String],
     pub(super) nodes: u32,
@@ -113,13 +113,13 @@ pub(super) fn read<C>(
     line: &str,
     nodes: u32,
     commands: &'static [Usage],
-    command: impl Fn(&Line<'_>) -> Result<C, NoCommand>,
+    command: impl Fn(&CommandLine<'_>) -> Result<C, NoCommand>,
 ) -> Result<Option<C>, NoCommand> {
     let words = words(line)?;
     let Some((name, rest)) = words.split_first() else {
         return Ok(None);
     };
-    let line = Line {
+    let line = CommandLine {
         name,
         rest,
         nodes,
@@ -129,7 +129,7 @@ pub(super) fn read<C>(
 }
 
 /// A request of a client: its own words, and what stands behind them.
-pub(super) struct Asking<'w> {
+pub(super) struct RequestArguments<'w> {
     pub(super) given: &'w [String],
     pub(super) via: Option<u32>,
     pub(super) client: Option<String>,
@@ -137,7 +137,7 @@ pub(super) struct Asking<'w> {
     pub(super) flagged: bool,
 }
 
-impl<'w> Line<'w> {
+impl<'w> CommandLine<'w> {
     /// The error for a command that does not exist.
     pub(super) fn unknown<T>(&self) -> Result<T, NoCommand> {
         let names: Vec<&str> = self.commands.iter().map(|usage| usage.name).collect();
@@ -215,7 +215,7 @@ impl<'w> Line<'w> {
         &self,
         needed: usize,
         flag: Option<&str>,
-    ) -> Result<Asking<'w>, NoCommand> {
+    ) -> Result<RequestArguments<'w>, NoCommand> {
         if self.rest.len() < needed {
             return wrong(format!("{} needs more: {}", self.name, self.form()));
         }
@@ -246,7 +246,7 @@ impl<'w> Line<'w> {
                 }
             }
         }
-        Ok(Asking {
+        Ok(RequestArguments {
             given,
             via,
             client,

@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json};
 use sibcheck_stores::{RequestId, StoreNode};
 
 /// Makes an answer from the latencies of each way to answer, and from the responses to all requests in order.
-type Report<A> = Box<dyn Fn(&[Latencies], &[A]) -> Map<String, Json>>;
+type BenchmarkReporter<A> = Box<dyn Fn(&[Latencies], &[A]) -> Map<String, Json>>;
 
 /// What is to be measured on a node of type `N`.
 pub(super) struct Benchmark<N: StoreNode> {
@@ -16,7 +16,7 @@ pub(super) struct Benchmark<N: StoreNode> {
     /// The requests in order, each with the way that it measures, if any.
     pub(super) requests: Vec<(Option<usize>, N::Request)>,
     /// Makes the answer.
-    pub(super) report: Report<N::Answer>,
+    pub(super) report: BenchmarkReporter<N::Answer>,
 }
 
 /// How long requests took, in nanoseconds, and how many failed.
@@ -37,7 +37,7 @@ pub(super) struct Measurement<N: StoreNode> {
     made: Option<(RequestId, Option<usize>, u64)>,
     results: Vec<Latencies>,
     responses: Vec<N::Answer>,
-    report: Report<N::Answer>,
+    report: BenchmarkReporter<N::Answer>,
 }
 
 impl<N: StoreNode> Measurement<N> {

@@ -56,7 +56,7 @@ use sibcheck_stores::{Setting, Store, raft::configuration::Member, regions::Regi
 use content::Content;
 pub use data_folder::{DataFolder, FolderError, FolderErrorKind};
 use data_folder::{Records, nested};
-use node::{Node, Said, Served, WireNode, wall_ns};
+use node::{NodeOutput, RunningNode, ServedStore, WireNode, wall_ns};
 
 /// Why serving ended.
 #[derive(Debug, thiserror::Error)]
@@ -145,13 +145,13 @@ pub fn serve(
     }
 }
 
-enum Line {
+enum InputLine {
     Whole(Vec<u8>),
     TooLong,
 }
 
 /// Reads lines until the input ends or the receiver is gone.
-fn read_lines(mut input: impl BufRead, lines: &mpsc::SyncSender<io::Result<Line>>) {
+fn read_lines(mut input: impl BufRead, lines: &mpsc::SyncSender<io::Result<InputLine>>) {
     loop {
         let mut line = Vec::new();
         let read =
@@ -160,11 +160,11 @@ fn read_lines(mut input: impl BufRead, lines: &mpsc::SyncSender<io::Result<Line>
             Ok(0) => return,
             Ok(_) if line.len() > MAX_LINE_BYTES && line.last() != Some(&b'\n') => {
                 match input.skip_until(b'\n') {
-                    Ok(_) => Ok(Line::TooLong),
+                    Ok(_) => Ok(InputLine::TooLong),
                     Err(error) => Err(error),
                 }
             }
-            Ok(_) => Ok(Line::Whole(line)),
+            Ok(_) => Ok(InputLine::Whole(line)),
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
             Err(error) => Err(error),
         };
@@ -177,13 +177,13 @@ fn read_lines(mut input: impl BufRead, lines: &mpsc::SyncSender<io::Result<Line>
 
 /// Starts the node `name` of a cluster with what it finds in its folder, if it has one. `new` is the number of this start
 /// and that of a disk, should it be a new one; `setting` needs that of the node's disk.
-fn start<K: 'static, N: Served<K> + 'static>(
+fn start<K: 'static, N: ServedStore<K> + 'static>(
     store: Store,
     (name, names): (&str, &[Actor]),
     folder: Option<DataFolder>,
     new: (u64, u64),
     setting: impl FnOnce(u64) -> Setting,
-) -> Result<(Box<dyn Node>, Vec<Said>), FolderError> {
+) -> Result<(Box<dyn RunningNode>, Vec<NodeOutput>), FolderError> {
     let records = folder
         .map(|folder| folder.open(&name.into(), names, new.1))
         .transpose()?;
@@ -203,7 +203,7 @@ pub struct Server {
     most_in_group: usize,
     /// Whether a new disk is known to be the node's first one.
     is_first_start: bool,
-    node: Option<Box<dyn Node>>,
+    node: Option<Box<dyn RunningNode>>,
     name: String,
     timers: Timers,
     next_msg_id: u64,
@@ -256,8 +256,8 @@ impl Server {
     /// them.
     fn group(
         &mut self,
-        first: io::Result<Line>,
-        arrivals: &Receiver<io::Result<Line>>,
+        first: io::Result<InputLine>,
+        arrivals: &Receiver<io::Result<InputLine>>,
     ) -> Option<Result<(), ServeError>> {
         let waiting = std::iter::from_fn(|| arrivals.try_recv().ok());
         for line in std::iter::once(first)
@@ -265,8 +265,8 @@ impl Server {
             .take(self.most_in_group.max(1))
         {
             match line {
-                Ok(Line::Whole(line)) => self.line(&line),
-                Ok(Line::TooLong) => self.complain("a line longer than 256 MiB was skipped"),
+                Ok(InputLine::Whole(line)) => self.line(&line),
+                Ok(InputLine::TooLong) => self.complain("a line longer than 256 MiB was skipped"),
                 Err(error) => return Some(Err(ServeError::Input(error))),
             }
         }
@@ -296,7 +296,8 @@ impl Server {
     /// Parses a line, and refuses a request that is nested too deeply or has an integer that would be rounded.
     fn parse(&self, line: &[u8]) -> Result<Envelope, Malformed> {
         #[derive(Deserialize)]
-        struct Message<Body> {
+        #[serde(expecting = "struct Message")]
+        struct RawEnvelope<Body> {
             src: String,
             dest: String,
             body: Body,
@@ -322,7 +323,7 @@ impl Server {
         }
         let what = format!("a field is nested more than {MAX_FIELD_DEPTH} levels deep");
         // Fields that are skipped may have any depth.
-        let Ok(Message::<Header> { src, body, .. }) = serde_json::from_slice(line) else {
+        let Ok(RawEnvelope::<Header> { src, body, .. }) = serde_json::from_slice(line) else {
             return Err(Malformed::unanswerable(what));
         };
         let peer_type = self.node.as_ref().map(|node| node.peer_type());
@@ -331,7 +332,8 @@ impl Server {
             return Err(Malformed { what, reply_to });
         }
         parse_line(line).or_else(|error| {
-            let Message { src, dest, body } = nested::parse(line, MAX_PEER_DEPTH).or(Err(error))?;
+            let RawEnvelope { src, dest, body } =
+                nested::parse(line, MAX_PEER_DEPTH).or(Err(error))?;
             Ok(Envelope { src, dest, body })
         })
     }
@@ -457,7 +459,7 @@ impl Server {
     }
 
     /// Starts the node, and returns its first output.
-    fn begin(&mut self, name: &str, names: &[String]) -> Result<Vec<Said>, FolderError> {
+    fn begin(&mut self, name: &str, names: &[String]) -> Result<Vec<NodeOutput>, FolderError> {
         let mut names: Vec<Actor> = names.iter().map(Actor::from).collect();
         if names.iter().all(|other| *other != name) {
             names.push(name.into());
@@ -476,20 +478,20 @@ impl Server {
         let folder = self.folder.take();
         let (store, cluster) = (self.store, (name, &*names));
         let (node, outputs) = sibcheck_stores::with_store!(store,
-            siblings Node => start::<Siblings, Node<Content>>(store, cluster, folder, new, setting)?,
+            siblings RunningNode => start::<Siblings, RunningNode<Content>>(store, cluster, folder, new, setting)?,
             registers => start::<Registers, RegionNode>(store, cluster, folder, new, setting)?,
         );
         self.node = Some(node);
         Ok(outputs)
     }
 
-    fn emit(&mut self, outputs: Vec<Said>) {
+    fn emit(&mut self, outputs: Vec<NodeOutput>) {
         for output in outputs {
             match output {
-                Said::Answer { to, msg_id, body } => self.answer(&to, Some(&msg_id), body),
-                Said::Message { to, body } => self.write(&to, body),
-                Said::Notice(notice) => self.complain(&notice),
-                Said::Timer { after, timer } => self.timers.set(after, timer),
+                NodeOutput::Answer { to, msg_id, body } => self.answer(&to, Some(&msg_id), body),
+                NodeOutput::Message { to, body } => self.write(&to, body),
+                NodeOutput::Notice(notice) => self.complain(&notice),
+                NodeOutput::Timer { after, timer } => self.timers.set(after, timer),
             }
         }
     }

@@ -22,21 +22,21 @@ use super::{
     benchmark::{Benchmark, Measurement},
     content::Content,
     peers::{CONFIGURATION, Configuration, PeerMessage},
-    requests::{Decoded, WireStamp, Word},
+    requests::{DecodedRequest, WireStamp, Word},
 };
 
 /// An initialised node of any store.
-pub(super) trait Node {
+pub(super) trait RunningNode {
     /// The type of the messages between its peers.
     fn peer_type(&self) -> &'static str;
 
     /// Handles a message; `None` when its type is not known.
-    fn handle(&mut self, envelope: &Envelope) -> Option<Result<Vec<Said>, Malformed>>;
+    fn handle(&mut self, envelope: &Envelope) -> Option<Result<Vec<NodeOutput>, Malformed>>;
 
     /// Handles a timer.
-    fn timer(&mut self, timer: u32) -> Vec<Said>;
+    fn timer(&mut self, timer: u32) -> Vec<NodeOutput>;
 
-    /// Requests that the next [`Node::settle`] syncs everything.
+    /// Requests that the next [`RunningNode::settle`] syncs everything.
     fn sync(&mut self);
 
     /// Performs the requested sync, or returns an error that has occurred since the last call.
@@ -44,7 +44,7 @@ pub(super) trait Node {
 }
 
 /// An output of an initialised node.
-pub(super) enum Said {
+pub(super) enum NodeOutput {
     /// An answer to the request with this `msg_id`.
     Answer {
         to: String,
@@ -60,7 +60,7 @@ pub(super) enum Said {
 }
 
 /// A store node that is served over the wire protocol. `K` is the kind of store.
-pub(super) struct WireNode<K, N: Served<K>> {
+pub(super) struct WireNode<K, N: ServedStore<K>> {
     node: N,
     /// Whether the cluster's membership can change.
     members_change: bool,
@@ -96,7 +96,7 @@ pub(super) struct Surroundings<'a> {
 }
 
 /// A store of kind `K` that can be served.
-pub(super) trait Served<K>:
+pub(super) trait ServedStore<K>:
     StoreNode<
         Message: PeerMessage,
         Place: Serialize + DeserializeOwned,
@@ -118,7 +118,7 @@ pub(super) trait Served<K>:
         word: Self::Word,
         envelope: &Envelope,
         names: &[Actor],
-    ) -> Result<Decoded<Self::Request>, Malformed>;
+    ) -> Result<DecodedRequest<Self::Request>, Malformed>;
 
     /// The answer to a request of somebody who tests the node from outside; `None` if it is no such request.
     fn tested(
@@ -159,7 +159,7 @@ pub(super) trait Served<K>:
     ) -> Map<String, Json>;
 }
 
-impl<N, S, M> Served<Siblings> for N
+impl<N, S, M> ServedStore<Siblings> for N
 where
     N: StoreNode<
             Request = SiblingRequest<Content>,
@@ -181,7 +181,7 @@ where
         word: Word,
         envelope: &Envelope,
         names: &[Actor],
-    ) -> Result<Decoded<SiblingRequest<Content>>, Malformed> {
+    ) -> Result<DecodedRequest<SiblingRequest<Content>>, Malformed> {
         word.decode(envelope, names)
     }
 
@@ -211,8 +211,8 @@ pub(super) fn wall_ns() -> u64 {
 }
 
 /// The answer to a request, unless it expects none.
-fn answer(envelope: &Envelope, body: Map<String, Json>) -> impl Iterator<Item = Said> {
-    let answer = envelope.msg_id().map(|msg_id| Said::Answer {
+fn answer(envelope: &Envelope, body: Map<String, Json>) -> impl Iterator<Item = NodeOutput> {
+    let answer = envelope.msg_id().map(|msg_id| NodeOutput::Answer {
         to: envelope.src.clone(),
         msg_id: msg_id.clone(),
         body,
@@ -225,14 +225,14 @@ fn fixed_members() -> Map<String, Json> {
     error_body(ErrorCode::NotSupported, text)
 }
 
-impl<K: 'static, N: Served<K>> WireNode<K, N> {
+impl<K: 'static, N: ServedStore<K>> WireNode<K, N> {
     /// Starts a node with the records found, and returns its first output.
     pub(super) fn begin(
         node: N,
         store: Store,
         (here, names): (u32, Vec<Actor>),
         records: Option<Records<N::Place, N::Record>>,
-    ) -> Result<(Box<dyn Node>, Vec<Said>), FolderError>
+    ) -> Result<(Box<dyn RunningNode>, Vec<NodeOutput>), FolderError>
     where
         N: 'static,
     {
@@ -255,7 +255,12 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
         Ok((begun, outputs))
     }
 
-    fn request(&mut self, envelope: &Envelope, word: N::Word, request: N::Request) -> Vec<Said> {
+    fn request(
+        &mut self,
+        envelope: &Envelope,
+        word: N::Word,
+        request: N::Request,
+    ) -> Vec<NodeOutput> {
         let pending = PendingRequest {
             client: envelope.src.clone(),
             key: N::key(&request),
@@ -278,7 +283,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
         envelope: &Envelope,
         word: N::Word,
         change: impl FnOnce(&mut N, &mut EffectsOf<N>),
-    ) -> Vec<Said> {
+    ) -> Vec<NodeOutput> {
         if !self.members_change {
             return answer(envelope, fixed_members()).collect();
         }
@@ -313,7 +318,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
         body
     }
 
-    fn hear(&mut self, envelope: &Envelope) -> Result<Vec<Said>, Malformed> {
+    fn hear(&mut self, envelope: &Envelope) -> Result<Vec<NodeOutput>, Malformed> {
         let kind = N::Message::TYPE;
         if let Some(what) = self.configuration.differs(&envelope.body) {
             return Err(envelope.malformed(format!("a message of {:?}: {what}", envelope.src)));
@@ -333,7 +338,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
     }
 
     /// Begins a measurement, unless one is under way.
-    fn measure(&mut self, envelope: &Envelope, benchmark: Benchmark<N>) -> Vec<Said> {
+    fn measure(&mut self, envelope: &Envelope, benchmark: Benchmark<N>) -> Vec<NodeOutput> {
         if self.measurement.is_some() {
             let text = "this node is already running a benchmark: retry when it is done";
             let body = error_body(ErrorCode::TemporarilyUnavailable, text);
@@ -345,7 +350,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
     }
 
     /// Carries out effects, goes on with a measurement if one is under way, and returns the outputs.
-    fn advance(&mut self, effects: EffectsOf<N>) -> Vec<Said> {
+    fn advance(&mut self, effects: EffectsOf<N>) -> Vec<NodeOutput> {
         let mut outputs = self.carry_out(effects);
         // A request may be answered at once, so this is a loop.
         while let Some(measurement) = &mut self.measurement {
@@ -359,7 +364,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
             }
             if let Some(body) = measurement.report() {
                 let (to, msg_id) = measurement.requester.clone();
-                outputs.extend(msg_id.map(|msg_id| Said::Answer { to, msg_id, body }));
+                outputs.extend(msg_id.map(|msg_id| NodeOutput::Answer { to, msg_id, body }));
                 self.measurement = None;
             }
             break;
@@ -368,7 +373,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
     }
 
     /// Carries out effects, and returns the outputs among them.
-    fn carry_out(&mut self, mut effects: EffectsOf<N>) -> Vec<Said> {
+    fn carry_out(&mut self, mut effects: EffectsOf<N>) -> Vec<NodeOutput> {
         let mut outputs = Vec::new();
         let Self {
             names,
@@ -385,7 +390,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
                 if N::Message::CONFIGURED {
                     body.insert(CONFIGURATION.into(), json!(configuration));
                 }
-                outputs.extend(name.map(|name| Said::Message {
+                outputs.extend(name.map(|name| NodeOutput::Message {
                     to: name.as_str().to_owned(),
                     body,
                 }));
@@ -405,7 +410,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
                         here: *here,
                         took_ns,
                     };
-                    Some(Said::Answer {
+                    Some(NodeOutput::Answer {
                         to: pending.client,
                         // A request without `msg_id` expects no answer.
                         msg_id: pending.msg_id?,
@@ -413,22 +418,22 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
                     })
                 }));
             }
-            Outgoing::SetTimer(after, timer) => outputs.push(Said::Timer { after, timer }),
+            Outgoing::SetTimer(after, timer) => outputs.push(NodeOutput::Timer { after, timer }),
         };
         if let Err(error) = carry_out::<N, _>(&mut effects, &mut self.storage, &mut emit) {
             self.failed.get_or_insert(error);
         }
-        outputs.extend(self.node.take_notices().into_iter().map(Said::Notice));
+        outputs.extend(self.node.take_notices().into_iter().map(NodeOutput::Notice));
         outputs
     }
 }
 
-impl<K: 'static, N: Served<K>> Node for WireNode<K, N> {
+impl<K: 'static, N: ServedStore<K>> RunningNode for WireNode<K, N> {
     fn peer_type(&self) -> &'static str {
         N::Message::TYPE
     }
 
-    fn handle(&mut self, envelope: &Envelope) -> Option<Result<Vec<Said>, Malformed>> {
+    fn handle(&mut self, envelope: &Envelope) -> Option<Result<Vec<NodeOutput>, Malformed>> {
         if envelope.kind() == N::Message::TYPE {
             return Some(self.hear(envelope));
         }
@@ -446,19 +451,19 @@ impl<K: 'static, N: Served<K>> Node for WireNode<K, N> {
         let word = N::word(envelope)?;
         let decoded = N::decode(word, envelope, &self.names);
         Some(decoded.map(|decoded| match decoded {
-            Decoded::Store(request) => self.request(envelope, word, request),
-            Decoded::Change(change) => self.change(envelope, word, |node, effects| {
+            DecodedRequest::Store(request) => self.request(envelope, word, request),
+            DecodedRequest::Change(change) => self.change(envelope, word, |node, effects| {
                 node.change_members(change, effects);
             }),
-            Decoded::Remove(dead) => self.change(envelope, word, |node, effects| {
+            DecodedRequest::Remove(dead) => self.change(envelope, word, |node, effects| {
                 node.remove_member(dead, effects);
             }),
-            Decoded::Members => answer(envelope, self.members(word)).collect(),
-            Decoded::Immediate(body) => answer(envelope, body).collect(),
+            DecodedRequest::Members => answer(envelope, self.members(word)).collect(),
+            DecodedRequest::Immediate(body) => answer(envelope, body).collect(),
         }))
     }
 
-    fn timer(&mut self, timer: u32) -> Vec<Said> {
+    fn timer(&mut self, timer: u32) -> Vec<NodeOutput> {
         let mut effects = Vec::new();
         self.node.timer(timer, &mut effects);
         self.advance(effects)

@@ -87,10 +87,10 @@ use sibcheck_stores::{
 use super::{
     benchmark::{Benchmark, ms},
     contention,
-    node::{Served, Surroundings},
+    node::{ServedStore, Surroundings},
     peers::PeerMessage,
     read_benchmarks::{compare_reads, compare_strategies},
-    requests::{Decoded, dead_node},
+    requests::{DecodedRequest, dead_node},
 };
 
 /// A type of request.
@@ -221,7 +221,7 @@ fn transaction(
     operations.iter().map(part).collect()
 }
 
-impl Served<Registers> for RegionNode {
+impl ServedStore<Registers> for RegionNode {
     type Word = Word;
 
     fn word(envelope: &Envelope) -> Option<Word> {
@@ -235,16 +235,16 @@ impl Served<Registers> for RegionNode {
         word: Word,
         envelope: &Envelope,
         names: &[Actor],
-    ) -> Result<Decoded<Request>, Malformed> {
+    ) -> Result<DecodedRequest<Request>, Malformed> {
         match word {
-            Word::Join => return Ok(Decoded::Change(Change::Join)),
-            Word::Leave => return Ok(Decoded::Change(Change::Leave)),
-            Word::Remove => return dead_node(envelope, names).map(Decoded::Remove),
-            Word::Members => return Ok(Decoded::Members),
+            Word::Join => return Ok(DecodedRequest::Change(Change::Join)),
+            Word::Leave => return Ok(DecodedRequest::Change(Change::Leave)),
+            Word::Remove => return dead_node(envelope, names).map(DecodedRequest::Remove),
+            Word::Members => return Ok(DecodedRequest::Members),
             Word::Task(kind) => {
                 let request = store_messages::decode(kind, &envelope.body);
                 return request
-                    .map(Decoded::Store)
+                    .map(DecodedRequest::Store)
                     .map_err(|what| envelope.malformed(format!("{kind}: {what}")));
             }
             _ => {}
@@ -256,13 +256,13 @@ impl Served<Registers> for RegionNode {
         };
         if word == Word::LeaseReadConfig {
             let number = |name: &str| whole_number(envelope, name, &field(name)?);
-            return lease(number).map(Decoded::Immediate);
+            return lease(number).map(DecodedRequest::Immediate);
         }
         if word == Word::TxnExecute {
             let parts = transaction(envelope, &field("operations")?)?;
             // The parts name the keys.
             let request = RegisterRequest::new("".into(), RegisterAct::Transaction(parts));
-            return Ok(Decoded::Store(Request::Register(RegisterRequest {
+            return Ok(DecodedRequest::Store(Request::Register(RegisterRequest {
                 numbered: numbered(envelope)?,
                 ..request
             })));
@@ -282,7 +282,7 @@ impl Served<Registers> for RegionNode {
         } else {
             numbered(envelope)?
         };
-        Ok(Decoded::Store(Request::Register(RegisterRequest {
+        Ok(DecodedRequest::Store(Request::Register(RegisterRequest {
             reads: word.reads(),
             fresh: freshness(word, envelope)?,
             numbered,

@@ -159,7 +159,7 @@ enum Does {
 
 /// A decoded request.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Decoded<R = SiblingRequest<Content>> {
+pub(super) enum DecodedRequest<R = SiblingRequest<Content>> {
     /// A read or write.
     Store(R),
     /// A change of the node's membership.
@@ -203,17 +203,21 @@ impl Word {
     /// # Errors
     ///
     /// When a field is missing or invalid.
-    pub(super) fn decode(self, envelope: &Envelope, slots: &[Actor]) -> Result<Decoded, Malformed> {
+    pub(super) fn decode(
+        self,
+        envelope: &Envelope,
+        slots: &[Actor],
+    ) -> Result<DecodedRequest, Malformed> {
         let (name, fields) = (self.name, &envelope.body);
         let needs = |what: &str| Err(envelope.malformed(format!("{name} needs {what}")));
         if let Does::Change(change) = self.does {
-            return Ok(Decoded::Change(change));
+            return Ok(DecodedRequest::Change(change));
         }
         if self.does == Does::ListMembers {
-            return Ok(Decoded::Members);
+            return Ok(DecodedRequest::Members);
         }
         if self.does == Does::Remove {
-            return dead_node(envelope, slots).map(Decoded::Remove);
+            return dead_node(envelope, slots).map(DecodedRequest::Remove);
         }
         let Some(Json::String(key)) = fields.get("key") else {
             return needs("a \"key\" that is a string");
@@ -230,7 +234,7 @@ impl Word {
         };
         if matches!(self.does, Does::Read { .. }) {
             let quorum = quorum("r")?;
-            return Ok(Decoded::Store(SiblingRequest::Get { key, quorum }));
+            return Ok(DecodedRequest::Store(SiblingRequest::Get { key, quorum }));
         }
         let context = match fields.get("context") {
             None => VectorClock::new(),
@@ -253,7 +257,7 @@ impl Word {
             (Some(value), _) => Content::Value(value.clone()),
             (None, _) => return needs("a \"value\""),
         };
-        Ok(Decoded::Store(SiblingRequest::Put {
+        Ok(DecodedRequest::Store(SiblingRequest::Put {
             client: envelope.src.as_str().into(),
             key,
             parents: if context.is_empty() {
@@ -341,7 +345,7 @@ mod tests {
     use super::*;
     use sibcheck_simulator::workloads::Dialect;
 
-    fn decode(body: &Json) -> Result<Decoded, String> {
+    fn decode(body: &Json) -> Result<DecodedRequest, String> {
         let line = json!({"src": "c1", "dest": "n1", "body": body}).to_string();
         let envelope = sibcheck_simulator::protocol::parse_line(line.as_bytes()).unwrap();
         let word = Word::of(&envelope, DottedVersionVector::WORDS).unwrap();
@@ -370,7 +374,7 @@ mod tests {
             understood += 1;
             let deletes = matches!(
                 decoded,
-                Decoded::Store(SiblingRequest::Put {
+                DecodedRequest::Store(SiblingRequest::Put {
                     value: Content::Tombstone(_),
                     ..
                 })
@@ -387,7 +391,7 @@ mod tests {
         let parents = |key: &str, context: &VectorClock| {
             let put = json!({"type": "put", "key": key, "value": 1, "context": context});
             decode(&put).map(|decoded| match decoded {
-                Decoded::Store(SiblingRequest::Put { parents, .. }) => parents,
+                DecodedRequest::Store(SiblingRequest::Put { parents, .. }) => parents,
                 other => panic!("{other:?}"),
             })
         };

@@ -153,12 +153,12 @@ fn serving_ends_with_its_input_and_survives_noise() {
 }
 
 /// A cluster in which messages to the nodes in `down` are lost.
-struct Cluster {
+struct ServerCluster {
     nodes: Vec<(String, Server)>,
     down: Vec<&'static str>,
 }
 
-impl Cluster {
+impl ServerCluster {
     fn new(store: &str, names: &[&str]) -> Self {
         Self::of(store, names, |server| server)
     }
@@ -223,7 +223,7 @@ impl Cluster {
 #[test]
 fn a_delete_is_returned_only_by_reads_that_have_tombstones() {
     for store in ["dotted", "dynamo"] {
-        let mut cluster = Cluster::new(store, &["n1"]);
+        let mut cluster = ServerCluster::new(store, &["n1"]);
         let put = json!({"type": "put", "msg_id": 2, "key": "x", "value": "milk"});
         assert_eq!(cluster.request(&put)["type"], "put_ok");
         let get = |kind: &str, number| json!({"type": kind, "msg_id": number, "key": "x"});
@@ -269,7 +269,7 @@ fn a_delete_is_returned_only_by_reads_that_have_tombstones() {
 #[test]
 fn a_request_may_say_how_many_nodes_are_to_answer() {
     let names = ["n1", "n2", "n3"];
-    let mut cluster = Cluster::new("dynamo", &names);
+    let mut cluster = ServerCluster::new("dynamo", &names);
     let body = |kind: &str, field: &str, number: u64| {
         let mut body = json!({"type": kind, "msg_id": number, "key": "x", "value": 7});
         body[field] = number.into();
@@ -303,7 +303,7 @@ fn a_request_may_say_how_many_nodes_are_to_answer() {
             format!("{kind}_ok")
         );
     }
-    let mut alone = Cluster::new("dotted", &names);
+    let mut alone = ServerCluster::new("dotted", &names);
     let refused = alone.request(&body("get", "r", 2));
     assert!(
         refused["text"].as_str().unwrap().contains("has no quorums"),
@@ -315,7 +315,7 @@ fn a_request_may_say_how_many_nodes_are_to_answer() {
 fn only_nodes_of_a_store_whose_members_change_accept_a_leave_request() {
     let names = ["n1", "n2", "n3", "n4"];
     let leave = json!({"type": "leave", "msg_id": 2});
-    let mut cluster = Cluster::new("dynamo", &names);
+    let mut cluster = ServerCluster::new("dynamo", &names);
     assert_eq!(cluster.request(&leave)["type"], "leave_ok");
     let (_, others) = cluster.nodes.split_at_mut(1);
     for (name, server) in others {
@@ -329,7 +329,7 @@ fn only_nodes_of_a_store_whose_members_change_accept_a_leave_request() {
         );
         assert_eq!(sent[0]["body"]["told"]["view"], 2, "{sent:?}");
     }
-    let mut others = Cluster::new("dotted", &names);
+    let mut others = ServerCluster::new("dotted", &names);
     assert_eq!(others.request(&leave)["code"], 10);
 }
 
@@ -337,7 +337,7 @@ fn only_nodes_of_a_store_whose_members_change_accept_a_leave_request() {
 fn a_node_reports_the_members_and_for_whom_a_change_waits() {
     let names = ["n1", "n2", "n3", "n4"];
     let members = json!({"type": "members", "msg_id": 2});
-    let mut cluster = Cluster::new("dynamo", &names);
+    let mut cluster = ServerCluster::new("dynamo", &names);
     cluster.down = vec!["n4"];
     let read = json!({"type": "get", "msg_id": 3, "key": "x", "r": 3});
     for key in ["x", "y", "z"] {
@@ -358,14 +358,14 @@ fn a_node_reports_the_members_and_for_whom_a_change_waits() {
     let response = cluster.request(&members);
     assert_eq!(response["members"], json!(["n2", "n3", "n4"]), "{response}");
     assert_eq!(response["suspected"], json!([]));
-    let mut others = Cluster::new("dotted", &names);
+    let mut others = ServerCluster::new("dotted", &names);
     assert_eq!(others.request(&members)["code"], 10);
 }
 
 #[test]
 fn a_dead_node_is_removed_by_a_request_to_another_node() {
     let names = ["n1", "n2", "n3", "n4"];
-    let mut cluster = Cluster::new("dynamo", &names);
+    let mut cluster = ServerCluster::new("dynamo", &names);
     cluster.down = vec!["n4"];
     let body = |node: &str| json!({"type": "remove", "msg_id": 2, "node": node});
     for (node, why) in [("n9", "a \"node\" of this"), ("n1", "this one to leave")] {
@@ -380,13 +380,13 @@ fn a_dead_node_is_removed_by_a_request_to_another_node() {
     assert_eq!(response["members"], json!(["n1", "n2", "n3"]), "{response}");
     assert_eq!(response["removed"], json!(["n4"]));
     assert_eq!(response["awaited"], json!([]));
-    let mut others = Cluster::new("dotted", &names);
+    let mut others = ServerCluster::new("dotted", &names);
     assert_eq!(others.request(&body("n4"))["code"], 10);
 }
 
 #[test]
 fn a_key_grows_no_larger_than_a_message_between_nodes() {
-    let mut cluster = Cluster::new("dynamo", &["n1", "n2", "n3"]);
+    let mut cluster = ServerCluster::new("dynamo", &["n1", "n2", "n3"]);
     let mut put = json!({"type": "put", "msg_id": 2, "key": "x", "value": "x".repeat(3_000_000)});
     assert_eq!(cluster.request(&put)["type"], "put_ok");
     assert_eq!(cluster.request(&put)["type"], "put_ok");
@@ -404,7 +404,7 @@ fn a_key_grows_no_larger_than_a_message_between_nodes() {
 fn a_peer_of_another_configuration_is_not_heard() {
     let names = ["n1", "n2", "n3", "n4"];
     let message = |store: &str, names: &[&str]| {
-        let mut cluster = Cluster::new(store, names);
+        let mut cluster = ServerCluster::new(store, names);
         let (name, first) = &mut cluster.nodes[0];
         let get =
             json!({"src": "c1", "dest": name, "body": {"type": "get", "msg_id": 2, "key": "x"}});
@@ -414,7 +414,7 @@ fn a_peer_of_another_configuration_is_not_heard() {
         message
     };
     let mut same = message("dynamo", &names);
-    let mut cluster = Cluster::new("dynamo", &["n2", "n1", "n3", "n4"]);
+    let mut cluster = ServerCluster::new("dynamo", &["n2", "n1", "n3", "n4"]);
     let hearer = &mut cluster.nodes[0].1;
     assert_eq!(request(hearer, &same).len(), 1);
     let fewer = ["n1", "n2", "n3"];
@@ -444,7 +444,7 @@ fn a_raft_cluster_begins_without_a_node_only_if_it_is_declared_new() {
         ((|server| server) as fn(Server) -> Server, "error"),
         (Server::for_the_first_time, "write_ok"),
     ] {
-        let mut cluster = Cluster::of("raft", &["n1", "n2", "n3"], configure);
+        let mut cluster = ServerCluster::of("raft", &["n1", "n2", "n3"], configure);
         cluster.down = vec!["n3"];
         let write = json!({"type": "write", "msg_id": 2, "key": "x", "value": 1});
         let answer = cluster.request(&write);
@@ -454,7 +454,7 @@ fn a_raft_cluster_begins_without_a_node_only_if_it_is_declared_new() {
 
 #[test]
 fn a_node_measures_its_ways_to_read() {
-    let mut cluster = Cluster::new("raft", &["n1"]);
+    let mut cluster = ServerCluster::new("raft", &["n1"]);
     let measure = json!({
         "type": "read_benchmark", "msg_id": 2, "read_pct": 90, "write_pct": 10, "total_ops": 50,
         "strategies": ["linearizable", "lease", "follower"],
@@ -486,7 +486,7 @@ fn the_comparison_of_read_methods_checks_its_reads() {
     let compare =
         |reads: u64| json!({"type": "compare_read_methods", "msg_id": 2, "num_reads": reads});
     for (store, linearizable) in [("raft", true), ("faulty:follower-reads", false)] {
-        let mut cluster = Cluster::of(store, &["n1", "n2", "n3"], Server::for_the_first_time);
+        let mut cluster = ServerCluster::of(store, &["n1", "n2", "n3"], Server::for_the_first_time);
         let untested = cluster.request(&compare(0));
         assert_eq!(untested["both_linearizable"], Json::Null);
         let responses = cluster.request_at_each(&compare(5));
@@ -500,7 +500,7 @@ fn the_comparison_of_read_methods_checks_its_reads() {
 
 #[test]
 fn a_stored_null_is_a_value_at_every_node() {
-    let mut cluster = Cluster::of("raft", &["n1", "n2", "n3"], Server::for_the_first_time);
+    let mut cluster = ServerCluster::of("raft", &["n1", "n2", "n3"], Server::for_the_first_time);
     cluster.request(&json!({"type": "write", "msg_id": 2, "key": 0, "value": null}));
     for read in cluster.request_at_each(&json!({"type": "read", "msg_id": 3, "key": 0})) {
         assert_eq!(read.get("value"), Some(&Json::Null), "{read}");
@@ -524,7 +524,7 @@ fn values_up_to_the_depth_limit_are_replicated_and_deeper_ones_refused() {
         ("dynamo", "put", "get"),
         ("raft", "write", "read"),
     ] {
-        let mut cluster = Cluster::of(store, &["n1", "n2", "n3"], Server::for_the_first_time);
+        let mut cluster = ServerCluster::of(store, &["n1", "n2", "n3"], Server::for_the_first_time);
         let write = |value| json!({"type": write, "msg_id": 2, "key": "x", "value": value});
         let read = json!({"type": read, "msg_id": 3, "key": "x"});
         for levels in [MAX_FIELD_DEPTH + 1, 125, 300] {
@@ -554,7 +554,7 @@ fn values_up_to_the_depth_limit_are_replicated_and_deeper_ones_refused() {
 
 #[test]
 fn the_deepest_value_fits_into_a_snapshot_for_a_follower() {
-    let mut cluster = Cluster::of("raft", &["n1", "n2", "n3"], Server::for_the_first_time);
+    let mut cluster = ServerCluster::of("raft", &["n1", "n2", "n3"], Server::for_the_first_time);
     cluster.down = vec!["n3"];
     let deepest = nested_value(MAX_FIELD_DEPTH);
     cluster.request(&json!({"type": "write", "msg_id": 2, "key": "x", "value": deepest}));

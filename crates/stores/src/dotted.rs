@@ -12,18 +12,19 @@ use sibcheck_clocks::{Actor, ClockError, Dot, DottedVersionVector, VectorClock};
 use super::{Key, ReadContext, SiblingStore, Siblings, StoreError, versioned::join};
 
 /// The siblings of one key under dotted version vectors.
-pub(crate) type Dotted<V> = Siblings<V, DottedVersionVector>;
+pub(crate) type DottedSiblings<V> = Siblings<V, DottedVersionVector>;
 
 /// The steps of [`DottedStore`] that a planted bug may replace.
 #[derive(Clone, Copy)]
 pub struct DottedRules<V> {
     /// The version of a new value, from the coordinating node, the client's context and the
     /// present siblings.
-    pub advance: fn(&Actor, &VectorClock, &Dotted<V>) -> Result<DottedVersionVector, StoreError>,
+    pub advance:
+        fn(&Actor, &VectorClock, &DottedSiblings<V>) -> Result<DottedVersionVector, StoreError>,
     /// The siblings of a key after a new version was added.
-    pub admit: fn(&Dotted<V>, V, DottedVersionVector) -> Dotted<V>,
+    pub admit: fn(&DottedSiblings<V>, V, DottedVersionVector) -> DottedSiblings<V>,
     /// The siblings of a key after another replica's were merged in.
-    pub merge: fn(&Dotted<V>, &Dotted<V>) -> Dotted<V>,
+    pub merge: fn(&DottedSiblings<V>, &DottedSiblings<V>) -> DottedSiblings<V>,
     /// Where the counter of a new dot comes from.
     pub counter: DotCounter,
 }
@@ -76,7 +77,7 @@ impl WallCounter {
 pub(super) fn advance<V>(
     node: &Actor,
     context: &VectorClock,
-    present: &Dotted<V>,
+    present: &DottedSiblings<V>,
 ) -> Result<DottedVersionVector, StoreError> {
     let made = present.iter().map(|sibling| {
         let own = if sibling.stamp.dot().actor() == node {
@@ -125,7 +126,7 @@ pub struct DottedStore<V> {
     node: Actor,
     rules: DottedRules<V>,
     wall: WallCounter,
-    versions: BTreeMap<Key, Dotted<V>>,
+    versions: BTreeMap<Key, DottedSiblings<V>>,
 }
 
 impl<V: Clone> DottedStore<V> {
@@ -144,7 +145,7 @@ impl<V: Clone + Debug> SiblingStore for DottedStore<V> {
     type Value = V;
     type Stamp = DottedVersionVector;
 
-    fn get(&self, key: &Key) -> Dotted<V> {
+    fn get(&self, key: &Key) -> DottedSiblings<V> {
         self.versions.get(key).cloned().unwrap_or_default()
     }
 
@@ -172,7 +173,7 @@ impl<V: Clone + Debug> SiblingStore for DottedStore<V> {
         }
     }
 
-    fn receive_replica(&mut self, key: &Key, siblings: &Dotted<V>) -> bool {
+    fn receive_replica(&mut self, key: &Key, siblings: &DottedSiblings<V>) -> bool {
         let before = self.get(key);
         let after = (self.rules.merge)(&before, siblings);
         if self.rules.counter == DotCounter::WallClock {
@@ -192,7 +193,7 @@ impl<V: Clone + Debug> SiblingStore for DottedStore<V> {
     }
 
     /// The context of a read is the join of the siblings' ceilings.
-    fn read_context(siblings: &Dotted<V>) -> ReadContext {
+    fn read_context(siblings: &DottedSiblings<V>) -> ReadContext {
         let joined = siblings.iter().fold(VectorClock::new(), |joined, sibling| {
             let (dot, past) = (sibling.stamp.dot(), sibling.stamp.past());
             joined.merge(past).with_entry(dot.actor(), dot.counter())
@@ -224,7 +225,7 @@ mod tests {
         DottedStore::new("n1".into(), DottedRules::default())
     }
 
-    fn values(siblings: &Dotted<Option<&'static str>>) -> Vec<Option<&'static str>> {
+    fn values(siblings: &DottedSiblings<Option<&'static str>>) -> Vec<Option<&'static str>> {
         siblings.iter().map(|sibling| sibling.value).collect()
     }
 

@@ -15,7 +15,7 @@ use super::{
     ActorScheme, DottedStore, Effect, EffectsOf, Key, ReadContext, RequestId, Setting,
     SiblingAnswer, SiblingRequest, SiblingStore, Siblings, Store, StoreError, StoreNode,
     VersionedStore,
-    faulty::{Mutation, Step},
+    faulty::{FaultyStep, Mutation},
 };
 
 /// The steps of [`Replica`] that a planted bug may replace.
@@ -244,7 +244,7 @@ impl<T: MakeStore> Replica<T> {
 
     /// The siblings that a read of a key returns.
     fn lookup(&self, key: &Key) -> SiblingsOf<T> {
-        if self.mutation.is(Step::ValueOfOtherKey)
+        if self.mutation.is(FaultyStep::ValueOfOtherKey)
             && let Some(next) = self.store.keys().find(|stored| *stored >= key)
         {
             return self.store.get(next);

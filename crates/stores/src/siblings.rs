@@ -275,7 +275,7 @@ mod tests {
 
     /// A step of one of three replicas.
     #[derive(Clone, Debug)]
-    enum Step {
+    enum ReplicaStep {
         /// The first replica takes a write that supersedes some siblings of the second.
         Write(usize, usize, Index),
         /// The first replica merges the siblings of the second, as they are or after a round trip through
@@ -283,10 +283,12 @@ mod tests {
         Hear(usize, usize, bool),
     }
 
-    fn step() -> impl Strategy<Value = Step> {
+    fn step() -> impl Strategy<Value = ReplicaStep> {
         prop_oneof![
-            (0..3_usize, 0..3_usize, any::<Index>()).prop_map(|(at, by, n)| Step::Write(at, by, n)),
-            (0..3_usize, 0..3_usize, any::<bool>()).prop_map(|(at, of, n)| Step::Hear(at, of, n)),
+            (0..3_usize, 0..3_usize, any::<Index>())
+                .prop_map(|(at, by, n)| ReplicaStep::Write(at, by, n)),
+            (0..3_usize, 0..3_usize, any::<bool>())
+                .prop_map(|(at, of, n)| ReplicaStep::Hear(at, of, n)),
         ]
     }
 
@@ -316,7 +318,7 @@ mod tests {
             let mut replicas = [Set::default(), Set::default(), Set::default()];
             for (number, step) in (1_u32..).zip(steps) {
                 match step {
-                    Step::Write(at, by, some) => {
+                    ReplicaStep::Write(at, by, some) => {
                         let seen = some.index(replicas[by].len() + 1);
                         let context = replicas[by].iter().take(seen);
                         let context = context.fold(VectorClock::new(), |all, sibling| {
@@ -326,7 +328,7 @@ mod tests {
                         let stamp = DottedVersionVector::new(dot, context).unwrap();
                         replicas[at] = replicas[at].with(number, stamp);
                     }
-                    Step::Hear(at, of, as_text) => {
+                    ReplicaStep::Hear(at, of, as_text) => {
                         let heard = if as_text {
                             let text = serde_json::to_string(&replicas[of]).unwrap();
                             serde_json::from_str(&text).unwrap()

@@ -198,7 +198,7 @@ mod tests {
 
     /// Records the calls that it gets. Its syncs fail if `fails` is set.
     #[derive(Default)]
-    struct Watched {
+    struct SpyStorage {
         done: Vec<&'static str>,
         fails: bool,
     }
@@ -207,7 +207,7 @@ mod tests {
     type Place = <Node as StoreNode>::Place;
     type Record = <Node as StoreNode>::Record;
 
-    impl Storage<Place, Record> for Watched {
+    impl Storage<Place, Record> for SpyStorage {
         type Error = &'static str;
 
         fn write(&mut self, _: Place, _: Record) -> Result<(), Self::Error> {
@@ -259,12 +259,12 @@ mod tests {
 
     #[test]
     fn effects_are_carried_out_in_order_and_nothing_leaves_after_a_failure() {
-        let mut storage = Watched::default();
+        let mut storage = SpyStorage::default();
         assert_eq!(replies(&mut storage), (vec![1, 2], true));
         assert_eq!(storage.done, ["write", "sync", "remove", "sync"]);
-        let mut storage = Watched {
+        let mut storage = SpyStorage {
             fails: true,
-            ..Watched::default()
+            ..SpyStorage::default()
         };
         assert_eq!(replies(&mut storage), (vec![], false));
         assert_eq!(storage.done, ["write", "sync"]);
@@ -272,7 +272,7 @@ mod tests {
 
     #[test]
     fn syncs_that_are_put_off_become_one() {
-        let mut storage = Deferred::new(Watched::default());
+        let mut storage = Deferred::new(SpyStorage::default());
         assert_eq!(storage.settle(), Ok(()));
         replies(&mut storage);
         replies(&mut storage);

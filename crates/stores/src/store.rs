@@ -4,9 +4,9 @@ use sibcheck_base::{claim::Claim, fault_name::FaultName, invariant::Invariant, t
 
 use crate::{
     dynamo::Quorums,
-    faulty::{Mutation, Step},
+    faulty::{FaultyStep, Mutation},
     raft::{self, Reads},
-    registry::{self, BUGS, CORRECT, Isolation, PlantedBug, Row},
+    registry::{self, BUGS, CORRECT, Isolation, PlantedBug, StoreSpec},
 };
 
 /// A correct implementation with its configuration. It decides the workload, the faults and the claim of a store's plans.
@@ -41,12 +41,12 @@ impl Base {
 pub struct Store {
     base: Base,
     /// `None` for a configuration that has no row of its own, such as `dynamo:5-3-3`.
-    pub(crate) row: Option<&'static Row>,
+    pub(crate) row: Option<&'static StoreSpec>,
 }
 
 impl From<Base> for Store {
     fn from(base: Base) -> Self {
-        let is_plain = |row: &&Row| row.base == base && row.dialect.is_none();
+        let is_plain = |row: &&StoreSpec| row.base == base && row.dialect.is_none();
         Self {
             base,
             row: CORRECT.iter().find(is_plain),
@@ -73,7 +73,7 @@ impl Store {
         CORRECT.iter().chain(BUGS).map(Self::of_row)
     }
 
-    const fn of_row(row: &'static Row) -> Self {
+    const fn of_row(row: &'static StoreSpec) -> Self {
         Self {
             base: row.base,
             row: Some(row),
@@ -118,7 +118,7 @@ impl Store {
     pub fn quorums(self) -> Quorums {
         match self.base {
             Base::Dynamo(quorums) => Quorums {
-                sloppy: quorums.sloppy || self.mutation().is(Step::SloppyQuorums),
+                sloppy: quorums.sloppy || self.mutation().is(FaultyStep::SloppyQuorums),
                 ..quorums
             },
             _ => Quorums::default(),

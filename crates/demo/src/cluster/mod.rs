@@ -22,7 +22,7 @@ use sibcheck_simulator::{
 use sibcheck_stores::{Key, Store};
 
 use super::refusal::{MAX_VIRTUAL_TIME, Refusal};
-pub use requests::Asked;
+pub use requests::RequestResult;
 
 /// A store whose simulated nodes can be controlled step by step.
 pub trait Steppable: Serves<<Self as Steppable>::Workload> + Sized {
@@ -69,7 +69,7 @@ struct Partition {
 }
 
 /// The simulated nodes.
-type Simulated<N> = InProcess<<N as Steppable>::Workload, N>;
+type SimulatedNodes<N> = InProcess<<N as Steppable>::Workload, N>;
 
 /// A cluster and everything that happened in it so far.
 pub struct SteppedCluster<N: Steppable> {
@@ -84,7 +84,7 @@ pub struct SteppedCluster<N: Steppable> {
     /// Nodes that are in trouble, each with its fault.
     troubles: BTreeMap<(Trouble, u32), usize>,
     partition: Option<Partition>,
-    nodes: Simulated<N>,
+    nodes: SimulatedNodes<N>,
     recorded: Recorded<ObjectOf<N>>,
 }
 
@@ -375,7 +375,7 @@ impl<N: Steppable> SteppedCluster<N> {
     /// When there was no request yet, or when the history contradicts itself, which is a bug of this program.
     pub fn check(&self) -> Result<CheckedRun, Refusal> {
         let plan = self.plan()?;
-        let mut recorded = drive(&plan, &mut Simulated::<N>::of_store(self.store, &plan));
+        let mut recorded = drive(&plan, &mut SimulatedNodes::<N>::of_store(self.store, &plan));
         for (client, name) in recorded.history.clients.iter_mut().zip(self.names()) {
             *client = name;
         }
@@ -437,7 +437,7 @@ impl<N: Steppable> SteppedCluster<N> {
     }
 
     /// The same cluster after some more time, for a look ahead.
-    pub(super) fn ahead(&self, span: Nanos) -> Simulated<N> {
+    pub(super) fn ahead(&self, span: Nanos) -> SimulatedNodes<N> {
         run_until(self.store, &self.plan, self.now + span).0
     }
 }
@@ -447,8 +447,8 @@ fn run_until<N: Steppable>(
     store: Store,
     plan: &Plan,
     until: Nanos,
-) -> (Simulated<N>, Recorded<ObjectOf<N>>) {
-    let mut nodes = Simulated::<N>::of_store(store, plan);
+) -> (SimulatedNodes<N>, Recorded<ObjectOf<N>>) {
+    let mut nodes = SimulatedNodes::<N>::of_store(store, plan);
     let recorded = drive_until(plan, &mut nodes, until);
     (nodes, recorded)
 }

@@ -12,7 +12,7 @@ use crate::refusal::{MAX_VIRTUAL_TIME, Refusal};
 
 /// A client's request and its result.
 #[derive(Clone, Debug)]
-pub struct Asked<A = history::Action> {
+pub struct RequestResult<A = history::Action> {
     /// The client.
     pub client: Key,
     /// The node that got the request.
@@ -65,7 +65,7 @@ impl<N: Steppable> SteppedCluster<N> {
         via: Option<u32>,
         waits: bool,
         acts: impl FnOnce(&mut Plan) -> Vec<A>,
-    ) -> Result<Asked<ObjectOf<N>>, Refusal> {
+    ) -> Result<RequestResult<ObjectOf<N>>, Refusal> {
         let node = via.unwrap_or_else(|| N::usual_node(self, key));
         let mut plan = self.plan.clone();
         let acts = acts(&mut plan);
@@ -94,7 +94,7 @@ impl<N: Steppable> SteppedCluster<N> {
         self.go_on(plan, ended);
         self.answered = ended;
         self.players = players;
-        Ok(Asked {
+        Ok(RequestResult {
             client: client.into(),
             node,
             down: self.is_down(node),

@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 
 use crate::line::{
-    self, CHECK, HEAL, KILL, Line, NoCommand, PARTITION, QUIT, RESTART, SAVE, STEP, Usage, usage,
+    self, CHECK, CommandLine, HEAL, KILL, NoCommand, PARTITION, QUIT, RESTART, SAVE, STEP, Usage,
+    usage,
 };
 
 use super::play::What;
@@ -120,7 +121,7 @@ impl Command {
     }
 }
 
-fn command(line: &Line<'_>) -> Result<Command, NoCommand> {
+fn command(line: &CommandLine<'_>) -> Result<Command, NoCommand> {
     Ok(match line.name {
         "put" | "get" | "delete" | "resolve" => return parse_request(line),
         "as" => Command::As(line.one()?),
@@ -143,7 +144,7 @@ fn command(line: &Line<'_>) -> Result<Command, NoCommand> {
     })
 }
 
-fn parse_request(line: &Line<'_>) -> Result<Command, NoCommand> {
+fn parse_request(line: &CommandLine<'_>) -> Result<Command, NoCommand> {
     let needed = if matches!(line.name, "put" | "resolve") {
         2
     } else {

@@ -7,5 +7,5 @@ mod session;
 mod words;
 
 pub use command::{COMMANDS, Command};
-pub use play::{Operation, Play, What};
+pub use play::{Play, SiblingOperation, What};
 pub use script::play_script;

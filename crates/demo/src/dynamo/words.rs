@@ -10,14 +10,14 @@ use sibcheck_simulator::{nodes::node_name, workloads::siblings::TaggedValue};
 use sibcheck_stores::dynamo::Inspected;
 
 use crate::{
-    cluster::{Asked, value_text},
+    cluster::{RequestResult, value_text},
     words::{latency, line, listed, row, unsure},
 };
 
-use super::play::{Operation, Play};
+use super::play::{Play, SiblingOperation};
 
 /// A client's request and its answer, with a line for each operation.
-pub(super) fn describe_request(play: &Play, result: &Asked, width: usize) -> String {
+pub(super) fn describe_request(play: &Play, result: &RequestResult, width: usize) -> String {
     let operations = result.operations.iter();
     let text: String = operations
         .map(|operation| line(&describe_operation(play, result, operation), width))
@@ -25,7 +25,7 @@ pub(super) fn describe_request(play: &Play, result: &Asked, width: usize) -> Str
     text + &unsure(play, &result.client, result.operations.last(), width)
 }
 
-fn describe_operation(play: &Play, result: &Asked, operation: &Operation) -> String {
+fn describe_operation(play: &Play, result: &RequestResult, operation: &SiblingOperation) -> String {
     let (client, node) = (&result.client, node_name(result.node));
     let (what, answer) = match &operation.action {
         Action::Write(write) => (
@@ -58,7 +58,7 @@ fn describe_write(write: &Write) -> String {
 }
 
 /// The result of a write.
-fn written(play: &Play, result: &Asked, status: Status, write: &Write) -> String {
+fn written(play: &Play, result: &RequestResult, status: Status, write: &Write) -> String {
     let wanted = play.quorums().writes;
     match (status, &write.version) {
         (Status::Ok, Some(Version::Dotted { actor, counter, .. })) => {
@@ -75,7 +75,7 @@ fn written(play: &Play, result: &Asked, status: Status, write: &Write) -> String
 }
 
 /// The result of a request to a node that is down.
-fn timed_out(play: &Play, result: &Asked) -> String {
+fn timed_out(play: &Play, result: &RequestResult) -> String {
     let node = node_name(result.node);
     format!("no answer within {}: {node} is down", play.timeout())
 }
@@ -90,7 +90,7 @@ fn too_few(wanted: u8) -> String {
 }
 
 /// The result of a read.
-fn found(play: &Play, result: &Asked, status: Status, read: &Read) -> String {
+fn found(play: &Play, result: &RequestResult, status: Status, read: &Read) -> String {
     if status != Status::Ok {
         if result.down {
             return timed_out(play, result);

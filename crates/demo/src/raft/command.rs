@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use crate::line::{
-    self, CHECK, HEAL, KILL, Line, NoCommand, PARTITION, QUIT, RESTART, SAVE, STEP, Usage, bounded,
-    usage,
+    self, CHECK, CommandLine, HEAL, KILL, NoCommand, PARTITION, QUIT, RESTART, SAVE, STEP, Usage,
+    bounded, usage,
 };
 
 use super::play::What;
@@ -130,7 +130,7 @@ impl Command {
     }
 }
 
-fn command(line: &Line<'_>) -> Result<Command, NoCommand> {
+fn command(line: &CommandLine<'_>) -> Result<Command, NoCommand> {
     let rows = |what| {
         let rows = line.number(ROWS, MAX_ROWS, what)?;
         Ok(usize::try_from(rows).unwrap_or(usize::MAX))
@@ -158,7 +158,7 @@ fn command(line: &Line<'_>) -> Result<Command, NoCommand> {
     })
 }
 
-fn parse_request(line: &Line<'_>) -> Result<Command, NoCommand> {
+fn parse_request(line: &CommandLine<'_>) -> Result<Command, NoCommand> {
     let needed = match line.name {
         "cas" => 3,
         "write" | "fill" => 2,

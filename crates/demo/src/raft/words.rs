@@ -8,19 +8,19 @@ use sibcheck_simulator::{
 };
 
 use crate::{
-    cluster::{Asked, ObjectOf, OperationOf, value_text},
+    cluster::{ObjectOf, OperationOf, RequestResult, value_text},
     words::{latency, line, unsure},
 };
 
 use super::play::Play;
 
 /// An operation on a register.
-type Operation = OperationOf<SimulatedRegionNode>;
+type RegisterOperation = OperationOf<SimulatedRegionNode>;
 
 /// A client's request and its answer.
 pub(super) fn describe_request(
     play: &Play,
-    result: &Asked<ObjectOf<SimulatedRegionNode>>,
+    result: &RequestResult<ObjectOf<SimulatedRegionNode>>,
     width: usize,
 ) -> String {
     let place = format!("{} at {}", result.client, node_name(result.node));
@@ -44,7 +44,7 @@ pub(super) fn describe_request(
 }
 
 /// How many of several writes have which result.
-fn counted(operations: &[Operation]) -> String {
+fn counted(operations: &[RegisterOperation]) -> String {
     let with = |status| {
         let all = operations.iter();
         all.filter(|operation| operation.status == status).count()
@@ -111,7 +111,7 @@ pub(super) fn history(play: &Play, rows: usize, width: usize) -> String {
 }
 
 /// An operation with its client and its node.
-fn in_history(play: &Play, position: usize, operation: &Operation) -> String {
+fn in_history(play: &Play, position: usize, operation: &RegisterOperation) -> String {
     let client = play.client_of(position);
     let client = client.map_or_else(String::new, ToString::to_string);
     let node = node_name(operation.node);
@@ -119,7 +119,7 @@ fn in_history(play: &Play, position: usize, operation: &Operation) -> String {
 }
 
 /// An operation and its result.
-fn described(play: &Play, operation: &Operation) -> String {
+fn described(play: &Play, operation: &RegisterOperation) -> String {
     let value = |id: u32| {
         let value = play.tables().values.get(id as usize);
         value.filter(|value| !value.is_null()).map(value_text)

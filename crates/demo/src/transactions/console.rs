@@ -14,7 +14,7 @@ use sibcheck_stores::{
 };
 
 use super::{
-    history::{History, Recorded, Step},
+    history::{ConsoleHistory, ConsoleMicroOp, ConsoleTransaction},
     words::{COMMANDS, MAX_COUNT, MAX_TIME, describe_version, key, number, refusal, status, value},
 };
 use crate::Answer;
@@ -23,7 +23,7 @@ use crate::Answer;
 #[derive(Debug)]
 struct Open {
     start: u64,
-    recorded: Recorded,
+    recorded: ConsoleTransaction,
     reads: Vec<(Key, u64)>,
 }
 
@@ -34,11 +34,11 @@ pub struct Console {
     /// The node that gets requests, while it is up.
     via: u32,
     open: BTreeMap<String, Open>,
-    history: History,
+    history: ConsoleHistory,
     /// Orders the beginnings and ends of transactions.
     events: u64,
     /// The background writes that are not sent yet, the next one last.
-    backlog: Vec<Step>,
+    backlog: Vec<ConsoleMicroOp>,
     /// Those that are, each with its position in the history.
     in_flight: Vec<(RequestId, usize)>,
 }
@@ -50,7 +50,7 @@ impl Console {
             cluster: RegionCluster::new(store, nodes),
             via: 0,
             open: BTreeMap::new(),
-            history: History::default(),
+            history: ConsoleHistory::default(),
             events: 0,
             backlog: Vec::new(),
             in_flight: Vec::new(),
@@ -108,7 +108,7 @@ impl Console {
             ["begin", name, "snapshot"] => self.begin(name, Mode::Snapshot)?,
             ["get", name, key] => self.get(name, key)?,
             ["put", name, key, word] => {
-                self.transaction(name)?.recorded.steps.push(Step {
+                self.transaction(name)?.recorded.steps.push(ConsoleMicroOp {
                     is_write: true,
                     key: key.to_owned(),
                     value: Some(value(word)),
@@ -160,7 +160,7 @@ impl Console {
                     .zip(first..)
                     .take(usize::try_from(count).unwrap_or(0));
                 let writes: Vec<_> = writes
-                    .map(|(key, number)| Step {
+                    .map(|(key, number)| ConsoleMicroOp {
                         is_write: true,
                         key: (*key).to_owned(),
                         value: Some(format!("w{number}").into()),
@@ -224,8 +224,8 @@ impl Console {
         self.events
     }
 
-    fn record(&mut self, client: &str, steps: Vec<Step>) -> Recorded {
-        Recorded {
+    fn record(&mut self, client: &str, steps: Vec<ConsoleMicroOp>) -> ConsoleTransaction {
+        ConsoleTransaction {
             client: client.to_owned(),
             steps,
             began: self.event(),
@@ -234,9 +234,9 @@ impl Console {
         }
     }
 
-    fn finish(&mut self, recorded: Recorded, status: Status) {
+    fn finish(&mut self, recorded: ConsoleTransaction, status: Status) {
         let ended = self.event();
-        self.history.transactions.push(Recorded {
+        self.history.transactions.push(ConsoleTransaction {
             ended,
             status,
             ..recorded
@@ -355,7 +355,7 @@ impl Console {
         };
         let open = self.transaction(name)?;
         open.reads.push((key(word), version.number));
-        open.recorded.steps.push(Step {
+        open.recorded.steps.push(ConsoleMicroOp {
             is_write: false,
             key: word.to_owned(),
             value: version.value.json().cloned(),
@@ -461,7 +461,7 @@ impl Console {
                 }
             );
         }
-        recorded.steps.push(Step {
+        recorded.steps.push(ConsoleMicroOp {
             is_write,
             key: word.to_owned(),
             value,

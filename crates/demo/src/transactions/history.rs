@@ -14,7 +14,7 @@ use sibcheck_reports::words::wrapped;
 
 /// A read with its result, or a write.
 #[derive(Clone, Debug)]
-pub(super) struct Step {
+pub(super) struct ConsoleMicroOp {
     pub(super) is_write: bool,
     pub(super) key: String,
     pub(super) value: Option<Json>,
@@ -22,22 +22,22 @@ pub(super) struct Step {
 
 /// A transaction. Times count the console's events.
 #[derive(Clone, Debug)]
-pub(super) struct Recorded {
+pub(super) struct ConsoleTransaction {
     pub(super) client: String,
-    pub(super) steps: Vec<Step>,
+    pub(super) steps: Vec<ConsoleMicroOp>,
     pub(super) began: u64,
     pub(super) ended: u64,
     pub(super) status: Status,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct History {
-    pub(super) transactions: Vec<Recorded>,
+pub(super) struct ConsoleHistory {
+    pub(super) transactions: Vec<ConsoleTransaction>,
     /// The keys with writes that are not recorded: at timestamps of the client's choice, or by the benchmark.
     pub(super) unchecked: BTreeSet<String>,
 }
 
-impl History {
+impl ConsoleHistory {
     /// A line on the keys that are not checked, if there are any.
     pub(super) fn left_out(&self, width: usize) -> String {
         if self.unchecked.is_empty() {
@@ -62,7 +62,7 @@ impl History {
         let mut all: Vec<_> = self.transactions.iter().collect();
         all.sort_by_key(|transaction| transaction.began);
         for (client, transaction) in (0..).zip(&all) {
-            for Step {
+            for ConsoleMicroOp {
                 is_write,
                 key,
                 value,

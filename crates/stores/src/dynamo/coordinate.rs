@@ -15,7 +15,7 @@ use super::{
     message::{Body, Write},
     participants::{InPlaceOf, are_enough, others},
     record::Life,
-    rules::{Durable, Names},
+    rules::{ActorNames, Durable},
 };
 
 /// The most bytes of a key with its siblings and known events, as JSON, that a write may make. A node reads lines that
@@ -34,13 +34,13 @@ const REMEMBERED: u64 = 512;
 /// An unfinished operation, and the round in which it began.
 #[derive(Clone, Debug)]
 pub(super) struct Pending<V> {
-    pub(super) task: Task<V>,
+    pub(super) task: PendingTask<V>,
     pub(super) round: u64,
 }
 
 /// An unfinished operation.
 #[derive(Clone, Debug)]
-pub(super) enum Task<V> {
+pub(super) enum PendingTask<V> {
     /// A write that this node coordinates. Waits for nodes to have it on storage.
     Write {
         waiter: Waiter,
@@ -115,7 +115,7 @@ impl<V: StoredValue> Dynamo<V> {
         effects: &mut Effects<V>,
     ) {
         self.mechanisms.forwarded += 1;
-        let op = self.begin(Task::Forward {
+        let op = self.begin(PendingTask::Forward {
             id,
             key: write.key.clone(),
             to,
@@ -154,7 +154,7 @@ impl<V: StoredValue> Dynamo<V> {
     /// Handles the outcome of a write that this node forwarded.
     pub(super) fn forwarded(&mut self, op: OpId, outcome: &Outcome, effects: &mut Effects<V>) {
         let Some(Pending {
-            task: Task::Forward { id, key, .. },
+            task: PendingTask::Forward { id, key, .. },
             ..
         }) = self.pending.remove(&op)
         else {
@@ -250,7 +250,7 @@ impl<V: StoredValue> Dynamo<V> {
         if self.rules.durable == Durable::First {
             effects.push(Effect::Sync);
         }
-        let op = self.begin(Task::Write {
+        let op = self.begin(PendingTask::Write {
             waiter,
             key,
             value,
@@ -266,7 +266,7 @@ impl<V: StoredValue> Dynamo<V> {
     fn send_write(&mut self, op: OpId, nodes: Vec<(u32, InPlaceOf)>, effects: &mut Effects<V>) {
         let own = self.position;
         let Some(Pending {
-            task: Task::Write {
+            task: PendingTask::Write {
                 key, participants, ..
             },
             ..
@@ -302,14 +302,14 @@ impl<V: StoredValue> Dynamo<V> {
         let ops: Vec<OpId> = self.pending.keys().copied().collect();
         for op in ops {
             match self.pending.get(&op).map(|pending| &pending.task) {
-                Some(Task::Read { answered, .. }) => {
+                Some(PendingTask::Read { answered, .. }) => {
                     if *answered {
                         self.pending.remove(&op);
                     } else {
                         self.send_fetches(op, effects);
                     }
                 }
-                Some(Task::Write {
+                Some(PendingTask::Write {
                     waiter,
                     key,
                     stamp,
@@ -333,10 +333,10 @@ impl<V: StoredValue> Dynamo<V> {
                         self.send_write(op, nodes, effects);
                     }
                 }
-                Some(Task::HandOff { .. }) => {
+                Some(PendingTask::HandOff { .. }) => {
                     self.pending.remove(&op);
                 }
-                Some(Task::Forward { .. }) | None => {}
+                Some(PendingTask::Forward { .. }) | None => {}
             }
         }
     }
@@ -351,9 +351,9 @@ impl<V: StoredValue> Dynamo<V> {
     ) {
         match self.pending.get_mut(&op) {
             Some(Pending {
-                task: Task::Write { key, stamp, .. },
+                task: PendingTask::Write { key, stamp, .. },
                 ..
-            }) if self.rules.names == Names::Renewed
+            }) if self.rules.names == ActorNames::Renewed
                 && self.kept.get(key).is_some_and(|kept| {
                     let actor = stamp.dot().actor();
                     kept.actor.as_ref() == Some(actor)
@@ -363,7 +363,7 @@ impl<V: StoredValue> Dynamo<V> {
                 self.write_again(op, effects);
             }
             Some(Pending {
-                task: Task::Write { participants, .. },
+                task: PendingTask::Write { participants, .. },
                 ..
             }) => {
                 if let Some((_, durable)) = participants.get_mut(&from) {
@@ -372,11 +372,11 @@ impl<V: StoredValue> Dynamo<V> {
                 self.advance_write(op, effects);
             }
             Some(Pending {
-                task: Task::HandOff { .. },
+                task: PendingTask::HandOff { .. },
                 ..
             }) => self.handed_off(op, effects),
             Some(Pending {
-                task: Task::Read { .. },
+                task: PendingTask::Read { .. },
                 ..
             }) => self.written_back(op, from, effects),
             _ => {}
@@ -386,7 +386,7 @@ impl<V: StoredValue> Dynamo<V> {
     /// Gives a value another dot under a new name, since others know its dot from before: they take the value for one
     /// that was superseded.
     fn write_again(&mut self, op: OpId, effects: &mut Effects<V>) {
-        let Some(Task::Write {
+        let Some(PendingTask::Write {
             waiter,
             key,
             value,
@@ -424,7 +424,7 @@ impl<V: StoredValue> Dynamo<V> {
         let (owners, rule) = (self.owners_on_rings(), self.rules.enough);
         let Some(Pending {
             task:
-                Task::Write {
+                PendingTask::Write {
                     waiter,
                     key,
                     stamp,
@@ -477,7 +477,7 @@ impl<V: StoredValue> Dynamo<V> {
             .collect();
         for op in late {
             match self.pending.remove(&op).map(|pending| pending.task) {
-                Some(Task::Read {
+                Some(PendingTask::Read {
                     id,
                     key,
                     participants,
@@ -493,7 +493,7 @@ impl<V: StoredValue> Dynamo<V> {
                     }
                     self.repair(&key, participants, effects);
                 }
-                Some(Task::Write {
+                Some(PendingTask::Write {
                     waiter,
                     key,
                     participants,
@@ -508,11 +508,11 @@ impl<V: StoredValue> Dynamo<V> {
                     let missed = missed(&participants);
                     self.remember(&key, missed.into_iter(), effects);
                 }
-                Some(Task::Forward { id, key, to }) => {
+                Some(PendingTask::Forward { id, key, to }) => {
                     self.suspected.insert(to);
                     answer(id, key, Outcome::Unknown, effects);
                 }
-                Some(Task::HandOff { to, .. }) => {
+                Some(PendingTask::HandOff { to, .. }) => {
                     self.handing_off_to.remove(&to);
                     self.suspected.insert(to);
                 }

@@ -32,13 +32,13 @@ const ANNOUNCES: u64 = 16;
 
 /// A node, as the others know it. One that was taken for failed comes back under another number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Known {
+struct GossipIdentity {
     node: u32,
     life: Life,
     number: u32,
 }
 
-impl Identity for Known {
+impl Identity for GossipIdentity {
     type Addr = u32;
 
     fn renew(&self) -> Option<Self> {
@@ -57,9 +57,9 @@ impl Identity for Known {
 
 /// What a node has found out by gossip.
 pub(super) struct Gossip {
-    swim: Foca<Known, PostcardCodec, Random, NoCustomBroadcast>,
+    swim: Foca<GossipIdentity, PostcardCodec, Random, NoCustomBroadcast>,
     /// Its timers, by the round in which they are due.
-    timers: BTreeMap<u64, Vec<Timer<Known>>>,
+    timers: BTreeMap<u64, Vec<Timer<GossipIdentity>>>,
     /// Nodes that are taken for failed.
     failed: BTreeSet<u32>,
     /// Whom the others suspected when they last sent a packet.
@@ -85,7 +85,7 @@ impl Gossip {
             notify_down_members: true,
             ..foca::Config::simple()
         };
-        let known = Known {
+        let known = GossipIdentity {
             node,
             life,
             number: 0,
@@ -123,7 +123,7 @@ impl<V: StoredValue> Dynamo<V> {
         let alive = gossip.swim.iter_members().map(|member| member.id().node);
         let alive: BTreeSet<u32> = alive.collect();
         for &node in self.peers.iter().filter(|node| !alive.contains(node)) {
-            let anybody = Known {
+            let anybody = GossipIdentity {
                 node,
                 life: Life::FIRST,
                 number: 0,
@@ -173,7 +173,7 @@ impl<V: StoredValue> Dynamo<V> {
     /// Sends the packets of `foca`, keeps its timers, and suspects whom it has found failed since the last time.
     fn apply_gossip_output(
         &mut self,
-        mut runtime: AccumulatingRuntime<Known>,
+        mut runtime: AccumulatingRuntime<GossipIdentity>,
         effects: &mut Effects<V>,
     ) {
         let Some(gossip) = &mut self.gossip else {

@@ -7,7 +7,7 @@ use crate::{Effect, Key, StoredValue, safeguards::Safeguard};
 
 use super::{
     Dynamo, Effects, OpId,
-    coordinate::{Pending, Task},
+    coordinate::{Pending, PendingTask},
     load::bytes_of,
     message::Body,
     rules::Hints,
@@ -100,7 +100,7 @@ impl<V: StoredValue> Dynamo<V> {
             .collect();
         for (to, sets) in due {
             self.handing_off_to.insert(to);
-            let op = self.begin(Task::HandOff {
+            let op = self.begin(PendingTask::HandOff {
                 to,
                 sets: sets.clone(),
             });
@@ -159,7 +159,7 @@ impl<V: StoredValue> Dynamo<V> {
     /// that this node does not own is forgotten when it has no hints left.
     pub(super) fn handed_off(&mut self, op: OpId, effects: &mut Effects<V>) {
         let Some(Pending {
-            task: Task::HandOff { to, sets },
+            task: PendingTask::HandOff { to, sets },
             ..
         }) = self.pending.remove(&op)
         else {

@@ -25,14 +25,14 @@ const SOURCES: &str = "the most dot sources of a node";
 
 /// How many messages a node has sent since it started, and its largest clock and set.
 #[derive(Debug, Default)]
-pub(super) struct Held {
+pub(super) struct LoadCounters {
     /// Messages by kind. In cells, because sending does not change the node otherwise.
     sent: [Cell<u64>; KINDS.len()],
     siblings: usize,
     entries: usize,
 }
 
-impl Held {
+impl LoadCounters {
     /// Counts a message that is sent.
     pub(super) fn note_sent<V>(&self, body: &Body<V>) {
         let sent = &self.sent[body.kind()];
@@ -140,7 +140,7 @@ mod tests {
     #[test]
     fn the_size_of_a_message_is_that_of_its_text() {
         let set = DvvSet::from_rows([("n1".into(), 2, vec!["é", "b"])]).unwrap();
-        let mut held = Held::default();
+        let mut held = LoadCounters::default();
         held.note_set(&set);
         held.note_set(&DvvSet::<&str>::empty());
         let message = Message {

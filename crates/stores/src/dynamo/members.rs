@@ -42,14 +42,14 @@ const TRIED: u64 = 512;
 
 /// A member's report to the claimant that it uses the pending view.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Report {
+pub(super) struct ReadyReport {
     /// Tombstones that it could drop: for each key, the hash of its data and its known events.
     tombstones: BTreeMap<Key, (u64, VectorClock)>,
     /// Keys that it keeps for others.
     held: BTreeSet<Key>,
 }
 
-impl Report {
+impl ReadyReport {
     pub(super) fn of(tombstones: &[(Key, u64, VectorClock)], held: &[Key]) -> Self {
         let entry = |(key, digest, events): &(Key, u64, VectorClock)| {
             (key.clone(), (*digest, events.clone()))
@@ -465,7 +465,12 @@ impl<V: StoredValue> Dynamo<V> {
     }
 
     /// As the claimant, notes that a member uses the pending view, and settles the change when all do.
-    pub(super) fn member_is_ready(&mut self, node: u32, report: Report, effects: &mut Effects<V>) {
+    pub(super) fn member_is_ready(
+        &mut self,
+        node: u32,
+        report: ReadyReport,
+        effects: &mut Effects<V>,
+    ) {
         if self.view.claimant != self.position || self.view.next.is_none() {
             return;
         }
@@ -509,9 +514,9 @@ impl<V: StoredValue> Dynamo<V> {
 
     /// The tombstones that this node could drop, and the keys that it keeps for others, all of which have
     /// hints. O(hints + deleted keys).
-    fn report(&self) -> Report {
+    fn report(&self) -> ReadyReport {
         if self.view.next.as_ref() != Some(&self.view.members) {
-            return Report::default();
+            return ReadyReport::default();
         }
         let is_own = |key: &&Key| self.owns(self.position, key);
         let hinted = self.hinted.values().flatten();
@@ -522,7 +527,7 @@ impl<V: StoredValue> Dynamo<V> {
             let entry = (digest(key, &kept.set), kept.set.join());
             Some((key.clone(), entry))
         });
-        Report {
+        ReadyReport {
             tombstones: tombstones.take(REPORTED).collect(),
             held,
         }

@@ -164,7 +164,7 @@ mod view;
 #[cfg(feature = "dynamo")]
 pub use node::Dynamo;
 pub use quorums::{Detector, Quorums, UnknownQuorums};
-pub use rules::{Disks, Durable, Hints, Names, Reaping, Rules, Trees, Views};
+pub use rules::{ActorNames, Disks, Durable, Hints, Reaping, Rules, Trees, Views};
 #[cfg(feature = "dynamo")]
 pub use {
     inspected::Inspected,

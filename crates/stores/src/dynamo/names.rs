@@ -14,7 +14,7 @@ use super::{
     Dynamo, Effects, Message, Place, Record,
     message::Body,
     record::{Dots, Identity, Life},
-    rules::{Disks, Names},
+    rules::{ActorNames, Disks},
 };
 
 /// Nodes give out fewer dots than this. A message with more is wrong.
@@ -87,7 +87,7 @@ impl<V: StoredValue> Dynamo<V> {
         // Looked at last: most nodes are on a new disk, and each write asks.
         self.is_new_disk
             || has_new_names
-            || self.rules.names == Names::Kept
+            || self.rules.names == ActorNames::Kept
             || self.view.involved().iter().all(is_confirmed)
     }
 
@@ -168,7 +168,7 @@ impl<V: StoredValue> Dynamo<V> {
     /// If others know dots of this node that it does not remember, gives up all its actor names: it may have forgotten
     /// dots of any key.
     pub(super) fn renew_names(&mut self, effects: &mut Effects<V>) {
-        if std::mem::take(&mut self.is_outdated) && self.rules.names == Names::Renewed {
+        if std::mem::take(&mut self.is_outdated) && self.rules.names == ActorNames::Renewed {
             self.identity.oldest = self.identity.epoch + 1;
             self.identity.start = self.start;
             self.take_new_name(effects);

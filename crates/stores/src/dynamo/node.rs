@@ -16,13 +16,13 @@ use crate::{
 
 use super::{
     Effects, Message, OpId, Place, Quorums, Record, Ring,
-    coordinate::{Pending, Task},
+    coordinate::{Pending, PendingTask},
     gossip::Gossip,
-    load::Held,
+    load::LoadCounters,
     mechanisms::MechanismCounts,
-    members::{Report, is_deleted},
+    members::{ReadyReport, is_deleted},
     message::{Body, Write},
-    record::{Dots, Identity, Kept, Life},
+    record::{Dots, Identity, KeyRecord, Life},
     ring,
     rules::{Hints, Rules, Trees},
     tree::{Tree, digest},
@@ -68,7 +68,7 @@ pub struct Dynamo<V> {
     /// What the operator should know.
     pub(super) notices: Vec<String>,
     /// For the claimant: the reports of members that use the pending view.
-    pub(super) ready: BTreeMap<u32, Report>,
+    pub(super) ready: BTreeMap<u32, ReadyReport>,
     /// For the claimant: nodes that have left and handed everything over.
     pub(super) emptied: BTreeSet<u32>,
     /// Keys that it has handed over to all new owners during the pending change, with the hash of what it
@@ -76,7 +76,7 @@ pub struct Dynamo<V> {
     pub(super) handed_over: BTreeMap<Key, u64>,
     /// The newest version of the view that each node is known to use.
     pub(super) versions: BTreeMap<u32, u64>,
-    pub(super) kept: BTreeMap<Key, Kept<V>>,
+    pub(super) kept: BTreeMap<Key, KeyRecord<V>>,
     /// The hints: for each owner, the keys that it must still be sent.
     pub(super) hinted: BTreeMap<u32, BTreeSet<Key>>,
     /// Keys that have only tombstones.
@@ -99,7 +99,7 @@ pub struct Dynamo<V> {
     /// Counts the rounds of background work.
     pub(super) round: u64,
     pub(super) mechanisms: MechanismCounts,
-    pub(super) held: Held,
+    pub(super) held: LoadCounters,
     every: Nanos,
     numbers: u64,
 }
@@ -177,7 +177,7 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
             suspected: BTreeSet::new(),
             round: 0,
             mechanisms: MechanismCounts::default(),
-            held: Held::default(),
+            held: LoadCounters::default(),
             every: Nanos(anti_entropy.0 / COMPARES),
             numbers: 0,
         }
@@ -344,7 +344,7 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
             }
             Body::WishReaping => self.begin_reaping(effects),
             Body::Ready { tombstones, held } => {
-                let report = Report::of(tombstones, held);
+                let report = ReadyReport::of(tombstones, held);
                 self.member_is_ready(from, report, effects);
             }
         }
@@ -396,7 +396,7 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
     }
 
     fn local_reads(&self) -> Vec<(Key, Self::Answer)> {
-        let read = |(key, kept): (&Key, &Kept<V>)| {
+        let read = |(key, kept): (&Key, &KeyRecord<V>)| {
             (
                 key.clone(),
                 super::reads::siblings(&kept.set).into_response(),
@@ -443,7 +443,7 @@ impl<V: StoredValue> Dynamo<V> {
     }
 
     /// Registers a new operation.
-    pub(super) fn begin(&mut self, task: Task<V>) -> OpId {
+    pub(super) fn begin(&mut self, task: PendingTask<V>) -> OpId {
         self.numbers += 1;
         let op = OpId {
             life: self.life(),

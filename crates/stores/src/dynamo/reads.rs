@@ -10,7 +10,7 @@ use crate::safeguards::Safeguard;
 
 use super::{
     Dynamo, Effects, OpId,
-    coordinate::{Pending, Task},
+    coordinate::{Pending, PendingTask},
     message::Body,
     participants::{InPlaceOf, are_enough, others},
 };
@@ -25,7 +25,7 @@ impl<V: StoredValue> Dynamo<V> {
         effects: &mut Effects<V>,
     ) {
         let is_cached = !self.safeguards.has(Safeguard::ReadQuorum) && self.kept.contains_key(key);
-        let op = self.begin(Task::Read {
+        let op = self.begin(PendingTask::Read {
             id,
             key: key.clone(),
             wanted: if is_cached {
@@ -43,7 +43,7 @@ impl<V: StoredValue> Dynamo<V> {
     /// Asks all nodes that should have the key of a read.
     pub(super) fn send_fetches(&mut self, op: OpId, effects: &mut Effects<V>) {
         let Some(Pending {
-            task: Task::Read { key, .. },
+            task: PendingTask::Read { key, .. },
             ..
         }) = self.pending.get(&op)
         else {
@@ -60,7 +60,7 @@ impl<V: StoredValue> Dynamo<V> {
         let all: BTreeMap<_, _> = all.collect();
         if let Some(Pending {
             task:
-                Task::Read {
+                PendingTask::Read {
                     participants,
                     result,
                     ..
@@ -88,7 +88,7 @@ impl<V: StoredValue> Dynamo<V> {
         effects: &mut Effects<V>,
     ) {
         let Some(Pending {
-            task: Task::Read { participants, .. },
+            task: PendingTask::Read { participants, .. },
             ..
         }) = self.pending.get_mut(&op)
         else {
@@ -106,7 +106,7 @@ impl<V: StoredValue> Dynamo<V> {
         let owners = self.owners_on_rings();
         let Some(Pending {
             task:
-                Task::Read {
+                PendingTask::Read {
                     id,
                     wanted,
                     participants,
@@ -151,7 +151,7 @@ impl<V: StoredValue> Dynamo<V> {
             return;
         }
         if let Some(Pending {
-            task: Task::Read {
+            task: PendingTask::Read {
                 key, participants, ..
             },
             ..
@@ -166,7 +166,7 @@ impl<V: StoredValue> Dynamo<V> {
     fn write_back(&mut self, op: OpId, lacking: Vec<(u32, InPlaceOf)>, effects: &mut Effects<V>) {
         let Some(Pending {
             task:
-                Task::Read {
+                PendingTask::Read {
                     key,
                     result: Some(set),
                     ..
@@ -204,7 +204,7 @@ impl<V: StoredValue> Dynamo<V> {
     pub(super) fn written_back(&mut self, op: OpId, node: u32, effects: &mut Effects<V>) {
         if let Some(Pending {
             task:
-                Task::Read {
+                PendingTask::Read {
                     participants,
                     result: Some(result),
                     ..

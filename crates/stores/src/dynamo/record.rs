@@ -36,7 +36,7 @@ pub enum Record<V> {
     /// How many dots a node has given out, as far as this one knows.
     Dots(Dots),
     /// The node's data for a key.
-    Kept(Kept<V>),
+    Kept(KeyRecord<V>),
 }
 
 /// How many dots a node has given out: the number of its disk, and the number of dots on it. Greater ones are later.
@@ -127,7 +127,8 @@ fn part(actor: &Actor, node: &Actor, sign: char) -> u64 {
 
 /// A node's data for a key.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Kept<V> {
+#[serde(rename = "Kept", expecting = "struct Kept")]
+pub struct KeyRecord<V> {
     /// All siblings, and all events that the node knows of.
     pub set: DvvSet<V>,
     /// The actor under which the node has coordinated writes of this key. The next write gets this actor's
@@ -137,7 +138,7 @@ pub struct Kept<V> {
     pub hints: BTreeSet<u32>,
 }
 
-impl<V> Default for Kept<V> {
+impl<V> Default for KeyRecord<V> {
     fn default() -> Self {
         Self {
             set: DvvSet::empty(),

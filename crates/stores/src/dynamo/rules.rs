@@ -22,7 +22,7 @@ pub struct Rules<V> {
     /// Whether a node takes another actor name on a new disk.
     pub disks: Disks,
     /// What a node does when others know dots of it that it does not remember.
-    pub names: Names,
+    pub names: ActorNames,
 }
 
 /// When a coordinator makes its own copy of a write durable.
@@ -87,7 +87,7 @@ pub enum Disks {
 /// What a node does when others know dots of it that it does not remember: an old copy of its data folder was put
 /// back, or a client has used the context of another key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Names {
+pub enum ActorNames {
     /// It takes a new actor name, and writes again what it had given such a dot.
     Renewed,
     /// It does not notice.
@@ -106,7 +106,7 @@ impl<V: Clone> Default for Rules<V> {
             trees: Trees::Whole,
             reaping: Reaping::Agreed,
             disks: Disks::Distinct,
-            names: Names::Renewed,
+            names: ActorNames::Renewed,
         }
     }
 }

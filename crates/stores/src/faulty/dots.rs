@@ -5,7 +5,7 @@ use sibcheck_clocks::{Actor, DottedVersionVector, VectorClock};
 use super::steps::retain;
 use crate::{
     Sibling, StoreError,
-    dotted::{Dotted, advance, dot_after},
+    dotted::{DottedSiblings, advance, dot_after},
 };
 
 /// The most siblings that a capped key keeps.
@@ -18,7 +18,7 @@ const MAX_COUNTER: u64 = 15;
 pub(super) fn advance_with_own_entry<V>(
     node: &Actor,
     context: &VectorClock,
-    present: &Dotted<V>,
+    present: &DottedSiblings<V>,
 ) -> Result<DottedVersionVector, StoreError> {
     let own = VectorClock::new().with_entry(node, context.get(node.as_str()));
     advance(node, &own, present)
@@ -28,7 +28,7 @@ pub(super) fn advance_with_own_entry<V>(
 pub(super) fn advance_and_wrap<V>(
     node: &Actor,
     context: &VectorClock,
-    present: &Dotted<V>,
+    present: &DottedSiblings<V>,
 ) -> Result<DottedVersionVector, StoreError> {
     match advance(node, context, present)? {
         version if version.dot().counter() > MAX_COUNTER => dot_after(node, &VectorClock::new(), 0),
@@ -37,7 +37,10 @@ pub(super) fn advance_and_wrap<V>(
 }
 
 /// Loses the causal past of the versions that arrive.
-pub(super) fn merge_without_pasts<V: Clone>(present: &Dotted<V>, arrived: &Dotted<V>) -> Dotted<V> {
+pub(super) fn merge_without_pasts<V: Clone>(
+    present: &DottedSiblings<V>,
+    arrived: &DottedSiblings<V>,
+) -> DottedSiblings<V> {
     let bare = arrived.iter().filter_map(|sibling| {
         let stamp =
             DottedVersionVector::new(sibling.stamp.dot().clone(), VectorClock::new()).ok()?;
@@ -51,9 +54,9 @@ pub(super) fn merge_without_pasts<V: Clone>(present: &Dotted<V>, arrived: &Dotte
 
 /// Drops both of two values that have one dot.
 pub(super) fn merge_dropping_skewed<V: Clone + PartialEq>(
-    present: &Dotted<V>,
-    arrived: &Dotted<V>,
-) -> Dotted<V> {
+    present: &DottedSiblings<V>,
+    arrived: &DottedSiblings<V>,
+) -> DottedSiblings<V> {
     retain(&present.merge(arrived), |kept| {
         let mut all = present.iter().chain(arrived.iter());
         !all.any(|other| other.stamp.dot() == kept.stamp.dot() && other.value != kept.value)
@@ -62,9 +65,9 @@ pub(super) fn merge_dropping_skewed<V: Clone + PartialEq>(
 
 /// Adds a version again that is here already.
 pub(super) fn merge_with_duplicate<V: Clone>(
-    present: &Dotted<V>,
-    arrived: &Dotted<V>,
-) -> Dotted<V> {
+    present: &DottedSiblings<V>,
+    arrived: &DottedSiblings<V>,
+) -> DottedSiblings<V> {
     match (&**present, &**arrived) {
         ([mine], [theirs]) if mine.stamp == theirs.stamp => {
             vec![mine.clone(), theirs.clone()].into()
@@ -75,19 +78,19 @@ pub(super) fn merge_with_duplicate<V: Clone>(
 
 /// Lets a write without a context replace all siblings.
 pub(super) fn admit_blind_alone<V: Clone>(
-    present: &Dotted<V>,
+    present: &DottedSiblings<V>,
     value: V,
     stamp: DottedVersionVector,
-) -> Dotted<V> {
+) -> DottedSiblings<V> {
     retain(present, |_| !stamp.past().is_empty()).with(value, stamp)
 }
 
 /// Ignores a write whose context misses a stored version.
 pub(super) fn admit_unless_stale<V: Clone>(
-    present: &Dotted<V>,
+    present: &DottedSiblings<V>,
     value: V,
     stamp: DottedVersionVector,
-) -> Dotted<V> {
+) -> DottedSiblings<V> {
     let past = stamp.past();
     if past.is_empty()
         || present
@@ -101,7 +104,7 @@ pub(super) fn admit_unless_stale<V: Clone>(
 }
 
 /// Keeps the siblings with the largest dots.
-pub(super) fn capped<V: Clone>(siblings: Dotted<V>) -> Dotted<V> {
+pub(super) fn capped<V: Clone>(siblings: DottedSiblings<V>) -> DottedSiblings<V> {
     if siblings.len() <= MAX_SIBLINGS {
         return siblings;
     }

@@ -9,7 +9,7 @@ use sibcheck_clocks::{DvvSet, VectorClock};
 use super::{
     DotCounter, DottedRules, ReplicaRules, Sibling, Siblings, Stamp, Version, VersionedRules,
     dotted::{advance, dot_after},
-    dynamo::{Names, Rules},
+    dynamo::{ActorNames, Rules},
     safeguards::Safeguard,
 };
 use steps::{
@@ -21,7 +21,7 @@ use steps::{
 pub(crate) enum Mutation {
     Nothing,
     /// Replaces a step that handles values.
-    Replace(Step),
+    Replace(FaultyStep),
     /// Changes the rules of a Dynamo-style node.
     Reconfigure(fn(&mut Rules<()>)),
     /// Omits a safeguard.
@@ -30,7 +30,7 @@ pub(crate) enum Mutation {
 
 /// A wrong step of a store of siblings. Steps are generic over the value, so a row cannot hold the function itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
+pub(crate) enum FaultyStep {
     LastWriterWins,
     ServerIdClock,
     NeverSupersede,
@@ -68,11 +68,11 @@ pub(crate) enum Step {
 
 impl Mutation {
     /// Whether it replaces this step.
-    pub(crate) fn is(self, step: Step) -> bool {
+    pub(crate) fn is(self, step: FaultyStep) -> bool {
         self.step() == Some(step)
     }
 
-    const fn step(self) -> Option<Step> {
+    const fn step(self) -> Option<FaultyStep> {
         match self {
             Self::Replace(step) => Some(step),
             _ => None,
@@ -94,7 +94,7 @@ impl Mutation {
             change(&mut rules);
         }
         if self.omitted() == Some(Safeguard::NewNameAfterReaping) {
-            rules.names = Names::Kept;
+            rules.names = ActorNames::Kept;
         }
         let Rules {
             enough,
@@ -108,7 +108,9 @@ impl Mutation {
             names,
         } = rules;
         let merge = match self.step() {
-            Some(Step::OverwriteOnMerge) => |_: &DvvSet<V>, theirs: &DvvSet<V>| theirs.clone(),
+            Some(FaultyStep::OverwriteOnMerge) => {
+                |_: &DvvSet<V>, theirs: &DvvSet<V>| theirs.clone()
+            }
             _ => DvvSet::sync,
         };
         Rules {
@@ -128,60 +130,60 @@ impl Mutation {
     pub(crate) fn versioned<V: Clone>(self) -> VersionedRules<V> {
         let correct = VersionedRules::default();
         match self.step() {
-            Some(Step::LastWriterWins) => VersionedRules {
+            Some(FaultyStep::LastWriterWins) => VersionedRules {
                 admit: |_, value, stamp| vec![Sibling { value, stamp }].into(),
                 merge: keep_the_arrival,
                 ..correct
             },
-            Some(Step::ServerIdClock) => VersionedRules {
+            Some(FaultyStep::ServerIdClock) => VersionedRules {
                 advance: advance_server_entry,
                 ..correct
             },
-            Some(Step::NeverSupersede) => VersionedRules {
+            Some(FaultyStep::NeverSupersede) => VersionedRules {
                 admit: append,
                 merge: union,
                 ..correct
             },
-            Some(Step::ReconcileOneParent) => VersionedRules {
+            Some(FaultyStep::ReconcileOneParent) => VersionedRules {
                 advance: advance_first_parent,
                 ..correct
             },
-            Some(Step::BlindWriteDropped) => VersionedRules {
+            Some(FaultyStep::BlindWriteDropped) => VersionedRules {
                 advance: clocks::advance_from_context,
                 admit: |present, value, stamp| {
                     present.merge(&vec![Sibling { value, stamp }].into())
                 },
                 ..correct
             },
-            Some(Step::CounterRestarts) => VersionedRules {
+            Some(FaultyStep::CounterRestarts) => VersionedRules {
                 advance: clocks::advance_from_context,
                 ..correct
             },
-            Some(Step::SharedClientId) => VersionedRules {
+            Some(FaultyStep::SharedClientId) => VersionedRules {
                 advance: clocks::advance_shared_id,
                 ..correct
             },
-            Some(Step::ClockPruned) => VersionedRules {
+            Some(FaultyStep::ClockPruned) => VersionedRules {
                 advance: clocks::advance_and_prune,
                 ..correct
             },
-            Some(Step::PruningHidesConflict) => VersionedRules {
+            Some(FaultyStep::PruningHidesConflict) => VersionedRules {
                 merge: clocks::merge_pruned,
                 ..correct
             },
-            Some(Step::AdvanceOnReplication) => VersionedRules {
+            Some(FaultyStep::AdvanceOnReplication) => VersionedRules {
                 merge: clocks::merge_and_advance,
                 ..correct
             },
-            Some(Step::ResolverKeepsDominated) => VersionedRules {
+            Some(FaultyStep::ResolverKeepsDominated) => VersionedRules {
                 merge: union,
                 ..correct
             },
-            Some(Step::OneSidedComparison) => VersionedRules {
+            Some(FaultyStep::OneSidedComparison) => VersionedRules {
                 admit: clocks::admit_one_sided,
                 ..correct
             },
-            Some(Step::EqualDominates) => VersionedRules {
+            Some(FaultyStep::EqualDominates) => VersionedRules {
                 merge: clocks::merge_dropping_equal,
                 ..correct
             },
@@ -193,68 +195,68 @@ impl Mutation {
     pub(crate) fn dotted<V: Clone + PartialEq>(self) -> DottedRules<V> {
         let correct = DottedRules::default();
         match self.step() {
-            Some(Step::DotFromContext) => DottedRules {
+            Some(FaultyStep::DotFromContext) => DottedRules {
                 advance: |node, context, _| dot_after(node, context, context.get(node.as_str())),
                 ..correct
             },
-            Some(Step::WallClockDots) => DottedRules {
+            Some(FaultyStep::WallClockDots) => DottedRules {
                 counter: DotCounter::WallClock,
                 ..correct
             },
-            Some(Step::OverwriteOnMerge) => DottedRules {
+            Some(FaultyStep::OverwriteOnMerge) => DottedRules {
                 merge: |_, arrived| arrived.clone(),
                 ..correct
             },
-            Some(Step::MergeEqualValues) => DottedRules {
+            Some(FaultyStep::MergeEqualValues) => DottedRules {
                 admit: |present, value, stamp| one_of_each_value(&present.with(value, stamp)),
                 merge: |present, arrived| one_of_each_value(&present.merge(arrived)),
                 ..correct
             },
-            Some(Step::SiblingExplosion) => DottedRules {
+            Some(FaultyStep::SiblingExplosion) => DottedRules {
                 advance: dots::advance_with_own_entry,
                 ..correct
             },
-            Some(Step::ExplosionOnReplication) => DottedRules {
+            Some(FaultyStep::ExplosionOnReplication) => DottedRules {
                 merge: dots::merge_without_pasts,
                 ..correct
             },
-            Some(Step::SkewedDots) => DottedRules {
+            Some(FaultyStep::SkewedDots) => DottedRules {
                 merge: dots::merge_dropping_skewed,
-                ..Self::Replace(Step::DotFromContext).dotted()
+                ..Self::Replace(FaultyStep::DotFromContext).dotted()
             },
-            Some(Step::SharedActor) => DottedRules {
+            Some(FaultyStep::SharedActor) => DottedRules {
                 advance: |_, context, present| advance(&"node".into(), context, present),
                 ..correct
             },
-            Some(Step::ConflictEmptiesKey) => DottedRules {
+            Some(FaultyStep::ConflictEmptiesKey) => DottedRules {
                 merge: |present, arrived| match present.merge(arrived) {
                     merged if merged.len() > present.len().max(1) => Siblings::default(),
                     merged => merged,
                 },
                 ..correct
             },
-            Some(Step::MergeKeepsRemoved) => DottedRules {
+            Some(FaultyStep::MergeKeepsRemoved) => DottedRules {
                 merge: union,
                 ..correct
             },
-            Some(Step::BlindPutReplaces) => DottedRules {
+            Some(FaultyStep::BlindPutReplaces) => DottedRules {
                 admit: dots::admit_blind_alone,
                 ..correct
             },
-            Some(Step::SiblingsCapped) => DottedRules {
+            Some(FaultyStep::SiblingsCapped) => DottedRules {
                 admit: |present, value, stamp| dots::capped(present.with(value, stamp)),
                 merge: |present, arrived| dots::capped(present.merge(arrived)),
                 ..correct
             },
-            Some(Step::StaleWriteDropped) => DottedRules {
+            Some(FaultyStep::StaleWriteDropped) => DottedRules {
                 admit: dots::admit_unless_stale,
                 ..correct
             },
-            Some(Step::DuplicateSibling) => DottedRules {
+            Some(FaultyStep::DuplicateSibling) => DottedRules {
                 merge: dots::merge_with_duplicate,
                 ..correct
             },
-            Some(Step::CounterWraps) => DottedRules {
+            Some(FaultyStep::CounterWraps) => DottedRules {
                 advance: dots::advance_and_wrap,
                 ..correct
             },
@@ -270,14 +272,16 @@ impl Mutation {
     ) -> VectorClock {
         let last = self.step().and(siblings.last());
         match (self.step(), last.map(|sibling| sibling.stamp.version())) {
-            (Some(Step::ContextOmitsDot), Some(Version::Dotted(last))) if siblings.len() > 1 => {
+            (Some(FaultyStep::ContextOmitsDot), Some(Version::Dotted(last)))
+                if siblings.len() > 1 =>
+            {
                 let others = correct
                     .iter()
                     .filter(|(actor, _)| *actor != last.dot().actor());
                 VectorClock::from_entries(others.map(|(actor, count)| (actor.clone(), count)))
                     .unwrap_or(correct)
             }
-            (Some(Step::ContextCoversUnseen), Some(Version::Dotted(last))) => {
+            (Some(FaultyStep::ContextCoversUnseen), Some(Version::Dotted(last))) => {
                 correct.increment(last.dot().actor()).unwrap_or(correct)
             }
             _ => correct,
@@ -287,7 +291,7 @@ impl Mutation {
     /// The rules of a replica.
     pub(crate) fn replica(self) -> ReplicaRules {
         ReplicaRules {
-            sync_before_answer: !self.is(Step::AckBeforeDurable),
+            sync_before_answer: !self.is(FaultyStep::AckBeforeDurable),
         }
     }
 }

@@ -63,7 +63,7 @@ pub enum Because {
 }
 
 /// Reads the wall clock, in nanoseconds.
-pub(crate) type Clock<'a> = &'a mut dyn FnMut() -> u64;
+pub(crate) type WallClockReader<'a> = &'a mut dyn FnMut() -> u64;
 
 /// A point in time, in ticks and by the wall clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -92,7 +92,7 @@ impl<M: StateMachine> Group<M> {
     pub(super) fn arrival_time(
         &self,
         request: &RegisterRequest<M::Operation>,
-        wall_ns: Clock<'_>,
+        wall_ns: WallClockReader<'_>,
     ) -> Option<Timestamp> {
         matches!(request.fresh, Some(Freshness::Within(_))).then(|| Timestamp {
             ticks: self.ticks,

@@ -3,7 +3,7 @@
 
 use super::{
     Effects, Group, Reads, Role, Safeguard, StateMachine,
-    freshness::{Answered, Basis, Because, Clock, Freshness, Timestamp},
+    freshness::{Answered, Basis, Because, Freshness, Timestamp, WallClockReader},
     identity::RequestKey,
     message::{Forward, ForwardResponse},
     state::Command,
@@ -56,7 +56,7 @@ impl<M: StateMachine> Group<M> {
         &mut self,
         id: RequestId,
         request: RegisterRequest<M::Operation>,
-        mut wall_ns: Option<Clock<'_>>,
+        mut wall_ns: Option<WallClockReader<'_>>,
         effects: &mut Effects<M>,
     ) {
         let received_at = wall_ns
@@ -109,7 +109,7 @@ impl<M: StateMachine> Group<M> {
     fn forward_to_leader(
         &mut self,
         id: RequestId,
-        wall_ns: Option<Clock<'_>>,
+        wall_ns: Option<WallClockReader<'_>>,
         effects: &mut Effects<M>,
     ) {
         let oldest = self
@@ -153,7 +153,7 @@ impl<M: StateMachine> Group<M> {
             reads,
             ..
         }: RegisterRequest<M::Operation>,
-        wall_ns: Option<Clock<'_>>,
+        wall_ns: Option<WallClockReader<'_>>,
         effects: &mut Effects<M>,
     ) {
         if !matches!(self.role, Role::Leader(_)) {
@@ -180,7 +180,7 @@ impl<M: StateMachine> Group<M> {
         &mut self,
         request_key: RequestKey,
         (key, query): (Key, M::Operation),
-        wall_ns: Option<Clock<'_>>,
+        wall_ns: Option<WallClockReader<'_>>,
         effects: &mut Effects<M>,
     ) {
         let now_ns = wall_ns.map(|now| now());

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::{
     api::{Decision, Failure, RegionStatus, Response},
     mechanisms::Mechanism,
-    operation::{Op, Operation, OracleOp, Order, Outcome, TransactionId},
+    operation::{Op, OpOutcome, Operation, OracleOp, Order, TransactionId},
     routing::{Descriptor, key_of, position},
     tasks::Coordinator,
 };
@@ -22,28 +22,28 @@ const RETRY_TICKS: u64 = 25;
 const LOCK_TIMEOUT_TICKS: u64 = 4;
 
 /// The key and the options of a request to a region.
-pub(super) type Target = RegisterRequest<Order>;
+pub(super) type RegionTarget = RegisterRequest<Order>;
 
-pub(super) fn target(key: &Key) -> Target {
+pub(super) fn target(key: &Key) -> RegionTarget {
     RegisterRequest::new(key.clone(), RegisterAct::Read).map(|_| Order::Local)
 }
 
 /// A region's response.
-pub(super) struct Served {
-    pub(super) outcome: Outcome,
+pub(super) struct RegionResponse {
+    pub(super) outcome: OpOutcome,
     pub(super) basis: Basis,
     /// The route by which the operation was sent.
     pub(super) region: Arc<Descriptor>,
 }
 
-impl From<Outcome> for Failure {
+impl From<OpOutcome> for Failure {
     /// The failure for an outcome other than the expected one.
-    fn from(outcome: Outcome) -> Self {
+    fn from(outcome: OpOutcome) -> Self {
         match outcome {
-            Outcome::TooOld(safe_point) => Self::TooOld(safe_point),
-            Outcome::OtherCommit => Self::OtherCommit,
-            Outcome::Conflict(_) => Self::VersionExists,
-            Outcome::Register(RegisterAnswer::Unavailable) => Self::Unavailable,
+            OpOutcome::TooOld(safe_point) => Self::TooOld(safe_point),
+            OpOutcome::OtherCommit => Self::OtherCommit,
+            OpOutcome::Conflict(_) => Self::VersionExists,
+            OpOutcome::Register(RegisterAnswer::Unavailable) => Self::Unavailable,
             _ => Self::Unknown,
         }
     }
@@ -68,12 +68,12 @@ impl Coordinator {
     pub(super) async fn send(
         &self,
         (group, epoch): (GroupId, u64),
-        target: Target,
+        target: RegionTarget,
         op: Op,
-    ) -> Result<(Outcome, Basis), Failure> {
+    ) -> Result<(OpOutcome, Basis), Failure> {
         let request = target.map(|order| Operation { epoch, op, order });
         let response = self.submit(group, request).await;
-        if matches!(response.answer, Outcome::TooOld(_)) {
+        if matches!(response.answer, OpOutcome::TooOld(_)) {
             self.count(Mechanism::TooOld);
         }
         match response.basis {
@@ -98,7 +98,7 @@ impl Coordinator {
         if keys.is_empty() {
             return Ok(None);
         }
-        let Ok((Outcome::Number(intent), _)) = self
+        let Ok((OpOutcome::Number(intent), _)) = self
             .send((region.id, region.epoch), target(key), Op::Intend(keys))
             .await
         else {
@@ -114,9 +114,9 @@ impl Coordinator {
     /// have caught up with the split.
     pub(super) async fn send_routed(
         &self,
-        target: &Target,
+        target: &RegionTarget,
         op: impl Fn(&Descriptor) -> Op,
-    ) -> Result<Served, Failure> {
+    ) -> Result<RegionResponse, Failure> {
         let deadline = self.ticks() + RETRY_TICKS;
         let mut order = target.act;
         loop {
@@ -129,14 +129,14 @@ impl Coordinator {
                 let (outcome, basis) = self
                     .send(
                         (region.id, region.epoch),
-                        Target {
+                        RegionTarget {
                             act,
                             ..target.clone()
                         },
                         op,
                     )
                     .await?;
-                if outcome == Outcome::NeedsTimestamp {
+                if outcome == OpOutcome::NeedsTimestamp {
                     if order != target.act {
                         return Err(Failure::Unavailable);
                     }
@@ -146,8 +146,8 @@ impl Coordinator {
                     };
                     continue;
                 }
-                if outcome != Outcome::StaleEpoch {
-                    return Ok(Served {
+                if outcome != OpOutcome::StaleEpoch {
+                    return Ok(RegionResponse {
                         outcome,
                         basis,
                         region,
@@ -165,14 +165,14 @@ impl Coordinator {
     /// Like [`Self::send_routed`], but waits for locks, and resolves those that stay.
     pub(super) async fn execute(
         &self,
-        target: &Target,
+        target: &RegionTarget,
         op: impl Fn(&Descriptor) -> Op,
-    ) -> Result<Served, Failure> {
+    ) -> Result<RegionResponse, Failure> {
         let deadline = self.ticks() + RETRY_TICKS;
         let mut blocked = None;
         loop {
             let served = self.send_routed(target, &op).await?;
-            let Outcome::Locked {
+            let OpOutcome::Locked {
                 key,
                 transaction,
                 primary,
@@ -209,7 +209,7 @@ impl Coordinator {
                 transaction,
                 conflict: None,
             };
-            if let Outcome::Decided(decided) =
+            if let OpOutcome::Decided(decided) =
                 self.send_routed(&target(primary), abort).await?.outcome
             {
                 decision = decided;
@@ -230,7 +230,7 @@ impl Coordinator {
             .send((FIRST_GROUP, 0), target(&Key::default()), Op::Oracle(op))
             .await
         {
-            Ok((Outcome::Number(number), _)) => Ok(number),
+            Ok((OpOutcome::Number(number), _)) => Ok(number),
             _ => Err(Failure::Unavailable),
         }
     }
@@ -238,7 +238,7 @@ impl Coordinator {
     /// Executes an operation that returns a version.
     pub(super) async fn version(&self, key: &Key, op: Op) -> Result<Response, Failure> {
         match self.execute(&target(key), |_| op.clone()).await?.outcome {
-            Outcome::Version(version) => Ok(Response::Version(version)),
+            OpOutcome::Version(version) => Ok(Response::Version(version)),
             other => Err(other.into()),
         }
     }
@@ -253,7 +253,7 @@ impl Coordinator {
                 .send_routed(&target(&key_of(&start.as_str().into())), |_| Op::Describe)
                 .await?;
             match served.outcome {
-                Outcome::Region(status) if status.descriptor.start == *start => {
+                OpOutcome::Region(status) if status.descriptor.start == *start => {
                     (next, deadline) = (status.descriptor.end.clone(), self.ticks() + RETRY_TICKS);
                     regions.push(RegionStatus {
                         leader: Some(served.basis.node),
@@ -302,7 +302,7 @@ impl Coordinator {
             return Err(Failure::OutsideRegion(region));
         }
         let child = self.oracle(OracleOp::RegionId).await?;
-        let (Outcome::Region(before), _) = self
+        let (OpOutcome::Region(before), _) = self
             .send((id, region.epoch), target(key), Op::Split(child))
             .await?
         else {

@@ -2,15 +2,15 @@
 
 use super::{
     api::{Failure, Request, Response},
-    coordinator::{Target, target},
+    coordinator::{RegionTarget, target},
     mvcc::LATEST,
-    operation::{Op, OracleOp, Outcome},
-    tasks::{Coordinator, Task},
+    operation::{Op, OpOutcome, OracleOp},
+    tasks::{Coordinator, CoordinatorTask},
 };
 use crate::{RegisterAct, RegisterAnswer, RequestId};
 
 /// Creates the task that serves a request.
-pub(super) fn dispatch(node: &Coordinator, id: RequestId, request: Request) -> Task {
+pub(super) fn dispatch(node: &Coordinator, id: RequestId, request: Request) -> CoordinatorTask {
     match request {
         // The most common request has a future of its own, which is much smaller.
         Request::Register(request) => node.task(async move |node| {
@@ -65,7 +65,7 @@ async fn serve(
             let act = value.map_or(RegisterAct::Read, RegisterAct::Write);
             let served = node
                 .execute(
-                    &Target {
+                    &RegionTarget {
                         numbered,
                         ..target(&key)
                     },
@@ -73,8 +73,8 @@ async fn serve(
                 )
                 .await?;
             let value = match served.outcome {
-                Outcome::Register(RegisterAnswer::Value(value)) => value,
-                Outcome::Register(RegisterAnswer::Unknown) => return Err(Failure::StaleRetry),
+                OpOutcome::Register(RegisterAnswer::Value(value)) => value,
+                OpOutcome::Register(RegisterAnswer::Unknown) => return Err(Failure::StaleRetry),
                 _ => None,
             };
             Response::InRegion((*served.region).clone(), value)

@@ -24,9 +24,9 @@ pub(super) enum Mechanism {
 
 /// How often each mechanism was exercised by one coordinator.
 #[derive(Debug, Default)]
-pub(super) struct Counts([u64; Mechanism::COUNT]);
+pub(super) struct MechanismCounts([u64; Mechanism::COUNT]);
 
-impl Counts {
+impl MechanismCounts {
     pub(super) const fn add(&mut self, mechanism: Mechanism) {
         self.0[mechanism as usize] += 1;
     }

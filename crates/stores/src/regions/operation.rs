@@ -205,7 +205,11 @@ pub(super) enum OracleOp {
 /// The result of an [`Op`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Outcome {
+#[serde(
+    rename = "Outcome",
+    expecting = "data did not match any variant of untagged enum Outcome"
+)]
+pub(crate) enum OpOutcome {
     Version(Version),
     /// The keys are locked, and have these values.
     Prewritten(Vec<Value>),
@@ -236,7 +240,7 @@ pub(crate) enum Outcome {
     Register(RegisterAnswer),
 }
 
-impl Outcome {
+impl OpOutcome {
     pub(super) const DONE: Self = Self::Register(RegisterAnswer::Done);
 
     /// The outcome of an operation on registers.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     api::Mode,
-    operation::{OracleOp, Outcome, pairs},
+    operation::{OpOutcome, OracleOp, pairs},
 };
 use crate::raft::FIRST_GROUP;
 
@@ -34,16 +34,16 @@ impl Oracle {
         self.begun.len()
     }
 
-    pub(super) fn look_up(&self, start: u64) -> Outcome {
-        Outcome::Begun(self.begun.get(&start).copied())
+    pub(super) fn look_up(&self, start: u64) -> OpOutcome {
+        OpOutcome::Begun(self.begun.get(&start).copied())
     }
 
-    pub(super) fn apply(&mut self, op: OracleOp) -> Outcome {
+    pub(super) fn apply(&mut self, op: OracleOp) -> OpOutcome {
         match op {
             OracleOp::Timestamp => self.last += 1,
             OracleOp::Reserve => {
                 self.last += 2;
-                return Outcome::Number(self.last - 1);
+                return OpOutcome::Number(self.last - 1);
             }
             OracleOp::Begin(mode) => {
                 self.last += 1;
@@ -53,10 +53,10 @@ impl Oracle {
             OracleOp::LookUp(start) => return self.look_up(start),
             OracleOp::RegionId => {
                 self.regions += 1;
-                return Outcome::Number(FIRST_GROUP + self.regions);
+                return OpOutcome::Number(FIRST_GROUP + self.regions);
             }
         }
-        Outcome::Number(self.last)
+        OpOutcome::Number(self.last)
     }
 
     pub(super) fn collect(&mut self, safe_point: u64) {

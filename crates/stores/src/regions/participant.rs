@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     api::{Decision, Mode, Value},
     mvcc::{LATEST, Mvcc},
-    operation::{Mutation, Outcome, Prewrite, TransactionId, pairs},
+    operation::{Mutation, OpOutcome, Prewrite, TransactionId, pairs},
     routing::position,
 };
 use crate::{
@@ -46,8 +46,8 @@ pub(super) struct Participant {
 }
 
 impl Lock {
-    fn outcome(&self, key: &Key) -> Outcome {
-        Outcome::Locked {
+    fn outcome(&self, key: &Key) -> OpOutcome {
+        OpOutcome::Locked {
             key: key.clone(),
             transaction: self.transaction,
             primary: self.primary.clone(),
@@ -65,7 +65,7 @@ impl Participant {
     }
 
     /// Fails if a transaction may have committed a write of the key by `timestamp`. One that started later commits later.
-    pub(super) fn check_read(&self, key: &Key, timestamp: u64) -> Result<(), Outcome> {
+    pub(super) fn check_read(&self, key: &Key, timestamp: u64) -> Result<(), OpOutcome> {
         let lock = self
             .locks
             .get(key)
@@ -74,17 +74,17 @@ impl Participant {
     }
 
     /// Fails if the key is locked.
-    pub(super) fn check_write(&self, key: &Key) -> Result<(), Outcome> {
+    pub(super) fn check_write(&self, key: &Key) -> Result<(), OpOutcome> {
         self.locks
             .get(key)
             .map_or(Ok(()), |lock| Err(lock.outcome(key)))
     }
 
     /// Fails with the decision if the transaction has one.
-    fn check_undecided(&self, transaction: TransactionId) -> Result<(), Outcome> {
+    fn check_undecided(&self, transaction: TransactionId) -> Result<(), OpOutcome> {
         let record = self.records.get(&transaction);
         record.map_or(Ok(()), |record| {
-            Err(Outcome::Decided(record.decision.clone()))
+            Err(OpOutcome::Decided(record.decision.clone()))
         })
     }
 
@@ -100,7 +100,7 @@ impl Participant {
         mvcc: &mut Mvcc,
         prewrite: &Prewrite,
         safeguards: Safeguards,
-    ) -> Result<Outcome, Outcome> {
+    ) -> Result<OpOutcome, OpOutcome> {
         let Prewrite {
             transaction,
             primary,
@@ -112,10 +112,10 @@ impl Participant {
             lock.transaction.start == transaction.start && lock.transaction != *transaction
         };
         if self.has_ended(transaction.start) || self.locks.values().any(is_other_commit) {
-            return Err(Outcome::OtherCommit);
+            return Err(OpOutcome::OtherCommit);
         }
         if transaction.start < mvcc.oldest_start() {
-            return Err(Outcome::TooOld(mvcc.oldest_start()));
+            return Err(OpOutcome::TooOld(mvcc.oldest_start()));
         }
         for Mutation { key, .. } in mutations {
             if self
@@ -149,7 +149,7 @@ impl Participant {
             return Ok(self.record(*transaction, decision, None));
         }
         if let Some(key) = conflict {
-            return Err(Outcome::Conflict(key));
+            return Err(OpOutcome::Conflict(key));
         }
         for Mutation { key, write, .. } in mutations {
             let lock = Lock {
@@ -162,7 +162,7 @@ impl Participant {
         let values = mutations
             .iter()
             .map(|mutation| mvcc.get(&mutation.key, LATEST).value);
-        Ok(Outcome::Prewritten(values.collect()))
+        Ok(OpOutcome::Prewritten(values.collect()))
     }
 
     /// Commits at the primary key. This is the moment at which the whole transaction commits.
@@ -171,7 +171,7 @@ impl Participant {
         mvcc: &mut Mvcc,
         (transaction, primary): (TransactionId, &Key),
         timestamp: u64,
-    ) -> Result<Outcome, Outcome> {
+    ) -> Result<OpOutcome, OpOutcome> {
         self.check_undecided(transaction)?;
         if self
             .locks
@@ -179,7 +179,7 @@ impl Participant {
             .is_none_or(|lock| lock.transaction != transaction)
         {
             // It was decided, and the record was collected.
-            return Err(Outcome::TooOld(mvcc.oldest_start()));
+            return Err(OpOutcome::TooOld(mvcc.oldest_start()));
         }
         self.release(mvcc, transaction, Some(timestamp));
         let version = mvcc.latest(primary).1;
@@ -196,12 +196,12 @@ impl Participant {
         mvcc: &mut Mvcc,
         transaction: TransactionId,
         conflict: Option<Key>,
-    ) -> Result<Outcome, Outcome> {
+    ) -> Result<OpOutcome, OpOutcome> {
         self.check_undecided(transaction)?;
         mvcc.observe(transaction.start);
         if !self.release(mvcc, transaction, None) && transaction.start < mvcc.oldest_start() {
             // It may have committed, but then none of its locks is left anywhere.
-            return Err(Outcome::TooOld(mvcc.oldest_start()));
+            return Err(OpOutcome::TooOld(mvcc.oldest_start()));
         }
         Ok(self.record(transaction, Decision::Aborted { conflict }, None))
     }
@@ -247,12 +247,12 @@ impl Participant {
         transaction: TransactionId,
         decision: Decision,
         needed_at: Option<Key>,
-    ) -> Outcome {
+    ) -> OpOutcome {
         let record = self.records.entry(transaction).or_insert(Record {
             decision,
             needed_at,
         });
-        Outcome::Decided(record.decision.clone())
+        OpOutcome::Decided(record.decision.clone())
     }
 
     pub(super) fn complete(&mut self, transaction: TransactionId) {

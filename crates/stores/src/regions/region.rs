@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 use super::{
     api::{Decision, RegionStatus, Value, Version},
     mvcc::{LATEST, Mvcc, SPARED},
-    operation::{Op, Operation, OracleOp, Order, Outcome},
+    operation::{Op, OpOutcome, Operation, OracleOp, Order},
     oracle::Oracle,
     ordering::Intents,
     participant::Participant,
@@ -50,21 +50,25 @@ pub struct State {
 fn versions_or_registers<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Mvcc, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
-    enum Stored {
+    #[serde(
+        rename = "Stored",
+        expecting = "data did not match any variant of untagged enum Stored"
+    )]
+    enum SnapshotData {
         Registers(Vec<(Key, Json)>),
         Versions(Mvcc),
     }
-    Ok(match Stored::deserialize(deserializer)? {
-        Stored::Registers(registers) => registers.into_iter().collect(),
-        Stored::Versions(mvcc) => mvcc,
+    Ok(match SnapshotData::deserialize(deserializer)? {
+        SnapshotData::Registers(registers) => registers.into_iter().collect(),
+        SnapshotData::Versions(mvcc) => mvcc,
     })
 }
 
 impl StateMachine for State {
     type Operation = Operation;
-    type Response = Outcome;
+    type Response = OpOutcome;
 
-    fn apply(&mut self, command: &Command<Operation>, entry: Applying<'_>) -> Option<Outcome> {
+    fn apply(&mut self, command: &Command<Operation>, entry: Applying<'_>) -> Option<OpOutcome> {
         let Command::Act {
             request,
             oldest,
@@ -96,7 +100,7 @@ impl StateMachine for State {
         operation.op.is_read() && !matches!(operation.order, Order::After { .. })
     }
 
-    fn query(&self, key: &Key, operation: &Operation, safeguards: Safeguards) -> Outcome {
+    fn query(&self, key: &Key, operation: &Operation, safeguards: Safeguards) -> OpOutcome {
         let checked = self
             .check_epoch(operation, safeguards)
             .and_then(|()| self.check_order(key, operation));
@@ -104,8 +108,8 @@ impl StateMachine for State {
         outcome
     }
 
-    fn timed_out(was_forwarded: bool) -> Outcome {
-        Outcome::Register(if was_forwarded {
+    fn timed_out(was_forwarded: bool) -> OpOutcome {
+        OpOutcome::Register(if was_forwarded {
             RegisterAnswer::Unknown
         } else {
             RegisterAnswer::Unavailable
@@ -121,12 +125,12 @@ impl StateMachine for State {
             + children.sum::<usize>()
     }
 
-    fn blind_response(operation: &Operation) -> Option<Outcome> {
+    fn blind_response(operation: &Operation) -> Option<OpOutcome> {
         matches!(
             operation.op,
             Op::Register(RegisterAct::Write(_) | RegisterAct::Delete)
         )
-        .then_some(Outcome::DONE)
+        .then_some(OpOutcome::DONE)
     }
 
     fn clear_sessions(&mut self) {
@@ -134,9 +138,9 @@ impl StateMachine for State {
     }
 }
 
-fn check_timestamp(timestamp: u64, safe_point: u64) -> Result<(), Outcome> {
+fn check_timestamp(timestamp: u64, safe_point: u64) -> Result<(), OpOutcome> {
     if timestamp < safe_point {
-        return Err(Outcome::TooOld(safe_point));
+        return Err(OpOutcome::TooOld(safe_point));
     }
     Ok(())
 }
@@ -170,7 +174,7 @@ impl State {
         }
     }
 
-    fn check_epoch(&self, operation: &Operation, safeguards: Safeguards) -> Result<(), Outcome> {
+    fn check_epoch(&self, operation: &Operation, safeguards: Safeguards) -> Result<(), OpOutcome> {
         let is_checked = match operation.op {
             Op::Oracle(_) | Op::Describe | Op::Split(_) | Op::ForgetChild(_) | Op::Intend(_) => {
                 false
@@ -179,7 +183,7 @@ impl State {
             _ => true,
         };
         if is_checked && operation.epoch != self.descriptor.epoch {
-            return Err(Outcome::StaleEpoch);
+            return Err(OpOutcome::StaleEpoch);
         }
         Ok(())
     }
@@ -189,7 +193,7 @@ impl State {
         &self,
         key: &Key,
         Operation { op, order, .. }: &Operation,
-    ) -> Result<(), Outcome> {
+    ) -> Result<(), OpOutcome> {
         let is_unordered = *order == Order::Local
             && match *op {
                 Op::Get(timestamp) => timestamp != LATEST && timestamp > self.mvcc.max_timestamp(),
@@ -198,7 +202,7 @@ impl State {
                 }
             };
         if is_unordered {
-            Err(Outcome::NeedsTimestamp)
+            Err(OpOutcome::NeedsTimestamp)
         } else {
             Ok(())
         }
@@ -209,11 +213,11 @@ impl State {
         &mut self,
         key: &Key,
         Operation { op, order, .. }: &Operation,
-    ) -> Result<(), Outcome> {
+    ) -> Result<(), OpOutcome> {
         if let Order::After { timestamp, intent } = *order {
             self.mvcc.observe(timestamp);
             if intent.is_some_and(|intent| !self.intents.remove(intent)) {
-                return Err(Outcome::NeedsTimestamp);
+                return Err(OpOutcome::NeedsTimestamp);
             }
         }
         // Writes of the first region share a timestamp until a key is written again, here or after a split.
@@ -235,21 +239,21 @@ impl State {
         Ok(())
     }
 
-    fn read(&self, key: &Key, op: &Op) -> Result<Outcome, Outcome> {
+    fn read(&self, key: &Key, op: &Op) -> Result<OpOutcome, OpOutcome> {
         Ok(match *op {
             Op::Get(timestamp) => {
                 check_timestamp(timestamp, self.mvcc.safe_point(key))?;
                 self.participant.check_read(key, timestamp)?;
-                Outcome::Version(self.mvcc.get(key, timestamp))
+                OpOutcome::Version(self.mvcc.get(key, timestamp))
             }
             Op::Oracle(OracleOp::LookUp(start)) => {
                 check_timestamp(start, self.mvcc.oldest_start())?;
                 self.oracle.look_up(start)
             }
-            Op::Describe => Outcome::Region(self.status(None)),
+            Op::Describe => OpOutcome::Region(self.status(None)),
             _ => {
                 self.participant.check_read(key, LATEST)?;
-                Outcome::Register(RegisterAnswer::Value(self.value(key).cloned()))
+                OpOutcome::Register(RegisterAnswer::Value(self.value(key).cloned()))
             }
         })
     }
@@ -260,7 +264,7 @@ impl State {
         operation: &Operation,
         numbered: Option<&NumberedWrite>,
         entry: Applying<'_>,
-    ) -> Result<Outcome, Outcome> {
+    ) -> Result<OpOutcome, OpOutcome> {
         self.advance(key, operation)?;
         self.check_epoch(operation, entry.safeguards)?;
         self.check_order(key, operation)?;
@@ -277,7 +281,7 @@ impl State {
             if let Op::Commit { transaction, .. } = operation.op {
                 participant.abort(mvcc, transaction, None)?;
             }
-            return Err(Outcome::Register(earlier));
+            return Err(OpOutcome::Register(earlier));
         }
         match &operation.op {
             Op::Register(act) | Op::Unversioned(act) => {
@@ -287,7 +291,7 @@ impl State {
                     _ => self.mvcc.execute(key, act, entry.index),
                 };
                 numbered.inspect(|write| self.sessions.remember(write, answer.clone()));
-                return Ok(Outcome::Register(answer));
+                return Ok(OpOutcome::Register(answer));
             }
             Op::GetSnapshot(timestamp) => {
                 mvcc.observe(*timestamp);
@@ -297,7 +301,7 @@ impl State {
             Op::Put(timestamp, value) => return self.put(key, *timestamp, value),
             Op::Intend(keys) => {
                 self.intents.add(entry.index, keys.clone());
-                return Ok(Outcome::Number(entry.index));
+                return Ok(OpOutcome::Number(entry.index));
             }
             Op::Increment => {
                 participant.check_write(key)?;
@@ -314,7 +318,7 @@ impl State {
                 prewritten_at,
             } => {
                 let outcome = participant.commit(mvcc, (*transaction, key), *timestamp)?;
-                if let (Some(write), Outcome::Decided(Decision::Committed { .. })) =
+                if let (Some(write), OpOutcome::Decided(Decision::Committed { .. })) =
                     (numbered, &outcome)
                 {
                     self.sessions.remember(
@@ -339,7 +343,7 @@ impl State {
                 if self.descriptor.can_split_at(key) {
                     self.split(key, *id, entry);
                 }
-                return Ok(Outcome::Region(before));
+                return Ok(OpOutcome::Region(before));
             }
             Op::ForgetChild(id) => self
                 .children
@@ -351,17 +355,17 @@ impl State {
             }
             Op::Get(_) | Op::Describe => {}
         }
-        Ok(Outcome::DONE)
+        Ok(OpOutcome::DONE)
     }
 
     /// Fails unless all keys of an operation are in this region and free.
-    fn check_register(&self, key: &Key, act: &RegisterAct) -> Result<(), Outcome> {
+    fn check_register(&self, key: &Key, act: &RegisterAct) -> Result<(), OpOutcome> {
         match act {
             RegisterAct::Read => self.participant.check_read(key, LATEST),
             RegisterAct::Transaction(parts)
                 if !parts.iter().all(|(key, _)| self.descriptor.contains(key)) =>
             {
-                Err(Outcome::CrossRegion)
+                Err(OpOutcome::CrossRegion)
             }
             RegisterAct::Transaction(parts) => parts
                 .iter()
@@ -370,7 +374,7 @@ impl State {
         }
     }
 
-    fn put(&mut self, key: &Key, timestamp: u64, value: &Value) -> Result<Outcome, Outcome> {
+    fn put(&mut self, key: &Key, timestamp: u64, value: &Value) -> Result<OpOutcome, OpOutcome> {
         check_timestamp(timestamp, self.mvcc.safe_point(key))?;
         self.participant.check_write(key)?;
         let found = self.mvcc.get(key, timestamp);
@@ -380,9 +384,9 @@ impl State {
         } else if found.value == *value {
             found.number
         } else {
-            return Err(Outcome::Conflict(key.clone()));
+            return Err(OpOutcome::Conflict(key.clone()));
         };
-        Ok(Outcome::Version(Version {
+        Ok(OpOutcome::Version(Version {
             timestamp,
             number,
             ..Version::default()

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer, Serialize, de::Error};
 
-use super::operation::{Outcome, pairs};
+use super::operation::{OpOutcome, pairs};
 use crate::{
     NumberedWrite, RegisterAnswer,
     raft::identity::{Incarnation, RequestKey},
@@ -61,7 +61,7 @@ struct Session {
     /// Older requests can only be late duplicates.
     oldest: u64,
     #[serde(with = "pairs")]
-    answers: BTreeMap<u64, Outcome>,
+    answers: BTreeMap<u64, OpOutcome>,
 }
 
 /// Within a flattened struct, serde does not parse the keys of a JSON object as numbers.
@@ -88,7 +88,7 @@ impl Sessions {
     }
 
     /// Fails for a duplicate request, with its response if somebody may await it.
-    pub(super) fn admit(&mut self, request: &RequestKey) -> Result<(), Option<Outcome>> {
+    pub(super) fn admit(&mut self, request: &RequestKey) -> Result<(), Option<OpOutcome>> {
         let session = self.nodes.entry(request.node).or_default();
         if session.life.disk != request.life.disk {
             session.switch_disk(request, &mut self.earlier_disks);
@@ -109,7 +109,7 @@ impl Sessions {
     }
 
     /// Records the response to an admitted request, and drops those before `oldest`.
-    pub(super) fn complete(&mut self, request: &RequestKey, oldest: u64, response: Outcome) {
+    pub(super) fn complete(&mut self, request: &RequestKey, oldest: u64, response: OpOutcome) {
         let session = self.nodes.entry(request.node).or_default();
         session.oldest = session.oldest.max(oldest);
         while let Some(first) = session
@@ -185,7 +185,7 @@ mod tests {
             members: &Members::default(),
             safeguards: Safeguards { omitted: None },
         };
-        state.apply(command, entry).map(Outcome::into_register)
+        state.apply(command, entry).map(OpOutcome::into_register)
     }
 
     fn x(state: &State) -> u64 {

@@ -1,6 +1,6 @@
 //! Runs coordinators as futures, so that a protocol of several steps reads from top to bottom.
 //!
-//! There is no runtime and no I/O. A task suspends itself with a [`Call`], the node carries that out, and resumes the
+//! There is no runtime and no I/O. A task suspends itself with a [`TaskCall`], the node carries that out, and resumes the
 //! task with the response. One task runs at a time, in an order that depends only on the node's events.
 
 use std::{
@@ -14,8 +14,8 @@ use std::{
 
 use super::{
     api::Response,
-    mechanisms::{Counts, Mechanism},
-    operation::{Operation, Outcome},
+    mechanisms::{Mechanism, MechanismCounts},
+    operation::{OpOutcome, Operation},
     routing::Routes,
 };
 use crate::{
@@ -30,7 +30,7 @@ use crate::{
     clippy::large_enum_variant,
     reason = "nearly every call is the large one"
 )]
-pub(super) enum Call {
+pub(super) enum TaskCall {
     /// The response of a group.
     Submit(GroupId, RegisterRequest<Operation>),
     /// The next tick.
@@ -38,9 +38,9 @@ pub(super) enum Call {
 }
 
 /// A coordinator at work.
-pub(super) struct Task(Pin<Box<dyn Future<Output = ()> + Send + Sync>>);
+pub(super) struct CoordinatorTask(Pin<Box<dyn Future<Output = ()> + Send + Sync>>);
 
-impl fmt::Debug for Task {
+impl fmt::Debug for CoordinatorTask {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Task")
     }
@@ -48,24 +48,24 @@ impl fmt::Debug for Task {
 
 /// What a node shares with its tasks.
 #[derive(Debug, Default)]
-pub(super) struct Shared {
+pub(super) struct TaskContext {
     pub(super) routes: Routes,
     pub(super) ticks: u64,
-    pub(super) counts: Counts,
+    pub(super) counts: MechanismCounts,
     /// The regions for which a background task is running.
     pub(super) maintained: BTreeSet<GroupId>,
     /// The responses to clients that are ready.
     pub(super) replies: Vec<(RequestId, Response)>,
     /// The tasks that have not started.
-    pub(super) spawned: VecDeque<Task>,
-    call: Option<Call>,
-    response: Option<Answered<Outcome>>,
+    pub(super) spawned: VecDeque<CoordinatorTask>,
+    call: Option<TaskCall>,
+    response: Option<Answered<OpOutcome>>,
 }
 
 /// A task's access to its node.
 #[derive(Clone, Debug)]
 pub(super) struct Coordinator {
-    shared: Arc<Mutex<Shared>>,
+    shared: Arc<Mutex<TaskContext>>,
     pub(super) me: u32,
     pub(super) safeguards: Safeguards,
 }
@@ -85,7 +85,7 @@ impl Coordinator {
     }
 
     /// The lock is never contended. It only lets a node move between threads.
-    pub(super) fn shared(&self) -> MutexGuard<'_, Shared> {
+    pub(super) fn shared(&self) -> MutexGuard<'_, TaskContext> {
         self.shared.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -104,8 +104,8 @@ impl Coordinator {
     pub(super) fn task<F: Future<Output = ()> + Send + Sync + 'static>(
         &self,
         task: impl FnOnce(Self) -> F,
-    ) -> Task {
-        Task(Box::pin(task(self.clone())))
+    ) -> CoordinatorTask {
+        CoordinatorTask(Box::pin(task(self.clone())))
     }
 
     /// Within a task: starts another one before the node's current event ends.
@@ -124,9 +124,9 @@ impl Coordinator {
     /// Runs a task until it suspends itself or ends.
     pub(super) fn resume(
         &self,
-        mut task: Task,
-        response: Option<Answered<Outcome>>,
-    ) -> Option<(Task, Call)> {
+        mut task: CoordinatorTask,
+        response: Option<Answered<OpOutcome>>,
+    ) -> Option<(CoordinatorTask, TaskCall)> {
         self.shared().response = response;
         let _ = task
             .0
@@ -136,7 +136,7 @@ impl Coordinator {
         Some((task, call))
     }
 
-    async fn suspend(&self, call: Call) -> Option<Answered<Outcome>> {
+    async fn suspend(&self, call: TaskCall) -> Option<Answered<OpOutcome>> {
         self.shared().call = Some(call);
         let mut is_resumed = false;
         poll_fn(|_| {
@@ -155,16 +155,16 @@ impl Coordinator {
         &self,
         group: GroupId,
         request: RegisterRequest<Operation>,
-    ) -> Answered<Outcome> {
-        let response = self.suspend(Call::Submit(group, request)).await;
+    ) -> Answered<OpOutcome> {
+        let response = self.suspend(TaskCall::Submit(group, request)).await;
         response.unwrap_or(Answered {
-            answer: Outcome::Register(RegisterAnswer::Unavailable),
+            answer: OpOutcome::Register(RegisterAnswer::Unavailable),
             basis: None,
         })
     }
 
     /// Waits for the next tick.
     pub(super) async fn sleep(&self) {
-        self.suspend(Call::Sleep).await;
+        self.suspend(TaskCall::Sleep).await;
     }
 }

@@ -18,10 +18,10 @@ use sibcheck_base::{random::mixed, time::Nanos};
 
 use super::{
     api::{Decision, Failure, Mode, Response, Value, Version},
-    coordinator::{Served, Target, target},
+    coordinator::{RegionResponse, RegionTarget, target},
     mechanisms::Mechanism,
     mvcc::{LATEST, Mvcc},
-    operation::{Mutation, Op, OracleOp, Order, Outcome, Prewrite, TransactionId},
+    operation::{Mutation, Op, OpOutcome, OracleOp, Order, Prewrite, TransactionId},
     routing::{Descriptor, position},
     tasks::Coordinator,
 };
@@ -39,7 +39,7 @@ struct Commit {
     id: TransactionId,
     mode: Mode,
     /// The primary key, with the client's number for the transaction if it has one.
-    primary: Target,
+    primary: RegionTarget,
     /// In the order of the key space.
     mutations: Vec<Mutation>,
     /// For `txn_execute`: the operations, whose results are computed under the locks.
@@ -51,7 +51,7 @@ impl Commit {
     fn new(
         start: u64,
         mode: Mode,
-        primary: Target,
+        primary: RegionTarget,
         reads: Vec<(Key, Option<u64>)>,
         writes: Vec<(Key, Value)>,
     ) -> Self {
@@ -114,19 +114,19 @@ enum Prewritten {
     /// All keys are locked, and have these values. A replica that has applied this log index has its region's locks.
     All(Vec<Value>, u64),
     /// One region has all keys, and has decided at once.
-    InOneRegion(Outcome, Basis),
+    InOneRegion(OpOutcome, Basis),
     /// A region has refused, or not responded.
-    Refused(Option<Outcome>),
+    Refused(Option<OpOutcome>),
 }
 
 /// The outcome of a commit at its primary key, and the results of its operations.
-type Decided = (Outcome, Basis, Vec<RegisterAnswer>);
+type CommitResult = (OpOutcome, Basis, Vec<RegisterAnswer>);
 
 impl Coordinator {
     /// How a transaction was begun. This node's replica of the oracle mostly knows; if not, the leader is asked.
     async fn mode(&self, start: u64) -> Result<Mode, Failure> {
         for fresh in [Some(Freshness::After(0)), None] {
-            let target = Target {
+            let target = RegionTarget {
                 fresh,
                 ..target(&Key::default())
             };
@@ -138,8 +138,8 @@ impl Coordinator {
                 )
                 .await
             {
-                Ok((Outcome::Begun(Some(mode)), _)) => return Ok(mode),
-                Ok((Outcome::Begun(None), _)) => {}
+                Ok((OpOutcome::Begun(Some(mode)), _)) => return Ok(mode),
+                Ok((OpOutcome::Begun(None), _)) => {}
                 Ok((other, _)) => return Err(other.into()),
                 Err(_) => return Err(Failure::Unavailable),
             }
@@ -202,7 +202,7 @@ impl Coordinator {
             .run_commit(Commit::new(start, mode, primary, reads, writes))
             .await?
         {
-            (Outcome::Decided(decision), ..) => Ok(decision),
+            (OpOutcome::Decided(decision), ..) => Ok(decision),
             (other, ..) => Err(expired(other.into())),
         }
     }
@@ -230,7 +230,7 @@ impl Coordinator {
             let served = self
                 .execute(&request, |_| Op::Register(act.clone()))
                 .await?;
-            if served.outcome != Outcome::CrossRegion {
+            if served.outcome != OpOutcome::CrossRegion {
                 return Ok(Answered {
                     answer: served.outcome.into_register(),
                     basis: Some(served.basis),
@@ -242,7 +242,7 @@ impl Coordinator {
 
     async fn execute_across_regions(
         &self,
-        primary: Target,
+        primary: RegionTarget,
         parts: &[(Key, RegisterAct)],
     ) -> Result<Answered, Failure> {
         let (mut reads, mut writes) = (Vec::new(), Vec::new());
@@ -264,12 +264,12 @@ impl Coordinator {
         };
         let (outcome, basis, answers) = self.run_commit(commit).await?;
         let answer = match outcome {
-            Outcome::Decided(Decision::Committed { .. }) => RegisterAnswer::Each {
+            OpOutcome::Decided(Decision::Committed { .. }) => RegisterAnswer::Each {
                 index: basis.index,
                 answers,
             },
             // The client has retried, and this is its earlier response.
-            Outcome::Register(earlier) => earlier,
+            OpOutcome::Register(earlier) => earlier,
             _ => RegisterAnswer::Unavailable,
         };
         Ok(Answered {
@@ -298,7 +298,7 @@ impl Coordinator {
 
     /// Both phases of a commit. Only the region of the primary key tells the outcome: the same commit may be running on
     /// another node, too.
-    async fn run_commit(&self, commit: Commit) -> Result<Decided, Failure> {
+    async fn run_commit(&self, commit: Commit) -> Result<CommitResult, Failure> {
         let transaction = commit.id;
         let (values, refusal, prewritten_at) = match self.prewrite(&commit).await {
             Prewritten::All(values, index) => (Some(values), None, index),
@@ -332,7 +332,7 @@ impl Coordinator {
                 results: results.clone(),
                 prewritten_at,
             }
-        } else if let Some(Outcome::Conflict(key)) = &refusal {
+        } else if let Some(OpOutcome::Conflict(key)) = &refusal {
             Op::Abort {
                 transaction,
                 conflict: Some(key.clone()),
@@ -343,7 +343,7 @@ impl Coordinator {
                 conflict: None,
             }
         };
-        let Served {
+        let RegionResponse {
             outcome,
             basis,
             region,
@@ -353,7 +353,7 @@ impl Coordinator {
             .or(Err(Failure::Unknown))?;
         self.count_decision(&outcome, Mechanism::TwoPhaseCommit);
         let decision = match &outcome {
-            Outcome::Decided(decision) => decision.clone(),
+            OpOutcome::Decided(decision) => decision.clone(),
             _ => Decision::Aborted { conflict: None },
         };
         self.spawn(async move |node| {
@@ -364,9 +364,9 @@ impl Coordinator {
                     .await;
             }
         });
-        let is_committed = matches!(outcome, Outcome::Decided(Decision::Committed { .. }));
+        let is_committed = matches!(outcome, OpOutcome::Decided(Decision::Committed { .. }));
         let other_commit =
-            refusal.filter(|refusal| *refusal == Outcome::OtherCommit && !is_committed);
+            refusal.filter(|refusal| *refusal == OpOutcome::OtherCommit && !is_committed);
         // The client may read its own writes with this index in any of the regions.
         let index = basis.index.max(prewritten_at);
         Ok((
@@ -406,7 +406,7 @@ impl Coordinator {
                     mutations,
                 })
             };
-            let Ok(Served {
+            let Ok(RegionResponse {
                 outcome,
                 basis,
                 region,
@@ -416,7 +416,7 @@ impl Coordinator {
             };
             index = basis.index.max(index);
             match outcome {
-                Outcome::Prewritten(found) => values.extend(found),
+                OpOutcome::Prewritten(found) => values.extend(found),
                 _ if one_phase_after(&region).is_some() => {
                     return Prewritten::InOneRegion(outcome, basis);
                 }
@@ -426,10 +426,10 @@ impl Coordinator {
         Prewritten::All(values, index)
     }
 
-    fn count_decision(&self, outcome: &Outcome, commit: Mechanism) {
+    fn count_decision(&self, outcome: &OpOutcome, commit: Mechanism) {
         match outcome {
-            Outcome::Decided(Decision::Committed { .. }) => self.count(commit),
-            Outcome::Decided(Decision::Aborted { conflict: Some(_) }) => {
+            OpOutcome::Decided(Decision::Committed { .. }) => self.count(commit),
+            OpOutcome::Decided(Decision::Aborted { conflict: Some(_) }) => {
                 self.count(Mechanism::Conflict);
             }
             _ => {}

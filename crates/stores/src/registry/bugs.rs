@@ -2,13 +2,13 @@
 
 use sibcheck_base::invariant::Invariant;
 
-use super::{MIXED, OCC, REGIONS, Row, SNAPSHOTS, TWO_PHASES, quorums};
+use super::{MIXED, OCC, REGIONS, SNAPSHOTS, StoreSpec, TWO_PHASES, quorums};
 use crate::{
     Base::{Dotted, Dynamo, Raft, RaftTransactions, Versioned},
-    dynamo::{Disks, Durable, Hints, Names, Quorums, Reaping, Trees, Views},
+    dynamo::{ActorNames, Disks, Durable, Hints, Quorums, Reaping, Trees, Views},
     faulty::{
+        FaultyStep,
         Mutation::{Omit, Reconfigure, Replace},
-        Step,
     },
     raft::Reads,
     safeguards::Safeguard,
@@ -33,11 +33,11 @@ const BACKGROUND: Quorums = Quorums {
 };
 
 /// The planted bugs.
-pub(crate) static BUGS: &[Row] = &[
-    Row::bug(
+pub(crate) static BUGS: &[StoreSpec] = &[
+    StoreSpec::bug(
         "faulty:last-writer-wins",
         Versioned,
-        Replace(Step::LastWriterWins),
+        Replace(FaultyStep::LastWriterWins),
         Invariant::SiblingPreservation,
         "the version that arrives last replaces all others",
     )
@@ -45,67 +45,67 @@ pub(crate) static BUGS: &[Row] = &[
     // Every write advances the coordinator's entry, even a blind one. So the new clock dominates a
     // concurrent sibling that was written through the same node, which is then dropped (Preguiça et al.
     // 2010, §3).
-    Row::bug(
+    StoreSpec::bug(
         "faulty:server-id-clock",
         Versioned,
-        Replace(Step::ServerIdClock),
+        Replace(FaultyStep::ServerIdClock),
         Invariant::NoLostUpdate,
         "a blind write advances the node's entry and dominates a concurrent sibling",
     )
     .source("Preguiça et al. 2010"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:never-supersede",
         Versioned,
-        Replace(Step::NeverSupersede),
+        Replace(FaultyStep::NeverSupersede),
         Invariant::Dominance,
         "superseded versions are never removed",
     ),
     // The new dot comes from the client's context instead of the coordinator's counter: two
     // writes from one context get the same dot, and merging keeps only one of them.
-    Row::bug(
+    StoreSpec::bug(
         "faulty:dot-from-context",
         Dotted,
-        Replace(Step::DotFromContext),
+        Replace(FaultyStep::DotFromContext),
         Invariant::ClockIdentity,
         "a new dot is taken from the context, not from the counter",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:reconcile-one-parent",
         Versioned,
-        Replace(Step::ReconcileOneParent),
+        Replace(FaultyStep::ReconcileOneParent),
         Invariant::Dominance,
         "resolving siblings keeps only one parent's clock",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:ack-before-durable",
         Dotted,
-        Replace(Step::AckBeforeDurable),
+        Replace(FaultyStep::AckBeforeDurable),
         Invariant::NoLostUpdate,
         "writes are acknowledged before they are durable",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:overwrite-on-replication",
         Dotted,
-        Replace(Step::OverwriteOnMerge),
+        Replace(FaultyStep::OverwriteOnMerge),
         Invariant::NoLostUpdate,
         "replication overwrites the local siblings instead of merging",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:merge-equal-values",
         Dotted,
-        Replace(Step::MergeEqualValues),
+        Replace(FaultyStep::MergeEqualValues),
         Invariant::SiblingPreservation,
         "siblings with equal values are merged into one",
     )
     .source("riak_test#646"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:wall-clock-dots",
         Dotted,
-        Replace(Step::WallClockDots),
+        Replace(FaultyStep::WallClockDots),
         Invariant::ClockIdentity,
         "dots are counted by the node's wall clock, which may jump back",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:write-quorum-short",
         Dynamo(quorums(3, 2, 2)),
         Reconfigure(|rules| rules.enough = |wanted| wanted.saturating_sub(1)),
@@ -114,29 +114,29 @@ pub(crate) static BUGS: &[Row] = &[
     ),
     // Quorums are sloppy (nodes other than a key's owners count), but the store promises that every read
     // sees every acknowledged write.
-    Row::bug(
+    StoreSpec::bug(
         "faulty:sloppy-quorum-strict",
         Dynamo(quorums(3, 2, 2)),
-        Replace(Step::SloppyQuorums),
+        Replace(FaultyStep::SloppyQuorums),
         Invariant::RegularReads,
         "quorums count fallback nodes, although the store claims strict quorums",
     ),
     // Reads ask one node only, so the other owners do not hide what it lost.
-    Row::bug(
+    StoreSpec::bug(
         "faulty:repair-overwrites",
         Dynamo(quorums(3, 1, 1)),
-        Replace(Step::OverwriteOnMerge),
+        Replace(FaultyStep::OverwriteOnMerge),
         Invariant::NoLostUpdate,
         "read repair and replication overwrite instead of merging",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:hint-in-memory",
         Dynamo(STAND_IN),
         Reconfigure(|rules| rules.hints = Hints::InMemory),
         Invariant::NoLostUpdate,
         "hints are not durable, so a crash loses them",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:hint-written-anew",
         Dynamo(STAND_IN),
         Reconfigure(|rules| rules.hints = Hints::WrittenAnew),
@@ -144,37 +144,37 @@ pub(crate) static BUGS: &[Row] = &[
         "hinted handoff gives a write a second dot",
     )
     .source("riak_kv#1046"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:actor-reused",
         Dynamo(STAND_IN),
         Reconfigure(|rules| {
             rules.hints = Hints::SameName;
-            rules.names = Names::Kept;
+            rules.names = ActorNames::Kept;
         }),
         Invariant::ClockIdentity,
         "a node that gets a key back reuses its actor id and its dots",
     )
     .source("riak_kv#127"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:counter-lost",
         Dynamo(quorums(3, 2, 2)),
         Reconfigure(|rules| {
             rules.durable = Durable::Later;
-            rules.names = Names::Kept;
+            rules.names = ActorNames::Kept;
         }),
         Invariant::ClockIdentity,
         "a dot is replicated before its counter is durable",
     )
     .source("riak_kv#679"),
     // With a single owner, nodes with different members read and write different copies.
-    Row::bug(
+    StoreSpec::bug(
         "faulty:views-disagree",
         Dynamo(quorums(1, 1, 1)),
         Reconfigure(|rules| rules.views = Views::Disagreeing),
         Invariant::RegularReads,
         "during a membership change, nodes use different rings",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:reaped-early",
         Dynamo(quorums(3, 2, 2)),
         Reconfigure(|rules| rules.reaping = Reaping::Early),
@@ -182,33 +182,33 @@ pub(crate) static BUGS: &[Row] = &[
         "tombstones are reaped before all replicas have them",
     )
     .source("riak_kv#311, riak_kv#1777"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:disk-forgotten",
         Dynamo(TWO_SPARE_DISKS),
         Reconfigure(|rules| {
             rules.disks = Disks::TakenForOne;
-            rules.names = Names::Kept;
+            rules.names = ActorNames::Kept;
         }),
         Invariant::ClockIdentity,
         "a node that has lost its disk reuses its dots",
     )
     .source("riak_kv#679, riak_kv#1643"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:old-disk-trusted",
         Dynamo(TWO_SPARE_DISKS),
-        Reconfigure(|rules| rules.names = Names::Kept),
+        Reconfigure(|rules| rules.names = ActorNames::Kept),
         Invariant::ClockIdentity,
         "a node that is restored from a backup reuses its dots",
     )
     .source("riak_test kv679_dataloss_fb"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:tree-without-deletes",
         Dynamo(BACKGROUND),
         Reconfigure(|rules| rules.trees = Trees::WithoutTombstones),
         Invariant::Convergence,
         "deletes do not update the Merkle tree, so anti-entropy misses them",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:stale-leader",
         Raft(Reads::Index),
         Omit(Safeguard::ReadIndex),
@@ -216,21 +216,21 @@ pub(crate) static BUGS: &[Row] = &[
         "the leader serves reads without confirming that it still leads",
     )
     .source("Raft paper, 8"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:ack-before-commit",
         Raft(Reads::Index),
         Omit(Safeguard::CommitBeforeResponse),
         Invariant::Linearizability,
         "a write is acknowledged before a majority has it",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:entries-unsynced",
         Raft(Reads::Index),
         Omit(Safeguard::SyncBeforeSend),
         Invariant::Linearizability,
         "votes and entries are acknowledged before they are synced",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:term-without-entry",
         Raft(Reads::Index),
         Omit(Safeguard::NoOpAtTermStart),
@@ -238,14 +238,14 @@ pub(crate) static BUGS: &[Row] = &[
         "a new leader serves reads before it has committed an entry of its term",
     )
     .source("Raft paper, 8"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:copy-carried-out",
         Raft(Reads::Index),
         Omit(Safeguard::DeduplicateRequests),
         Invariant::Linearizability,
         "a duplicated request is applied twice",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:double-vote",
         Raft(Reads::Index),
         Omit(Safeguard::NewDiskRejoins),
@@ -253,7 +253,7 @@ pub(crate) static BUGS: &[Row] = &[
         "a node that has lost its disk votes and counts at once",
     ),
     // A leader takes an entry of an earlier term for committed as soon as a majority has it (figure 8 of the Raft paper).
-    Row::bug(
+    StoreSpec::bug(
         "faulty:old-terms-counted",
         Raft(Reads::Index),
         Omit(Safeguard::CommitCurrentTermOnly),
@@ -261,35 +261,35 @@ pub(crate) static BUGS: &[Row] = &[
         "entries of earlier terms are committed as soon as a majority has them",
     )
     .source("Raft paper, figure 8"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:snapshot-without-answers",
         Raft(Reads::Index),
         Omit(Safeguard::SessionsInSnapshots),
         Invariant::Linearizability,
         "snapshots omit the deduplication table, so retried requests run twice",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:retry-carried-out",
         Raft(Reads::Index),
         Omit(Safeguard::DeduplicateRetries),
         Invariant::Linearizability,
         "a write that is retried at another node is applied twice",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:long-lease",
         Raft(Reads::Lease),
         Omit(Safeguard::ShortLease),
         Invariant::Linearizability,
         "the leader's lease is longer than the election timeout",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:follower-reads",
         Raft(Reads::Index),
         Omit(Safeguard::LeaderOnlyReads),
         Invariant::Linearizability,
         "followers serve reads from their own state",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:half-transaction",
         RaftTransactions,
         Omit(Safeguard::AtomicTransactions),
@@ -297,7 +297,7 @@ pub(crate) static BUGS: &[Row] = &[
         "the operations of a transaction are not applied atomically",
     ),
     // The election restriction is section 5.4.1 of the Raft paper.
-    Row::bug(
+    StoreSpec::bug(
         "faulty:stale-log-elected",
         Raft(Reads::Index),
         Omit(Safeguard::ElectionRestriction),
@@ -305,240 +305,240 @@ pub(crate) static BUGS: &[Row] = &[
         "nodes vote for a candidate whose log is behind their own",
     )
     .source("Raft paper, 5.4.1"),
-    Row::without(
+    StoreSpec::without(
         "faulty:validate-then-write",
         &OCC,
         Safeguard::AtomicValidation,
         "a commit checks versions in one step and writes in another",
     ),
-    Row::without(
+    StoreSpec::without(
         "faulty:reads-not-validated",
         &OCC,
         Safeguard::ValidateReads,
         "a commit checks only the keys that it writes",
     ),
-    Row::without(
+    StoreSpec::without(
         "faulty:snapshot-reads-latest",
         &SNAPSHOTS,
         Safeguard::SnapshotReads,
         "a snapshot read returns what was committed after the snapshot",
     ),
-    Row::without(
+    StoreSpec::without(
         "faulty:last-committer-wins",
         &SNAPSHOTS,
         Safeguard::FirstCommitterWins,
         "concurrent transactions that write one key both commit",
     ),
-    Row::without(
+    StoreSpec::without(
         "faulty:gc-past-reader",
         &SNAPSHOTS,
         Safeguard::SafePoint,
         "garbage collection discards versions that a running transaction then reads",
     ),
-    Row::without(
+    StoreSpec::without(
         "faulty:border-key-twice",
         &REGIONS,
         Safeguard::ExclusiveEnd,
         "both halves of a split serve the key between them",
     ),
-    Row::without(
+    StoreSpec::without(
         "faulty:stale-epoch-write",
         &REGIONS,
         Safeguard::EpochCheck,
         "a region accepts a write of a key that it has split off",
     ),
-    Row::without(
+    StoreSpec::without(
         "faulty:secondary-first",
         &TWO_PHASES,
         Safeguard::PrimaryFirst,
         "secondary keys are committed before the primary one",
     ),
-    Row::without(
+    StoreSpec::without(
         "faulty:rollback-after-commit",
         &TWO_PHASES,
         Safeguard::AskPrimary,
         "an old lock is rolled back although its primary key has committed",
     ),
-    Row::without(
+    StoreSpec::without(
         "faulty:oracle-goes-back",
         &SNAPSHOTS,
         Safeguard::ReplicatedOracle,
         "a new leader hands out timestamps again",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:blind-write-dropped",
         Versioned,
-        Replace(Step::BlindWriteDropped),
+        Replace(FaultyStep::BlindWriteDropped),
         Invariant::NoLostUpdate,
         "a second write of a client without a context is acknowledged and dropped",
     )
     .source("riak-users, April 2011"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:counter-restarts",
         Versioned,
-        Replace(Step::CounterRestarts),
+        Replace(FaultyStep::CounterRestarts),
         Invariant::ClockIdentity,
         "a client that has no context starts its counter at 1 again",
     )
     .source("riak_kv#485"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:shared-client-id",
         Versioned,
-        Replace(Step::SharedClientId),
+        Replace(FaultyStep::SharedClientId),
         Invariant::ClockPrecision,
         "several clients share one clock entry",
     )
     .source("Riak's guidance on client ids"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:clock-pruned",
         Versioned,
-        Replace(Step::ClockPruned),
+        Replace(FaultyStep::ClockPruned),
         Invariant::Dominance,
         "clocks are pruned to a few entries, so superseded versions stay",
     )
     .source("riak_kv#283, riak_kv#1864"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:pruning-hides-conflict",
         Versioned,
-        Replace(Step::PruningHidesConflict),
+        Replace(FaultyStep::PruningHidesConflict),
         Invariant::NoLostUpdate,
         "replicas compare pruned clocks, so a concurrent version looks superseded",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:advance-on-replication",
         Versioned,
-        Replace(Step::AdvanceOnReplication),
+        Replace(FaultyStep::AdvanceOnReplication),
         Invariant::Convergence,
         "every replica advances the clock of what it receives",
     )
     .source("riak_kv#334"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:resolver-keeps-dominated",
         Versioned,
-        Replace(Step::ResolverKeepsDominated),
+        Replace(FaultyStep::ResolverKeepsDominated),
         Invariant::Dominance,
         "merging replicas keeps dominated versions",
     )
     .source("voldemort#21"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:one-sided-comparison",
         Versioned,
-        Replace(Step::OneSidedComparison),
+        Replace(FaultyStep::OneSidedComparison),
         Invariant::NoLostUpdate,
         "clocks are compared by the entries of the new one only",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:equal-dominates",
         Versioned,
-        Replace(Step::EqualDominates),
+        Replace(FaultyStep::EqualDominates),
         Invariant::NoLostUpdate,
         "equal clocks dominate each other, so a merge drops both",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:sibling-explosion",
         Dotted,
-        Replace(Step::SiblingExplosion),
+        Replace(FaultyStep::SiblingExplosion),
         Invariant::Dominance,
         "a write covers only its coordinator's part of the context",
     )
     .source("riak_kv#746"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:explosion-on-replication",
         Dotted,
-        Replace(Step::ExplosionOnReplication),
+        Replace(FaultyStep::ExplosionOnReplication),
         Invariant::Dominance,
         "replication loses the causal past of versions",
     )
     .source("riak_test verify_dvv_repl"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:skewed-dots",
         Dotted,
-        Replace(Step::SkewedDots),
+        Replace(FaultyStep::SkewedDots),
         Invariant::ClockIdentity,
         "two values get one dot, and a merge drops both",
     )
     .source("riak_kv#814"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:shared-actor",
         Dotted,
-        Replace(Step::SharedActor),
+        Replace(FaultyStep::SharedActor),
         Invariant::ClockIdentity,
         "all nodes use one actor id",
     )
     .source("riak_kv#1027"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:conflict-empties-key",
         Dotted,
-        Replace(Step::ConflictEmptiesKey),
+        Replace(FaultyStep::ConflictEmptiesKey),
         Invariant::NoLostUpdate,
         "a conflict between replicas leaves no value",
     )
     .source("riak_kv#1069"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:merge-keeps-removed",
         Dotted,
-        Replace(Step::MergeKeepsRemoved),
+        Replace(FaultyStep::MergeKeepsRemoved),
         Invariant::Dominance,
         "a merge keeps what either side had removed",
     )
     .source("riak_dt#82"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:blind-put-replaces",
         Dotted,
-        Replace(Step::BlindPutReplaces),
+        Replace(FaultyStep::BlindPutReplaces),
         Invariant::SiblingPreservation,
         "a write without a context replaces all siblings",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:siblings-capped",
         Dotted,
-        Replace(Step::SiblingsCapped),
+        Replace(FaultyStep::SiblingsCapped),
         Invariant::NoLostUpdate,
         "a key keeps at most four siblings",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:stale-write-dropped",
         Dotted,
-        Replace(Step::StaleWriteDropped),
+        Replace(FaultyStep::StaleWriteDropped),
         Invariant::NoLostUpdate,
         "a write with an old context is acknowledged and dropped",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:duplicate-sibling",
         Dotted,
-        Replace(Step::DuplicateSibling),
+        Replace(FaultyStep::DuplicateSibling),
         Invariant::NoDuplicateSibling,
         "a version that arrives again is added again",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:counter-wraps",
         Dotted,
-        Replace(Step::CounterWraps),
+        Replace(FaultyStep::CounterWraps),
         Invariant::ClockIdentity,
         "counters have four bits and wrap around",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:value-of-other-key",
         Dotted,
-        Replace(Step::ValueOfOtherKey),
+        Replace(FaultyStep::ValueOfOtherKey),
         Invariant::NoThinAir,
         "a read of an absent key returns the next key",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:context-omits-dot",
         Dotted,
-        Replace(Step::ContextOmitsDot),
+        Replace(FaultyStep::ContextOmitsDot),
         Invariant::ContextCovers,
         "the context of a read omits a returned sibling",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:context-covers-unseen",
         Dotted,
-        Replace(Step::ContextCoversUnseen),
+        Replace(FaultyStep::ContextCoversUnseen),
         Invariant::NoLostUpdate,
         "the context of a read covers a write that it did not return",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:doomstone",
         Dynamo(quorums(3, 2, 2)),
         Omit(Safeguard::NewNameAfterReaping),
@@ -546,7 +546,7 @@ pub(crate) static BUGS: &[Row] = &[
         "a reaped key starts its dots again, so old tombstones and contexts cover new writes",
     )
     .source("riak_kv#1094"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:forwarded-twice",
         Dynamo(quorums(3, 2, 2)),
         Omit(Safeguard::DeduplicateRequests),
@@ -554,7 +554,7 @@ pub(crate) static BUGS: &[Row] = &[
         "a forwarded write that arrives twice becomes its own sibling",
     )
     .source("riak_kv#838"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:handoff-drops-writes",
         Dynamo(STAND_IN),
         Omit(Safeguard::HandOffLateWrites),
@@ -562,7 +562,7 @@ pub(crate) static BUGS: &[Row] = &[
         "writes that arrive during a handoff are discarded with the key",
     )
     .source("riak_kv#1754"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:read-before-handoff",
         Dynamo(quorums(1, 1, 1)),
         Omit(Safeguard::AwaitHandOff),
@@ -570,7 +570,7 @@ pub(crate) static BUGS: &[Row] = &[
         "a new owner serves reads before its keys have arrived",
     )
     .source("riak_kv#223"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:hints-never-sent",
         Dynamo(STAND_IN),
         Omit(Safeguard::HandOff),
@@ -578,7 +578,7 @@ pub(crate) static BUGS: &[Row] = &[
         "fallback nodes never hand off their data",
     )
     .source("riak_core#154, riak_kv#847"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:handoff-skips-deletes",
         Dynamo(STAND_IN),
         Omit(Safeguard::HandOffDeletes),
@@ -586,28 +586,28 @@ pub(crate) static BUGS: &[Row] = &[
         "a handoff leaves out keys with a tombstone",
     )
     .source("riak_kv#1850"),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:delete-ignores-context",
         Dynamo(quorums(3, 2, 2)),
         Omit(Safeguard::DeleteByContext),
         Invariant::NoLostUpdate,
         "a delete removes siblings that its client has not seen",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:tree-without-versions",
         Dynamo(BACKGROUND),
         Omit(Safeguard::VersionsInDigests),
         Invariant::Convergence,
         "anti-entropy compares keys but not their versions",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:stale-cache",
         Dynamo(quorums(3, 2, 2)),
         Omit(Safeguard::ReadQuorum),
         Invariant::RegularReads,
         "a coordinator that has a copy serves reads from it",
     ),
-    Row::bug(
+    StoreSpec::bug(
         "faulty:late-heartbeat",
         Raft(Reads::Index),
         Omit(Safeguard::RoundsOfOneTerm),
@@ -615,20 +615,20 @@ pub(crate) static BUGS: &[Row] = &[
         "the rejection of a heartbeat of an earlier term confirms the leader's reads",
     )
     .source("a former bug of this store"),
-    Row::without(
+    StoreSpec::without(
         "faulty:local-timestamps",
         &MIXED,
         Safeguard::OrderedWrites,
         "a write skips the oracle, so a snapshot that began earlier sees it",
     )
     .source("a former bug of this store"),
-    Row::stuck(
+    StoreSpec::stuck(
         "faulty:suspected-for-ever",
         Dynamo(quorums(3, 1, 3)),
         Safeguard::SuspicionEnds,
         "a node that has missed one request is never asked again",
     ),
-    Row::stuck(
+    StoreSpec::stuck(
         "faulty:loyal-for-ever",
         Raft(Reads::Index),
         Safeguard::StickinessEnds,

@@ -19,7 +19,7 @@ use crate::{
 
 /// A built-in store.
 #[derive(Debug)]
-pub(crate) struct Row {
+pub(crate) struct StoreSpec {
     pub(crate) name: &'static str,
     /// What it is, in one line.
     pub(crate) summary: &'static str,
@@ -31,13 +31,13 @@ pub(crate) struct Row {
     pub(crate) dialect: Option<&'static str>,
 }
 
-impl PartialEq for Row {
+impl PartialEq for StoreSpec {
     fn eq(&self, other: &Self) -> bool {
         self.name == other.name
     }
 }
 
-impl Eq for Row {}
+impl Eq for StoreSpec {}
 
 /// What a control of the checker of transactions gives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,7 +60,7 @@ pub struct PlantedBug {
     pub(crate) mutation: Mutation,
 }
 
-impl Row {
+impl StoreSpec {
     const fn correct(name: &'static str, base: Base, summary: &'static str) -> Self {
         Self {
             name,
@@ -175,71 +175,71 @@ const fn quorums(owners: u8, reads: u8, writes: u8) -> Quorums {
     }
 }
 
-pub(crate) const VERSIONED: Row =
-    Row::correct("versioned", Versioned, "siblings with vector clocks");
-pub(crate) const DOTTED: Row =
-    Row::correct("dotted", Dotted, "siblings with dotted version vectors");
-pub(crate) const DYNAMO: Row = Row::correct(
+pub(crate) const VERSIONED: StoreSpec =
+    StoreSpec::correct("versioned", Versioned, "siblings with vector clocks");
+pub(crate) const DOTTED: StoreSpec =
+    StoreSpec::correct("dotted", Dotted, "siblings with dotted version vectors");
+pub(crate) const DYNAMO: StoreSpec = StoreSpec::correct(
     "dynamo",
     Dynamo(quorums(3, 2, 2)),
     "ring, quorums, hinted handoff, read repair",
 );
-pub(crate) const RAFT: Row =
-    Row::correct("raft", Raft(Reads::Index), "linearizable registers on Raft");
-pub(crate) const OCC: Row = Row::with_dialect(
+pub(crate) const RAFT: StoreSpec =
+    StoreSpec::correct("raft", Raft(Reads::Index), "linearizable registers on Raft");
+pub(crate) const OCC: StoreSpec = StoreSpec::with_dialect(
     "raft:occ",
     "store-2pc-occ",
     "raft with optimistic transactions",
 );
-const SNAPSHOTS: Row = Row::with_dialect(
+const SNAPSHOTS: StoreSpec = StoreSpec::with_dialect(
     "raft:snapshots",
     "store-2pc-snapshots",
     "raft with snapshot isolation",
 );
-const REGIONS: Row = Row::with_dialect(
+const REGIONS: StoreSpec = StoreSpec::with_dialect(
     "raft:regions",
     "store-regions",
     "raft with regions that split",
 );
-const TWO_PHASES: Row = Row::with_dialect(
+const TWO_PHASES: StoreSpec = StoreSpec::with_dialect(
     "raft:2pc",
     "store-2pc-transactions",
     "raft with two-phase commit across regions",
 );
-const MIXED: Row = Row::with_dialect(
+const MIXED: StoreSpec = StoreSpec::with_dialect(
     "raft:mixed",
     "store-mixed",
     "raft with all its interfaces on the same keys",
 );
 
 /// The correct stores. Other quorums and ways to read are parsed from the name.
-pub(crate) static CORRECT: &[Row] = &[
+pub(crate) static CORRECT: &[StoreSpec] = &[
     VERSIONED,
     DOTTED,
     DYNAMO,
     RAFT,
-    Row::correct(
+    StoreSpec::correct(
         "raft:transactions",
         RaftTransactions,
         "raft with transactions of one request",
     ),
     OCC,
     SNAPSHOTS,
-    Row::with_dialect("raft:mvcc", "store-mvcc", "raft with reads at a timestamp"),
+    StoreSpec::with_dialect("raft:mvcc", "store-mvcc", "raft with reads at a timestamp"),
     REGIONS,
     TWO_PHASES,
     MIXED,
-    Row::transactional(
+    StoreSpec::transactional(
         "txn:read-committed",
         Isolation::ReadCommitted,
         "one node, exactly read committed",
     ),
-    Row::transactional(
+    StoreSpec::transactional(
         "txn:snapshot-isolation",
         Isolation::Snapshot,
         "one node, exactly snapshot isolation",
     ),
-    Row::transactional(
+    StoreSpec::transactional(
         "txn:serializable",
         Isolation::Serializable,
         "one node, serializable",

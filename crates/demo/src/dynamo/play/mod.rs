@@ -16,12 +16,14 @@ use sibcheck_stores::{
 };
 
 use crate::{
-    cluster::{Asked, Steppable, SteppedCluster, Trouble, between, blank, value, value_text},
+    cluster::{
+        RequestResult, Steppable, SteppedCluster, Trouble, between, blank, value, value_text,
+    },
     refusal::Refusal,
 };
 
 /// A recorded operation.
-pub type Operation = history::Operation<history::Action>;
+pub type SiblingOperation = history::Operation<history::Action>;
 
 /// A cluster of the Dynamo-style store and everything that happened in it so far.
 pub type Play = SteppedCluster<Dynamo<TaggedValue>>;
@@ -120,7 +122,7 @@ impl SteppedCluster<Dynamo<TaggedValue>> {
         key: &str,
         via: Option<u32>,
         what: &What,
-    ) -> Result<Asked, Refusal> {
+    ) -> Result<RequestResult, Refusal> {
         self.send(client, key, via, true, |plan| vec![act(plan, what)])
     }
 

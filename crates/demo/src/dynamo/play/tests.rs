@@ -83,7 +83,7 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
 fn a_client_knows_what_it_was_answered() {
     let mut play = begun("dynamo", 3);
     let mut request = |client: &str, what: &What| play.request(client, "k", None, what).unwrap();
-    let siblings = |result: &Asked| match &result.operations[0].action {
+    let siblings = |result: &RequestResult| match &result.operations[0].action {
         history::Action::Read(read) => read.siblings.len(),
         history::Action::Write(_) => 0,
     };

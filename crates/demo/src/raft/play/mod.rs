@@ -16,7 +16,7 @@ use sibcheck_stores::{
 };
 
 use crate::{
-    cluster::{Asked, ObjectOf, Steppable, SteppedCluster, Trouble, between, blank, value},
+    cluster::{ObjectOf, RequestResult, Steppable, SteppedCluster, Trouble, between, blank, value},
     refusal::Refusal,
 };
 
@@ -109,7 +109,7 @@ impl SteppedCluster<SimulatedRegionNode> {
         key: &str,
         via: Option<u32>,
         (what, waits): (&What, bool),
-    ) -> Result<Asked<ObjectOf<SimulatedRegionNode>>, Refusal> {
+    ) -> Result<RequestResult<ObjectOf<SimulatedRegionNode>>, Refusal> {
         let waits = waits || matches!(what, What::Fill(_));
         self.send(client, key, via, waits, |plan| acts(plan, what))
     }

@@ -10,16 +10,16 @@ use sibcheck_base::time::Nanos;
 use super::{
     api::{RegionStatus, Request, Response},
     dispatch::dispatch,
-    operation::{Operation, Outcome},
+    operation::{OpOutcome, Operation},
     region::State,
-    tasks::{Call, Coordinator, Task},
+    tasks::{Coordinator, CoordinatorTask, TaskCall},
     transport::{Cause, Content, Envelope, GroupPlace, GroupRecord, Outbox},
 };
 use crate::{
     Change, Effect, EffectsOf, Key, Load, Membership, RequestId, Setting, Store, StoreNode,
     raft::{
         self, DiskIdentity, FIRST_GROUP, Group, GroupId, Host, Inspected, MessageOf, TICK,
-        freshness::{Answered, Clock},
+        freshness::{Answered, WallClockReader},
         identity::Incarnation,
         message::{FirstDiskQuery, FirstDiskResponse, Place, Record},
     },
@@ -54,12 +54,12 @@ pub struct RegionNode {
     outbox: Outbox,
     coordinator: Coordinator,
     /// The tasks that have not started.
-    spawned: VecDeque<Task>,
+    spawned: VecDeque<CoordinatorTask>,
     /// The calls of tasks that have not been carried out yet.
-    calls: VecDeque<(Task, Call)>,
+    calls: VecDeque<(CoordinatorTask, TaskCall)>,
     /// The tasks that wait for a group, by the id of their request.
-    waiting: BTreeMap<RequestId, Task>,
-    sleeping: Vec<Task>,
+    waiting: BTreeMap<RequestId, CoordinatorTask>,
+    sleeping: Vec<CoordinatorTask>,
     /// Whether [`CONTINUE_TIMER`] is set.
     is_continued: bool,
     last_request: RequestId,
@@ -157,7 +157,7 @@ impl StoreNode for RegionNode {
         &mut self,
         id: RequestId,
         request: Request,
-        wall_ns: Clock<'_>,
+        wall_ns: WallClockReader<'_>,
         effects: &mut Effects,
     ) {
         self.resume(dispatch(&self.coordinator, id, request), None, effects);
@@ -460,7 +460,12 @@ impl RegionNode {
         }
     }
 
-    fn resume(&mut self, task: Task, response: Option<Answered<Outcome>>, effects: &mut Effects) {
+    fn resume(
+        &mut self,
+        task: CoordinatorTask,
+        response: Option<Answered<OpOutcome>>,
+        effects: &mut Effects,
+    ) {
         self.calls.extend(self.coordinator.resume(task, response));
         let mut shared = self.coordinator.shared();
         self.spawned.append(&mut shared.spawned);
@@ -473,7 +478,12 @@ impl RegionNode {
     }
 
     /// Ends an event: runs tasks until all of them wait, then sends what the groups have for each peer.
-    fn finish(&mut self, cause: Cause, mut wall_ns: Option<Clock<'_>>, effects: &mut Effects) {
+    fn finish(
+        &mut self,
+        cause: Cause,
+        mut wall_ns: Option<WallClockReader<'_>>,
+        effects: &mut Effects,
+    ) {
         loop {
             if let Some(task) = self.spawned.pop_front() {
                 self.resume(task, None, effects);
@@ -486,16 +496,18 @@ impl RegionNode {
                 break;
             }
             match self.calls.pop_front() {
-                Some((task, Call::Submit(group, request))) => {
+                Some((task, TaskCall::Submit(group, request))) => {
                     self.last_request += 1;
                     let id = self.last_request;
                     self.waiting.insert(id, task);
-                    let clock = wall_ns.as_mut().map(|clock| &mut **clock as Clock<'_>);
+                    let clock = wall_ns
+                        .as_mut()
+                        .map(|clock| &mut **clock as WallClockReader<'_>);
                     self.step(group, effects, |group, effects| {
                         group.handle_client_request(id, request, clock, effects);
                     });
                 }
-                Some((task, Call::Sleep)) => {
+                Some((task, TaskCall::Sleep)) => {
                     if self.host.nodes == 1 && self.sleeping.is_empty() {
                         effects.push(Effect::SetTimer(TICK, TICK_TIMER));
                     }
