@@ -127,12 +127,12 @@ pub fn serve(
                 Some(Ok(()))
             }
         };
-        let lines = server.take_output();
+        let outputs = server.take_output();
         for complaint in server.complaints.drain(..) {
             // If the log is closed, the node continues without it.
             let _ = writeln!(log, "{complaint}");
         }
-        for line in lines {
+        for line in outputs {
             writeln!(output, "{line}").map_err(ServeError::Output)?;
         }
         output.flush().map_err(ServeError::Output)?;

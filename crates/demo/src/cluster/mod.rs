@@ -337,7 +337,7 @@ impl<N: Steppable> SteppedCluster<N> {
         if until > MAX_VIRTUAL_TIME {
             return Err(Refusal::TooLong);
         }
-        self.go_on(self.plan.clone(), until);
+        self.advance_to(self.plan.clone(), until);
         Ok(())
     }
 
@@ -419,7 +419,7 @@ impl<N: Steppable> SteppedCluster<N> {
             end_ns: OPEN,
         });
         let fault = plan.faults.len() - 1;
-        self.go_on(plan, at);
+        self.advance_to(plan, at);
         Ok(fault)
     }
 
@@ -427,11 +427,11 @@ impl<N: Steppable> SteppedCluster<N> {
     fn end(&mut self, fault: usize, at: Nanos) {
         let mut plan = self.plan.clone();
         plan.faults[fault].end_ns = at;
-        self.go_on(plan, at);
+        self.advance_to(plan, at);
     }
 
     /// Runs `plan`, which must be unchanged up to the present, until `now`.
-    fn go_on(&mut self, plan: Plan, now: Nanos) {
+    fn advance_to(&mut self, plan: Plan, now: Nanos) {
         (self.nodes, self.recorded) = run_until(self.store, &plan, now);
         (self.plan, self.now) = (plan, now);
     }

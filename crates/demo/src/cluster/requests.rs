@@ -91,7 +91,7 @@ impl<N: Steppable> SteppedCluster<N> {
         } else {
             (at, Vec::new())
         };
-        self.go_on(plan, ended);
+        self.advance_to(plan, ended);
         self.answered = ended;
         self.players = players;
         Ok(RequestResult {

@@ -99,7 +99,10 @@ impl Function {
             }
         };
         let marks = Marks {
-            is_final: function == Self::Read && name.len() > "read".len(),
+            is_final: matches!(
+                name,
+                b"final-read" | b"final_read" | b"strong-read" | b"strong_read"
+            ),
             of_map: matches!(name, b"get" | b"put" | b"append"),
             ..Marks::default()
         };

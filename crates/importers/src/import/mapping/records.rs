@@ -234,7 +234,7 @@ pub(crate) fn no_read_values(operations: &Operations) -> Option<Remark> {
         .list
         .iter()
         .filter(|each| each.function == Function::Read);
-    let mut values = reads.filter_map(RecordedOperation::answered).peekable();
+    let mut values = reads.filter_map(RecordedOperation::response).peekable();
     (operations.are_records && values.peek().is_some() && values.all(Raw::is_null)).then(|| {
         let text =
             "no read has found a value; if the values are in another field, give --field output=PATH";

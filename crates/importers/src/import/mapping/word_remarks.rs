@@ -60,7 +60,7 @@ fn path_in_file<'p>(name: &'p str, layout: &'p Layout) -> &'p str {
 fn is_data(all: &Operations, text: &str) -> bool {
     let is_same = |value: Raw<'_>| value.as_name() == text;
     let mut keys = all.labels.names.iter().map(|key| Raw(key.as_str()));
-    let mut requests = all.list.iter().filter_map(RecordedOperation::asked);
+    let mut requests = all.list.iter().filter_map(RecordedOperation::request);
     keys.any(|key| key.is_string() && is_same(key))
         || requests.any(|request| {
             let value = request.field("value").unwrap_or(request);

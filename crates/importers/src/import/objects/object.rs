@@ -126,7 +126,7 @@ impl Functions {
         let mut responses = operations
             .list
             .iter()
-            .filter_map(RecordedOperation::answered)
+            .filter_map(RecordedOperation::response)
             .peekable();
         if self.transaction.is_some() {
             return ObjectKind::Transactions;

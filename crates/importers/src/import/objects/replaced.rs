@@ -76,7 +76,7 @@ impl Replacing {
 
 /// Whether some read returns an empty text. Otherwise that stands for no value, as an empty cell does.
 fn reads_empty(operations: &[RecordedOperation]) -> bool {
-    let mut answers = operations.iter().filter_map(RecordedOperation::answered);
+    let mut answers = operations.iter().filter_map(RecordedOperation::response);
     answers.any(|answer| answer.items().chain([answer]).any(|value| value == EMPTY))
 }
 

@@ -66,9 +66,9 @@ impl Places {
     }
 
     /// The lines of an operation's invocation and completion, unless others share them. O(operations).
-    pub(crate) fn lines_of(&self, judged: &dyn AnyJudged, op: OpId) -> Option<[FileLine; 2]> {
-        let operation = judged.operation(op);
-        let client = judged.clients()[operation.client as usize].as_str();
+    pub(crate) fn lines_of(&self, checked: &dyn AnyJudged, op: OpId) -> Option<[FileLine; 2]> {
+        let operation = checked.operation(op);
+        let client = checked.clients()[operation.client as usize].as_str();
         let is_same = |place: &&OperationPlace| {
             let [invoked, completed] = place.events.map(|event| self.events.time(event));
             let name = self.events.clients.name(place.client).as_str();
