@@ -220,7 +220,9 @@ impl<'w> CommandLine<'w> {
             return wrong(format!("{} needs more: {}", self.name, self.form()));
         }
         let (given, mut options) = self.rest.split_at(needed);
-        let (mut via, mut client, mut flagged) = (None, None, false);
+        let mut via = None;
+        let mut client = None;
+        let mut flagged = false;
         while let Some((word, rest)) = options.split_first() {
             options = rest;
             let mut named = |of: &str| {

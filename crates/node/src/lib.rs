@@ -476,7 +476,8 @@ impl Server {
             anti_entropy: Nanos(nanos(self.anti_entropy)),
         };
         let folder = self.folder.take();
-        let (store, cluster) = (self.store, (name, &*names));
+        let store = self.store;
+        let cluster = (name, &*names);
         let (node, outputs) = sibcheck_stores::with_store!(store,
             siblings RunningNode => start::<Siblings, RunningNode<Content>>(store, cluster, folder, new, setting)?,
             registers => start::<Registers, RegionNode>(store, cluster, folder, new, setting)?,

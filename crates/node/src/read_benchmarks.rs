@@ -81,10 +81,8 @@ fn strategy(name: &str) -> Option<(RegisterRequest, &'static str)> {
 
 /// Reads and writes, with each strategy to read.
 pub(super) fn compare_strategies(envelope: &Envelope) -> Result<Benchmark<RegionNode>, Malformed> {
-    let (reads, writes) = (
-        count(envelope, "read_pct", 100)?,
-        count(envelope, "write_pct", 100)?,
-    );
+    let reads = count(envelope, "read_pct", 100)?;
+    let writes = count(envelope, "write_pct", 100)?;
     let strategies = envelope.body.get("strategies").and_then(Json::as_array);
     let strategies: Option<Vec<_>> = strategies.and_then(|strategies| {
         let named = strategies.iter().map(Json::as_str);

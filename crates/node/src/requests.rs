@@ -208,7 +208,8 @@ impl Word {
         envelope: &Envelope,
         slots: &[Actor],
     ) -> Result<DecodedRequest, Malformed> {
-        let (name, fields) = (self.name, &envelope.body);
+        let name = self.name;
+        let fields = &envelope.body;
         let needs = |what: &str| Err(envelope.malformed(format!("{name} needs {what}")));
         if let Does::Change(change) = self.does {
             return Ok(DecodedRequest::Change(change));

@@ -195,7 +195,8 @@ impl<V: Clone + Debug> SiblingStore for DottedStore<V> {
     /// The context of a read is the join of the siblings' ceilings.
     fn read_context(siblings: &DottedSiblings<V>) -> ReadContext {
         let joined = siblings.iter().fold(VectorClock::new(), |joined, sibling| {
-            let (dot, past) = (sibling.stamp.dot(), sibling.stamp.past());
+            let dot = sibling.stamp.dot();
+            let past = sibling.stamp.past();
             joined.merge(past).with_entry(dot.actor(), dot.counter())
         });
         ReadContext::OfKey(joined)

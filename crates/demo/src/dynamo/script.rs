@@ -112,7 +112,8 @@ fn one_value(narrator: &mut Narrator<Dynamo<TaggedValue>>, cast: &Cast) -> Resul
     ));
     let coordinator = cast.others.first().copied().unwrap_or(cast.second());
     let put = format!("put {KEY} milk via {}", node_name(coordinator));
-    let (ring, get) = (format!("ring {KEY}"), format!("get {KEY} as bob"));
+    let ring = format!("ring {KEY}");
+    let get = format!("get {KEY} as bob");
     narrator.commands(&[&ring, &put, &get])?;
     narrator.say(
         "After the value comes its dot: the name of its coordinator, and how many writes of the key that \

@@ -26,7 +26,8 @@ pub(super) fn describe_request(play: &Play, result: &RequestResult, width: usize
 }
 
 fn describe_operation(play: &Play, result: &RequestResult, operation: &SiblingOperation) -> String {
-    let (client, node) = (&result.client, node_name(result.node));
+    let client = &result.client;
+    let node = node_name(result.node);
     let (what, answer) = match &operation.action {
         Action::Write(write) => (
             describe_write(write),

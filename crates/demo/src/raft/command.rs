@@ -209,7 +209,8 @@ mod tests {
             read("write k 'a b' as bob nowait via n5"),
             request(write, Some(4), Some("bob"), false)
         );
-        let (from, to) = ("via".to_owned(), "{\"a\": 1}".to_owned());
+        let from = "via".to_owned();
+        let to = "{\"a\": 1}".to_owned();
         let cas = What::Cas { from, to };
         assert_eq!(read("cas k via {\"a\": 1}"), request(cas, None, None, true));
         assert_eq!(read("fill k 40"), request(What::Fill(40), None, None, true));

@@ -150,10 +150,8 @@ impl Console {
             ["split", key] => self.split(key)?,
             ["regions"] => self.regions()?,
             ["load", count, ref keys @ ..] if !keys.is_empty() => {
-                let (count, first) = (
-                    number(count, MAX_COUNT)?,
-                    self.history.transactions.len() + self.backlog.len() + 1,
-                );
+                let count = number(count, MAX_COUNT)?;
+                let first = self.history.transactions.len() + self.backlog.len() + 1;
                 let writes = keys
                     .iter()
                     .cycle()
@@ -430,13 +428,15 @@ impl Console {
                 )
             })
         };
-        let (mut recorded, before) = (self.record("client", Vec::new()), resolved(self));
+        let mut recorded = self.record("client", Vec::new());
+        let before = resolved(self);
         let response = self.call(Request::InRegion {
             key: key(word),
             value: written.clone(),
             numbered: None,
         })?;
-        let (status, is_write) = (status(response.as_ref()), written.is_some());
+        let status = status(response.as_ref());
+        let is_write = written.is_some();
         let (value, mut text) = match response {
             Some(Response::InRegion(region, _)) if is_write => {
                 (written, format!("written in region {}", region.id))

@@ -58,7 +58,8 @@ impl ConsoleHistory {
 
     /// Checks the history for one level, or for all.
     pub(super) fn check(&self, level: Option<Level>) -> Result<Judged<Transaction>, String> {
-        let (mut builder, mut operations) = (Builder::default(), Vec::new());
+        let mut builder = Builder::default();
+        let mut operations = Vec::new();
         let mut all: Vec<_> = self.transactions.iter().collect();
         all.sort_by_key(|transaction| transaction.began);
         for (client, transaction) in (0..).zip(&all) {
@@ -81,7 +82,8 @@ impl ConsoleHistory {
                 };
                 added.map_err(|error| error.to_string())?;
             }
-            let (status, action) = (transaction.status, builder.transaction(false));
+            let status = transaction.status;
+            let action = builder.transaction(false);
             let completed = (status != Status::Info).then_some(transaction.ended);
             operations.push(Operation {
                 client,

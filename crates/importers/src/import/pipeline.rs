@@ -115,10 +115,9 @@ impl<'s> ImportSettings<'s> {
         let is_edn = matches!(format, Format::JepsenEdn | Format::JepsenLog);
         let exact = !is_edn && header.is_none_or(|header| header.numbers != Some(Numbers::Typed));
         let mut initial = header.map(|header| header.initial.clone());
-        initial
-            .iter_mut()
-            .filter(|_| exact)
-            .for_each(make_numbers_exact);
+        if exact {
+            initial.iter_mut().for_each(make_numbers_exact);
+        }
         let Operations {
             are_records, list, ..
         } = &paired.operations;
@@ -309,7 +308,11 @@ pub(crate) fn interpret(
         .map_err(|error| paired.extras.in_own_words(error))?;
     let mut remarks = order(operations, format)?;
     let places = OperationPlace::of_all(operations);
-    remarks.extend(records::no_read_values(operations).filter(|_| object != ObjectKind::Siblings));
+    if let Some(remark) = records::no_read_values(operations)
+        && object != ObjectKind::Siblings
+    {
+        remarks.push(remark);
+    }
     remarks.extend(word_remarks::remarks(operations, &paired.layout));
     let (history, is_empty) = match object {
         ObjectKind::Registers => {

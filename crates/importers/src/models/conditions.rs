@@ -115,8 +115,9 @@ pub(super) fn number_after_word(condition: &VersionToken) -> Option<u64> {
     };
     let word = text.trim_end_matches(|c: char| c.is_ascii_digit());
     let digits = text.strip_prefix(word)?;
-    digits
-        .parse()
-        .ok()
-        .filter(|_| word.contains(char::is_alphabetic))
+    if word.contains(char::is_alphabetic) {
+        digits.parse().ok()
+    } else {
+        None
+    }
 }

@@ -226,7 +226,8 @@ impl BuiltIn {
         let mut keys = Vec::with_capacity(calls.capacity());
         let mut has_value = None;
         let mut examples = explain::Examples::default();
-        let (mut has_pairs, mut has_other_values) = (true, false);
+        let mut has_pairs = true;
+        let mut has_other_values = false;
         let error = reader.each(&history, |operation, event| {
             keys.push(event.key);
             if event.ending.get() == Ending::Failed {
@@ -302,9 +303,10 @@ impl BuiltIn {
                     .paths
                     .iter()
                     .any(|path| path.role == Some(Role::Output)),
-            bare_condition: readings::bare_condition(&schema)
-                .filter(|_| !has_errors)
-                .map(|path| FieldRole::new(Role::Condition, &path.text)),
+            bare_condition: match readings::bare_condition(&schema) {
+                Some(path) if !has_errors => Some(FieldRole::new(Role::Condition, &path.text)),
+                _ => None,
+            },
             explanation: if options.explains {
                 examples.remarks(&schema, options)
             } else {
@@ -385,7 +387,10 @@ impl<'o> Reader<'o> {
                 (RESPONSE, operation.action.response.as_ref()),
             ] {
                 self.schema.read(
-                    text.filter(|_| !is_skipped).map_or("null", |text| text),
+                    match text {
+                        Some(text) if !is_skipped => text,
+                        _ => "null",
+                    },
                     side == RESPONSE,
                     &mut sides[side],
                 );

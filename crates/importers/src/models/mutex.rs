@@ -158,10 +158,11 @@ impl Model for Mutex {
                 MutexState {
                     depth: depth + request.reentry.unwrap_or(0),
                     // A renewal may get a new token.
-                    token: state
-                        .token
-                        .clone()
-                        .filter(|_| request.reentry != Some(0) || request.token.is_none()),
+                    token: if request.reentry != Some(0) || request.token.is_none() {
+                        state.token.clone()
+                    } else {
+                        None
+                    },
                     ..state.clone()
                 }
             }
@@ -279,7 +280,11 @@ impl Decode for Mutex {
                 name: named.map(value),
                 client: client.map(value),
             },
-            token: token.filter(|_| !is_rejected).map(VersionToken::of),
+            token: if is_rejected {
+                None
+            } else {
+                token.map(VersionToken::of)
+            },
         };
         Ok(Some((request, event.response())))
     }

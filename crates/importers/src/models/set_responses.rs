@@ -73,7 +73,8 @@ fn result_field(response: Raw<'_>) -> Option<Raw<'_>> {
 
 /// The functions that never have a field for their result, but sometimes a number or null in the place of their element.
 fn returning_as_value(history: &History) -> BTreeSet<CompactString> {
-    let (mut answering, mut with_fields) = (BTreeSet::new(), BTreeSet::new());
+    let mut answering = BTreeSet::new();
+    let mut with_fields = BTreeSet::new();
     let exchanges = history.operations.iter().map(|operation| &operation.action);
     for exchange in exchanges.filter(|each| each.ending == Some(Ending::Succeeded)) {
         let response = Raw(exchange.response.as_deref().unwrap_or("{}"));
@@ -119,7 +120,13 @@ impl Responses {
             }
             summary.has_results |= result.is_some()
                 || returned.is_some() && returned != Raw(&exchange.request).field("value");
-            let as_value = || response.field("value").filter(|_| summary.returns_as_value);
+            let as_value = || {
+                if summary.returns_as_value {
+                    response.field("value")
+                } else {
+                    None
+                }
+            };
             if let Some(result) = result.or_else(as_value) {
                 summary.yes |= is_yes(result) == Some(true);
                 summary.no |= is_yes(result) == Some(false) || result.0 == "1";
@@ -149,8 +156,11 @@ impl Responses {
 
     /// The same, unless the store's results say nothing.
     fn by_result(&self, event: &ModelEvent<'_>) -> Option<bool> {
-        let (function, result) = (event.function(), event.get(RESPONSE, Role::Output));
-        if let Some(flag) = event.flag().filter(|_| event.has_read()) {
+        let function = event.function();
+        let result = event.get(RESPONSE, Role::Output);
+        if let Some(flag) = event.flag()
+            && event.has_read()
+        {
             let convention = Convention::ReturnsNoValue;
             // A change that only ever returns true may just say that it has succeeded.
             let is_ignored = match self.0.get(&function) {

@@ -425,7 +425,9 @@ fn new_size(event: &ModelEvent<'_>) -> Result<Option<Size>, String> {
 fn size_by_result(event: &ModelEvent<'_>, count: i128) -> Option<Size> {
     let result = event.response().and(event.result())?;
     let is_outcome = event.outcomes().any(|word| word.matches(result));
-    integer(result).ok().filter(|_| !is_outcome)?;
+    if is_outcome || integer(result).is_err() {
+        return None;
+    }
     let is_before = event.follows(Convention::ReturnsOldValue);
     let size = size_at(result, event).ok()??;
     let is_ignored = event.follows(Convention::ReturnsNoValue);
@@ -462,7 +464,7 @@ impl Decode for Stream {
                 let from = offset(event, REQUEST, Role::From)?;
                 // Where offsets begin at 1, 0 also means the beginning.
                 let is_start = event.given(REQUEST, Role::From) == Some(Raw("0"));
-                let from = from.filter(|_| !is_start).unwrap_or(0);
+                let from = if is_start { 0 } else { from.unwrap_or(0) };
                 if from < 0 {
                     return Err("a negative offset may count from the end, or mean the beginning; record the position, or give --field ignore=PATH if all reads start at the beginning".to_owned());
                 }

@@ -67,7 +67,8 @@ impl NemesisOperation<'_> {
 
     /// When it began, and what it did. Its result names the nodes, if it has one.
     fn describe(&self, steps: &[ProofStepLines]) -> String {
-        let (line, last) = (self.first.line, self.last.line);
+        let line = self.first.line;
+        let last = self.last.line;
         // The first step that had not ended.
         let open = steps.iter().filter(|(_, [_, end])| end.number > line);
         let place = match open.min_by_key(|(_, [start, _])| start.number) {
@@ -112,7 +113,8 @@ pub(super) fn remarks(events: &[NemesisEvent], steps: &[ProofStepLines]) -> Vec<
     };
     let names = events.iter().map(|event| event.function.as_str()).collect();
     let mut by_name: BTreeMap<&str, Vec<NemesisOperation<'_>>> = BTreeMap::new();
-    let (mut healed, mut during) = (None, Vec::new());
+    let mut healed = None;
+    let mut during = Vec::new();
     for operation in operations(events) {
         let faults = healed_by(operation.name(), &names);
         if operation.last.line >= start {
@@ -133,11 +135,13 @@ pub(super) fn remarks(events: &[NemesisEvent], steps: &[ProofStepLines]) -> Vec<
     let before: Vec<_> = by_name.into_values().flatten().collect();
     let mut texts = BTreeMap::new();
     if let Some((fault, healer)) = healed {
-        let (name, line) = (Outside(healer.name()), healer.last.line);
+        let name = Outside(healer.name());
+        let line = healer.last.line;
         let text = format!("{}; healed by {name} in line {line}", fault.describe(steps));
         texts.insert(fault.first.line, text);
     }
-    let (late_before, late_during) = (latest(&before), latest(&during));
+    let late_before = latest(&before);
+    let late_during = latest(&during);
     let omitted = before.len() + during.len() - late_before.len() - late_during.len();
     for operation in late_before {
         let is_known = HEALS

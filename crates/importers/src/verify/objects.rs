@@ -35,10 +35,8 @@ fn isolation(options: &Options<'_>, history: transactions::History) -> Result<Fo
     };
     let claimed = history.tables.claimed();
     let level = match history.header.claim {
-        None => level
-            .or(claimed)
-            .or(options.default_level)
-            .filter(|_| !options.strongest),
+        None if options.strongest => None,
+        None => level.or(claimed).or(options.default_level),
         // A file that names a claim in place of a level can have no other.
         Some(only) if level.is_some() && level != claimed && !options.allows_any_claim => {
             return Err(format!(

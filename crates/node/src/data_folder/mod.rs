@@ -179,7 +179,8 @@ impl DataFolder {
     }
 
     fn opened<P, R>(mut self, ours: Header) -> Result<Records<P, R>, FolderErrorKind> {
-        let (records, new) = (self.path.join(RECORDS), self.path.join(NEW_RECORDS));
+        let records = self.path.join(RECORDS);
+        let new = self.path.join(NEW_RECORDS);
         let there = |path: &Path| {
             path.try_exists()
                 .map_err(FolderErrorKind::failed("list its files"))

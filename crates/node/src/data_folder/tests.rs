@@ -201,7 +201,8 @@ fn a_damaged_file_is_refused_and_stays_as_it_is() {
     let path = scratch.0.join(RECORDS);
     let good = fs::read(&path).unwrap();
     let used: Vec<usize> = (0..good.len()).filter(|at| good[*at] != 0).collect();
-    let (mut refused, mut harmless) = (0, 0);
+    let mut refused = 0;
+    let mut harmless = 0;
     for at in used.iter().copied().step_by(used.len() / 60) {
         let mut bad = good.clone();
         bad[at] ^= 0x10;

@@ -317,7 +317,8 @@ impl<V: StoredValue> Dynamo<V> {
                     participants,
                     ..
                 }) => {
-                    let (waiter, key) = (*waiter, key.clone());
+                    let waiter = *waiter;
+                    let key = key.clone();
                     let dot = stamp.dot();
                     if *acknowledged {
                         let missed = missed(participants);
@@ -421,7 +422,8 @@ impl<V: StoredValue> Dynamo<V> {
 
     /// Acknowledges a write when enough nodes have it on storage, and ends it when all have.
     fn advance_write(&mut self, op: OpId, effects: &mut Effects<V>) {
-        let (owners, rule) = (self.owners_on_rings(), self.rules.enough);
+        let owners = self.owners_on_rings();
+        let rule = self.rules.enough;
         let Some(Pending {
             task:
                 PendingTask::Write {
@@ -443,7 +445,8 @@ impl<V: StoredValue> Dynamo<V> {
         let all = durable.clone().count() == participants.len();
         if are_enough(durable.map(|(places, _)| places), enough) && !*acknowledged {
             *acknowledged = true;
-            let (waiter, key) = (*waiter, key.clone());
+            let waiter = *waiter;
+            let key = key.clone();
             let outcome = Outcome::Written(stamp.clone());
             self.reap_early(&key, effects);
             self.answer(waiter, key, outcome, effects);

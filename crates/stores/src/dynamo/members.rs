@@ -331,7 +331,8 @@ impl<V: StoredValue> Dynamo<V> {
 
     /// Continues to remove nodes: as the claimant or its successor once all other nodes of the view use it.
     pub(super) fn advance_removals(&mut self, effects: &mut Effects<V>) {
-        let (round, view) = (self.round, &self.view);
+        let round = self.round;
+        let view = &self.view;
         self.removing
             .retain(|node, since| view.names(*node) && round.saturating_sub(*since) < TRIED);
         if self.removing.is_empty() {

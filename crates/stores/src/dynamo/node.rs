@@ -127,7 +127,8 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
     }
 
     fn build(store: Store, setting: Setting) -> Self {
-        let (name, peers) = (setting.name(), setting.peers());
+        let name = setting.name();
+        let peers = setting.peers();
         let Setting {
             position,
             cluster,

@@ -176,7 +176,8 @@ impl<V: StoredValue> Dynamo<V> {
         else {
             return;
         };
-        let (key, set) = (key.clone(), set.clone());
+        let key = key.clone();
+        let set = set.clone();
         self.mechanisms.written_back += 1;
         let own = self.position;
         for (node, places) in lacking {

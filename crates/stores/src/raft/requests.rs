@@ -76,7 +76,9 @@ impl<M: StateMachine> Group<M> {
             forwarded_in_term: None,
         };
         self.pending_requests.insert(id, pending);
-        if let Some(index) = required_index.filter(|_| self.leader != Some(self.host.me)) {
+        if let Some(index) = required_index
+            && self.leader != Some(self.host.me)
+        {
             self.awaiting_apply.insert((index, id));
         } else {
             self.forward_to_leader(id, wall_ns, effects);
@@ -161,7 +163,7 @@ impl<M: StateMachine> Group<M> {
         }
         let reads = reads.unwrap_or(self.host.reads);
         if M::is_query(&act) && reads != Reads::Log {
-            let wall_ns = wall_ns.filter(|_| reads == Reads::Lease);
+            let wall_ns = if reads == Reads::Lease { wall_ns } else { None };
             self.serve_read(request_key, (key, act), wall_ns, effects);
             return;
         }
@@ -170,7 +172,11 @@ impl<M: StateMachine> Group<M> {
             oldest,
             key,
             act,
-            numbered: numbered.filter(|_| self.host.safeguards.has(Safeguard::DeduplicateRetries)),
+            numbered: if self.host.safeguards.has(Safeguard::DeduplicateRetries) {
+                numbered
+            } else {
+                None
+            },
         };
         self.propose(command, Some(request_key), effects);
     }

@@ -28,7 +28,8 @@ fn step(play: &mut Play, choices: &mut SeededChoices) {
     let mut below = |bound: u64| choices.below(Purpose::Operations, bound);
     let node = u32::try_from(below(play.nodes().into())).unwrap();
     let value = format!("v{}", below(1_000));
-    let (client, key) = (format!("c-{}", below(3)), format!("k{}", below(2)));
+    let client = format!("c-{}", below(3));
+    let key = format!("k{}", below(2));
     let via = (below(2) == 0).then_some(node);
     let blind = below(4) == 0;
     let what = match below(8) {
@@ -60,7 +61,8 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
         let mut play = begun(store, 4);
         let mut choices = SeededChoices::new(seed);
         for _ in 0..40 {
-            let (past, mechanisms) = (play.operations().to_vec(), play.mechanisms());
+            let past = play.operations().to_vec();
+            let mechanisms = play.mechanisms();
             step(&mut play, &mut choices);
             // Earlier operations stay the same, also when a user continues as a new client.
             let recorded = &play.operations()[..past.len()];

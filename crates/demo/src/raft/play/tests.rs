@@ -24,8 +24,10 @@ fn write(value: &str) -> What {
 fn step(play: &mut Play, choices: &mut SeededChoices) {
     let mut below = |bound: u64| choices.below(Purpose::Operations, bound);
     let node = u32::try_from(below(play.nodes().into())).unwrap();
-    let (from, to) = (below(3).to_string(), below(3).to_string());
-    let (client, key) = (format!("c-{}", below(3)), format!("k{}", below(2)));
+    let from = below(3).to_string();
+    let to = below(3).to_string();
+    let client = format!("c-{}", below(3));
+    let key = format!("k{}", below(2));
     let via = (below(2) == 0).then_some(node);
     let what = match below(8) {
         0 | 1 => What::Read,
@@ -58,7 +60,8 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
         let mut play = begun(store, 3 + seed % 3);
         let mut choices = SeededChoices::new(seed.into());
         for _ in 0..40 {
-            let (past, open) = (play.operations().to_vec(), play.open());
+            let past = play.operations().to_vec();
+            let open = play.open();
             step(&mut play, &mut choices);
             for (position, before) in past.iter().enumerate() {
                 let now = &play.operations()[position];

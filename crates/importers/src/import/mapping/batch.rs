@@ -216,9 +216,11 @@ impl Batch {
                 .take()
                 .or_else(|| Word::of_hint(path, hint, value, ending));
         };
-        let exception = fields
-            .given(Column::Exception)
-            .filter(|_| !is_jepsen || ending == Ending::Succeeded);
+        let exception = if !is_jepsen || ending == Ending::Succeeded {
+            fields.given(Column::Exception)
+        } else {
+            None
+        };
         for (name, value) in fields
             .others()
             .chain(exception.map(|value| ("exception", value)))
@@ -234,11 +236,13 @@ impl Batch {
         };
         for column in [Column::Value, Column::Output] {
             let object = fields.get(column).filter(|value| value.is_object());
-            let object =
-                object.filter(|_| is_verbatim || column == Column::Output && has_unused_result());
-            for (name, value) in object.into_iter().flat_map(Raw::fields) {
-                self.names
-                    .visit(&[], name.trim_start_matches(':'), value, &mut visit);
+            if let Some(object) = object
+                && (is_verbatim || column == Column::Output && has_unused_result())
+            {
+                for (name, value) in object.fields() {
+                    self.names
+                        .visit(&[], name.trim_start_matches(':'), value, &mut visit);
+                }
             }
         }
         let is_settled = |column| {
@@ -247,9 +251,12 @@ impl Batch {
                 Some(DECLARED_SUCCESS | Raw("\"info\"" | "\":info\""))
             )
         };
-        event.word = word
-            .filter(|_| !is_settled(Column::Type) && !is_settled(Column::Status))
-            .map(Box::new);
+        event.word = match word {
+            Some(word) if !is_settled(Column::Type) && !is_settled(Column::Status) => {
+                Some(Box::new(word))
+            }
+            _ => None,
+        };
     }
 
     pub(crate) fn fault(&mut self, fault: Fault) {

@@ -255,7 +255,10 @@ impl RecordedEvent {
         let client =
             client.ok_or_else(|| wrong("expected a \"client\" (--field client=PATH names it)"))?;
         for (role, name) in [("client", Some(client)), ("key", fields.given(Column::Key))] {
-            let checked = name.filter(|_| !is_edn).map_or(Ok(()), Key::check);
+            let checked = match name {
+                Some(name) if !is_edn => Key::check(name),
+                _ => Ok(()),
+            };
             checked.map_err(|problem| {
                 wrong(&format!(
                     "{problem} as the {role} (--field {role}=PATH names another field)"
@@ -284,9 +287,11 @@ impl RecordedEvent {
         );
         event.marks.ending = ending;
         // Why something was refused is not what the register held.
-        let output = fields
-            .get(Column::Output)
-            .filter(|_| ending != Ending::Rejected(Rejection::NotSwapped));
+        let output = if ending == Ending::Rejected(Rejection::NotSwapped) {
+            None
+        } else {
+            fields.get(Column::Output)
+        };
         let value = fields.get(Column::Value).or(output);
         event.value = value.map(|value| value.0.into());
         event.marks.ending_by_result = output.and_then(outcome::of_result);

@@ -160,15 +160,12 @@ impl Fields {
             let name = name.trim_start_matches(':');
             push_string(all, name);
             let value = &self.text[start..end];
-            match value
-                .strip_prefix("\":")
-                .filter(|_| name == "f" || name == "type")
-            {
-                Some(keyword) => all.extend([":\"", keyword]),
-                None => all.extend([":", value]),
+            match value.strip_prefix("\":") {
+                Some(keyword) if name == "f" || name == "type" => all.extend([":\"", keyword]),
+                _ => all.extend([":", value]),
             }
-            if let Some((column, _)) =
-                spelled.filter(|_| matches!(name, "f" | "key" | "value" | "process"))
+            if let Some((column, _)) = spelled
+                && matches!(name, "f" | "key" | "value" | "process")
             {
                 self.for_models.0 |= 1 << column as u32;
             }
@@ -198,7 +195,9 @@ impl Fields {
             self.values[column as usize] = (place, start, end);
             self.columns.0 |= 1 << column as u32;
         }
-        if let Some(there) = there.filter(|_| !Columns::ASIDES.has(column)) {
+        if let Some(there) = there
+            && !Columns::ASIDES.has(column)
+        {
             let unused = SPELLINGS[column as usize]
                 .1
                 .split(' ')

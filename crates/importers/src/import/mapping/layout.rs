@@ -127,13 +127,17 @@ impl Layout {
         event
             .found
             .retain(|(field, _)| self.names.is_for(field, function));
-        let (mut fields, mut request) = (Fields::new(true), input.map(|_| Fields::new(true)));
+        let mut fields = Fields::new(true);
+        let mut request = input.map(|_| Fields::new(true));
         if let Some(name) = function {
             fields.alias = self.names.alias(name);
         }
         event.add_outcome(&mut fields);
         self.add_rest_of_result(&mut fields, &event);
-        if let Some(name) = function.filter(|_| invoked.is_some() && input.is_none()) {
+        if let Some(name) = function
+            && invoked.is_some()
+            && input.is_none()
+        {
             self.add(&mut fields, "f", name);
         }
         if self.declared().any(|field| field.role == Role::KeyPart) {
@@ -146,7 +150,11 @@ impl Layout {
             let value = read.as_deref().map_or(value, Raw);
             let is_of_request = !event.is_of_result(field)
                 && matches!(field.role, Role::Function | Role::Key | Role::Value);
-            let target = request.as_mut().filter(|_| is_of_request);
+            let target = if is_of_request {
+                request.as_mut()
+            } else {
+                None
+            };
             self.add_declared(target.unwrap_or(&mut fields), &event, field, value);
         }
         if let Some((input, mut request)) = input.zip(request) {
@@ -205,8 +213,8 @@ impl Layout {
                 && self.names.is_for(field, event.function)
         };
         let has_result = event.is_read && event.kind() != Some(EventKind::Invoke);
-        let container = event.given.get(Column::Value);
-        container.filter(|_| has_result && self.declared().any(begins_there))
+        let container = event.given.get(Column::Value)?;
+        (has_result && self.declared().any(begins_there)).then_some(container)
     }
 
     /// Adds what a result says besides its declared part: that it reports an error, or that a read has found nothing.
@@ -244,7 +252,11 @@ impl Layout {
         let members = Fields::of(result);
         // Porcupine's output may in turn have a result. In a result, a false flag may say that nothing was found.
         let has_failed = if is_porcupine {
-            let inner = members.get(Column::Output).filter(|_| lacks_part);
+            let inner = if lacks_part {
+                members.get(Column::Output)
+            } else {
+                None
+            };
             event.add_failure(fields, &members, CompletionSource::Record)
                 || inner.is_some_and(|inner| {
                     event.add_failure(fields, &Fields::of(inner), CompletionSource::Event)
@@ -355,9 +367,12 @@ impl Layout {
             invoked.insert(client.into(), event.function?.0.to_owned());
             return None;
         }
-        invoked
-            .remove(&*client)
-            .filter(|_| event.function.is_none())
+        let pending = invoked.remove(&*client);
+        if event.function.is_none() {
+            pending
+        } else {
+            None
+        }
     }
 
     /// Adds a declared field under the name of its role, unless another has taken that.
@@ -412,7 +427,8 @@ impl Layout {
     /// Adds the fields of an object that have no role of the user's, nor one that another field has taken. One that says
     /// whether its operation was accepted may say more, as a token does.
     fn add_others(&self, fields: &mut Fields, object: Raw<'_>, event: &DeclaredEvent<'_>) {
-        let (taken, paths) = (fields.columns(), self.paths(event));
+        let taken = fields.columns();
+        let paths = self.paths(event);
         let input = input_of(event.given);
         let is_result =
             |output| event.is_read || event.function.is_none() || first_verb(output).is_some();

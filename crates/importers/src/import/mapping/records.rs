@@ -175,10 +175,8 @@ pub(crate) fn events(
         && result.is_some_and(|result| {
             outcome::is_ignored(result, fields, function == Function::Delete)
         });
-    let (value, output) = (
-        request_value(fields, Some(function)),
-        output.map(|output| output.0.into()),
-    );
+    let value = request_value(fields, Some(function));
+    let output = output.map(|output| output.0.into());
     if is_ignored {
         fields.ignore(Column::Output);
     }
@@ -194,10 +192,8 @@ pub(crate) fn events(
         Function::Txn if writes => (value.clone(), value),
         Function::Read | Function::Dequeue => (None, output.or(value).or(Some(Raw::NULL.0.into()))),
         Function::Generate | Function::Drain => (None, output.or(value)),
-        _ => (
-            value,
-            output.filter(|_| !writes || function.returns_nothing()),
-        ),
+        _ if writes && !function.returns_nothing() => (value, None),
+        _ => (value, output),
     };
     invocation.time = Some(start);
     Ok([invocation].into_iter().chain(end.map(|_| completion)))
@@ -294,12 +290,10 @@ pub(crate) fn settle_results(operations: &mut Operations) -> bool {
             {
                 match kind {
                     _ if is_missing => (Status::Ok, Some(Raw::NULL.0.into())),
-                    EventKind::Ok => (
-                        Status::Ok,
-                        value
-                            .or(Some(Raw::NULL.0.into()))
-                            .filter(|_| operation.function == Function::Read),
-                    ),
+                    EventKind::Ok if operation.function == Function::Read => {
+                        (Status::Ok, value.or(Some(Raw::NULL.0.into())))
+                    }
+                    EventKind::Ok => (Status::Ok, None),
                     EventKind::Fail => (Status::Fail, None),
                     EventKind::Info | EventKind::Invoke => (Status::Info, None),
                 }
@@ -382,9 +376,10 @@ fn returned(function: Function, output: Raw<'_>) -> Option<Ending> {
     match output.0 {
         "409" | "412" if function == Function::CompareAndSet => Some(Ending::Unknown),
         "false" => Some(Ending::Unknown),
-        _ => outcome::of_result(output).or(EventKind::of(output)
-            .filter(|_| output.is_string())
-            .map(Ending::from)),
+        _ if output.is_string() => {
+            outcome::of_result(output).or(EventKind::of(output).map(Ending::from))
+        }
+        _ => outcome::of_result(output),
     }
 }
 

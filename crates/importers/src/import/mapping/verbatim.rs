@@ -159,10 +159,15 @@ pub(crate) fn events(
         function = request.get(Column::Function).or(of_type);
         key = key.or(request.get(Column::Key));
         value = request.get(Column::Value);
+        let outer = if nested_output.is_none() {
+            output
+        } else {
+            None
+        };
         output = inner
             .get(Column::Value)
             .or(inner.get(Column::Output))
-            .or(output.filter(|_| nested_output.is_none()));
+            .or(outer);
         response = inner;
     }
     let parts = Parts {
@@ -208,8 +213,8 @@ pub(crate) fn events(
     let is_read = || function.is_some_and(|name| Function::is_read(&name.as_name()));
     let is_missing = outcome::found_nothing(ending, response) && is_read();
     // A result may be a word for how the operation ended. That of a read is its value, unless it has another.
-    let ending_by_result = output
-        .filter(|_| input.is_none())
+    let own_output = if input.is_none() { output } else { None };
+    let ending_by_result = own_output
         .and_then(outcome::of_result)
         .filter(|ending_by_result| {
             value.is_some() || *ending_by_result != Ending::Succeeded || !is_read()
@@ -225,15 +230,16 @@ pub(crate) fn events(
     let returned = match value {
         _ if is_missing => Some(Raw::NULL),
         Some(value) if !is_record && !value.is_null() => Some(value),
-        _ => output
-            .filter(|_| !is_flag && !is_status)
-            .or(value.filter(|_| input.is_none()))
-            .or(is_record.then_some(Raw::NULL)),
+        _ if output.is_some() && !is_flag && !is_status => output,
+        Some(value) if input.is_none() => Some(value),
+        _ => is_record.then_some(Raw::NULL),
     };
     let mut completion = parts.event(line, end, returned, nested_output);
-    completion.marks.ending = ending_by_result
-        .filter(|_| ending == Ending::Succeeded)
-        .unwrap_or(ending);
+    completion.marks.ending = if ending == Ending::Succeeded {
+        ending_by_result.unwrap_or(ending)
+    } else {
+        ending
+    };
     completion.kind = match kind {
         _ if is_missing => EventKind::Ok,
         EventKind::Ok => envelope([fields, response], is_record)
@@ -272,7 +278,8 @@ pub(crate) fn interpret(operations: &mut Operations, are_pairs: bool) -> History
                 all: &Operations,
                 recorded: &pairing::RecordedOperation|
      -> Result<(), BadEvent> {
-        let (request, response) = (recorded.request().unwrap_or(Raw::NULL), recorded.response());
+        let request = recorded.request().unwrap_or(Raw::NULL);
+        let response = recorded.response();
         if let Some(other) = response
             .and_then(|response| response.field("f"))
             .filter(|other| request.field("f") != Some(*other))

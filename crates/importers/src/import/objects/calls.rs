@@ -54,7 +54,8 @@ impl<'o> OperationValues<'o> {
             }
             value => Some(value),
         };
-        let (request, response) = (value(recorded.request())?, value(recorded.response())?);
+        let request = value(recorded.request())?;
+        let response = value(recorded.response())?;
         Some(Self {
             key,
             request,
@@ -162,7 +163,8 @@ pub(crate) fn interpret(
             Model::Kafka => kafka::push((calls, consumers), all, recorded),
             _ => calls.push(all, recorded, rules),
         });
-    let (names, mut list) = (calls.names, calls.operations);
+    let names = calls.names;
+    let mut list = calls.operations;
     let any = |is: fn(&pairing::RecordedOperation) -> bool| operations.list.iter().any(is);
     match model {
         Model::Kafka => remarks.extend(consumers.mark_final_polls(&mut list)),
@@ -247,17 +249,18 @@ impl Calls {
             return Ok(());
         };
         // A number and a text are two keys, so a text that looks like another kind of value keeps its quotes.
-        let key = values
-            .key
-            .filter(|_| !matches!(call, Call::Echo | Call::Generate))
-            .map(|key| {
-                let name = key.as_name();
-                let is_ambiguous =
-                    key.is_string() && serde_json::from_str::<serde::de::IgnoredAny>(&name).is_ok();
-                self.names
-                    .keys
-                    .number(if is_ambiguous { key.0 } else { &name })
-            });
+        let key = match call {
+            Call::Echo | Call::Generate => None,
+            _ => values.key,
+        };
+        let key = key.map(|key| {
+            let name = key.as_name();
+            let is_ambiguous =
+                key.is_string() && serde_json::from_str::<serde::de::IgnoredAny>(&name).is_ok();
+            self.names
+                .keys
+                .number(if is_ambiguous { key.0 } else { &name })
+        });
         let operation = self.add(all, recorded, call, argument);
         operation.key = key.unwrap_or(0);
         if call == Call::Dequeue

@@ -150,7 +150,8 @@ impl Consumers {
             .request()
             .filter(|logs| logs.is_array())
             .or(recorded.response());
-        let logs = logs.filter(|_| from_start).into_iter().flat_map(Raw::items);
+        let logs = if from_start { logs } else { None };
+        let logs = logs.into_iter().flat_map(Raw::items);
         self.by_client[recorded.client as usize] = Consumer {
             began,
             next: logs
@@ -188,7 +189,8 @@ impl Consumers {
         let pairs = result
             .items()
             .filter_map(|entry| entry.tuple().map(|[key, list]| (key.as_name(), list)));
-        let (mut input, mut output) = (String::new(), String::new());
+        let mut input = String::new();
+        let mut output = String::new();
         for (key, list) in result.fields().chain(pairs) {
             let mut range = None;
             for (offset, message) in list
@@ -208,7 +210,8 @@ impl Consumers {
             }
             let Some((first, last)) = range else { continue };
             output.push(']');
-            let (log, consumer) = (self.note_offset(&key, last), &mut self.by_client[client]);
+            let log = self.note_offset(&key, last);
+            let consumer = &mut self.by_client[client];
             let from = (!consumer.is_subscribed)
                 .then(|| consumer.next.insert(log, last.saturating_add(1)));
             push_name(&mut input, &key);

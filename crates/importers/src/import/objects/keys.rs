@@ -33,9 +33,11 @@ use crate::import::{
 /// When that is unclear.
 pub(crate) fn are_pairs(operations: &Operations) -> Result<bool, ImportError> {
     // Whether some values could be pairs, and whether a read was invoked with a key and nothing.
-    let (mut pairs, mut keyed) = (false, false);
+    let mut pairs = false;
+    let mut keyed = false;
     // The first events with evidence against keys, and with weak evidence.
-    let (mut unkeyed, mut doubtful) = (None, None);
+    let mut unkeyed = None;
+    let mut doubtful = None;
     for operation in &operations.list {
         let reads = operation.function == Function::Read;
         let pair = split(operation);
@@ -49,9 +51,9 @@ pub(crate) fn are_pairs(operations: &Operations) -> Result<bool, ImportError> {
             };
             first.get_or_insert(operation.invoked);
         }
-        if let Some(response) = operation
-            .response()
-            .filter(|_| reads && operation.status == Status::Ok)
+        if let Some(response) = operation.response()
+            && reads
+            && operation.status == Status::Ok
         {
             let is_pair = response.tuple::<2>().is_some();
             pairs |= is_pair;

@@ -195,9 +195,8 @@ impl Functions {
 
     /// Checks that an object has all functions.
     pub(crate) fn demand(&self, object: ObjectKind) -> Result<(), ImportError> {
-        if let Some((function, line)) = self
-            .transaction
-            .filter(|_| object != ObjectKind::Transactions)
+        if let Some((function, line)) = self.transaction
+            && object != ObjectKind::Transactions
         {
             let function = function.to_owned();
             return Err(ImportError::OtherObject { line, function });

@@ -134,17 +134,17 @@ pub(crate) fn resolve(
     let mut events: Vec<(u64, bool, OpId)> = Vec::with_capacity(2 * operations.len());
     for (op, operation) in (0..).map(OpId).zip(operations.iter()) {
         events.push((operation.invoked, false, op));
-        let completed = operation
-            .completed
-            .filter(|_| operation.status == Status::Ok);
+        let completed = if operation.status == Status::Ok {
+            operation.completed
+        } else {
+            None
+        };
         events.extend(completed.map(|completed| (completed, true, op)));
     }
     events.sort_unstable();
     let mut answers: BTreeMap<u32, KeyResponses<'_>> = BTreeMap::new();
-    let (mut matched, mut written) = (
-        ContextMatches::default(),
-        HashSet::with_hasher(FxBuildHasher),
-    );
+    let mut matched = ContextMatches::default();
+    let mut written = HashSet::with_hasher(FxBuildHasher);
     for (_, completes, op) in events {
         let operation = &mut operations[op.at()];
         let of_key = answers.entry(operation.key).or_default();

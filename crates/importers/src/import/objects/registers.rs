@@ -93,7 +93,9 @@ pub(crate) fn interpret(
         .clone()
         .or_else(|| of_strings.then(|| "".into()));
     // A file that says what its registers hold has registers.
-    if let Some(fault) = built.other_object().filter(|_| given.is_none()) {
+    if let Some(fault) = built.other_object()
+        && given.is_none()
+    {
         return Err(fault.into());
     }
     let nulls = built.nulls(null, settings.options.null_is_unknown);
@@ -196,7 +198,11 @@ impl Registers {
                     Err(self.no_pair(recorded))
                 };
             };
-            response = response.filter(|_| recorded.function == Function::Read);
+            response = if recorded.function == Function::Read {
+                response
+            } else {
+                None
+            };
             if let Some(pair) = response {
                 let [found, value] = pair.tuple().ok_or_else(|| {
                     let name = Key::of(key, true).name;
@@ -293,7 +299,9 @@ impl Registers {
                 return Ok(Action::Append(self.value(value)));
             }
             (Function::CompareAndSet, Some([from, to])) => {
-                let (expected, new, swapped) = (self.value(from), self.value(to), true);
+                let expected = self.value(from);
+                let new = self.value(to);
+                let swapped = true;
                 (
                     Action::CompareAndSet {
                         expected,

@@ -161,7 +161,11 @@ impl Swaps<'_> {
             return None;
         }
         let swap = expected_and_new(write, are_pairs);
-        let expected = swap.filter(|_| write.function == Function::CompareAndSet);
+        let expected = if write.function == Function::CompareAndSet {
+            swap
+        } else {
+            None
+        };
         let request = expected
             .map(|[expected, _]| expected)
             .into_iter()

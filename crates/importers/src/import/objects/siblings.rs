@@ -154,7 +154,8 @@ impl SiblingHistoryBuilder {
             .ok_or("expected the \"siblings\" that were returned")?
             .items()
         {
-            let (bare, mut sibling) = (sibling, Fields::of(sibling));
+            let bare = sibling;
+            let mut sibling = Fields::of(sibling);
             if bare.is_null() {
                 sibling.add("tombstone", Raw("true"));
             } else if !bare.is_object() {
@@ -270,7 +271,8 @@ pub(crate) fn interpret(
         unused.iter().map(|name| format!("siblings.{name}")),
     ));
     if matched.carried + matched.joined > 0 {
-        let (carried, joined) = (matched.carried, matched.joined);
+        let carried = matched.carried;
+        let joined = matched.joined;
         let text = format!(
             "provenance is not recorded: {carried} contexts were matched to an earlier response that carried them, and {joined} to several whose join they are; a client that used another response with the same context cannot be told apart"
         );

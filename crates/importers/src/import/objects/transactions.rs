@@ -183,7 +183,8 @@ impl Interpreter {
                 .write(key.trim_start_matches(':'), value)
                 .is_ok()
             {
-                let (client, action) = (number(clients.len()), self.builder.transaction(false));
+                let client = number(clients.len());
+                let action = self.builder.transaction(false);
                 clients.push("an assumed writer".into());
                 self.operations.push(history::Operation {
                     client,

@@ -237,7 +237,8 @@ impl Operations {
         if let Some(last) = last.filter(|last| self.times[*last as usize] > time)
             && !self.are_records
         {
-            let (client, before) = (&event.client, self.lines[last as usize]);
+            let client = &event.client;
+            let before = self.lines[last as usize];
             self.backwards.get_or_insert_with(|| Fault {
                 line: event.line,
                 problem: format!(
@@ -362,9 +363,11 @@ impl Operations {
                     event.value.as_deref().or(operation.request.as_deref()),
                     Some("false" | "true" | "1")
                 );
-            operation.response = event
-                .value
-                .filter(|_| !operation.function.returns_nothing());
+            operation.response = if operation.function.returns_nothing() {
+                None
+            } else {
+                event.value
+            };
         }
         // A rejected write may say what it has found.
         let has_found = |fields: &str| {
@@ -404,7 +407,8 @@ impl Operations {
         position: Position,
         found: &str,
     ) -> BadEvent {
-        let (function, line) = (operation.function.name(), self.line(operation.invoked));
+        let function = operation.function.name();
+        let line = self.line(operation.invoked);
         let name = self.clients.name(operation.client);
         let problem = format!(
             "expected the response to the {function} that {name} invoked in line {line}, found one {found}"

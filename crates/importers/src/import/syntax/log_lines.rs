@@ -173,7 +173,8 @@ fn cut_off(line: u64, kind: &str, function: &str, value: Option<Raw<'_>>) -> Opt
         (Some(value), Some((function, _))) => {
             let has_only_arguments =
                 function.returns_nothing() || function == Function::CompareAndSet;
-            Some(value.0).filter(|_| kind == if has_only_arguments { ":invoke" } else { ":ok" })?
+            let kind_with_value = if has_only_arguments { ":invoke" } else { ":ok" };
+            (kind == kind_with_value).then_some(value.0)?
         }
         _ => return None,
     };

@@ -55,7 +55,8 @@ fn plume_step(line: &str) -> Option<(SessionMicroOp<'_>, &str, i64)> {
         (field, rest) = (rest[..comma].trim_ascii(), &rest[comma + 1..]);
         Some(field)
     };
-    let (step, session) = ((is_write(verb)?, field()?, field()?), field()?);
+    let step = (is_write(verb)?, field()?, field()?);
+    let session = field()?;
     let has_numbers =
         is_number(step.1.trim_start_matches('-')) && is_number(step.2.trim_start_matches('-'));
     has_numbers.then_some((step, session, rest.trim_ascii().parse().ok()?))

@@ -178,8 +178,9 @@ impl VersionedModel {
             || self.reads_unseen_as_absent && self.unseen_tags.contains(condition)
         {
             *condition = ABSENT;
-        } else if let Some(number) =
-            number_within(condition).filter(|_| self.returns_versions && !self.returns_tags)
+        } else if let Some(number) = number_within(condition)
+            && self.returns_versions
+            && !self.returns_tags
         {
             *condition = VersionToken::Number(number.saturating_add(self.shift));
         }

@@ -125,7 +125,9 @@ impl VersionedModel {
             .extend((found != NULL).then_some(event.alias));
         self.reading_versions
             .extend(has_only_version.then_some(event.alias));
-        if let Some(version) = returned.filter(|_| has_only_version) {
+        if let Some(version) = returned
+            && has_only_version
+        {
             if !self.written_keys.contains(&event.key) {
                 self.empty_starts
                     .entry(event.key)
@@ -156,7 +158,7 @@ impl VersionedModel {
             is_absent && event.function() != "contains" || event.options.absent.is_some();
         let mut request = VersionedRequest {
             key: event.key,
-            version: returned.filter(|_| !is_absent),
+            version: if is_absent { None } else { returned },
             is_present: found.is_none(),
             ..VersionedRequest::default()
         };
@@ -191,10 +193,10 @@ impl VersionedModel {
             .map(|version| {
                 let wrapped =
                     number_within(&version).map(|number| number.saturating_add(self.shift));
-                let next = version
-                    .number()
-                    .or(wrapped)
-                    .filter(|_| event.follows(Convention::NamesNextVersion));
+                let next = match version.number().or(wrapped) {
+                    Some(next) if event.follows(Convention::NamesNextVersion) => Some(next),
+                    _ => None,
+                };
                 // No version comes before 0.
                 next.map_or(version, |next| VersionToken::Number(next.wrapping_sub(1)))
             });
@@ -215,16 +217,20 @@ impl VersionedModel {
                 .peek(side, role)
                 .map(|(path, value)| (&path.text, value))
         };
-        let returned =
-            returned.filter(|_| place(RESPONSE, Role::Version) != place(REQUEST, Role::Condition));
+        let returned = if place(RESPONSE, Role::Version) == place(REQUEST, Role::Condition) {
+            None
+        } else {
+            returned
+        };
         let role = if is_bare {
             Role::Version
         } else {
             Role::Condition
         };
-        let expected = named
-            .or(bare)
-            .filter(|_| !has_declared_text(event, role) && !is_forced(event));
+        let expected = match named.or(bare) {
+            Some(version) if !has_declared_text(event, role) && !is_forced(event) => Some(version),
+            _ => None,
+        };
         (expected, returned)
     }
 
@@ -266,7 +272,11 @@ impl VersionedModel {
             .filter(|result| !result.is_object())
             .or(own)
             .or(result);
-        let result = result.filter(|_| is_plain && has_responded && !has_version);
+        let result = if is_plain && has_responded && !has_version {
+            result
+        } else {
+            None
+        };
         let may_be_count = matches!(result, Some(Raw("0" | "1")));
         let is_count = may_be_count && request.put.is_some() && request.value.is_none();
         let is_inverted = is_count && event.follows(Convention::ZeroIsTrue);
@@ -320,7 +330,9 @@ impl VersionedModel {
         let (if_absent, if_present) = existence(event);
         self.returns_weak_tags |= has_weak_tag(event, RESPONSE, Role::Version);
         let (old, open_result) = self.found_by_write(event, &written, if_absent);
-        if let Some(result) = event.result().filter(|_| if_absent) {
+        if let Some(result) = event.result()
+            && if_absent
+        {
             self.has_own_results |= value(unwrapped(result, event)) == written;
             self.has_null_results |= result.is_null() && event.ending.get() == Ending::Succeeded;
         }
@@ -346,7 +358,7 @@ impl VersionedModel {
             return request;
         } else if event.is_missing() || event.is_rejected() && if_present {
             request.value = Some(NULL);
-            request.other_than = expected.filter(|_| written != NULL);
+            request.other_than = if written == NULL { None } else { expected };
         } else if event.is_rejected() {
             let reports_missing = event
                 .options
@@ -360,7 +372,11 @@ impl VersionedModel {
             // By RFC 9110 a weak tag never matches, but stores whose writes return such tags compare them.
             let never_matches =
                 !self.returns_weak_tags && has_weak_tag(event, REQUEST, Role::Condition);
-            request.other_than = expected.filter(|_| !if_absent && !never_matches);
+            request.other_than = if !if_absent && !never_matches {
+                expected
+            } else {
+                None
+            };
         } else {
             if written == NULL {
                 self.has_deletes = true;
@@ -434,11 +450,8 @@ impl Decode for VersionedModel {
             // Redis and etcd return how many keys they have deleted, and some clients whether they have.
             "del" | "deleterange" => {
                 let mut request = self.delete(event, returned);
-                match event
-                    .result()
-                    .map(VersionToken::of)
-                    .filter(|_| request.put.is_some())
-                {
+                match event.result().map(VersionToken::of) {
+                    _ if request.put.is_none() => {}
                     Some(VersionToken::Number(0)) => request.value = Some(NULL),
                     Some(VersionToken::Number(1)) => request.is_present = true,
                     _ => {}
@@ -517,9 +530,10 @@ impl Decode for VersionedModel {
         } else if let Some(finding) = &self.unwritten_rejection {
             return Some(UntestedReason::UnwrittenRejection(finding.clone()));
         }
-        let path = self
-            .field_without_match()
-            .filter(|_| self.has_numbered_text)?;
+        if !self.has_numbered_text {
+            return None;
+        }
+        let path = self.field_without_match()?;
         Some(UntestedReason::NeverMatch(path.to_owned()))
     }
 

@@ -227,10 +227,10 @@ impl VersionedModel {
         if let Some(known) = &state.version {
             return known == version;
         }
-        let number = version
-            .number()
-            .filter(|_| self.is_ordered())
-            .unwrap_or(state.floor);
+        let number = match version.number() {
+            Some(number) if self.is_ordered() => number,
+            _ => state.floor,
+        };
         let fits = *version != ABSENT && number >= state.floor && !state.excluded.contains(version);
         state.version = Some(version.clone());
         state.floor = number;
@@ -395,8 +395,9 @@ impl Model for VersionedModel {
             return Step::OneOf(next);
         }
         let next = self.next(state, request);
-        let Some(expected) = request.version.as_ref().filter(|_| request.may_be_rejected) else {
-            return next.map_or_else(Step::refuse, Step::Next);
+        let expected = match &request.version {
+            Some(expected) if request.may_be_rejected => expected,
+            _ => return next.map_or_else(Step::refuse, Step::Next),
         };
         let mut same = state.clone();
         Step::OneOf(
@@ -467,7 +468,11 @@ impl Model for VersionedModel {
 
     fn deadline(&self, request: &VersionedRequest) -> Option<TimeNs> {
         // A read may have found the same value preloaded.
-        let put = request.put.as_ref().filter(|_| !self.is_preloaded);
+        let put = if self.is_preloaded {
+            None
+        } else {
+            request.put.as_ref()
+        };
         let (value, _) = put.filter(|(value, _)| *value != NULL)?;
         self.written.of(&(request.key, value.clone())).deadline()
     }

@@ -24,10 +24,16 @@ pub(super) fn is_zero(value: &str) -> bool {
 
 /// The value within a result such as `{"Ok":4}`, as Rust's serde writes it, unless values have that form themselves.
 pub(super) fn unwrapped<'r>(result: Raw<'r>, event: &ModelEvent<'_>) -> Raw<'r> {
-    let within = |raw: Raw<'r>| raw.field("Ok").filter(|_| raw.fields().count() == 1);
+    let within = |raw: Raw<'r>| {
+        let inner = raw.field("Ok")?;
+        (raw.fields().count() == 1).then_some(inner)
+    };
     let own = event.peek(REQUEST, Role::Value);
     let is_value = || own.is_some_and(|(_, own)| own.field("Ok").is_some());
-    within(result).filter(|_| !is_value()).unwrap_or(result)
+    match within(result) {
+        Some(inner) if !is_value() => inner,
+        _ => result,
+    }
 }
 
 /// The result of a write, unless that is only an object around the place of one: Porcupine's output, or a response that
@@ -89,7 +95,10 @@ impl VersionedModel {
         let found = request.open_result.as_mut()?.found_by_rejection.take()?;
         request.open_result = None;
         if self.written.of(&(request.key, found.clone())).writes == 0 {
-            return remark_on_unwritten(Raw(&found)).filter(|_| !self.is_preloaded);
+            if self.is_preloaded {
+                return None;
+            }
+            return remark_on_unwritten(Raw(&found));
         }
         request.value.get_or_insert(found);
         None
@@ -132,7 +141,7 @@ impl VersionedModel {
         }
         let is_zero = is_zero(&old) && self.written.of(&(event.key, old.clone())).writes == 0;
         if if_absent {
-            return (Some(old).filter(|_| !is_zero), None);
+            return ((!is_zero).then_some(old), None);
         }
         self.has_undeclared_results |=
             !event.schema.declares(Role::Output) && event.peek(RESPONSE, Role::Output).is_some();
@@ -187,11 +196,12 @@ impl VersionedModel {
     fn implied(&self, open_result: &OpenResult, is_delete: bool) -> Option<CanonicalValue> {
         let responses = &self.responses[open_result.function];
         let has_no_place = !self.has_outputs || is_delete && !responses.has_results();
-        match open_result.own.as_ref().filter(|_| has_no_place) {
+        match &open_result.own {
             // If all completions of a put repeat their requests, it has no results.
-            Some(own) => (responses.returns_old_values || self.has_old_as_own(responses))
-                .then(|| own.clone()),
-            None => self.omits_null(responses).then_some(NULL),
+            Some(own) if has_no_place => (responses.returns_old_values
+                || self.has_old_as_own(responses))
+            .then(|| own.clone()),
+            _ => self.omits_null(responses).then_some(NULL),
         }
     }
 
@@ -207,7 +217,7 @@ impl VersionedModel {
             self.implied(&open_result, is_delete)
         } else {
             let is_filled = self.fills_results && responses.are_filled();
-            open_result.filled.filter(|_| !is_filled)
+            if is_filled { None } else { open_result.filled }
         };
         if let Some(old) = old {
             let held = (request.key, old.clone());

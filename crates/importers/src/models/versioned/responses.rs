@@ -100,9 +100,11 @@ impl OpenResult {
     pub(super) fn has_found(&self, responses: &Responses, is_declared: bool) -> Option<bool> {
         let is_present = self.is_true && (responses.reports_absence || is_declared)
             || self.has_not_missed && responses.misses;
-        let count = self
-            .has_deleted
-            .filter(|_| responses.are_counts() || is_declared && !responses.results[2]);
+        let count = if responses.are_counts() || is_declared && !responses.results[2] {
+            self.has_deleted
+        } else {
+            None
+        };
         is_present.then_some(true).or(count)
     }
 }

@@ -27,7 +27,8 @@ fn is_empty_body(event: &ModelEvent<'_>, path: &str) -> bool {
     ) {
         return true;
     }
-    let (fields, outcomes) = (&event.options.fields, &event.options.outcomes);
+    let fields = &event.options.fields;
+    let outcomes = &event.options.outcomes;
     let mut outputs = fields
         .iter()
         .filter_map(|field| field.path_with(Role::Output));
@@ -52,12 +53,12 @@ impl Results {
         needs_key: bool,
         old: Option<&CanonicalValue>,
     ) -> bool {
-        let Some(result) = event
-            .result()
-            .filter(|_| event.ending.get() == Ending::Succeeded)
-        else {
+        let Some(result) = event.result() else {
             return false;
         };
+        if event.ending.get() != Ending::Succeeded {
+            return false;
+        }
         let flag = event.flag();
         let path = event.peek(RESPONSE, Role::Output).map(|(path, _)| path);
         if result.is_null() && path.is_some_and(|path| is_empty_body(event, &path.text)) {

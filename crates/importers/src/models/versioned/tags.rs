@@ -38,7 +38,11 @@ impl Tags {
         mut state: VersionedState,
     ) -> Result<VersionedState, &'static str> {
         let has_value = !self.reused.is_empty() && state.value != NULL && state.value != PRELOADED;
-        let tag = state.version.as_ref().filter(|_| has_value);
+        let tag = if has_value {
+            state.version.as_ref()
+        } else {
+            None
+        };
         if let Some(&index) = tag.and_then(|tag| self.reused.get(&(key, tag.clone()))) {
             let next = number(self.numbers.len() + 1);
             let own = *self.numbers.entry(state.value.clone()).or_insert(next);
@@ -76,7 +80,8 @@ impl VersionedModel {
 
     /// Lets a request find the value of the tag that it has found, unless that may have had another.
     pub(super) fn apply_tag(&self, request: &mut VersionedRequest) {
-        let (tags, key) = (&self.tags, request.key);
+        let tags = &self.tags;
+        let key = request.key;
         if let (None, Some(tag)) = (&request.value, &request.version)
             && !tags.restarted.contains(&key)
         {

@@ -25,10 +25,10 @@ pub(super) fn incomplete_file(reading: &Reading<'_>) -> Option<String> {
 }
 
 pub(super) fn unfit_model(reading: &Reading<'_>) -> Option<String> {
-    let (model, result) = reading
-        .model
-        .as_ref()
-        .filter(|_| reading.options.model.is_none())?;
+    if reading.options.model.is_some() {
+        return None;
+    }
+    let (model, result) = reading.model.as_ref()?;
     let violation = reading.headline()?;
     let why = if result.fails_at_once() && !reading.fits_own_versions {
         "starts empty"
@@ -63,9 +63,8 @@ pub(super) fn unchecked(reading: &Reading<'_>) -> Option<String> {
         "no value was ever written or read; check the name or the path of the field that has the values"
     } else if has(Remark::IGNORED_MISMATCH) {
         "a write was accepted although it replaced another value than it expected; either the store has ignored its condition, or the role replaced-value is not for that function"
-    } else if let Some(remark) = reading
-        .remark(Remark::UNWRITTEN_REJECTION)
-        .filter(|_| !options.preloaded)
+    } else if let Some(remark) = reading.remark(Remark::UNWRITTEN_REJECTION)
+        && !options.preloaded
     {
         return Some(advice(&UntestedReason::UnwrittenRejection(
             remark.text.clone(),

@@ -32,7 +32,10 @@ fn of_roles<'r>(
 
 pub(super) fn initial_value(reading: &Reading<'_>) -> Vec<Alternatives> {
     let is_open = reading.is_violated() && !reading.options.declares_initial();
-    let Some(checked) = reading.checked().filter(|_| is_open) else {
+    if !is_open {
+        return Vec::new();
+    }
+    let Some(checked) = reading.checked() else {
         return Vec::new();
     };
     if let Some(remark) = reading.remark(Remark::ASSUMED_INITIAL)
@@ -56,10 +59,10 @@ pub(super) fn initial_value(reading: &Reading<'_>) -> Vec<Alternatives> {
 
 pub(super) fn absent_value(reading: &Reading<'_>) -> Vec<Alternatives> {
     let is_open = reading.is_violated() && reading.options.absent.is_none();
-    let registers = reading
-        .checked()
-        .filter(|_| is_open)
-        .and_then(|checked| checked.of::<Action>());
+    let registers = match reading.checked() {
+        Some(checked) if is_open => checked.of::<Action>(),
+        _ => None,
+    };
     let value = registers.and_then(|registers| possible_absent(&registers.history));
     Vec::from_iter(
         value.map(|value| Alternatives::new(Flag::Absent(Json::Null), Flag::Absent(value.clone()))),
@@ -171,10 +174,8 @@ pub(super) fn two_meanings(reading: &Reading<'_>) -> Vec<Alternatives> {
         return Vec::new();
     };
     let mut all = of_roles(reading, result.other_roles.iter());
-    if let Some(hash) = result
-        .possible_hash
-        .clone()
-        .filter(|_| reading.is_violated())
+    if let Some(hash) = result.possible_hash.clone()
+        && reading.is_violated()
     {
         all.push(Alternatives::new(
             Flag::Convention(Convention::EtagsIncrease),
