@@ -221,7 +221,7 @@ impl Serves<Calls> for TransactionStore {
     }
 
     fn asked(request: Request<Calls>) -> Vec<MicroOp> {
-        let operations = request.ask.asked.as_array().into_iter().flatten();
+        let operations = request.ask.argument.as_array().into_iter().flatten();
         let step = |operation: &Json| {
             let value = (operation["op"] != "get").then(|| operation["value"].clone());
             (operation["key"].as_str().unwrap_or_default().into(), value)

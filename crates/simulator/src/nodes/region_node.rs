@@ -135,7 +135,7 @@ impl Serves<Calls> for SimulatedRegionNode {
     }
 
     fn asked(request: Request<Calls>) -> regions::Request {
-        let body = &request.ask.asked;
+        let body = &request.ask.argument;
         let keyed = |operations: &Json| {
             let parts = operations.as_array().into_iter().flatten();
             RegisterAct::Transaction(

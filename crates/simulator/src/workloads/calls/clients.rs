@@ -12,7 +12,7 @@ use sibcheck_checkers::{
 use sibcheck_stores::Key;
 
 use super::{
-    Act, Ask, Calls, Messages, RequestState,
+    Act, CallPayload, Calls, Messages, RequestState,
     micro_ops::Verb,
     mixed::MixedSession,
     spec,
@@ -109,7 +109,7 @@ impl workloads::Clients<Calls> for Clients {
         self.written.push(0);
     }
 
-    fn follow_up(&mut self, call: workloads::Call, reply: &mut Reply) -> Option<Ask> {
+    fn follow_up(&mut self, call: workloads::Call, reply: &mut Reply) -> Option<CallPayload> {
         let conversation = self.conversations.get_mut(&call.client)?;
         if let Some(session) = self.sessions.get_mut(&call.client) {
             session.observe(&conversation.request, reply, self.begun);
@@ -334,18 +334,15 @@ fn invocation(call: Call, argument: Json, last: bool) -> Invocation<Calls> {
             answered: Data::NULL,
             last,
         },
-        ask: Ask {
-            call,
-            asked: argument,
-        },
+        ask: CallPayload { call, argument },
     }
 }
 
 /// The latest request of a conversation.
-fn ask(conversation: &Conversation) -> Ask {
-    Ask {
+fn ask(conversation: &Conversation) -> CallPayload {
+    CallPayload {
         call: Call::TxnExecute,
-        asked: conversation.request.clone(),
+        argument: conversation.request.clone(),
     }
 }
 

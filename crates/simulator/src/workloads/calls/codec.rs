@@ -7,7 +7,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_clocks::Actor;
 
-use super::{Ask, Calls, Reply, Schema, kafka, mixed, spec, store_tasks};
+use super::{CallPayload, Calls, Reply, Schema, kafka, mixed, spec, store_tasks};
 use crate::{
     protocol::{ErrorCode, message_type, object},
     workloads::{self, Request},
@@ -23,13 +23,13 @@ pub struct Codec {
 
 impl Codec {
     /// Whether the argument of a request is its body, as in the tasks of The Store.
-    fn is_whole_body(&self, ask: &Ask) -> bool {
-        self.schema.model == Model::Transactions && ask.asked.is_object()
+    fn is_whole_body(&self, ask: &CallPayload) -> bool {
+        self.schema.model == Model::Transactions && ask.argument.is_object()
     }
 }
 
 impl<'p> workloads::Codec<'p, Calls> for Codec {
-    type Question = Ask;
+    type Question = CallPayload;
 
     fn new(schema: &'p Schema, _nodes: &[Actor], _clients: usize, values: &'p [Json]) -> Self {
         Self {
@@ -42,8 +42,8 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
         self.schema.model
     }
 
-    fn kind(&self, sent: &Ask) -> &str {
-        let kind = sent.asked["type"]
+    fn kind(&self, sent: &CallPayload) -> &str {
+        let kind = sent.argument["type"]
             .as_str()
             .filter(|_| self.is_whole_body(sent));
         let known = kind.and_then(|kind| {
@@ -55,11 +55,8 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
         known.unwrap_or_else(|| self.schema.kind(sent.call))
     }
 
-    fn ask(&mut self, request: &Request<Calls>) -> (Map<String, Json>, Ask) {
-        let Ask {
-            call,
-            asked: argument,
-        } = &request.ask;
+    fn ask(&mut self, request: &Request<Calls>) -> (Map<String, Json>, CallPayload) {
+        let CallPayload { call, argument } = &request.ask;
         if let Some(description) = &self.schema.description {
             let body = description.encode(*call, argument, request.client.as_str());
             return (body, request.ask.clone());
@@ -85,7 +82,11 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
         (body, request.ask.clone())
     }
 
-    fn understand(&mut self, sent: &Ask, body: &Map<String, Json>) -> Result<Reply, String> {
+    fn understand(
+        &mut self,
+        sent: &CallPayload,
+        body: &Map<String, Json>,
+    ) -> Result<Reply, String> {
         if self.is_whole_body(sent) {
             return store_tasks::decode(self.kind(sent), body.clone().into());
         }
@@ -100,12 +101,12 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
             });
         }
         if let Some(options) = self.schema.txn() {
-            return options.decode(&sent.asked, body).map(Reply::Answered);
+            return options.decode(&sent.argument, body).map(Reply::Answered);
         }
         let schema = spec(self.schema.model).request(sent.call);
         let response_field = schema.and_then(|schema| schema.response_field);
         if let Some(description) = &self.schema.description {
-            let result = description.decode(sent.call, &sent.asked, body)?;
+            let result = description.decode(sent.call, &sent.argument, body)?;
             return match (result, response_field) {
                 (None, _) => Ok(Reply::Refused),
                 (Some(result), Some((_, form, _))) => {
@@ -127,7 +128,7 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
             result => result.ok_or_else(|| format!("it has no {name:?}"))?,
         };
         let result = result.clone();
-        if self.schema.model == Model::Transactions && !has_results(&sent.asked, &result) {
+        if self.schema.model == Model::Transactions && !has_results(&sent.argument, &result) {
             return Err(format!(
                 "its {name:?} should be a list with a result for each operation, or for each get: a value, or an \
                  object with a \"value\""
@@ -152,11 +153,11 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
     }
 
     /// The result of an echo is compared with what was sent. Other reads may lag, and are not compared.
-    fn trial(&self, position: u32, _tag: u64) -> Vec<(&'static str, Ask)> {
+    fn trial(&self, position: u32, _tag: u64) -> Vec<(&'static str, CallPayload)> {
         if let Some([write, read]) = self.schema.store_task_probe() {
-            let ask = |call, body: Map<String, Json>| Ask {
+            let ask = |call, body: Map<String, Json>| CallPayload {
                 call,
-                asked: body.into(),
+                argument: body.into(),
             };
             return vec![
                 ("write", ask(Call::TxnExecute, write)),
@@ -180,7 +181,7 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
         } else {
             "k1"
         };
-        let asked = match call {
+        let argument = match call {
             Call::Send => serde_json::json!({"key": log, "msg": value}),
             Call::Generate => Json::Null,
             Call::TxnExecute => serde_json::json!([{"op": "put", "key": key, "value": value}]),
@@ -191,15 +192,15 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
         } else {
             "write"
         };
-        let mut probes = vec![(name, Ask { call, asked })];
+        let mut probes = vec![(name, CallPayload { call, argument })];
         if spec.has_reads() {
             let call = spec.final_read;
-            let asked = match call {
+            let argument = match call {
                 Call::Poll => serde_json::json!({log: 0}),
                 Call::TxnRead => serde_json::json!([{"op": "get", "key": key}]),
                 _ => Json::Null,
             };
-            probes.push(("query", Ask { call, asked }));
+            probes.push(("query", CallPayload { call, argument }));
         }
         probes
     }

@@ -52,12 +52,22 @@ use super::{Script, Topology, Workload};
 pub struct Calls;
 
 /// The content of a client's request.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Ask {
+#[derive(Clone, PartialEq)]
+pub struct CallPayload {
     /// The request.
     pub call: Call,
     /// The request's argument; null if it has none. In the tasks of `store_tasks.rs` it is the whole body.
-    pub asked: Json,
+    pub argument: Json,
+}
+
+/// Saved traces of in-process stores hold this text, so its names are fixed.
+impl std::fmt::Debug for CallPayload {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Ask")
+            .field("call", &self.call)
+            .field("asked", &self.argument)
+            .finish()
+    }
 }
 
 /// A field of a message: its name, its type and its meaning.
@@ -158,7 +168,7 @@ const IN_PROCESS: Schema = Schema::of(Model::Transactions);
 impl Workload for Calls {
     type Object = Action;
     type Act = Act;
-    type Ask = Ask;
+    type Ask = CallPayload;
     type Reply = Reply;
     type Behaviour = Model;
     type Words = Schema;
