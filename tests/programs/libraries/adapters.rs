@@ -206,7 +206,7 @@ fn mistakes_in_an_adapter_are_no_findings() {
 }
 
 #[test]
-#[ignore = "long; quick: search::jobs_and_shards_change_no_result"]
+#[ignore = "long; quick: all_subjects::jobs_and_shards_change_no_result"]
 fn shards_jobs_and_formats_agree() {
     if !have("python3") {
         return;

@@ -267,7 +267,7 @@ fn every_dialect_is_checked() {
 }
 
 #[test]
-#[ignore = "long; quick: saved_plans::rafts_in_python"]
+#[ignore = "long; quick: known_bugs::rafts_in_python"]
 fn a_retry_that_is_recognized_by_its_message_id_alone_is_found() {
     if !have("python3") {
         return;
@@ -377,7 +377,7 @@ fn in_lockstep_a_response_from_a_timer_is_no_timeout() {
 }
 
 #[test]
-#[ignore = "long; quick: saved_plans::gossip"]
+#[ignore = "long; quick: known_bugs::gossip"]
 fn a_batch_that_is_sent_once_is_lost_in_the_first_runs() {
     expect_all(&[
         (

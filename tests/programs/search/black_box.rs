@@ -101,7 +101,7 @@ fn served_bugs_are_found_with_what_is_inferred() {
 }
 
 #[test]
-#[ignore = "long; quick: blind::what_dynamo_offers_is_announced"]
+#[ignore = "long; quick: black_box::what_dynamo_offers_is_announced"]
 fn membership_changes_and_quorums_are_inferred_where_nodes_accept_them() {
     of_each(
         &[("dotted", false), ("dynamo", true)],
@@ -122,7 +122,7 @@ fn membership_changes_and_quorums_are_inferred_where_nodes_accept_them() {
 }
 
 #[test]
-#[ignore = "long; quick: blind::what_dynamo_offers_is_announced"]
+#[ignore = "long; quick: black_box::what_dynamo_offers_is_announced"]
 fn check_infers_the_quorum_claim_only_of_strict_quorums() {
     let cases = [
         ("dynamo", "claim quorum"),
@@ -140,7 +140,7 @@ fn check_infers_the_quorum_claim_only_of_strict_quorums() {
 }
 
 #[test]
-#[ignore = "long; quick: blind::what_raft_offers_is_announced"]
+#[ignore = "long; quick: black_box::what_raft_offers_is_announced"]
 fn two_phase_commit_is_searched_where_nodes_offer_it() {
     let said = fuzz(
         "two-phase",
@@ -152,7 +152,7 @@ fn two_phase_commit_is_searched_where_nodes_offer_it() {
 }
 
 #[test]
-#[ignore = "long; quick: saved_plans::undeclared_promises"]
+#[ignore = "long; quick: known_bugs::undeclared_promises"]
 fn a_replaced_disk_reveals_reused_dots() {
     let options = "--runs 6 --ops 100 --dialect dvv-full";
     fuzz("disk-forgotten", &served("faulty:disk-forgotten"), options)
@@ -160,7 +160,7 @@ fn a_replaced_disk_reveals_reused_dots() {
 }
 
 #[test]
-#[ignore = "long; quick: blind::what_raft_offers_is_announced"]
+#[ignore = "long; quick: black_box::what_raft_offers_is_announced"]
 fn retries_deletes_and_membership_changes_of_registers_are_inferred() {
     let options = "--runs 30 --ops 100";
     fuzz("retries", &served("faulty:retry-carried-out"), options).expect(
@@ -175,7 +175,7 @@ fn retries_deletes_and_membership_changes_of_registers_are_inferred() {
 }
 
 #[test]
-#[ignore = "long; quick: blind::what_raft_offers_is_announced"]
+#[ignore = "long; quick: black_box::what_raft_offers_is_announced"]
 fn a_plain_raft_gets_power_losses_but_keeps_its_disks_and_its_dialect() {
     if have("python3") {
         let node = format!("python3 {ROOT}/examples/nodes/python/raft_mistakes.py no-sync");
@@ -191,14 +191,14 @@ fn a_plain_raft_gets_power_losses_but_keeps_its_disks_and_its_dialect() {
 }
 
 #[test]
-#[ignore = "long; quick: saved_plans::served_stores"]
+#[ignore = "long; quick: known_bugs::served_stores"]
 fn a_lost_disk_reveals_a_second_vote() {
     let options = "--runs 200 --ops 100 --dialect lin-kv+join --replace-disks";
     fuzz("double-vote", &served("faulty:double-vote"), options).expect(1, &["VIOLATED"]);
 }
 
 #[test]
-#[ignore = "long; quick: saved_plans::rafts_in_python"]
+#[ignore = "long; quick: known_bugs::rafts_in_python"]
 fn leader_schedules_reveal_a_forgotten_vote() {
     if have("python3") {
         let node = format!("python3 {ROOT}/examples/nodes/python/raft_mistakes.py two-votes");
@@ -208,7 +208,7 @@ fn leader_schedules_reveal_a_forgotten_vote() {
 }
 
 #[test]
-#[ignore = "long; quick: saved_plans::rafts_in_python"]
+#[ignore = "long; quick: known_bugs::rafts_in_python"]
 fn leader_schedules_reveal_wrong_commits_of_a_raft_without_no_op_entries() {
     if have("python3") {
         let cases = [

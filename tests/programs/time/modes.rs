@@ -87,7 +87,7 @@ fn timers_fire_on_time_while_messages_are_lost() {
 }
 
 #[test]
-#[ignore = "long; quick: durable::crashes_lose_nothing_in_virtual_time"]
+#[ignore = "long; quick: data_folder::crashes_lose_nothing_in_virtual_time"]
 fn a_store_that_hears_from_others_before_it_answers_is_answered_in_every_run() {
     let folder = empty_folder("time-agrees-first");
     let bin = format!("{} node --store dynamo", env!("CARGO_BIN_EXE_sibcheck"));
@@ -115,7 +115,7 @@ fn a_store_that_hears_from_others_before_it_answers_is_answered_in_every_run() {
 }
 
 #[test]
-#[ignore = "long; quick: saved_plans::gossip"]
+#[ignore = "long; quick: known_bugs::gossip"]
 fn gossip_is_tested_under_faults_and_what_is_sent_once_is_found_lost() {
     if !have("python3") {
         return;
@@ -327,7 +327,7 @@ fn every_kind_of_runtime_passes_a_plan_with_all_faults() {
 }
 
 #[test]
-#[ignore = "long; quick: time::every_kind_of_runtime_passes_a_plan_with_all_faults"]
+#[ignore = "long; quick: time::modes::every_kind_of_runtime_passes_a_plan_with_all_faults"]
 fn every_kind_of_runtime_is_tested_in_virtual_time_under_all_faults() {
     let folder = empty_folder("time-runtimes");
     support::of_each(&runtimes(&folder), |bin| {
@@ -406,7 +406,7 @@ fn counters_from_the_time_of_day_are_found_out_by_a_clock_that_jumps_back() {
 
 /// Uses the dialect of the reference store, with deletes and with members that are told to leave and to join.
 #[test]
-#[ignore = "long; quick: saved_plans::served_stores"]
+#[ignore = "long; quick: known_bugs::served_stores"]
 fn members_of_a_program_leave_and_join_and_a_store_that_mistakes_them_is_found() {
     let folder = empty_folder("time-members");
     let dialect = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/dialects/dynamo.toml");

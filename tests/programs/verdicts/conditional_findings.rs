@@ -118,7 +118,7 @@ fn an_observed_promise_is_demanded_even_with_runs_and_a_death_in_a_probe_is_evid
 }
 
 #[test]
-#[ignore = "long; quick: saved_plans::undeclared_promises"]
+#[ignore = "long; quick: known_bugs::undeclared_promises"]
 fn sloppy_quorums_violate_only_a_declared_claim() {
     let folder = empty_folder("conditional-sloppy");
     let fuzz = on_served("dynamo:3-2-2-sloppy") + " --dialect dvv --faults partition --runs 8";
@@ -135,7 +135,7 @@ fn sloppy_quorums_violate_only_a_declared_claim() {
 }
 
 #[test]
-#[ignore = "long; quick: blind::served_bugs_are_found_with_what_is_inferred"]
+#[ignore = "long; quick: black_box::served_bugs_are_found_with_what_is_inferred"]
 fn a_guess_does_not_hide_a_violation() {
     let fuzz = on_served("faulty:repair-overwrites") + " --dialect dvv --runs 16 --first";
     run_line(&empty_folder("conditional-hidden"), &fuzz).expect(1, &["VIOLATED (claim eventual"]);

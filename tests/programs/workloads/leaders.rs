@@ -154,7 +154,7 @@ fn a_store_without_compare_and_set_is_checked_without_it() {
 }
 
 #[test]
-#[ignore = "long; quick: blind::a_raft_that_syncs_its_votes_but_not_its_log_is_crashed"]
+#[ignore = "long; quick: black_box::a_raft_that_syncs_its_votes_but_not_its_log_is_crashed"]
 fn nodes_that_sync_also_crash() {
     if !have("python3") {
         return;

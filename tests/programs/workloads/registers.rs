@@ -43,7 +43,7 @@ fn json(folder: &Path, file: &str) -> Json {
 }
 
 #[test]
-#[ignore = "long; quick: saved_plans::registers_in_javascript"]
+#[ignore = "long; quick: known_bugs::registers_in_javascript"]
 fn correct_stores_are_linearizable_on_one_node_and_on_three() {
     of_each(
         &[(PYTHON, "python3"), (JAVASCRIPT, "node")],
@@ -189,7 +189,7 @@ fn stores_that_promise_less_are_judged_by_what_they_promise() {
 
 /// Clients follow nodes that name the leader, and send writes without an answer again.
 #[test]
-#[ignore = "long; quick: saved_plans::rafts_in_python"]
+#[ignore = "long; quick: known_bugs::rafts_in_python"]
 fn writes_that_are_carried_out_twice_are_caught() {
     if !have("python3") || !cfg!(target_arch = "x86_64") {
         return;
@@ -356,7 +356,7 @@ fn a_described_dialect_of_registers_is_spoken() {
 /// The store holds elections by timers, in virtual time. Only the lowest rungs are run, since each run takes
 /// a while.
 #[test]
-#[ignore = "long; quick: saved_plans::rafts_in_python"]
+#[ignore = "long; quick: known_bugs::rafts_in_python"]
 fn a_raft_store_is_linearizable_in_virtual_time() {
     if !have("python3") || !cfg!(target_arch = "x86_64") {
         return;

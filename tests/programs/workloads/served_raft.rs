@@ -15,7 +15,7 @@ const TIMES: [&str; 6] = [
 /// Its nodes have timers, keep their data in a folder, and are killed.
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #[test]
-#[ignore = "long; quick: saved_plans::served_stores"]
+#[ignore = "long; quick: known_bugs::served_stores"]
 fn served_nodes_are_linearizable_in_virtual_time() {
     let folder = support::empty_folder("raft-served");
     let bin = format!("{} node --store raft", env!("CARGO_BIN_EXE_sibcheck"));
@@ -37,7 +37,7 @@ fn served_nodes_are_linearizable_in_virtual_time() {
 
 /// Any node answers reads whose clients accept an older value, or only want their own writes.
 #[test]
-#[ignore = "long; quick: saved_plans::served_stores"]
+#[ignore = "long; quick: known_bugs::served_stores"]
 fn older_values_are_no_older_than_asked_for() {
     let folder = support::empty_folder("raft-older");
     for (store, dialect, code, told) in [

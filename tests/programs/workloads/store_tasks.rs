@@ -67,7 +67,7 @@ fn conform_finds_a_missing_validation_and_shows_both_values_of_a_difference() {
 }
 
 #[test]
-#[ignore = "long; quick: testing::a_program_is_held_to_an_isolation_level_and_may_fail"]
+#[ignore = "long; quick: rust_tests::stores::a_program_is_held_to_an_isolation_level_and_may_fail"]
 fn the_served_store_meets_the_samples_and_survives_kills_with_regions() {
     let bin = format!("{} node --store raft", env!("CARGO_BIN_EXE_sibcheck"));
     for dialect in [
