@@ -12,7 +12,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
     iter::Peekable,
-    path::{Path, PathBuf},
+    path::Path,
     str::Chars,
 };
 
@@ -22,9 +22,7 @@ use sibcheck_reports::FORMATS;
 use sibcheck_simulator::simulation::FaultName;
 use sibcheck_stores::Store;
 
-fn root() -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR"))
-}
+use crate::support::root;
 
 /// The paths that ARCHITECTURE.md names: what is marked as code, has a slash and is no command.
 fn named() -> BTreeSet<String> {

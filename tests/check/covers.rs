@@ -8,19 +8,20 @@ use std::{collections::BTreeMap, fs, path::Path};
 use serde_json::Value as Json;
 use sibcheck_simulator::simulation::FaultName;
 
-use crate::support::{empty_folder, has_virtual_time, have, of_each, run_line};
+use crate::support::{
+    TEST_NODES, empty_folder, has_virtual_time, have, namespaces, of_each, run_line,
+};
 
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const SIBCHECK: &str = env!("CARGO_BIN_EXE_sibcheck");
 const BRIEF: &str = "--seed 1 --runs 2 --ops 30 --shrink-for 0s";
 
 fn can_run_servers() -> bool {
-    have("python3") && has_virtual_time() && crate::servers::namespaces::cluster().is_some()
+    have("python3") && has_virtual_time() && namespaces::cluster().is_some()
 }
 
 fn journal(class: &str) -> String {
     format!(
-        "--bin 'python3 -SB {ROOT}/tests/fixtures/nodes/journals.py {class}' --dialect lin-kv --nodes 1 --leave-out all,cas"
+        "--bin 'python3 -SB {TEST_NODES}/journals.py {class}' --dialect lin-kv --nodes 1 --leave-out all,cas"
     )
 }
 
@@ -205,7 +206,7 @@ fn no_recovery_is_conditional_until_it_is_declared_or_declined() {
     let plan = replay.rsplit(' ').next().unwrap();
     for (promise, code) in [(true, 4), (false, 0)] {
         let profile = format!(
-            "version = 1\ncommand = \"python3 -SB {ROOT}/tests/fixtures/nodes/journals.py ReadOnlyAfterRestart\"\nrecovers = {promise}\n"
+            "version = 1\ncommand = \"python3 -SB {TEST_NODES}/journals.py ReadOnlyAfterRestart\"\nrecovers = {promise}\n"
         );
         fs::write(folder.join("sibcheck.toml"), profile).unwrap();
         run_line(&folder, &format!("replay {plan}")).expect(code, &[]);

@@ -5,9 +5,8 @@
 
 use std::{fs, path::PathBuf};
 
-use crate::support::{Said, empty_folder, have, search, shell};
+use crate::support::{Said, TEST_NODES, empty_folder, have, namespaces, run_script, search};
 
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const CHECK: &str =
     "sibcheck check --dialect g-set --seed 4 --runs 1 --all-faults-at-once --shrink-for 0s";
 const SERVER: &str = "--network namespaces --time virtual";
@@ -16,20 +15,16 @@ struct Folder(PathBuf);
 
 impl Folder {
     fn new(name: &str) -> Option<Self> {
-        crate::servers::namespaces::cluster().filter(|_| have("python3"))?;
+        namespaces::cluster().filter(|_| have("python3"))?;
         let folder = empty_folder(&format!("crashes-{name}"));
         for file in ["crashes.py", "over_tcp.py"] {
-            fs::copy(
-                format!("{ROOT}/tests/fixtures/nodes/{file}"),
-                folder.join(file),
-            )
-            .unwrap();
+            fs::copy(format!("{TEST_NODES}/{file}"), folder.join(file)).unwrap();
         }
         Some(Self(folder))
     }
 
     fn run(&self, script: &str) -> Said {
-        Said::by(&mut shell(&self.0, script))
+        run_script(&self.0, script)
     }
 }
 
@@ -131,7 +126,7 @@ fn crashes_in_lockstep_get_a_warning() {
     let Some(folder) = Folder::new("time") else {
         return;
     };
-    let node = format!("--bin 'python3 {ROOT}/tests/fixtures/nodes/durable_store.py'");
+    let node = format!("--bin 'python3 {TEST_NODES}/durable_store.py'");
     let check = |options| {
         folder.run(&format!(
             "sibcheck check {node} --seed 1 --runs 3 --ops 30 {options}"

@@ -8,17 +8,18 @@ use std::{fs, path::Path};
 use serde_json::{Value as Json, json};
 use sibcheck::testing::{Check, Dialect, Outcome, ProblemKind};
 
-use crate::support::{Said, empty_folder, has_virtual_time, have, of_each, run_line};
+use crate::support::{
+    ROOT, Said, TEST_NODES, empty_folder, has_virtual_time, have, of_each, run_line,
+};
 
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const OWNS: &str = r"--log-agree 'owns (?<key>\S+)'";
 const STEP: &str = r"--log-agree 'step (?<key>\d+) is (?<value>.*)'";
 
 fn bin(class: &str) -> String {
-    format!("--bin 'python3 -SB {ROOT}/tests/fixtures/nodes/loggers.py {class}'")
+    format!("--bin 'python3 -SB {TEST_NODES}/loggers.py {class}'")
 }
 
-fn check(folder: &Path, class: &str, flags: &str) -> Said {
+fn check_logger(folder: &Path, class: &str, flags: &str) -> Said {
     let usual = "--dialect echo --seed 1 --ops 20";
     let faults = if flags.contains("--faults") {
         ""
@@ -47,13 +48,14 @@ fn a_pattern_passes_only_if_it_was_tested() {
     }
     let folder = empty_folder("logs-rows");
     let all = format!("--nodes 2 {OWNS} {STEP} --log-never panicked --log-sometimes 'step 2 '");
-    check(&folder, "Owners", &all).expect(0, &["4 patterns held in"]);
-    check(&folder, "Owners", &format!("{all} --verbose"))
+    check_logger(&folder, "Owners", &all).expect(0, &["4 patterns held in"]);
+    check_logger(&folder, "Owners", &format!("{all} --verbose"))
         .expect(0, &["log-never 'panicked': 0 of"]);
-    check(&folder, "Owners", "--log-sometimes snapshot")
+    check_logger(&folder, "Owners", "--log-sometimes snapshot")
         .expect(3, &["log-sometimes 'snapshot': no line of stderr matched"]);
-    check(&folder, "Renamed", OWNS).expect(3, &["no line of stderr matched"]);
-    check(&folder, "LongLine", "--log-never panicked").expect(3, &["a line had more than 16 MiB"]);
+    check_logger(&folder, "Renamed", OWNS).expect(3, &["no line of stderr matched"]);
+    check_logger(&folder, "LongLine", "--log-never panicked")
+        .expect(3, &["a line had more than 16 MiB"]);
 }
 
 #[test]
@@ -63,7 +65,7 @@ fn a_conflict_is_shrunk_kept_and_replayed() {
     }
     let folder = empty_folder("logs-kept");
     let store = report(
-        &check(
+        &check_logger(
             &folder,
             "SharedLock",
             &format!("--nodes 2 {OWNS} --format json"),
@@ -121,7 +123,7 @@ fn a_conflict_is_shrunk_kept_and_replayed() {
 
     run_line(&folder, &format!("keep {} {saved}", bin("SharedLock")))
         .expect(0, &["conflicting-log-lines-", "3 of 3"]);
-    check(&folder, "SharedLock", "--nodes 2").expect(1, &["this is the kept plan"]);
+    check_logger(&folder, "SharedLock", "--nodes 2").expect(1, &["this is the kept plan"]);
     for path in ["sibcheck-plans", &format!("{saved}/plan.json")] {
         replay("SharedLock", path).expect(1, &[]);
         replay("Owners", path).expect(0, &[]);
@@ -144,8 +146,8 @@ fn lines_agree_across_restarts_but_a_cut_line_is_not_compared() {
     }
     let folder = empty_folder("logs-restarts");
     let flags = format!("{STEP} --faults crash --runs 3 --shrink-for 0s");
-    check(&folder, "ForgetsStep", &flags).expect(1, &["step 0 is False", "step 0 is True"]);
-    check(&folder, "Unfinished", &flags).expect(0, &["VALID"]);
+    check_logger(&folder, "ForgetsStep", &flags).expect(1, &["step 0 is False", "step 0 is True"]);
+    check_logger(&folder, "Unfinished", &flags).expect(0, &["VALID"]);
 }
 
 #[test]
@@ -154,8 +156,8 @@ fn a_forbidden_line_outranks_the_death_that_follows() {
         return;
     }
     let folder = empty_folder("logs-death");
-    check(&folder, "Panics", "--shrink-for 0s").expect(4, &[]);
-    check(&folder, "Panics", "--log-never 'panicked at' --verbose").expect(
+    check_logger(&folder, "Panics", "--shrink-for 0s").expect(4, &[]);
+    check_logger(&folder, "Panics", "--log-never 'panicked at' --verbose").expect(
         1,
         &[
             "VIOLATED (log-never)",
@@ -163,7 +165,7 @@ fn a_forbidden_line_outranks_the_death_that_follows() {
             "shrunk",
         ],
     );
-    let junit = check(
+    let junit = check_logger(
         &folder,
         "Panics",
         "--log-never 'panicked at' --shrink-for 0s --format junit",
@@ -175,7 +177,7 @@ fn a_forbidden_line_outranks_the_death_that_follows() {
 fn no_line_of_a_long_log_is_dropped() {
     if have("python3") {
         let flags = "--log-never 'panicked at' --shrink-for 0s";
-        check(&empty_folder("logs-long"), "Floods 40 panic", flags)
+        check_logger(&empty_folder("logs-long"), "Floods 40 panic", flags)
             .expect(1, &["panicked at once"]);
     }
 }
@@ -197,13 +199,14 @@ fn the_matches_of_shards_add_up() {
             .unwrap()
     };
     for shard in 1..=2 {
-        let said = check(&folder, "Owners", &format!("{flags} --shard {shard}/2")).expect(0, &[]);
+        let said =
+            check_logger(&folder, "Owners", &format!("{flags} --shard {shard}/2")).expect(0, &[]);
         fs::write(folder.join(format!("{shard}.json")), said.stdout).unwrap();
     }
     let merged = run_line(&folder, "merge 1.json 2.json").expect(0, &[]);
     assert_eq!(
         row(report(&merged)),
-        row(report(&check(&folder, "Owners", flags)))
+        row(report(&check_logger(&folder, "Owners", flags)))
     );
 }
 
@@ -249,12 +252,7 @@ fn a_rust_test_has_the_same_rules() {
     };
     let run = |check: Check, class| {
         check.program(
-            [
-                "python3",
-                "-SB",
-                &format!("{ROOT}/tests/fixtures/nodes/loggers.py"),
-                class,
-            ],
+            ["python3", "-SB", &format!("{TEST_NODES}/loggers.py"), class],
             "echo".parse::<Dialect>().unwrap(),
         )
     };

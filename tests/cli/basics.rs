@@ -11,9 +11,9 @@ use std::{
 
 use serde_json::Value as Json;
 
-use crate::support::{code, empty_folder as folder, stderr, stdout};
+use crate::support::{code, empty_folder, root, stderr, stdout};
 
-fn sibcheck(folder: &Path, arguments: &[&str]) -> Output {
+fn output_of(folder: &Path, arguments: &[&str]) -> Output {
     crate::support::installed()
         .args(arguments)
         .current_dir(folder)
@@ -24,8 +24,8 @@ fn sibcheck(folder: &Path, arguments: &[&str]) -> Output {
 
 #[test]
 fn a_clean_check_reports_what_was_exercised_and_exits_with_0() {
-    let folder = folder("clean");
-    let output = sibcheck(&folder, &["check", "--seed", "5", "--runs", "40"]);
+    let folder = empty_folder("clean");
+    let output = output_of(&folder, &["check", "--seed", "5", "--runs", "40"]);
     assert_eq!(code(&output), 0, "{}", stderr(&output));
     let report = stdout(&output);
     let command = "for details: sibcheck check --seed 5 --runs 40 --verbose";
@@ -44,7 +44,7 @@ fn a_clean_check_reports_what_was_exercised_and_exits_with_0() {
         assert!(report.contains(word), "{word:?} is missing:\n{report}");
     }
     let verbose = ["check", "--seed", "5", "--runs", "40", "--verbose"];
-    let counts = stdout(&sibcheck(&folder, &verbose));
+    let counts = stdout(&output_of(&folder, &verbose));
     for word in [
         "concurrent writes through one coordinator",
         "40 of 40: 40 valid",
@@ -63,7 +63,7 @@ fn a_clean_check_reports_what_was_exercised_and_exits_with_0() {
 
 #[test]
 fn short_help_fits_a_screen_and_long_help_has_headings() {
-    let folder = folder("help-screen");
+    let folder = empty_folder("help-screen");
     let help = |flag| {
         let mut command = crate::support::installed();
         stdout(
@@ -82,7 +82,7 @@ fn short_help_fits_a_screen_and_long_help_has_headings() {
         common.contains("--nodes <") && others.contains("\nWorkload:\n"),
         "{long}"
     );
-    let listed = stdout(&sibcheck(&folder, &["stores"]));
+    let listed = stdout(&output_of(&folder, &["stores"]));
     for store in sibcheck_stores::Store::all() {
         assert!(listed.contains(&format!("  {store} ")), "{store}");
     }
@@ -90,9 +90,9 @@ fn short_help_fits_a_screen_and_long_help_has_headings() {
 
 #[test]
 fn a_violation_is_explained_saved_and_replayed() {
-    let folder = folder("violation");
+    let folder = empty_folder("violation");
     let check = ["check", "--seed", "1", "--store", "faulty:last-writer-wins"];
-    let output = sibcheck(&folder, &check);
+    let output = output_of(&folder, &check);
     assert_eq!(code(&output), 1);
     let report = stdout(&output);
     let first_five: Vec<_> = report
@@ -121,7 +121,7 @@ fn a_violation_is_explained_saved_and_replayed() {
         assert!(folder.join(saved).join(file).exists(), "{file}");
     }
 
-    let replay = sibcheck(&folder, &["replay", &format!("{saved}/plan.json")]);
+    let replay = output_of(&folder, &["replay", &format!("{saved}/plan.json")]);
     assert_eq!(code(&replay), 1);
     assert!(
         stdout(&replay).starts_with("BAD   plan"),
@@ -133,10 +133,10 @@ fn a_violation_is_explained_saved_and_replayed() {
         "{}",
         stdout(&replay)
     );
-    let folder_replay = sibcheck(&folder, &["replay", saved]);
+    let folder_replay = output_of(&folder, &["replay", saved]);
     assert_eq!(code(&folder_replay), 1);
     assert!(stdout(&folder_replay).contains("3 cases checked, 0 as expected\nhint: "));
-    let verify = sibcheck(
+    let verify = output_of(
         &folder,
         &["verify", "--verbose", &format!("{saved}/history.jsonl")],
     );
@@ -151,7 +151,7 @@ fn a_violation_is_explained_saved_and_replayed() {
     fs::remove_dir_all(folder.join("sibcheck-results/replays")).unwrap();
 
     // The same finding is not saved twice, and a different one does not overwrite it.
-    assert_eq!(code(&sibcheck(&folder, &check)), 1);
+    assert_eq!(code(&output_of(&folder, &check)), 1);
     assert_eq!(
         crate::support::results_in(folder.join("sibcheck-results"))
             .unwrap()
@@ -159,7 +159,7 @@ fn a_violation_is_explained_saved_and_replayed() {
         1
     );
     fs::write(folder.join(saved).join("plan.json"), "mine").unwrap();
-    assert_eq!(code(&sibcheck(&folder, &check)), 1);
+    assert_eq!(code(&output_of(&folder, &check)), 1);
     assert_eq!(
         crate::support::results_in(folder.join("sibcheck-results"))
             .unwrap()
@@ -174,8 +174,8 @@ fn a_violation_is_explained_saved_and_replayed() {
 
 #[test]
 fn a_fixed_store_passes_the_plan_on_which_it_had_failed() {
-    let folder = folder("fixed");
-    let found = sibcheck(
+    let folder = empty_folder("fixed");
+    let found = output_of(
         &folder,
         &[
             "check",
@@ -188,7 +188,7 @@ fn a_fixed_store_passes_the_plan_on_which_it_had_failed() {
     assert_eq!(code(&found), 1);
     let mut saved = crate::support::results_in(folder.join("sibcheck-results")).unwrap();
     let path = saved.next().unwrap().unwrap().path().join("plan.json");
-    let replay = || sibcheck(&folder, &["replay", path.to_str().unwrap()]);
+    let replay = || output_of(&folder, &["replay", path.to_str().unwrap()]);
     assert_eq!(code(&replay()), 1);
     let mut plan: Json = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
     plan["store"] = "dynamo".into();
@@ -205,10 +205,10 @@ fn a_fixed_store_passes_the_plan_on_which_it_had_failed() {
 
 #[test]
 fn a_replay_says_if_it_could_not_check_what_its_plan_had_violated() {
-    let folder = folder("unchecked-invariant");
+    let folder = empty_folder("unchecked-invariant");
     let check = "check --store dotted --seed 1 --runs 1 --faults none --save-first";
     assert_eq!(
-        code(&sibcheck(&folder, &check.split(' ').collect::<Vec<_>>())),
+        code(&output_of(&folder, &check.split(' ').collect::<Vec<_>>())),
         0
     );
     let path = folder.join("sibcheck-results/dotted-seed-1/plan.json");
@@ -217,7 +217,7 @@ fn a_replay_says_if_it_could_not_check_what_its_plan_had_violated() {
     for (invariant, is_unchecked) in [("regular reads", true), ("no lost update", false)] {
         plan["violated"] = invariant.into();
         fs::write(&path, plan.to_string()).unwrap();
-        let told = stdout(&sibcheck(&folder, &["replay", path.to_str().unwrap()]));
+        let told = stdout(&output_of(&folder, &["replay", path.to_str().unwrap()]));
         let caveat = format!("could not check {invariant}");
         assert_eq!(told.contains(&caveat), is_unchecked, "{told}");
     }
@@ -225,13 +225,13 @@ fn a_replay_says_if_it_could_not_check_what_its_plan_had_violated() {
 
 #[test]
 fn a_fault_belongs_to_the_proof_and_to_the_history() {
-    let folder = folder("fault");
+    let folder = empty_folder("fault");
     let store = "faulty:ack-before-durable";
-    let output = sibcheck(&folder, &["check", "--seed", "9", "--store", store]);
+    let output = output_of(&folder, &["check", "--seed", "9", "--store", store]);
     let crash = " crashed and lost what it had not synced (";
     assert!(stdout(&output).contains(crash), "{}", stdout(&output));
     let saved = "sibcheck-results/faulty-ack-before-durable-seed-9";
-    let verify = sibcheck(&folder, &["verify", &format!("{saved}/history.jsonl")]);
+    let verify = output_of(&folder, &["verify", &format!("{saved}/history.jsonl")]);
     assert_eq!(code(&verify), 1);
     assert!(stdout(&verify).contains(crash), "{}", stdout(&verify));
     let verdict = fs::read(folder.join(saved).join("verdict.json")).unwrap();
@@ -246,9 +246,9 @@ fn a_fault_belongs_to_the_proof_and_to_the_history() {
 
 #[test]
 fn the_printed_command_gives_the_same_run() {
-    let folder = folder("repeat");
+    let folder = empty_folder("repeat");
     let store = "faulty:dot-from-context";
-    let output = sibcheck(
+    let output = output_of(
         &folder,
         &["check", "--seed", "7", "--store", store, "--ops", "60"],
     );
@@ -257,37 +257,37 @@ fn the_printed_command_gives_the_same_run() {
     let found = found.lines().find(|line| line.contains("repeat with: "));
     let (_, command) = found.unwrap().split_once("repeat with: sibcheck ").unwrap();
     let words: Vec<_> = command.split_whitespace().collect();
-    let again = stdout(&sibcheck(&folder, &words));
+    let again = stdout(&output_of(&folder, &words));
     let proof = |report: &str| report.split_once("  report  ").unwrap().0.to_owned();
     assert_eq!(proof(&report), proof(&again));
 }
 
 #[test]
 fn the_first_run_is_saved_when_asked_for_and_is_the_same_every_time() {
-    let folder = folder("first");
+    let folder = empty_folder("first");
     let saved = |results: &str, seed: &str| {
         let store = ["--store", "dotted", "--runs", "3", "--save-first"];
         let check = ["check", "--seed", seed, "--results", results];
-        assert_eq!(code(&sibcheck(&folder, &[&check[..], &store].concat())), 0);
+        assert_eq!(code(&output_of(&folder, &[&check[..], &store].concat())), 0);
         let history = format!("{results}/dotted-seed-{seed}/history.jsonl");
         fs::read(folder.join(history)).unwrap()
     };
     let history = saved("a", "8");
     assert_eq!(history, saved("b", "8"));
     assert_ne!(history, saved("c", "9"));
-    let verify = sibcheck(&folder, &["verify", "a/dotted-seed-8/history.jsonl"]);
+    let verify = output_of(&folder, &["verify", "a/dotted-seed-8/history.jsonl"]);
     assert_eq!(code(&verify), 0, "{}", stdout(&verify));
-    let replay = sibcheck(&folder, &["replay", "a"]);
+    let replay = output_of(&folder, &["replay", "a"]);
     assert_eq!(code(&replay), 0, "{}", stdout(&replay));
 }
 
 #[test]
 fn histories_are_judged_by_any_claim_and_by_all() {
-    let folder = folder("claims");
-    let histories = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpora/histories");
+    let folder = empty_folder("claims");
+    let histories = root().join("corpora/histories");
     let verify = |name: &str, flags: &[&str]| {
         let file = histories.join(name).to_str().unwrap().to_owned();
-        sibcheck(&folder, &[&["verify", &file], flags].concat())
+        output_of(&folder, &[&["verify", &file], flags].concat())
     };
     let causal = "causal-photo-before-the-new-rights.jsonl";
     let named = verify(causal, &["--verbose"]);
@@ -343,14 +343,14 @@ fn histories_are_judged_by_any_claim_and_by_all() {
 
 #[test]
 fn json_reports_have_a_schema_version() {
-    let folder = folder("json");
+    let folder = empty_folder("json");
     let format = ["--format", "json"];
     let check = [
         &["check", "--seed", "3", "--runs", "20", "--store", "dotted"][..],
         &format,
     ]
     .concat();
-    let report: Json = serde_json::from_slice(&sibcheck(&folder, &check).stdout).unwrap();
+    let report: Json = serde_json::from_slice(&output_of(&folder, &check).stdout).unwrap();
     assert_eq!(
         (&report["schema_version"], &report["exit_code"]),
         (&2.into(), &0.into())
@@ -363,7 +363,7 @@ fn json_reports_have_a_schema_version() {
         &format,
     ]
     .concat();
-    let report: Json = serde_json::from_slice(&sibcheck(&folder, &check).stdout).unwrap();
+    let report: Json = serde_json::from_slice(&output_of(&folder, &check).stdout).unwrap();
     assert_eq!(report["exit_code"], 1);
     let violation = &report["stores"][0]["violation"]["verdict"]["violations"][0];
     assert_eq!(violation["invariant"], "dominance");
@@ -377,8 +377,8 @@ fn json_reports_have_a_schema_version() {
 
 #[test]
 fn a_check_in_which_nothing_happens_is_inconclusive() {
-    let folder = folder("nothing");
-    let output = sibcheck(
+    let folder = empty_folder("nothing");
+    let output = output_of(
         &folder,
         &["check", "--seed", "1", "--runs", "3", "--ops", "1"],
     );
@@ -393,7 +393,7 @@ fn a_check_in_which_nothing_happens_is_inconclusive() {
 
 #[test]
 fn wrong_usage_is_told_with_a_remedy_and_exits_with_2() {
-    let folder = folder("usage");
+    let folder = empty_folder("usage");
     for (arguments, words) in [
         (
             &["check", "--store", "riak"][..],
@@ -422,7 +422,7 @@ fn wrong_usage_is_told_with_a_remedy_and_exits_with_2() {
         (&["juggle"], &["juggle"]),
         (&[], &["Usage"]),
     ] {
-        let output = sibcheck(&folder, arguments);
+        let output = output_of(&folder, arguments);
         assert_eq!(code(&output), 2, "{arguments:?}");
         for word in words {
             assert!(
@@ -436,7 +436,7 @@ fn wrong_usage_is_told_with_a_remedy_and_exits_with_2() {
 
 #[test]
 fn bad_files_are_told_with_their_place() {
-    let folder = folder("files");
+    let folder = empty_folder("files");
     let header = "{\"sibcheck_history\":1,\"origin\":\"a test\",\"tombstones\":\"shown\",\"operations\":2}\n";
     let op = "{\"op\":0,\"client\":\"c1\",\"node\":\"n1\",\"key\":\"x\",\"invoked_ns\":0,\"completed_ns\":5,\"status\":\"ok\",\"write\":{\"value\":1}}\n";
     let files = [
@@ -478,7 +478,7 @@ fn bad_files_are_told_with_their_place() {
         } else {
             "replay"
         };
-        let output = sibcheck(&folder, &[command, name]);
+        let output = output_of(&folder, &[command, name]);
         assert_eq!(code(&output), 2, "{name}: {}", stderr(&output));
         assert!(
             stderr(&output).contains(word),
@@ -492,7 +492,7 @@ fn bad_files_are_told_with_their_place() {
         );
     }
     for command in ["verify", "replay"] {
-        let output = sibcheck(&folder, &[command, "not-there.jsonl"]);
+        let output = output_of(&folder, &[command, "not-there.jsonl"]);
         assert_eq!(code(&output), 2);
         assert!(
             stderr(&output).contains("not-there.jsonl"),
@@ -504,11 +504,11 @@ fn bad_files_are_told_with_their_place() {
 
 #[test]
 fn one_bad_file_does_not_hide_the_verdicts_of_the_others() {
-    let folder = folder("one-bad");
+    let folder = empty_folder("one-bad");
     fs::write(folder.join("a.json"), "{}").unwrap();
     let case = "IN {\"src\":\"c0\",\"dest\":\"n1\",\"body\":{\"type\":\"init\",\"msg_id\":1,\"node_id\":\"n1\",\"node_ids\":[\"n1\"]}}\nOUT {\"src\":\"n1\",\"dest\":\"c0\",\"body\":{\"type\":\"init_ok\",\"in_reply_to\":1,\"msg_id\":0}}\n";
     fs::write(folder.join("b.txt"), case).unwrap();
-    let output = sibcheck(&folder, &["replay", "."]);
+    let output = output_of(&folder, &["replay", "."]);
     assert_eq!(code(&output), 2);
     assert!(
         stdout(&output).contains("ok    conformance"),
@@ -520,7 +520,7 @@ fn one_bad_file_does_not_hide_the_verdicts_of_the_others() {
 
 #[test]
 fn results_that_cannot_be_saved_are_still_reported() {
-    let folder = folder("unsaved");
+    let folder = empty_folder("unsaved");
     // The results folder is writable, but the finding's own folder cannot be created.
     let taken = folder.join("taken/faulty-never-supersede-seed-1");
     fs::create_dir_all(folder.join("taken")).unwrap();
@@ -534,7 +534,7 @@ fn results_that_cannot_be_saved_are_still_reported() {
         "--results",
         "taken",
     ];
-    let output = sibcheck(&folder, &check);
+    let output = output_of(&folder, &check);
     assert_eq!(code(&output), 1);
     assert!(
         stdout(&output).contains("not saved: failed to save it in taken"),
@@ -546,7 +546,7 @@ fn results_that_cannot_be_saved_are_still_reported() {
 
 #[test]
 fn a_reader_that_goes_away_is_no_fault() {
-    let folder = folder("pipe");
+    let folder = empty_folder("pipe");
     let mut child = crate::support::installed()
         .args(["check", "--seed", "1", "--runs", "20"])
         .current_dir(&folder)
@@ -566,7 +566,7 @@ fn a_reader_that_goes_away_is_no_fault() {
 
 #[test]
 fn verify_reads_standard_input() {
-    let folder = folder("stdin");
+    let folder = empty_folder("stdin");
     let mut child = crate::support::installed()
         .args(["verify", "-"])
         .current_dir(&folder)
@@ -594,7 +594,7 @@ fn verify_reads_standard_input() {
 
 #[test]
 fn colours_can_be_asked_for() {
-    let folder = folder("colour");
+    let folder = empty_folder("colour");
     let check = ["check", "--seed", "1", "--runs", "5", "--color", "always"];
-    assert!(stdout(&sibcheck(&folder, &check)).contains('\u{1b}'));
+    assert!(stdout(&output_of(&folder, &check)).contains('\u{1b}'));
 }

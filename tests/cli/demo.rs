@@ -5,7 +5,7 @@
 
 use std::{
     fs,
-    path::{Path, PathBuf},
+    path::Path,
     process::{Command, Output, Stdio},
 };
 
@@ -14,14 +14,10 @@ use sibcheck_demo::raft;
 
 use sibcheck_stores::Store;
 
-use crate::support::{code, empty_folder, search, stderr, stdout};
+use crate::support::{code, empty_folder, root, search, stderr, stdout};
 
 /// The stores that have a demo.
 const STORES: [&str; 2] = ["dynamo", "raft"];
-
-fn folder(name: &str) -> PathBuf {
-    empty_folder(&format!("demo-{name}"))
-}
 
 fn demo(folder: &Path, arguments: &[&str], input: &[u8]) -> Output {
     fs::write(folder.join("input"), input).unwrap();
@@ -39,14 +35,18 @@ fn demo(folder: &Path, arguments: &[&str], input: &[u8]) -> Output {
 /// The output of a session and its exit code. Nothing may be written to stderr.
 fn session(name: &str, arguments: &[&str], commands: &str) -> (String, i32) {
     let arguments = [&["--interactive"], arguments].concat();
-    let output = demo(&folder(name), &arguments, commands.as_bytes());
+    let output = demo(
+        &empty_folder(&format!("demo-{name}")),
+        &arguments,
+        commands.as_bytes(),
+    );
     assert_eq!(stderr(&output), "");
     (stdout(&output), code(&output))
 }
 
 #[test]
 fn the_script_is_the_same_each_time_and_ends_with_a_verdict() {
-    let folder = folder("script");
+    let folder = empty_folder("demo-script");
     let first = demo(&folder, &[], b"");
     assert_eq!((code(&first), stderr(&first).as_str()), (0, ""));
     let text = stdout(&first);
@@ -116,7 +116,7 @@ fn a_reader_that_goes_away_is_no_fault() {
 /// Saves a session as a plan, and replays that.
 #[track_caller]
 fn saved_and_replayed(store: &str, commands: &str) {
-    let folder = folder(&format!("saved-{store}"));
+    let folder = empty_folder(&format!("demo-saved-{store}"));
     let commands = format!("{commands}\nsave plan.json\n");
     let arguments = ["--interactive", "--store", store];
     let output = demo(&folder, &arguments, commands.as_bytes());
@@ -187,7 +187,7 @@ fn a_wrong_command_is_told_and_loses_nothing() {
         (["--store", "dotted"], "neither a ring nor a leader"),
         (["--nodes", "1"], "--nodes 2 or more"),
     ] {
-        let output = demo(&folder("refused"), &arguments, b"");
+        let output = demo(&empty_folder("demo-refused"), &arguments, b"");
         assert_eq!(self::code(&output), 2);
         assert!(stderr(&output).contains(told), "{}", stderr(&output));
     }
@@ -205,7 +205,7 @@ fn nothing_from_outside_acts() {
     let acting = text.chars().find(|c| *c != '\n' && outside::acts(*c));
     assert_eq!(acting, None, "{text:?}");
     let output = demo(
-        &folder("bytes"),
+        &empty_folder("demo-bytes"),
         &["--interactive"],
         b"put k \xff\nput k v\n",
     );
@@ -253,7 +253,7 @@ fn nothing_from_outside_acts_in_the_demo_of_raft() {
 
 #[test]
 fn the_page_of_the_raft_store_describes_each_command() {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/stores/demo.md");
+    let page = root().join("docs/stores/demo.md");
     let page = fs::read_to_string(page).unwrap();
     for command in raft::COMMANDS {
         let begin = format!("`{}", command.name);

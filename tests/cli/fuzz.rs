@@ -6,11 +6,7 @@ use std::{collections::BTreeSet, fs, path::Path, process::Stdio, thread, time::D
 
 use serde_json::Value as Json;
 
-use crate::support::{Said, empty_folder, search, sibcheck};
-
-fn run(folder: &Path, line: &str) -> Said {
-    Said::by(&mut sibcheck(folder, &line.split(' ').collect::<Vec<_>>()))
-}
+use crate::support::{Said, empty_folder, run_words, search, sibcheck};
 
 /// The plans of a corpus, as paths within it.
 fn plans(corpus: &Path) -> BTreeSet<String> {
@@ -33,7 +29,7 @@ fn plans(corpus: &Path) -> BTreeSet<String> {
 #[test]
 fn findings_are_grouped_shrunk_and_saved_for_replay() {
     let folder = empty_folder("fuzz-findings");
-    let said = run(
+    let said = run_words(
         &folder,
         "fuzz --store faulty:duplicate-sibling --seed 1 --runs 100 --format json",
     );
@@ -41,7 +37,7 @@ fn findings_are_grouped_shrunk_and_saved_for_replay() {
     assert_eq!(report["stores"].as_array().unwrap().len(), 1, "{said:?}");
     said.expect(1, &["runs 100 ", "findings 1", "runs showed this anomaly"]);
     let replay = "replay sibcheck-results/faulty-duplicate-sibling-seed-1/plan.json";
-    run(&folder, replay).expect(1, &["no duplicate sibling"]);
+    run_words(&folder, replay).expect(1, &["no duplicate sibling"]);
 }
 
 #[test]
@@ -49,7 +45,7 @@ fn findings_are_grouped_shrunk_and_saved_for_replay() {
 fn correct_stores_pass_changed_plans() {
     let folder = empty_folder("fuzz-correct");
     let stores = "--store dotted --store dynamo:3-2-2-blocking --store raft --store raft:lease";
-    run(
+    run_words(
         &folder,
         &format!("fuzz {stores} --seed 1 --runs 384 --mutate"),
     )
@@ -82,7 +78,7 @@ fn paths_need_not_be_unicode() {
 fn the_corpus_depends_on_seed_and_shard_but_not_on_threads() {
     let folder = empty_folder("fuzz-seeds");
     let corpus = |name: &str, options: &str| {
-        run(
+        run_words(
             &folder,
             &format!("fuzz --store dotted --seed 1 --runs 400 --mutate --corpus {name} {options}"),
         )
@@ -99,10 +95,10 @@ fn the_corpus_depends_on_seed_and_shard_but_not_on_threads() {
 fn the_plan_pool_does_not_use_up_the_runs() {
     let folder = empty_folder("fuzz-pool-runs");
     let search = "fuzz --store dotted --runs 50 --corpus pool --seed";
-    run(&folder, &format!("{search} 1")).expect(0, &["50 runs"]);
+    run_words(&folder, &format!("{search} 1")).expect(0, &["50 runs"]);
     let runs = plans(&folder.join("pool")).len() + 50;
     assert!(runs > 50);
-    run(&folder, &format!("{search} 5000")).expect(0, &[&format!("{runs} runs")]);
+    run_words(&folder, &format!("{search} 5000")).expect(0, &[&format!("{runs} runs")]);
 }
 
 #[test]
@@ -122,19 +118,19 @@ fn a_corpus_survives_a_kill_and_a_damaged_plan() {
     search.wait().unwrap();
     let saved = plans(&corpus);
     let resumed = format!("resuming with {} plans", saved.len());
-    let said = run(&folder, "fuzz --store dotted --seed 2 --runs 300");
+    let said = run_words(&folder, "fuzz --store dotted --seed 2 --runs 300");
     assert!(!said.stderr.contains("skipping"), "{said:?}");
     said.expect(0, &[&resumed]);
     assert!(plans(&corpus).is_superset(&saved));
 
     fs::write(corpus.join(saved.first().unwrap()), "{").unwrap();
     let runs = search::quick_or_full(300, 1000);
-    run(
+    run_words(
         &folder,
         &format!("fuzz --store dotted --seed 2 --runs {runs}"),
     )
     .expect(0, &["skipping", "line 1"]);
-    let other_bounds = run(&folder, "fuzz --store dotted --nodes 2 --runs 8");
+    let other_bounds = run_words(&folder, "fuzz --store dotted --nodes 2 --runs 8");
     assert!(
         !other_bounds.stderr.contains("resuming"),
         "{other_bounds:?}"
@@ -153,7 +149,7 @@ fn scenarios_reveal_deep_bugs_in_few_runs() {
             let search = format!(
                 "fuzz --store faulty:{bug} --seed {seed} --runs {runs} --first --no-feedback --shrink-for 0s"
             );
-            run(&folder, &search).expect(1, &[words]);
+            run_words(&folder, &search).expect(1, &[words]);
         }
     }
 }
@@ -163,7 +159,7 @@ fn kept_plans_are_mutated_only_on_request() {
     let runs = search::quick_or_full(300, 600);
     let operations = |option: &str| {
         let line = format!("fuzz --store dotted --seed 1 --runs {runs} --format json {option}");
-        let said = run(
+        let said = run_words(
             &empty_folder(&format!("fuzz-mutation{option}")),
             line.trim(),
         )
@@ -215,6 +211,6 @@ fn a_pool_that_is_named_by_its_planted_bug_is_found() {
     fs::create_dir_all(folder.join("pool/faulty-last-writer-wins-72567d35")).unwrap();
     let fuzz =
         "fuzz --store faulty:last-writer-wins --seed 1 --runs 1 --shrink-for 0s --corpus pool";
-    run(&folder, fuzz).expect(1, &[]);
+    run_words(&folder, fuzz).expect(1, &[]);
     assert_eq!(fs::read_dir(folder.join("pool")).unwrap().count(), 1);
 }

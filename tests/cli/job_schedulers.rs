@@ -15,7 +15,7 @@ use std::{
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value as Json;
 
-use crate::support::{Said, empty_folder, have, run_line, shell};
+use crate::support::{Said, empty_folder, have, root, run_line, run_script, shell};
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples");
 
@@ -35,16 +35,13 @@ fn slurm(id: u32, [min, max, step, count]: [u32; 4]) -> String {
 }
 
 fn with_variables(folder: &Path, variables: &str, script: &str) -> Said {
-    Said::by(&mut shell(
-        folder,
-        &format!("{UNSET}; export {variables}\n{script}"),
-    ))
+    run_script(folder, &format!("{UNSET}; export {variables}\n{script}"))
 }
 
 #[test]
 fn the_shard_comes_from_the_scheduler() {
     let folder = empty_folder("schedulers-auto");
-    let cases = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpora/histories");
+    let cases = root().join("corpora/histories");
     std::os::unix::fs::symlink(cases, folder.join("cases")).unwrap();
     for (variables, value, shard) in [
         (&*slurm(0, [0, 3, 1, 4]), "auto", "1/4"),
@@ -140,7 +137,7 @@ fn the_recipes_write_reports_that_merge_even_after_an_eviction() {
     Said::of(pod.wait_with_output().unwrap()).expect(1, &["report written"]);
 
     let [merge, _] = crate::manual::ci_recipes::recipes();
-    Said::by(&mut shell(&folder, &merge.replace("/shards", "shards"))).expect(
+    run_script(&folder, &merge.replace("/shards", "shards")).expect(
         1,
         &[
             "shard 1/20 was interrupted",
@@ -192,5 +189,5 @@ for count, line in enumerate(sys.stdin):
     fs::write(folder.join("node.py"), node).unwrap();
     let check = "exec sibcheck check --bin \"python3 node.py $$\" --dialect echo --time lockstep \
                  --seed 1 --runs 1 --ops 300";
-    Said::by(&mut shell(&folder, check)).expect(143, &["program: UNKNOWN"]);
+    run_script(&folder, check).expect(143, &["program: UNKNOWN"]);
 }

@@ -10,7 +10,7 @@ use std::{fs, path::Path};
 
 use serde_json::Value as Json;
 
-use crate::support::{Said, empty_folder, has_virtual_time, of_each, python, search, sibcheck};
+use crate::support::{empty_folder, has_virtual_time, of_each, python, root, run_args, search};
 
 /// The report without what depends on the speed of the machine.
 fn timeless(report: &str) -> Json {
@@ -28,7 +28,7 @@ fn timeless(report: &str) -> Json {
 fn is_the_same_in_parts(folder: &Path, command: &[&str], code: i32) {
     let run = |more: &[&str]| {
         let command = [command, &["--format", "json"], more].concat();
-        Said::by(&mut sibcheck(folder, &command))
+        run_args(folder, &command)
     };
     let whole = run(&[]);
     assert_eq!(whole.code, Some(code), "{command:?}: {whole:?}");
@@ -37,7 +37,7 @@ fn is_the_same_in_parts(folder: &Path, command: &[&str], code: i32) {
         run(&["--shard", part, "--output", file]);
     }
     let [three, one, two] = &parts;
-    let merged = Said::by(&mut sibcheck(folder, &["merge", three, one, two]));
+    let merged = run_args(folder, &["merge", three, one, two]);
     assert_eq!(merged.code, Some(code), "{command:?}: {merged:?}");
     assert_eq!(
         timeless(&merged.stdout),
@@ -83,7 +83,7 @@ fn parts_of_a_check_of_a_program_make_up_the_whole() {
         return;
     }
     let folder = empty_folder("parts-program");
-    let node = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/nodes/python/vc_store.py");
+    let node = root().join("examples/nodes/python/vc_store.py");
     let bin = python(node.to_str().unwrap(), &[]).join(" ");
     let command = [
         "check",
@@ -125,9 +125,9 @@ fn parts_merge_in_whatever_order_their_flags_were_typed() {
             .into_iter()
             .chain(flags.split(' '))
             .collect();
-        Said::by(&mut sibcheck(&folder, &words));
+        run_args(&folder, &words);
     }
-    let merged = Said::by(&mut sibcheck(&folder, &["merge", "1.json", "2.json"]));
+    let merged = run_args(&folder, &["merge", "1.json", "2.json"]);
     assert_eq!(
         timeless(&merged.stdout)["command"],
         "sibcheck check --seed 1 --runs 4 --all-faults-at-once --ops 30 --clients 3 --faults reorder,partition",
@@ -138,7 +138,7 @@ fn parts_merge_in_whatever_order_their_flags_were_typed() {
 #[test]
 fn parts_of_a_replay_make_up_the_whole() {
     let folder = empty_folder("parts-replay");
-    let corpora = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpora/histories");
+    let corpora = root().join("corpora/histories");
     let corpora = corpora.to_str().unwrap();
     is_the_same_in_parts(&folder, &["replay", corpora, "missing.json"], 2);
     let one = format!("{corpora}/a-committed-offset-goes-back.jsonl");
@@ -153,18 +153,18 @@ fn parts_that_are_no_whole_are_refused() {
             "check", "--store", "dotted", "--runs", "4", "--seed", seed, "--shard", shard,
             "--format", "json", "--output", file,
         ];
-        Said::by(&mut sibcheck(&folder, &command))
+        run_args(&folder, &command)
     };
     part("1/2", "1", "a");
     part("2/2", "1", "b");
     part("2/2", "2", "c");
     fs::write(folder.join("d"), "{}").unwrap();
-    let merge = |files: &[&str]| Said::by(&mut sibcheck(&folder, &[&["merge"], files].concat()));
+    let merge = |files: &[&str]| run_args(&folder, &[&["merge"], files].concat());
     merge(&["b"]).expect(2, &["shard 1/2 is missing"]);
     merge(&["a", "c"]).expect(2, &["do not belong together", "--seed 2"]);
     merge(&["a", "b", "a"]).expect(2, &["do not belong together"]);
     merge(&["a", "d"]).expect(2, &["d is not the report of a shard"]);
     part("5/9", "1", "e").expect(2, &["there are fewer runs than shards (4)"]);
     let check = ["check", "--shard", "1/2"];
-    Said::by(&mut sibcheck(&folder, &check)).expect(2, &["--seed"]);
+    run_args(&folder, &check).expect(2, &["--seed"]);
 }

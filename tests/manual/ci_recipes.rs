@@ -7,11 +7,7 @@ use std::{fs, path::Path};
 
 use serde_json::Value as Json;
 
-use crate::support::{self, Said, empty_folder, have, search, sibcheck};
-
-fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-}
+use crate::support::{self, Said, empty_folder, have, read_json, root, run_args, search};
 
 const PAGE: &str = include_str!("../../docs/guide/ci.md");
 
@@ -34,10 +30,6 @@ fn shell(folder: &Path, steps: &str) -> Said {
         .replace("--for 30m", "--runs 4 --seed 1 --shrink-for 0s")
         .replace("/shards", "shards");
     Said::by(support::shell(folder, &steps).env("GITHUB_STEP_SUMMARY", "summary.md"))
-}
-
-fn json(path: &Path) -> Json {
-    serde_json::from_slice(&fs::read(path).unwrap()).unwrap()
 }
 
 #[test]
@@ -129,7 +121,7 @@ fn the_shell_steps_of_the_page_work_in_a_project_of_ones_own() {
         .expect(1, &[]);
     }
     shell(&folder, merge).expect(1, &["(2 found): merged/"]);
-    let report = json(&folder.join("report.json"));
+    let report = read_json(&folder.join("report.json"));
     let saved = report["findings"][0]["saved_in"].as_str().unwrap();
     shell(&folder, &format!("sibcheck replay {saved}")).expect(1, &[]);
 
@@ -144,7 +136,7 @@ fn the_shell_steps_of_the_page_work_in_a_project_of_ones_own() {
             .contains("valid")
     );
     shell(&folder, sharded_check).expect(0, &[]);
-    assert_eq!(json(&folder.join("report.json"))["exit_code"], 0);
+    assert_eq!(read_json(&folder.join("report.json"))["exit_code"], 0);
 
     shell(
         &folder,
@@ -154,7 +146,7 @@ fn the_shell_steps_of_the_page_work_in_a_project_of_ones_own() {
     let programs = folder.join("plans/programs.toml");
     let replay = |list: &str, words: &[&str]| {
         fs::write(&programs, list).unwrap();
-        Said::by(&mut sibcheck(&folder, words))
+        run_args(&folder, words)
     };
     let words = [
         "replay",
@@ -182,7 +174,7 @@ fn a_violation_is_an_annotation_and_a_row_with_its_proof() {
         let words = [
             "check", "--seed", "1", "--runs", "300", "--store", store, "--format", format,
         ];
-        Said::by(&mut sibcheck(&folder, &words)).stdout
+        run_args(&folder, &words).stdout
     };
     let annotation = told("faulty:last-writer-wins", "github");
     assert!(annotation.starts_with("::error title=faulty%3Alast-writer-wins%3A VIOLATED::"));
@@ -208,13 +200,13 @@ fn a_violation_is_an_annotation_and_a_row_with_its_proof() {
 fn shells_and_man_get_what_they_need() {
     let folder = empty_folder("ci-installed");
     for shell in ["bash", "zsh", "fish"] {
-        let said = Said::by(&mut sibcheck(&folder, &["completions", shell]));
+        let said = run_args(&folder, &["completions", shell]);
         assert!(
             said.expect(0, &[]).stdout.contains("replica-monotonic"),
             "{shell}"
         );
     }
-    Said::by(&mut sibcheck(&folder, &["man", "man1"])).expect(0, &[]);
+    run_args(&folder, &["man", "man1"]).expect(0, &[]);
     let page = fs::read_to_string(folder.join("man1/sibcheck-check.1")).unwrap();
     assert!(page.contains("replica\\-monotonic"), "{page}");
 }

@@ -23,6 +23,8 @@ use sibcheck_checkers::{
 use sibcheck_importers::import::{Options, import};
 use sibcheck_reports::words::wrapped;
 
+use crate::support::root;
+
 /// The most words of a summary.
 const MAX_WORDS: usize = 24;
 
@@ -45,7 +47,7 @@ fn bank(root: &Path) -> (Arc<dyn AnyJudged>, PathBuf) {
 
 #[test]
 fn each_kind_of_finding_has_an_example() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let root = root();
     // The shortest example of each kind and invariant. Examples that lead their reports are preferred.
     let mut examples: BTreeMap<(&str, Invariant), (bool, usize, String)> = BTreeMap::new();
     let cases = corpus::find(&root.join("corpora/histories"))

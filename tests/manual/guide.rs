@@ -15,15 +15,13 @@ use std::{
 use sibcheck_driver::driver::Deviation;
 use sibcheck_simulator::simulation::FaultName;
 
-fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-}
+use crate::support::{empty_folder, root};
 
 fn guide(page: &str) -> PathBuf {
     root().join(format!("docs/guide/{page}.md"))
 }
 
-fn sibcheck(folder: &Path, arguments: &[String]) -> Output {
+fn output_of(folder: &Path, arguments: &[String]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_sibcheck"))
         .args(arguments)
         .current_dir(folder)
@@ -34,7 +32,7 @@ fn sibcheck(folder: &Path, arguments: &[String]) -> Output {
 #[test]
 fn every_fault_stands_in_the_guide_and_in_the_help() {
     let guide = fs::read_to_string(root().join("docs/reference/faults.md")).unwrap();
-    let help = sibcheck(root(), &["check".to_owned(), "--help".to_owned()]);
+    let help = output_of(root(), &["check".to_owned(), "--help".to_owned()]);
     let help = String::from_utf8(help.stdout).unwrap();
     for fault in FaultName::ALL {
         let name = fault.name();
@@ -80,10 +78,8 @@ fn the_table_of_what_is_tolerated_is_the_codes() {
 }
 
 /// A folder with the files that the guide's commands name.
-fn folder(name: &str) -> PathBuf {
-    let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("guide-{name}"));
-    let _ = fs::remove_dir_all(&folder);
-    fs::create_dir_all(&folder).unwrap();
+fn folder_with_examples(name: &str) -> PathBuf {
+    let folder = empty_folder(&format!("guide-{name}"));
     for name in ["examples", "corpora"] {
         std::os::unix::fs::symlink(root().join(name), folder.join(name)).unwrap();
     }
@@ -94,7 +90,7 @@ fn folder(name: &str) -> PathBuf {
 #[test]
 fn the_commands_in_the_guide_are_understood() {
     let text = fs::read_to_string(guide("first-check")).unwrap();
-    let folder = folder("commands");
+    let folder = folder_with_examples("commands");
     let commands: Vec<&str> = text
         .split("```sh\n")
         .skip(1)
@@ -109,7 +105,7 @@ fn the_commands_in_the_guide_are_understood() {
             assert!(root().join(file).exists(), "{file}");
         }
         words.push("--no-such-flag".to_owned());
-        let output = sibcheck(&folder, &words);
+        let output = output_of(&folder, &words);
         let told = String::from_utf8(output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(2), "{command}: {told}");
         let complaint = "unexpected argument '--no-such-flag'";
@@ -118,7 +114,7 @@ fn the_commands_in_the_guide_are_understood() {
         // The rest of the command must be valid, too, so `--help` succeeds without the unknown
         // flag.
         words.push("--help".to_owned());
-        assert!(sibcheck(&folder, &words).status.success(), "{command}");
+        assert!(output_of(&folder, &words).status.success(), "{command}");
     }
 }
 
@@ -140,7 +136,7 @@ fn the_examples_of_histories_are_shown_whole_and_get_their_verdicts() {
             assert!(text.contains(&content), "{file}");
         }
         if !command.contains(".py") || crate::support::have("python3") {
-            crate::support::Said::of(sibcheck(root(), &words[1..])).expect(code, &[]);
+            crate::support::Said::of(output_of(root(), &words[1..])).expect(code, &[]);
         }
     }
 }

@@ -7,9 +7,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use crate::support::root;
+
 /// The pages of the repository.
 fn pages() -> Vec<PathBuf> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let root = root();
     let folders = ["", "corpora", "examples/nodes"];
     let files = folders.map(|folder| fs::read_dir(root.join(folder)).unwrap());
     let files = files.into_iter().flatten().map(|file| file.unwrap().path());
@@ -73,7 +75,7 @@ fn every_link_leads_somewhere() {
 
 #[test]
 fn the_readme_leads_to_every_page() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let root = root();
     let readme = fs::read_to_string(root.join("README.md")).unwrap();
     for page in pages() {
         let name = page.strip_prefix(root).unwrap().to_str().unwrap();
@@ -86,7 +88,7 @@ fn the_readme_leads_to_every_page() {
 
 #[test]
 fn the_book_has_every_page_and_links_only_to_its_own_files() {
-    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs");
+    let docs = root().join("docs");
     let summary = fs::read_to_string(docs.join("SUMMARY.md")).unwrap();
     for page in crate::support::manual() {
         let Ok(name) = page.strip_prefix(&docs) else {

@@ -6,27 +6,16 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a panic fails the test")]
 
-use std::{
-    env,
-    fmt::Write,
-    fs,
-    os::unix::fs::symlink,
-    path::{Path, PathBuf},
-    sync::OnceLock,
-};
+use std::{env, fmt::Write, fs, os::unix::fs::symlink, path::PathBuf, sync::OnceLock};
 
 use sibcheck::{fuzzing::TARGETS, workloads::glossary};
 use sibcheck_checkers::{Claim, Invariant, Object, registers};
 use sibcheck_stores::Store;
 
-use crate::support::{self, Said, blocks::compare, have, of_each, search, sibcheck};
-
-fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-}
+use crate::support::{self, Said, blocks::compare, have, of_each, root, search, sibcheck};
 
 /// A folder with the files that the commands name.
-fn folder(number: usize) -> PathBuf {
+fn folder_with_examples(number: usize) -> PathBuf {
     let folder = support::empty_folder(&format!("documents-{number}"));
     for name in ["examples", "corpora", "tests"] {
         symlink(root().join(name), folder.join(name)).unwrap();
@@ -60,7 +49,7 @@ fn printed(mark: &str, number: usize) -> Option<String> {
         // Otherwise a busy machine shrinks less.
         words.push("--shrink-for=10m".to_owned());
     }
-    let mut command = sibcheck(&folder(number), &[]);
+    let mut command = sibcheck(&folder_with_examples(number), &[]);
     let said = Said::by(command.args(words).env("LC_ALL", "C.UTF-8"));
     Some(if to_stderr { said.stderr } else { said.stdout })
 }

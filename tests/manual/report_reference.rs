@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, fmt::Write, fs, path::Path};
 
-use crate::support::blocks::compare;
+use crate::support::{blocks::compare, root};
 
 /// The files with the types.
 const SOURCES: [&str; 8] = [
@@ -113,7 +113,7 @@ fn row(field: &Item, needed: &mut Vec<String>) -> String {
 
 #[test]
 fn the_reference_has_the_fields_of_the_reports() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let root = root();
     let structs = structs(root);
     let reports = ["Check", "Replay", "Verify", "Conform", "Error"];
     let mut needed = Vec::from(reports.map(|name| format!("{name}Report")));

@@ -14,11 +14,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::support::{Said, empty_folder, have, shell};
+use crate::support::{Said, empty_folder, have, namespaces, root, run_script};
 
 /// Follows a page that has this many commands, and returns the folder.
 fn follow(page: &str, commands: usize) -> PathBuf {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let root = root();
     let file = match page {
         "README" => "README.md".to_owned(),
         _ => format!("docs/guide/{page}.md"),
@@ -39,7 +39,7 @@ fn follow(page: &str, commands: usize) -> PathBuf {
             ("file", name) => fs::write(folder.join(name), block).unwrap(),
             ("edit", name) => edit(&folder.join(name), block),
             ("exits", code) => outputs.push(
-                run(&folder, block)
+                run_step(&folder, block)
                     .expect(code.parse().unwrap(), &[])
                     .stdout,
             ),
@@ -51,13 +51,13 @@ fn follow(page: &str, commands: usize) -> PathBuf {
     folder
 }
 
-fn run(folder: &Path, command: &str) -> Said {
+fn run_step(folder: &Path, command: &str) -> Said {
     let mut command = command.trim().replace("--for 1m", "--for 2s");
     // Otherwise a busy machine shrinks less, and prints other steps.
     if command.contains("--seed") && !command.contains("--shrink-for") {
         command += " --shrink-for 10m";
     }
-    Said::by(&mut shell(folder, &command))
+    run_script(folder, &command)
 }
 
 fn edit(file: &Path, diff: &str) {
@@ -129,7 +129,7 @@ fn keep_a_regression_test() {
 
 #[test]
 fn check_a_real_server() {
-    if crate::servers::namespaces::cluster().is_some() && have("python3") && have("etcd") {
+    if namespaces::cluster().is_some() && have("python3") && have("etcd") {
         follow("shims", 3);
     }
 }

@@ -18,7 +18,7 @@ use std::{
 
 use serde_json::{Value as Json, json};
 
-use crate::support;
+use crate::support::{self, root};
 
 struct Node {
     child: Child,
@@ -167,8 +167,7 @@ fn what_was_acknowledged_is_there_after_a_kill() {
 #[test]
 fn folders_that_hold_a_value_beyond_the_depth_limit_open() {
     for (store, read) in [("raft", "read"), ("dynamo", "get")] {
-        let saved = Path::new(env!("CARGO_MANIFEST_DIR"))
-            .join("tests/fixtures/stored/data-folders/deep-value");
+        let saved = root().join("tests/fixtures/stored/data-folders/deep-value");
         let folder = support::empty_folder(&format!("durable-deep-{store}"));
         for (path, bytes) in files(&saved.join(store)) {
             fs::write(folder.join(path.file_name().unwrap()), bytes).unwrap();
@@ -189,8 +188,7 @@ fn folders_that_hold_a_value_beyond_the_depth_limit_open() {
 /// Release b63fba9 wrote this folder, with snapshots and later entries, and gave these responses.
 #[test]
 fn a_folder_with_regions_opens_with_all_its_versions() {
-    let saved =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/stored/data-folders/regions");
+    let saved = root().join("tests/fixtures/stored/data-folders/regions");
     let folder = support::empty_folder("durable-regions");
     for (path, bytes) in files(&saved) {
         fs::write(folder.join(path.file_name().unwrap()), bytes).unwrap();

@@ -10,12 +10,13 @@
 
 use std::{
     io::{BufRead, BufReader, Write},
-    path::Path,
     process::{Child, ChildStdin, ChildStdout, Command, Stdio},
 };
 
 use serde_json::{Value as Json, json};
 use sibcheck_simulator::protocol::Case;
+
+use crate::support::root;
 
 struct Node {
     child: Child,
@@ -64,9 +65,7 @@ impl Node {
 }
 
 fn conforms(name: &str) {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("corpora/conformance")
-        .join(name);
+    let path = root().join("corpora/conformance").join(name);
     let case = Case::parse(&std::fs::read_to_string(path).unwrap()).unwrap();
     let mut node = Node::start(&case.store.unwrap().to_string());
     let mut lines = Vec::new();

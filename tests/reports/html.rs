@@ -22,7 +22,7 @@ use sibcheck_reports::picture::{
 use sibcheck_simulator::{nodes::StoreUnderTest, plans::Plan};
 use sibcheck_stores::Store;
 
-use crate::support::search;
+use crate::support::{empty_folder, root, search};
 
 /// The most bytes of a page with a shrunk proof.
 const MOST_BYTES: usize = 500_000;
@@ -92,17 +92,6 @@ const SHOWN: [Shown; 5] = [
         ],
     },
 ];
-
-fn root() -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR"))
-}
-
-fn folder(name: &str) -> PathBuf {
-    let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name);
-    let _ = fs::remove_dir_all(&folder);
-    fs::create_dir_all(&folder).unwrap();
-    folder
-}
 
 /// Makes a page with a command, and returns its text.
 fn page(folder: &Path, name: &str, command: &str) -> String {
@@ -202,7 +191,7 @@ pub(crate) fn console(folder: &Path, files: &[String]) -> Option<String> {
 
 #[test]
 fn a_page_shows_its_cause_is_small_and_lets_nothing_act() {
-    let folder = folder("pages");
+    let folder = empty_folder("pages");
     let mut files = Vec::new();
     let mut first = None;
     for Shown {
@@ -247,8 +236,8 @@ fn a_page_shows_its_cause_is_small_and_lets_nothing_act() {
 
 #[test]
 fn no_label_covers_another_for_any_planted_bug() {
-    let folder = folder("page-geometry");
-    let corpus = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("corpora/plans")).unwrap();
+    let folder = empty_folder("page-geometry");
+    let corpus = fs::read_dir(root().join("corpora/plans")).unwrap();
     let mut plans: Vec<PathBuf> = corpus.map(|entry| entry.unwrap().path()).collect();
     plans.sort();
     let bugs = Store::all().filter(|store| store.breaks().is_some());
@@ -295,7 +284,7 @@ fn no_label_covers_another_for_any_planted_bug() {
 #[test]
 fn a_recorded_register_shows_its_longest_valid_order() {
     let text = page(
-        &folder("page-timeline"),
+        &empty_folder("page-timeline"),
         "timeline",
         "verify corpora/histories/register-read-goes-back.jsonl",
     );
@@ -495,7 +484,7 @@ fn traces_of_earlier_versions_are_read() {
 
 #[test]
 fn a_folder_of_results_is_completed_by_its_page() {
-    let folder = folder("page-in-results");
+    let folder = empty_folder("page-in-results");
     let results = folder.join("sibcheck-results");
     let check = || {
         let output = Command::new(env!("CARGO_BIN_EXE_sibcheck"))
@@ -529,7 +518,7 @@ fn a_folder_of_results_is_completed_by_its_page() {
 
 #[test]
 fn a_report_that_cannot_be_written_is_refused_before_the_work() {
-    let folder = folder("page-refused");
+    let folder = empty_folder("page-refused");
     for (file, why) in [
         (".", "it is a folder"),
         ("none/report.html", "there is no folder none"),

@@ -6,14 +6,9 @@
 #![cfg(unix)]
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a panic fails the test")]
 
-use std::{
-    env,
-    fmt::Write,
-    fs,
-    path::{Path, PathBuf},
-};
+use std::{env, fmt::Write, fs, path::PathBuf};
 
-use crate::support::{bugs::measured_bugs, search};
+use crate::support::{bugs::measured_bugs, root, search};
 
 const COLUMNS: usize = 80;
 
@@ -30,7 +25,7 @@ fn printed_with(name: &str, command: &str, input: &str, variables: &[(&str, &str
     let words = shell_words::split(command).unwrap();
     let (program, arguments) = words.split_first().unwrap();
     assert_eq!(program, "sibcheck");
-    let corpora = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpora");
+    let corpora = root().join("corpora");
     std::os::unix::fs::symlink(corpora, folder.join("corpora")).unwrap();
     fs::write(folder.join("input"), input).unwrap();
     let output = crate::support::installed()
@@ -51,7 +46,7 @@ fn printed_with(name: &str, command: &str, input: &str, variables: &[(&str, &str
 
 #[test]
 fn reports_are_printed_as_saved() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/reports");
+    let folder = root().join("tests/fixtures/reports");
     let mut files: Vec<PathBuf> = fs::read_dir(folder)
         .unwrap()
         .map(|entry| entry.unwrap().path())

@@ -10,13 +10,13 @@ use std::{
 
 use crate::{
     reports::html::{console, with_script},
-    support::{Said, have, shell, storage_project},
+    support::{Said, have, namespaces, run_script, storage_project},
 };
 
 const FINDING: &str = "out/program-seed-1";
 const ONE_NODE: &str = "--nodes 1 --faults none --time virtual";
 
-fn project(name: &str) -> Option<PathBuf> {
+fn timeline_project(name: &str) -> Option<PathBuf> {
     let folder = have("python3").then(|| storage_project(&format!("timeline-{name}")))?;
     fs::write(
         folder.join("node.py"),
@@ -26,13 +26,9 @@ fn project(name: &str) -> Option<PathBuf> {
     Some(folder)
 }
 
-fn run(folder: &Path, line: &str) -> Said {
-    Said::by(&mut shell(folder, line))
-}
-
-fn check(folder: &Path, node: &str, options: &str) -> Said {
+fn check_once(folder: &Path, node: &str, options: &str) -> Said {
     let fixed = "--dialect lin-kv --leave-out all,cas --seed 1 --runs 1 --ops 30 --keys 1 --all-faults-at-once --shrink-for 0s";
-    run(
+    run_script(
         folder,
         &format!(
             "sibcheck check --bin 'python3 -S node.py {node}' {fixed} --node-names n1 --results out {options}"
@@ -41,7 +37,7 @@ fn check(folder: &Path, node: &str, options: &str) -> Said {
 }
 
 fn replay(folder: &Path, node: &str, arguments: &str) -> Said {
-    run(
+    run_script(
         folder,
         &format!(
             "WORD=added sibcheck replay --bin 'python3 -S node.py {node}' --results out {arguments}"
@@ -56,8 +52,10 @@ fn read(folder: &Path, file: &str) -> String {
 #[test]
 fn a_log_line_stands_between_its_request_and_its_response() {
     for time in ["virtual", "lockstep", "real"] {
-        let Some(folder) = project(time) else { return };
-        check(
+        let Some(folder) = timeline_project(time) else {
+            return;
+        };
+        check_once(
             &folder,
             "Logs",
             &format!("--nodes 1 --clients 1 --faults none --time {time}"),
@@ -85,17 +83,17 @@ fn a_log_line_stands_between_its_request_and_its_response() {
 
 #[test]
 fn a_replay_saves_its_run_beside_the_evidence() {
-    let Some(folder) = project("replay") else {
+    let Some(folder) = timeline_project("replay") else {
         return;
     };
-    check(&folder, "Logs", ONE_NODE).expect(1, &[]);
+    check_once(&folder, "Logs", ONE_NODE).expect(1, &[]);
     let (original, plan) = (
         read(&folder, "timeline.txt"),
         format!("{FINDING}/plan.json"),
     );
     let cases = replay(&folder, "Logs", "out --list").stdout;
 
-    run(&folder, &format!("mkdir corpus && cp {plan} corpus")).expect(0, &[]);
+    run_script(&folder, &format!("mkdir corpus && cp {plan} corpus")).expect(0, &[]);
     replay(&folder, "Memory", "corpus").expect(0, &[]);
     assert!(!folder.join("out/replays").exists());
 
@@ -120,16 +118,16 @@ fn a_replay_saves_its_run_beside_the_evidence() {
     assert_eq!(read(&folder, "timeline.txt"), original);
     assert_eq!(replay(&folder, "Logs", "out --list").stdout, cases);
 
-    run(&folder, "rm -r out/replays && touch out/replays").expect(0, &[]);
+    run_script(&folder, "rm -r out/replays && touch out/replays").expect(0, &[]);
     replay(&folder, "Memory", &plan).expect(0, &["failed to save"]);
 }
 
 #[test]
 fn a_power_loss_names_its_files_and_no_cause_needs_a_second_node() {
-    let Some(folder) = project("power") else {
+    let Some(folder) = timeline_project("power") else {
         return;
     };
-    let said = check(
+    let said = check_once(
         &folder,
         "Unsynced",
         "--nodes 1 --faults power-loss --time virtual --verbose",
@@ -147,10 +145,10 @@ fn a_power_loss_names_its_files_and_no_cause_needs_a_second_node() {
 
 #[test]
 fn a_crash_names_its_file_operation() {
-    let Some(folder) = project("crash") else {
+    let Some(folder) = timeline_project("crash") else {
         return;
     };
-    check(
+    check_once(
         &folder,
         "StopsHalfway",
         "--nodes 1 --faults crash --time virtual",
@@ -160,10 +158,10 @@ fn a_crash_names_its_file_operation() {
 
 #[test]
 fn an_endless_log_is_cut_and_the_report_says_so() {
-    let Some(folder) = project("flood") else {
+    let Some(folder) = timeline_project("flood") else {
         return;
     };
-    check(&folder, "Floods", "--nodes 1 --faults none --time real")
+    check_once(&folder, "Floods", "--nodes 1 --faults none --time real")
         .expect(1, &["the log of n1 was cut", "64 KiB"]);
     assert_eq!(read(&folder, "n1.stderr").len(), 16 << 20);
     let timeline = read(&folder, "timeline.txt");
@@ -172,10 +170,10 @@ fn an_endless_log_is_cut_and_the_report_says_so() {
 
 #[test]
 fn a_page_with_100_000_log_lines_can_be_filtered_and_none_acts() {
-    let Some(folder) = project("page") else {
+    let Some(folder) = timeline_project("page") else {
         return;
     };
-    check(&folder, "Verbose", "--nodes 2 --faults none --time virtual").expect(1, &[]);
+    check_once(&folder, "Verbose", "--nodes 2 --faults none --time virtual").expect(1, &[]);
     assert!(read(&folder, "timeline.txt").contains("</script>\\x1b[2J"));
     fs::write(
         folder.join("page.html"),
@@ -192,11 +190,10 @@ fn a_page_with_100_000_log_lines_can_be_filtered_and_none_acts() {
 
 #[test]
 fn payloads_are_whole_and_wireshark_decodes_them() {
-    let Some(folder) = crate::servers::namespaces::cluster().and_then(|_| project("sockets"))
-    else {
+    let Some(folder) = namespaces::cluster().and_then(|_| timeline_project("sockets")) else {
         return;
     };
-    check(
+    check_once(
         &folder,
         "Posts",
         "--nodes 2 --faults none --time virtual --network namespaces",
@@ -208,7 +205,7 @@ fn payloads_are_whole_and_wireshark_decodes_them() {
     assert!(page.contains("<title>POST /replicate") && !page.contains("<title>connect"));
     if have("tshark") {
         let fields = "-Y 'http.request || _ws.malformed' -T fields -e frame.time_epoch -e http.content_length";
-        let decoded = run(
+        let decoded = run_script(
             &folder,
             &format!("tshark -n -r {FINDING}/traffic.pcap {fields}"),
         )
@@ -228,7 +225,7 @@ fn payloads_are_whole_and_wireshark_decodes_them() {
 
 #[test]
 fn the_first_run_is_saved_as_it_was_checked() {
-    let Some(folder) = project("first") else {
+    let Some(folder) = timeline_project("first") else {
         return;
     };
 
@@ -237,7 +234,7 @@ fn the_first_run_is_saved_as_it_was_checked() {
         let line = format!(
             "rm -f starts; sibcheck check --bin \"python3 -S storage.py Memory $PWD/starts\" {options} --results out {flag}"
         );
-        run(&folder, &line).expect(0, &[]);
+        run_script(&folder, &line).expect(0, &[]);
         fs::read_to_string(folder.join("starts"))
             .unwrap()
             .lines()

@@ -19,7 +19,7 @@ use sibcheck::{
     },
 };
 
-pub(crate) fn check() -> Check {
+pub(crate) fn library_check() -> Check {
     // The reports must not depend on how busy the machine is.
     Check::new()
         .results(concat!(env!("CARGO_TARGET_TMPDIR"), "/libraries"))
@@ -28,15 +28,19 @@ pub(crate) fn check() -> Check {
 
 #[track_caller]
 pub(crate) fn assert_found(buggy: Library, fixed: Library, words: &str, steps: usize) {
-    let problem = check().library(buggy.clone()).unwrap_err();
+    let problem = library_check().library(buggy.clone()).unwrap_err();
     assert!(problem.to_string().contains(words), "{problem}");
     let script = problem.plan().unwrap();
     assert!(script.matches("replica").count() <= steps, "{problem}");
     assert_eq!(
-        check().replay(script).library(buggy).unwrap_err().kind(),
+        library_check()
+            .replay(script)
+            .library(buggy)
+            .unwrap_err()
+            .kind(),
         problem.kind()
     );
-    check().replay(script).library(fixed).unwrap();
+    library_check().replay(script).library(fixed).unwrap();
 }
 
 /// The add-wins set of the crate `crdts`.
@@ -80,7 +84,7 @@ impl Crdt for Set {
 #[test]
 fn a_published_set_is_valid() {
     assert!(
-        check()
+        library_check()
             .runs(500)
             .library(Library::crdt::<Set>())
             .unwrap()
@@ -182,7 +186,7 @@ impl<const BUG: char> SiblingStore for Store<BUG> {
 #[test]
 fn bugs_of_stores_have_the_names_of_the_invariants() {
     let correct = Library::siblings::<Store<' '>>;
-    check().library(correct()).unwrap();
+    library_check().library(correct()).unwrap();
     for (buggy, words, steps) in [
         (
             Library::siblings::<Store<'o'>>(),
@@ -384,10 +388,10 @@ fn types_that_buffer_early_updates_are_valid() {
         log::<'s', ' '>(),
         log::<'l', ' '>(),
     ] {
-        check().runs(200).library(correct).unwrap();
+        library_check().runs(200).library(correct).unwrap();
     }
     assert_eq!(
-        check()
+        library_check()
             .runs(20)
             .library(log::<'l', '0'>())
             .unwrap_err()
@@ -445,7 +449,7 @@ impl<const ACTORS: usize, const WRAP: u64> Clock for Counters<ACTORS, WRAP> {
 #[test]
 fn clocks_get_many_actors_and_long_runs() {
     let correct = Library::clock::<Counters<64, { u64::MAX }>>;
-    check().runs(400).library(correct(64)).unwrap();
+    library_check().runs(400).library(correct(64)).unwrap();
     assert_found(
         Library::clock::<Counters<32, { u64::MAX }>>(64),
         correct(64),
@@ -493,14 +497,17 @@ fn the_script_in_the_manual_replays() {
         .split("```")
         .next()
         .unwrap();
-    check().replay(script).library(log::<'c', ' '>()).unwrap();
+    library_check()
+        .replay(script)
+        .library(log::<'c', ' '>())
+        .unwrap();
     for (old, new, words) in [
         (": 1,", ": 2,", "newer"),
         ("\"deliver\":0", "\"deliver\":1", "steps[1]"),
         ("counter", "set", "model set"),
         ("increment", "double", "step 1"),
     ] {
-        let problem = check()
+        let problem = library_check()
             .replay(script.replace(old, new))
             .library(log::<'c', ' '>())
             .unwrap_err();
@@ -518,9 +525,9 @@ fn kept_scripts_run_first_and_a_known_panic_is_excused() {
         Library::siblings::<Store<'p'>>,
         Library::siblings::<Store<' '>>,
     );
-    let problem = check().library(buggy()).unwrap_err();
+    let problem = library_check().library(buggy()).unwrap_err();
     std::fs::write(folder.join("panic.json"), problem.plan().unwrap()).unwrap();
-    let check = check().kept(&folder).runs(100);
+    let check = library_check().kept(&folder).runs(100);
     let text = |library, check: &Check| check.library(library).unwrap_err().to_string();
     assert!(text(buggy(), &check).contains("panic.json: fails with too many"));
     assert!(!text(buggy(), &check.clone().no_kept()).contains("panic.json"));
@@ -559,9 +566,9 @@ impl Clock for SavedInBytes {
 #[test]
 fn a_clock_is_saved_and_takes_options() {
     let clock = Library::clock::<SavedInBytes>(2);
-    let problem = check().library(clock.clone()).unwrap_err();
+    let problem = library_check().library(clock.clone()).unwrap_err();
     assert!(problem.plan().unwrap().contains("reload"), "{problem}");
-    check()
+    library_check()
         .library(clock.with_options(|options| options.max_counter = 255))
         .unwrap();
 }

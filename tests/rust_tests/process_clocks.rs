@@ -13,7 +13,7 @@ use sibcheck::{
 };
 
 use crate::{
-    rust_tests::libraries::{assert_found, check},
+    rust_tests::libraries::{assert_found, library_check},
     support::search,
 };
 
@@ -57,7 +57,7 @@ impl<const BUG: char> ProcessClock for Process<BUG> {
 #[test]
 fn a_receipt_is_an_event_and_concurrency_is_detected() {
     let correct = Library::process_clock::<Process<' '>>;
-    check().runs(20).library(correct()).unwrap();
+    library_check().runs(20).library(correct()).unwrap();
     LibraryCheck::new(correct()).fuzz_input(b"any bytes are a script");
     assert_found(
         Library::process_clock::<Process<'r'>>(),
@@ -114,7 +114,7 @@ impl<const BUG: char> ProcessClock for Lamport<BUG> {
 #[test]
 fn a_lamport_clock_never_goes_back() {
     let correct = Library::process_clock::<Lamport<' '>>;
-    check().runs(2000).library(correct()).unwrap();
+    library_check().runs(2000).library(correct()).unwrap();
     assert_found(
         Library::process_clock::<Lamport<'o'>>(),
         correct(),
@@ -159,7 +159,7 @@ impl<const ZEROS: bool> Clock for Vector<ZEROS> {
 #[test]
 fn equality_agrees_with_the_order() {
     let correct = Library::hashed_clock::<Vector<false>>;
-    let check = search::quick_or_full(check().runs(100), check());
+    let check = search::quick_or_full(library_check().runs(100), library_check());
     check.library(correct(64)).unwrap();
     check.library(Library::clock::<Vector<true>>(64)).unwrap();
     assert_found(
@@ -246,7 +246,7 @@ impl<const BUG: char> SiblingStore for Register<BUG> {
 #[test]
 fn siblings_are_reconciled_and_their_clocks_are_concurrent() {
     let correct = Library::siblings::<Register<' '>>;
-    check().runs(100).library(correct()).unwrap();
+    library_check().runs(100).library(correct()).unwrap();
     assert_found(
         Library::siblings::<Register<'f'>>(),
         correct(),

@@ -8,7 +8,7 @@ use serde::Serialize;
 use sibcheck::testing::{Contract, Crdt, Library, LibraryCheck, Model, Operation, Unit};
 
 use crate::{
-    rust_tests::libraries::{assert_found, check},
+    rust_tests::libraries::{assert_found, library_check},
     support::search,
 };
 
@@ -145,7 +145,9 @@ impl<const BUG: char, const BITS: u8> Crdt for Text<BUG, BITS> {
 
 #[test]
 fn a_correct_text_is_valid_in_every_unit() {
-    let statistics = check().library(Library::crdt::<Text<' '>>()).unwrap();
+    let statistics = library_check()
+        .library(Library::crdt::<Text<' '>>())
+        .unwrap();
     assert_eq!(
         (statistics.complete_scope(), statistics.untracked),
         (Some(2), 0)
@@ -155,7 +157,7 @@ fn a_correct_text_is_valid_in_every_unit() {
         Library::crdt::<Text<' ', 16>>(),
     ] {
         assert_eq!(
-            check()
+            library_check()
                 .runs(search::quick_or_full(40, 200))
                 .library(library.clone())
                 .unwrap()

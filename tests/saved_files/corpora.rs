@@ -8,19 +8,17 @@
     reason = "a panic fails the test"
 )]
 
-use std::path::Path;
-
 use sibcheck::{corpus, fuzzing::TARGETS};
 use sibcheck_checkers::{
     Invariant, Outcome,
     format::{AnyHistory, read_recorded},
 };
 
+use crate::support::root;
+
 /// Judges every file below a folder of `corpora/`, and returns their number.
 fn replay(folder: &str) -> usize {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("corpora")
-        .join(folder);
+    let path = root().join("corpora").join(folder);
     let saved = corpus::find(&path).unwrap();
     for case in &saved {
         let judged = case.judge(None).unwrap();
@@ -64,7 +62,7 @@ fn fuzz_inputs_pass() {
 
 #[test]
 fn the_histories_show_every_invariant_violated_and_some_held() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpora/histories");
+    let folder = root().join("corpora/histories");
     let mut outcomes = Vec::new();
     let mut named = Vec::new();
     for case in corpus::find(&folder).unwrap() {

@@ -3,9 +3,11 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+use crate::support::namespaces;
+
 #[test]
 fn plans_of_a_server_fail_until_the_fix() {
-    if crate::servers::namespaces::cluster().is_some() {
+    if namespaces::cluster().is_some() {
         crate::support::test_stored("plans", "Server");
     }
 }

@@ -16,27 +16,20 @@ use sibcheck_simulator::{
     simulation::{Fault, FaultKind, Nanos},
 };
 
-use crate::support::{Said, compiled, empty_folder, have, search, shell};
+use crate::support::{
+    ROOT, TEST_NODES, compiled, empty_folder, have, namespaces, run_script, search,
+};
 
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const CHECK: &str = "sibcheck check --seed 1 --shrink-for 0s --all-faults-at-once";
 const NODE: &str = "--time virtual";
 const SERVER: &str = "--time virtual --network namespaces";
 const ECHO: &str = "--dialect echo --nodes 1 --faults none --ops 2 --runs 1";
 
-fn folder(name: &str) -> Option<PathBuf> {
-    crate::servers::namespaces::cluster().filter(|_| have("python3"))?;
+fn machine_project(name: &str) -> Option<PathBuf> {
+    namespaces::cluster().filter(|_| have("python3"))?;
     let folder = empty_folder(&format!("machine-{name}"));
-    fs::copy(
-        format!("{ROOT}/tests/fixtures/nodes/machine.py"),
-        folder.join("node.py"),
-    )
-    .unwrap();
+    fs::copy(format!("{TEST_NODES}/machine.py"), folder.join("node.py")).unwrap();
     Some(folder)
-}
-
-fn run(folder: &Path, script: &str) -> Said {
-    Said::by(&mut shell(folder, script))
 }
 
 fn bin(arguments: &str) -> String {
@@ -61,20 +54,17 @@ fn subject_for(folder: &Path, name: &str, plan: &Plan) -> ProgramUnderTest {
 }
 
 fn saved(folder: &Path, results: &str, file: &str) -> String {
-    run(folder, &format!("cat {results}/program-*/{file}"))
+    run_script(folder, &format!("cat {results}/program-*/{file}"))
         .expect(0, &[])
         .stdout
 }
 
 #[test]
 fn small_programs_agree_natively_as_nodes_and_as_servers() {
-    let Some(folder) = folder("table") else {
+    let Some(folder) = machine_project("table") else {
         return;
     };
-    let (source, node) = (
-        format!("{ROOT}/tests/fixtures/nodes/machine.c"),
-        folder.join("node"),
-    );
+    let (source, node) = (format!("{TEST_NODES}/machine.c"), folder.join("node"));
     if !compiled(
         "cc",
         &[
@@ -90,17 +80,17 @@ fn small_programs_agree_natively_as_nodes_and_as_servers() {
         return;
     }
     let init = r#"{"src":"c0","dest":"n1","body":{"type":"init","msg_id":1}}"#;
-    for name in run(&folder, "./node")
+    for name in run_script(&folder, "./node")
         .expect(0, &["killed_peer"])
         .stdout
         .lines()
     {
-        run(&folder, &format!("./node {name} <<<'{init}'")).expect(0, &["init_ok"]);
+        run_script(&folder, &format!("./node {name} <<<'{init}'")).expect(0, &["init_ok"]);
         for role in search::sample(2, [NODE, SERVER]) {
             let check = format!(
                 "{CHECK} {role} --dialect echo --nodes 1 --faults none --ops 2 --runs 3 --bin './node {name}' --verbose"
             );
-            let said = run(&folder, &format!("SIBCHECK_TRACER_ORACLE=1 {check}"))
+            let said = run_script(&folder, &format!("SIBCHECK_TRACER_ORACLE=1 {check}"))
                 .expect(0, &["VALID", "--time virtual"]);
             assert!(!said.stdout.contains("not virtualized"), "{}", said.stdout);
         }
@@ -108,13 +98,15 @@ fn small_programs_agree_natively_as_nodes_and_as_servers() {
 }
 
 fn only_the_broken_node_fails(name: &str, options: &str) {
-    let Some(folder) = folder(name) else { return };
+    let Some(folder) = machine_project(name) else {
+        return;
+    };
     let check = format!("{CHECK} --dialect unique-ids --nodes 1 --ops 60 {options}");
     let broken = bin(&format!("{name} broken"));
-    run(&folder, &format!("{check} {}", bin(name))).expect(0, &["VALID"]);
-    run(&folder, &format!("{check} {broken}")).expect(1, &["Duplicate id"]);
+    run_script(&folder, &format!("{check} {}", bin(name))).expect(0, &["VALID"]);
+    run_script(&folder, &format!("{check} {broken}")).expect(1, &["Duplicate id"]);
     assert!(saved(&folder, "sibcheck-results", "plan.json").contains(r#""time": "virtual""#));
-    run(
+    run_script(
         &folder,
         &format!("sibcheck replay {broken} sibcheck-results/*/plan.json"),
     )
@@ -143,29 +135,29 @@ fn a_node_that_reads_the_wall_clock_gets_virtual_time() {
 
 #[test]
 fn what_the_first_start_has_written_survives_a_power_loss() {
-    let Some(folder) = folder("configured") else {
+    let Some(folder) = machine_project("configured") else {
         return;
     };
     for role in [NODE, SERVER] {
         let node = bin("Configured");
         let options = "--dialect echo --nodes 1 --ops 20 --runs 2 --faults power-loss";
-        run(&folder, &format!("{CHECK} {role} {options} {node}")).expect(0, &["VALID"]);
+        run_script(&folder, &format!("{CHECK} {role} {options} {node}")).expect(0, &["VALID"]);
     }
 }
 
 #[test]
 fn a_crash_strikes_before_any_change_of_a_file() {
-    let Some(folder) = folder("changes") else {
+    let Some(folder) = machine_project("changes") else {
         return;
     };
     for role in search::sample(2, [NODE, SERVER]) {
         let check = format!(
             "{CHECK} {role} --dialect unique-ids --nodes 1 --ops 20 --runs 4 --faults crash"
         );
-        run(&folder, &format!("{check} {}", bin("Publisher"))).expect(0, &["VALID"]);
+        run_script(&folder, &format!("{check} {}", bin("Publisher"))).expect(0, &["VALID"]);
         for call in search::sample(3, ["sendfile", "copy_file_range", "linkat"]) {
             let node = bin(&format!("Publisher broken {call}"));
-            run(&folder, &format!("{check} {node}")).expect(1, &["Duplicate id"]);
+            run_script(&folder, &format!("{check} {node}")).expect(1, &["Duplicate id"]);
         }
     }
 }
@@ -177,7 +169,7 @@ fn a_file_that_a_power_loss_brings_back_keeps_its_time() {
 
 #[test]
 fn opening_stderr_again_keeps_the_log() {
-    let Some(folder) = folder("stderr") else {
+    let Some(folder) = machine_project("stderr") else {
         return;
     };
     fs::write(
@@ -187,7 +179,7 @@ fn opening_stderr_again_keeps_the_log() {
     .unwrap();
     for role in [NODE, SERVER] {
         let node = bin("Command sh logs");
-        run(
+        run_script(
             &folder,
             &format!("rm -rf out; {CHECK} {role} {ECHO} {node} --save-first --results out"),
         )
@@ -198,7 +190,7 @@ fn opening_stderr_again_keeps_the_log() {
 
 #[test]
 fn the_thread_that_starts_the_server_of_a_shim_lives_on() {
-    let Some(folder) = folder("embedded") else {
+    let Some(folder) = machine_project("embedded") else {
         return;
     };
     let shim = "import shim, threading
@@ -209,7 +201,7 @@ class Store(shim.Shim):
 Store().run()";
     fs::write(folder.join("store.py"), shim).unwrap();
     let check = format!("{CHECK} {SERVER} {ECHO} --bin 'python3 store.py'");
-    run(
+    run_script(
         &folder,
         &format!("sibcheck init --shim unused.py && {check}"),
     )
@@ -218,7 +210,9 @@ Store().run()";
 
 #[test]
 fn an_interrupted_keep_leaves_no_temporary_folder() {
-    let Some(folder) = folder("keep") else { return };
+    let Some(folder) = machine_project("keep") else {
+        return;
+    };
     fs::write(
         folder.join("interrupt"),
         "kill -TERM $(cat $TMPDIR/../pid); sleep 1",
@@ -230,13 +224,13 @@ fn an_interrupted_keep_leaves_no_temporary_folder() {
         bin("Command true"),
         bin("Command sh interrupt"),
     );
-    run(&folder, &script).expect(143, &[]);
+    run_script(&folder, &script).expect(143, &[]);
     assert_eq!(fs::read_dir(folder.join("tmp")).unwrap().count(), 0);
 }
 
 #[test]
 fn a_generator_that_is_seeded_from_the_clock_draws_anew_in_each_run() {
-    let Some(folder) = folder("seeded") else {
+    let Some(folder) = machine_project("seeded") else {
         return;
     };
     let check = format!(
@@ -247,13 +241,13 @@ fn a_generator_that_is_seeded_from_the_clock_draws_anew_in_each_run() {
             "for seed in $(seq 10); do {check} --seed $seed {} >report && echo 0 || echo $?; done | sort -u",
             bin(node)
         );
-        assert_eq!(run(&folder, &script).stdout, codes);
+        assert_eq!(run_script(&folder, &script).stdout, codes);
     }
 }
 
 #[test]
 fn writes_without_contexts_are_observed_on_a_slow_disk() {
-    let Some(folder) = folder("observed") else {
+    let Some(folder) = machine_project("observed") else {
         return;
     };
     let dialect = fs::read_to_string(format!("{ROOT}/examples/dialects/register.toml")).unwrap();
@@ -265,19 +259,19 @@ fn writes_without_contexts_are_observed_on_a_slow_disk() {
     let check = format!(
         "{CHECK} {NODE} --dialect siblings.toml --claim eventual --nodes 1 --leave-out all --faults none --ops 100 --runs 4"
     );
-    run(&folder, &format!("{check} {}", bin("Siblings"))).expect(0, &["VALID"]);
-    run(&folder, &format!("{check} {}", bin("Siblings broken"))).expect(1, &["dominance"]);
+    run_script(&folder, &format!("{check} {}", bin("Siblings"))).expect(0, &["VALID"]);
+    run_script(&folder, &format!("{check} {}", bin("Siblings broken"))).expect(1, &["dominance"]);
 }
 
 #[test]
 fn prints_take_no_time() {
-    let Some(folder) = folder("prints") else {
+    let Some(folder) = machine_project("prints") else {
         return;
     };
     for seed in 1..4 {
         let [quiet, printing] = ["quiet", "prints"].map(|mode| {
             let (node, results) = (bin(&format!("GroupCommit {mode}")), format!("{mode}{seed}"));
-            run(&folder, &format!("sibcheck check {SERVER} --dialect unique-ids --nodes 1 --faults none --ops 20 --runs 1 --seed {seed} {node} --save-first --results {results}")).expect(0, &[]);
+            run_script(&folder, &format!("sibcheck check {SERVER} --dialect unique-ids --nodes 1 --faults none --ops 20 --runs 1 --seed {seed} {node} --save-first --results {results}")).expect(0, &[]);
             saved(&folder, &results, "trace.jsonl")
         });
         assert!(quiet.contains("generate_ok"));
@@ -287,7 +281,7 @@ fn prints_take_no_time() {
 
 #[test]
 fn peers_see_a_crash_at_once_and_a_power_loss_when_they_send() {
-    let Some(folder) = folder("peers") else {
+    let Some(folder) = machine_project("peers") else {
         return;
     };
     let text = fs::read_to_string(format!(
@@ -337,10 +331,10 @@ fn peers_see_a_crash_at_once_and_a_power_loss_when_they_send() {
 
 #[test]
 fn a_flood_of_datagrams_arrives_whole() {
-    let Some(folder) = folder("flood") else {
+    let Some(folder) = machine_project("flood") else {
         return;
     };
-    run(
+    run_script(
         &folder,
         &format!(
             "{CHECK} {SERVER} --dialect echo --nodes 2 --runs 1 --ops 2 --faults none {}",
@@ -352,10 +346,10 @@ fn a_flood_of_datagrams_arrives_whole() {
 
 #[test]
 fn a_timeout_during_a_wait_in_real_time_is_no_finding() {
-    let Some(folder) = folder("semaphore") else {
+    let Some(folder) = machine_project("semaphore") else {
         return;
     };
-    run(
+    run_script(
         &folder,
         &format!("{CHECK} {SERVER} {ECHO} {}", bin("Semaphore")),
     )
@@ -364,19 +358,21 @@ fn a_timeout_during_a_wait_in_real_time_is_no_finding() {
 
 #[test]
 fn a_death_at_a_restart_is_not_blamed_on_the_date() {
-    let Some(folder) = folder("date-restart") else {
+    let Some(folder) = machine_project("date-restart") else {
         return;
     };
     let node = bin("Command mkdir once");
     let check = "sibcheck check --seed 1 --dialect echo --nodes 1 --faults crash --ops 20";
-    let said = run(&folder, &format!("{check} {node}"))
+    let said = run_script(&folder, &format!("{check} {node}"))
         .expect(4, &["before the first operation", "restart"]);
     assert!(!said.stdout.contains("--date"), "{}", said.stdout);
 }
 
 #[test]
 fn the_date_is_fixed_unless_it_is_given_and_plans_record_it() {
-    let Some(folder) = folder("date") else { return };
+    let Some(folder) = machine_project("date") else {
+        return;
+    };
     fs::write(
         folder.join("recent"),
         "test $(date -u +%Y) -gt 2023 && date -u +%F",
@@ -385,25 +381,27 @@ fn the_date_is_fixed_unless_it_is_given_and_plans_record_it() {
     let node = bin("Command sh recent");
     for (role, code) in [(NODE, 4), (SERVER, 5)] {
         let check = format!("rm -rf out; {CHECK} {role} {ECHO} {node} --save-first --results out");
-        run(&folder, &check).expect(code, &["2023-11-14", "--date"]);
-        let said = run(&folder, &format!("{check} --date now")).expect(0, &["--date 2"]);
+        run_script(&folder, &check).expect(code, &["2023-11-14", "--date"]);
+        let said = run_script(&folder, &format!("{check} --date now")).expect(0, &["--date 2"]);
         assert!(!said.stdout.contains("--date now"));
-        run(&folder, &format!("{check} --date 2031-02-03"))
+        run_script(&folder, &format!("{check} --date 2031-02-03"))
             .expect(0, &["--date 2031-02-03T00:00:00Z"]);
         assert!(saved(&folder, "out", "trace.jsonl").contains("2031-02-03"));
         let replay = format!("sibcheck replay {node} out/*/plan.json");
-        run(&folder, &replay).expect(0, &[]);
-        run(&folder, &format!("{replay} --date 1999-12-31")).expect(code, &["1999-12-31"]);
+        run_script(&folder, &replay).expect(0, &[]);
+        run_script(&folder, &format!("{replay} --date 1999-12-31")).expect(code, &["1999-12-31"]);
     }
     for date in ["tomorrow", "2031-02-30", "1969-12-31", "2200-01-01"] {
-        run(&folder, &format!("{CHECK} {node} --date {date}")).expect(2, &["1970 to 2199"]);
+        run_script(&folder, &format!("{CHECK} {node} --date {date}")).expect(2, &["1970 to 2199"]);
     }
-    run(&folder, &format!(r#"sed 's/"revision": [0-9]*/"revision": 9/' out/*/plan.json >plan.json; sibcheck replay {node} plan.json"#)).expect(2, &["revision is 9", "upgrade"]);
+    run_script(&folder, &format!(r#"sed 's/"revision": [0-9]*/"revision": 9/' out/*/plan.json >plan.json; sibcheck replay {node} plan.json"#)).expect(2, &["revision is 9", "upgrade"]);
 }
 
 #[test]
 fn env_restricts_the_variables_and_no_inherited_value_is_saved() {
-    let Some(folder) = folder("env") else { return };
+    let Some(folder) = machine_project("env") else {
+        return;
+    };
     fs::write(
         folder.join("expects"),
         r#"test "$TOKEN,$MODE,$OTHER" = "hunter2,a b,""#,
@@ -421,19 +419,19 @@ fn env_restricts_the_variables_and_no_inherited_value_is_saved() {
     ] {
         let check =
             format!("{outer}; rm -rf out; {CHECK} {role} {ECHO} {node} --save-first --results out");
-        run(&folder, &check).expect(4, &[]);
-        let said = run(&folder, &format!("{check} --env 'TOKEN,MODE=a b'"))
+        run_script(&folder, &check).expect(4, &[]);
+        let said = run_script(&folder, &format!("{check} --env 'TOKEN,MODE=a b'"))
             .expect(0, &["--env 'MODE=a b,TOKEN'"]);
         assert!(!(said.stdout + &saved(&folder, "out", "*")).contains("hunter2"));
-        run(
+        run_script(
             &folder,
             &format!("{outer}; sibcheck replay {node} out/*/plan.json"),
         )
         .expect(0, &[]);
     }
-    run(&folder, &format!("{CHECK} {node} --env =1")).expect(2, &["NAME=VALUE"]);
+    run_script(&folder, &format!("{CHECK} {node} --env =1")).expect(2, &["NAME=VALUE"]);
     let init = format!("sibcheck init {node} --dialect echo --env 'TOKEN,MODE=a b' --date now");
-    run(
+    run_script(
         &folder,
         &format!(
             "{outer}; {init} && cat sibcheck.toml && sibcheck check --seed 1 --runs 1 --faults none"
@@ -447,21 +445,21 @@ fn env_restricts_the_variables_and_no_inherited_value_is_saved() {
 
 #[test]
 fn random_device_repeats_or_the_report_says_otherwise() {
-    let Some(folder) = folder("random").filter(|_| have("c++")) else {
+    let Some(folder) = machine_project("random").filter(|_| have("c++")) else {
         return;
     };
     let source = "#include <cstdio>\n#include <random>\nint main() { std::printf(\"drawn %u\", std::random_device()()); }";
     fs::write(folder.join("draw.cpp"), source).unwrap();
     let build = r#"c++ -c -fPIC draw.cpp && c++ draw.o -o plain && c++ -s -static-libstdc++ draw.o -o stripped &&
         c++ -shared draw.o -o libdraw.so && c++ "$PWD/libdraw.so" -o linked"#;
-    run(&folder, build).expect(0, &[]);
+    run_script(&folder, build).expect(0, &[]);
     for program in ["plain", "stripped", "linked"] {
         let check = format!(
             "rm -rf out; {CHECK} {NODE} {ECHO} {} --save-first --results out",
             bin(&format!("Command {program}"))
         );
         let [first, second] = [(); 2].map(|()| {
-            let is_reported = run(&folder, &check)
+            let is_reported = run_script(&folder, &check)
                 .expect(0, &[])
                 .stdout
                 .contains("std::random_device");
@@ -475,13 +473,13 @@ fn random_device_repeats_or_the_report_says_otherwise() {
 
 #[test]
 fn as_process_one_sibcheck_reaps_orphans_and_keeps_its_exit_code() {
-    let Some(folder) = folder("init").filter(|_| have("unshare")) else {
+    let Some(folder) = machine_project("init").filter(|_| have("unshare")) else {
         return;
     };
     // A zombie can still be signalled.
     let script = "orphan=$(sleep 0.1 & echo $!); while kill -0 $orphan; do sleep 0.01; done";
     fs::write(folder.join("orphan"), script).unwrap();
     let check = format!("unshare -rpf --mount-proc {CHECK} --time real {ECHO}");
-    run(&folder, &format!("{check} {}", bin("Command sh orphan"))).expect(0, &["VALID"]);
-    run(&folder, &format!("{check} {}", bin("Command false"))).expect(4, &[]);
+    run_script(&folder, &format!("{check} {}", bin("Command sh orphan"))).expect(0, &["VALID"]);
+    run_script(&folder, &format!("{check} {}", bin("Command false"))).expect(4, &[]);
 }

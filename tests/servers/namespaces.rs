@@ -16,27 +16,15 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value as Json;
 use sibcheck_process::{Launch, Namespaces};
 
-use crate::support::{code, empty_folder, have, python, sibcheck_as_given, stderr, stdout};
+use crate::support::{
+    code, empty_folder, have, namespaces::cluster, python, sibcheck_as_given, stderr, stdout,
+};
 
 const SIBCHECK: &str = env!("CARGO_BIN_EXE_sibcheck");
 const STORE: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
     "/tests/fixtures/nodes/tcp_store.py"
 );
-
-/// A cluster of three nodes; `None` if this machine allows none.
-pub(crate) fn cluster() -> Option<Namespaces> {
-    let names = ["n1", "n2", "n3"].map(str::to_owned).to_vec();
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("no-such-folder/cluster");
-    match Namespaces::create(Some(SIBCHECK.as_ref()), names, &folder, &[], false) {
-        Ok((cluster, _)) => Some(cluster),
-        Err(error) if error.to_string().contains("sudo") && std::env::var_os("CI").is_none() => {
-            crate::support::skip(&format!("network namespaces: {error}"));
-            None
-        }
-        Err(error) => panic!("{error}"),
-    }
-}
 
 fn at_node(cluster: &Namespaces, node: usize, argv: &[&str]) -> Command {
     let launch = Launch {
@@ -58,7 +46,7 @@ fn at_node(cluster: &Namespaces, node: usize, argv: &[&str]) -> Command {
     command
 }
 
-fn check(folder: &Path, flags: &[&str], options: &str) -> Command {
+fn check_in_namespaces(folder: &Path, flags: &[&str], options: &str) -> Command {
     let program = shell_words::join(python(STORE, flags));
     let words = [
         "check",
@@ -211,7 +199,7 @@ fn a_correct_store_passes_faults_that_reach_its_sockets() {
     }
     let options = "--faults partition,pause,stop,crash --all-faults-at-once --runs 1 --ops 200 --recovery 400ms --format json";
     let folder = empty_folder("namespaces-correct");
-    let output = check(&folder, &[], options).output().unwrap();
+    let output = check_in_namespaces(&folder, &[], options).output().unwrap();
     assert_eq!(code(&output), 0, "{}{}", stdout(&output), stderr(&output));
     assert_eq!(report(&output)["program"]["dialect"], "lin-kv");
     assert!(processes_in(&folder).is_empty());
@@ -225,7 +213,7 @@ fn a_stale_read_is_caught_and_its_plan_replays_in_namespaces() {
     let folder = empty_folder("namespaces-stale");
     let options =
         "--dialect lin-kv --all-faults-at-once --runs 3 --ops 200 --recovery 400ms --shrink-for 0s";
-    let output = check(&folder, &["--local-reads"], options)
+    let output = check_in_namespaces(&folder, &["--local-reads"], options)
         .output()
         .unwrap();
     assert_eq!(code(&output), 1, "{}{}", stdout(&output), stderr(&output));
@@ -260,7 +248,7 @@ fn nothing_is_left_after_a_signal() {
         (Signal::KILL, true),
     ] {
         let folder = empty_folder("namespaces-signal");
-        let mut command = check(
+        let mut command = check_in_namespaces(
             &folder,
             &[],
             "--dialect lin-kv --all-faults-at-once --for 10m",

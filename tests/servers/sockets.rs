@@ -10,13 +10,12 @@ use std::{
 
 use sibcheck_simulator::plans::{Plan, Time};
 
-use crate::support::{Said, empty_folder, have, run_line, search};
+use crate::support::{ROOT, Said, TEST_NODES, empty_folder, have, namespaces, run_line, search};
 
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const VIRTUAL: &str = "check --network namespaces --time virtual --all-faults-at-once";
 
-fn folder(name: &str) -> Option<PathBuf> {
-    (crate::servers::namespaces::cluster().is_some() && have("python3"))
+fn server_folder(name: &str) -> Option<PathBuf> {
+    (namespaces::cluster().is_some() && have("python3"))
         .then(|| empty_folder(&format!("sockets-{name}")))
 }
 
@@ -42,7 +41,7 @@ const ONCE: &str = "--time virtual --faults none --ops 1";
 
 #[test]
 fn sockets_behave_as_on_a_real_network() {
-    let Some(folder) = folder("semantics") else {
+    let Some(folder) = server_folder("semantics") else {
         return;
     };
     case(&folder, "semantics", ONCE).expect(0, &["VALID"]);
@@ -50,7 +49,7 @@ fn sockets_behave_as_on_a_real_network() {
 
 #[test]
 fn streams_survive_all_faults_and_one_seed_gives_one_trace() {
-    let Some(folder) = folder("faults") else {
+    let Some(folder) = server_folder("faults") else {
         return;
     };
     let faults = "partition,reorder,duplicate,loss,pause,stop,crash,power-loss,clock";
@@ -81,7 +80,7 @@ fn streams_survive_all_faults_and_one_seed_gives_one_trace() {
 
 #[test]
 fn a_server_reaches_its_peers_while_it_shuts_down() {
-    let Some(folder) = folder("farewell") else {
+    let Some(folder) = server_folder("farewell") else {
         return;
     };
     let said = case(
@@ -102,7 +101,7 @@ fn a_server_reaches_its_peers_while_it_shuts_down() {
 
 #[test]
 fn peers_are_found_on_localhost_and_by_name_in_both_times() {
-    let Some(folder) = folder("localhost") else {
+    let Some(folder) = server_folder("localhost") else {
         return;
     };
     for time in ["real", "virtual"] {
@@ -123,7 +122,7 @@ fn peers_are_found_on_localhost_and_by_name_in_both_times() {
 
 #[test]
 fn an_unreachable_server_is_told_where_it_listens() {
-    let Some(folder) = folder("unreachable") else {
+    let Some(folder) = server_folder("unreachable") else {
         return;
     };
     case(&folder, "unreachable", ONCE).expect(
@@ -136,7 +135,7 @@ fn an_unreachable_server_is_told_where_it_listens() {
 
 #[test]
 fn a_runtime_that_needs_real_time_is_no_finding() {
-    let Some(folder) = folder("untraceable") else {
+    let Some(folder) = server_folder("untraceable") else {
         return;
     };
     case(&folder, "untraceable", ONCE).expect(5, &["--time real", "refuses a tracer"]);
@@ -156,7 +155,7 @@ fn a_runtime_that_needs_real_time_is_no_finding() {
 
 #[test]
 fn a_stale_read_shrinks_and_replays_in_virtual_time() {
-    let Some(folder) = folder("stale") else {
+    let Some(folder) = server_folder("stale") else {
         return;
     };
     let store = bin("tests/fixtures/nodes/tcp_store.py", "--local-reads");
@@ -171,7 +170,7 @@ fn a_stale_read_shrinks_and_replays_in_virtual_time() {
 
 #[test]
 fn the_shim_of_init_passes_clocks() {
-    let Some(folder) = folder("clocks") else {
+    let Some(folder) = server_folder("clocks") else {
         return;
     };
     fs::write(
@@ -208,9 +207,11 @@ fn the_shim_of_init_passes_clocks() {
 
 #[test]
 fn the_shim_of_init_checks_a_store_with_slow_anti_entropy() {
-    let Some(folder) = folder("init") else { return };
+    let Some(folder) = server_folder("init") else {
+        return;
+    };
     fs::copy(
-        format!("{ROOT}/tests/fixtures/nodes/gossip_server.py"),
+        format!("{TEST_NODES}/gossip_server.py"),
         folder.join("server.py"),
     )
     .unwrap();
@@ -230,7 +231,7 @@ fn the_shim_of_init_checks_a_store_with_slow_anti_entropy() {
 
 #[test]
 fn an_upgrade_is_an_action_of_the_shim_for_registers() {
-    let Some(folder) = folder("upgrade") else {
+    let Some(folder) = server_folder("upgrade") else {
         return;
     };
     fs::write(
@@ -277,7 +278,7 @@ fn an_upgrade_is_an_action_of_the_shim_for_registers() {
 #[test]
 #[ignore = "long; quick: streams_survive_all_faults_and_one_seed_gives_one_trace"]
 fn etcd_survives_all_faults() {
-    let Some(folder) = folder("etcd").filter(|_| have("etcd")) else {
+    let Some(folder) = server_folder("etcd").filter(|_| have("etcd")) else {
         return;
     };
     let etcd = bin("examples/servers/etcd.py", "");
@@ -291,7 +292,7 @@ fn etcd_survives_all_faults() {
 #[test]
 #[ignore = "long; quick: a_pattern_passes_only_if_it_was_tested"]
 fn etcd_logs_one_leader_in_each_term() {
-    let Some(folder) = folder("etcd-logs").filter(|_| have("etcd")) else {
+    let Some(folder) = server_folder("etcd-logs").filter(|_| have("etcd")) else {
         return;
     };
     let (seed, runs) = (search::seed(), search::size(50).max(8));

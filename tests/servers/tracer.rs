@@ -3,18 +3,15 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-};
+use std::{fs, path::PathBuf};
 
-use crate::support::{Said, compiled, empty_folder, shell};
+use crate::support::{compiled, empty_folder, namespaces, run_script};
 
 const CHECK: &str = "sibcheck check --network namespaces --time virtual --dialect echo --faults none --leave-out all \
     --seed 1 --runs 1 --ops 2 --shrink-for 0s";
 
 fn build(name: &str) -> Option<PathBuf> {
-    crate::servers::namespaces::cluster()?;
+    namespaces::cluster()?;
     let folder = empty_folder(&format!("tracer-{name}"));
     let source = concat!(
         env!("CARGO_MANIFEST_DIR"),
@@ -36,19 +33,15 @@ fn build(name: &str) -> Option<PathBuf> {
     .then_some(folder)
 }
 
-fn run(folder: &Path, script: &str) -> Said {
-    Said::by(&mut shell(folder, script))
-}
-
 #[test]
 fn threads_wake_as_on_linux_and_the_oracle_agrees() {
     let Some(folder) = build("wakeups") else {
         return;
     };
     let init = r#"{"src":"c0","dest":"n1","body":{"type":"init","msg_id":1}}"#;
-    run(&folder, &format!("./node <<<'{init}'")).expect(0, &["init_ok"]);
+    run_script(&folder, &format!("./node <<<'{init}'")).expect(0, &["init_ok"]);
     for oracle in ["", "1"] {
-        run(
+        run_script(
             &folder,
             &format!("SIBCHECK_TRACER_ORACLE={oracle} {CHECK} --nodes 1 --bin ./node"),
         )
@@ -62,14 +55,14 @@ fn the_oracle_reports_a_wakeup_from_outside() {
         return;
     };
     let check = format!(r#"SIBCHECK_TRACER_ORACLE=1 {CHECK} --nodes 2 --bin "./node '$PWD/fifo'""#);
-    run(&folder, &check).expect(5, &["missed a wake-up"]);
+    run_script(&folder, &check).expect(5, &["missed a wake-up"]);
 }
 
 #[test]
 fn one_plan_gives_one_log() {
     let Some(folder) = build("log") else { return };
     let check = |logs| {
-        run(
+        run_script(
             &folder,
             &format!("SIBCHECK_TRACER_LOG={logs} {CHECK} --nodes 1 --bin ./node"),
         )

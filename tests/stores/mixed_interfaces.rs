@@ -9,7 +9,7 @@ use sibcheck_node::Server;
 
 use crate::{
     stores::regions::converse,
-    support::{Said, empty_folder, sibcheck},
+    support::{empty_folder, run_args},
 };
 
 /// Takes a list of requests, each with the fields that its response must have.
@@ -62,7 +62,7 @@ fn each_operation_is_held_to_its_own_promise() {
         }
         println!("{operations}");
         fs::write(folder.join("h.jsonl"), lines.join("\n") + "\n").unwrap();
-        Said::by(&mut sibcheck(&folder, &["verify", "h.jsonl"])).expect(code, &[]);
+        run_args(&folder, &["verify", "h.jsonl"]).expect(code, &[]);
     }
 }
 

@@ -5,7 +5,6 @@
 use std::{
     fs,
     ops::Range,
-    path::Path,
     sync::atomic::{AtomicUsize, Ordering},
 };
 
@@ -17,7 +16,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use crate::support::{of_each, search};
+use crate::support::{of_each, root, search};
 
 /// Returns the number of neighbours, or 0 if the store fails the plan itself.
 fn assert_neighbours_pass(store: Store, plan: &Plan, name: &str) -> usize {
@@ -35,7 +34,7 @@ fn assert_neighbours_pass(store: Store, plan: &Plan, name: &str) -> usize {
 
 #[test]
 fn those_of_the_corpus() {
-    let cases = corpus::find(&Path::new(env!("CARGO_MANIFEST_DIR")).join("corpora/plans")).unwrap();
+    let cases = corpus::find(&root().join("corpora/plans")).unwrap();
     let (plans, runs) = (AtomicUsize::new(0), AtomicUsize::new(0));
     of_each(&cases, |case| {
         let plan = Plan::read(&fs::read_to_string(&case.path).unwrap()).unwrap();

@@ -37,7 +37,7 @@ fn campaign(store: Store, nodes: u32, seed: u64, runs: u64) -> Runs {
     }
 }
 
-fn run(campaign: &Runs) -> Tally {
+fn tally_of(campaign: &Runs) -> Tally {
     campaign.run().0
 }
 
@@ -139,7 +139,7 @@ fn correct_stores_get_all_that_they_survive() {
     let mut raft = campaign("raft".parse().unwrap(), 3, 0, 12);
     raft.threads = 1;
     assert!(
-        run(&raft)
+        tally_of(&raft)
             .situations
             .facts
             .has(sibcheck_simulator::facts::Fact::RetriedWrite)
@@ -175,7 +175,7 @@ fn the_first_failure_names_the_invariant() {
 fn a_bug_that_needs_a_crash_is_not_seen_without_one() {
     let mut campaign = campaign(faulty("ack-before-durable"), 3, 0, 200);
     campaign.shape.faults.clear();
-    assert_eq!(run(&campaign).outcome(), Outcome::Valid);
+    assert_eq!(tally_of(&campaign).outcome(), Outcome::Valid);
 }
 
 /// A bug that needs a clock to jump back does not show with correct clocks, nor with clocks that only jump
@@ -188,7 +188,7 @@ fn a_bug_that_needs_a_wrong_clock_is_not_seen_without_one() {
         .shape
         .faults
         .retain(|fault| *fault != FaultName::Clock);
-    assert_eq!(run(&campaign).outcome(), Outcome::Valid);
+    assert_eq!(tally_of(&campaign).outcome(), Outcome::Valid);
     campaign.shape.faults = vec![FaultName::Clock];
     for seed in 0..runs {
         let mut plan = campaign.plan(seed);
@@ -209,7 +209,7 @@ fn a_wrong_clock_that_no_node_uses_is_not_exercised() {
     for store in Store::REPLICATED {
         let mut campaign = campaign(store, 3, 0, 50);
         campaign.shape.faults = vec![FaultName::Clock];
-        let tally = run(&campaign);
+        let tally = tally_of(&campaign);
         assert_ne!(tally.outcome(), Outcome::Violated);
         assert_eq!(tally.faults[&FaultName::Clock].exercised, 0);
     }
@@ -242,7 +242,7 @@ fn a_campaign_in_which_nothing_happens_is_unknown() {
     let mut campaign = campaign("dotted".parse().unwrap(), 3, 11, 150);
     campaign.shape.operations = 1;
     campaign.shape.clients = 1;
-    let tally = run(&campaign);
+    let tally = tally_of(&campaign);
     assert_eq!(tally.outcome(), Outcome::Unknown);
     assert!(!tally.unknown.is_empty());
 }

@@ -14,7 +14,7 @@ use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{plans::Shape, simulation::FaultName};
 use sibcheck_stores::Store;
 
-use crate::support::{self, runs::Runs, search};
+use crate::support::{self, run_args, runs::Runs, search};
 
 /// Runs a campaign, with these faults in place of the usual ones if there are any.
 fn tally(store: &str, nodes: u32, faults: &[FaultName], seed: u64, runs: u64) -> Tally {
@@ -102,7 +102,7 @@ fn claims_about_siblings_are_refused() {
     let folder = support::empty_folder("raft-claims");
     for flags in [&["--claim", "causal"][..], &["--replica-monotonic"]] {
         let check = [&["check", "--store", "raft"], flags].concat();
-        let said = support::Said::by(&mut support::sibcheck(&folder, &check));
+        let said = run_args(&folder, &check);
         said.expect(2, &["supports only linearizable, quorum"]);
     }
 }

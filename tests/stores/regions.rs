@@ -3,13 +3,13 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use std::{fs, path::Path, time::Duration};
+use std::{fs, time::Duration};
 
 use serde_json::{Value as Json, json};
 use sibcheck_node::Server;
 use sibcheck_stores::Store;
 
-use crate::support::{Said, empty_folder, search, sibcheck};
+use crate::support::{Said, empty_folder, run_words, search, sibcheck};
 
 const STORES: [&str; 6] = [
     "raft:occ",
@@ -22,10 +22,6 @@ const STORES: [&str; 6] = [
 
 const ALL_FAULTS: &str =
     "reorder,loss,client-loss,duplicate,partition,crash,pause,stop,leave,disk-loss";
-
-fn run(folder: &Path, line: &str) -> Said {
-    Said::by(&mut sibcheck(folder, &line.split(' ').collect::<Vec<_>>()))
-}
 
 fn bugs() -> impl Iterator<Item = Store> {
     Store::all().filter(|store| store.bug().is_some() && store.dialect().is_some())
@@ -46,14 +42,14 @@ fn correct_stores_keep_their_levels_and_use_every_mechanism() {
         } else {
             search::quick_or_full(8, 60)
         };
-        let said = run(
+        let said = run_words(
             &folder,
             &format!("check --store {store} --seed 1 --runs {runs} --nodes {nodes} --faults {faults} --verbose"),
         )
         .expect(0, &[&format!("{runs} valid")]);
         assert!(!uses_all || !said.stdout.contains("warning"), "{said:?}");
     }
-    run(
+    run_words(
         &folder,
         "check --store raft:snapshots --claim serializable --seed 1 --shrink-for 0s",
     )
@@ -65,7 +61,7 @@ fn a_planted_bug_gets_the_plans_of_its_correct_store() {
     let folder = empty_folder("regions-plans");
     // Without any time there is no scenario, whose failure would be saved instead.
     let plan = |store: Store| {
-        run(
+        run_words(
             &folder,
             &format!(
                 "check --store {store} --seed 4 --for 0s --runs 1 --save-first --shrink-for 0s"
@@ -94,7 +90,7 @@ fn long_planted_bugs_are_caught_within_twenty_runs() {
     for bug in bugs() {
         let check = |seed: u64, options: &str| {
             let seed = 1_000 * seed;
-            run(
+            run_words(
                 &folder,
                 &format!("check --store {bug} --seed {seed} --shrink-for 0s --verbose{options}"),
             )
@@ -191,7 +187,7 @@ fn versions_timestamps_and_regions_in_a_history_are_checked() {
             .map(|line| line.to_string() + "\n")
             .collect();
         fs::write(folder.join("h.jsonl"), lines.concat()).unwrap();
-        run(&folder, "verify h.jsonl --verbose").expect(code, &[words]);
+        run_words(&folder, "verify h.jsonl --verbose").expect(code, &[words]);
     }
 }
 
@@ -399,7 +395,7 @@ fn each_scene_shows_what_it_tells() {
             ),
             ("contention", &["mvcc_snapshot"]),
         ] {
-            run(
+            run_words(
                 &folder,
                 &format!("demo --store raft --nodes {nodes} --scene {scene}"),
             )

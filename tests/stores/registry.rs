@@ -17,7 +17,7 @@ use sibcheck_checkers::{
 use sibcheck_reports as reports;
 use sibcheck_stores::Store;
 
-use crate::support::{Said, bugs::measured_bugs, empty_folder, of_each, search, sibcheck};
+use crate::support::{bugs::measured_bugs, empty_folder, of_each, run_args, search};
 
 #[test]
 fn a_planted_bug_is_caught_saved_replayed_and_merged_under_its_name() {
@@ -33,7 +33,7 @@ fn a_planted_bug_is_caught_saved_replayed_and_merged_under_its_name() {
     of_each(&search::sample(bugs.len().div_ceil(2), bugs), |store| {
         let (name, breaks) = (store.to_string(), store.breaks().unwrap().name());
         let folder = empty_folder(&format!("registry-{}", name.replace(':', "-")));
-        let run = |words: &[&str]| Said::by(&mut sibcheck(&folder, words));
+        let run = |words: &[&str]| run_args(&folder, words);
         let check = ["check", "--store", &name, "--seed", "1", "--runs", "200"];
         // Findings about transactions go by the names of their anomalies.
         let breaks = if store.dialect().is_some() {

@@ -2,15 +2,11 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use std::{fs, path::Path};
+use std::fs;
 
 use serde_json::{Value as Json, json};
 
-use crate::support::{Said, empty_folder, search, sibcheck};
-
-fn run(folder: &Path, line: &str) -> Said {
-    Said::by(&mut sibcheck(folder, &line.split(' ').collect::<Vec<_>>()))
-}
+use crate::support::{empty_folder, run_words, search};
 
 fn controls_hold_exactly_their_levels(seed: u64, runs: u64) {
     let folder = empty_folder(&format!("transactions-controls-{runs}"));
@@ -27,7 +23,7 @@ fn controls_hold_exactly_their_levels(seed: u64, runs: u64) {
         ),
         ("serializable", json!(["strict-serializable"]), json!([])),
     ] {
-        let said = run(
+        let said = run_words(
             &folder,
             &format!("check --store txn:{store} --seed {seed} --runs {runs} --format json"),
         )
@@ -55,7 +51,7 @@ fn long_each_control_holds_exactly_its_levels() {
 fn a_write_skew_is_shrunk_saved_drawn_and_replayed() {
     let folder = empty_folder("transactions-skew");
     let check = "check --store txn:snapshot-isolation --claim serializable --max-txn-length 6 --seed 1 --verbose";
-    run(&folder, check).expect(
+    run_words(&folder, check).expect(
         1,
         &[
             "G2-item",
@@ -89,10 +85,10 @@ fn a_write_skew_is_shrunk_saved_drawn_and_replayed() {
         "replay history.jsonl",
         "verify history.jsonl",
     ] {
-        run(&saved, line).expect(1, &["G2-item"]);
+        run_words(&saved, line).expect(1, &["G2-item"]);
     }
-    run(&saved, "verify history.jsonl --claim snapshot-isolation").expect(0, &[]);
-    run(&saved, "verify history.jsonl --strongest").expect(
+    run_words(&saved, "verify history.jsonl --claim snapshot-isolation").expect(0, &[]);
+    run_words(&saved, "verify history.jsonl --strongest").expect(
         0,
         &[
             "holds strong-snapshot-isolation",
@@ -109,7 +105,7 @@ fn a_write_skew_is_shrunk_saved_drawn_and_replayed() {
             read("plan.json").replace(from, to),
         )
         .unwrap();
-        run(&saved, "replay edited.json").expect(2, &[error]);
+        run_words(&saved, "replay edited.json").expect(2, &[error]);
     }
 }
 
@@ -132,20 +128,20 @@ fn options_of_transactions_are_refused_elsewhere() {
         ),
         ("node --store txn:serializable", "is not served"),
     ] {
-        run(&folder, line).expect(2, &[error]);
+        run_words(&folder, line).expect(2, &[error]);
     }
 }
 
 #[test]
 fn a_result_folder_is_judged_by_the_level_of_its_run() {
     let folder = empty_folder("transactions-folder");
-    run(
+    run_words(
         &folder,
         "generate list-append --transactions 500 -o history.edn",
     )
     .expect(0, &[]);
-    run(&folder, "verify history.edn").expect(0, &["holds strict-serializable"]);
-    run(
+    run_words(&folder, "verify history.edn").expect(0, &["holds strict-serializable"]);
+    run_words(
         &folder,
         "generate list-append --transactions 500 --broken -o history.edn",
     )
@@ -159,10 +155,10 @@ fn a_result_folder_is_judged_by_the_level_of_its_run() {
             format!("lein run test -w txn-list-append --bin node {options}\n"),
         )
         .unwrap();
-        run(&folder, "verify .").expect(code, &[words]);
+        run_words(&folder, "verify .").expect(code, &[words]);
     }
     for format in ["html", "junit", "markdown", "json", "github"] {
-        run(
+        run_words(
             &folder,
             &format!("verify history.edn --claim strict-serializable --format {format}"),
         )
@@ -235,7 +231,7 @@ fn small_files_are_judged_as_their_options_say() {
         (&plume, "--initial 1", 2, "leave --initial and --null out"),
     ] {
         fs::write(folder.join("h"), text).unwrap();
-        run(&folder, &format!("verify h {options} --verbose")).expect(code, &[words]);
+        run_words(&folder, &format!("verify h {options} --verbose")).expect(code, &[words]);
     }
 }
 
@@ -299,14 +295,14 @@ fn plain_registers_are_checked_for_sessions_and_causality() {
             format!("{header}\n{}\n", lines.join("\n")),
         )
         .unwrap();
-        let junit = run(&folder, "verify h.jsonl --claim session --format junit");
+        let junit = run_words(&folder, "verify h.jsonl --claim session --format junit");
         assert_eq!(
             junit.stdout.contains("<failure"),
             codes[3] == 1,
             "{junit:?}"
         );
         for (claim, code) in claims.into_iter().zip(codes) {
-            let said = run(
+            let said = run_words(
                 &folder,
                 &format!("verify h.jsonl --claim {claim} --verbose"),
             )

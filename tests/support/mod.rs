@@ -4,6 +4,9 @@
 
 pub(crate) mod blocks;
 pub(crate) mod bugs;
+pub(crate) mod histories;
+#[cfg(target_os = "linux")]
+pub(crate) mod namespaces;
 pub(crate) mod runs;
 pub(crate) mod search;
 pub(crate) mod skip;
@@ -23,6 +26,12 @@ use std::{
 
 pub(crate) use skip::skip;
 
+/// The root of the repository.
+pub(crate) const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+
+/// The folder of the node programs that only tests use.
+pub(crate) const TEST_NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/nodes");
+
 /// Arguments that check the node that a test wrote into its folder. A seed must follow.
 pub(crate) const CHECK_NODE: [&str; 6] = [
     "check",
@@ -36,12 +45,33 @@ pub(crate) const CHECK_NODE: [&str; 6] = [
 /// Arguments for a test of how small a plan gets. Under the usual time limit, that depends on the machine's speed.
 pub(crate) const SHRINK_FULLY: [&str; 2] = ["--shrink-for", "10m"];
 
+/// [`ROOT`] as a path.
+pub(crate) fn root() -> &'static Path {
+    Path::new(ROOT)
+}
+
 /// An empty folder of the test's own.
 pub(crate) fn empty_folder(name: &str) -> PathBuf {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name);
     let _ = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder).unwrap();
     folder
+}
+
+/// A new folder with these files, each given by its path and its text.
+pub(crate) fn project(name: &str, files: &[(&str, &str)]) -> PathBuf {
+    let folder = empty_folder(&format!("project-{name}"));
+    for (file, text) in files {
+        let path = folder.join(file);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+    folder
+}
+
+/// Parses a file of JSON.
+pub(crate) fn read_json(path: &Path) -> serde_json::Value {
+    serde_json::from_slice(&fs::read(path).unwrap()).unwrap()
 }
 
 /// The results in a folder of results, without its `.gitignore`.
@@ -85,6 +115,11 @@ pub(crate) fn stdout(output: &Output) -> String {
 /// What was written to stderr.
 pub(crate) fn stderr(output: &Output) -> String {
     String::from_utf8(output.stderr.clone()).unwrap()
+}
+
+/// Bytes as text, in which what is not UTF-8 is replaced.
+pub(crate) fn lossy_text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into_owned()
 }
 
 /// Compiles a program. Without the compiler, prints a message and returns false.
@@ -218,11 +253,11 @@ pub(crate) fn check_test_node(folder: &Path, node: &str, options: &str) -> Said 
 /// As `check_test_node`, from any seed.
 pub(crate) fn check_test_node_from(seed: u64, folder: &Path, node: &str, options: &str) -> Said {
     let seed = seed.to_string();
-    let nodes = shell_words::quote(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/nodes"));
+    let nodes = shell_words::quote(TEST_NODES);
     let bin = format!("python3 -B {nodes}/{node}");
     let mut arguments = vec!["check", "--bin", &bin, "--seed", &seed];
     arguments.extend(options.split_whitespace());
-    Said::by(&mut sibcheck(folder, &arguments))
+    run_args(folder, &arguments)
 }
 
 /// Replays a plan of `tests/fixtures/plans/known-bugs/` on a program. Its command line starts at the root of the repository.
@@ -230,7 +265,7 @@ pub(crate) fn replay_saved(plan: &str, bin: &str) -> Said {
     let results = empty_folder(&format!("saved-{plan}"));
     let plan = format!("tests/fixtures/plans/known-bugs/{plan}.json");
     let replay = ["replay", &plan, "--bin", bin, "--results"];
-    Said::by(sibcheck(env!("CARGO_MANIFEST_DIR").as_ref(), &replay).arg(results))
+    Said::by(sibcheck(root(), &replay).arg(results))
 }
 
 /// A Python adapter that, in quick runs, gets no scripts with many replicas. Those take most of the time of a check.
@@ -243,15 +278,24 @@ pub(crate) fn with_few_replicas(adapter: &str) -> String {
 pub(crate) fn storage_project(name: &str) -> PathBuf {
     let folder = empty_folder(name);
     for file in ["storage.py", "event_loop.py"] {
-        fs::copy(
-            Path::new(env!("CARGO_MANIFEST_DIR"))
-                .join("tests/fixtures/nodes")
-                .join(file),
-            folder.join(file),
-        )
-        .unwrap();
+        fs::copy(Path::new(TEST_NODES).join(file), folder.join(file)).unwrap();
     }
     folder
+}
+
+/// Runs the command of [`sibcheck`] to its end.
+pub(crate) fn run_args(folder: &Path, arguments: &[&str]) -> Said {
+    Said::by(&mut sibcheck(folder, arguments))
+}
+
+/// As [`run_args`], with the arguments in one line. It is split at each space, and has no quoting.
+pub(crate) fn run_words(folder: &Path, line: &str) -> Said {
+    run_args(folder, &line.split(' ').collect::<Vec<_>>())
+}
+
+/// Runs a script of [`shell`] to its end.
+pub(crate) fn run_script(folder: &Path, script: &str) -> Said {
+    Said::by(&mut shell(folder, script))
 }
 
 /// Runs `sibcheck` in a folder, with arguments as a shell would split them.
@@ -336,7 +380,7 @@ pub(crate) fn of_each<T: Sync>(all: &[T], asked: impl Fn(&T) + Sync) {
 
 /// The README and the pages of the manual.
 pub(crate) fn manual() -> Vec<PathBuf> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let root = root();
     let (mut pages, mut folders) = (vec![root.join("README.md")], vec![root.join("docs")]);
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder).unwrap() {
@@ -362,7 +406,7 @@ pub(crate) fn test_stored(kind: &str, class: &str) {
                 &format!("tests/fixtures/stored/test_{kind}.py"),
                 class,
             ])
-            .current_dir(env!("CARGO_MANIFEST_DIR"))
+            .current_dir(ROOT)
             .env("PATH", path())
             .env("SIBCHECK", env!("CARGO_BIN_EXE_sibcheck"));
         Said::by(&mut python).expect(0, &[]);

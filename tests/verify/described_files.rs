@@ -1,6 +1,6 @@
 //! A file that the user describes gets a verdict only once each of its fields is accounted for.
 
-use crate::verify::interpretations::{edn, verify, verify_confirmed};
+use crate::support::histories::{edn, verify, verify_confirmed};
 
 #[test]
 fn a_field_without_a_role_must_be_confirmed() {

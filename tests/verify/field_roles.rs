@@ -1,6 +1,6 @@
 //! `verify` takes the user's roles of fields, and tries those that unused fields may have.
 
-use crate::verify::interpretations::{edn, verify};
+use crate::support::histories::{edn, verify};
 
 #[test]
 fn an_unrelated_number_is_no_result_of_a_counter() {

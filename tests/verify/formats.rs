@@ -4,15 +4,15 @@
 
 use std::{
     fs,
-    path::{Path, PathBuf},
+    path::PathBuf,
     process::{Command, Output},
 };
 
 use serde_json::{Value as Json, json};
 
-use crate::support::{code, stderr, stdout};
+use crate::support::{code, root, stderr, stdout};
 
-fn sibcheck(arguments: &[&str]) -> Output {
+fn output_of(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_sibcheck"))
         .args(arguments)
         .env_remove("NO_COLOR")
@@ -21,7 +21,7 @@ fn sibcheck(arguments: &[&str]) -> Output {
 }
 
 fn sample(name: &str) -> String {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("checkers/tests/checkers/samples");
+    let folder = root().join("checkers/tests/checkers/samples");
     folder.join(name).display().to_string()
 }
 
@@ -69,7 +69,7 @@ fn every_format_is_found_out_and_judged() {
             ],
         ),
     ] {
-        let output = sibcheck(&["verify", "--verbose", &sample(name)]);
+        let output = output_of(&["verify", "--verbose", &sample(name)]);
         assert_eq!(
             code(&output),
             exit,
@@ -84,7 +84,7 @@ fn every_format_is_found_out_and_judged() {
                 .join(" ");
             assert!(text.contains(word), "{name}: {word:?} is missing: {text}");
         }
-        let output = sibcheck(&["verify", "--format", "json", &sample(name)]);
+        let output = output_of(&["verify", "--format", "json", &sample(name)]);
         assert_eq!(code(&output), exit, "{name}");
         let report: Json = serde_json::from_slice(&output.stdout).unwrap();
         assert_eq!(report["schema_version"], 2);
@@ -104,17 +104,16 @@ fn every_format_is_found_out_and_judged() {
 
 #[test]
 fn several_files_are_judged_and_the_worst_decides() {
-    let output = sibcheck(&["verify", &sample("keyed.edn"), &sample("register.log")]);
+    let output = output_of(&["verify", &sample("keyed.edn"), &sample("register.log")]);
     assert_eq!(code(&output), 0, "{}", stderr(&output));
     assert_eq!(stdout(&output).matches("VALID").count(), 2);
-    let own = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("corpora/histories/one-write-tells-nothing.jsonl");
+    let own = root().join("corpora/histories/one-write-tells-nothing.jsonl");
     let files = [
         "not-there.edn",
         &own.display().to_string(),
         &sample("register.edn"),
     ];
-    let output = sibcheck(&["verify", files[0], files[1], files[2]]);
+    let output = output_of(&["verify", files[0], files[1], files[2]]);
     assert_eq!(code(&output), 1);
     assert!(stderr(&output).contains("not-there.edn"));
     assert!(stdout(&output).contains("UNKNOWN") && stdout(&output).contains("VIOLATED"));
@@ -134,7 +133,7 @@ fn several_files_make_one_document() {
     ];
     let mut arguments = vec!["verify", "--format", "json"];
     arguments.extend(files.iter().map(String::as_str));
-    let output = sibcheck(&arguments);
+    let output = output_of(&arguments);
     assert_eq!(code(&output), 1);
     let report: Json = serde_json::from_slice(&output.stdout).unwrap();
     let told = report["files"].as_array().unwrap();
@@ -152,7 +151,7 @@ fn several_files_make_one_document() {
         "{error}"
     );
     for (file, words) in [(&files[0], "not-there.edn"), (&files[1], "is a folder")] {
-        let output = sibcheck(&["verify", "--format", "json", file]);
+        let output = output_of(&["verify", "--format", "json", file]);
         assert_eq!(code(&output), 2);
         assert!(stderr(&output).contains(words), "{}", stderr(&output));
         let report: Json = serde_json::from_slice(&output.stdout).unwrap();
@@ -167,7 +166,7 @@ fn replay_names_what_it_could_not_read() {
         env!("CARGO_MANIFEST_DIR"),
         "/corpora/histories/one-write-tells-nothing.jsonl"
     );
-    let output = sibcheck(&["replay", "--format", "json", "not-there.jsonl", own]);
+    let output = output_of(&["replay", "--format", "json", "not-there.jsonl", own]);
     assert_eq!(code(&output), 2);
     let report: Json = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(report["cases"][0]["path"], own);
@@ -178,7 +177,7 @@ fn replay_names_what_it_could_not_read() {
 #[test]
 fn what_is_in_doubt_names_the_option_that_decides() {
     let doubtful = sample("outside/keyed-or-not.edn");
-    let output = sibcheck(&["verify", &doubtful]);
+    let output = output_of(&["verify", &doubtful]);
     assert_eq!(code(&output), 3);
     assert!(
         stderr(&output).contains("--keyed yes"),
@@ -187,18 +186,18 @@ fn what_is_in_doubt_names_the_option_that_decides() {
     );
     let keyed = sample("outside/keyed.json");
     for (says, exit) in [("yes", 0), ("no", 1)] {
-        let output = sibcheck(&["verify", "--keyed", says, &keyed]);
+        let output = output_of(&["verify", "--keyed", says, &keyed]);
         assert_eq!(code(&output), exit, "{says}: {}", stdout(&output));
     }
     let delete = sample("outside/delete-then-empty.jsonl");
-    let output = sibcheck(&["verify", &delete]);
+    let output = output_of(&["verify", &delete]);
     assert_eq!(code(&output), 0);
     assert!(
         stdout(&output).contains("--tombstones"),
         "{}",
         stdout(&output)
     );
-    let output = sibcheck(&["verify", "--tombstones", "shown", &delete]);
+    let output = output_of(&["verify", "--tombstones", "shown", &delete]);
     assert_eq!(code(&output), 1, "{}", stdout(&output));
 }
 
@@ -219,9 +218,9 @@ fn a_search_that_ends_early_names_its_budget() {
     let text = lines.join("\n");
     fs::write(&path, text).unwrap();
     let name = path.display().to_string();
-    assert_eq!(code(&sibcheck(&["verify", &name])), 0);
+    assert_eq!(code(&output_of(&["verify", &name])), 0);
     for option in ["--budget-steps", "--budget-bytes"] {
-        let output = sibcheck(&["verify", option, "8", &name]);
+        let output = output_of(&["verify", option, "8", &name]);
         assert_eq!(code(&output), 3, "{option}: {}", stdout(&output));
         assert!(stdout(&output).contains(option), "{}", stdout(&output));
     }
@@ -233,7 +232,7 @@ fn what_was_readable_is_judged_and_the_fault_is_told() {
     let path = temporary("cut-off.edn");
     fs::write(&path, &whole[..whole.len() - 20]).unwrap();
     let name = path.display().to_string();
-    let output = sibcheck(&["verify", &name]);
+    let output = output_of(&["verify", &name]);
     assert_eq!(code(&output), 2, "{}", stdout(&output));
     assert!(stdout(&output).starts_with("UNKNOWN") || stdout(&output).starts_with("VALID"));
     let told = stderr(&output);
@@ -242,12 +241,12 @@ fn what_was_readable_is_judged_and_the_fault_is_told() {
         "{told}"
     );
     // It has no final reads.
-    let output = sibcheck(&["verify", "--claim", "eventual", &sample("register.edn")]);
+    let output = output_of(&["verify", "--claim", "eventual", &sample("register.edn")]);
     assert_eq!(code(&output), 3);
-    let output = sibcheck(&["verify", "--claim", "causal", &sample("register.edn")]);
+    let output = output_of(&["verify", "--claim", "causal", &sample("register.edn")]);
     assert_eq!(code(&output), 0, "{}", stderr(&output));
     fs::write(&path, "hello\n").unwrap();
-    let output = sibcheck(&["verify", &name]);
+    let output = output_of(&["verify", &name]);
     assert_eq!(code(&output), 2);
     assert!(
         stderr(&output).contains("no known format begins like this"),
@@ -275,10 +274,10 @@ fn generated_registers_have_their_verdict() {
         (&["--broken"], 1),
         (&["--unknown", "50", "--broken"], 1),
     ] {
-        let output = sibcheck(&[&generate[..], &[path.as_str()], more].concat());
+        let output = output_of(&[&generate[..], &[path.as_str()], more].concat());
         assert_eq!(code(&output), 0, "{}", stderr(&output));
         let written = fs::read(&path).unwrap();
-        let verify = sibcheck(&["verify", &path]);
+        let verify = output_of(&["verify", &path]);
         assert_eq!(
             code(&verify),
             exit,
@@ -286,7 +285,7 @@ fn generated_registers_have_their_verdict() {
             stdout(&verify),
             stderr(&verify)
         );
-        let again = sibcheck(&[&generate[..8], more].concat());
+        let again = output_of(&[&generate[..8], more].concat());
         assert!(again.stdout == written, "the same seed, the same bytes");
     }
 }
@@ -323,8 +322,8 @@ fn generated_registers_are_judged_in_every_form() {
                 "-o",
                 &file,
             ];
-            assert_eq!(code(&sibcheck(&[&shape, broken].concat())), 0);
-            let judged = sibcheck(&["verify", &file]);
+            assert_eq!(code(&output_of(&[&shape, broken].concat())), 0);
+            let judged = output_of(&["verify", &file]);
             assert_eq!(code(&judged), exit, "{form}: {}", stdout(&judged));
         }
     }

@@ -2,15 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use std::fs;
-
-use crate::support::{Said, empty_folder, run_line};
-
-fn verify(name: &str, history: &str, flags: &str) -> Said {
-    let folder = empty_folder(&format!("jepsen-{name}"));
-    fs::write(folder.join("history"), history).unwrap();
-    run_line(&folder, &format!("verify history {flags}"))
-}
+use crate::support::histories::verify;
 
 const EVENTS: [[&str; 4]; 10] = [
     [":nemesis", ":info", ":pause", "nil"],

@@ -1,6 +1,6 @@
 //! `verify` reads the layouts that recorders commonly have.
 
-use crate::verify::interpretations::{edn, verify};
+use crate::support::histories::{edn, verify};
 
 #[test]
 fn ordinary_layouts_get_their_verdict() {

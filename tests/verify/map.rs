@@ -4,10 +4,7 @@
 
 use std::{fmt::Write, fs};
 
-use crate::{
-    support::{Said, empty_folder, have, run_line},
-    verify::interpretations::verify,
-};
+use crate::support::{Said, empty_folder, have, histories::verify, run_line};
 
 fn mapped(text: &str, filter: &str) -> Said {
     verify(

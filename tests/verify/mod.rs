@@ -3,7 +3,7 @@
 mod described_files;
 mod field_roles;
 mod formats;
-pub(crate) mod interpretations;
+mod interpretations;
 mod jepsen;
 mod join;
 mod layouts;

@@ -4,7 +4,7 @@
 
 use std::fmt::Write;
 
-use crate::verify::interpretations::{edn, verify, verify_confirmed};
+use crate::support::histories::{edn, verify, verify_confirmed};
 
 #[test]
 fn models_keep_what_they_have_seen() {

@@ -4,9 +4,9 @@
 
 use std::fmt::Write;
 
-use crate::{
-    support::search,
-    verify::interpretations::{edn, verify},
+use crate::support::{
+    histories::{edn, verify},
+    search,
 };
 
 #[test]

@@ -1,6 +1,6 @@
 //! Built-in models check conditions on existence, special versions, and the limits of reads.
 
-use crate::verify::interpretations::{edn, verify};
+use crate::support::histories::{edn, verify};
 
 #[test]
 fn each_condition_is_seen_to_hold_and_to_fail() {

@@ -6,9 +6,10 @@ use std::fs;
 
 use sibcheck::testing::Check;
 
-use crate::{
-    support::{empty_folder, run_line},
-    verify::interpretations::{edn, verify},
+use crate::support::{
+    empty_folder,
+    histories::{edn, verify},
+    run_line,
 };
 
 #[test]

@@ -1,14 +1,14 @@
 //! A result of a write that has two readings is a question, which one option settles either way.
 
-use crate::{
-    support::Said,
-    verify::interpretations::{edn, verify},
+use crate::support::{
+    Said,
+    histories::{edn, verify},
 };
 
 const OLD_VALUES: &str = "--model revisioned --convention returns-old-value,usual";
 
 /// Checks a table with these further columns, whose rows follow each other.
-fn check(columns: &str, rows: &str, flags: &str) -> Said {
+fn verify_table(columns: &str, rows: &str, flags: &str) -> Said {
     let mut lines = vec![format!("start,end,op,{columns}")];
     let rows = rows.split(' ').zip(0..);
     lines.extend(rows.map(|(row, at)| format!("{},{},{row}", 2 * at, 2 * at + 1)));
@@ -37,8 +37,9 @@ fn a_change_that_only_returns_zero_may_have_missed() {
             "add,5,0 contains,5,1",
         ),
     ] {
-        let check =
-            |rows, more: &str| check("value,result", rows, &format!("--model {model} {more}"));
+        let check = |rows, more: &str| {
+            verify_table("value,result", rows, &format!("--model {model} {more}"))
+        };
         check(right, "").expect(0, &[]);
         check(wrong, "").expect(3, &[convention]);
         check(wrong, &format!("--convention {convention},usual")).expect(1, &[]);
@@ -52,7 +53,7 @@ fn a_refusal_that_has_found_an_unwritten_value_is_a_question() {
     for flags in ["--field cas:replaced-value=result", OLD_VALUES] {
         let check = |found: &str, more: &str| {
             let rows = format!("put,1,,, put,2,1,, cas,4,{found},9,false get,,2,,");
-            check(
+            verify_table(
                 "value,result,expected,swapped",
                 &rows,
                 &format!("{flags} {more}"),
@@ -79,7 +80,7 @@ fn a_refusal_that_has_found_an_unwritten_value_is_a_question() {
 #[test]
 fn a_tag_belongs_to_one_value() {
     let check = |rows, more: &str| {
-        check(
+        verify_table(
             "value,if_match,etag",
             rows,
             &format!("--model revisioned {more}"),
@@ -110,7 +111,7 @@ fn a_tag_belongs_to_one_value() {
 fn a_refusal_has_found_a_value_of_its_own_key() {
     for (found, code) in [("c", 0), ("b", 1), ("a", 3)] {
         let rows = format!("put,k,a,, put,l,b,, put,l,c,b, setnx,l,d,{found},412");
-        check(
+        verify_table(
             "key,value,result,code",
             &rows,
             &format!("{OLD_VALUES} --field status=code"),
@@ -166,7 +167,7 @@ fn a_filled_flag_does_not_hide_the_old_value_of_a_put() {
     for (found, code) in [("2", 0), ("3", 1)] {
         let rows = format!("put,2,,false swap,6,{found},false get,6,,false");
         let flags = "--function put=swap --field swap:replaced-value=prev";
-        check("value,prev,swapped", &rows, flags).expect(code, &[]);
+        verify_table("value,prev,swapped", &rows, flags).expect(code, &[]);
     }
 }
 
@@ -209,7 +210,7 @@ fn a_rejected_put_has_found_a_value() {
     let flags = "--field put:replaced-value=prev --outcome put:rejected=code=busy";
     for (found, code) in [("3", 0), ("2", 1), ("7", 3), ("6", 0), ("", 0)] {
         let rows = format!("put,2,, put,3,2, put,6,{found},busy get,3,,");
-        check("value,prev,code", &rows, flags).expect(code, &[]);
+        verify_table("value,prev,code", &rows, flags).expect(code, &[]);
     }
 }
 
@@ -219,14 +220,15 @@ fn an_outcome_among_the_results_of_appends_leaves_their_lengths() {
         let flags = format!("--model stream --convention usual --outcome {outcome}=result={sign}");
         for (second, code) in [(2, 0), (1, 1)] {
             let rows = format!("append,a,1 append,b,{second} length,,2 append,c,{sign}");
-            check("value,result", &rows, &flags).expect(code, &[]);
+            verify_table("value,result", &rows, &flags).expect(code, &[]);
         }
     }
 }
 
 #[test]
 fn the_results_of_appends_may_be_status_codes() {
-    let check = |rows: &str| check("value,result", rows, "--model stream --convention usual");
+    let check =
+        |rows: &str| verify_table("value,result", rows, "--model stream --convention usual");
     check("append,a,201 append,b,200 length,,2").expect(0, &[]);
     check("append,a,201 append,b,200 length,,1").expect(1, &[]);
     check("append,a,1 append,b,200 length,,2").expect(1, &[]);
@@ -241,7 +243,7 @@ fn tags_start_again_only_after_a_delete_of_their_key() {
         ("put,k,a,x put,k,b,y delete,l,, put,k,c,x", 1),
         ("put,k,a,x delete,k,, put,k,b,x put,k,c,y put,k,d,x", 1),
     ] {
-        check("key,value,etag", rows, flags).expect(code, &[]);
+        verify_table("key,value,etag", rows, flags).expect(code, &[]);
     }
     // The delete overlaps a put, or has timed out long before.
     for delete in ["5,7,delete,,", "0,,delete,,"] {
@@ -256,7 +258,7 @@ fn tags_start_again_only_after_a_delete_of_their_key() {
 fn a_read_may_return_only_a_version() {
     let check = |rows: &str, more: &str| {
         let flags = format!("--model revisioned --function get=head {more}");
-        check("value,version", rows, &flags)
+        verify_table("value,version", rows, &flags)
     };
     let declared = "--convention reads-omit-values";
     let right = "head,, put,a,1 head,,1 put,b,2 get,b,2 head,,2";
@@ -297,7 +299,7 @@ fn a_set_that_returns_nothing_may_still_reject() {
         ("add,a,Exists contains,a,,false", 1),
         ("add,a, remove,a, remove,a, remove,a,404", 1),
     ] {
-        check("value,error,result", rows, flags).expect(code, &[]);
+        verify_table("value,error,result", rows, flags).expect(code, &[]);
     }
 }
 
@@ -339,7 +341,7 @@ fn a_tag_of_digits_may_stand_for_an_absent_key() {
 fn a_star_may_be_no_condition() {
     let check = |name: &str, more: &str| {
         let flags = format!("--model revisioned --field condition={name} {more}");
-        check(&format!("value,{name}"), "put,a,* put,b,* get,b,", &flags)
+        verify_table(&format!("value,{name}"), "put,a,* put,b,* get,b,", &flags)
     };
     check("tag", "").expect(3, &["star-is-any"]);
     check("tag", "--convention star-is-any").expect(0, &[]);
@@ -352,13 +354,13 @@ fn the_field_of_a_condition_may_have_the_version_of_a_read() {
     let flags = "--model revisioned --field condition=old --field version=old --field version=next --convention usual";
     for (read, code) in [(2, 0), (3, 1)] {
         let rows = format!("put,a,0,1 put,b,1,2 get,b,{read},");
-        check("value,old,next", &rows, flags).expect(code, &[]);
+        verify_table("value,old,next", &rows, flags).expect(code, &[]);
     }
 }
 
 #[test]
 fn a_test_for_a_key_is_read_like_a_get() {
-    let check = |rows| check("value,result,version", rows, "--model revisioned");
+    let check = |rows| verify_table("value,result,version", rows, "--model revisioned");
     check("contains,,true, put,a,,1").expect(3, &["preloaded"]);
     check("put,a,,1 put,b,,2 contains,,true,2").expect(0, &[]);
     check("put,a,,1 put,b,,2 contains,,true,1").expect(1, &[]);
@@ -371,7 +373,7 @@ fn a_test_for_a_key_is_read_like_a_get() {
 #[test]
 fn an_empty_condition_may_require_an_empty_stream() {
     let check = |rows, more: &str| {
-        check(
+        verify_table(
             "value,if_version,status",
             rows,
             &format!("--model stream {more}"),
@@ -390,7 +392,7 @@ fn an_empty_condition_may_require_an_empty_stream() {
 #[test]
 fn a_described_file_needs_a_role_for_a_field_that_other_objects_know() {
     let check = |more: &str| {
-        check(
+        verify_table(
             "value,amount",
             "put,1, put,2,7 get,2,",
             &format!("--function put=put {more}"),
@@ -406,7 +408,8 @@ fn appends_may_return_any_code_of_success() {
     for code in [200, 202] {
         for (length, exit) in [(2, 0), (1, 1)] {
             let rows = format!("append,a,{code} append,b,{code} length,,{length}");
-            check("value,result", &rows, "--model stream --convention usual").expect(exit, &[]);
+            verify_table("value,result", &rows, "--model stream --convention usual")
+                .expect(exit, &[]);
         }
     }
 }
@@ -415,13 +418,13 @@ fn appends_may_return_any_code_of_success() {
 fn a_violation_says_how_rejections_and_versions_were_read() {
     let full = |outcome: &str| {
         let flags = format!("--model set --outcome {outcome}=error=Full");
-        check("value,error", "add,a, add,b,Full read,[\"a\"],", &flags)
+        verify_table("value,error", "add,a, add,b,Full read,[\"a\"],", &flags)
     };
     full("rejected").expect(1, &["--outcome failed=PATH=TEXT"]);
     full("failed").expect(0, &[]);
     let stream = |more: &str| {
         let flags = format!("--model stream {more}");
-        check("value,if_version", "append,a,1 append,b,2", &flags)
+        verify_table("value,if_version", "append,a,1 append,b,2", &flags)
     };
     stream("").expect(1, &["versions-from-two"]);
     stream("--convention versions-from-two").expect(0, &[]);
@@ -431,7 +434,7 @@ fn a_violation_says_how_rejections_and_versions_were_read() {
 fn a_position_that_is_no_offset_is_refused() {
     let check = |from: &str, more: &str| {
         let rows = format!("append,a, read,[\"a\"],{from}");
-        check("value,from", &rows, &format!("--model stream {more}"))
+        verify_table("value,from", &rows, &format!("--model stream {more}"))
     };
     for from in ["-1", "0001_0002"] {
         check(from, "").expect(2, &["--field ignore=PATH"]);
@@ -443,7 +446,7 @@ fn a_position_that_is_no_offset_is_refused() {
 fn versions_may_restart_after_a_delete_that_returns_one() {
     let check = |more: &str| {
         let rows = "put,a,1 put,b,2 delete,,2 put,c,1 get,c,1";
-        check(
+        verify_table(
             "value,revision",
             rows,
             &format!("--model revisioned {more}"),
@@ -458,7 +461,7 @@ fn versions_may_restart_after_a_delete_that_returns_one() {
 fn an_outcome_for_one_name_comes_before_that_for_its_synonyms() {
     let rows = "change,w,false put,x,true put,y,false get,,y";
     let roles = "--model revisioned --function put=change --field if-present=op=change";
-    let check = |more: &str| check("value,result", rows, &format!("{roles} {more}"));
+    let check = |more: &str| verify_table("value,result", rows, &format!("{roles} {more}"));
     let rejected = "--outcome change:rejected=result=false";
     check(&format!("--outcome put:ok=result=false {rejected}")).expect(0, &[]);
     check(rejected).expect(1, &[]);
@@ -511,7 +514,7 @@ fn check_records(records: &[String], flags: &str) -> Said {
 fn the_sizes_of_one_function_do_not_excuse_the_answers_of_another() {
     let check = |removed: &str, flags: &str| {
         let rows = format!("add,7,1 add,8,2 add,8,2 remove,6,false remove,{removed},true");
-        check("value,result", &rows, &format!("--model set {flags}"))
+        verify_table("value,result", &rows, &format!("--model set {flags}"))
     };
     check("7", "").expect(3, &["add:ignore=result"]);
     for (removed, code) in [("7", 0), ("9", 1)] {

@@ -5,10 +5,7 @@
 
 use std::{fs, path::Path};
 
-use crate::{
-    libraries::hosts::project,
-    support::{Said, have, shell},
-};
+use crate::support::{Said, have, project, run_script};
 
 /// Unique ids. They lack the node's name until `broken` is false, and a lock until `racy` is.
 const IDS: &str = r#"
@@ -72,10 +69,6 @@ public class Clock {
 }
 "#;
 
-fn run(folder: &Path, script: &str) -> Said {
-    Said::by(&mut shell(folder, script))
-}
-
 /// The commands behind these labels, each of which the report must have.
 fn commands(report: &Said, labels: &[&str]) -> Vec<String> {
     let command = |label: &&str| {
@@ -89,16 +82,16 @@ fn commands(report: &Said, labels: &[&str]) -> Vec<String> {
 
 /// Runs a check, and then the commands of its report and its kept case, before and after each edit.
 fn follow(folder: &Path, check: &str, labels: &[&str], edits: &[(&str, i32)]) -> Said {
-    let report = run(folder, check).expect(1, &[]);
+    let report = run_script(folder, check).expect(1, &[]);
     let mut all = commands(&report, labels);
     let keep = &commands(&report, &["keep "])[0];
-    run(folder, keep).expect(0, &["it fails"]);
+    run_script(folder, keep).expect(0, &["it fails"]);
     let (selection, _) = keep.rsplit_once(' ').unwrap();
     all.push(selection.replace("sibcheck keep", "sibcheck replay"));
     for (edit, code) in [("true", 1)].iter().chain(edits) {
-        run(folder, edit).expect(0, &[]);
+        run_script(folder, edit).expect(0, &[]);
         for command in &all {
-            run(folder, command).expect(*code, &[]);
+            run_script(folder, command).expect(*code, &[]);
         }
     }
     report
@@ -142,7 +135,7 @@ fn of_a_race_also_after_an_added_print() {
 #[test]
 fn of_a_server() {
     let options = "--nodes 2 --faults none --network namespaces --time virtual --shrink-for 0s";
-    if have("unshare") && run(Path::new("."), "unshare -rn true || exit 1").code == Some(0) {
+    if have("unshare") && run_script(Path::new("."), "unshare -rn true || exit 1").code == Some(0) {
         follow_program("fix-server", "broken", options, &[FIX]);
     }
 }
@@ -187,11 +180,11 @@ fn of_a_library_with_random_numbers() {
 fn of_a_store() {
     let folder = project("fix-store", &[]);
     let check = "sibcheck check --store faulty:last-writer-wins --seed 1";
-    let replay = &commands(&run(&folder, check).expect(1, &[]), &["replay "])[0];
-    run(&folder, replay).expect(1, &[]);
+    let replay = &commands(&run_script(&folder, check).expect(1, &[]), &["replay "])[0];
+    run_script(&folder, replay).expect(1, &[]);
     let fix = r#"sed -i 's/"faulty:last-writer-wins"/"versioned"/' sibcheck-results/*/plan.json"#;
-    run(&folder, fix).expect(0, &[]);
-    run(&folder, replay).expect(0, &[]);
+    run_script(&folder, fix).expect(0, &[]);
+    run_script(&folder, replay).expect(0, &[]);
 }
 
 #[test]
@@ -204,10 +197,10 @@ fn of_a_history() {
         )
     };
     let folder = project("fix-history", &[("history", &history("fail"))]);
-    let refusal = run(&folder, "sibcheck verify history").expect(2, &[]);
+    let refusal = run_script(&folder, "sibcheck verify history").expect(2, &[]);
     let options = &commands(&refusal, &["a filter to start from:"])[0];
     let verify = format!("sibcheck verify history --initial null {options}");
-    run(&folder, &verify).expect(1, &["Aborted read"]);
+    run_script(&folder, &verify).expect(1, &["Aborted read"]);
     fs::write(folder.join("history"), history("ok")).unwrap();
-    run(&folder, &verify).expect(0, &[]);
+    run_script(&folder, &verify).expect(0, &[]);
 }

@@ -12,23 +12,21 @@ use std::{
 
 use serde_json::Value as Json;
 
-use crate::support::{self, CHECK_NODE, Said, have, of_each, search};
-
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+use crate::support::{CHECK_NODE, ROOT, Said, TEST_NODES, have, of_each, root, run_args, search};
 
 /// Runs `sibcheck` in an empty folder of the test's own.
-fn sibcheck(name: &str, arguments: &[&str]) -> Said {
-    Said::by(&mut support::sibcheck(&folder(name), arguments))
+fn run_in(name: &str, arguments: &[&str]) -> Said {
+    run_args(&lasting_folder(name), arguments)
 }
 
-fn folder(name: &str) -> PathBuf {
+fn lasting_folder(name: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("first-hour-{name}"));
     let _ = fs::create_dir_all(&folder);
     folder
 }
 
 fn node(name: &str) -> String {
-    format!("python3 {ROOT}/tests/fixtures/nodes/{name}")
+    format!("python3 {TEST_NODES}/{name}")
 }
 
 /// Half of all programs die of a request that they do not know.
@@ -51,7 +49,7 @@ fn maelstroms_workloads_are_found_out() {
         let bin = node(&format!("workloads.py {workload}"));
         let brief = ["--nodes", "1", "--runs", "1", "--leave-out", "all"];
         let check = [&["check", "--bin", &bin][..], &brief].concat();
-        let said = sibcheck(&format!("workloads-{workload}"), &check);
+        let said = run_in(&format!("workloads-{workload}"), &check);
         said.expect(0, &[&format!("dialect {workload},")]);
     });
 }
@@ -76,7 +74,7 @@ for line in sys.stdin:
     answer["in_reply_to"] = body["msg_id"]
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": answer}), flush=True)
 "#;
-    fs::write(folder("uncoded").join("node.py"), text).unwrap();
+    fs::write(lasting_folder("uncoded").join("node.py"), text).unwrap();
     let check = [
         "check",
         "--bin",
@@ -86,7 +84,7 @@ for line in sys.stdin:
         "--runs",
         "1",
     ];
-    sibcheck("uncoded", &check).expect(0, &["dialect echo,"]);
+    run_in("uncoded", &check).expect(0, &["dialect echo,"]);
 }
 
 #[test]
@@ -94,9 +92,13 @@ fn a_program_that_dies_at_its_start_is_told_once_and_first() {
     if !have("python3") {
         return;
     }
-    fs::write(folder("start").join("node.py"), "import no_such_module\n").unwrap();
+    fs::write(
+        lasting_folder("start").join("node.py"),
+        "import no_such_module\n",
+    )
+    .unwrap();
     let bin = "python3 node.py";
-    let said = sibcheck("start", &["check", "--bin", bin]);
+    let said = run_in("start", &["check", "--bin", bin]);
     assert_eq!(said.code, Some(4), "{said:?}");
     let told = said.stderr.matches("ModuleNotFoundError").count();
     assert_eq!(
@@ -109,7 +111,7 @@ fn a_program_that_dies_at_its_start_is_told_once_and_first() {
         &["check", "--bin", bin, "--dialect", "vc"][..],
         &["conform", "--bin", bin, "--dialect", "vc"],
     ] {
-        let said = sibcheck("start", command);
+        let said = run_in("start", command);
         assert_eq!(said.code, Some(4), "{said:?}");
         assert_eq!(said.stdout.matches("ModuleNotFoundError").count(), 1);
         assert!(!said.stdout.contains("unsupported"), "{said:?}");
@@ -118,7 +120,7 @@ fn a_program_that_dies_at_its_start_is_told_once_and_first() {
 
 #[test]
 fn what_answers_nothing_is_told_in_few_lines() {
-    let said = sibcheck(
+    let said = run_in(
         "cat",
         &["check", "--bin", "cat", "--response-timeout-ms", "50"],
     );
@@ -132,14 +134,14 @@ fn what_answers_nothing_is_told_in_few_lines() {
 
 #[test]
 fn a_folder_and_a_command_without_quotes_are_told_as_such() {
-    let said = sibcheck("folder", &["check", "--bin", ROOT]);
+    let said = run_in("folder", &["check", "--bin", ROOT]);
     assert_eq!(said.code, Some(2), "{said:?}");
     assert!(said.stderr.contains("it is a folder"), "{said:?}");
     for command in [
         &["check", "--bin", "python3", "x.py", "--seed", "1"][..],
         &["conform", "--bin", "python3", "x.py"],
     ] {
-        let said = sibcheck("quotes", command);
+        let said = run_in("quotes", command);
         assert_eq!(said.code, Some(2), "{said:?}");
         let hint = "a command of several words is given in quotes: --bin 'python3 x.py'";
         assert!(said.stderr.contains(hint), "{said:?}");
@@ -179,7 +181,7 @@ fn a_program_that_reads_the_report_always_gets_one_document() {
         (&["replay", "--format", "json", &history], 2),
         (&["replay", "--format", "json", "."], 3),
     ] {
-        let said = sibcheck("document", command);
+        let said = run_in("document", command);
         assert_eq!(said.code, Some(code), "{command:?}: {said:?}");
         let document: Json = serde_json::from_str(&said.stdout).unwrap();
         assert_eq!(document["schema_version"], 2, "{document:#}");
@@ -203,19 +205,19 @@ fn how_many_runs_and_nodes_there_are_is_said() {
         "--runs",
         "1,2,3,4,5",
     ];
-    let said = sibcheck("runs", &too_many);
+    let said = run_in("runs", &too_many);
     assert_eq!(said.code, Some(2), "{said:?}");
     let told = "5 numbers, and there are 3 fault levels (no faults, reordering, partitions)";
     assert!(said.stderr.contains(told), "{said:?}");
     // The result of a run depends only on its seed, not on what ended the check.
-    let timed = sibcheck(
+    let timed = run_in(
         "runs",
         &[&store[..], &["--seed", "5", "--for", "300ms"]].concat(),
     );
     assert_eq!(timed.code, Some(0), "{timed:?}");
     let (_, runs) = timed.stdout.split_once("--runs ").unwrap();
     let runs = runs.split_whitespace().next().unwrap();
-    let again = sibcheck(
+    let again = run_in(
         "runs",
         &[&store[..], &["--seed", "5", "--runs", runs]].concat(),
     );
@@ -225,7 +227,7 @@ fn how_many_runs_and_nodes_there_are_is_said() {
         .filter(|line| !line.starts_with("to search for longer"));
     assert!(results.eq(again.stdout.lines()), "{timed:?} {again:?}");
     let both = [&store[..], &["--for", "1h", "--runs", "5"]].concat();
-    sibcheck("runs", &both).expect(0, &["VALID", "5 runs on"]);
+    run_in("runs", &both).expect(0, &["VALID", "5 runs on"]);
     if have("python3") {
         let bin = node("gossip_store.py");
         let claimed = ["check", "--bin", &bin, "--seed", "1", "--claim", "eventual"];
@@ -238,7 +240,7 @@ fn how_many_runs_and_nodes_there_are_is_said() {
             "--ops",
             "20",
         ];
-        let said = sibcheck("runs", &[&claimed[..], &brief].concat());
+        let said = run_in("runs", &[&claimed[..], &brief].concat());
         assert_eq!(said.code, Some(0), "{said:?}");
         let told =
             "nodes       3, as --claim eventual needs replicas; use --nodes N for another number";
@@ -253,7 +255,7 @@ fn each_store_is_run_as_often_as_the_command_says() {
     let stores = ["--store", "versioned", "--store", "dotted"];
     let check = |flags: &[&str]| {
         let all = [&["check", "--verbose", "--seed", "5"], &stores[..], flags].concat();
-        sibcheck("each-store", &all)
+        run_in("each-store", &all)
     };
     let runs = |said: &Said| -> Vec<String> {
         let rows = said.stdout.lines();
@@ -286,13 +288,13 @@ fn a_program_that_is_not_there_is_wrong_usage_everywhere() {
             &["conform", "--bin", program, "--dialect", "vc"],
             &["replay", "--bin", program, &plan],
         ] {
-            sibcheck("not-there", command).expect(2, &["cannot start"]);
+            run_in("not-there", command).expect(2, &["cannot start"]);
         }
     }
     for dialect in ["no-such-dialect", "no-such-file.toml"] {
         for command in ["check", "conform"] {
             let asked = [command, "--bin", "true", "--dialect", dialect];
-            sibcheck("not-there", &asked).expect(2, &[dialect]);
+            run_in("not-there", &asked).expect(2, &[dialect]);
         }
     }
 }
@@ -330,7 +332,7 @@ fn handlers_that_race_are_seen_in_bursts_only() {
     if !have("python3") {
         return;
     }
-    fs::write(folder("race").join("node.py"), RACING_NODE).unwrap();
+    fs::write(lasting_folder("race").join("node.py"), RACING_NODE).unwrap();
     let check = [&CHECK_NODE[..], &["3"]].concat();
     // Virtual time preempts a thread only at a system call, and this race has none.
     let brief = [
@@ -345,9 +347,9 @@ fn handlers_that_race_are_seen_in_bursts_only() {
         "--shrink-for",
         "0s",
     ];
-    let one_by_one = sibcheck("race", &[&check[..], &brief, &["--runs", "2"]].concat());
+    let one_by_one = run_in("race", &[&check[..], &brief, &["--runs", "2"]].concat());
     assert_eq!(one_by_one.code, Some(0), "{one_by_one:?}");
-    let bursts = sibcheck(
+    let bursts = run_in(
         "race",
         &[&check[..], &brief, &["--runs", "1,8", "--bursts"]].concat(),
     );
@@ -363,7 +365,7 @@ fn handlers_that_race_are_seen_in_bursts_only() {
         &["--runs", "1,8", "--bursts", "--format", "json"],
     ]
     .concat();
-    let json = sibcheck("race", &json);
+    let json = run_in("race", &json);
     assert!(
         json.stdout
             .contains("--keys 1 --leave-out all --time lockstep --bursts"),
@@ -389,7 +391,7 @@ fn handlers_that_race_are_seen_in_bursts_only() {
         "--leave-out",
         "all",
     ];
-    let holds = sibcheck(
+    let holds = run_in(
         "race",
         &[&correct[..], &three, &["--faults", "none"]].concat(),
     );
@@ -398,11 +400,11 @@ fn handlers_that_race_are_seen_in_bursts_only() {
 
 #[test]
 fn what_a_fuzzer_left_is_replayed() {
-    let artifacts = folder("artifacts").join("fuzz/artifacts/protocol_decode");
+    let artifacts = lasting_folder("artifacts").join("fuzz/artifacts/protocol_decode");
     fs::create_dir_all(&artifacts).unwrap();
     fs::write(artifacts.join("crash-0123"), b"{\"src\":").unwrap();
     let crash = "fuzz/artifacts/protocol_decode/crash-0123";
-    let said = sibcheck("artifacts", &["replay", crash]);
+    let said = run_in("artifacts", &["replay", crash]);
     assert_eq!(said.code, Some(0), "{said:?}");
     assert!(said.stdout.contains("ok    protocol_decode"), "{said:?}");
 }
@@ -412,12 +414,11 @@ fn a_second_init_ok_is_seen() {
     if !have("python3") {
         return;
     }
-    let text =
-        fs::read_to_string(Path::new(ROOT).join("tests/fixtures/nodes/gossip_store.py")).unwrap();
+    let text = fs::read_to_string(root().join("tests/fixtures/nodes/gossip_store.py")).unwrap();
     let once = "send(src, type=\"init_ok\", in_reply_to=mid)";
     let twice = text.replace(once, &format!("{once}; {once}"));
     assert_ne!(text, twice);
-    fs::write(folder("twice").join("node.py"), twice).unwrap();
+    fs::write(lasting_folder("twice").join("node.py"), twice).unwrap();
     let check = [&CHECK_NODE[..], &["1"]].concat();
     let brief = [
         "--runs",
@@ -428,12 +429,12 @@ fn a_second_init_ok_is_seen() {
         "--leave-out",
         "all",
     ];
-    let tolerant = sibcheck("twice", &[&check[..], &brief].concat());
+    let tolerant = run_in("twice", &[&check[..], &brief].concat());
     assert_eq!(tolerant.code, Some(0), "{tolerant:?}");
     assert!(
         tolerant.stdout.contains("requests answered more than once"),
         "{tolerant:?}"
     );
-    let strict = sibcheck("twice", &[&check[..], &brief, &["--strict"]].concat());
+    let strict = run_in("twice", &[&check[..], &brief, &["--strict"]].concat());
     assert_eq!(strict.code, Some(4), "{strict:?}");
 }

@@ -4,21 +4,9 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a panic fails the test")]
 #![cfg(unix)]
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-    process::Command,
-};
+use std::{fs, path::Path, process::Command};
 
-use crate::support;
-
-fn folder(name: &str) -> PathBuf {
-    support::empty_folder(&format!("files-{name}"))
-}
-
-fn sibcheck(folder: &Path) -> Command {
-    support::sibcheck(folder, &[])
-}
+use crate::support::{self, empty_folder, sibcheck};
 
 fn inside(folder: &Path) -> Vec<String> {
     let entries = fs::read_dir(folder).unwrap();
@@ -31,7 +19,7 @@ fn inside(folder: &Path) -> Vec<String> {
 #[test]
 #[cfg(target_os = "linux")]
 fn what_has_no_end_is_refused_with_its_bound() {
-    let folder = folder("endless");
+    let folder = empty_folder("files-endless");
     for kind in ["dialect.toml", "plan.json", "case.txt", "history.jsonl"] {
         std::os::unix::fs::symlink("/dev/zero", folder.join(kind)).unwrap();
     }
@@ -50,7 +38,7 @@ fn what_has_no_end_is_refused_with_its_bound() {
         (&["verify", "history.jsonl"], "no known format"),
         (&["replay", "history.jsonl"], "no known format"),
     ] {
-        let output = sibcheck(&folder).args(arguments).output().unwrap();
+        let output = sibcheck(&folder, &[]).args(arguments).output().unwrap();
         let said = support::stderr(&output);
         assert_eq!(output.status.code(), Some(2), "{arguments:?}: {said}");
         assert!(said.contains(bound), "{arguments:?}: {said}");
@@ -60,9 +48,9 @@ fn what_has_no_end_is_refused_with_its_bound() {
 #[test]
 #[cfg(target_os = "linux")]
 fn a_full_disk_leaves_no_file_that_looks_whole() {
-    let folder = folder("full");
+    let folder = empty_folder("files-full");
     for what in ["register", "siblings"] {
-        let output = sibcheck(&folder)
+        let output = sibcheck(&folder, &[])
             .args(["generate", what, "--output", "/dev/full"])
             .output()
             .unwrap();
@@ -87,7 +75,7 @@ fn a_full_disk_leaves_no_file_that_looks_whole() {
     }
     // An existing file stays unchanged.
     fs::write(folder.join("history"), "before").unwrap();
-    let output = sibcheck(&folder)
+    let output = sibcheck(&folder, &[])
         .args([
             "generate",
             "siblings",
@@ -111,12 +99,12 @@ fn a_full_disk_leaves_no_file_that_looks_whole() {
 
 #[test]
 fn results_that_cannot_be_written_are_told_before_anything_starts() {
-    let folder = folder("results");
+    let folder = empty_folder("files-results");
     fs::write(folder.join("file"), "").unwrap();
     for results in ["file", "file/below", "/dev/null", "/proc/results"] {
         let bin = "sh -c 'touch started; cat > /dev/null'";
         for what in [&["--bin", bin, "--dialect", "vc"][..], &["--runs", "1"]] {
-            let output = sibcheck(&folder)
+            let output = sibcheck(&folder, &[])
                 .args(["check", "--results", results])
                 .args(what)
                 .output()
@@ -136,7 +124,7 @@ fn results_that_cannot_be_written_are_told_before_anything_starts() {
 #[test]
 #[cfg(target_os = "linux")]
 fn a_replay_on_a_node_that_fails_leaves_nothing_in_the_temporary_folder() {
-    let folder = folder("replay");
+    let folder = empty_folder("files-replay");
     let temporary = folder.join("tmp");
     fs::create_dir_all(&temporary).unwrap();
     let check = "check --bin false --dialect vc --seed 1 --runs 1 --ops 3 --leave-out all";
@@ -170,7 +158,7 @@ fn a_replay_on_a_node_that_fails_leaves_nothing_in_the_temporary_folder() {
 #[test]
 #[cfg(target_os = "linux")]
 fn a_conform_that_fails_leaves_nothing_in_the_temporary_folder() {
-    let folder = folder("conform");
+    let folder = empty_folder("files-conform");
     let temporary = folder.join("tmp");
     fs::create_dir_all(&temporary).unwrap();
     fs::write(folder.join("case.txt"), "nonsense\n").unwrap();
@@ -185,7 +173,7 @@ fn a_conform_that_fails_leaves_nothing_in_the_temporary_folder() {
         &["--bin", "false", "--dialect", "vc"],
         &["--bin", "sh -c 'echo no; exit 1'", "--dialect", "vc"],
     ] {
-        let output = sibcheck(&folder)
+        let output = sibcheck(&folder, &[])
             .arg("conform")
             .args(arguments)
             .env("TMPDIR", &temporary)

@@ -6,20 +6,16 @@
 
 use std::{
     env, fs,
-    path::{Path, PathBuf},
+    path::Path,
     process::{Command, Output},
 };
 
 use serde_json::Value as Json;
 
-use crate::support;
+use crate::support::{self, empty_folder};
 
 /// A name that a shell would split and expand without quotes.
 const NAME: &str = "a 'b' \"c\" $(touch acted) `touch acted` $HOME & ; # é";
-
-fn folder(name: &str) -> PathBuf {
-    support::empty_folder(&format!("commands-{name}"))
-}
 
 /// Runs a printed command with a shell, in the same folder.
 fn paste(folder: &Path, command: &str) -> Output {
@@ -46,8 +42,8 @@ fn behind<'r>(report: &'r str, words: &str) -> &'r str {
 /// Runs all commands in the reports of a violation, for people and for programs, and checks that each shows the
 /// same finding.
 fn assert_repeats(folder: &Path, arguments: &[&str]) {
-    let report = &sibcheck(folder, arguments);
-    let json = sibcheck(folder, &[arguments, &["--format", "json"]].concat());
+    let report = &stdout_of(folder, arguments);
+    let json = stdout_of(folder, &[arguments, &["--format", "json"]].concat());
     let json: Json = serde_json::from_str(&json).unwrap();
     let name = report.lines().nth(1).and_then(|line| line.split_once(':'));
     let Some((name, _)) = name.filter(|_| report.contains("VIOLATED")) else {
@@ -70,14 +66,14 @@ fn assert_repeats(folder: &Path, arguments: &[&str]) {
     assert!(!folder.join("acted").exists(), "{report}");
 }
 
-fn sibcheck(folder: &Path, arguments: &[&str]) -> String {
+fn stdout_of(folder: &Path, arguments: &[&str]) -> String {
     let mut command = support::sibcheck(folder, arguments);
     support::stdout(&command.env("COLUMNS", "100").output().unwrap())
 }
 
 #[test]
 fn commands_of_a_store_can_be_pasted() {
-    let folder = folder("store");
+    let folder = empty_folder("commands-store");
     let store = "faulty:last-writer-wins";
     let arguments = [
         "check",
@@ -100,7 +96,7 @@ fn commands_of_a_program_can_be_pasted() {
     if !support::have("python3") {
         return;
     }
-    let folder = folder("program");
+    let folder = empty_folder("commands-program");
     let node = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/tests/fixtures/nodes/gossip_store.py"

@@ -3,19 +3,11 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a panic fails the test")]
 
-use std::{fs, path::Path};
+use std::fs;
 
-use crate::support::{Said, empty_folder, have, search, sibcheck};
+use crate::support::{empty_folder, have, root, run_args, search, sibcheck};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus};
 use sibcheck_reports::FORMATS;
-
-fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-}
-
-fn said(folder: &Path, words: &[&str]) -> Said {
-    Said::by(&mut sibcheck(folder, words))
-}
 
 #[test]
 fn every_format_is_named_wherever_there_is_a_report() {
@@ -23,7 +15,7 @@ fn every_format_is_named_wherever_there_is_a_report() {
     let readme = fs::read_to_string(root().join("README.md")).unwrap();
     for format in FORMATS {
         for command in ["check", "conform", "replay", "verify"] {
-            let help = said(&folder, &[command, "--help"]).stdout;
+            let help = run_args(&folder, &[command, "--help"]).stdout;
             let row = format!("- {}:", format.name);
             assert!(help.contains(&row), "{command}: {help}");
         }
@@ -72,7 +64,7 @@ fn a_junit_report_of_a_history_is_good_only_with_exit_code_0() {
             &["--claim", "linearizable"],
         ] {
             let words = [&["verify", "--format", "junit", file][..], flags].concat();
-            let said = said(&folder, &words);
+            let said = run_args(&folder, &words);
             let (cases, passed) = cases(&said.stdout);
             assert!(!cases.is_empty());
             assert_eq!(passed, said.code == Some(0), "{words:?}: {said:?}");
@@ -90,7 +82,7 @@ fn nothing_passes_beside_a_violation_in_a_junit_report() {
     let folder = empty_folder("formats-violated");
     let words = "check --store faulty:reconcile-one-parent --seed 3 --runs 200 --format junit";
     let words: Vec<&str> = words.split(' ').collect();
-    let (cases, _) = cases(&said(&folder, &words).stdout);
+    let (cases, _) = cases(&run_args(&folder, &words).stdout);
     let passed = |case: &&TestCase| matches!(case.status, TestCaseStatus::Success { .. });
     assert_eq!(cases.iter().filter(passed).count(), 0, "{cases:?}");
 }
@@ -105,7 +97,7 @@ fn a_case_that_is_not_judged_does_not_pass_in_a_junit_report() {
     ];
     let case = case.join("\n") + "\n";
     fs::write(folder.join("case.txt"), case).unwrap();
-    let said = said(&folder, &["replay", "case.txt", "--format", "junit"]);
+    let said = run_args(&folder, &["replay", "case.txt", "--format", "junit"]);
     let (cases, _) = cases(&said.stdout);
     assert_eq!(cases.len(), 1, "{said:?}");
     let status = &cases[0].status;
@@ -135,7 +127,7 @@ fn a_junit_report_of_a_check_is_good_only_with_exit_code_0() {
         ("verify nowhere.jsonl", 2, None, Some("readable")),
     ] {
         let words: Vec<&str> = words.split(' ').chain(["--format", "junit"]).collect();
-        let said = said(&folder, &words);
+        let said = run_args(&folder, &words);
         assert_eq!(said.code, Some(code), "{words:?}: {said:?}");
         let (cases, good) = cases(&said.stdout);
         assert_eq!(good, code == 0, "{words:?}: {said:?}");
@@ -159,7 +151,7 @@ fn a_junit_report_of_a_check_is_good_only_with_exit_code_0() {
 fn a_junit_report_tells_of_saved_cases_and_of_demands() {
     let folder = empty_folder("formats-cases");
     let plans = root().join("corpora/plans");
-    let replayed = said(
+    let replayed = run_args(
         &folder,
         &["replay", plans.to_str().unwrap(), "--format", "junit"],
     );
@@ -172,7 +164,7 @@ fn a_junit_report_tells_of_saved_cases_and_of_demands() {
     let nodes = root().join("examples/nodes/python");
     for (node, code) in [("vc_store.py", 0), ("vc_store_lossy.py", 1)] {
         let bin = format!("python3 {}/{node}", nodes.to_str().unwrap());
-        let said = said(&folder, &["conform", "--bin", &bin, "--format", "junit"]);
+        let said = run_args(&folder, &["conform", "--bin", &bin, "--format", "junit"]);
         assert_eq!(said.code, Some(code), "{said:?}");
         let (cases, good) = cases(&said.stdout);
         assert_eq!(good, code == 0);

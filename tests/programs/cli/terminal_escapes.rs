@@ -9,12 +9,7 @@
     reason = "a panic fails the test"
 )]
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-    process::Output,
-    sync::Arc,
-};
+use std::{fs, path::Path, process::Output, sync::Arc};
 
 use serde_json::{Map, Value as Json, json};
 use sibcheck_base::outside;
@@ -28,7 +23,7 @@ use sibcheck_checkers::{
 use sibcheck_importers::import::{Options, import};
 use sibcheck_reports::{FORMATS, Found, Judgement, Page, ReportContent, Source, Verified};
 
-use crate::support::{self, of_each, search};
+use crate::support::{self, empty_folder, of_each, root, search};
 
 /// Text that clears the screen, is green, rings the bell, reverses the direction of text, hides
 /// characters, and begins a new line.
@@ -160,7 +155,7 @@ fn assert_reported(found: Found, source: Option<Source>, whose: &str) {
 
 #[test]
 fn no_name_or_value_of_a_history_acts() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpora/histories");
+    let folder = root().join("corpora/histories");
     let mut judged = 0;
     for entry in fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
@@ -335,11 +330,7 @@ fn nothing_that_others_recorded_acts() {
     assert!(violated >= 5, "{violated}");
 }
 
-fn folder(name: &str) -> PathBuf {
-    support::empty_folder(&format!("outside-{name}"))
-}
-
-fn sibcheck(folder: &Path, colour: bool, arguments: &[&str]) -> Output {
+fn output_with_colour(folder: &Path, colour: bool, arguments: &[&str]) -> Output {
     let colour = ["--color", if colour { "always" } else { "never" }];
     let mut command = support::sibcheck(folder, &colour);
     command.args(arguments).output().unwrap()
@@ -350,7 +341,7 @@ fn sibcheck(folder: &Path, colour: bool, arguments: &[&str]) -> Output {
 #[track_caller]
 fn assert_prints_harmless(folder: &Path, arguments: &[&str]) -> String {
     let colour = !arguments.contains(&"json");
-    let output = sibcheck(folder, colour, arguments);
+    let output = output_with_colour(folder, colour, arguments);
     let mut all = String::new();
     for stream in [&output.stdout, &output.stderr] {
         let text = std::str::from_utf8(stream).unwrap();
@@ -362,8 +353,8 @@ fn assert_prints_harmless(folder: &Path, arguments: &[&str]) -> String {
 
 #[test]
 fn no_file_and_no_name_of_one_acts() {
-    let folder = folder("files");
-    let corpora = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpora");
+    let folder = empty_folder("outside-files");
+    let corpora = root().join("corpora");
     let spoof =
         fs::read_to_string(corpora.join("histories/key-that-spoofs-a-valid.jsonl")).unwrap();
     let case = fs::read_to_string(corpora.join("conformance/vc-write-read.txt")).unwrap();
@@ -447,7 +438,7 @@ fn no_file_and_no_name_of_one_acts() {
 
 #[test]
 fn json_loses_nothing_by_being_harmless() {
-    let folder = folder("json");
+    let folder = empty_folder("outside-json");
     let name = acts();
     let header =
         json!({"sibcheck_history": 1, "origin": "", "tombstones": "shown", "operations": 2});
@@ -456,7 +447,7 @@ fn json_loses_nothing_by_being_harmless() {
     let read = operation(1, "read", json!({"siblings": [], "final": true}));
     let file = format!("{name}.jsonl");
     fs::write(folder.join(&file), format!("{header}\n{write}\n{read}\n")).unwrap();
-    let output = sibcheck(&folder, false, &["verify", "--format", "json", &file]);
+    let output = output_with_colour(&folder, false, &["verify", "--format", "json", &file]);
     let report: Json = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(report["file"], json!(file));
     let violation = &report["verdict"]["violations"][0];
@@ -467,11 +458,8 @@ fn json_loses_nothing_by_being_harmless() {
 
 #[test]
 fn no_dialect_acts() {
-    let folder = folder("dialects");
-    let good = fs::read_to_string(
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/nodes/document_store.toml"),
-    )
-    .unwrap();
+    let folder = empty_folder("outside-dialects");
+    let good = fs::read_to_string(root().join("tests/fixtures/nodes/document_store.toml")).unwrap();
     let quoted = json!(ACTS).to_string().replace("\\u007f", "\u{7f}");
     // TOML allows control characters only in escaped form. Raw ones test its parser's error
     // messages.
@@ -497,7 +485,7 @@ fn no_dialect_acts() {
 
 #[test]
 fn no_argument_acts() {
-    let folder = folder("arguments");
+    let folder = empty_folder("outside-arguments");
     let acts = acts();
     fs::create_dir_all(folder.join(&acts)).unwrap();
     let check = |rest: &[&str]| {
@@ -584,7 +572,7 @@ fn nothing_that_a_program_says_acts() {
     if !support::have("python3") {
         return;
     }
-    let folder = folder("programs");
+    let folder = empty_folder("outside-programs");
     let node = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/tests/fixtures/nodes/hostile.py"

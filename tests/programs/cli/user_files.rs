@@ -21,7 +21,7 @@ const QUICK: &str =
     "--dialect lin-kv --nodes 1 --leave-out all --seed 1 --ops 20 --runs 2 --shrink-for 0s";
 
 /// A folder with the store at a path, and a folder `user` with a file.
-fn project(name: &str, store: &str) -> PathBuf {
+fn guest_project(name: &str, store: &str) -> PathBuf {
     let folder = support::empty_folder(&format!("user-files-{name}"));
     put(
         &folder.join(store),
@@ -46,7 +46,7 @@ fn snapshot(folder: &Path) -> Vec<(PathBuf, u32, i64, Vec<u8>)> {
     files
 }
 
-fn check(folder: &Path, bin: &str, flags: &str) -> Said {
+fn check_quickly(folder: &Path, bin: &str, flags: &str) -> Said {
     run_line(folder, &format!("check --bin '{bin}' {QUICK} {flags}"))
 }
 
@@ -55,7 +55,7 @@ fn no_fault_changes_a_file_that_a_node_has_linked() {
     if !support::have("python3") || !support::has_virtual_time() {
         return;
     }
-    let folder = project("links", "store.py");
+    let folder = guest_project("links", "store.py");
     let user = folder.join("user");
     let before = snapshot(&user);
     let mut faults = FaultName::ALL.map(FaultName::name).to_vec();
@@ -103,7 +103,7 @@ fn nodes_get_copies_of_the_working_directory_without_its_data() {
         return;
     }
     for store in ["store.py", "store/__main__.py"] {
-        let folder = project(&format!("copies-{}", store.len()), store);
+        let folder = guest_project(&format!("copies-{}", store.len()), store);
         put(&folder.join("user/old/log"), b"");
         symlink("user/old", folder.join("data")).unwrap();
         put(&folder.join(".venv/pyvenv.cfg"), b"");
@@ -114,7 +114,7 @@ fn nodes_get_copies_of_the_working_directory_without_its_data() {
             "each node gets its own copy of {}, user; no old data from data",
             store.split('/').next().unwrap()
         );
-        check(&folder, "python3 -S -m store", "--faults none").expect(0, &[&files]);
+        check_quickly(&folder, "python3 -S -m store", "--faults none").expect(0, &[&files]);
         assert_eq!(snapshot(&folder.join("user")), before);
     }
 }
@@ -124,15 +124,15 @@ fn old_data_in_the_working_directory_accuses_no_store() {
     if !support::have("python3") {
         return;
     }
-    let folder = project("old-data", "store.py");
+    let folder = guest_project("old-data", "store.py");
     let script = r#"for key in $(seq 0 20); do echo '{"src":"c","dest":"n1","body":{"type":"write","msg_id":1,"key":'$key',"value":-7}}'; done | SIBCHECK_DATA_DIR=. python3 store.py"#;
     Said::by(&mut support::shell(&folder, script)).expect(0, &["write_ok"]);
     let before = snapshot(&folder.join("data"));
     for bin in ["python3 -S -m store", "python3 -S store.py data"] {
-        check(&folder, bin, "--faults none").expect(0, &["no old data from data"]);
+        check_quickly(&folder, bin, "--faults none").expect(0, &["no old data from data"]);
     }
     // A store that cannot start without the file gets it.
-    check(
+    check_quickly(
         &folder,
         "python3 -S store.py --need=data/log",
         "--faults none",
@@ -146,11 +146,12 @@ fn a_package_manager_does_not_run_nodes_in_the_package() {
     if !support::have("python3") {
         return;
     }
-    let folder = project("package", "store.py");
+    let folder = guest_project("package", "store.py");
     put(&folder.join("package.json"), b"{}");
     let tool = b"while [ ! -e package.json ]; do cd ..; done; exec python3 -S store.py";
     put(&folder.join("tools/npm"), tool);
-    check(&folder, "sh tools/npm start", "--faults none").expect(0, &["copy of package.json"]);
+    check_quickly(&folder, "sh tools/npm start", "--faults none")
+        .expect(0, &["copy of package.json"]);
     assert!(!folder.join("data").exists());
 }
 
@@ -159,9 +160,9 @@ fn corruption_spares_the_copies_of_code() {
     if !support::have("python3") || !support::has_virtual_time() {
         return;
     }
-    let folder = project("code", "store.py");
+    let folder = guest_project("code", "store.py");
     let flags = "--faults corruption --all-faults-at-once --save-first";
-    check(&folder, "python3 -S -m store", flags).expect(0, &[]);
+    check_quickly(&folder, "python3 -S -m store", flags).expect(0, &[]);
     let grep = "grep -rh 'was corrupted' sibcheck-results --include=timeline.txt";
     let flips = Said::by(&mut support::shell(&folder, grep))
         .expect(0, &[])
@@ -177,14 +178,14 @@ fn packages_are_linked_and_large_files_copied_only_if_a_node_needs_them() {
     if !support::have("python3") {
         return;
     }
-    let folder = project("large", "store.py");
+    let folder = guest_project("large", "store.py");
     put(&folder.join("node_modules/left-pad"), b"");
     for (name, length) in [("model", 5 << 20), ("huge", 1 << 30)] {
         let file = fs::File::create(folder.join(name)).unwrap();
         file.set_len(length).unwrap();
     }
     let needing = |file: &str| {
-        check(
+        check_quickly(
             &folder,
             &format!("python3 -S store.py --need={file}"),
             "--faults none",
@@ -200,7 +201,7 @@ fn an_ordinary_user_checks_a_node_with_a_read_only_folder() {
     if !support::have("python3") || !support::has_virtual_time() {
         return;
     }
-    let folder = project("sealed", "store.py");
+    let folder = guest_project("sealed", "store.py");
     let as_user = if rustix::process::geteuid().is_root() {
         "setpriv --bounding-set=-dac_override,-dac_read_search,-fowner"
     } else {

@@ -3,20 +3,17 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use crate::support::{Said, empty_folder, have, run_line, search};
+use crate::support::{ROOT, Said, TEST_NODES, empty_folder, have, run_line, search};
 
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const PLAIN: &str = "--dialect lin-kv --nodes 1 --leave-out all,cas";
 const BRIEF: &str = "check --seed 1 --runs 1 --ops 30 --shrink-for 0s";
 const LONGER: &str = "check --seed 1 --runs 4 --ops 100 --shrink-for 0s";
 
-fn run(command: &str, class: &str, options: &str) -> Said {
+fn run_on_journal(command: &str, class: &str, options: &str) -> Said {
     let folder = empty_folder(&format!("durability-{class}"));
     run_line(
         &folder,
-        &format!(
-            "{command} --bin 'python3 -SB {ROOT}/tests/fixtures/nodes/journals.py {class}' {options}"
-        ),
+        &format!("{command} --bin 'python3 -SB {TEST_NODES}/journals.py {class}' {options}"),
     )
 }
 
@@ -31,22 +28,23 @@ fn a_store_that_syncs_and_forgets_has_one_conditional_finding() {
         ("CannotRestart", PLAIN),
         ("SetIgnoresJournal", "--dialect g-set --nodes 1"),
     ] {
-        let said = run(BRIEF, class, options).expect(3, &["needs the fault crash", "synced"]);
+        let said =
+            run_on_journal(BRIEF, class, options).expect(3, &["needs the fault crash", "synced"]);
         assert_eq!(
             said.stdout.matches("fails only under").count(),
             1,
             "{said:?}"
         );
     }
-    run("init", "IgnoresJournal", PLAIN)
+    run_on_journal("init", "IgnoresJournal", PLAIN)
         .expect(0, &["TODO: add \"crash\"", "TODO: add \"power-loss\""]);
-    run(
+    run_on_journal(
         "fuzz --seed 1 --runs 4 --ops 30 --shrink-for 0s",
         "IgnoresJournal",
         PLAIN,
     )
     .expect(3, &["synced"]);
-    run(BRIEF, "IgnoresJournal", &format!("{PLAIN} --faults none")).expect(0, &[]);
+    run_on_journal(BRIEF, "IgnoresJournal", &format!("{PLAIN} --faults none")).expect(0, &[]);
 }
 
 #[test]
@@ -58,10 +56,10 @@ fn a_lazy_store_passes_and_fails_with_the_printed_flag() {
         ("Lazy", "survive a power loss"),
         ("SyncsOnlyStderr", "survive a restart"),
     ] {
-        let said = run(BRIEF, class, PLAIN).expect(0, &[loss]);
+        let said = run_on_journal(BRIEF, class, PLAIN).expect(0, &[loss]);
         let text = said.unwrapped();
         let (_, rest) = text.split_once("to demand it: --faults ").unwrap();
-        run(
+        run_on_journal(
             BRIEF,
             class,
             &format!("{PLAIN} --faults {}", rest.split(' ').next().unwrap()),
@@ -69,7 +67,7 @@ fn a_lazy_store_passes_and_fails_with_the_printed_flag() {
         .expect(1, &[]);
     }
     assert!(
-        !run(BRIEF, "SyncsAfterResponse", PLAIN)
+        !run_on_journal(BRIEF, "SyncsAfterResponse", PLAIN)
             .expect(0, &["crash"])
             .stdout
             .contains("faults      crash, power-loss")
@@ -112,10 +110,10 @@ fn old_keys_and_long_values_show_a_damaged_file() {
             ),
         ];
         for (class, options, code, words, words_of_control) in search::sample(2, cases) {
-            run(LONGER, class, options).expect(code, words);
-            run(LONGER, "Synced", options).expect(0, words_of_control);
+            run_on_journal(LONGER, class, options).expect(code, words);
+            run_on_journal(LONGER, "Synced", options).expect(0, words_of_control);
         }
-        run(BRIEF, "Set", "--dialect g-set --nodes 1").expect(0, &["crash, power-loss"]);
+        run_on_journal(BRIEF, "Set", "--dialect g-set --nodes 1").expect(0, &["crash, power-loss"]);
     }
 }
 
@@ -125,7 +123,7 @@ fn a_restart_without_a_write_shows_what_was_never_sent() {
         let options =
             "--dialect lin-kv --claim eventual --nodes 3 --leave-out all,cas --faults crash";
         for (class, code) in [("SilentAfterStart", 1), ("GossipsChanges", 0)] {
-            run(LONGER, class, options).expect(code, &[]);
+            run_on_journal(LONGER, class, options).expect(code, &[]);
         }
     }
 }

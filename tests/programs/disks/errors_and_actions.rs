@@ -8,13 +8,14 @@ use std::{fs, path::Path};
 use serde_json::{Value as Json, json};
 use sibcheck::testing::{Check, Dialect, FaultName};
 
-use crate::support::{Said, empty_folder, have, of_each, python, run_line, shell};
+use crate::support::{
+    ROOT, Said, TEST_NODES, empty_folder, have, of_each, python, run_line, run_script,
+};
 
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const PLAN: &str = "sibcheck-results/program-seed-1/plan.json";
 
 fn bin(way: &str) -> String {
-    format!("--bin 'python3 -SB {ROOT}/tests/fixtures/nodes/failing_disk.py {way}'")
+    format!("--bin 'python3 -SB {TEST_NODES}/failing_disk.py {way}'")
 }
 
 fn check_in(folder: &Path, way: &str, flags: &str) -> Said {
@@ -22,7 +23,7 @@ fn check_in(folder: &Path, way: &str, flags: &str) -> Said {
     run_line(folder, &format!("check {} {usual} {flags}", bin(way)))
 }
 
-fn check(way: &str, faults: &str) -> Said {
+fn check_failing_disk(way: &str, faults: &str) -> Said {
     let folder = empty_folder(&format!("internal-{way}-{faults}"));
     check_in(&folder, way, &format!("--faults {faults} --shrink-for 0s"))
 }
@@ -51,8 +52,8 @@ fn each_mistake_is_found_and_its_control_passes() {
         ),
     ];
     of_each(&cases, |(control, mistake, faults, words)| {
-        check(control, faults).expect(0, &["VALID"]);
-        check(mistake, faults).expect(1, &[words]);
+        check_failing_disk(control, faults).expect(0, &["VALID"]);
+        check_failing_disk(mistake, faults).expect(1, &[words]);
     });
 }
 
@@ -67,8 +68,8 @@ fn a_store_is_judged_by_what_a_failed_call_leaves_on_linux() {
         ("reopens", "duplicates", "fsync of log failed with EIO"),
     ];
     of_each(&cases, |(control, mistake, words)| {
-        check(control, "power-loss,disk-error").expect(0, &["VALID"]);
-        check(mistake, "power-loss,disk-error").expect(1, &[words]);
+        check_failing_disk(control, "power-loss,disk-error").expect(0, &["VALID"]);
+        check_failing_disk(mistake, "power-loss,disk-error").expect(1, &[words]);
     });
 }
 
@@ -104,10 +105,7 @@ fn a_rust_test_names_a_disk_fault() {
         return;
     }
     let check = |way: &str| {
-        let node = python(
-            &format!("{ROOT}/tests/fixtures/nodes/failing_disk.py"),
-            &[way],
-        );
+        let node = python(&format!("{TEST_NODES}/failing_disk.py"), &[way]);
         Check::new()
             .seed(1)
             .runs(4)
@@ -129,7 +127,7 @@ fn a_pooled_disk_fault_runs_only_where_it_is_named() {
     let fuzz = |way: &str, faults: &str| {
         fs::write(folder.join("way"), way).unwrap();
         let node = format!(
-            "exec python3 -SB {ROOT}/tests/fixtures/nodes/failing_disk.py $(cat {}/way)",
+            "exec python3 -SB {TEST_NODES}/failing_disk.py $(cat {}/way)",
             folder.display()
         );
         let flags = "--dialect lin-kv --nodes 1 --leave-out all,cas --time virtual --seed 1 --ops 20 --runs 6 --shrink-for 0s";
@@ -140,7 +138,7 @@ fn a_pooled_disk_fault_runs_only_where_it_is_named() {
     };
     fuzz("", "stop,corruption").expect(0, &[]);
     let grep = "grep -rq corruption.: sibcheck-results/corpus";
-    Said::by(&mut shell(&folder, grep)).expect(0, &[]);
+    run_script(&folder, grep).expect(0, &[]);
     fuzz("trusts", "stop").expect(0, &["resuming with"]);
     fuzz("trusts", "stop,corruption").expect(1, &["was corrupted"]);
 }
@@ -161,7 +159,7 @@ fn a_named_fault_must_happen_and_needs_virtual_time() {
     run_line(&folder, &format!("{echo} --faults corruption --time real"))
         .expect(2, &["needs virtual time"]);
     run_line(&folder, "check --faults +disk-error").expect(2, &["is for programs"]);
-    let all = check("swallows", "all").expect(0, &[]);
+    let all = check_failing_disk("swallows", "all").expect(0, &[]);
     assert!(
         all.unwrapped().contains("disk-error, corruption"),
         "{all:?}"
@@ -182,7 +180,8 @@ fn offered_actions_are_used_unless_a_list_leaves_them_out() {
     let replay = |way| run_line(&folder, &format!("replay {} sibcheck-plans", bin(way)));
     replay("keeps").expect(0, &[]);
     replay("").expect(3, &["its action no longer happens"]);
-    check("forgets", "none").expect(0, &[]);
-    check("keeps", "crash,actions").expect(0, &["crash, actions"]);
-    check("refuses", "actions").expect(0, &["the action compact got only errors", "not now"]);
+    check_failing_disk("forgets", "none").expect(0, &[]);
+    check_failing_disk("keeps", "crash,actions").expect(0, &["crash, actions"]);
+    check_failing_disk("refuses", "actions")
+        .expect(0, &["the action compact got only errors", "not now"]);
 }

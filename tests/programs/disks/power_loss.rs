@@ -5,21 +5,19 @@
 
 use std::{fs, path::Path};
 
-use crate::support::{Said, compiled, empty_folder, have, of_each, search, sibcheck};
-
-const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/nodes");
+use crate::support::{Said, TEST_NODES, compiled, empty_folder, have, of_each, run_args, search};
 
 /// Checks registers on one node with these kinds of fault and plain keys and values.
-fn check(name: &str, bin: &str, faults: &str, flags: &[&str]) -> Said {
+fn check_registers(name: &str, bin: &str, faults: &str, flags: &[&str]) -> Said {
     let folder = empty_folder(&format!("power-{name}"));
     let check = ["check", "--bin", bin, "--dialect", "lin-kv", "--nodes", "1"];
     let plain = ["--leave-out", "all", "--seed", "1", "--all-faults-at-once"];
     let words = [&check[..], &plain, &["--faults", faults], flags].concat();
-    Said::by(&mut sibcheck(&folder, &words))
+    run_args(&folder, &words)
 }
 
 fn python(way: &str) -> String {
-    format!("python3 {NODES}/stored_registers.py {way}")
+    format!("python3 {TEST_NODES}/stored_registers.py {way}")
 }
 
 const FLAGS: [&str; 4] = ["--runs", "4", "--shrink-for", "0s"];
@@ -44,7 +42,7 @@ fn what_is_synced_before_it_is_acknowledged_is_not_lost() {
         return;
     }
     of_each(&ways(), |(way, _)| {
-        let said = check(way, &python(way), "power-loss", &FLAGS);
+        let said = check_registers(way, &python(way), "power-loss", &FLAGS);
         assert_eq!(said.code, Some(0), "{said:?}");
     });
 }
@@ -56,15 +54,15 @@ fn what_is_not_synced_before_it_is_acknowledged_is_lost() {
     }
     let faulty: Vec<_> = ways().into_iter().flat_map(|(_, faulty)| faulty).collect();
     of_each(&faulty, |way| {
-        let said = check(way, &python(way), "power-loss", &FLAGS);
+        let said = check_registers(way, &python(way), "power-loss", &FLAGS);
         assert_eq!(said.code, Some(1), "{said:?}");
         assert!(said.stdout.contains("n1 lost power"), "{said:?}");
     });
     // After a crash without a power loss, everything that was written is still there.
-    let killed = check("killed", &python("log-unsynced"), "crash", &["--runs", "6"]);
+    let killed = check_registers("killed", &python("log-unsynced"), "crash", &["--runs", "6"]);
     assert_eq!(killed.code, Some(0), "{killed:?}");
     // The file that replaced the old one is empty. The node cannot read it and dies when it starts.
-    let empty = check("empty", &python("replace-content"), "power-loss", &FLAGS);
+    let empty = check_registers("empty", &python("replace-content"), "power-loss", &FLAGS);
     assert!(matches!(empty.code, Some(1 | 4)), "{empty:?}");
 }
 
@@ -72,17 +70,17 @@ fn what_is_not_synced_before_it_is_acknowledged_is_lost() {
 fn so_it_is_in_go() {
     let folder = empty_folder("power-go-built");
     let built = folder.join("node").display().to_string();
-    let source = format!("{NODES}/stored_registers.go");
+    let source = format!("{TEST_NODES}/stored_registers.go");
     if !compiled("go", &["build", "-o", &built, &source]) {
         return;
     }
-    let correct = check("go", &built, "power-loss", &["--runs", "10"]);
+    let correct = check_registers("go", &built, "power-loss", &["--runs", "10"]);
     assert_eq!(correct.code, Some(0), "{correct:?}");
     let faulty = format!("{built} unsynced");
     let flags = ["--runs", "20", "--shrink-for", "0s"];
-    let found = check("go-unsynced", &faulty, "power-loss", &flags);
+    let found = check_registers("go-unsynced", &faulty, "power-loss", &flags);
     assert_eq!(found.code, Some(1), "{found:?}");
-    let killed = check("go-killed", &faulty, "crash", &["--runs", "6"]);
+    let killed = check_registers("go-killed", &faulty, "crash", &["--runs", "6"]);
     assert_eq!(killed.code, Some(0), "{killed:?}");
 }
 
@@ -93,7 +91,7 @@ fn a_loss_is_saved_and_replayed_and_the_mended_program_passes() {
     }
     let flags = ["--runs", "20", "--shrink-for", "2s"];
     let name = "replayed";
-    let said = check(name, &python("log-unsynced"), "power-loss", &flags);
+    let said = check_registers(name, &python("log-unsynced"), "power-loss", &flags);
     assert_eq!(said.code, Some(1), "{said:?}");
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("power-{name}"));
     let saved = crate::support::results_in(folder.join("sibcheck-results"))
@@ -105,7 +103,7 @@ fn a_loss_is_saved_and_replayed_and_the_mended_program_passes() {
     let plan = plan.display().to_string();
     for (way, code) in [("log-unsynced", 1), ("log", 0)] {
         let replay = ["replay", "--bin", &python(way), &plan];
-        let said = Said::by(&mut sibcheck(&folder, &replay));
+        let said = run_args(&folder, &replay);
         assert_eq!(said.code, Some(code), "{way}: {said:?}");
     }
 }
@@ -114,7 +112,7 @@ fn a_loss_is_saved_and_replayed_and_the_mended_program_passes() {
 fn where_power_cannot_be_lost_that_is_said() {
     let folder = empty_folder("power-refused");
     let store = ["check", "--store", "dotted", "--faults", "power-loss"];
-    let said = Said::by(&mut sibcheck(&folder, &store));
+    let said = run_args(&folder, &store);
     assert_eq!(said.code, Some(2), "{said:?}");
     assert!(
         said.stderr.contains("use --faults crash instead"),
@@ -123,7 +121,7 @@ fn where_power_cannot_be_lost_that_is_said() {
     if !have("python3") {
         return;
     }
-    let said = check(
+    let said = check_registers(
         "lockstep",
         &python("log"),
         "power-loss,clock",

@@ -10,7 +10,7 @@ use std::{
 
 use serde_json::Value as Json;
 
-use crate::support::{Said, compiled, empty_folder, have, path, run_line, search};
+use crate::support::{Said, compiled, empty_folder, have, path, project, run_line, search};
 
 const PYTHON: &str = r#"
 import os
@@ -33,10 +33,8 @@ const JAVASCRIPT: &str = r#"export default {
   },
 };"#;
 
-pub(crate) fn project(name: &str, file: &str, source: &str) -> PathBuf {
-    let folder = empty_folder(&format!("adapters-{name}"));
-    fs::write(folder.join(file), source).unwrap();
-    folder
+pub(crate) fn adapter_project(name: &str, file: &str, source: &str) -> PathBuf {
+    project(&format!("adapters-{name}"), &[(file, source)])
 }
 
 /// Runs the command in a row of a report.
@@ -107,7 +105,7 @@ fn the_printed_commands_fail_until_the_bug_is_fixed() {
             ),
             _ => ("library.py", "from library import *"),
         };
-        let folder = project("commands", library, &source.replace("BUG", bug));
+        let folder = adapter_project("commands", library, &source.replace("BUG", bug));
         fs::write(folder.join(file), adapter).unwrap();
         let said = run_line(
             &folder,
@@ -157,7 +155,7 @@ fn a_hang_and_a_crash_show_their_place() {
             let line = format!(
                 "check --library {file} --seed 1 --jobs 1 --call-timeout 1s --shrink-for 0s"
             );
-            run_line(&project("hang", file, &source), &line).expect(4, &words);
+            run_line(&adapter_project("hang", file, &source), &line).expect(4, &words);
         }
     }
 }
@@ -187,10 +185,10 @@ fn mistakes_in_an_adapter_are_no_findings() {
         ),
         ("max_replicas = 1", 3, "concurrent"),
     ] {
-        let folder = project("mistakes", "a.py", &(PYTHON.replace("BUG", "pass") + more));
+        let folder = adapter_project("mistakes", "a.py", &(PYTHON.replace("BUG", "pass") + more));
         run_line(&folder, "check --library a.py --seed 1 --runs 20").expect(code, &[words]);
     }
-    let folder = project(
+    let folder = adapter_project(
         "closure",
         "a.mjs",
         &JAVASCRIPT.replace(
@@ -213,7 +211,7 @@ fn shards_jobs_and_formats_agree() {
     }
     for (bug, code, words) in [("pass", 0, "60 scripts"), ("return", 1, "3. n")] {
         let (folder, check) = (
-            project("shards", "a.py", &PYTHON.replace("BUG", bug)),
+            adapter_project("shards", "a.py", &PYTHON.replace("BUG", bug)),
             "check --library a.py --seed 1 --runs 60",
         );
         let json = |line: &str| {
@@ -247,7 +245,7 @@ fn fuzz_keeps_a_second_bug_of_the_same_kind() {
         return;
     }
     let source = format!("{PYTHON}def remove(replica, element): pass\n");
-    let folder = project("variants", "a.py", &source.replace("BUG", "return"));
+    let folder = adapter_project("variants", "a.py", &source.replace("BUG", "return"));
     let said = run_line(&folder, "fuzz --library a.py --seed 1 --runs 1000 --jobs 1")
         .expect(1, &["variants"]);
     follow(&folder, &said, "replay ").expect(1, &["must be present", "must be absent"]);
@@ -300,7 +298,7 @@ fn a_host_in_go_is_checked() {
         ("counter > 0", 1),
         ("1/(counter-2) < 9", 4),
     ] {
-        let folder = project(
+        let folder = adapter_project(
             "go",
             "host.go",
             &source.replace("counter > a[actor]", condition),

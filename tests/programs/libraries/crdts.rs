@@ -5,7 +5,7 @@
 use std::{fs, os::unix::fs::PermissionsExt, process::Command};
 
 use crate::{
-    libraries::adapters::{follow, project},
+    libraries::adapters::{adapter_project, follow},
     support::{Said, have, run_line, sibcheck, with_few_replicas},
 };
 
@@ -42,7 +42,7 @@ const BAG: &str = r#"const bag = { model: "opaque", edition: 2, operations: ["ad
 /// Checks an adapter with further lines, for each row of lines, exit code and words of the report.
 fn check_each(file: &str, adapter: &str, rows: &[(&str, i32, &str)]) {
     for (lines, code, words) in rows.iter().filter(|_| have("python3") && have("node")) {
-        let folder = project(file, file, &format!("{adapter}{lines}\n"));
+        let folder = adapter_project(file, file, &format!("{adapter}{lines}\n"));
         let said = run_line(
             &folder,
             &format!("check --library {file} --seed 1 --runs 60 --jobs 1"),
@@ -326,7 +326,7 @@ var Adapter = map[string]any{"model": "counter", "edition": 2, "duplicates": fal
             .filter(|_| have(tool))
         {
             run_line(
-                &project("sum", file, &source.replace("- old", sign)),
+                &adapter_project("sum", file, &source.replace("- old", sign)),
                 &format!("check --library {file} --seed 1 --runs 30"),
             )
             .expect(code, &[]);
@@ -336,7 +336,7 @@ var Adapter = map[string]any{"model": "counter", "edition": 2, "duplicates": fal
 
 #[test]
 fn the_projects_environment_is_used() {
-    let folder = project("environment", "a.py", MAP);
+    let folder = adapter_project("environment", "a.py", MAP);
     let python = folder.join(".venv/bin/python3");
     fs::create_dir_all(python.parent().unwrap()).unwrap();
     fs::write(folder.join(".venv/pyvenv.cfg"), "").unwrap();
@@ -360,7 +360,7 @@ fn no_process_of_an_adapter_is_left() {
         .into_iter()
         .filter(|_| have("python3"))
     {
-        let folder = project("orphans", "a.py", &format!("{MAP}{starts}{end}"));
+        let folder = adapter_project("orphans", "a.py", &format!("{MAP}{starts}{end}"));
         run_line(&folder, "check --library a.py --runs 3 --jobs 1");
         assert!(folder.join("lock").exists());
         Said::by(

@@ -3,6 +3,6 @@
 pub(crate) mod adapters;
 mod clocks;
 mod crdts;
-pub(crate) mod hosts;
+mod hosts;
 mod projects;
 mod wall_clocks;

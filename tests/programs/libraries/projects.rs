@@ -4,10 +4,7 @@
 
 use std::{fs, path::Path, process::Command};
 
-use crate::{
-    libraries::hosts::project,
-    support::{Said, have, path, run_line, sibcheck},
-};
+use crate::support::{Said, have, path, project, run_line, sibcheck};
 
 const SET: &str = r#"
 model, edition, max_replicas = "set", 2, 3
@@ -16,7 +13,7 @@ def add(r, item): r.add(item); return item
 apply, read = add, list
 "#;
 
-fn check(folder: &Path, adapter: &str) -> Said {
+fn check_adapter(folder: &Path, adapter: &str) -> Said {
     run_line(
         folder,
         &format!("check --library {adapter} --seed 1 --runs 30 --jobs 1"),
@@ -60,9 +57,9 @@ public class A {
     );
     let sources = folder.join("core/src/main/java");
     tool(&sources, "javac", &["-d", "../../..", "Outer.java"]).expect(0, &[]);
-    check(&folder, "core/A.java").expect(0, &["VALID"]);
+    check_adapter(&folder, "core/A.java").expect(0, &["VALID"]);
     fs::write(sources.join("Inner.java"), inner.replace("true", "false")).unwrap();
-    check(&folder.join("core"), "A.java").expect(1, &["VIOLATED"]);
+    check_adapter(&folder.join("core"), "A.java").expect(1, &["VIOLATED"]);
 }
 
 #[test]
@@ -110,8 +107,8 @@ var Adapter = map[string]any{"model": "set", "edition": 2, "new": func() *Set { 
             ),
         ],
     );
-    check(&folder, "set/a.go").expect(0, &["VALID"]);
-    check(&folder, "numbered.go").expect(0, &["VALID"]);
+    check_adapter(&folder, "set/a.go").expect(0, &["VALID"]);
+    check_adapter(&folder, "numbered.go").expect(0, &["VALID"]);
 }
 
 #[test]
@@ -120,8 +117,8 @@ fn data_of_an_earlier_script_is_the_error_of_the_adapter() {
     let closed = format!("{named}close = set.clear");
     let folder = project("leftover", &[("a.py", &named), ("b.py", &closed)]);
     if have("python3") {
-        check(&folder, "a.py").expect(2, &["close(replica)"]);
-        check(&folder, "b.py").expect(0, &["VALID"]);
+        check_adapter(&folder, "a.py").expect(2, &["close(replica)"]);
+        check_adapter(&folder, "b.py").expect(0, &["VALID"]);
     }
 }
 
@@ -137,7 +134,7 @@ def save(r): return r[2]
 def load(node, amounts): return [node, 0, amounts]
 "#;
     if have("python3") {
-        check(&project("ids", &[("a.py", adapter)]), "a.py")
+        check_adapter(&project("ids", &[("a.py", adapter)]), "a.py")
             .expect(1, &["if load gets a new name"]);
     }
 }
@@ -171,8 +168,8 @@ fn keeping_all_results_leaves_marks_and_other_adapters_alone() {
         format!("{SET}def add(r, item): assert not r; return apply(r, item)"),
     );
     let folder = project("marks", &[("x/a.py", &loses), ("y/a.py", &throws)]);
-    check(&folder, "x/a.py").expect(1, &[]);
-    check(&folder, "y/a.py").expect(4, &[]);
+    check_adapter(&folder, "x/a.py").expect(1, &[]);
+    check_adapter(&folder, "y/a.py").expect(4, &[]);
     run_line(&folder, "keep --library x/a.py --known sibcheck-results").expect(0, &[]);
     let kept = || {
         fs::read_dir(folder.join("x/a.scripts"))

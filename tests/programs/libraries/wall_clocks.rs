@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use crate::{
-    libraries::adapters::{follow, project},
+    libraries::adapters::{adapter_project, follow},
     support::{have, run_line},
 };
 
@@ -76,9 +76,9 @@ fn check_ties(name: &str, languages: usize, seeds: u64) {
                 "check --library {file} --seed {} --runs 100",
                 1 + seed * 100_000
             );
-            let folder = project(name, file, &source.replace("TIE", right));
+            let folder = adapter_project(name, file, &source.replace("TIE", right));
             run_line(&folder, &check).expect(0, &["local effects (unless local_effect = true)"]);
-            let folder = project(name, file, &source.replace("TIE", wrong));
+            let folder = adapter_project(name, file, &source.replace("TIE", wrong));
             let said = run_line(&folder, &check).expect(1, &["Convergence", "show the same time"]);
             follow(&folder, &said, "replay ").expect(1, &[]);
         }
@@ -98,7 +98,7 @@ fn so_it_is_in_each_language_and_for_each_seed() {
 
 fn check_python(name: &str, source: &str, code: i32, words: &str) {
     if have("python3") {
-        let folder = project(name, "a.py", source);
+        let folder = adapter_project(name, "a.py", source);
         run_line(&folder, "check --library a.py --seed 1 --runs 100").expect(code, &[words]);
     }
 }

@@ -13,7 +13,7 @@ const BROADCAST: &str = r#"--bin "python3 '$ROOT/examples/nodes/python/broadcast
 const ECHO: &str = r#"--bin "python3 '$ROOT/examples/nodes/python/echo.py'" --dialect echo"#;
 const CONTAINER: &str = r#"python3 "$ROOT/tests/fixtures/container.py""#;
 
-fn check(test: &str, prefix: &str, options: &str) -> Said {
+fn check_under(test: &str, prefix: &str, options: &str) -> Said {
     let line = format!(
         r#"{prefix} "$0" check {options} --nodes 3 --seed 1 --runs 1 --ops 20 --faults none --leave-out all --verbose"#
     );
@@ -28,7 +28,7 @@ fn check(test: &str, prefix: &str, options: &str) -> Said {
 #[test]
 fn a_container_has_virtual_time() {
     if have("python3") {
-        check("machine-container", CONTAINER, GOSSIP)
+        check_under("machine-container", CONTAINER, GOSSIP)
             .expect(0, &["time virtual; timers fire about every 250ms"]);
     }
 }
@@ -43,7 +43,7 @@ fn every_format_warns_of_random_addresses() {
         format!("python3 '{root}/examples/nodes/python/gossip_store.py' --send-once --spread 0");
     for format in ["human", "json", "junit", "html", "markdown", "github"] {
         let options = format!("{ECHO} --time virtual --format {format}");
-        check("machine-addresses", CONTAINER, &options).expect(0, &["personality(0x40000)"]);
+        check_under("machine-addresses", CONTAINER, &options).expect(0, &["personality(0x40000)"]);
         let mut replay = Command::new("python3");
         replay
             .args([
@@ -68,7 +68,7 @@ fn without_ptrace_timers_run_in_real_time() {
         return;
     }
     let check = |options: &str| {
-        check(
+        check_under(
             "machine-no-ptrace",
             &format!("{CONTAINER} --without-ptrace"),
             options,
@@ -83,7 +83,7 @@ fn without_ptrace_timers_run_in_real_time() {
 
 #[test]
 fn a_lack_of_descriptors_is_not_blamed_on_the_node() {
-    check(
+    check_under(
         "machine-descriptors",
         "ulimit -n 16;",
         r#"--bin "'$0' node --store dotted""#,
@@ -95,8 +95,8 @@ fn a_lack_of_descriptors_is_not_blamed_on_the_node() {
 fn each_node_may_use_the_descriptors_of_its_own_limit() {
     if have("python3") {
         let node = r#"--bin "python3 '$ROOT/tests/fixtures/nodes/demanding.py' timers 200" --dialect echo --time virtual"#;
-        check("machine-soft-limit", "ulimit -Sn 200;", node).expect(0, &[]);
-        check("machine-hard-limit", "ulimit -n 200;", node)
+        check_under("machine-soft-limit", "ulimit -Sn 200;", node).expect(0, &[]);
+        check_under("machine-hard-limit", "ulimit -n 200;", node)
             .expect(5, &["sibcheck ran out of file descriptors"]);
     }
 }

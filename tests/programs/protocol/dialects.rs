@@ -10,9 +10,7 @@ use std::{fs, path::PathBuf};
 
 use serde_json::Value as Json;
 
-use crate::support::{self, SHRINK_FULLY, Said, of_each, search};
-
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+use crate::support::{self, ROOT, SHRINK_FULLY, Said, TEST_NODES, of_each, run_args, search};
 
 impl Said {
     /// The part of the report that lists the tested invariants.
@@ -43,7 +41,7 @@ impl Place {
     }
 
     fn sibcheck(&self, arguments: &[&str]) -> Said {
-        Said::by(&mut support::sibcheck(&self.0, arguments))
+        run_args(&self.0, arguments)
     }
 
     /// Checks a program with plain keys and values, unless the flags say otherwise.
@@ -68,7 +66,7 @@ fn node(command: &str) -> Option<String> {
     if !support::have("python3") {
         return None;
     }
-    Some(format!("python3 {ROOT}/tests/fixtures/nodes/{command}"))
+    Some(format!("python3 {TEST_NODES}/{command}"))
 }
 
 fn file(name: &str) -> String {

@@ -8,7 +8,7 @@ use std::{fs, path::Path};
 use serde_json::Value as Json;
 use sibcheck_simulator::plans::{SeededChoices, Shape, generate};
 
-use crate::support::{Said, empty_folder, have, of_each, search, sibcheck};
+use crate::support::{Said, empty_folder, have, of_each, run_args, search};
 
 const NODE: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
@@ -16,17 +16,17 @@ const NODE: &str = concat!(
 );
 
 /// Runs a command line in which `NODE` stands for the program with these traits.
-fn run(folder: &Path, line: &str, traits: &str) -> Said {
+fn run_with_traits(folder: &Path, line: &str, traits: &str) -> Said {
     let bin = format!("python3 {NODE} {traits}");
     let words = line.split_whitespace();
     let words: Vec<&str> = words
         .map(|word| if word == "NODE" { &bin } else { word })
         .collect();
-    Said::by(&mut sibcheck(folder, &words))
+    run_args(folder, &words)
 }
 
 /// Checks the program with these traits, with few and small runs unless the options say otherwise.
-fn check(traits: &str, options: &str) -> Said {
+fn check_with_traits(traits: &str, options: &str) -> Said {
     let name: String = [traits, options]
         .concat()
         .chars()
@@ -44,7 +44,7 @@ fn check(traits: &str, options: &str) -> Said {
             line += &[" ", option, " ", value].concat();
         }
     }
-    run(&empty_folder(&format!("conventions-{name}")), &line, traits)
+    run_with_traits(&empty_folder(&format!("conventions-{name}")), &line, traits)
 }
 
 fn first_store(said: &Said) -> Json {
@@ -55,7 +55,7 @@ fn first_store(said: &Said) -> Json {
 fn expect_all(cases: &[(&str, &str, i32, &[&str])]) {
     if have("python3") {
         of_each(cases, |(traits, options, code, words)| {
-            check(traits, options).expect(*code, words);
+            check_with_traits(traits, options).expect(*code, words);
         });
     }
 }
@@ -99,7 +99,7 @@ fn levels_without_messages_to_act_on_get_one_run() {
         return;
     }
     let line = "check --bin NODE --dialect unique-ids --seed 1 --ops 10 --format json";
-    let said = run(&empty_folder("conventions-dormant"), line, "ids").expect(0, &[]);
+    let said = run_with_traits(&empty_folder("conventions-dormant"), line, "ids").expect(0, &[]);
     let rungs = first_store(&said)["program"]["rungs"].take();
     let planned = [0, 1, 2].map(|level| rungs[level]["planned"].as_u64());
     assert!(
@@ -111,7 +111,8 @@ fn levels_without_messages_to_act_on_get_one_run() {
 #[test]
 fn a_refusal_of_every_unknown_request_is_no_further_dialect() {
     if have("python3") {
-        let said = check("ids unavailable", "--faults none").expect(0, &["dialect unique-ids"]);
+        let said = check_with_traits("ids unavailable", "--faults none")
+            .expect(0, &["dialect unique-ids"]);
         assert!(!said.stdout.contains("lin-kv"), "{}", said.stdout);
     }
 }
@@ -290,7 +291,7 @@ fn a_retry_that_is_recognized_by_its_message_id_alone_is_found() {
         "--shrink-for",
         "0s",
     ];
-    Said::by(&mut sibcheck(&empty_folder("conventions-retries"), &check)).expect(
+    run_args(&empty_folder("conventions-retries"), &check).expect(
         1,
         &[
             "(dialect store-retries)",
@@ -326,10 +327,10 @@ fn a_saved_plan_is_replayed_with_its_names() {
     }
     let folder = empty_folder("conventions-replay");
     let check = "check --bin NODE --dialect kafka --seed 1 --ops 30 --shrink-for 0s";
-    run(&folder, check, "kafka leader=n0 first-key").expect(1, &["but the final poll"]);
+    run_with_traits(&folder, check, "kafka leader=n0 first-key").expect(1, &["but the final poll"]);
     let replay = "replay --bin NODE sibcheck-results/program-seed-1/plan.json";
-    run(&folder, replay, "kafka leader=n0 first-key").expect(1, &[]);
-    run(&folder, replay, "kafka leader=n0").expect(0, &[]);
+    run_with_traits(&folder, replay, "kafka leader=n0 first-key").expect(1, &[]);
+    run_with_traits(&folder, replay, "kafka leader=n0").expect(0, &[]);
 }
 
 #[test]
@@ -363,7 +364,8 @@ fn slow_nodes_get_their_time() {
         ),
     ]);
     if have("python3") {
-        let slow = check("kafka slow", "--dialect kafka --nodes 1 --format json").expect(0, &[]);
+        let slow = check_with_traits("kafka slow", "--dialect kafka --nodes 1 --format json")
+            .expect(0, &[]);
         let store = first_store(&slow);
         assert_eq!(store["maelstrom"]["ok_fraction"], 1.0, "{store}");
         assert!(!slow.stdout.contains("no answer in time"), "{store}");
@@ -397,11 +399,11 @@ fn a_second_round_of_final_reads_does_not_hide_a_stale_service() {
     }
     let options = "--runs 20 --faults none --time virtual --format json";
     for traits in ["counter seq-kv", "counter seq-kv buffered"] {
-        let store = first_store(&check(traits, options).expect(1, &[]));
+        let store = first_store(&check_with_traits(traits, options).expect(1, &[]));
         let runs = store["runs"]["valid"].as_u64().unwrap() + 1;
         assert_eq!(store["final_reads"], 3 * runs, "{store}");
     }
-    check("counter seq-kv", "--runs 20 --faults none --time real")
+    check_with_traits("counter seq-kv", "--runs 20 --faults none --time real")
         .expect(1, &["seq-kv returned an old value"]);
 }
 
@@ -457,10 +459,11 @@ fn findings_name_their_causes() {
 fn a_weaker_claim_is_offered_only_if_the_shrunk_run_keeps_it() {
     let folder = empty_folder("conventions-weaker");
     let check = "check --store faulty:stale-leader --seed 11 --runs 1";
-    run(&folder, check, "").expect(1, &["check that with --claim eventual"]);
+    run_with_traits(&folder, check, "").expect(1, &["check that with --claim eventual"]);
     let history = "sibcheck-results/faulty-stale-leader-seed-11/history.jsonl";
     for (claim, code) in [("eventual", 0), ("read-your-writes", 1)] {
-        run(&folder, &format!("verify --claim {claim} {history}"), "").expect(code, &[]);
+        run_with_traits(&folder, &format!("verify --claim {claim} {history}"), "")
+            .expect(code, &[]);
     }
 }
 
@@ -474,7 +477,7 @@ fn costs_do_not_depend_on_the_seed() {
         let line = format!(
             "check --bin NODE --dialect broadcast --seed {seed} --runs 1 --faults none --nodes 3 --ops 40 --limits messages=9 --format json"
         );
-        let store = first_store(&run(&folder, &line, "broadcast").expect(0, &[]));
+        let store = first_store(&run_with_traits(&folder, &line, "broadcast").expect(0, &[]));
         assert_eq!(store["messages"]["between_nodes"], 40, "{store}");
     }
 }
@@ -495,7 +498,7 @@ fn maelstroms_line_is_translated_and_its_figures_are_reported() {
         "ok-fraction 1.000",
         "on 3 nodes",
     ];
-    let said = run(&folder, &line, "").expect(0, &logged);
+    let said = run_with_traits(&folder, &line, "").expect(0, &logged);
     assert!(!said.stderr.contains(r#""event":"sent""#));
     let equivalent = said
         .stdout
@@ -506,7 +509,7 @@ fn maelstroms_line_is_translated_and_its_figures_are_reported() {
         .unwrap();
     let words = shell_words::split(&format!("{equivalent} --format json")).unwrap();
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let store = first_store(&Said::by(&mut sibcheck(&folder, &words)).expect(0, &[]));
+    let store = first_store(&run_args(&folder, &words).expect(0, &[]));
     assert_eq!((&store["clients"], &store["nodes"]), (&6.into(), &3.into()));
     assert!(
         (190..=200).contains(&store["operations"].as_u64().unwrap()),
@@ -589,7 +592,7 @@ fn maelstroms_options_have_their_meaning() {
     let folder = empty_folder("conventions-options");
     fs::write(folder.join("names"), "a\nb\n\n").unwrap();
     of_each(&cases, |(traits, options, code, words)| {
-        run(
+        run_with_traits(
             &folder,
             &format!("test --bin NODE --seed 1 --verbose {options}"),
             traits,
@@ -608,6 +611,6 @@ fn check_answers_maelstroms_options_with_a_hint() {
         ("--log-net-send", "sibcheck test"),
         ("--latency 100", "as in 100ms"),
     ] {
-        run(&folder, &format!("check --bin NODE {option}"), "echo").expect(2, &[hint]);
+        run_with_traits(&folder, &format!("check --bin NODE {option}"), "echo").expect(2, &[hint]);
     }
 }

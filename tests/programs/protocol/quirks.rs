@@ -7,35 +7,25 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a panic fails the test")]
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-    process::Output,
-};
+use std::{path::Path, process::Output};
 
 use sibcheck_driver::driver::Deviation;
 
-use crate::support::{self, have, of_each, search};
-
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
-}
+use crate::support::{self, empty_folder, have, lossy_text, of_each, search};
 
 /// Checks a node with a habit, in its own folder. The accepted kinds of values are not detected, since other
 /// tests cover that.
-fn check(habit: &str, flags: &[&str]) -> (Option<i32>, String) {
-    let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!(
+fn check_quirk(habit: &str, flags: &[&str]) -> (Option<i32>, String) {
+    let folder = empty_folder(&format!(
         "wild-{habit}{}",
         flags.concat().replace([' ', ','], "")
     ));
-    let _ = fs::remove_dir_all(&folder);
-    fs::create_dir_all(&folder).unwrap();
-    let output = sibcheck(&folder, habit, flags);
-    let report = text(&output.stdout) + &text(&output.stderr);
+    let output = check_quirk_in(&folder, habit, flags);
+    let report = lossy_text(&output.stdout) + &lossy_text(&output.stderr);
     (output.status.code(), report)
 }
 
-fn sibcheck(folder: &Path, habit: &str, flags: &[&str]) -> Output {
+fn check_quirk_in(folder: &Path, habit: &str, flags: &[&str]) -> Output {
     let node = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/tests/fixtures/nodes/quirks.py"
@@ -76,7 +66,7 @@ const THREE: [&str; 4] = ["--dialect", "vc", "--nodes", "3"];
 
 #[track_caller]
 fn holds(habit: &str, flags: &[&str]) -> String {
-    let (code, report) = check(habit, flags);
+    let (code, report) = check_quirk(habit, flags);
     assert_eq!(code, Some(0), "{habit}: {report}");
     report
 }
@@ -85,7 +75,7 @@ fn holds(habit: &str, flags: &[&str]) -> String {
 /// since other tests cover that and it takes time.
 #[track_caller]
 fn fails(habit: &str, flags: &[&str], words: &[&str]) {
-    let (code, report) = check(habit, &[flags, &["--shrink-for", "0s"]].concat());
+    let (code, report) = check_quirk(habit, &[flags, &["--shrink-for", "0s"]].concat());
     assert_eq!(code, Some(4), "{habit}: {report}");
     for word in words.iter().chain(&["program: FAILED", "node n1"]) {
         assert!(
@@ -237,16 +227,16 @@ fn a_program_with_its_names_built_in_is_given_them() {
         return;
     }
     let brief = ["--shrink-for", "0s", "--response-timeout-ms", "100"];
-    let (_, report) = check("hard-coded", &[&THREE[..], &brief].concat());
+    let (_, report) = check_quirk("hard-coded", &[&THREE[..], &brief].concat());
     assert!(report.contains("--node-names"), "{report}");
     let named = [&THREE[..], &["--node-names", "n0", "--strict"]].concat();
     let report = holds("hard-coded", &named);
     assert!(report.contains("--node-names n0"), "{report}");
     let listed = [&THREE[..], &["--node-names", "a,b,d"]].concat();
     assert!(holds("plain", &listed).contains("--node-names a,b,d"));
-    let (code, report) = check("plain", &["--node-names", "a,b"]);
+    let (code, report) = check_quirk("plain", &["--node-names", "a,b"]);
     assert_eq!(code, Some(2), "{report}");
-    let (code, report) = check("plain", &["--node-names", "c1"]);
+    let (code, report) = check_quirk("plain", &["--node-names", "c1"]);
     assert_eq!(code, Some(2), "{report}");
 }
 
@@ -285,7 +275,7 @@ fn answers_out_of_order_find_their_requests() {
         &["--shrink-for", "0s", "--response-timeout-ms", "200"],
     ]
     .concat();
-    let (code, report) = check("unordered", &brief);
+    let (code, report) = check_quirk("unordered", &brief);
     assert_eq!(code, Some(0), "{report}");
     assert!(!report.contains("VIOLATED"), "{report}");
 }

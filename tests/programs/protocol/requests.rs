@@ -8,9 +8,7 @@ use std::{collections::BTreeMap, fs};
 use serde_json::Value as Json;
 use sibcheck::workloads::Dialect;
 
-use crate::support::{empty_folder, have, of_each, run_line, search};
-
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+use crate::support::{ROOT, TEST_NODES, empty_folder, have, of_each, run_line, search};
 
 /// The fields of each message in a dialect's table, with whether they are required.
 fn described(dialect: &str) -> BTreeMap<String, BTreeMap<String, bool>> {
@@ -122,7 +120,7 @@ fn every_request_has_the_fields_of_its_description() {
 fn a_node_that_follows_the_manual_of_dvv_full_is_detected_and_passes() {
     if have("python3") {
         let check = format!(
-            "check --bin 'python3 -SB {ROOT}/tests/fixtures/nodes/manual_dvv_full.py' --seed 1 --runs 8 --ops 100"
+            "check --bin 'python3 -SB {TEST_NODES}/manual_dvv_full.py' --seed 1 --runs 8 --ops 100"
         );
         run_line(&empty_folder("requests-manual"), &check).expect(0, &["dialect dvv-full"]);
     }

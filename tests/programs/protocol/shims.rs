@@ -2,13 +2,9 @@
 
 #![cfg(target_os = "linux")]
 
-use std::{fs, path::Path};
+use std::fs;
 
-use crate::support::{self, Said, have, of_each, sibcheck};
-
-fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-}
+use crate::support::{self, Said, have, of_each, root, run_args, sibcheck};
 
 #[test]
 fn the_shim_finds_what_its_store_loses() {
@@ -32,7 +28,7 @@ fn the_shim_finds_what_its_store_loses() {
             results,
         ];
         let arguments: Vec<&str> = check.into_iter().chain(brief.split(' ')).collect();
-        Said::by(&mut sibcheck(root(), &arguments)).expect(*code, &[]);
+        run_args(root(), &arguments).expect(*code, &[]);
     });
 }
 
@@ -92,7 +88,7 @@ fn the_shim_before_a_redis_shows_what_it_keeps() {
     let shim = "python3 examples/shims/redis_shim.py";
     let durable = format!("{shim} --appendonly yes --appendfsync always");
     let conform = [&["conform", "--bin", shim], &dialect[..]].concat();
-    Said::by(&mut sibcheck(root(), &conform)).expect(0, &["5 cases run, 5 passed"]);
+    run_args(root(), &conform).expect(0, &["5 cases run, 5 passed"]);
     let brief =
         "--seed 1 --runs 8 --ops 40 --leave-out all --shrink-for 1s --faults crash --results";
     let brief: Vec<&str> = brief.split(' ').collect();

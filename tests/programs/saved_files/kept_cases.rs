@@ -9,9 +9,7 @@ use std::{
     process::Command,
 };
 
-use crate::support::{Said, empty_folder, have, path, run_line, search};
-
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+use crate::support::{ROOT, Said, empty_folder, have, path, root, run_line, search};
 
 /// One broadcast, and a partition that lasts only for the message that passes it on.
 const NARROW: &str = r#"{
@@ -24,10 +22,10 @@ const NARROW: &str = r#"{
     "violated": "no lost update"
 }"#;
 
-fn project(name: &str) -> PathBuf {
+fn forwarding_project(name: &str) -> PathBuf {
     let folder = empty_folder(&format!("kept-{name}"));
     fs::copy(
-        Path::new(ROOT).join("tests/fixtures/nodes/forwards.py"),
+        root().join("tests/fixtures/nodes/forwards.py"),
         folder.join("node.py"),
     )
     .unwrap();
@@ -35,7 +33,7 @@ fn project(name: &str) -> PathBuf {
     folder
 }
 
-fn run(folder: &Path, command: &str, mode: &str) -> Said {
+fn run_in_mode(folder: &Path, command: &str, mode: &str) -> Said {
     run_line(folder, &format!("{command} --bin 'python3 node.py {mode}'"))
 }
 
@@ -44,11 +42,12 @@ fn neighbours_catch_what_escapes_a_narrow_plan() {
     if !have("python3") {
         return;
     }
-    let folder = &project("narrow");
-    run(folder, "keep narrow.json --name lost", "0").expect(0, &["fails in 3 of 3 replays"]);
+    let folder = &forwarding_project("narrow");
+    run_in_mode(folder, "keep narrow.json --name lost", "0")
+        .expect(0, &["fails in 3 of 3 replays"]);
     for delay in search::sample(3, ["1", "200", "4000"]) {
-        run(folder, "replay sibcheck-plans/lost.json", delay).expect(0, &[]);
-        let said = run(folder, "replay", delay).expect(1, &["in variation", "ms longer"]);
+        run_in_mode(folder, "replay sibcheck-plans/lost.json", delay).expect(0, &[]);
+        let said = run_in_mode(folder, "replay", delay).expect(1, &["in variation", "ms longer"]);
         let saved = said
             .stdout
             .split("saved in ")
@@ -57,13 +56,13 @@ fn neighbours_catch_what_escapes_a_narrow_plan() {
             .lines()
             .next()
             .unwrap();
-        run(folder, &format!("replay {saved}/plan.json"), delay).expect(1, &[]);
+        run_in_mode(folder, &format!("replay {saved}/plan.json"), delay).expect(1, &[]);
     }
     let check = "check --dialect broadcast --nodes 2 --ops 10 --runs 1 --seed 1";
-    run(folder, check, "1").expect(1, &["this is variation 1", "of the kept plan"]);
-    run(folder, "replay --only lost", "gossip").expect(0, &["1 as expected"]);
-    run(folder, "replay --only other", "gossip").expect(2, &["--list"]);
-    run(folder, "keep narrow.json --name fixed", "gossip")
+    run_in_mode(folder, check, "1").expect(1, &["this is variation 1", "of the kept plan"]);
+    run_in_mode(folder, "replay --only lost", "gossip").expect(0, &["1 as expected"]);
+    run_in_mode(folder, "replay --only other", "gossip").expect(2, &["--list"]);
+    run_in_mode(folder, "keep narrow.json --name fixed", "gossip")
         .expect(0, &["warning: this case does not fail"]);
 }
 
@@ -72,15 +71,15 @@ fn a_case_that_exercises_nothing_is_stale() {
     if !have("python3") {
         return;
     }
-    let folder = &project("stale");
+    let folder = &forwarding_project("stale");
     run_line(folder, "keep narrow.json --name lost").expect(0, &["not replayed", "--bin"]);
-    run(folder, "replay", "refuses").expect(3, &["stale: no request succeeds"]);
+    run_in_mode(folder, "replay", "refuses").expect(3, &["stale: no request succeeds"]);
     fs::write(
         folder.join("sibcheck-plans/lost.json"),
         NARROW.replace("[[0, 1]]", "[[1, 0]]"),
     )
     .unwrap();
-    run(folder, "replay", "0").expect(3, &["stale: no fault touches a message"]);
+    run_in_mode(folder, "replay", "0").expect(3, &["stale: no fault touches a message"]);
 }
 
 #[test]
@@ -88,8 +87,8 @@ fn keep_takes_any_part_of_the_results_and_stores_the_original() {
     if !have("python3") {
         return;
     }
-    let folder = &project("inputs");
-    run(
+    let folder = &forwarding_project("inputs");
+    run_in_mode(
         folder,
         "check --dialect broadcast --nodes 2 --ops 20 --seed 1 --runs 30",
         "0",
@@ -134,7 +133,7 @@ fn keep_takes_any_part_of_the_results_and_stores_the_original() {
         NARROW.replace("[[0, 1]]", "[[1, 0]]"),
     )
     .unwrap();
-    run(folder, "replay", "0").expect(1, &["in the original plan", "1 case checked"]);
+    run_in_mode(folder, "replay", "0").expect(1, &["in the original plan", "1 case checked"]);
 }
 
 #[test]
@@ -142,11 +141,11 @@ fn cases_and_profiles_fall_back_without_a_tracer() {
     if !have("python3") {
         return;
     }
-    let folder = &project("fallback");
+    let folder = &forwarding_project("fallback");
     let without_tracer = |line: &str| {
         let mut command = Command::new("python3");
         command
-            .arg(Path::new(ROOT).join("tests/fixtures/container.py"))
+            .arg(root().join("tests/fixtures/container.py"))
             .args(["--without-ptrace", env!("CARGO_BIN_EXE_sibcheck")]);
         Said::by(
             command
@@ -155,7 +154,7 @@ fn cases_and_profiles_fall_back_without_a_tracer() {
                 .current_dir(folder),
         )
     };
-    run(
+    run_in_mode(
         folder,
         "init --nodes 2 --dialect broadcast --ops 20 --faults partition,clock",
         "gossip",
@@ -163,7 +162,7 @@ fn cases_and_profiles_fall_back_without_a_tracer() {
     .expect(0, &["time = \"virtual\""]);
     without_tracer("check --seed 1 --runs 1 --faults none").expect(0, &["no virtual time"]);
     without_tracer("check --seed 1 --runs 1 --faults none --time virtual").expect(5, &[]);
-    run(folder, "keep narrow.json", "0").expect(0, &[]);
+    run_in_mode(folder, "keep narrow.json", "0").expect(0, &[]);
     without_tracer("replay --format json").expect(0, &["runs do not repeat exactly"]);
     without_tracer("replay --bin 'python3 node.py 0'").expect(1, &[]);
     without_tracer("replay --time virtual").expect(5, &["--time real"]);

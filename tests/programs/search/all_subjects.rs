@@ -103,7 +103,7 @@ const SUBJECTS: [Subject; 3] = [
     },
 ];
 
-fn project(name: &str) -> PathBuf {
+fn subjects_project(name: &str) -> PathBuf {
     let folder = empty_folder(&format!("search-{name}"));
     let node = format!(
         "ulimit -S -f unlimited\n\
@@ -128,7 +128,10 @@ fn project(name: &str) -> PathBuf {
 fn for_each_subject(promise: &str, test: impl Fn(&Subject, &Path) + Sync) {
     if have("python3") {
         of_each(&SUBJECTS, |subject| {
-            test(subject, &project(&format!("{promise}-{}", subject.name)));
+            test(
+                subject,
+                &subjects_project(&format!("{promise}-{}", subject.name)),
+            );
         });
     }
 }
@@ -363,7 +366,7 @@ fn kept_failures_run_first_in_every_format() {
 
 #[test]
 fn a_kept_plan_accuses_no_program_of_what_it_was_not_asked() {
-    let folder = &project("other");
+    let folder = &subjects_project("other");
     let cluster = format!(
         "--bin '{} node --store faulty:last-writer-wins' --dialect vc --ops 30",
         env!("CARGO_BIN_EXE_sibcheck")
@@ -390,7 +393,7 @@ fn twenty_scripts_reach_every_size_at_any_speed() {
     if !have("python3") {
         return;
     }
-    let folder = &project("sizes");
+    let folder = &subjects_project("sizes");
     fs::write(folder.join("clock.py"), CLOCK).unwrap();
     for seed in 1..=search::quick_or_full(2, 8) {
         run_line(
@@ -423,7 +426,7 @@ fn twenty_scripts_reach_every_size_at_any_speed() {
 fn exceptions_are_told_apart_by_their_place() {
     for (adapter, runtime) in [("throws.py", "python3"), ("throws.mjs", "node")] {
         if have(runtime) {
-            let folder = &project(&format!("exceptions-{runtime}"));
+            let folder = &subjects_project(&format!("exceptions-{runtime}"));
             touch(folder, "rare");
             let found = report(
                 folder,
@@ -459,7 +462,7 @@ fn a_known_exception_excuses_only_itself() {
     if !have("python3") {
         return;
     }
-    let folder = &project("known");
+    let folder = &subjects_project("known");
     let line = "check --library throws.py --seed 1 --runs 300";
     let keep = format!(
         "keep --library throws.py --known {}",
@@ -502,7 +505,7 @@ fn a_known_exception_excuses_only_itself() {
 #[test]
 fn state_that_an_exception_has_damaged_gives_no_finding() {
     if have("python3") {
-        let folder = &project("damaged");
+        let folder = &subjects_project("damaged");
         let adapter = THROWS
             .replace(
                 "raise ValueError(\"common\")",
@@ -520,7 +523,7 @@ fn one_profile_serves_all_subjects_from_a_subfolder() {
     if !have("python3") {
         return;
     }
-    let root = project("profile");
+    let root = subjects_project("profile");
     let folder = &root.join("src/deep");
     fs::create_dir_all(folder).unwrap();
     fs::create_dir(root.join(".git")).unwrap();
@@ -584,7 +587,7 @@ fn one_profile_serves_all_subjects_from_a_subfolder() {
 
 #[test]
 fn errors_of_a_profile_name_its_keys() {
-    let folder = &project("keys");
+    let folder = &subjects_project("keys");
     for (profile, flags, words) in [
         (
             "command = 'sh node.sh'\ndialects = ['vc']\nkeys = 2\ngroups = 30",

@@ -7,9 +7,9 @@ use std::{
     process::{Command, Stdio},
 };
 
-use crate::support::{Said, empty_folder, have, of_each, search, sibcheck};
-
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+use crate::support::{
+    ROOT, Said, TEST_NODES, empty_folder, have, of_each, run_args, search, sibcheck,
+};
 
 /// What the probes would find out about the served Raft store.
 const RAFT: &str = "--leave-out all --time virtual --period 20ms --recovery 340ms";
@@ -135,7 +135,7 @@ fn check_infers_the_quorum_claim_only_of_strict_quorums() {
         let words = ["check", "--bin", &bin].into_iter();
         let words: Vec<&str> = words.chain(options.split(' ')).collect();
         let folder = empty_folder(&format!("blind-check-{}", store.replace(':', "-")));
-        Said::by(&mut sibcheck(&folder, &words)).expect(0, &[claim]);
+        run_args(&folder, &words).expect(0, &[claim]);
     });
 }
 
@@ -217,7 +217,7 @@ fn leader_schedules_reveal_wrong_commits_of_a_raft_without_no_op_entries() {
             ("stale-acks", 1, "VIOLATED"),
         ];
         of_each(&cases, |(bug, code, verdict)| {
-            let node = format!("python3 {ROOT}/tests/fixtures/nodes/raft_without_no_op.py {bug}");
+            let node = format!("python3 {TEST_NODES}/raft_without_no_op.py {bug}");
             // About one run in a hundred shows `stale-acks`.
             let options = "--runs 300 --ops 100 --dialect lin-kv --faults partition,pause,reorder";
             fuzz(&format!("no-op-{bug}"), &node, options).expect(*code, &[verdict]);
@@ -228,7 +228,7 @@ fn leader_schedules_reveal_wrong_commits_of_a_raft_without_no_op_entries() {
 #[test]
 fn a_probe_that_times_out_is_reported() {
     if have("python3") {
-        let node = format!("python3 {ROOT}/tests/fixtures/nodes/slow_after_restart.py");
+        let node = format!("python3 {TEST_NODES}/slow_after_restart.py");
         let options = "--dialect lin-kv --time virtual --period 100ms --leave-out all";
         assert_announces("slow-probe", &node, options, &["a probe timed out"]);
     }

@@ -9,16 +9,16 @@ use sibcheck_driver::{
 };
 use sibcheck_simulator::plans::Shape;
 
-use crate::support::{Said, empty_folder, have, python, run_line, search, storage_project};
+use crate::support::{
+    Said, TEST_NODES, empty_folder, have, python, run_line, search, storage_project,
+};
 
-const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/nodes");
-
-fn run(command: &str, node: &str, options: &str) -> Said {
+fn run_once(command: &str, node: &str, options: &str) -> Said {
     let folder = empty_folder(&format!("directed-{}", node.replace(' ', "-")));
     run_line(
         &folder,
         &format!(
-            r#"{command} --bin "python3 -B '{NODES}'/{node}" --dialect lin-kv --runs 1 --shrink-for 0s {options}"#
+            r#"{command} --bin "python3 -B '{TEST_NODES}'/{node}" --dialect lin-kv --runs 1 --shrink-for 0s {options}"#
         ),
     )
 }
@@ -30,10 +30,10 @@ fn an_acknowledged_value_may_not_be_lost() {
     if !have("python3") {
         return;
     }
-    run("check", "storage.py LosesZero", TINY).expect(1, &["write of 0"]);
-    run("fuzz", "storage.py LosesFalse", TINY).expect(1, &["write of false"]);
-    run("check", "storage.py RefusesEmptyText", TINY).expect(0, &["unsupported: empty-texts"]);
-    run("check", "storage.py LosesAllArrays", TINY).expect(0, &["unsupported: arrays"]);
+    run_once("check", "storage.py LosesZero", TINY).expect(1, &["write of 0"]);
+    run_once("fuzz", "storage.py LosesFalse", TINY).expect(1, &["write of false"]);
+    run_once("check", "storage.py RefusesEmptyText", TINY).expect(0, &["unsupported: empty-texts"]);
+    run_once("check", "storage.py LosesAllArrays", TINY).expect(0, &["unsupported: arrays"]);
 }
 
 #[test]
@@ -57,10 +57,10 @@ fn slow_timers_fire() {
     let probed = format!("{TINY} --leave-out all,cas");
     let declared = format!("{probed} --time virtual --period 10ms");
     for options in [&probed, &declared] {
-        run("check", "storage.py DiesAfterAMinute", options).expect(4, &["compaction failed"]);
+        run_once("check", "storage.py DiesAfterAMinute", options).expect(4, &["compaction failed"]);
     }
-    run("check", "storage.py ExpiresAfterFiveMinutes", &declared).expect(1, &["Stale read"]);
-    run("check", "storage.py Memory", &declared).expect(0, &[]);
+    run_once("check", "storage.py ExpiresAfterFiveMinutes", &declared).expect(1, &["Stale read"]);
+    run_once("check", "storage.py Memory", &declared).expect(0, &[]);
 }
 
 const RAFT: &str =
@@ -73,17 +73,18 @@ fn a_deposed_leader_gets_only_reads() {
     }
     for (seed, nodes) in search::sample(4, [(1, 3), (2, 3), (3, 3), (4, 5)]) {
         let options = format!("{RAFT} --faults partition --ops 1 --seed {seed} --nodes {nodes}");
-        run("check", "raft_variants.py ReadsLocallyWhenIdle", &options).expect(1, &["Stale read"]);
+        run_once("check", "raft_variants.py ReadsLocallyWhenIdle", &options)
+            .expect(1, &["Stale read"]);
     }
     let options = format!("{RAFT} --faults partition --ops 50 --seed 1 --nodes 3");
-    run("check", "raft_variants.py Redirects", &options).expect(0, &[]);
+    run_once("check", "raft_variants.py Redirects", &options).expect(0, &[]);
 }
 
 #[test]
 fn heartbeats_are_reordered() {
     if have("python3") {
         let options = format!("{RAFT} --faults reorder --ops 50 --seed 1 --nodes 3");
-        run("check", "raft_variants.py ReplicatesOnHeartbeats", &options).expect(0, &[]);
+        run_once("check", "raft_variants.py ReplicatesOnHeartbeats", &options).expect(0, &[]);
     }
 }
 
@@ -95,7 +96,7 @@ fn a_write_after_a_restart_has_not_survived_it() {
     let folder = empty_folder("directed-restart");
     let starts = folder.join("starts");
     let argv = python(
-        &format!("{NODES}/storage.py"),
+        &format!("{TEST_NODES}/storage.py"),
         &["HasNoLeaderInSecondStart", &starts.to_string_lossy()],
     );
     let subject = ProgramUnderTest::new(Program::new(argv, Dialect::LinKv, folder));

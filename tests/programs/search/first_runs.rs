@@ -17,9 +17,9 @@ use sibcheck_simulator::{
     workloads::Dialect,
 };
 
-use crate::support::{Said, have, run_line, shell, storage_project};
+use crate::support::{Said, have, run_line, run_script, shell, storage_project};
 
-fn project(name: &str) -> Option<PathBuf> {
+fn first_runs_project(name: &str) -> Option<PathBuf> {
     let folder = have("python3").then(|| storage_project(&format!("first-runs-{name}")))?;
     fs::write(
         folder.join("node.py"),
@@ -29,7 +29,7 @@ fn project(name: &str) -> Option<PathBuf> {
     Some(folder)
 }
 
-fn check(folder: &Path, node: &str, options: &str) -> Said {
+fn check_class(folder: &Path, node: &str, options: &str) -> Said {
     run_line(
         folder,
         &format!("check --bin 'python3 -S node.py {node}' --shrink-for 0s {options}"),
@@ -61,10 +61,10 @@ fn interrupt_after(folder: &Path, line: &str, text: &str) -> String {
 
 #[test]
 fn a_broken_broadcast_is_reached_before_other_dialects_and_probes() {
-    let Some(folder) = project("order") else {
+    let Some(folder) = first_runs_project("order") else {
         return;
     };
-    let said = check(&folder, "Workloads", "--seed 1 --jobs 1").expect(
+    let said = check_class(&folder, "Workloads", "--seed 1 --jobs 1").expect(
         1,
         &["small runs", "30 operations", "not tested other dialects"],
     );
@@ -75,10 +75,10 @@ fn a_broken_broadcast_is_reached_before_other_dialects_and_probes() {
 
 #[test]
 fn runs_grow_and_dialects_take_turns() {
-    let Some(folder) = project("turns") else {
+    let Some(folder) = first_runs_project("turns") else {
         return;
     };
-    check(
+    check_class(
         &folder,
         "Workloads wraps",
         "--seed 1 --nodes 1 --runs 100000 --verbose",
@@ -94,7 +94,7 @@ fn runs_grow_and_dialects_take_turns() {
 
 #[test]
 fn the_command_of_a_small_failure_repeats_it_with_a_profile() {
-    let Some(folder) = project("profile") else {
+    let Some(folder) = first_runs_project("profile") else {
         return;
     };
     run_line(
@@ -113,7 +113,7 @@ fn the_command_of_a_small_failure_repeats_it_with_a_profile() {
     fs::remove_dir_all(folder.join("sibcheck-results")).unwrap();
     let report: serde_json::Value = serde_json::from_str(&said.stdout).unwrap();
     let command = format!("{} --shrink-for 0s", report["command"].as_str().unwrap());
-    let said = Said::by(&mut shell(&folder, &command)).expect(1, &["30 operations"]);
+    let said = run_script(&folder, &command).expect(1, &["30 operations"]);
     assert!(
         !said.stderr.contains("small run") && history() == first,
         "{said:?}"
@@ -122,11 +122,13 @@ fn the_command_of_a_small_failure_repeats_it_with_a_profile() {
 
 #[test]
 fn a_poll_meets_a_send_that_is_half_done() {
-    let Some(folder) = project("log") else { return };
+    let Some(folder) = first_runs_project("log") else {
+        return;
+    };
     for seed in 1..=3 {
         let options = format!("--dialect kafka --runs 1 --ops 100 --faults none --seed {seed}");
-        check(&folder, "Log skips", &options).expect(1, &["complete polls"]);
-        check(&folder, "Log", &options).expect(0, &["VALID"]);
+        check_class(&folder, "Log skips", &options).expect(1, &["complete polls"]);
+        check_class(&folder, "Log", &options).expect(0, &["VALID"]);
     }
 }
 
@@ -151,7 +153,7 @@ fn only_plans_with_faults_have_long_latencies() {
 
 #[test]
 fn only_a_check_that_time_has_ended_says_how_to_search_for_longer() {
-    let Some(folder) = project("longer") else {
+    let Some(folder) = first_runs_project("longer") else {
         return;
     };
     for (options, says_it) in [
@@ -159,7 +161,7 @@ fn only_a_check_that_time_has_ended_says_how_to_search_for_longer() {
         ("--for 1ms --verbose", true),
         ("--runs 1", false),
     ] {
-        let said = check(
+        let said = check_class(
             &folder,
             "Workloads",
             &format!("--seed 1 --dialect echo {options}"),
@@ -175,22 +177,22 @@ fn only_a_check_that_time_has_ended_says_how_to_search_for_longer() {
 
 #[test]
 fn a_dialect_with_a_claim_is_not_listed_as_unchecked() {
-    let Some(folder) = project("claim") else {
+    let Some(folder) = first_runs_project("claim") else {
         return;
     };
     let script = "sibcheck check --bin 'sibcheck node --store raft' --dialect transactions --claim serializable \
         --nodes 1 --seed 1 --runs 1 --ops 20 --faults none --verbose";
-    let said = Said::by(&mut shell(&folder, script)).expect(0, &["VALID"]);
+    let said = run_script(&folder, script).expect(0, &["VALID"]);
     assert!(!said.unwrapped().contains("not tested dialect"), "{said:?}");
 }
 
 #[test]
 fn a_death_in_a_probe_is_reported_with_its_request_and_its_log() {
-    let Some(folder) = project("death") else {
+    let Some(folder) = first_runs_project("death") else {
         return;
     };
     let options = "--seed 1 --dialect lin-kv --nodes 1 --runs 1 --ops 20";
-    check(&folder, "DiesOnLists", options).expect(
+    check_class(&folder, "DiesOnLists", options).expect(
         0,
         &[
             "died while sibcheck was finding out",
@@ -206,7 +208,7 @@ fn a_death_in_a_probe_is_reported_with_its_request_and_its_log() {
         0,
         &["died while sibcheck was finding out", "FileExistsError"],
     );
-    let said = check(&folder, "Workloads", "--seed 1 --nodes 1 --runs 1").expect(0, &[]);
+    let said = check_class(&folder, "Workloads", "--seed 1 --nodes 1 --runs 1").expect(0, &[]);
     assert!(!said.stderr.contains("died"), "{said:?}");
 }
 
@@ -222,10 +224,10 @@ fn a_slow_start_is_shown_and_its_interruption_keeps_the_logs() {
     std::thread::scope(|scope| {
         for (number, (command, rest)) in commands.into_iter().enumerate() {
             scope.spawn(move || {
-                let Some(folder) = project(&format!("start-{number}")) else {
+                let Some(folder) = first_runs_project(&format!("start-{number}")) else {
                     return;
                 };
-                check(
+                check_class(
                     &folder,
                     "Workloads",
                     "--seed 1 --dialect broadcast --nodes 2 --node-names n1",
@@ -249,19 +251,19 @@ fn a_slow_start_is_shown_and_its_interruption_keeps_the_logs() {
 
 #[test]
 fn the_startup_timeout_also_applies_to_a_virtual_clock() {
-    let Some(folder) = project("slow-start") else {
+    let Some(folder) = first_runs_project("slow-start") else {
         return;
     };
     for (timeout, code, words) in [("80s", 4, "init"), ("100s", 0, "VALID")] {
         let options =
             format!("--seed 1 --dialect echo --time virtual --runs 1 --startup-timeout {timeout}");
-        check(&folder, "StartsSlowly", &options).expect(code, &[words]);
+        check_class(&folder, "StartsSlowly", &options).expect(code, &[words]);
     }
 }
 
 #[test]
 fn a_program_that_spins_is_told_about_real_time() {
-    let Some(folder) = project("spins") else {
+    let Some(folder) = first_runs_project("spins") else {
         return;
     };
     let line = "check --bin 'python3 -S node.py Spins' --seed 1 --dialect echo --time virtual --startup-timeout 60s";
@@ -270,7 +272,7 @@ fn a_program_that_spins_is_told_about_real_time() {
 
 #[test]
 fn a_clean_stop_is_not_cut_short_by_the_starts_of_other_runs() {
-    let Some(folder) = project("stop") else {
+    let Some(folder) = first_runs_project("stop") else {
         return;
     };
     let line = "check --bin 'python3 -S storage.py SavesOnStop' --dialect lin-kv --nodes 1 --leave-out all,cas --ops 20 --seed 1 \
@@ -280,10 +282,10 @@ fn a_clean_stop_is_not_cut_short_by_the_starts_of_other_runs() {
 
 #[test]
 fn an_inferred_crash_leaves_replicas_without_messages_in_lockstep() {
-    let Some(folder) = project("files") else {
+    let Some(folder) = first_runs_project("files") else {
         return;
     };
-    check(
+    check_class(
         &folder,
         "SharesFiles",
         "--seed 1 --dialect lin-kv --nodes 2 --leave-out all,cas --runs 1 --ops 40",

@@ -31,7 +31,7 @@ fn node(compiler: &str, folder: &Path) -> Option<String> {
     }
 }
 
-fn check(folder: &Path, bin: &str, options: &str) -> Said {
+fn check_ids(folder: &Path, bin: &str, options: &str) -> Said {
     let _ = fs::remove_dir_all(folder.join("sibcheck-results"));
     run_line(
         folder,
@@ -46,8 +46,8 @@ fn find_and_replay(compiler: &str, seeds: impl Iterator<Item = u64>, options: &s
     };
     for seed in seeds {
         let options = format!("--seed {seed} {options}");
-        check(&folder, &format!("{node} locked"), &options).expect(0, &[]);
-        check(&folder, &format!("{node} racy"), &options)
+        check_ids(&folder, &format!("{node} locked"), &options).expect(0, &[]);
+        check_ids(&folder, &format!("{node} racy"), &options)
             .expect(1, &["Duplicate id", "missing lock"]);
         for (mode, code) in [("racy", 1), ("locked", 0)] {
             let replay = format!(
@@ -80,7 +80,7 @@ fn handlers_in_a_burst_get_different_timestamps() {
     let folder = empty_folder("races-clock");
     if let Some(node) = node("python3", &folder) {
         let options = "--seed 1 --nodes 1";
-        check(&folder, &format!("{node} clock"), options).expect(0, &[]);
+        check_ids(&folder, &format!("{node} clock"), options).expect(0, &[]);
     }
 }
 
@@ -90,7 +90,7 @@ fn a_plan_that_was_saved_without_preemptions_gets_none() {
     let Some(node) = node("go", &folder) else {
         return;
     };
-    check(&folder, &format!("{node} racy"), "--seed 1 --nodes 1").expect(1, &[]);
+    check_ids(&folder, &format!("{node} racy"), "--seed 1 --nodes 1").expect(1, &[]);
     let text =
         fs::read_to_string(folder.join("sibcheck-results/program-seed-1/plan.json")).unwrap();
     let mut plan = Plan::read(&text).unwrap();

@@ -10,12 +10,12 @@ use std::{
 
 use serde_json::Value as Json;
 
-use crate::support::{Said, have, shell, storage_project};
+use crate::support::{have, run_script, storage_project};
 
 const REGISTER: &str = "--dialect lin-kv --nodes 1 --leave-out all,cas --faults none --seed 1";
 const IDS: &str = "--dialect unique-ids --nodes 1 --faults none --ops 30 --seed 1";
 
-fn project(name: &str) -> Option<PathBuf> {
+fn races_and_crashes_project(name: &str) -> Option<PathBuf> {
     let folder = have("python3").then(|| storage_project(&format!("schedule-{name}")))?;
     for (file, text) in [
         ("ids.py", include_str!("../../fixtures/nodes/races/ids.py")),
@@ -32,12 +32,7 @@ fn project(name: &str) -> Option<PathBuf> {
 #[track_caller]
 fn report(folder: &Path, command: &str, code: i32) -> Json {
     let command = format!("{command} --shrink-for 0s --format json");
-    serde_json::from_str(
-        &Said::by(&mut shell(folder, &command))
-            .expect(code, &[])
-            .stdout,
-    )
-    .unwrap()
+    serde_json::from_str(&run_script(folder, &command).expect(code, &[]).stdout).unwrap()
 }
 
 fn runs_of(report: &Json, source: &str) -> u64 {
@@ -70,7 +65,7 @@ fn assert_repeats(folder: &Path, first: &Json) {
 
 #[test]
 fn bursts_come_early_and_keep_coming() {
-    let Some(folder) = project("bursts") else {
+    let Some(folder) = races_and_crashes_project("bursts") else {
         return;
     };
     // Two first calls, and then a fifth of the cost of the random runs, which are a little cheaper.
@@ -84,7 +79,7 @@ fn bursts_come_early_and_keep_coming() {
 
 #[test]
 fn a_check_gets_scenarios_on_top_of_its_runs() {
-    let Some(folder) = project("scenarios") else {
+    let Some(folder) = races_and_crashes_project("scenarios") else {
         return;
     };
     let check = |store| format!("sibcheck check --store {store} --seed 1 --runs 50");
@@ -100,7 +95,7 @@ fn a_check_gets_scenarios_on_top_of_its_runs() {
 
 #[test]
 fn the_commands_of_an_aimed_crash_repeat_it() {
-    let Some(folder) = project("aimed") else {
+    let Some(folder) = races_and_crashes_project("aimed") else {
         return;
     };
     let command = "sibcheck check --bin 'python3 -S crashes.py journal checkpoint' --dialect g-set --nodes 1 --faults crash --seed 1";
@@ -111,7 +106,7 @@ fn the_commands_of_an_aimed_crash_repeat_it() {
 
 #[test]
 fn runs_grow_unless_their_size_is_declared() {
-    let Some(folder) = project("sizes") else {
+    let Some(folder) = races_and_crashes_project("sizes") else {
         return;
     };
     let bin = "--bin 'python3 -S storage.py KeepsTwentyKeys'";
@@ -129,7 +124,7 @@ fn runs_grow_unless_their_size_is_declared() {
         ),
     );
     let init = format!("sibcheck init {bin} {}", REGISTER.replace("--seed 1", ""));
-    Said::by(&mut shell(&folder, &init)).expect(0, &[]);
+    run_script(&folder, &init).expect(0, &[]);
     assert_repeats(
         &folder,
         &report(&folder, "sibcheck check --seed 1 --runs 8", 1),
@@ -138,7 +133,7 @@ fn runs_grow_unless_their_size_is_declared() {
 
 #[test]
 fn a_slow_start_changes_no_run() {
-    let Some(folder) = project("slow") else {
+    let Some(folder) = races_and_crashes_project("slow") else {
         return;
     };
     let [fast, slow] = ["0", "0.3"].map(|delay| {
@@ -155,7 +150,7 @@ fn a_slow_start_changes_no_run() {
 
 #[test]
 fn after_the_limit_there_are_only_the_runs_for_a_verdict() {
-    let Some(folder) = project("limit") else {
+    let Some(folder) = races_and_crashes_project("limit") else {
         return;
     };
     for command in ["check", "fuzz"] {
@@ -179,19 +174,19 @@ fn after_the_limit_there_are_only_the_runs_for_a_verdict() {
 
 #[test]
 fn after_the_limit_no_further_dialect_begins() {
-    let Some(folder) = project("dialects") else {
+    let Some(folder) = races_and_crashes_project("dialects") else {
         return;
     };
     let command = "sibcheck check --bin 'sibcheck node --store raft' --nodes 1 --faults none --seed 1 --for 0s";
     let passed = report(&folder, command, 0);
     assert_eq!(passed["stores"].as_array().unwrap().len(), 1);
     assert!(passed.to_string().contains(": not begun"));
-    Said::by(&mut shell(&folder, command)).expect(0, &["not tested dialect ", ": not begun"]);
+    run_script(&folder, command).expect(0, &["not tested dialect ", ": not begun"]);
 }
 
 #[test]
 fn the_account_has_every_start_of_a_program() {
-    let Some(folder) = project("account") else {
+    let Some(folder) = races_and_crashes_project("account") else {
         return;
     };
     let bin = format!(

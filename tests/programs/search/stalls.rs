@@ -15,7 +15,7 @@ const NODE: &str = concat!(
 );
 const REGISTERS: &str = "--dialect lin-kv --nodes 3 --leave-out all,cas --time virtual";
 
-fn check(folder: &Path, class: &str, flags: &str, code: i32) -> Json {
+fn check_as_json(folder: &Path, class: &str, flags: &str, code: i32) -> Json {
     let line = format!(
         "check --bin 'python3 -SB {NODE} {class}' --seed 1 --shrink-for 0s --format json {flags}"
     );
@@ -37,7 +37,7 @@ fn a_hung_cluster_gets_one_round_of_final_reads_at_once() {
     let flags = format!(
         "{REGISTERS} --period 100ms --recovery none --faults none --ops 60 --keys 5 --runs 1"
     );
-    let failure = check(&folder, "Hangs", &flags, 4)["stores"][0]["failure"].take();
+    let failure = check_as_json(&folder, "Hangs", &flags, 4)["stores"][0]["failure"].take();
     assert!(
         failure["node_failure"]
             .as_str()
@@ -65,7 +65,7 @@ fn only_one_run_waits_for_nodes_that_spin_after_their_input() {
     let marks = folder.join("marks");
     let flags =
         "--dialect echo --nodes 2 --time virtual --leave-out all --faults none --runs 3 --jobs 1";
-    let report = check(
+    let report = check_as_json(
         &folder,
         &format!("SpinsAtEnd {}", marks.display()),
         flags,
@@ -82,7 +82,7 @@ fn only_one_run_waits_for_nodes_that_spin_after_their_input() {
 fn one_run_hits_several_crash_sites() {
     if have("python3") {
         let flags = "--dialect g-set --nodes 1 --time virtual --faults crash --ops 30 --runs 1";
-        let report = check(&empty_folder("stalls-sites"), "ManyFiles", flags, 0);
+        let report = check_as_json(&empty_folder("stalls-sites"), "ManyFiles", flags, 0);
         let hit = report["stores"][0]["program"]["file_operations_hit"]
             .as_u64()
             .unwrap();
@@ -101,10 +101,10 @@ fn a_node_gets_reads_while_it_takes_over() {
     );
     assert_eq!(
         runs_of(
-            &check(&folder, "ReadsTooEarly", &flags, 1),
+            &check_as_json(&folder, "ReadsTooEarly", &flags, 1),
             "isolated reads"
         ),
         2
     );
-    check(&folder, "Standby", &flags, 0);
+    check_as_json(&folder, "Standby", &flags, 0);
 }

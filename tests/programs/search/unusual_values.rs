@@ -16,7 +16,7 @@ use sibcheck_simulator::plans::{Kinds, SeededChoices, Shape, generate};
 use crate::support::{have, of_each, python, sibcheck};
 
 /// Checks `tests/fixtures/nodes/picky_store.py`, which gets these flags.
-fn check(test: &str, flags: &str, arguments: &[&str]) -> Output {
+fn check_picky_store(test: &str, flags: &str, arguments: &[&str]) -> Output {
     let name = format!("vocabulary-{test}");
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name);
     fs::create_dir_all(&folder).unwrap();
@@ -56,7 +56,7 @@ fn values_that_are_lost_for_their_size_are_found_if_asked_for() {
             "--format",
             "json",
         ];
-        let output = check("big", "--forget-big", &[&arguments[..], &rest].concat());
+        let output = check_picky_store("big", "--forget-big", &[&arguments[..], &rest].concat());
         assert_eq!(output.status.code(), code, "{}", unwrapped(&output));
         let command = report(&output)["command"].as_str().unwrap().to_owned();
         assert_eq!(command.contains("--big-values 100000"), size.is_some());
@@ -102,7 +102,7 @@ fn what_was_refused_or_cut_off_is_told() {
             if !have("python3") {
                 return;
             }
-            let output = check(&format!("refused{flag}"), flag, arguments);
+            let output = check_picky_store(&format!("refused{flag}"), flag, arguments);
             let told = unwrapped(&output);
             assert_eq!(output.status.code(), Some(*code), "{flag}: {told}");
             for word in *words {
@@ -175,7 +175,7 @@ fn what_a_program_does_not_take_is_told_and_not_drawn() {
         let arguments = [
             "--seed", "1", "--runs", "6", "--format", "json", long, "200",
         ];
-        let output = check(flag, flag, &arguments);
+        let output = check_picky_store(flag, flag, &arguments);
         assert_eq!(output.status.code(), Some(0), "{flag}");
         let store = &report(&output)["stores"][0];
         let not_taken = store["program"]["not_taken"].as_object().unwrap();
@@ -183,7 +183,7 @@ fn what_a_program_does_not_take_is_told_and_not_drawn() {
         assert_eq!(not_taken[kind], how, "{flag}");
         assert_eq!(store["left_out"], kind);
     }
-    let output = check(
+    let output = check_picky_store(
         "floats",
         "--round-floats",
         &["--seed", "1", "--runs", "3", "--verbose"],
@@ -191,7 +191,7 @@ fn what_a_program_does_not_take_is_told_and_not_drawn() {
     let text = unwrapped(&output);
     let told = "fractions (returned 0.5 as 0), whole floats (returned 0.0 as 0)";
     assert!(text.contains(told), "{text}");
-    let output = check(
+    let output = check_picky_store(
         "values",
         "--normalise-values",
         &["--seed", "1", "--runs", "3", "--verbose"],
@@ -207,7 +207,11 @@ fn the_printed_command_draws_the_same_without_finding_out_again() {
         return;
     }
     let arguments = ["--seed", "5", "--runs", "12", "--format", "json"];
-    let first = report(&check("again", "--drop-nulls --refuse-empty", &arguments));
+    let first = report(&check_picky_store(
+        "again",
+        "--drop-nulls --refuse-empty",
+        &arguments,
+    ));
     let command = first["command"].as_str().unwrap();
     assert!(
         command.contains(" --leave-out empty-keys,nulls"),
@@ -285,7 +289,7 @@ fn evidence_shows_what_was_confused_and_nothing_else_that_is_odd() {
     if !have("python3") {
         return;
     }
-    let output = check(
+    let output = check_picky_store(
         "evidence",
         "--normalise-keys",
         &[

@@ -5,9 +5,7 @@
 
 use std::{io, net::TcpListener, thread};
 
-use crate::support::{empty_folder, have, run_line};
-
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+use crate::support::{TEST_NODES, empty_folder, have, run_line};
 
 fn echo_server() -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -35,7 +33,7 @@ fn only_a_node_that_depends_on_its_surroundings_runs_in_lockstep() {
         ("RefusesTracer", "--nodes 1", "lockstep"),
     ] {
         let check = format!(
-            "check --bin 'python3 -SB {ROOT}/tests/fixtures/nodes/surroundings.py {node}' {options} --dialect lin-kv \
+            "check --bin 'python3 -SB {TEST_NODES}/surroundings.py {node}' {options} --dialect lin-kv \
              --leave-out all,cas --faults none --seed 1 --runs 2 --ops 30"
         );
         run_line(&empty_folder("default-time"), &check).expect(0, &[&format!("--time {time}")]);

@@ -23,19 +23,10 @@ use sibcheck_simulator::{
     simulation::{Fault, FaultKind, Nanos},
 };
 
-use crate::support::{self, SHRINK_FULLY, have, search};
+use crate::support::{self, SHRINK_FULLY, empty_folder, have, lossy_text, search};
 
-/// An empty folder of the test's own.
-fn folder(name: &str) -> PathBuf {
-    support::empty_folder(&format!("programs-{name}"))
-}
-
-fn sibcheck(folder: &Path, arguments: &[&str]) -> Output {
+fn output_of(folder: &Path, arguments: &[&str]) -> Output {
     support::sibcheck(folder, arguments).output().unwrap()
-}
-
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
 }
 
 fn example(path: &str) -> String {
@@ -45,10 +36,10 @@ fn example(path: &str) -> String {
 
 /// Runs `check` with a Python program, given as text, as the node.
 fn check_python(name: &str, program: &str, flags: &[&str]) -> Output {
-    let folder = folder(name);
+    let folder = empty_folder(&format!("programs-{name}"));
     fs::write(folder.join("node.py"), program).unwrap();
     let check = ["check", "--bin", "python3 node.py", "--seed", "1"];
-    sibcheck(&folder, &[&check[..], flags].concat())
+    output_of(&folder, &[&check[..], flags].concat())
 }
 
 /// A correct `vc` store for one node and one key. Tests replace single lines of it.
@@ -78,12 +69,12 @@ fn a_correct_node_holds_and_its_dialect_is_found_out() {
         return;
     }
     let output = check_python("small", SMALL_NODE, &["--runs", "3", "--verbose"]);
-    let report = text(&output.stdout);
+    let report = lossy_text(&output.stdout);
     assert_eq!(
         output.status.code(),
         Some(0),
         "{report}{}",
-        text(&output.stderr)
+        lossy_text(&output.stderr)
     );
     for word in [
         "program: VALID (claim linearizable)",
@@ -125,12 +116,12 @@ fn a_classic_mistake_is_caught_shrunk_saved_and_replayed() {
         &program,
         &[&SHRINK_FULLY[..], &["--verbose"]].concat(),
     );
-    let report = text(&output.stdout);
+    let report = lossy_text(&output.stdout);
     assert_eq!(
         output.status.code(),
         Some(1),
         "{report}{}",
-        text(&output.stderr)
+        lossy_text(&output.stderr)
     );
     assert!(report.contains("program: VIOLATED"), "{report}");
     assert!(report.contains("sibling preservation"), "{report}");
@@ -148,14 +139,24 @@ fn a_classic_mistake_is_caught_shrunk_saved_and_replayed() {
     assert!(steps <= 6, "{plan:#}");
 
     let plan = format!("{saved}/plan.json");
-    let again = sibcheck(&folder, &["replay", "--bin", "python3 node.py", &plan]);
-    assert_eq!(again.status.code(), Some(1), "{}", text(&again.stdout));
+    let again = output_of(&folder, &["replay", "--bin", "python3 node.py", &plan]);
+    assert_eq!(
+        again.status.code(),
+        Some(1),
+        "{}",
+        lossy_text(&again.stdout)
+    );
     fs::write(folder.join("node.py"), SMALL_NODE).unwrap();
-    let mended = sibcheck(&folder, &["replay", "--bin", "python3 node.py", &plan]);
-    assert_eq!(mended.status.code(), Some(0), "{}", text(&mended.stdout));
-    let without = sibcheck(&folder, &["replay", &plan]);
+    let mended = output_of(&folder, &["replay", "--bin", "python3 node.py", &plan]);
+    assert_eq!(
+        mended.status.code(),
+        Some(0),
+        "{}",
+        lossy_text(&mended.stdout)
+    );
+    let without = output_of(&folder, &["replay", &plan]);
     assert_eq!(without.status.code(), Some(2));
-    assert!(text(&without.stderr).contains("name it with --bin"));
+    assert!(lossy_text(&without.stderr).contains("name it with --bin"));
 }
 
 #[test]
@@ -203,12 +204,12 @@ fn a_node_that_fails_is_told_with_what_and_where() {
             &program,
             &[&flags[..], &["--leave-out", "all"]].concat(),
         );
-        let report = text(&output.stdout);
+        let report = lossy_text(&output.stdout);
         assert_eq!(
             output.status.code(),
             Some(4),
             "{name}: {report}{}",
-            text(&output.stderr)
+            lossy_text(&output.stderr)
         );
         for word in words.iter().chain(&["program: FAILED", "node n1"]) {
             assert!(
@@ -230,26 +231,31 @@ fn oddities_are_tolerated_and_told() {
     );
     assert_ne!(program, SMALL_NODE);
     let output = check_python("odd", &program, &["--dialect", "vc", "--runs", "2"]);
-    let report = text(&output.stdout);
+    let report = lossy_text(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{report}");
     assert!(report.contains("answers without in_reply_to"), "{report}");
 }
 
 #[test]
 fn a_program_that_is_not_there_is_told_with_a_remedy() {
-    let folder = folder("absent");
+    let folder = empty_folder("programs-absent");
     for bin in ["no-such-program-here", "./no-such-file"] {
         let check = ["check", "--bin", bin, "--dialect", "vc"];
-        let output = sibcheck(&folder, &check);
-        assert_eq!(output.status.code(), Some(2), "{}", text(&output.stderr));
+        let output = output_of(&folder, &check);
+        assert_eq!(
+            output.status.code(),
+            Some(2),
+            "{}",
+            lossy_text(&output.stderr)
+        );
         // The error is reported only once, and is the same with and without a dialect.
-        let without = sibcheck(&folder, &check[..3]);
+        let without = output_of(&folder, &check[..3]);
         assert_eq!(output.stderr, without.stderr);
-        let told = text(&output.stderr);
+        let told = lossy_text(&output.stderr);
         let once = told.lines().count() == 1 && told.contains(bin);
         assert!(once && output.stdout.is_empty(), "{told}");
     }
-    let empty = sibcheck(&folder, &["check", "--bin", ""]);
+    let empty = output_of(&folder, &["check", "--bin", ""]);
     assert_eq!(empty.status.code(), Some(2));
 }
 
@@ -286,7 +292,7 @@ fn nodes_that_stay_apart_are_not_waited_for_long() {
     if !have("python3") {
         return;
     }
-    let folder = folder("deaf");
+    let folder = empty_folder("programs-deaf");
     let node = folder.join("node.py");
     fs::write(&node, DEAF_NODE).unwrap();
     let shape = Shape {
@@ -345,7 +351,12 @@ fn a_store_that_replicates_some_time_after_a_write_is_waited_for() {
             &store.replace("DELAY", delay),
             &[&brief[..], &three].concat(),
         );
-        assert_eq!(output.status.code(), Some(0), "{}", text(&output.stdout));
+        assert_eq!(
+            output.status.code(),
+            Some(0),
+            "{}",
+            lossy_text(&output.stdout)
+        );
     }
 }
 
@@ -356,7 +367,7 @@ fn the_first_node_may_be_restarted_before_anything_is_asked() {
     if !have("python3") {
         return;
     }
-    let folder = folder("restarted-early");
+    let folder = empty_folder("programs-restarted-early");
     let shape = Shape {
         operations: 12,
         faults: Vec::new(),
@@ -389,28 +400,38 @@ fn conformance_cases_run_against_a_program() {
     if !have("python3") {
         return;
     }
-    let folder = folder("conform");
+    let folder = empty_folder("programs-conform");
     fs::write(folder.join("node.py"), SMALL_NODE).unwrap();
     let samples = ["conform", "--bin", "python3 node.py", "--dialect", "vc"];
-    let output = sibcheck(&folder, &samples);
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stdout));
+    let output = output_of(&folder, &samples);
+    assert_eq!(
+        output.status.code(),
+        Some(0),
+        "{}",
+        lossy_text(&output.stdout)
+    );
     // In the samples, nodes number their own messages, which this node does not.
-    let strict = sibcheck(&folder, &[&samples[..], &["--strict"]].concat());
-    assert_eq!(strict.status.code(), Some(1), "{}", text(&strict.stdout));
-    let report = text(&strict.stdout);
+    let strict = output_of(&folder, &[&samples[..], &["--strict"]].concat());
+    assert_eq!(
+        strict.status.code(),
+        Some(1),
+        "{}",
+        lossy_text(&strict.stdout)
+    );
+    let report = lossy_text(&strict.stdout);
     assert!(report.contains("at /body/msg_id"), "{report}");
     let case = "IN {\"src\":\"c0\",\"dest\":\"n1\",\"body\":{\"type\":\"init\",\"msg_id\":1,\"node_id\":\"n1\",\"node_ids\":[\"n1\"]}}\nOUT {\"src\":\"n1\",\"dest\":\"c0\",\"body\":{\"type\":\"init_ok\",\"in_reply_to\":1}}\n";
     fs::write(folder.join("case.txt"), case).unwrap();
-    let own = sibcheck(
+    let own = output_of(
         &folder,
         &["conform", "--bin", "python3 node.py", "case.txt"],
     );
-    assert_eq!(own.status.code(), Some(0), "{}", text(&own.stdout));
+    assert_eq!(own.status.code(), Some(0), "{}", lossy_text(&own.stdout));
 }
 
 /// Checks an example node alone and in a cluster, and returns both exit codes.
 fn check_example(name: &str, bin: &str) -> [Option<i32>; 2] {
-    let folder = folder(name);
+    let folder = empty_folder(&format!("programs-{name}"));
     [["--nodes", "1"], ["--nodes", "3"]].map(|nodes| {
         let check = [
             "check",
@@ -428,8 +449,12 @@ fn check_example(name: &str, bin: &str) -> [Option<i32>; 2] {
             "--shrink-for",
             "0s",
         ];
-        let output = sibcheck(&folder, &[&check[..], &nodes].concat());
-        println!("{}{}", text(&output.stdout), text(&output.stderr));
+        let output = output_of(&folder, &[&check[..], &nodes].concat());
+        println!(
+            "{}{}",
+            lossy_text(&output.stdout),
+            lossy_text(&output.stderr)
+        );
         output.status.code()
     })
 }
@@ -465,11 +490,11 @@ fn the_javascript_examples_are_judged_right() {
 fn the_go_example_is_judged_right() {
     // `go --version` is a usage error, but it shows that Go is installed.
     if have("go") {
-        let binary = folder("go-build").join("dvv_store");
+        let binary = empty_folder("programs-go-build").join("dvv_store");
         let built = Command::new("go")
             .args(["build", "-o", binary.to_str().unwrap()])
             .arg(example("go/dvv_store.go"))
-            .env("GOCACHE", folder("go-cache"))
+            .env("GOCACHE", empty_folder("programs-go-cache"))
             .status();
         assert!(built.unwrap().success());
         assert_eq!(check_example("go", binary.to_str().unwrap()), HOLDS);
@@ -484,28 +509,38 @@ fn the_rust_example_is_judged_right() {
 
 #[test]
 fn this_programs_own_nodes_can_be_checked_from_outside() {
-    let folder = folder("own");
+    let folder = empty_folder("programs-own");
     for store in search::sample(2, ["versioned", "dotted"]) {
         let bin = format!("{} node --store {store}", env!("CARGO_BIN_EXE_sibcheck"));
-        let output = sibcheck(
+        let output = output_of(
             &folder,
             &["check", "--bin", &bin, "--seed", "1", "--runs", "3"],
         );
-        assert_eq!(output.status.code(), Some(0), "{}", text(&output.stdout));
+        assert_eq!(
+            output.status.code(),
+            Some(0),
+            "{}",
+            lossy_text(&output.stdout)
+        );
     }
     let bin = format!(
         "{} node --store faulty:dot-from-context",
         env!("CARGO_BIN_EXE_sibcheck")
     );
-    let output = sibcheck(
+    let output = output_of(
         &folder,
         &["check", "--bin", &bin, "--seed", "1", "--verbose"],
     );
-    assert_eq!(output.status.code(), Some(1), "{}", text(&output.stdout));
-    assert!(
-        text(&output.stdout).contains("clock identity"),
+    assert_eq!(
+        output.status.code(),
+        Some(1),
         "{}",
-        text(&output.stdout)
+        lossy_text(&output.stdout)
+    );
+    assert!(
+        lossy_text(&output.stdout).contains("clock identity"),
+        "{}",
+        lossy_text(&output.stdout)
     );
 }
 
@@ -515,7 +550,7 @@ fn no_node_outlives_its_run() {
     if !have("python3") {
         return;
     }
-    let folder = folder("orphans");
+    let folder = empty_folder("programs-orphans");
     fs::write(folder.join("node.py"), SMALL_NODE).unwrap();
     let check = [
         "check",

@@ -7,12 +7,12 @@ use std::{fs, path::Path, process::Command};
 
 use serde_json::Value as Json;
 
-use crate::support::{self, SHRINK_FULLY, Said, compiled, empty_folder, have, search};
-
-const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/nodes");
+use crate::support::{
+    self, SHRINK_FULLY, Said, TEST_NODES, compiled, empty_folder, have, run_args, search,
+};
 
 /// The command that checks a `vc` program with seed 1 and plain keys and values.
-fn check(folder: &Path, bin: &str, nodes: &str, flags: &[&str]) -> Command {
+fn check_command(folder: &Path, bin: &str, nodes: &str, flags: &[&str]) -> Command {
     check_from(1, folder, bin, nodes, flags)
 }
 
@@ -24,8 +24,8 @@ fn check_from(seed: u64, folder: &Path, bin: &str, nodes: &str, flags: &[&str]) 
 
 /// Checks the gossip store with these options.
 fn check_gossip(folder: &Path, options: &str, flags: &[&str]) -> Said {
-    let bin = format!("python3 {NODES}/gossip_store.py {options}");
-    Said::by(&mut check(folder, &bin, "3", flags))
+    let bin = format!("python3 {TEST_NODES}/gossip_store.py {options}");
+    Said::by(&mut check_command(folder, &bin, "3", flags))
 }
 
 fn program(said: &Said) -> Json {
@@ -75,7 +75,7 @@ fn a_declined_period_is_in_the_command_that_repeats_a_check_in_real_time() {
 #[test]
 fn timers_fire_on_time_while_messages_are_lost() {
     if have("python3") {
-        let bin = format!("python3 {NODES}/punctual.py");
+        let bin = format!("python3 {TEST_NODES}/punctual.py");
         let flags = "--dialect broadcast --nodes 3 --faults partition --all-faults-at-once --runs 6 --ops 6 --seed 1";
         let words: Vec<_> = ["check", "--bin", &bin]
             .into_iter()
@@ -104,10 +104,7 @@ fn a_store_that_hears_from_others_before_it_answers_is_answered_in_every_run() {
         "--format",
         "json",
     ];
-    let said = Said::by(&mut support::sibcheck(
-        &folder,
-        &[&check[..], &runs].concat(),
-    ));
+    let said = run_args(&folder, &[&check[..], &runs].concat());
     let report: Json = serde_json::from_str(&said.stdout).unwrap();
     let store = &report["stores"][0];
     assert_eq!(store["program"]["agrees_first"], true, "{said:?}");
@@ -206,7 +203,7 @@ fn the_same_seed_gives_the_same_run_with_timers_and_randomness() {
                     "--period",
                     "300ms",
                 ];
-                let said = Said::by(&mut check(&folder, &bin, "3", &flags));
+                let said = Said::by(&mut check_command(&folder, &bin, "3", &flags));
                 assert_eq!(said.code, Some(0), "{said:?}");
                 assert_eq!(
                     said.stdout.contains("Node.js's"),
@@ -231,7 +228,7 @@ fn a_crash_falls_between_an_answer_and_the_file_that_should_have_come_before_it(
     }
     let run = |bug: &str, time: &str| {
         let folder = empty_folder(&format!("time-crash{bug}-{time}"));
-        let bin = format!("python3 {NODES}/durable_store.py {bug}");
+        let bin = format!("python3 {TEST_NODES}/durable_store.py {bug}");
         let flags = [
             "--runs",
             "16",
@@ -243,7 +240,7 @@ fn a_crash_falls_between_an_answer_and_the_file_that_should_have_come_before_it(
             "--shrink-for",
             "0s",
         ];
-        Said::by(&mut check(&folder, &bin, "1", &flags))
+        Said::by(&mut check_command(&folder, &bin, "1", &flags))
     };
     let correct = run("", "virtual");
     assert_eq!(correct.code, Some(0), "{correct:?}");
@@ -274,7 +271,7 @@ fn a_program_that_goes_on_for_ever_ends_virtual_time_and_that_is_said() {
             "200",
         ];
         let flags = [&brief[..], &time].concat();
-        let said = Said::by(&mut check(&folder, "python3 node.py", "1", &flags));
+        let said = Said::by(&mut check_command(&folder, "python3 node.py", "1", &flags));
         let told = said.unwrapped();
         assert!(told.contains("it was still busy"), "{what}: {said:?}");
         assert!(told.contains("real instead of virtual"), "{what}: {said:?}");
@@ -305,14 +302,17 @@ fn runtimes(folder: &Path) -> Vec<String> {
     let folder = folder.display();
     let mut bins = Vec::new();
     if have("python3") {
-        bins.push(format!("python3 {NODES}/runtimes.py threads"));
-        bins.push(format!("python3 {NODES}/runtimes.py asyncio"));
+        bins.push(format!("python3 {TEST_NODES}/runtimes.py threads"));
+        bins.push(format!("python3 {TEST_NODES}/runtimes.py asyncio"));
     }
     if have("node") {
-        bins.push(format!("node {NODES}/runtimes.js"));
+        bins.push(format!("node {TEST_NODES}/runtimes.js"));
     }
     let go = format!("{folder}/go");
-    if compiled("go", &["build", "-o", &go, &format!("{NODES}/runtimes.go")]) {
+    if compiled(
+        "go",
+        &["build", "-o", &go, &format!("{TEST_NODES}/runtimes.go")],
+    ) {
         bins.push(go);
     }
     bins
@@ -342,7 +342,7 @@ fn so_is_java() {
     let classes = folder.display().to_string();
     if compiled(
         "javac",
-        &["-d", &classes, &format!("{NODES}/Runtimes.java")],
+        &["-d", &classes, &format!("{TEST_NODES}/Runtimes.java")],
     ) {
         let bin = format!("java -cp {classes} Runtimes");
         // Fewer runs may leave a fault without any effect.
@@ -377,7 +377,7 @@ fn counters_from_the_time_of_day_are_found_out_by_a_clock_that_jumps_back() {
         let check = ["check", "--bin", &bin, "--dialect", "dvv", "--nodes", "2"];
         let brief = ["--seed", "1", "--leave-out", "all", "--shrink-for", "0s"];
         let words = [&check[..], &brief, flags].concat();
-        Said::by(&mut support::sibcheck(&folder, &words))
+        run_args(&folder, &words)
     };
     let wrong = ["--faults", "clock", "--runs", "8", "--all-faults-at-once"];
     let found = check("dvv_store_wall_clock.js", &wrong);
@@ -432,10 +432,7 @@ fn members_of_a_program_leave_and_join_and_a_store_that_mistakes_them_is_found()
             "--format",
             "json",
         ];
-        let said = Said::by(&mut support::sibcheck(
-            &folder,
-            &[&check[..], &drawn, &rest].concat(),
-        ));
+        let said = run_args(&folder, &[&check[..], &drawn, &rest].concat());
         let report: Json = serde_json::from_str(&said.stdout).unwrap();
         (said.code, report["stores"][0].clone())
     };
@@ -473,7 +470,7 @@ fn a_program_whose_dialect_does_not_say_how_is_not_told_to_leave() {
         "--faults",
         "leave",
     ];
-    let said = Said::by(&mut support::sibcheck(&folder, &check));
+    let said = run_args(&folder, &check);
     assert_eq!(said.code, Some(2), "{said:?}");
     assert!(said.stderr.contains("[members]"), "{said:?}");
 }

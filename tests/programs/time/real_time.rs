@@ -43,7 +43,7 @@ struct Checked {
 }
 
 /// Checks a node that is given as text. Returns `None` without Python.
-fn check(name: &str, node: &str, flags: &[&str]) -> Option<Checked> {
+fn check_source(name: &str, node: &str, flags: &[&str]) -> Option<Checked> {
     if !have("python3") {
         return None;
     }
@@ -76,7 +76,7 @@ fn a_correct_node_holds_in_real_time() {
         &["--nodes", "1", "--faults", faults, "--verbose"],
     ]
     .concat();
-    let Some(Checked { output, report, .. }) = check("correct", &node, &flags) else {
+    let Some(Checked { output, report, .. }) = check_source("correct", &node, &flags) else {
         return;
     };
     assert_eq!(output.status.code(), Some(0), "{report}");
@@ -111,7 +111,7 @@ fn a_faulty_node_is_caught_in_real_time() {
         output,
         report,
         folder,
-    }) = check("faulty", &node, &flags)
+    }) = check_source("faulty", &node, &flags)
     else {
         return;
     };
@@ -140,7 +140,7 @@ fn a_program_that_never_rests_is_judged_in_real_time_and_the_report_says_so() {
         output,
         report,
         folder,
-    }) = check("spins", &node, &flags)
+    }) = check_source("spins", &node, &flags)
     else {
         return;
     };
@@ -206,7 +206,7 @@ fn answers_that_a_timer_delays_come_in_time() {
     let flags = [
         "--time", "real", "--ops", "30", "--runs", "1", "--faults", "none", "--format", "json",
     ];
-    let Some(Checked { output, report, .. }) = check("timer", &node, &flags) else {
+    let Some(Checked { output, report, .. }) = check_source("timer", &node, &flags) else {
         return;
     };
     assert_eq!(output.status.code(), Some(0), "{report}");
@@ -223,7 +223,7 @@ fn a_node_that_dies_or_stays_silent_in_real_time_is_told() {
         "    if b.get(\"msg_id\", 0) > 9: sys.exit(3)\n    say(m",
     );
     let flags = ["--time", "real", "--shrink-for", "0s"];
-    let Some(Checked { output, report, .. }) = check("dies", &node, &flags) else {
+    let Some(Checked { output, report, .. }) = check_source("dies", &node, &flags) else {
         return;
     };
     assert_eq!(output.status.code(), Some(4), "{report}");
@@ -235,7 +235,8 @@ fn what_is_kept_of_a_violation_tells_the_whole_story() {
     let node = NODE
         .replace("[o for o in old if not covers(vc, o[\"vc\"])]", "[]")
         .replace("# BEFORE", "print('I am up', file=sys.stderr)");
-    let Some(Checked { report, folder, .. }) = check("story", &node, &["--shrink-for", "2s"])
+    let Some(Checked { report, folder, .. }) =
+        check_source("story", &node, &["--shrink-for", "2s"])
     else {
         return;
     };
@@ -271,7 +272,7 @@ fn the_same_seed_gives_the_same_trace() {
         "pause,client-loss",
     ];
     let traces = ["trace-a", "trace-b"].map(|name| {
-        let checked = check(name, NODE, &flags)?;
+        let checked = check_source(name, NODE, &flags)?;
         let saved = checked.folder.join("sibcheck-results/program-seed-1");
         Some(fs::read(saved.join("trace.jsonl")).unwrap_or_else(|_| panic!("{}", checked.report)))
     });

@@ -7,7 +7,7 @@ use std::{collections::BTreeSet, fs};
 
 use crate::support::{Said, check_test_node, compiled, empty_folder, have, run_line, search};
 
-fn check(node: &str, options: &str) -> Said {
+fn check_demanding_node(node: &str, options: &str) -> Said {
     check_test_node(
         &empty_folder(&format!("runtimes-{}", node.replace(' ', "-"))),
         &format!("demanding.py {node}"),
@@ -20,7 +20,7 @@ fn check(node: &str, options: &str) -> Said {
 #[test]
 fn a_handler_may_yield_many_times() {
     if have("python3") {
-        check(
+        check_demanding_node(
             "yields 6000",
             search::quick_or_full("--runs 1 --ops 1", "--runs 1 --ops 6"),
         )
@@ -32,14 +32,14 @@ fn a_handler_may_yield_many_times() {
 #[ignore = "long; quick: runtimes::a_handler_may_yield_many_times"]
 fn a_handler_may_yield_thirty_thousand_times() {
     if have("python3") {
-        check("yields 30000", "--runs 1 --ops 1").expect(0, &[]);
+        check_demanding_node("yields 30000", "--runs 1 --ops 1").expect(0, &[]);
     }
 }
 
 #[test]
 fn the_stderr_of_a_silent_node_is_shown() {
     if have("python3") {
-        check("loses_reader 9999", "--runs 1")
+        check_demanding_node("loses_reader 9999", "--runs 1")
             .expect(4, &["has not read its input", "KeyError: 'missing field'"]);
     }
 }

@@ -4,7 +4,7 @@
 
 use crate::support::{Said, check_test_node, empty_folder, have, search};
 
-fn check(node: &str, options: &str) -> Said {
+fn check_with_defaults(node: &str, options: &str) -> Said {
     let name = node.replace(|letter: char| !letter.is_alphanumeric(), "-");
     check_test_node(&empty_folder(&format!("defaults-{name}")), node, options)
 }
@@ -36,7 +36,7 @@ fn a_broken_workload_beside_a_working_one_is_reported() {
         ("ignores echo generate=throws", "unique-ids", 4),
         ("refuses topology read broadcast send=crashes", "kafka", 4),
     ] {
-        check(
+        check_with_defaults(
             &format!("grown.py {handlers}"),
             &format!("{BRIEF} --nodes 1"),
         )
@@ -57,7 +57,7 @@ fn other_handlers_are_no_broken_workloads() {
         "refuses echo generate=ignores send=ignores",
         "refuses add read topology broadcast=internal",
     ] {
-        check(
+        check_with_defaults(
             &format!("grown.py {handlers}"),
             &format!("{BRIEF} --nodes 1"),
         )
@@ -71,9 +71,9 @@ fn ids_get_five_nodes_unless_a_number_is_given() {
         return;
     }
     let node = "grown.py refuses generate=narrow";
-    check(node, "--runs 1").expect(1, &["Duplicate id"]);
+    check_with_defaults(node, "--runs 1").expect(1, &["Duplicate id"]);
     for given in ["--nodes 3", "--node-names n1,n2,n3 --dialect unique-ids"] {
-        check(node, &format!("{BRIEF} {given}")).expect(0, &["on 3 nodes"]);
+        check_with_defaults(node, &format!("{BRIEF} {given}")).expect(0, &["on 3 nodes"]);
     }
 }
 
@@ -85,7 +85,8 @@ fn naming_the_default_claim_changes_nothing() {
     for faults in search::sample(2, ["none", "partition"]) {
         let [plain, named] = ["", "--claim linearizable"].map(|claim| {
             let options = format!("--runs 1 --ops 50 --leave-out all --faults {faults} {claim}");
-            check("../../examples/nodes/python/lin_kv.py", &options).expect(0, &["on 3 nodes"])
+            check_with_defaults("../../examples/nodes/python/lin_kv.py", &options)
+                .expect(0, &["on 3 nodes"])
         });
         assert_eq!(plain.stdout, named.stdout);
     }
@@ -94,7 +95,7 @@ fn naming_the_default_claim_changes_nothing() {
 #[test]
 fn errors_before_the_first_election_hide_no_dialect() {
     if have("python3") {
-        check("raft_variants.py ThrowsWithoutLeader", BRIEF)
+        check_with_defaults("raft_variants.py ThrowsWithoutLeader", BRIEF)
             .expect(0, &["dialect lin-kv", "on 3 nodes"]);
     }
 }

@@ -23,16 +23,12 @@ use std::{
 
 use serde_json::Value as Json;
 
-use crate::support::{self, CHECK_NODE, SHRINK_FULLY, Said, have, of_each};
+use crate::support::{
+    self, CHECK_NODE, SHRINK_FULLY, Said, TEST_NODES, empty_folder, have, of_each, read_json,
+    run_args,
+};
 
-const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/nodes");
-
-/// An empty folder of the test's own.
-fn folder(name: &str) -> PathBuf {
-    support::empty_folder(&format!("evidence-{name}"))
-}
-
-fn sibcheck(folder: &Path, arguments: &[&str]) -> Command {
+fn piped_command(folder: &Path, arguments: &[&str]) -> Command {
     let mut command = support::sibcheck(folder, arguments);
     command
         .stdin(Stdio::null())
@@ -41,20 +37,11 @@ fn sibcheck(folder: &Path, arguments: &[&str]) -> Command {
     command
 }
 
-/// Runs a command to its end.
-fn run(folder: &Path, arguments: &[&str]) -> Said {
-    Said::by(&mut sibcheck(folder, arguments))
-}
-
 /// Checks a node of `tests/fixtures/nodes` with seed 1.
-fn check(folder: &Path, node: &str, flags: &[&str]) -> Said {
-    let bin = format!("python3 {NODES}/{node}");
+fn check_node(folder: &Path, node: &str, flags: &[&str]) -> Said {
+    let bin = format!("python3 {TEST_NODES}/{node}");
     let check = ["check", "--bin", &bin, "--seed", "1"];
-    run(folder, &[&check[..], flags].concat())
-}
-
-fn json(folder: &Path, file: &str) -> Json {
-    serde_json::from_slice(&fs::read(folder.join(file)).unwrap()).unwrap()
+    run_args(folder, &[&check[..], flags].concat())
 }
 
 /// A correct `vc` node whose cluster shares a file instead of sending messages, so that no fault of
@@ -107,15 +94,16 @@ fn gossip_in_real_time_gets_the_advice_to_leave_reordering_out() {
     let node = "gossip_store.py --gossip 1 --bug delta";
     let flags = "--dialect vc --leave-out all --nodes 2 --time real --period 100ms --faults reorder --runs 1 --ops 8 --keys 1";
     let flags: Vec<_> = flags.split(' ').collect();
-    check(&folder("rare-gossip"), node, &flags).expect(3, &["leave reorder out"]);
+    check_node(&empty_folder("evidence-rare-gossip"), node, &flags)
+        .expect(3, &["leave reorder out"]);
 }
 
 #[test]
 fn a_named_fault_that_affects_nothing_leaves_stores_inside_unknown_too() {
-    let folder = folder("named");
+    let folder = empty_folder("evidence-named");
     let one_run = |seed, faults: &[&str]| {
         let check = ["check", "--seed", seed, "--runs", "1", "--store", "dotted"];
-        run(&folder, &[&check[..], faults].concat())
+        run_args(&folder, &[&check[..], faults].concat())
     };
     let loss = ["--faults", "loss"];
     one_run("1", &loss).expect(0, &["dotted: VALID", "faults loss"]);
@@ -140,9 +128,9 @@ fn a_named_fault_that_affects_nothing_leaves_stores_inside_unknown_too() {
 
 #[test]
 fn overtaking_is_not_asked_of_one_node() {
-    let folder = folder("one-node");
+    let folder = empty_folder("evidence-one-node");
     let asked = ["check", "--nodes", "1", "--faults", "reorder"];
-    let said = run(&folder, &asked);
+    let said = run_args(&folder, &asked);
     assert_eq!(said.code, Some(2), "{}", said.stdout);
     assert!(
         said.stderr.contains("needs at least two nodes"),
@@ -156,10 +144,10 @@ fn a_race_that_does_not_come_back_is_reported_with_all_its_evidence() {
     if !have("python3") {
         return;
     }
-    let folder = folder("race");
+    let folder = empty_folder("evidence-race");
     // All runs share the node's marker, so a write is lost only once.
     let mark = folder.join("mark").display().to_string();
-    let said = check(&folder, &format!("loses_once.py {mark}"), &[]);
+    let said = check_node(&folder, &format!("loses_once.py {mark}"), &[]);
     let said = said.expect(
         1,
         &[
@@ -173,10 +161,13 @@ fn a_race_that_does_not_come_back_is_reported_with_all_its_evidence() {
         assert!(results.join("first-seen").join(file).exists(), "{file}");
     }
     assert_eq!(
-        json(&results, "first-seen/verdict.json")["outcome"],
+        read_json(&results.join("first-seen/verdict.json"))["outcome"],
         "violated"
     );
-    assert_eq!(json(&results, "verdict.json")["outcome"], "violated");
+    assert_eq!(
+        read_json(&results.join("verdict.json"))["outcome"],
+        "violated"
+    );
 }
 
 /// The node forgets everything when it is restarted, although no message reached it while it was
@@ -190,9 +181,9 @@ fn an_end_of_a_node_that_explains_a_loss_is_part_of_its_proof() {
     let brief: Vec<&str> = brief.split(' ').collect();
     // A crash may be shrunk to an orderly stop, which explains the loss as well.
     of_each(&["crash", "stop"], |fault| {
-        let folder = folder(&format!("forgets-{fault}"));
+        let folder = empty_folder(&format!("evidence-forgets-{fault}"));
         let flags = [&brief[..], &[*fault]].concat();
-        let said = check(&folder, "gossip_store.py", &flags);
+        let said = check_node(&folder, "gossip_store.py", &flags);
         let said = said.expect(1, &["no lost update", "s n1 ", "; it restarted at "]);
         assert!(
             !said.stdout.contains("without any fault"),
@@ -207,16 +198,16 @@ fn a_node_that_dies_in_a_repeat_takes_nothing_back() {
     if !have("python3") {
         return;
     }
-    let folder = folder("dies-later");
+    let folder = empty_folder("evidence-dies-later");
     let count = folder.join("count").display().to_string();
-    let said = check(&folder, &format!("dies_later.py {count}"), &[]);
+    let said = check_node(&folder, &format!("dies_later.py {count}"), &[]);
     said.expect(
         1,
         &["VIOLATED", "in a repeat, node n1 died (exit status: 3)"],
     );
     let results = folder.join("sibcheck-results/program-seed-1");
     assert_eq!(
-        json(&results, "first-seen/verdict.json")["outcome"],
+        read_json(&results.join("first-seen/verdict.json"))["outcome"],
         "violated"
     );
 }
@@ -239,9 +230,9 @@ for line in sys.stdin:
 "#;
 
 fn check_text(name: &str, program: &str, flags: &[&str]) -> (PathBuf, Said) {
-    let folder = folder(name);
+    let folder = empty_folder(&format!("evidence-{name}"));
     fs::write(folder.join("node.py"), program).unwrap();
-    let said = run(&folder, &[&CHECK_NODE[..], &["1"], flags].concat());
+    let said = run_args(&folder, &[&CHECK_NODE[..], &["1"], flags].concat());
     (folder, said)
 }
 
@@ -268,7 +259,7 @@ fn a_failing_node_is_shrunk_saved_and_judged_by_what_it_did_before() {
     );
     assert!(!said.stdout.contains("VIOLATED"), "{}", said.stdout);
     let results = folder.join("sibcheck-results/program-seed-1");
-    let verdict = json(&results, "verdict.json");
+    let verdict = read_json(&results.join("verdict.json"));
     assert!(verdict["node_failure"].as_str().unwrap().contains("died"));
     let log = fs::read_to_string(results.join("n1.stderr")).unwrap();
     assert!(log.contains("no room for write 2"), "{log}");
@@ -311,7 +302,10 @@ fn await_word(file: &Path, word: &str) {
 
 fn start(folder: &Path, arguments: &[&str]) -> Child {
     let stderr = fs::File::create(folder.join("stderr")).unwrap();
-    sibcheck(folder, arguments).stderr(stderr).spawn().unwrap()
+    piped_command(folder, arguments)
+        .stderr(stderr)
+        .spawn()
+        .unwrap()
 }
 
 fn signal(child: &Child, name: &str) {
@@ -325,7 +319,7 @@ fn an_interrupt_during_shrinking_keeps_the_smallest_within_a_moment() {
     if !have("python3") {
         return;
     }
-    let folder = folder("interrupt-shrinking");
+    let folder = empty_folder("evidence-interrupt-shrinking");
     // The node is slow, so that every try takes seconds.
     let slow = LOSES_AND_DIES.replace("writes == WRITES", "False").replace(
         "    m = json",
@@ -361,7 +355,7 @@ fn an_interrupt_during_shrinking_keeps_the_smallest_within_a_moment() {
 #[test]
 fn what_was_interrupted_is_never_said_to_hold() {
     of_each(&[("-INT", 130), ("-TERM", 143)], |&(name, code)| {
-        let folder = folder(&format!("interrupt{name}"));
+        let folder = empty_folder(&format!("evidence-interrupt{name}"));
         let child = start(
             &folder,
             &[

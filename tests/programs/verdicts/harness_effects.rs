@@ -4,7 +4,7 @@
 
 use crate::support::{Said, check_test_node, empty_folder, have, run_line};
 
-fn check(class: &str, options: &str) -> Said {
+fn check_borderline(class: &str, options: &str) -> Said {
     let folder = empty_folder(&format!("borderline-{class}"));
     check_test_node(
         &folder,
@@ -20,11 +20,12 @@ fn final_reads_do_not_repair_a_broadcast() {
     }
     let options =
         "--dialect broadcast --nodes 3 --faults partition --all-faults-at-once --runs 16 --ops 20";
-    check("Broadcast", options).expect(1, &["no lost update"]);
-    check("Broadcast", &format!("{options} --time lockstep")).expect(1, &["no lost update"]);
-    check("Broadcast", &format!("{options} --time real")).expect(1, &["no lost update"]);
-    check("BroadcastWithHeartbeats", options).expect(1, &["no lost update"]);
-    check("BroadcastWithSlowGossip", options).expect(0, &[]);
+    check_borderline("Broadcast", options).expect(1, &["no lost update"]);
+    check_borderline("Broadcast", &format!("{options} --time lockstep"))
+        .expect(1, &["no lost update"]);
+    check_borderline("Broadcast", &format!("{options} --time real")).expect(1, &["no lost update"]);
+    check_borderline("BroadcastWithHeartbeats", options).expect(1, &["no lost update"]);
+    check_borderline("BroadcastWithSlowGossip", options).expect(0, &[]);
 }
 
 #[test]
@@ -32,8 +33,9 @@ fn a_well_formed_response_identifies_the_dialect() {
     if !have("python3") {
         return;
     }
-    check("ForgetsTransactions", "--nodes 1 --runs 2").expect(1, &["dialect txn-rw-register"]);
-    check("LateCounter", "--nodes 1 --runs 4").expect(0, &["dialect g-counter"]);
+    check_borderline("ForgetsTransactions", "--nodes 1 --runs 2")
+        .expect(1, &["dialect txn-rw-register"]);
+    check_borderline("LateCounter", "--nodes 1 --runs 4").expect(0, &["dialect g-counter"]);
 }
 
 #[test]
@@ -41,7 +43,7 @@ fn a_refusal_fits_on_one_screen() {
     if !have("python3") {
         return;
     }
-    let said = check("Crashes", "").expect(4, &["any known dialect", "ValueError"]);
+    let said = check_borderline("Crashes", "").expect(4, &["any known dialect", "ValueError"]);
     let rows: usize = said
         .stderr
         .lines()
@@ -56,7 +58,7 @@ fn starved_clients_do_not_make_a_node_fail() {
         return;
     }
     let options = "--dialect lin-kv --nodes 2 --runs 1 --ops 600 --clients 150 --latency 50ms --time lockstep --faults none";
-    check("StarvesUnderLoad", options).expect(3, &["clients stopped early"]);
+    check_borderline("StarvesUnderLoad", options).expect(3, &["clients stopped early"]);
 }
 
 #[test]
@@ -64,7 +66,7 @@ fn a_run_in_real_time_ends_once_it_is_violated() {
     if !have("python3") {
         return;
     }
-    let said = check(
+    let said = check_borderline(
         "ReusesClock",
         "--dialect mv --nodes 2 --time real --runs 1 --faults none --ops 900 --verbose",
     );
@@ -80,7 +82,7 @@ fn a_lost_commit_fails_a_check_but_not_a_maelstrom_test() {
         return;
     }
     for node in ["DropsCommits", "ListsOneCommit"] {
-        check(node, "--dialect kafka --nodes 1 --runs 4")
+        check_borderline(node, "--dialect kafka --nodes 1 --runs 4")
             .expect(1, &["the final list_committed_offsets at n0 lacks it"]);
     }
     let node = concat!(
@@ -97,6 +99,6 @@ fn a_lost_commit_fails_a_check_but_not_a_maelstrom_test() {
 fn a_proof_of_divergence_lists_both_writes() {
     if have("python3") {
         let options = "--dialect txn-rw-register --claim read-uncommitted --nodes 2 --runs 1 --keys 1 --clients 8 --max-txn-length 1 --ops 12 --faults none";
-        check("KeepsTransactionsLocal", options).expect(1, &["Divergence", "T4"]);
+        check_borderline("KeepsTransactionsLocal", options).expect(1, &["Divergence", "T4"]);
     }
 }

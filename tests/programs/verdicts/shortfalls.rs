@@ -11,9 +11,9 @@ use std::{
 use serde_json::{Value as Json, json};
 use sibcheck::testing::{Check, Dialect, ProblemKind};
 
-use crate::support::{Said, empty_folder, has_virtual_time, have, python, shell};
-
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+use crate::support::{
+    ROOT, Said, TEST_NODES, empty_folder, has_virtual_time, have, python, run_script,
+};
 
 /// The flags of a short check of the node.
 const SHORT: &str =
@@ -34,16 +34,12 @@ fn power_loss() -> Json {
 }
 
 /// A folder with the node, unless this machine cannot run it.
-fn project(name: &str) -> Option<PathBuf> {
+fn journal_project(name: &str) -> Option<PathBuf> {
     if !have("python3") || !has_virtual_time() {
         return None;
     }
     let folder = empty_folder(&format!("shortfalls-{name}"));
-    fs::copy(
-        format!("{ROOT}/tests/fixtures/nodes/journal.py"),
-        folder.join("node.py"),
-    )
-    .unwrap();
+    fs::copy(format!("{TEST_NODES}/journal.py"), folder.join("node.py")).unwrap();
     Some(folder)
 }
 
@@ -54,33 +50,35 @@ fn keep(folder: &Path, name: &str, plan: &Json) {
 }
 
 /// Runs a script, in which `untraced` starts a command that may not use ptrace.
-fn run(folder: &Path, script: &str) -> Said {
+fn run_untraced_script(folder: &Path, script: &str) -> Said {
     let untraced = format!("python3 '{ROOT}/tests/fixtures/container.py' --without-ptrace");
-    Said::by(&mut shell(folder, &script.replace("untraced", &untraced)))
+    run_script(folder, &script.replace("untraced", &untraced))
 }
 
 #[test]
 fn a_saved_power_loss_does_not_pass_without_virtual_time() {
-    let Some(folder) = &project("time") else {
+    let Some(folder) = &journal_project("time") else {
         return;
     };
     keep(folder, "lost", &power_loss());
     let why = "the fault power-loss needs virtual time";
     let check = format!("check {SHORT} --faults power-loss");
-    run(folder, "sibcheck replay --bin 'python3 node.py syncs'").expect(0, &[]);
-    run(folder, &format!("sibcheck {check} --bin 'python3 node.py'")).expect(1, &["kept plan"]);
+    run_untraced_script(folder, "sibcheck replay --bin 'python3 node.py syncs'").expect(0, &[]);
+    run_untraced_script(folder, &format!("sibcheck {check} --bin 'python3 node.py'"))
+        .expect(1, &["kept plan"]);
     for command in [
         "untraced sibcheck replay",
         "sibcheck replay --time lockstep sibcheck-plans/lost.json",
         &format!("untraced sibcheck check {SHORT}"),
     ] {
-        run(folder, &format!("{command} --bin 'python3 node.py'")).expect(3, &[why]);
+        run_untraced_script(folder, &format!("{command} --bin 'python3 node.py'"))
+            .expect(3, &[why]);
     }
 }
 
 #[test]
 fn a_declared_fault_is_not_left_out_without_virtual_time() {
-    let Some(folder) = &project("profile") else {
+    let Some(folder) = &journal_project("profile") else {
         return;
     };
     for fault in ["power-loss", "disk-error"] {
@@ -89,44 +87,45 @@ fn a_declared_fault_is_not_left_out_without_virtual_time() {
         );
         fs::write(folder.join("sibcheck.toml"), profile).unwrap();
         let check = format!("untraced sibcheck check {SHORT}");
-        run(folder, &check).expect(3, &[&format!("the fault {fault} needs virtual time")]);
-        run(folder, &format!("{check} --faults none")).expect(0, &[]);
+        run_untraced_script(folder, &check)
+            .expect(3, &[&format!("the fault {fault} needs virtual time")]);
+        run_untraced_script(folder, &format!("{check} --faults none")).expect(0, &[]);
     }
 }
 
 #[test]
 fn a_power_loss_that_cannot_be_tracked_is_no_pass() {
-    let Some(folder) = &project("descriptors") else {
+    let Some(folder) = &journal_project("descriptors") else {
         return;
     };
     // Only a node that is started on its files has them all tracked, so some power losses do work.
     let check = format!(
         "sibcheck check {SHORT} --jobs 1 --faults power-loss --bin 'python3 node.py syncs hoards'"
     );
-    run(folder, &check).expect(0, &[]);
-    run(folder, &format!("ulimit -n 100; {check}"))
+    run_untraced_script(folder, &check).expect(0, &[]);
+    run_untraced_script(folder, &format!("ulimit -n 100; {check}"))
         .expect(3, &["Too many open files", "ulimit -n"]);
 }
 
 #[test]
 fn an_inferred_power_loss_that_cannot_be_tracked_is_no_pass() {
-    let Some(folder) = &project("inferred") else {
+    let Some(folder) = &journal_project("inferred") else {
         return;
     };
     let check = format!("sibcheck check {SHORT} --jobs 1 --bin 'python3 node.py syncs hoards'");
-    run(folder, &check).expect(0, &["power-loss"]);
-    run(folder, &format!("ulimit -n 100; {check}"))
+    run_untraced_script(folder, &check).expect(0, &["power-loss"]);
+    run_untraced_script(folder, &format!("ulimit -n 100; {check}"))
         .expect(3, &["Too many open files", "ulimit -n"]);
 }
 
 #[test]
 fn a_log_that_may_lack_lines_is_no_pass() {
-    let Some(folder) = &project("logs") else {
+    let Some(folder) = &journal_project("logs") else {
         return;
     };
     let check = |limit: &str, habits: &str, time: &str| {
         let flags = format!("{SHORT} --faults none --log-never alarm --time {time}");
-        run(
+        run_untraced_script(
             folder,
             &format!("ulimit -f {limit}; sibcheck check {flags} --bin 'python3 node.py {habits}'"),
         )
@@ -143,13 +142,10 @@ fn a_log_that_may_lack_lines_is_no_pass() {
 
 #[test]
 fn a_rust_test_does_not_pass_a_fault_that_was_not_injected() {
-    if project("rust").is_none() {
+    if journal_project("rust").is_none() {
         return;
     }
-    let node = python(
-        &format!("{ROOT}/tests/fixtures/nodes/journal.py"),
-        &["syncs"],
-    );
+    let node = python(&format!("{TEST_NODES}/journal.py"), &["syncs"]);
     let replay = |plan: &Json| {
         Check::new()
             .replay(plan.to_string())
@@ -168,7 +164,7 @@ fn a_rust_test_does_not_pass_a_fault_that_was_not_injected() {
 
 #[test]
 fn a_kept_case_runs_in_a_dialect_that_is_not_detected() {
-    let Some(folder) = &project("dialect") else {
+    let Some(folder) = &journal_project("dialect") else {
         return;
     };
     let mut plan = power_loss();
@@ -184,14 +180,14 @@ fn a_kept_case_runs_in_a_dialect_that_is_not_detected() {
     plan["faults"][0]["what"]["power-loss"]["keeps_names"] = true.into();
     keep(folder, "lost", &plan);
     let check = "sibcheck check --seed 1 --runs 1 --ops 10 --shrink-for 0s --bin 'python3 node.py";
-    run(folder, &format!("{check}'")).expect(1, &["kept plan"]);
-    run(folder, &format!("{check} syncs'")).expect(0, &["1 passed"]);
-    run(folder, &format!("{check}' --dialect echo")).expect(0, &["not run"]);
+    run_untraced_script(folder, &format!("{check}'")).expect(1, &["kept plan"]);
+    run_untraced_script(folder, &format!("{check} syncs'")).expect(0, &["1 passed"]);
+    run_untraced_script(folder, &format!("{check}' --dialect echo")).expect(0, &["not run"]);
 }
 
 #[test]
 fn no_saved_file_has_the_command_line() {
-    let Some(folder) = &project("secret") else {
+    let Some(folder) = &journal_project("secret") else {
         return;
     };
     let bin = "--bin 'env KEY=sesame python3 node.py alarms'";
@@ -200,25 +196,26 @@ fn no_saved_file_has_the_command_line() {
     for name in ["old.json", "old.original.json"] {
         fs::write(folder.join(name), old.to_string()).unwrap();
     }
-    run(
+    run_untraced_script(
         folder,
         &format!("sibcheck check {SHORT} --log-never alarm {bin}"),
     )
     .expect(1, &[]);
-    run(
+    run_untraced_script(
         folder,
         "sibcheck keep sibcheck-results; sibcheck keep old.json --name old",
     )
     .expect(0, &[]);
-    run(folder, &format!("sibcheck replay old.json {bin}")).expect(1, &[]);
+    run_untraced_script(folder, &format!("sibcheck replay old.json {bin}")).expect(1, &[]);
     let plans = "--include '*.json' --include '*.jsonl' sibcheck-plans sibcheck-results";
-    run(folder, &format!("grep -rl sesame {plans}")).expect(1, &[]);
-    run(folder, "grep origin sibcheck-plans/old.json").expect(0, &["sibcheck check --seed 9"]);
+    run_untraced_script(folder, &format!("grep -rl sesame {plans}")).expect(1, &[]);
+    run_untraced_script(folder, "grep origin sibcheck-plans/old.json")
+        .expect(0, &["sibcheck check --seed 9"]);
 }
 
 #[test]
 fn an_interrupted_replay_reports_what_it_has() {
-    let Some(folder) = &project("interrupt") else {
+    let Some(folder) = &journal_project("interrupt") else {
         return;
     };
     keep(folder, "a", &power_loss());
@@ -235,7 +232,7 @@ fn an_interrupted_replay_reports_what_it_has() {
              until [ -e hung ]; do kill -0 $!; sleep 0.05; done
              kill $!; wait $!"
         );
-        run(folder, &script).expect(code, &[first, "no verdict on 2 cases"]);
+        run_untraced_script(folder, &script).expect(code, &[first, "no verdict on 2 cases"]);
         assert_eq!(fs::read_dir(folder.join("tmp")).unwrap().count(), 0);
     }
 }

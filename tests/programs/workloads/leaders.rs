@@ -22,9 +22,9 @@ use sibcheck_simulator::{
     simulation::{FaultName, Nanos},
 };
 
-use crate::support::{Said, empty_folder, have, of_each, python, search, sibcheck};
-
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+use crate::support::{
+    ROOT, Said, TEST_NODES, empty_folder, have, of_each, python, run_args, search, sibcheck,
+};
 
 /// How many runs a default check makes before the first one with partitions.
 const LOWER_RUNS: u64 = 2;
@@ -121,7 +121,7 @@ fn a_store_without_compare_and_set_is_checked_without_it() {
         return;
     }
     let folder = empty_folder("leaders-without-cas");
-    let owner = std::fs::read_to_string(format!("{ROOT}/tests/fixtures/nodes/owner.py")).unwrap();
+    let owner = std::fs::read_to_string(format!("{TEST_NODES}/owner.py")).unwrap();
     for (name, refusal) in search::sample(
         2,
         [
@@ -140,10 +140,10 @@ fn a_store_without_compare_and_set_is_checked_without_it() {
         let check = [
             "check", "--bin", &bin, "--nodes", "3", "--seed", "1", "--faults", "none",
         ];
-        let said = Said::by(&mut sibcheck(
+        let said = run_args(
             &folder,
             &[&check[..], &["--runs", "4", "--ops", "60", "--verbose"]].concat(),
-        ));
+        );
         assert_eq!(said.code, Some(0), "{said:?}");
         assert!(
             said.stdout.contains("unsupported the request cas ("),
@@ -182,7 +182,7 @@ fn nodes_that_sync_also_crash() {
             "--shrink-for",
             "0s",
         ];
-        let said = Said::by(&mut sibcheck(&folder, &[&check[..], &brief].concat()));
+        let said = run_args(&folder, &[&check[..], &brief].concat());
         let said = said.expect(code, &[words, "power-loss"]);
         assert!(!said.stdout.contains("without any fault"), "{said:?}");
     }
@@ -193,18 +193,18 @@ fn the_command_for_details_demands_no_fault_that_was_only_inferred() {
     if !have("python3") {
         return;
     }
-    let said =
-        check("durable_store", &["--runs", "1", "--ops", "6"]).expect(0, &["not tested crash"]);
+    let said = check_node("durable_store", &["--runs", "1", "--ops", "6"])
+        .expect(0, &["not tested crash"]);
     let (_, command) = said.stdout.split_once("for details: ").unwrap();
     assert!(!command.contains("--faults"), "{said:?}");
 }
 
 /// Checks one of the small nodes of others' habits, with default settings but fewer runs.
-fn check(node: &str, arguments: &[&str]) -> Said {
+fn check_node(node: &str, arguments: &[&str]) -> Said {
     let folder = empty_folder(&format!("leaders-{node}"));
-    let bin = format!("python3 {ROOT}/tests/fixtures/nodes/{node}.py");
+    let bin = format!("python3 {TEST_NODES}/{node}.py");
     let check = ["check", "--bin", &bin, "--seed", "1"];
-    Said::by(&mut sibcheck(&folder, &[&check[..], arguments].concat()))
+    run_args(&folder, &[&check[..], arguments].concat())
 }
 
 #[test]
@@ -231,7 +231,7 @@ fn nodes_are_asked_with_their_peers_and_told_what_is_wrong() {
         ("topology", "3", 0, "dialect broadcast"),
     ];
     of_each(&search::sample(3, nodes), |(node, many, code, told)| {
-        let said = check(
+        let said = check_node(
             node,
             &[&["--nodes", *many, "--shrink-for", "0s"], &brief[..]].concat(),
         );

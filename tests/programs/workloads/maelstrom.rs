@@ -8,7 +8,7 @@ use std::{fs, path::Path};
 
 use serde_json::Value as Json;
 
-use crate::support::{Said, compiled, empty_folder, have, of_each, search, sibcheck};
+use crate::support::{compiled, empty_folder, have, of_each, run_args, search};
 
 const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/nodes");
 
@@ -65,7 +65,7 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
         let check = [
             "check", "--bin", bin, "--seed", "1", "--ops", "40", "--runs", "6",
         ];
-        Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()))
+        run_args(&folder, &[&check[..], more].concat())
     };
     let examples = search::sample(3, examples(&folder));
     of_each(&correct(&examples), |(bin, dialect)| {
@@ -111,7 +111,7 @@ fn names_and_runs_are_counted_against_the_nodes_of_the_workload() {
     let folder = empty_folder("workloads-counted");
     let bin = format!("python3 {NODES}/python/broadcast.py");
     let check = ["check", "--bin", &bin, "--seed", "1", "--ops", "20"];
-    let with = |more: &[&str]| Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()));
+    let with = |more: &[&str]| run_args(&folder, &[&check[..], more].concat());
     let said = with(&["--node-names", "x,y,z", "--runs", "2,1,1"]);
     assert!(said.stdout.contains("4 runs on 3 nodes"), "{said:?}");
     with(&["--node-names", "x,y"]).expect(2, &["2 names for 5 nodes"]);
@@ -141,7 +141,7 @@ fn costs_are_measured_and_limited() {
         let given = ["--latency", "50ms", "--rate", "100", "--topology", topology];
         let asked = ["--limits", limits, "--format", "json"];
         let all = [&check[..], &sized, &given, &asked].concat();
-        let said = Said::by(&mut sibcheck(&folder, &all));
+        let said = run_args(&folder, &all);
         let report: Json = serde_json::from_str(&said.stdout).unwrap();
         (said.code, report["stores"][0].clone())
     };
@@ -175,7 +175,7 @@ fn a_finding_is_saved_verified_and_replayed() {
     }
     let folder = empty_folder("workloads-saved");
     let bin = format!("python3 {NODES}/python/broadcast.py --again");
-    let run = |arguments: &[&str]| Said::by(&mut sibcheck(&folder, arguments));
+    let run = |arguments: &[&str]| run_args(&folder, arguments);
     let check = [
         "check",
         "--bin",
@@ -217,7 +217,7 @@ fn example_nodes_conform() {
                 "--nodes",
                 nodes,
             ];
-            let said = Said::by(&mut sibcheck(&folder, &conform));
+            let said = run_args(&folder, &conform);
             assert_eq!(said.code, Some(0), "{bin} on {nodes}: {said:?}");
         }
     });
@@ -232,7 +232,7 @@ fn stronger_promises_are_tested_on_request() {
     let folder = empty_folder("workloads-claims");
     let bin = format!("node {NODES}/javascript/g_set.js");
     let check = ["check", "--bin", &bin, "--seed", "1", "--faults", "none"];
-    let with = |more: &[&str]| Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()));
+    let with = |more: &[&str]| run_args(&folder, &[&check[..], more].concat());
     let brief = ["--runs", "2", "--ops", "40", "--shrink-for", "0s"];
     with(
         &[
@@ -280,14 +280,14 @@ fn lost_requests_to_services_show_who_does_things_twice() {
             &["--time", "virtual", "--faults", faults, "--verbose"],
         ]
         .concat();
-        Said::by(&mut sibcheck(&folder, &all))
+        run_args(&folder, &all)
     };
     check("", "service-loss").expect(0, &["silent services", "passed 4 runs"]);
     check("--twice", "none").expect(0, &[]);
     let told = ["violations  exact sum", "and a service was lost"];
     check("--twice", "service-loss").expect(1, &told);
     let store = ["check", "--store", "dotted", "--faults", "service-loss"];
-    Said::by(&mut sibcheck(&folder, &store)).expect(2, &["uses no services"]);
+    run_args(&folder, &store).expect(2, &["uses no services"]);
 }
 
 /// A queue in words of its own.
@@ -329,7 +329,7 @@ fn programs_with_other_words_are_checked_by_a_file() {
                 "--nodes",
                 nodes,
             ];
-            Said::by(&mut sibcheck(&folder, &[&run[..], more].concat()))
+            run_args(&folder, &[&run[..], more].concat())
         };
         let brief = [
             "--seed",

@@ -11,9 +11,9 @@ use std::{fs, path::Path};
 
 use serde_json::Value as Json;
 
-use crate::support::{SHRINK_FULLY, empty_folder, have, of_each, search, sibcheck};
-
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+use crate::support::{
+    ROOT, SHRINK_FULLY, empty_folder, have, of_each, read_json, search, sibcheck,
+};
 
 const PYTHON: &str = "examples/nodes/python/lin_kv.py";
 const JAVASCRIPT: &str = "examples/nodes/javascript/lin_kv.js";
@@ -32,14 +32,10 @@ fn bin(node: &str) -> String {
 }
 
 /// Runs a command in a folder, and returns its exit code and output.
-fn said(folder: &Path, arguments: &[&str]) -> (Option<i32>, String) {
+fn code_and_output(folder: &Path, arguments: &[&str]) -> (Option<i32>, String) {
     let output = sibcheck(folder, arguments).output().unwrap();
     let text = [output.stdout, output.stderr].concat();
     (output.status.code(), String::from_utf8(text).unwrap())
-}
-
-fn json(folder: &Path, file: &str) -> Json {
-    serde_json::from_slice(&fs::read(folder.join(file)).unwrap()).unwrap()
 }
 
 #[test]
@@ -54,7 +50,7 @@ fn correct_stores_are_linearizable_on_one_node_and_on_three() {
             let folder = empty_folder(&format!("registers-correct-{interpreter}"));
             let node = bin(node);
             let check = ["check", "--bin", &node, "--seed", "1", "--leave-out", "all"];
-            let (code, told) = said(&folder, &[&check[..], &["--runs", "2"]].concat());
+            let (code, told) = code_and_output(&folder, &[&check[..], &["--runs", "2"]].concat());
             assert_eq!(code, Some(0), "{told}");
             assert!(told.contains("VALID (claim linearizable)") && told.contains("dialect lin-kv"));
             // Not every partition meets a message.
@@ -66,10 +62,11 @@ fn correct_stores_are_linearizable_on_one_node_and_on_three() {
                 "4",
             ];
             let three = [&["--nodes", "3"], &faults[..]].concat();
-            let (code, told) = said(&folder, &[&check[..], &three].concat());
+            let (code, told) = code_and_output(&folder, &[&check[..], &three].concat());
             assert_eq!(code, Some(0), "{told}");
             assert!(told.contains("VALID (claim linearizable)"), "{told}");
-            let (code, told) = said(&folder, &["conform", "--bin", &node, "--nodes", "3"]);
+            let (code, told) =
+                code_and_output(&folder, &["conform", "--bin", &node, "--nodes", "3"]);
             assert_eq!(code, Some(0), "{told}");
         },
     );
@@ -90,13 +87,13 @@ fn faulty_stores_are_caught_shrunk_saved_and_replayed() {
         let check = ["check", "--bin", &node, "--seed", "1", "--nodes", many];
         let brief = ["--ops", "60", "--leave-out", "all", "--verbose"];
         let check = [&check[..], &brief, &SHRINK_FULLY].concat();
-        let (code, told) = said(&folder, &check);
+        let (code, told) = code_and_output(&folder, &check);
         assert_eq!(code, Some(1), "{told}");
         assert!(told.contains("violations  linearizability"), "{told}");
         let results = crate::support::results_in(folder.join("sibcheck-results")).unwrap();
         let found = results.last().unwrap().unwrap().file_name();
         let saved = format!("sibcheck-results/{}", found.display());
-        let plan = json(&folder, &format!("{saved}/plan.json"));
+        let plan = read_json(&folder.join(format!("{saved}/plan.json")));
         let clients = plan["clients"].as_array().unwrap();
         let steps: usize = clients.iter().map(|c| c.as_array().unwrap().len()).sum();
         assert!(steps <= 12, "{steps} steps: {told}");
@@ -104,19 +101,19 @@ fn faulty_stores_are_caught_shrunk_saved_and_replayed() {
             plan.get("store").is_none(),
             "it is for no store in this process"
         );
-        let verdict = json(&folder, &format!("{saved}/verdict.json"));
+        let verdict = read_json(&folder.join(format!("{saved}/verdict.json")));
         assert_eq!(
             (&verdict["object"], &verdict["outcome"]),
             (&"register".into(), &"violated".into())
         );
         let history = format!("{saved}/history.jsonl");
-        let (code, told) = said(&folder, &["verify", &history, "--verbose"]);
+        let (code, told) = code_and_output(&folder, &["verify", &history, "--verbose"]);
         assert_eq!(code, Some(1), "{told}");
         assert!(told.contains("linearizability (key 0)"), "{told}");
         let plan = format!("{saved}/plan.json");
-        let (code, told) = said(&folder, &["replay", "--bin", &node, &plan]);
+        let (code, told) = code_and_output(&folder, &["replay", "--bin", &node, &plan]);
         assert_eq!(code, Some(1), "{told}");
-        let (code, told) = said(&folder, &["replay", &history]);
+        let (code, told) = code_and_output(&folder, &["replay", &history]);
         assert_eq!(code, Some(1), "{told}");
     });
 }
@@ -171,7 +168,7 @@ fn stores_that_promise_less_are_judged_by_what_they_promise() {
                 "0s",
             ];
             let faults = ["--faults", "partition", "--all-faults-at-once"];
-            let (code, told) = said(&folder, &[&check[..], &brief, &faults].concat());
+            let (code, told) = code_and_output(&folder, &[&check[..], &brief, &faults].concat());
             let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
             assert!(told.contains(expected) && told.contains(also), "{told}");
             if code == Some(0) {
@@ -209,7 +206,7 @@ fn writes_that_are_carried_out_twice_are_caught() {
             "--recovery",
             "350ms",
         ];
-        said(
+        code_and_output(
             &folder,
             &[&check[..], &brief, &faults, &times, more].concat(),
         )
@@ -258,7 +255,7 @@ request = { type = "write", key = "${key}", value = "${value}" }
             dialect,
         ];
         let shrink = ["--shrink-for", "0s", "--verbose"];
-        let (came, told) = said(&folder, &[&check[..], &brief, &how, &shrink].concat());
+        let (came, told) = code_and_output(&folder, &[&check[..], &brief, &how, &shrink].concat());
         assert!(told.contains(expected), "{told}");
         assert_eq!(came, Some(code), "{told}");
     }
@@ -282,13 +279,13 @@ fn nodes_that_do_not_talk_to_each_other_are_caught() {
         "3",
         "--verbose",
     ];
-    let (code, told) = said(&folder, &[&check[..], &SHRINK_FULLY].concat());
+    let (code, told) = code_and_output(&folder, &[&check[..], &SHRINK_FULLY].concat());
     assert_eq!(code, Some(1), "{told}");
     assert!(
         told.contains("shrunk      from 30 operations to 1 "),
         "{told}"
     );
-    let (code, told) = said(&folder, &["conform", "--bin", &node, "--nodes", "3"]);
+    let (code, told) = code_and_output(&folder, &["conform", "--bin", &node, "--nodes", "3"]);
     assert_eq!(code, Some(1), "{told}");
 }
 
@@ -307,7 +304,7 @@ fn claims_that_speak_of_siblings_are_refused() {
             "--replica-monotonic applies only to siblings",
         ),
     ] {
-        let (code, told) = said(&folder, &[&check[..], flags].concat());
+        let (code, told) = code_and_output(&folder, &[&check[..], flags].concat());
         assert_eq!(code, Some(2), "{told}");
         assert!(told.contains(words), "{told}");
     }
@@ -335,7 +332,7 @@ fn a_described_dialect_of_registers_is_spoken() {
             "--shrink-for",
             "0s",
         ];
-        said(&folder, &check)
+        code_and_output(&folder, &check)
     };
     let (code, told) = check(&with(""));
     assert_eq!(code, Some(0), "{told}");
@@ -373,7 +370,7 @@ fn a_raft_store_is_linearizable_in_virtual_time() {
         "--time",
         "virtual",
     ];
-    let (code, told) = said(&folder, &[&check[..], &faults].concat());
+    let (code, told) = code_and_output(&folder, &[&check[..], &faults].concat());
     assert_eq!(code, Some(0), "{told}");
     assert!(told.contains("VALID (claim linearizable"), "{told}");
 }
@@ -387,7 +384,7 @@ fn a_cas_that_rejects_the_current_value_is_checked() {
         let folder = empty_folder(&format!("registers-cas{flag}"));
         let node = bin(&format!("tests/fixtures/nodes/odd_registers.py {flag}"));
         let check = ["check", "--bin", &node, "--seed", "1", "--shrink-for", "0s"];
-        let (code, told) = said(&folder, &check);
+        let (code, told) = code_and_output(&folder, &check);
         assert_eq!(code, Some(1), "{told}");
         assert!(told.contains("linearizability"), "{told}");
         assert!(!told.contains("--leave-out cas"), "{told}");
@@ -418,7 +415,7 @@ fn habits_of_languages_are_no_faults() {
             "1",
         ];
         let check = [&check[..], &["--runs", "6", "--verbose"]].concat();
-        let (code, told) = said(&folder, &check);
+        let (code, told) = code_and_output(&folder, &check);
         assert_eq!(code, Some(exit), "{told}");
         for word in words {
             assert!(told.contains(word), "{flag}, {word}: {told}");

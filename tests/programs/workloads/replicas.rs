@@ -6,7 +6,7 @@
 use std::{fs, path::PathBuf};
 
 use crate::support::{
-    Said, check_test_node, check_test_node_from, empty_folder, have, search, sibcheck,
+    Said, check_test_node, check_test_node_from, empty_folder, have, run_args, search,
 };
 
 const REPLICA: &str = include_str!("../../../examples/dialects/replica.toml");
@@ -20,7 +20,7 @@ read = { request = { type = "mv_read", key = "${key}" }, values = "/values", val
 write = { request = { type = "mv_write", key = "${key}", value = "${value}", context = "${context}" } }
 "#;
 
-fn check(class: &str, dialect: &str, options: &str) -> (Said, PathBuf) {
+fn check_replica(class: &str, dialect: &str, options: &str) -> (Said, PathBuf) {
     check_from(1, class, dialect, options)
 }
 
@@ -93,7 +93,7 @@ fn broken_stores_fail_and_so_do_their_saved_histories() {
             ("OneClockForAllKeys", &undeclared, "no lost update"),
         ],
     ) {
-        let (said, folder) = check(
+        let (said, folder) = check_replica(
             class,
             dialect,
             &format!("{CLUSTER} --runs {RUNS} --verbose"),
@@ -105,11 +105,7 @@ fn broken_stores_fail_and_so_do_their_saved_histories() {
             .unwrap()
             .unwrap()
             .path();
-        Said::by(&mut sibcheck(
-            &saved,
-            &["verify", "history.jsonl", "--verbose"],
-        ))
-        .expect(1, &[invariant]);
+        run_args(&saved, &["verify", "history.jsonl", "--verbose"]).expect(1, &[invariant]);
         let plan = fs::read_to_string(saved.join("plan.json")).unwrap();
         assert_eq!(plan.contains("\"siblings\": true"), dialect == REPLICA);
     }
@@ -132,9 +128,9 @@ fn a_store_without_siblings_passes_as_a_register() {
         first.contains("sibling preservation was not checked: require it with siblings = true"),
         "{first}"
     );
-    let (declared, _) = check("OneWinner", &REPLICA.replace("= true", "= false"), &options);
+    let (declared, _) = check_replica("OneWinner", &REPLICA.replace("= true", "= false"), &options);
     declared.expect(0, &["the dialect says siblings = false"]);
-    let (with_contexts, _) = check("OneWinner", &format!("siblings = false{CONTEXTS}"), "");
+    let (with_contexts, _) = check_replica("OneWinner", &format!("siblings = false{CONTEXTS}"), "");
     with_contexts.expect(2, &["has to keep siblings"]);
 }
 
@@ -144,10 +140,12 @@ fn a_limit_on_siblings_must_not_be_silent() {
         return;
     }
     let options = "--runs 8 --leave-out all --shrink-for 0s --time lockstep";
-    check("SilentLimit", CONTEXTS, options)
+    check_replica("SilentLimit", CONTEXTS, options)
         .0
         .expect(1, &["Dropped sibling"]);
-    check("RefusesAtLimit", CONTEXTS, options).0.expect(0, &[]);
+    check_replica("RefusesAtLimit", CONTEXTS, options)
+        .0
+        .expect(0, &[]);
 }
 
 #[test]
@@ -155,7 +153,7 @@ fn values_are_not_mistaken_for_the_protocol() {
     if !have("python3") {
         return;
     }
-    check(
+    check_replica(
         "Contexts",
         CONTEXTS,
         &format!(
@@ -165,7 +163,7 @@ fn values_are_not_mistaken_for_the_protocol() {
     )
     .0
     .expect(0, &[]);
-    let (said, _) = check(
+    let (said, _) = check_replica(
         "WrapsValues",
         CONTEXTS,
         "--runs 1 --leave-out all --time lockstep",

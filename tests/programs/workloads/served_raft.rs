@@ -1,6 +1,6 @@
 //! Tests the store `raft` as a cluster of programs.
 
-use crate::support;
+use crate::support::{self, run_args};
 
 /// What the probes would find out about its timers.
 const TIMES: [&str; 6] = [
@@ -28,10 +28,7 @@ fn served_nodes_are_linearizable_in_virtual_time() {
         "--all-faults-at-once",
     ];
     let known = ["--dialect", "store-retries", "--leave-out", "all"];
-    let said = support::Said::by(&mut support::sibcheck(
-        &folder,
-        &[&check[..], &faults, &TIMES, &known].concat(),
-    ));
+    let said = run_args(&folder, &[&check[..], &faults, &TIMES, &known].concat());
     said.expect(0, &["VALID (claim linearizable)", "dialect store-retries"]);
 }
 
@@ -71,6 +68,6 @@ fn older_values_are_no_older_than_asked_for() {
             "all",
         ];
         let words = [&check[..], &brief, &how, &TIMES].concat();
-        support::Said::by(&mut support::sibcheck(&folder, &words)).expect(code, &[told]);
+        run_args(&folder, &words).expect(code, &[told]);
     }
 }

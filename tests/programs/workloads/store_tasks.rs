@@ -3,7 +3,7 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use crate::support::{Said, empty_folder, have, sibcheck};
+use crate::support::{Said, empty_folder, have, run_args};
 
 const NODE: &str = concat!(
     "python3 ",
@@ -11,7 +11,7 @@ const NODE: &str = concat!(
     "/examples/nodes/python/store_tasks.py"
 );
 
-fn run(command: &str, bin: &str) -> Said {
+fn run_on_program(command: &str, bin: &str) -> Said {
     let name: String = command
         .chars()
         .chain(bin.chars().rev().take(20))
@@ -19,7 +19,7 @@ fn run(command: &str, bin: &str) -> Said {
         .collect();
     let folder = empty_folder(&format!("store-tasks-{name}"));
     let words: Vec<_> = command.split(' ').chain(["--bin", bin]).collect();
-    Said::by(&mut sibcheck(&folder, &words))
+    run_args(&folder, &words)
 }
 
 #[test]
@@ -38,31 +38,35 @@ fn each_task_is_detected_and_its_mistakes_are_caught() {
         ("regions --bug overlap", 1, "region-overlap"),
         ("regions --bug border", 1, "wrong-region"),
     ] {
-        run(
+        run_on_program(
             "check --seed 1 --runs 3 --faults none --shrink-for 0s",
             &format!("{NODE} {arguments}"),
         )
         .expect(code, &[words]);
     }
-    run("conform", &format!("{NODE} mvcc --bug last-put")).expect(1, &["up to its timestamp"]);
+    run_on_program("conform", &format!("{NODE} mvcc --bug last-put"))
+        .expect(1, &["up to its timestamp"]);
 }
 
 #[test]
 fn a_duplicate_response_does_not_pass_for_that_to_the_next_request_of_a_transaction() {
     if have("python3") {
         let check = "check --seed 1 --runs 6 --ops 100 --nodes 3 --dialect store-occ --faults duplicate --all-faults-at-once --verbose";
-        run(check, &format!("{NODE} occ")).expect(0, &["VALID", "answered more than once"]);
+        run_on_program(check, &format!("{NODE} occ"))
+            .expect(0, &["VALID", "answered more than once"]);
     }
 }
 
 #[test]
 fn conform_finds_a_missing_validation_and_shows_both_values_of_a_difference() {
     if have("python3") {
-        run("conform", &format!("{NODE} occ --bug no-validation")).expect(1, &["lost-update"]);
-        run("conform", &format!("{NODE} occ")).expect(0, &[]);
-        run("conform", &format!("{NODE} regions")).expect(0, &[]);
+        run_on_program("conform", &format!("{NODE} occ --bug no-validation"))
+            .expect(1, &["lost-update"]);
+        run_on_program("conform", &format!("{NODE} occ")).expect(0, &[]);
+        run_on_program("conform", &format!("{NODE} regions")).expect(0, &[]);
         let learner = format!("{NODE} mvcc | sed -u s/as_of_timestamp/as_of/");
-        run("conform", &format!("sh -c '{learner}'")).expect(0, &["expected 100, got nothing"]);
+        run_on_program("conform", &format!("sh -c '{learner}'"))
+            .expect(0, &["expected 100, got nothing"]);
     }
 }
 
@@ -78,17 +82,17 @@ fn the_served_store_meets_the_samples_and_survives_kills_with_regions() {
         "2pc-snapshots",
         "2pc-transactions",
     ] {
-        run(&format!("conform --strict --dialect store-{dialect}"), &bin).expect(0, &[]);
+        run_on_program(&format!("conform --strict --dialect store-{dialect}"), &bin).expect(0, &[]);
     }
     let check = "check --seed 1 --runs 4 --ops 60 --nodes 3 --recovery 300ms --all-faults-at-once --faults crash --dialect store-2pc-occ";
-    run(check, &bin).expect(0, &["VALID (claim strict-serializable"]);
+    run_on_program(check, &bin).expect(0, &["VALID (claim strict-serializable"]);
 }
 
 #[test]
 fn faults_hit_the_leader_of_a_store_of_transactions() {
     let bin = format!("{} node --store raft", env!("CARGO_BIN_EXE_sibcheck"));
     let check = "check --seed 1 --nodes 3 --dialect store-regions --runs 2 --ops 20";
-    run(
+    run_on_program(
         &format!("{check} --faults partition --all-faults-at-once --verbose"),
         &bin,
     )

@@ -5,7 +5,7 @@
 
 use std::fs;
 
-use crate::support::{Said, empty_folder, have, of_each, search, sibcheck};
+use crate::support::{empty_folder, have, of_each, run_args, search};
 
 const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/nodes/python");
 
@@ -74,7 +74,7 @@ fn levels_are_found_and_required() {
     of_each(&cases, |(node, line, code, words)| {
         let bin = format!("python3 {NODES}/{node}");
         let line: Vec<&str> = line.split(' ').chain(["--bin", &bin]).collect();
-        Said::by(&mut sibcheck(&folder, &line)).expect(*code, words);
+        run_args(&folder, &line).expect(*code, words);
     });
 }
 
@@ -126,7 +126,7 @@ fn mistakes_in_a_correct_node_are_named() {
             fs::write(folder.join("node.py"), text).unwrap();
             let line = "check --dialect txn-list-append --seed 1 --ops 30 --runs 2 --faults none --shrink-for 0s --bin";
             let line: Vec<&str> = line.split(' ').chain(["python3 node.py"]).collect();
-            Said::by(&mut sibcheck(&folder, &line)).expect(*code, &[words]);
+            run_args(&folder, &line).expect(*code, &[words]);
         },
     );
 }
